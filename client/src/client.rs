@@ -107,22 +107,22 @@ impl Client {
     ) -> Result<Self, Error> {
         // Request IDs are also idempotency keys, which are scoped to the user. A random start keeps the user's other
         // connections from using the same keys.
-        let mut first = [0; 6];
-        getrandom::fill(&mut first).map_err(|error| {
+        let mut first_id = [0; 6];
+        getrandom::fill(&mut first_id).map_err(|error| {
             Error::Unreachable(SocketError::Io(std::io::Error::other(error.to_string())))
         })?;
-        let first = first
+        let first_id = first_id
             .iter()
             .fold(1, |all, byte| all << 8 | u64::from(*byte));
         let mut client = Self {
-            gateway: first as usize,
+            gateway: first_id as usize,
             gateways,
             authenticator: Authenticator::new(identity),
             deadline,
             socket: None,
             backoff: Backoff::default(),
             reconnect_at: Instant::now(),
-            next_id: first,
+            next_id: first_id,
             subscriptions: Vec::new(),
             updates: VecDeque::new(),
             units: UnitSubscriptions::default(),
@@ -362,7 +362,7 @@ impl Client {
         let text = Utf8Bytes::from(text);
         let until = Instant::now() + self.deadline;
         let mut is_in_doubt = false;
-        let mut last = Error::Unreachable(SocketError::TimedOut);
+        let mut last_error = Error::Unreachable(SocketError::TimedOut);
         let mut failed_gateways = 0;
         while Instant::now() < until && failed_gateways < self.gateways.count() {
             let attempt = self.attempt(id, &text, &mut is_in_doubt);
@@ -374,7 +374,7 @@ impl Client {
                 // An invalid certificate or a rejected token may be the fault of one gateway.
                 Ok(Err(error)) if self.socket.is_none() && error.is_permanent() => {
                     failed_gateways += 1;
-                    last = error;
+                    last_error = error;
                 }
                 Ok(Err(error)) if !error.is_retryable() => return Err(error),
                 Ok(Err(error)) => {
@@ -386,7 +386,7 @@ impl Client {
                         let pause = retry_after.unwrap_or_else(|| self.backoff.next_delay());
                         sleep_until(until.min(Instant::now() + pause)).await;
                     }
-                    last = error;
+                    last_error = error;
                 }
                 Err(_) => break,
             }
@@ -394,7 +394,7 @@ impl Client {
         if is_in_doubt && is_mutation {
             return Err(Error::OutcomeUnknown);
         }
-        Err(last)
+        Err(last_error)
     }
 
     async fn attempt(
@@ -418,7 +418,7 @@ impl Client {
     /// Sends a request on the current connection, and disconnects if no response arrives.
     async fn send_once(&mut self, id: u64, text: &Utf8Bytes) -> Result<String, Error> {
         let answer = timeout(RESPONSE_TIMEOUT, self.exchange(id, text)).await;
-        let lost = match answer {
+        let cause = match answer {
             Ok(Ok(answer)) => return answer,
             Ok(Err(error)) => error,
             Err(_) => SocketError::TimedOut,
@@ -427,7 +427,7 @@ impl Client {
         if self.socket.is_some() {
             self.disconnect(None);
         }
-        Err(Error::Unreachable(lost))
+        Err(Error::Unreachable(cause))
     }
 
     /// Sends a request and reads messages until its response arrives.
@@ -442,13 +442,16 @@ impl Client {
         loop {
             let message = self.receive().await?;
             match read(&message) {
-                Incoming::Reply { id: of, data } if of == id => return Ok(Ok(data.to_owned())),
+                Incoming::Reply {
+                    id: request_id,
+                    data,
+                } if request_id == id => return Ok(Ok(data.to_owned())),
                 Incoming::Refused {
-                    id: of,
+                    id: request_id,
                     code,
                     retry_after,
                     text,
-                } if of == id => {
+                } if request_id == id => {
                     return Ok(Err(Error::Refused {
                         code,
                         message: text.message(),

@@ -149,8 +149,8 @@ mod tests {
 
     #[test]
     fn every_code_has_its_index_and_its_name() {
-        for (place, code) in Code::ALL.into_iter().enumerate() {
-            assert_eq!(code as usize, place);
+        for (index, code) in Code::ALL.into_iter().enumerate() {
+            assert_eq!(code as usize, index);
             assert_eq!(Code::named(code.as_str()), code);
         }
         assert_eq!(Code::named("an unknown code"), Code::Other);

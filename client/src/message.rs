@@ -275,8 +275,8 @@ impl Request<'_> {
                     text,
                     r#"{{"type":"hold_seats","id":{id},"key":"{id}","event_id":"{event_id}","seats":["#
                 )?;
-                for (place, label) in labels.iter().enumerate() {
-                    let comma = if place == 0 { "" } else { "," };
+                for (index, label) in labels.iter().enumerate() {
+                    let comma = if index == 0 { "" } else { "," };
                     write!(text, "{comma}{}", Quoted(label))?;
                 }
                 text.push(']');
@@ -374,12 +374,12 @@ impl fmt::Display for Quoted<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_char('"')?;
         let mut rest = self.0;
-        while let Some(place) =
+        while let Some(index) =
             rest.find(|character: char| matches!(character, '"' | '\\' | '\0'..='\x1f'))
         {
-            f.write_str(&rest[..place])?;
-            write!(f, "\\u{:04x}", rest.as_bytes()[place])?;
-            rest = &rest[place + 1..];
+            f.write_str(&rest[..index])?;
+            write!(f, "\\u{:04x}", rest.as_bytes()[index])?;
+            rest = &rest[index + 1..];
         }
         f.write_str(rest)?;
         f.write_char('"')

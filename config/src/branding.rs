@@ -12,9 +12,9 @@ const NAME_CHARS_MAX: usize = 60;
 /// The minimum contrast between text and background, by WCAG 2.2 level AA.
 const CONTRAST_MIN: f64 = 4.5;
 /// The darkest background next to the brand colour in the light theme.
-const LIGHT_GROUND: Colour = Colour([0xf6, 0xf6, 0xf9]);
+const LIGHT_BACKGROUND: Colour = Colour([0xf6, 0xf6, 0xf9]);
 /// The lightest background next to the brand colour in the dark theme.
-const DARK_GROUND: Colour = Colour([0x1a, 0x1c, 0x25]);
+const DARK_BACKGROUND: Colour = Colour([0x1a, 0x1c, 0x25]);
 
 /// A colour, written `#3730a3`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,21 +51,21 @@ impl fmt::Display for Colour {
 
 impl Colour {
     fn luminance(self) -> f64 {
-        let [red, green, blue] = self.0.map(|part| match f64::from(part) / 255.0 {
-            part if part <= 0.04045 => part / 12.92,
-            part => ((part + 0.055) / 1.055).powf(2.4),
+        let [red, green, blue] = self.0.map(|channel| match f64::from(channel) / 255.0 {
+            channel if channel <= 0.04045 => channel / 12.92,
+            channel => ((channel + 0.055) / 1.055).powf(2.4),
         });
         0.2126 * red + 0.7152 * green + 0.0722 * blue
     }
 
-    fn is_readable_on(self, ground: Self) -> bool {
-        let (one, other) = (self.luminance() + 0.05, ground.luminance() + 0.05);
+    fn is_readable_on(self, background: Self) -> bool {
+        let (one, other) = (self.luminance() + 0.05, background.luminance() + 0.05);
         one.max(other) / one.min(other) >= CONTRAST_MIN
     }
 
     /// Mixes in slightly more than half of white, which makes even black readable in the dark theme.
-    fn paled(self) -> Self {
-        Self(self.0.map(|part| (part / 2).saturating_add(140)))
+    fn lightened(self) -> Self {
+        Self(self.0.map(|channel| (channel / 2).saturating_add(140)))
     }
 }
 
@@ -121,7 +121,7 @@ impl BrandingSettings {
     /// The colour for the dark theme, if the operator has set a colour.
     #[must_use]
     pub fn dark_screens_colour(&self) -> Option<Colour> {
-        self.colour_in_dark.or(self.colour.map(Colour::paled))
+        self.colour_in_dark.or(self.colour.map(Colour::lightened))
     }
 
     /// The first invalid setting, and the rule that it breaks.
@@ -132,25 +132,30 @@ impl BrandingSettings {
             let rule = format!("1 to {NAME_CHARS_MAX} characters in one line");
             return Some(("gateway.house.name", rule));
         }
-        for (setting, colour, ground, way) in [
-            ("gateway.house.colour", self.colour, LIGHT_GROUND, "darker"),
+        for (setting, colour, background, direction) in [
+            (
+                "gateway.house.colour",
+                self.colour,
+                LIGHT_BACKGROUND,
+                "darker",
+            ),
             (
                 "gateway.house.colour_in_dark",
                 self.colour_in_dark,
-                DARK_GROUND,
+                DARK_BACKGROUND,
                 "lighter",
             ),
         ] {
-            if colour.is_some_and(|colour| !colour.is_readable_on(ground)) {
+            if colour.is_some_and(|colour| !colour.is_readable_on(background)) {
                 let rule = format!(
-                    "{way}: text needs a contrast of {CONTRAST_MIN} to 1 between it and {ground}"
+                    "{direction}: text needs a contrast of {CONTRAST_MIN} to 1 between it and {background}"
                 );
                 return Some((setting, rule));
             }
         }
         let is_picture = |file: &PathBuf| {
             file.extension()
-                .is_some_and(|ending| ending == "svg" || ending == "png")
+                .is_some_and(|extension| extension == "svg" || extension == "png")
         };
         if !self.logo_file.iter().all(is_picture) {
             let rule = "a file whose name ends in .svg or .png".to_owned();
@@ -178,7 +183,7 @@ mod tests {
 
     fn violation_in(text: &str) -> Option<String> {
         match Figment::from(Toml::string(text)).extract::<BrandingSettings>() {
-            Ok(house) => house
+            Ok(branding) => branding
                 .violation()
                 .map(|(name, rule)| format!("{name} {rule}")),
             Err(error) => Some(error.to_string()),
@@ -187,9 +192,9 @@ mod tests {
 
     #[test]
     fn unreadable_colours_and_invalid_names_logos_and_links_are_rejected() {
-        let right = "name = 'Opéra'\ncolour = '#8A1538'\nlogo_file = 'a.svg'\nterms_url = 'https://a.example/terms'";
-        assert_eq!(violation_in(right), None);
-        for (text, named) in [
+        let valid = "name = 'Opéra'\ncolour = '#8A1538'\nlogo_file = 'a.svg'\nterms_url = 'https://a.example/terms'";
+        assert_eq!(violation_in(valid), None);
+        for (text, expected) in [
             ("name = ' '", "house.name"),
             ("colour = 'red'", "six hexadecimal digits"),
             ("colour = '#+12345'", "six hexadecimal digits"),
@@ -199,15 +204,18 @@ mod tests {
             ("imprint_url = 'javascript:alert(1)'", "imprint_url"),
         ] {
             let violation = violation_in(text).unwrap_or_default();
-            assert!(violation.contains(named), "{text}: {violation}");
+            assert!(violation.contains(expected), "{text}: {violation}");
         }
     }
 
     #[test]
-    fn every_colour_made_pale_is_readable_in_the_dark() {
-        for part in 0..=u8::MAX {
-            for colour in [[part, 0, 0], [0, 0, part], [part; 3]].map(Colour) {
-                assert!(colour.paled().is_readable_on(DARK_GROUND), "{colour}");
+    fn every_lightened_colour_is_readable_in_the_dark_theme() {
+        for channel in 0..=u8::MAX {
+            for colour in [[channel, 0, 0], [0, 0, channel], [channel; 3]].map(Colour) {
+                assert!(
+                    colour.lightened().is_readable_on(DARK_BACKGROUND),
+                    "{colour}"
+                );
             }
         }
     }

@@ -60,8 +60,8 @@ impl EdgeSettings {
     /// The first invalid setting, and the rule that it breaks.
     pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
         let is_network = |text: &String| Network::parse(text).is_some();
-        if let Some(wrong) = self.exempt.iter().find(|text| !is_network(text)) {
-            let rule = format!("addresses or networks such as 10.0.0.0/8, not {wrong}");
+        if let Some(invalid) = self.exempt.iter().find(|text| !is_network(text)) {
+            let rule = format!("addresses or networks such as 10.0.0.0/8, not {invalid}");
             return Some(("gateway.edge.exempt", rule));
         }
         let positive = [
@@ -92,8 +92,8 @@ impl EdgeSettings {
             ("gateway.edge.body_timeout_ms", self.body_timeout_ms > 0),
             ("gateway.edge.answer_timeout_ms", self.answer_timeout_ms > 0),
         ];
-        let wrong = positive.into_iter().find(|(_, holds)| !holds);
-        wrong.map(|(setting, _)| (setting, "at least 1".to_owned()))
+        let invalid = positive.into_iter().find(|(_, is_valid)| !is_valid);
+        invalid.map(|(setting, _)| (setting, "at least 1".to_owned()))
     }
 }
 
@@ -103,19 +103,19 @@ mod tests {
 
     #[test]
     fn an_invalid_setting_is_reported_by_name() {
-        let named = |change: fn(&mut EdgeSettings)| {
+        let invalid_setting = |change: fn(&mut EdgeSettings)| {
             let mut settings = EdgeSettings::default();
             change(&mut settings);
             settings.violation().map(|(setting, _)| setting)
         };
-        assert_eq!(named(|_| ()), None);
-        assert_eq!(named(|s| s.exempt.clear()), None);
+        assert_eq!(invalid_setting(|_| ()), None);
+        assert_eq!(invalid_setting(|s| s.exempt.clear()), None);
         assert_eq!(
-            named(|s| s.exempt = vec!["here".to_owned()]),
+            invalid_setting(|s| s.exempt = vec!["here".to_owned()]),
             Some("gateway.edge.exempt")
         );
         assert_eq!(
-            named(|s| s.user_sockets_max = 0),
+            invalid_setting(|s| s.user_sockets_max = 0),
             Some("gateway.edge.user_sockets_max")
         );
     }

@@ -157,7 +157,7 @@ impl ExportSettings {
                 "set together with export.tls_key_file",
             ),
         ];
-        let (setting, _, rule) = rules.into_iter().find(|(_, holds, _)| !holds)?;
+        let (setting, _, rule) = rules.into_iter().find(|(_, is_valid, _)| !is_valid)?;
         Some((setting, rule.to_owned()))
     }
 }
@@ -176,21 +176,21 @@ mod tests {
             };
             settings.violation()
         };
-        for right in [
+        for valid in [
             "tls://nats.example.com",
             "nats://127.0.0.1:4222",
             "nats://[::1]:4222",
             "nats://localhost",
         ] {
-            assert_eq!(violation(right), None, "{right}");
+            assert_eq!(violation(valid), None, "{valid}");
         }
-        for wrong in [
+        for invalid in [
             "nats.example.com:4222",
             "nats://127.0.0.1.example.com",
             "tls://ann:hunter2@nats.example.com:4222",
             "tls://hunter2@nats.example.com",
         ] {
-            let (setting, rule) = violation(wrong).expect(wrong);
+            let (setting, rule) = violation(invalid).expect(invalid);
             assert_eq!(setting, "export.nats_urls");
             assert!(!rule.contains("hunter2"), "{rule}");
         }

@@ -41,13 +41,13 @@ impl GatewayTlsSettings {
             let rule = "at least 1".to_owned();
             return Some(("gateway.tls.reload_interval_ms", rule));
         }
-        let given = [
+        let is_set = [
             self.listen.is_some(),
             self.certificate_file.is_some(),
             self.key_file.is_some(),
         ];
-        let is_whole = given.iter().all(|given| *given) || !given.contains(&true);
-        (!is_whole).then(|| {
+        let is_all_or_none = is_set.iter().all(|is_set| *is_set) || !is_set.contains(&true);
+        (!is_all_or_none).then(|| {
             let rule = "all three, or none of them".to_owned();
             ("gateway.tls.listen, certificate_file and key_file", rule)
         })

@@ -25,7 +25,7 @@ const LEEWAY_S_MAX: u64 = 300;
 /// The placeholder for the tenant ID in an issuer, as Entra ID writes it.
 pub const TENANT: &str = "{tenantid}";
 /// The parameters of an authorization request that the pages set themselves.
-const OWN_PARAMETERS: [&str; 9] = [
+const RESERVED_PARAMETERS: [&str; 9] = [
     "client_id",
     "code_challenge",
     "code_challenge_method",
@@ -275,15 +275,17 @@ impl Network {
     /// Whether the network contains an address. An IPv4-mapped IPv6 address is treated as IPv4.
     #[must_use]
     pub fn contains(&self, address: IpAddr) -> bool {
-        let same = |ours: u128, theirs: u128, bits: u32| {
-            let differing = bits - self.prefix_bits;
-            differing >= 128 || (ours ^ theirs) >> differing == 0
+        let has_same_prefix = |ours: u128, theirs: u128, bits: u32| {
+            let host_bits = bits - self.prefix_bits;
+            host_bits >= 128 || (ours ^ theirs) >> host_bits == 0
         };
         match (self.address, address.to_canonical()) {
             (IpAddr::V4(ours), IpAddr::V4(theirs)) => {
-                same(u32::from(ours).into(), u32::from(theirs).into(), 32)
+                has_same_prefix(u32::from(ours).into(), u32::from(theirs).into(), 32)
             }
-            (IpAddr::V6(ours), IpAddr::V6(theirs)) => same(ours.into(), theirs.into(), 128),
+            (IpAddr::V6(ours), IpAddr::V6(theirs)) => {
+                has_same_prefix(ours.into(), theirs.into(), 128)
+            }
             _ => false,
         }
     }
@@ -313,11 +315,11 @@ impl IdentitySettings {
         if authority.is_empty() || !authority.chars().all(is_plain) {
             return None;
         }
-        let is_here = authority.split(':').next() == Some("localhost")
+        let is_loopback = authority.split(':').next() == Some("localhost")
             || authority
                 .parse::<SocketAddr>()
                 .is_ok_and(|address| address.ip().is_loopback());
-        let is_safe = scheme == "https" || (scheme == "http" && is_here);
+        let is_safe = scheme == "https" || (scheme == "http" && is_loopback);
         is_safe.then(|| format!("{scheme}://{authority}"))
     }
 
@@ -364,8 +366,8 @@ impl IdentitySettings {
             );
         }
         let is_network = |text: &String| Network::parse(text).is_some();
-        if let Some(wrong) = self.trusted_proxies.iter().find(|text| !is_network(text)) {
-            let rule = format!("addresses or networks such as 10.0.0.0/8, not {wrong}");
+        if let Some(invalid) = self.trusted_proxies.iter().find(|text| !is_network(text)) {
+            let rule = format!("addresses or networks such as 10.0.0.0/8, not {invalid}");
             return Some(("gateway.identity.trusted_proxies", rule));
         }
         let is_origin = |text: &String| {
@@ -374,8 +376,8 @@ impl IdentitySettings {
                 .or_else(|| text.strip_prefix("http://"));
             rest.is_some_and(|rest| !rest.is_empty() && !rest.contains('/'))
         };
-        if let Some(wrong) = self.allowed_origins.iter().find(|text| !is_origin(text)) {
-            let rule = format!("origins such as https://shop.example, not {wrong}");
+        if let Some(invalid) = self.allowed_origins.iter().find(|text| !is_origin(text)) {
+            let rule = format!("origins such as https://shop.example, not {invalid}");
             return Some(("gateway.identity.allowed_origins", rule));
         }
         None
@@ -428,14 +430,14 @@ impl IdentitySettings {
     }
 
     fn tenants_violation(&self) -> Option<(&'static str, String)> {
-        let has_place = self
+        let has_placeholder = self
             .issuer
             .as_ref()
             .is_some_and(|issuer| issuer.contains(TENANT));
         let is_id = |id: &String| {
             !id.is_empty() && id.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
         };
-        if has_place != self.tenants.is_empty() && self.tenants.iter().all(is_id) {
+        if has_placeholder != self.tenants.is_empty() && self.tenants.iter().all(is_id) {
             return None;
         }
         let rule = format!("ids, given where the issuer has {TENANT} and nowhere else");
@@ -444,16 +446,16 @@ impl IdentitySettings {
 
     fn login_violation(&self) -> Option<(&'static str, String)> {
         let must_be = |setting, rule: &str| Some((setting, rule.to_owned()));
-        let own = |name: &&String| OWN_PARAMETERS.contains(&name.as_str());
-        if let Some(name) = self.login_parameters.keys().find(own) {
+        let is_reserved = |name: &&String| RESERVED_PARAMETERS.contains(&name.as_str());
+        if let Some(name) = self.login_parameters.keys().find(is_reserved) {
             let rule = format!("without {name}: the pages set it themselves");
             return Some(("gateway.identity.login_parameters", rule));
         }
         if self.login_client.is_none() {
-            let needs_it = self.login_token == LoginToken::IdToken
+            let needs_client = self.login_token == LoginToken::IdToken
                 || self.login_secret_file.is_some()
                 || self.login_url.is_some();
-            return needs_it.then(|| {
+            return needs_client.then(|| {
                 let rule = "given with login_url, login_token and login_secret_file";
                 ("gateway.identity.login_client", rule.to_owned())
             });
@@ -480,26 +482,26 @@ mod tests {
 
     #[test]
     fn networks_hold_their_addresses_and_no_others() {
-        let holds = |network: &str, address: &str| {
+        let contains = |network: &str, address: &str| {
             let address = address.parse().expect("an address");
             Network::parse(network)
                 .expect("a network")
                 .contains(address)
         };
-        assert!(holds("10.0.0.0/8", "10.1.2.3"));
-        assert!(holds("10.0.0.0/8", "::ffff:10.1.2.3"));
-        assert!(!holds("10.0.0.0/8", "11.1.2.3"));
-        assert!(holds("10.0.0.1", "10.0.0.1"));
-        assert!(!holds("10.0.0.1", "10.0.0.2"));
-        assert!(holds("::ffff:10.0.0.0/104", "10.1.2.3"));
-        assert!(!holds("::ffff:10.0.0.0/104", "11.1.2.3"));
-        assert!(!holds("::ffff:10.0.0.1", "10.0.0.2"));
-        assert!(holds("0.0.0.0/0", "1.2.3.4"));
-        assert!(!holds("0.0.0.0/0", "2001:db8::1"));
-        assert!(holds("::/0", "2001:db8::1"));
-        assert!(holds("2001:db8::/32", "2001:db8:1::1"));
-        assert!(!holds("2001:db8::/32", "2001:db9::1"));
-        for wrong in [
+        assert!(contains("10.0.0.0/8", "10.1.2.3"));
+        assert!(contains("10.0.0.0/8", "::ffff:10.1.2.3"));
+        assert!(!contains("10.0.0.0/8", "11.1.2.3"));
+        assert!(contains("10.0.0.1", "10.0.0.1"));
+        assert!(!contains("10.0.0.1", "10.0.0.2"));
+        assert!(contains("::ffff:10.0.0.0/104", "10.1.2.3"));
+        assert!(!contains("::ffff:10.0.0.0/104", "11.1.2.3"));
+        assert!(!contains("::ffff:10.0.0.1", "10.0.0.2"));
+        assert!(contains("0.0.0.0/0", "1.2.3.4"));
+        assert!(!contains("0.0.0.0/0", "2001:db8::1"));
+        assert!(contains("::/0", "2001:db8::1"));
+        assert!(contains("2001:db8::/32", "2001:db8:1::1"));
+        assert!(!contains("2001:db8::/32", "2001:db9::1"));
+        for invalid in [
             "",
             "10.0.0.0/33",
             "10.0.0/8",
@@ -508,7 +510,7 @@ mod tests {
             "1.2.3.4/",
             "::ffff:10.0.0.0/8",
         ] {
-            assert_eq!(Network::parse(wrong), None, "{wrong}");
+            assert_eq!(Network::parse(invalid), None, "{invalid}");
         }
     }
 
@@ -530,7 +532,7 @@ mod tests {
         ] {
             assert_eq!(origin(issuer).as_deref(), Some(expected));
         }
-        for wrong in [
+        for invalid in [
             "tickets",
             "https://",
             "http://id.example",
@@ -540,7 +542,7 @@ mod tests {
             "https://*",
             "https://user@id.example",
         ] {
-            assert_eq!(origin(wrong), None, "{wrong}");
+            assert_eq!(origin(invalid), None, "{invalid}");
         }
     }
 
@@ -562,54 +564,54 @@ mod tests {
         settings.jwks_url = Some("https://login.example/keys".to_owned());
         assert_eq!(settings.violation(), None);
         settings.tenants.clear();
-        let named = settings.violation().map(|(setting, _)| setting);
-        assert_eq!(named, Some("gateway.identity.tenants"));
+        let invalid_setting = settings.violation().map(|(setting, _)| setting);
+        assert_eq!(invalid_setting, Some("gateway.identity.tenants"));
     }
 
     #[test]
     fn an_invalid_setting_is_reported_by_name() {
-        let named = |change: fn(&mut IdentitySettings)| {
+        let invalid_setting = |change: fn(&mut IdentitySettings)| {
             let mut settings = IdentitySettings::default();
             change(&mut settings);
             settings.violation().map(|(setting, _)| setting)
         };
-        assert_eq!(named(|_| ()), None);
+        assert_eq!(invalid_setting(|_| ()), None);
         let issuer = Some("gateway.identity.issuer");
-        assert_eq!(named(|s| s.issuer = Some("i".into())), issuer);
-        assert_eq!(named(|s| s.jwks_url = Some("u".into())), issuer);
+        assert_eq!(invalid_setting(|s| s.issuer = Some("i".into())), issuer);
+        assert_eq!(invalid_setting(|s| s.jwks_url = Some("u".into())), issuer);
         assert_eq!(
-            named(|s| s.login_client = Some("pages".into())),
+            invalid_setting(|s| s.login_client = Some("pages".into())),
             Some("gateway.identity.login_client")
         );
         assert_eq!(
-            named(|s| s.login_token = LoginToken::IdToken),
+            invalid_setting(|s| s.login_token = LoginToken::IdToken),
             Some("gateway.identity.login_client")
         );
         assert_eq!(
-            named(|s| {
+            invalid_setting(|s| {
                 let state = ("state".to_owned(), "mine".to_owned());
                 s.login_parameters.extend([state]);
             }),
             Some("gateway.identity.login_parameters")
         );
         assert_eq!(
-            named(|s| s.consent_required = true),
+            invalid_setting(|s| s.consent_required = true),
             Some("gateway.identity.consent_version")
         );
         assert_eq!(
-            named(|s| s.consent_version = Some("1".into())),
+            invalid_setting(|s| s.consent_version = Some("1".into())),
             Some("gateway.identity.consent_url")
         );
         assert_eq!(
-            named(|s| s.algorithms.clear()),
+            invalid_setting(|s| s.algorithms.clear()),
             Some("gateway.identity.algorithms")
         );
         assert_eq!(
-            named(|s| s.trusted_proxies = vec!["x".into()]),
+            invalid_setting(|s| s.trusted_proxies = vec!["x".into()]),
             Some("gateway.identity.trusted_proxies")
         );
         assert_eq!(
-            named(|s| s.allowed_origins = vec!["https://a/b".into()]),
+            invalid_setting(|s| s.allowed_origins = vec!["https://a/b".into()]),
             Some("gateway.identity.allowed_origins")
         );
     }

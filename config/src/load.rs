@@ -12,7 +12,7 @@ use crate::settings::Settings;
 pub const ENVIRONMENT_PREFIX: &str = "SPACEGRID_";
 
 /// Prefixed variables that are not settings. They hold secrets, and `Settings` is printed and compared.
-const NO_SETTINGS: [&str; 2] = ["admin_token", "token"];
+const IGNORED_VARIABLES: [&str; 2] = ["admin_token", "token"];
 
 /// An unusable configuration, which the operator must correct.
 #[derive(Debug, thiserror::Error)]
@@ -78,7 +78,7 @@ fn with_sources(mut figment: Figment, file: Option<&Path>) -> Figment {
 
 fn environment() -> Env {
     Env::prefixed(ENVIRONMENT_PREFIX)
-        .ignore(&NO_SETTINGS)
+        .ignore(&IGNORED_VARIABLES)
         .split("__")
 }
 
@@ -96,7 +96,7 @@ mod tests {
 
     use super::*;
 
-    fn file(text: &str) -> tempfile::NamedTempFile {
+    fn temp_file(text: &str) -> tempfile::NamedTempFile {
         let mut file = tempfile::NamedTempFile::new().expect("temporary file");
         file.write_all(text.as_bytes()).expect("written");
         file
@@ -104,7 +104,7 @@ mod tests {
 
     #[test]
     fn a_file_overrides_defaults() {
-        let file = file("[cluster]\npartitions = 4\n[pump]\nretry_min_ms = 7\n");
+        let file = temp_file("[cluster]\npartitions = 4\n[pump]\nretry_min_ms = 7\n");
         let settings = load(Some(file.path())).expect("valid");
         assert_eq!(settings.cluster.partitions, 4);
         assert_eq!(settings.pump.retry_min_ms, 7);
@@ -113,7 +113,7 @@ mod tests {
 
     #[test]
     fn a_section_with_two_names_is_read_under_either() {
-        let read = |text: &str| load(Some(file(text).path())).expect("valid");
+        let read = |text: &str| load(Some(temp_file(text).path())).expect("valid");
         let documented =
             read("[webhooks]\nallow_http = true\n[gateway.branding]\nname = 'Opera'\n");
         assert!(documented.signals.allow_http);
@@ -130,14 +130,14 @@ mod tests {
 
     #[test]
     fn a_key_set_to_its_default_counts_as_set() {
-        let file = file("[cluster]\nreplicas = 3\n");
+        let file = temp_file("[cluster]\nreplicas = 3\n");
         assert!(is_set(Some(file.path()), "cluster.replicas"));
         assert!(!is_set(Some(file.path()), "cluster.partitions"));
     }
 
     #[test]
     fn disabled_wallet_features_reach_the_gateway_settings() {
-        let file = file("[wallets]\ntransfers = false\n");
+        let file = temp_file("[wallets]\ntransfers = false\n");
         let settings = load(Some(file.path())).expect("valid");
         let offered = settings.gateway.wallets;
         assert_eq!((offered.transfers, offered.exchange), (false, true));
@@ -173,11 +173,11 @@ mod tests {
                 "proposal_queue_max",
             ),
         ];
-        for (text, named) in wrong {
-            let error = load(Some(file(text).path()))
+        for (text, expected) in wrong {
+            let error = load(Some(temp_file(text).path()))
                 .expect_err("refused")
                 .to_string();
-            assert!(error.contains(named), "{text}: {error}");
+            assert!(error.contains(expected), "{text}: {error}");
         }
         assert!(matches!(
             load(Some(Path::new("nowhere.toml"))),

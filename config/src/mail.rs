@@ -40,19 +40,19 @@ impl MailSettings {
     /// The first invalid setting, and the rule that it breaks.
     pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
         if let Some(url) = &self.server_url {
-            let is_here = ["127.0.0.1", "localhost", "[::1]"].iter().any(|host| {
+            let is_loopback = ["127.0.0.1", "localhost", "[::1]"].iter().any(|host| {
                 let rest = url
                     .strip_prefix("smtp://")
                     .and_then(|rest| rest.strip_prefix(host));
                 rest.is_some_and(|rest| rest.is_empty() || rest.starts_with([':', '/']))
             });
-            let is_sealed = url.starts_with("smtps://")
+            let uses_tls = url.starts_with("smtps://")
                 || (url.starts_with("smtp://") && url.ends_with("?tls=required"));
             if url.contains('@') {
                 let rule = "a URL without a user name; set that in mail.user";
                 return Some(("mail.server_url", rule.to_owned()));
             }
-            if !is_here && !is_sealed {
+            if !is_loopback && !uses_tls {
                 let rule = "smtps://…, or smtp://…?tls=required: names and tickets must not be sent unencrypted";
                 return Some(("mail.server_url", rule.to_owned()));
             }
@@ -61,13 +61,13 @@ impl MailSettings {
             let rule = "set together with mail.password_file";
             return Some(("mail.user", rule.to_owned()));
         }
-        let is_page = |url: &String| {
+        let is_base_url = |url: &String| {
             let is_web = url.starts_with("https://") || url.starts_with("http://");
             is_web && !url.contains(['?', '#', ' '])
         };
         let rule = "an address such as https://tickets.example.com";
         let url = self.pages_url.as_ref()?;
-        (!is_page(url)).then(|| ("mail.pages_url", rule.to_owned()))
+        (!is_base_url(url)).then(|| ("mail.pages_url", rule.to_owned()))
     }
 }
 
@@ -84,21 +84,21 @@ mod tests {
             };
             settings.violation().map(|(name, _)| name)
         };
-        for right in [
+        for valid in [
             "smtps://smtp.example.com",
             "smtp://smtp.example.com:587?tls=required",
             "smtp://127.0.0.1:2525",
             "smtp://localhost",
         ] {
-            assert_eq!(violation(right), None, "{right}");
+            assert_eq!(violation(valid), None, "{valid}");
         }
-        for wrong in [
+        for invalid in [
             "smtp.example.com",
             "smtp://smtp.example.com",
             "smtp://127.0.0.1.example.com",
             "smtps://ann:secret@smtp.example.com",
         ] {
-            assert_eq!(violation(wrong), Some("mail.server_url"), "{wrong}");
+            assert_eq!(violation(invalid), Some("mail.server_url"), "{invalid}");
         }
     }
 }

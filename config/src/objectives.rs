@@ -98,7 +98,7 @@ mod tests {
 
     #[test]
     fn a_latency_objective_beyond_the_measured_range_is_rejected() {
-        let named = |latency_ms| {
+        let is_rejected = |latency_ms| {
             let settings = ObjectiveSettings {
                 latency_ms,
                 ..ObjectiveSettings::default()
@@ -106,7 +106,7 @@ mod tests {
             settings.violation().is_some()
         };
         assert_eq!(
-            [0, 1, 60_000, 60_001].map(named),
+            [0, 1, 60_000, 60_001].map(is_rejected),
             [true, false, false, true]
         );
     }

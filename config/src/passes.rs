@@ -33,11 +33,11 @@ pub struct ApplePassSettings {
     /// Apple's intermediate certificate (WWDR) that issued the certificate, in PEM.
     pub intermediate_file: PathBuf,
     /// The push service that notifies phones of changed tickets. Default Apple's.
-    #[serde(default = "apples")]
+    #[serde(default = "apple_push_url")]
     pub push_url: String,
 }
 
-fn apples() -> String {
+fn apple_push_url() -> String {
     "https://api.push.apple.com".to_owned()
 }
 
@@ -52,10 +52,10 @@ pub struct GooglePassSettings {
     /// The JSON key file of a Google service account that may issue passes.
     pub account_file: PathBuf,
     /// The API that receives updates of events. Default Google's.
-    #[serde(default = "googles")]
+    #[serde(default = "google_api_url")]
     pub api_url: String,
 }
 
-fn googles() -> String {
+fn google_api_url() -> String {
     "https://walletobjects.googleapis.com/walletobjects/v1".to_owned()
 }

@@ -111,7 +111,7 @@ const PAYMENT_SUBJECTS: [&str; 19] = [
 const PAYMENT_MODES: [&str; 2] = ["full_payment", "full_prepayment"];
 
 /// Payment methods that Stripe confirms only days later.
-const SLOW_WAYS: [&str; 12] = [
+const DELAYED_METHODS: [&str; 12] = [
     "acss_debit",
     "au_becs_debit",
     "bacs_debit",
@@ -185,11 +185,11 @@ fn rubles() -> Vec<String> {
 }
 
 /// API keys must travel over TLS, except on loopback.
-fn is_safe(url: &str) -> bool {
-    let here = ["http://127.0.0.1", "http://localhost", "http://[::1]"];
-    let goes_on = |rest: &str| rest.is_empty() || rest.starts_with([':', '/']);
-    let is_here = |start: &&str| url.strip_prefix(*start).is_some_and(goes_on);
-    url.starts_with("https://") || here.iter().any(is_here)
+fn is_https_or_loopback(url: &str) -> bool {
+    let loopback = ["http://127.0.0.1", "http://localhost", "http://[::1]"];
+    let ends_host = |rest: &str| rest.is_empty() || rest.starts_with([':', '/']);
+    let is_loopback = |start: &&str| url.strip_prefix(*start).is_some_and(ends_host);
+    url.starts_with("https://") || loopback.iter().any(is_loopback)
 }
 
 impl PaymentSettings {
@@ -208,18 +208,20 @@ impl PaymentSettings {
 
     fn payment_methods_violation(&self) -> Option<(&'static str, String)> {
         let ways = &self.stripe.as_ref()?.ways;
-        let is_word = |way: &String| {
+        let is_method_name = |way: &String| {
             let is_plain =
                 |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_';
             !way.is_empty() && way.bytes().all(is_plain)
         };
-        if ways.is_empty() || !ways.iter().all(is_word) {
+        if ways.is_empty() || !ways.iter().all(is_method_name) {
             let rule = "a list of Stripe's payment method types, such as [\"card\", \"ideal\"]";
             return Some(("payments.stripe.ways", rule.to_owned()));
         }
-        let slow = ways.iter().find(|way| SLOW_WAYS.contains(&way.as_str()))?;
+        let delayed = ways
+            .iter()
+            .find(|way| DELAYED_METHODS.contains(&way.as_str()))?;
         let rule = format!(
-            "payment methods that confirm immediately; {slow} takes days, so only events whose seats can wait offer it"
+            "payment methods that confirm immediately; {delayed} takes days, so only events whose seats can wait offer it"
         );
         Some(("payments.stripe.ways", rule))
     }
@@ -237,7 +239,7 @@ impl PaymentSettings {
             ),
         ];
         for (name, url) in apis {
-            if url.is_some_and(|url| !is_safe(url)) {
+            if url.is_some_and(|url| !is_https_or_loopback(url)) {
                 return Some((name, "an address that begins with https://".to_owned()));
             }
         }
@@ -250,7 +252,7 @@ impl PaymentSettings {
         }
         let needs_return = self.stripe.is_some() || self.yookassa.is_some();
         let return_url = self.return_url.as_deref();
-        if (needs_return || return_url.is_some()) && !return_url.is_some_and(is_safe) {
+        if (needs_return || return_url.is_some()) && !return_url.is_some_and(is_https_or_loopback) {
             let rule = "the URL that buyers return to after paying, such as https://tickets.example/orders";
             return Some(("payments.return_url", rule.to_owned()));
         }
@@ -282,15 +284,15 @@ mod tests {
         };
         assert_eq!(stripe(&stripe_api()).violation(), None);
         assert_eq!(stripe("http://127.0.0.1:1").violation(), None);
-        for wrong in ["http://api.stripe.com", "http://127.0.0.1.example.com"] {
-            let violation = stripe(wrong).violation().map(|(name, _)| name);
-            assert_eq!(violation, Some("payments.stripe.api_url"), "{wrong}");
+        for invalid in ["http://api.stripe.com", "http://127.0.0.1.example.com"] {
+            let violation = stripe(invalid).violation().map(|(name, _)| name);
+            assert_eq!(violation, Some("payments.stripe.api_url"), "{invalid}");
         }
-        let nowhere = PaymentSettings {
+        let without_return_url = PaymentSettings {
             return_url: None,
             ..stripe(&stripe_api())
         };
-        let violation = nowhere.violation().map(|(name, _)| name);
+        let violation = without_return_url.violation().map(|(name, _)| name);
         assert_eq!(violation, Some("payments.return_url"));
     }
 
@@ -304,18 +306,18 @@ mod tests {
     #[test]
     fn default_payment_methods_must_confirm_immediately() {
         let ways = |ways: &str| format!("[stripe]\nsecret_key_file = \"key\"\n{ways}");
-        for right in ["", "ways = [\"card\", \"ideal\"]"] {
-            assert_eq!(violation_in(&ways(right)), None, "{right}");
+        for valid in ["", "ways = [\"card\", \"ideal\"]"] {
+            assert_eq!(violation_in(&ways(valid)), None, "{valid}");
         }
-        for wrong in [
+        for invalid in [
             "ways = []",
             "ways = [\"Visa\"]",
             "ways = [\"card\", \"sepa_debit\"]",
         ] {
             assert_eq!(
-                violation_in(&ways(wrong)),
+                violation_in(&ways(invalid)),
                 Some("payments.stripe.ways"),
-                "{wrong}"
+                "{invalid}"
             );
         }
     }

@@ -159,18 +159,18 @@ mod tests {
 
     #[test]
     fn invalid_settings_are_named() {
-        let named = |change: fn(&mut QuotaSettings)| {
+        let invalid_setting = |change: fn(&mut QuotaSettings)| {
             let mut settings = QuotaSettings::default();
             change(&mut settings);
             settings.violation().map(|(setting, _)| setting)
         };
-        assert_eq!(named(|_| ()), None);
+        assert_eq!(invalid_setting(|_| ()), None);
         assert_eq!(
-            named(|it| it.texts.period_s = 0),
+            invalid_setting(|it| it.texts.period_s = 0),
             Some("gateway.quotas.texts")
         );
         assert_eq!(
-            named(|it| it.desk_strangers_percent = 96),
+            invalid_setting(|it| it.desk_strangers_percent = 96),
             Some("gateway.quotas.desk_strangers_percent")
         );
         for wrong in ["DE", "49", "+", "+049", "+4 9"] {

@@ -147,7 +147,7 @@ impl VideoSettings {
                 "at most 36,500",
             ),
         ];
-        let (setting, _, rule) = rules.into_iter().find(|(_, holds, _)| !holds)?;
+        let (setting, _, rule) = rules.into_iter().find(|(_, is_valid, _)| !is_valid)?;
         Some((setting, rule.to_owned()))
     }
 }
@@ -156,7 +156,7 @@ impl VideoSettings {
 mod tests {
     use super::*;
 
-    fn at(host: &str) -> VideoSettings {
+    fn with_host(host: &str) -> VideoSettings {
         VideoSettings {
             host: Some(host.to_owned()),
             ..VideoSettings::default()
@@ -165,10 +165,10 @@ mod tests {
 
     #[test]
     fn a_host_cannot_add_to_a_content_security_policy() {
-        for right in ["video.example.com", "127.0.0.1", "[::1]"] {
-            assert_eq!(at(right).violation(), None, "{right}");
+        for valid in ["video.example.com", "127.0.0.1", "[::1]"] {
+            assert_eq!(with_host(valid).violation(), None, "{valid}");
         }
-        for wrong in [
+        for invalid in [
             "",
             "https://video.example.com",
             "video.example.com:8889",
@@ -176,9 +176,9 @@ mod tests {
             "*",
         ] {
             assert_eq!(
-                at(wrong).violation().map(|it| it.0),
+                with_host(invalid).violation().map(|it| it.0),
                 Some("video.host"),
-                "{wrong}"
+                "{invalid}"
             );
         }
     }
@@ -187,7 +187,7 @@ mod tests {
     fn a_certificate_makes_every_origin_secure() {
         let settings = VideoSettings {
             tls_certificate_file: Some("video.pem".into()),
-            ..at("video.example.com")
+            ..with_host("video.example.com")
         };
         let origins = settings.origins().expect("a host is set");
         assert_eq!(origins.webrtc, "https://video.example.com:8889");

@@ -15,22 +15,22 @@ pub struct WebhookSettings {
 }
 
 /// Whether a string is a valid host name. Its last label must contain a letter, which distinguishes it from an IP address.
-fn is_name(text: &str) -> bool {
-    let is_part = |part: &str| {
+fn is_host_name(text: &str) -> bool {
+    let is_label = |label: &str| {
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
-        !part.is_empty() && part.bytes().all(is_plain)
+        !label.is_empty() && label.bytes().all(is_plain)
     };
     let last = text.rsplit('.').next().unwrap_or_default();
-    text.split('.').all(is_part) && last.bytes().any(|byte| byte.is_ascii_alphabetic())
+    text.split('.').all(is_label) && last.bytes().any(|byte| byte.is_ascii_alphabetic())
 }
 
 impl WebhookSettings {
     /// The first invalid setting, and the rule that it breaks.
     pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
-        let is_right = |text: &&String| Network::parse(text).is_some() || is_name(text);
-        let wrong = self.allowed.iter().find(|text| !is_right(text))?;
+        let is_valid = |text: &&String| Network::parse(text).is_some() || is_host_name(text);
+        let invalid = self.allowed.iter().find(|text| !is_valid(text))?;
         let rule =
-            format!("hosts such as orders.internal, or networks such as 10.0.0.0/8, not {wrong}");
+            format!("hosts such as orders.internal, or networks such as 10.0.0.0/8, not {invalid}");
         Some(("signals.allowed", rule))
     }
 }
@@ -48,10 +48,10 @@ mod tests {
             };
             settings.violation().map(|(name, _)| name)
         };
-        for right in ["orders.internal", "10.0.0.0/8", "10.1.2.3", "fd00::/8"] {
-            assert_eq!(violation(right), None, "{right}");
+        for valid in ["orders.internal", "10.0.0.0/8", "10.1.2.3", "fd00::/8"] {
+            assert_eq!(violation(valid), None, "{valid}");
         }
-        for wrong in [
+        for invalid in [
             "",
             "10.0.0.0/33",
             "10.0.0",
@@ -59,7 +59,7 @@ mod tests {
             "orders.internal:8443",
             "https://orders.internal",
         ] {
-            assert_eq!(violation(wrong), Some("signals.allowed"), "{wrong}");
+            assert_eq!(violation(invalid), Some("signals.allowed"), "{invalid}");
         }
     }
 }

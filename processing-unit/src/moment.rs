@@ -1,4 +1,4 @@
-//! A moment that people read: `2026-12-20T21:10:45.000Z`, by the calendar of RFC 3339, always UTC.
+//! A timestamp whose text form is RFC 3339 in UTC: `2026-12-20T21:10:45.000Z`.
 
 use std::fmt;
 
@@ -7,11 +7,11 @@ use grid_core::Timestamp;
 use crate::common::named::text_in_json;
 
 const DAY_MS: u64 = 86_400_000;
-/// The end of the year 9999, where this way of writing ends.
+/// The end of the year 9999, the latest time that RFC 3339 can express.
 const LAST_MS: u64 = 253_402_300_799_999;
 /// From 1 March of the year 0 to the Unix epoch.
 const EPOCH_DAYS: u64 = 719_468;
-/// Of 400 years, after which the calendar repeats.
+/// The days in 400 years, after which the calendar repeats.
 const ERA_DAYS: u64 = 146_097;
 
 /// A time in the state. Its text form is RFC 3339.
@@ -25,15 +25,15 @@ impl Moment {
         Self(Timestamp::from_millis(millis))
     }
 
-    /// When a day begins, such as `2026-12-18`, in UTC; `None` where there is no such day.
+    /// Midnight UTC at the start of a date such as `2026-12-18`; `None` if the date is invalid.
     pub fn of_day(text: &str) -> Option<Self> {
-        read(&format!("{text}T00:00:00Z"))
+        parse(&format!("{text}T00:00:00Z"))
     }
 
     /// The end of the calendar year, in UTC, that is `years` after this moment's. Legal retention periods end with a year.
     pub fn end_of_year(self, years: u32) -> Self {
-        let (year, ..) = date(self.0.as_millis() / DAY_MS);
-        let first_day = days((year + u64::from(years) + 1, 1, 1));
+        let (year, ..) = date_of_day(self.0.as_millis() / DAY_MS);
+        let first_day = days_since_epoch((year + u64::from(years) + 1, 1, 1));
         Self::from_millis(first_day.map_or(u64::MAX, |day| day.saturating_mul(DAY_MS)))
     }
 
@@ -56,7 +56,7 @@ impl From<Timestamp> for Moment {
 }
 
 /// Year, month and day of a day since the epoch. Years are counted from March, so that a leap day comes last.
-fn date(days: u64) -> (u64, u64, u64) {
+fn date_of_day(days: u64) -> (u64, u64, u64) {
     let days = days + EPOCH_DAYS;
     let (era, day_of_era) = (days / ERA_DAYS, days % ERA_DAYS);
     let leaps = day_of_era / 1_460 - day_of_era / 36_524 + day_of_era / 146_096;
@@ -69,7 +69,7 @@ fn date(days: u64) -> (u64, u64, u64) {
 }
 
 /// The day since the epoch of a date from 1970 on.
-fn days((year, month, day): (u64, u64, u64)) -> Option<u64> {
+fn days_since_epoch((year, month, day): (u64, u64, u64)) -> Option<u64> {
     let year = year.checked_sub(u64::from(month <= 2))?;
     let day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day.checked_sub(1)?;
     let (era, year_of_era) = (year / 400, year % 400);
@@ -80,7 +80,7 @@ fn days((year, month, day): (u64, u64, u64)) -> Option<u64> {
 impl fmt::Display for Moment {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let at = self.0.as_millis().min(LAST_MS);
-        let (year, month, day) = date(at / DAY_MS);
+        let (year, month, day) = date_of_day(at / DAY_MS);
         let ms = at % DAY_MS;
         let (hour, minute, second) = (ms / 3_600_000, ms / 60_000 % 60, ms / 1_000 % 60);
         let ms = ms % 1_000;
@@ -92,27 +92,27 @@ impl fmt::Display for Moment {
 }
 
 /// Parses RFC 3339, truncating to milliseconds.
-fn read(text: &str) -> Option<Moment> {
-    let (clock, rest) = text.split_at_checked(19)?;
-    let number = |from: usize, to: usize| clock.get(from..to)?.parse::<u64>().ok();
-    let days = days((number(0, 4)?, number(5, 7)?, number(8, 10)?))?;
+fn parse(text: &str) -> Option<Moment> {
+    let (date_time, rest) = text.split_at_checked(19)?;
+    let number = |from: usize, to: usize| date_time.get(from..to)?.parse::<u64>().ok();
+    let days = days_since_epoch((number(0, 4)?, number(5, 7)?, number(8, 10)?))?;
     let seconds = (number(11, 13)? * 60 + number(14, 16)?) * 60 + number(17, 19)?;
-    let whole = Moment(Timestamp::from_millis(days * DAY_MS + seconds * 1_000));
-    // A day or an hour that there is not comes out as another one.
-    let written = whole.to_string();
-    let is_alike = written[..10] == clock[..10] && written[11..19] == clock[11..];
-    if !is_alike || !matches!(clock.as_bytes()[10], b'T' | b't' | b' ') {
+    let whole_seconds = Moment(Timestamp::from_millis(days * DAY_MS + seconds * 1_000));
+    // An invalid date or time, such as 30 February, does not survive formatting.
+    let formatted = whole_seconds.to_string();
+    let round_trips = formatted[..10] == date_time[..10] && formatted[11..19] == date_time[11..];
+    if !round_trips || !matches!(date_time.as_bytes()[10], b'T' | b't' | b' ') {
         return None;
     }
     let (fraction, zone) = match rest.strip_prefix('.') {
         None => ("0", rest),
         Some(rest) => {
-            let end = rest.find(|message: char| !message.is_ascii_digit())?;
+            let end = rest.find(|character: char| !character.is_ascii_digit())?;
             rest.split_at_checked(end).filter(|_| end > 0)?
         }
     };
     let digits = format!("{:0<3}", fraction.get(..3).unwrap_or(fraction));
-    let ms = whole.0.as_millis() + digits.parse::<u64>().ok()?;
+    let ms = whole_seconds.0.as_millis() + digits.parse::<u64>().ok()?;
     let ms = match zone.split_at_checked(1)? {
         ("Z" | "z", "") => Some(ms),
         ("+", offset) => ms.checked_sub(offset_ms(offset)?),
@@ -123,20 +123,20 @@ fn read(text: &str) -> Option<Moment> {
         .map(|ms| Moment(Timestamp::from_millis(ms)))
 }
 
-/// How far a clock is from UTC, of `05:30`.
+/// Parses a UTC offset without its sign, such as `05:30`.
 fn offset_ms(text: &str) -> Option<u64> {
     let (hours, minutes) = text.split_once(':')?;
     let number = |part: &str, max: u64| {
-        let is_written_so = part.len() == 2 && part.bytes().all(|byte| byte.is_ascii_digit());
+        let has_two_digits = part.len() == 2 && part.bytes().all(|byte| byte.is_ascii_digit());
         let number = part.parse::<u64>().ok().filter(|number| *number <= max);
-        number.filter(|_| is_written_so)
+        number.filter(|_| has_two_digits)
     };
     Some((number(hours, 23)? * 60 + number(minutes, 59)?) * 60_000)
 }
 
 text_in_json! {
     Moment(Timestamp),
-    read,
+    parse,
     "a time such as 2026-12-20T21:10:45Z",
     {"type": "string", "format": "date-time"}
 }
@@ -157,11 +157,11 @@ mod tests {
         ] {
             let moment = Moment(Timestamp::from_millis(ms));
             assert_eq!(moment.to_string(), text);
-            assert_eq!(read(text), Some(moment));
+            assert_eq!(parse(text), Some(moment));
         }
         let beyond = Moment(Timestamp::from_millis(u64::MAX)).to_string();
         assert_eq!(beyond, "9999-12-31T23:59:59.999Z");
-        for wrong in [
+        for invalid in [
             "",
             "2026-12-20",
             "2026-13-01T00:00:00.000Z",
@@ -182,24 +182,24 @@ mod tests {
             "2026-12-20T21:10:45.000Zü",
             "+026-12-20T21:10:45Z",
         ] {
-            assert_eq!(read(wrong), None, "{wrong}");
+            assert_eq!(parse(invalid), None, "{invalid}");
         }
-        for (text, same) in [
+        for (text, expected) in [
             ("2026-12-20T21:10:45Z", "2026-12-20T21:10:45.000Z"),
             ("2026-12-20t21:10:45.5z", "2026-12-20T21:10:45.500Z"),
             ("2026-12-20 21:10:45.1239999Z", "2026-12-20T21:10:45.123Z"),
             ("2026-12-20T21:10:45+05:30", "2026-12-20T15:40:45.000Z"),
             ("2026-12-31T23:10:45.25-01:00", "2027-01-01T00:10:45.250Z"),
         ] {
-            let moment = read(text).map(|moment| moment.to_string());
-            assert_eq!(moment.as_deref(), Some(same), "{text}");
+            let moment = parse(text).map(|moment| moment.to_string());
+            assert_eq!(moment.as_deref(), Some(expected), "{text}");
         }
     }
 
     #[test]
     fn every_day_of_800_years_round_trips() {
         for day in 0..292_194 {
-            assert_eq!(days(date(day)), Some(day));
+            assert_eq!(days_since_epoch(date_of_day(day)), Some(day));
         }
     }
 }

@@ -82,7 +82,7 @@ impl Currency {
             .then_some(Self(code))
     }
 
-    /// The codes of all that are known.
+    /// The codes of all supported currencies.
     pub fn codes() -> impl Iterator<Item = &'static str> {
         CURRENCIES
             .iter()
@@ -106,11 +106,8 @@ impl Currency {
 
     /// Reads a decimal string as minor units: `150.00`, `150.0` and `150` are the same amount.
     ///
-    /// Zeros may go beyond the currency's minor digits, as programs write them. Three decimals may not: to half of
-    /// the world `1.500` is a thousand and a half.
-    ///
-    /// # Errors
-    /// [`AmountError`], which names what is wrong.
+    /// Trailing zeros beyond the currency's minor digits are accepted, unless they make exactly three decimals: in many
+    /// locales `1.500` means 1500.
     pub fn parse_amount(self, text: &str) -> Result<i64, AmountError> {
         let (negative, digits) = match text.strip_prefix('-') {
             Some(rest) => (true, rest),
@@ -125,9 +122,9 @@ impl Currency {
             return Err(AmountError::Negative);
         }
         let minor_digits = self.minor_digits() as usize;
-        let (fraction, beyond) = fraction.split_at(fraction.len().min(minor_digits));
-        let may_be_thousands = minor_digits < 3 && fraction.len() + beyond.len() == 3;
-        if may_be_thousands || beyond.bytes().any(|digit| digit != b'0') {
+        let (fraction, excess) = fraction.split_at(fraction.len().min(minor_digits));
+        let may_be_thousands = minor_digits < 3 && fraction.len() + excess.len() == 3;
+        if may_be_thousands || excess.bytes().any(|digit| digit != b'0') {
             return Err(AmountError::Digits {
                 expected: self.minor_digits(),
             });
@@ -186,18 +183,13 @@ impl fmt::Display for Currency {
 /// Why a text is not an amount. The client must correct it; the message may be shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AmountError {
-    /// Not a plain decimal number.
     #[error("an amount is a decimal number such as \"150.00\"")]
     NotANumber,
-    /// Below zero.
     #[error("an amount cannot be negative")]
     Negative,
     /// More decimal digits than the currency has.
     #[error("the currency has {expected} decimal digits")]
-    Digits {
-        /// How many there may be.
-        expected: u32,
-    },
+    Digits { expected: u32 },
     /// Beyond [`AMOUNT_MINOR_MAX`].
     #[error("the amount is too large")]
     TooLarge,
@@ -219,17 +211,17 @@ impl Money {
         Self { minor, ..self }
     }
 
-    /// A share of a price, in percent, as providers can pay it: to the hundredth at most, and in favour of who gets it.
+    /// A percentage of the amount, capped at the amount. It is rounded up to at most two decimals, which providers can pay.
     #[must_use]
     pub fn share(self, percent: u8) -> Self {
-        let piece = if self.currency.minor_digits() > 2 {
+        let step = if self.currency.minor_digits() > 2 {
             10
         } else {
             1
         };
         let share = self.minor * i64::from(percent);
-        let pieces = (share + 100 * piece - 1) / (100 * piece);
-        let minor = pieces * piece;
+        let steps = (share + 100 * step - 1) / (100 * step);
+        let minor = steps * step;
         self.with(minor.min(self.minor))
     }
 }
@@ -249,11 +241,11 @@ impl Serialize for Money {
             return (self.minor, self.currency).serialize(serializer);
         }
         let mut buffer = [0; _];
-        let written = MoneyText {
+        let text = MoneyText {
             amount: self.currency.write_amount(self.minor, &mut buffer).into(),
             currency: self.currency.code().into(),
         };
-        written.serialize(serializer)
+        text.serialize(serializer)
     }
 }
 
@@ -264,7 +256,7 @@ impl<'de> Deserialize<'de> for Money {
             return Ok(Self { minor, currency });
         }
         let MoneyText { amount, currency } = MoneyText::deserialize(deserializer)?;
-        let currency = read_code(&currency)?;
+        let currency = parse_code(&currency)?;
         let (is_negative, digits) = match amount.strip_prefix('-') {
             Some(digits) => (true, digits),
             None => (false, &*amount),
@@ -299,17 +291,15 @@ impl JsonSchema for Money {
     }
 }
 
-fn read_code<E: Error>(code: &str) -> Result<Currency, E> {
+fn parse_code<E: Error>(code: &str) -> Result<Currency, E> {
     let unknown = || E::invalid_value(Unexpected::Str(code), &"an ISO 4217 code such as EUR");
     Currency::from_code(code).ok_or_else(unknown)
 }
 
-/// A currency that people read by its code; for `#[serde(with = "code")]`.
+/// Serialises a currency as its code in JSON; for `#[serde(with = "code")]`.
 pub mod code {
-    use super::{Cow, Currency, Deserialize, Deserializer, Serialize, Serializer, read_code};
+    use super::{Cow, Currency, Deserialize, Deserializer, Serialize, Serializer, parse_code};
 
-    /// # Errors
-    /// The serializer's.
     pub fn serialize<S: Serializer>(currency: &Currency, serializer: S) -> Result<S::Ok, S::Error> {
         match serializer.is_human_readable() {
             true => currency.code().serialize(serializer),
@@ -317,11 +307,9 @@ pub mod code {
         }
     }
 
-    /// # Errors
-    /// Where it is no known currency.
     pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Currency, D::Error> {
         match deserializer.is_human_readable() {
-            true => read_code(&Cow::<str>::deserialize(deserializer)?),
+            true => parse_code(&Cow::<str>::deserialize(deserializer)?),
             false => Currency::deserialize(deserializer),
         }
     }

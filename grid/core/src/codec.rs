@@ -20,7 +20,7 @@ pub const VALUE_BYTES_MAX: usize = 64 << 20;
 pub const SLOT_BYTES_MAX: usize = 256 << 20;
 
 /// Initial buffer size in bytes: enough for a typical command or reply.
-const USUAL_BYTES: usize = 128;
+const INITIAL_CAPACITY_BYTES: usize = 128;
 
 /// Invalid input, which the caller must not use. From a peer, it closes the connection. From a disk, it is corruption. From a
 /// log, it stops the replica.
@@ -89,7 +89,7 @@ impl std::io::Write for Appending<'_> {
 /// # Errors
 /// [`CodecError::Encode`] when serde cannot describe the value.
 pub fn encode<T: Serialize>(value: &T) -> Result<Vec<u8>, CodecError> {
-    let mut bytes = Vec::with_capacity(USUAL_BYTES);
+    let mut bytes = Vec::with_capacity(INITIAL_CAPACITY_BYTES);
     encode_into(value, &mut bytes).map(|()| bytes)
 }
 
@@ -103,9 +103,6 @@ pub fn encode_into<T: Serialize>(value: &T, out: &mut Vec<u8>) -> Result<(), Cod
 }
 
 /// Checks that nothing follows a value.
-///
-/// # Errors
-/// [`CodecError::Trailing`].
 pub fn check_end(rest: &[u8]) -> Result<(), CodecError> {
     match rest.len() {
         0 => Ok(()),
@@ -132,9 +129,6 @@ pub fn decode_borrowed<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, Cod
 }
 
 /// Decodes a value that borrows from the start of `bytes`. Returns the value and the remaining bytes.
-///
-/// # Errors
-/// [`CodecError::Decode`].
 pub fn decode_borrowed_prefix<'a, T: Deserialize<'a>>(
     bytes: &'a [u8],
 ) -> Result<(T, &'a [u8]), CodecError> {
@@ -144,17 +138,11 @@ pub fn decode_borrowed_prefix<'a, T: Deserialize<'a>>(
 }
 
 /// Decodes one value from the start of `bytes`. Returns the value and the remaining bytes.
-///
-/// # Errors
-/// [`CodecError::Decode`].
 pub fn decode_prefix<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, &[u8]), CodecError> {
     decode_borrowed_prefix(bytes)
 }
 
 /// The same as [`decode_prefix`].
-///
-/// # Errors
-/// [`CodecError::Decode`].
 #[deprecated = "the decoder has no size limit: use `decode_prefix`"]
 pub fn decode_prefix_within<const BYTES_MAX: usize, T: DeserializeOwned>(
     bytes: &[u8],

@@ -75,9 +75,6 @@ impl Directives {
     }
 
     /// Adds these directives to those of an encoded entry. Adding them twice gives the same bytes.
-    ///
-    /// # Errors
-    /// See [`Self::split`].
     pub fn add_to(&self, entry: &[u8]) -> Result<Vec<u8>, CodecError> {
         let (mut all, plain) = Self::split(entry)?;
         all.is_memory_full |= self.is_memory_full;

@@ -110,10 +110,10 @@ impl<'a> Entry<'a> {
     /// Never fails for well-formed commands; see [`codec::encode`].
     pub fn encode(&self) -> Result<Vec<u8>, CodecError> {
         let records = self.commands.iter();
-        let room: usize = records
+        let records_bytes: usize = records
             .map(|record| record.body.len() + RECORD_HEAD_BYTES)
             .sum();
-        let mut bytes = Vec::with_capacity(room + 2 * RECORD_HEAD_BYTES);
+        let mut bytes = Vec::with_capacity(records_bytes + 2 * RECORD_HEAD_BYTES);
         codec::encode_into(self, &mut bytes)?;
         if self.format == ENTRY_FORMAT_DELIVERIES {
             codec::encode_into(&self.deliveries, &mut bytes)?;
@@ -122,9 +122,6 @@ impl<'a> Entry<'a> {
     }
 
     /// Reads the timestamp of an encoded entry without decoding its commands.
-    ///
-    /// # Errors
-    /// See [`Self::decode`].
     pub fn stamp(bytes: &[u8]) -> Result<Timestamp, CodecError> {
         let (_, bytes) = Directives::split(bytes)?;
         let ((format, _level, now), _): ((u16, u16, Timestamp), _) = codec::decode_prefix(bytes)?;
@@ -142,8 +139,8 @@ impl<'a> Entry<'a> {
         check_format(entry.format)?;
         if entry.format == ENTRY_FORMAT_DELIVERIES {
             entry.deliveries = codec::decode(rest)?;
-        } else if !rest.is_empty() {
-            return Err(CodecError::Trailing(rest.len()));
+        } else {
+            codec::check_end(rest)?;
         }
         Ok(entry)
     }
@@ -163,17 +160,17 @@ mod tests {
             fingerprint: 8,
             body: &body,
         });
-        let bytes = entry.encode().expect("plain");
-        assert_eq!(Entry::decode(&bytes).expect("same"), entry);
-        assert_eq!(Entry::stamp(&bytes).expect("same"), entry.now);
+        let bytes = entry.encode().expect("encodes");
+        assert_eq!(Entry::decode(&bytes).expect("decodes"), entry);
+        assert_eq!(Entry::stamp(&bytes).expect("decodes"), entry.now);
 
         let update = Delivery::Errand(JobUpdate::RunBy { grid: 7 });
-        let with = entry.clone().with_deliveries(vec![update]);
-        let more = with.encode().expect("plain");
-        assert_eq!(Entry::decode(&more).expect("same"), with);
-        assert_eq!(Entry::stamp(&more).expect("same"), entry.now);
+        let with_delivery = entry.clone().with_deliveries(vec![update]);
+        let longer = with_delivery.encode().expect("encodes");
+        assert_eq!(Entry::decode(&longer).expect("decodes"), with_delivery);
+        assert_eq!(Entry::stamp(&longer).expect("decodes"), entry.now);
         assert_eq!(entry.clone().with_deliveries(vec![]), entry);
-        Entry::decode(&more[..more.len() - 1]).expect_err("cut off");
+        Entry::decode(&longer[..longer.len() - 1]).expect_err("cut off");
         Entry::decode(&[&bytes[..], &[0]].concat()).expect_err("trailing bytes");
     }
 
@@ -181,7 +178,7 @@ mod tests {
     fn another_layout_is_refused() {
         let mut entry = Entry::tick(Timestamp::ZERO, 0);
         entry.format = 4;
-        let bytes = entry.encode().expect("plain");
+        let bytes = entry.encode().expect("encodes");
         assert!(matches!(
             Entry::decode(&bytes),
             Err(CodecError::Version {
@@ -189,6 +186,6 @@ mod tests {
                 supported: ENTRY_FORMAT_DELIVERIES
             })
         ));
-        Entry::stamp(&bytes).expect_err("as much as the whole");
+        Entry::stamp(&bytes).expect_err("an unknown format version");
     }
 }

@@ -171,8 +171,8 @@ impl<S: Space> SpaceKind for KindOf<S> {
 
     fn encode_answer(&self, answer: &dyn Any) -> Result<Vec<u8>, CodecError> {
         let answer = answer.downcast_ref::<S::Answer>();
-        let another = || CodecError::Encode("an answer of another space".to_owned());
-        codec::encode(answer.ok_or_else(another)?)
+        let wrong_space = || CodecError::Encode("an answer of another space".to_owned());
+        codec::encode(answer.ok_or_else(wrong_space)?)
     }
 
     fn encode_filtered(
@@ -182,8 +182,8 @@ impl<S: Space> SpaceKind for KindOf<S> {
         out: &mut Vec<u8>,
     ) -> Result<Vec<u32>, CodecError> {
         let batch = (batch as &dyn Any).downcast_ref::<ChangeBatch<S::Change>>();
-        let another = || CodecError::Encode("a batch of another space".to_owned());
-        let batch = batch.ok_or_else(another)?;
+        let wrong_space = || CodecError::Encode("a batch of another space".to_owned());
+        let batch = batch.ok_or_else(wrong_space)?;
         let is_followed = |(_, change): &(u32, &S::Change)| match S::feed_key(change) {
             FeedKey::None => false,
             FeedKey::One(key) => follows(key),
@@ -236,9 +236,6 @@ pub trait Partition: Any + Send + Sync {
     fn apply(&mut self, index: u64, bytes: &[u8]) -> Result<AppliedEntry, ApplyError>;
 
     /// See [`PartitionState::apply_blank`].
-    ///
-    /// # Errors
-    /// [`ApplyError::OutOfOrder`].
     fn apply_blank(&mut self, index: u64) -> Result<(), ApplyError>;
 
     /// See [`PartitionState::last_step`].
@@ -402,17 +399,17 @@ pub trait Outcomes: Any + Send + Sync {
     /// The number of outcomes, which equals the number of commands.
     fn count(&self) -> usize;
 
-    /// Whether the outcome at index `place` is [`Outcome::Deferred`].
-    fn is_deferred(&self, place: usize) -> bool;
+    /// Whether the outcome at `index` is [`Outcome::Deferred`].
+    fn is_deferred(&self, index: usize) -> bool;
 
-    /// Moves the outcome at index `place` out, as an `Outcome<S::Reply>`. Call it at most once per index.
-    fn take(&mut self, place: usize) -> AnyValue;
+    /// Moves the outcome at `index` out, as an `Outcome<S::Reply>`. Call it at most once per index.
+    fn take(&mut self, index: usize) -> AnyValue;
 
-    /// Appends the encoding of the outcome at index `place` to `out`.
+    /// Appends the encoding of the outcome at `index` to `out`.
     ///
     /// # Errors
     /// When the reply cannot be encoded, which is a bug of the space's types.
-    fn encode(&self, place: usize, out: &mut Vec<u8>) -> Result<(), CodecError>;
+    fn encode(&self, index: usize, out: &mut Vec<u8>) -> Result<(), CodecError>;
 }
 
 impl<R: Serialize + Send + Sync + 'static> Outcomes for Vec<Outcome<R>> {
@@ -420,16 +417,16 @@ impl<R: Serialize + Send + Sync + 'static> Outcomes for Vec<Outcome<R>> {
         self.len()
     }
 
-    fn is_deferred(&self, place: usize) -> bool {
-        matches!(self[place], Outcome::Deferred)
+    fn is_deferred(&self, index: usize) -> bool {
+        matches!(self[index], Outcome::Deferred)
     }
 
-    fn take(&mut self, place: usize) -> AnyValue {
-        Box::new(std::mem::replace(&mut self[place], Outcome::Malformed))
+    fn take(&mut self, index: usize) -> AnyValue {
+        Box::new(std::mem::replace(&mut self[index], Outcome::Malformed))
     }
 
-    fn encode(&self, place: usize, out: &mut Vec<u8>) -> Result<(), CodecError> {
-        codec::encode_into(&self[place], out)
+    fn encode(&self, index: usize, out: &mut Vec<u8>) -> Result<(), CodecError> {
+        codec::encode_into(&self[index], out)
     }
 }
 
@@ -504,7 +501,7 @@ pub trait View: Send + Sync {
 
 /// Why no more sections are written.
 enum SectionsStop {
-    Enough,
+    SinkStopped,
     Codec(CodecError),
 }
 
@@ -533,10 +530,10 @@ impl<V: SpaceView> View for PartitionView<V> {
     ) -> Result<(), CodecError> {
         let written = self.write_sections(|section| match sink(section) {
             ControlFlow::Continue(()) => Ok(()),
-            ControlFlow::Break(()) => Err(SectionsStop::Enough),
+            ControlFlow::Break(()) => Err(SectionsStop::SinkStopped),
         });
         match written {
-            Ok(()) | Err(SectionsStop::Enough) => Ok(()),
+            Ok(()) | Err(SectionsStop::SinkStopped) => Ok(()),
             Err(SectionsStop::Codec(error)) => Err(error),
         }
     }

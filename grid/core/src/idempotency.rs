@@ -142,7 +142,7 @@ impl Chunk {
     fn push(&mut self, key: IdempotencyKey, fingerprint: u64, at: Timestamp, reply: &[u8]) {
         self.replies.extend_from_slice(reply);
         self.records.push(Record {
-            key: halves(key),
+            key: split_key(key),
             fingerprint,
             at,
             reply_end: self.replies.len() as u32,
@@ -152,24 +152,24 @@ impl Chunk {
         }
     }
 
-    fn reply(&self, place: usize) -> &[u8] {
-        let start = match place.checked_sub(1) {
+    fn reply(&self, offset: usize) -> &[u8] {
+        let start = match offset.checked_sub(1) {
             Some(before) => self.records[before].reply_end,
             None => 0,
         };
-        &self.replies[start as usize..self.records[place].reply_end as usize]
+        &self.replies[start as usize..self.records[offset].reply_end as usize]
     }
 }
 
 impl Serialize for Chunk {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut list = serializer.serialize_seq(Some(self.records.len()))?;
-        for (place, record) in self.records.iter().enumerate() {
+        for (offset, record) in self.records.iter().enumerate() {
             list.serialize_element(&StoredRecord {
-                key: whole(record.key),
+                key: join_key(record.key),
                 fingerprint: record.fingerprint,
                 at: record.at,
-                reply: Bytes::new(self.reply(place)),
+                reply: Bytes::new(self.reply(offset)),
             })?;
         }
         list.end()
@@ -193,8 +193,8 @@ impl<'de> Visitor<'de> for ChunkVisitor {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Chunk, A::Error> {
         let mut chunk = Chunk::default();
-        let announced = list.size_hint().unwrap_or(0);
-        chunk.records.reserve_exact(announced.min(CHUNK_RECORDS));
+        let length_hint = list.size_hint().unwrap_or(0);
+        chunk.records.reserve_exact(length_hint.min(CHUNK_RECORDS));
         while let Some(record) = list.next_element::<StoredRecord<ByteBuf>>()? {
             if chunk.is_full() {
                 return Err(A::Error::custom("more records than a chunk holds"));
@@ -205,11 +205,11 @@ impl<'de> Visitor<'de> for ChunkVisitor {
     }
 }
 
-fn halves(key: IdempotencyKey) -> [u64; 2] {
+fn split_key(key: IdempotencyKey) -> [u64; 2] {
     [(key.0 >> 64) as u64, key.0 as u64]
 }
 
-fn whole([high, low]: [u64; 2]) -> IdempotencyKey {
+fn join_key([high, low]: [u64; 2]) -> IdempotencyKey {
     IdempotencyKey(u128::from(high) << 64 | u128::from(low))
 }
 
@@ -288,24 +288,24 @@ impl IdempotencyRecords {
     /// Looks up a command's key, and compares `fingerprint` with that of the stored record.
     #[must_use]
     pub fn look_up(&self, key: IdempotencyKey, fingerprint: u64) -> KeyLookup<'_> {
-        let key = halves(key);
+        let key = split_key(key);
         let hash = hash_of(key);
-        let is_it = |place: &RecordRef| {
-            let (chunk, place) = resolve(self.first_number, place.number);
-            self.chunks[chunk].records[place].key == key
+        let has_key = |entry: &RecordRef| {
+            let (chunk, offset) = resolve(self.first_number, entry.number);
+            self.chunks[chunk].records[offset].key == key
         };
         let Some(found) = self.tables[table_of(hash)]
-            .find(spread(hash), |place| place.hash == hash && is_it(place))
+            .find(spread(hash), |entry| entry.hash == hash && has_key(entry))
         else {
             return KeyLookup::Never;
         };
-        let (chunk, place) = resolve(self.first_number, found.number);
+        let (chunk, offset) = resolve(self.first_number, found.number);
         let chunk = &self.chunks[chunk];
-        if chunk.records[place].fingerprint != fingerprint {
+        if chunk.records[offset].fingerprint != fingerprint {
             return KeyLookup::Conflict;
         }
-        match chunk.reply(place) {
-            [] => KeyLookup::Before(self.large.get(whole(key)).unwrap_or_default()),
+        match chunk.reply(offset) {
+            [] => KeyLookup::Before(self.large.get(join_key(key)).unwrap_or_default()),
             reply => KeyLookup::Before(reply),
         }
     }
@@ -344,7 +344,7 @@ impl IdempotencyRecords {
                 replies: Vec::with_capacity(reply_bytes.min(CHUNK_RECORDS * SMALL_REPLY_BYTES_MAX)),
             }));
         }
-        self.enter(halves(key));
+        self.add_to_index(split_key(key));
         self.reply_bytes += reply.len();
         if let Some(chunk) = self.chunks.back_mut() {
             Arc::make_mut(chunk).push(key, fingerprint, at, reply);
@@ -352,11 +352,11 @@ impl IdempotencyRecords {
     }
 
     /// Adds the next record to the index.
-    fn enter(&mut self, key: [u64; 2]) {
+    fn add_to_index(&mut self, key: [u64; 2]) {
         let hash = hash_of(key);
         let number = self.first_number.wrapping_add(self.len as u64) as u32;
-        let place = RecordRef { hash, number };
-        self.tables[table_of(hash)].insert_unique(spread(hash), place, |place| spread(place.hash));
+        let entry = RecordRef { hash, number };
+        self.tables[table_of(hash)].insert_unique(spread(hash), entry, |entry| spread(entry.hash));
         self.len += 1;
     }
 
@@ -368,25 +368,25 @@ impl IdempotencyRecords {
     /// Like [`Self::expire`], and also evicts the oldest records while the replies exceed `reply_bytes_max`.
     pub(crate) fn expire_within(&mut self, now: Timestamp, reply_bytes_max: usize) {
         while let Some(chunk) = self.chunks.front() {
-            let old = chunk
+            let is_expired = chunk
                 .records
                 .last()
                 .is_some_and(|last| now.millis_since(last.at) > LIFETIME_MS);
-            let is_too_much = self.len > RECORDS_MAX || self.reply_bytes > reply_bytes_max;
-            if !(chunk.is_full() && (old || is_too_much)) {
+            let is_over_limit = self.len > RECORDS_MAX || self.reply_bytes > reply_bytes_max;
+            if !(chunk.is_full() && (is_expired || is_over_limit)) {
                 return;
             }
-            for (place, record) in chunk.records.iter().enumerate() {
+            for (offset, record) in chunk.records.iter().enumerate() {
                 let hash = hash_of(record.key);
-                let number = self.first_number.wrapping_add(place as u64) as u32;
+                let number = self.first_number.wrapping_add(offset as u64) as u32;
                 let table = &mut self.tables[table_of(hash)];
-                if let Ok(found) = table.find_entry(spread(hash), |place| place.number == number) {
+                if let Ok(found) = table.find_entry(spread(hash), |entry| entry.number == number) {
                     found.remove();
                 }
-                self.large.expire(whole(record.key));
+                self.large.expire(join_key(record.key));
                 // Release the capacity that a burst of commands left behind.
                 if table.len() < table.capacity() / 4 {
-                    table.shrink_to_fit(|place| spread(place.hash));
+                    table.shrink_to_fit(|entry| spread(entry.hash));
                 }
             }
             self.len -= chunk.records.len();
@@ -435,7 +435,7 @@ impl IdempotencyRecords {
     pub fn restore_chunk(&mut self, chunk: Chunk) {
         if self.chunks.back().is_none_or(|newest| newest.is_full()) {
             for record in &chunk.records {
-                self.enter(record.key);
+                self.add_to_index(record.key);
             }
             self.reply_bytes += chunk.replies.len();
             if !chunk.records.is_empty() {
@@ -443,9 +443,9 @@ impl IdempotencyRecords {
             }
             return;
         }
-        for (place, record) in chunk.records.iter().enumerate() {
-            let key = whole(record.key);
-            self.append(key, record.fingerprint, record.at, chunk.reply(place));
+        for (offset, record) in chunk.records.iter().enumerate() {
+            let key = join_key(record.key);
+            self.append(key, record.fingerprint, record.at, chunk.reply(offset));
         }
     }
 }
@@ -501,8 +501,8 @@ mod tests {
         assert!(records.len() < CHUNK_RECORDS);
         let fullest = records.tables.iter().map(HashTable::len).max();
         assert!(fullest.is_some_and(|most| most <= 2 * records.len() / records.tables.len() + 8));
-        let places: usize = records.tables.iter().map(HashTable::len).sum();
-        assert_eq!(places, records.len());
+        let indexed: usize = records.tables.iter().map(HashTable::len).sum();
+        assert_eq!(indexed, records.len());
     }
 
     #[test]

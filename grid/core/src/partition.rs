@@ -151,7 +151,7 @@ impl<S: Space> PartitionState<S> {
         outcomes: OutcomeSink<'_, S::Reply>,
     ) -> Result<Applied<S>, ApplyError> {
         let unencodable = |source| ApplyError::Unencodable { index, source };
-        self.step_to(index)?;
+        self.advance_to(index)?;
         self.outputs.step = Step::Other;
         let unreadable = |source| ApplyError::Unreadable { index, source };
         let (directives, bytes) = Directives::split(bytes).map_err(unreadable)?;
@@ -164,7 +164,7 @@ impl<S: Space> PartitionState<S> {
                 known: S::RULES,
             });
         }
-        let before = std::mem::replace(&mut self.feature_level, feature_level);
+        let level_before = std::mem::replace(&mut self.feature_level, feature_level);
         self.clock = self.clock.max(entry.now);
         if let Some(pumped) = entry.pumped_index {
             self.pumped_index = self.pumped_index.max(pumped.min(index));
@@ -179,7 +179,7 @@ impl<S: Space> PartitionState<S> {
         // Most commands emit one change event.
         let mut changes = Vec::with_capacity(entry.commands.len());
         let (now, partition) = (self.clock, self.partition);
-        let mut applying = EntryApplier {
+        let mut applier = EntryApplier {
             space: &mut self.space,
             idempotency: &mut self.idempotency,
             post: &mut self.post,
@@ -198,8 +198,8 @@ impl<S: Space> PartitionState<S> {
             messages_delivered: 0,
             has_budgets,
         };
-        applying.run(entry, before).map_err(unencodable)?;
-        let preparations = applying.context.preparations;
+        applier.run(entry, level_before).map_err(unencodable)?;
+        let preparations = applier.context.preparations;
         let heap_bytes = self.outputs.heap_bytes();
         self.hash = self.outputs.finish(self.hash, index, now);
         // The feed retains the batch for a while, so release unused capacity.
@@ -226,12 +226,12 @@ impl<S: Space> PartitionState<S> {
     /// # Errors
     /// [`ApplyError::OutOfOrder`].
     pub fn apply_blank(&mut self, index: u64) -> Result<(), ApplyError> {
-        self.step_to(index)?;
+        self.advance_to(index)?;
         self.hash = self.hash.chain(index, self.clock.as_millis(), &[]);
         Ok(())
     }
 
-    fn step_to(&mut self, index: u64) -> Result<(), ApplyError> {
+    fn advance_to(&mut self, index: u64) -> Result<(), ApplyError> {
         // The log of a group starts at index 0 or 1 depending on the consensus library.
         let first = self.applied_index == 0 && index <= 1;
         if !first && index != self.applied_index + 1 {

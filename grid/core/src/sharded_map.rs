@@ -13,7 +13,7 @@ use rustc_hash::FxBuildHasher;
 use crate::FixedHashMap;
 
 /// A map splits when it grows beyond this many entries. Until then it is a single table, without extra memory.
-const WHOLE_ENTRIES_MAX: usize = 2_048;
+const UNSPLIT_ENTRIES_MAX: usize = 2_048;
 const SHARDS: usize = 256;
 /// The position of the shard number in a key's hash. Tables of these sizes do not use those bits.
 const SHARD_SHIFT: u32 = 44;
@@ -45,17 +45,17 @@ impl<K: Hash + Eq, V> ShardedMap<K, V> {
     }
 
     fn split(&mut self) {
-        let whole = std::mem::take(&mut self.shards);
+        let unsplit = std::mem::take(&mut self.shards);
         self.shards
             .resize_with(SHARDS, || FixedHashMap::with_hasher(FxBuildHasher));
-        for (key, value) in whole.into_iter().flatten() {
+        for (key, value) in unsplit.into_iter().flatten() {
             let shard = self.shard_of(&key);
             self.shards[shard].insert(key, value);
         }
     }
 
     fn shard_to_grow(&mut self, key: &K) -> usize {
-        if self.shards.len() == 1 && self.len >= WHOLE_ENTRIES_MAX {
+        if self.shards.len() == 1 && self.len >= UNSPLIT_ENTRIES_MAX {
             self.split();
         }
         self.shard_of(key)

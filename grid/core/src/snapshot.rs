@@ -47,6 +47,7 @@ struct Head {
     clock: Timestamp,
     hash: StateHash,
     pumped_index: u64,
+    /// The feature level.
     rules: u16,
 }
 

@@ -90,9 +90,6 @@ pub trait Space: Default + Send + Sync + 'static {
 
     /// Appends the bytes that represent a change event in the state hash. They are never decoded, so a space may write a shorter
     /// form from some feature level on. Different events must give different bytes.
-    ///
-    /// # Errors
-    /// See [`codec::encode_into`].
     fn encode_for_hash(
         feature_level: u16,
         change: &Self::Change,

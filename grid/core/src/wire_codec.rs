@@ -15,15 +15,9 @@ pub type Prefix<'a, T> = Result<(T, &'a [u8]), CodecError>;
 /// The codec for the commands, replies, queries, answers and change events of the space `S`.
 pub trait WireCodec<S: Space>: Send + Sync {
     /// Encodes a command as the log stores it.
-    ///
-    /// # Errors
-    /// See [`codec::encode`].
     fn encode_command(&self, command: &S::Command) -> Result<Vec<u8>, CodecError>;
 
     /// Appends the bytes of [`Self::encode_command`] to `out`.
-    ///
-    /// # Errors
-    /// See [`codec::encode_into`].
     fn encode_command_into(
         &self,
         command: &S::Command,
@@ -31,33 +25,18 @@ pub trait WireCodec<S: Space>: Send + Sync {
     ) -> Result<(), CodecError>;
 
     /// Decodes a command that takes up all of `bytes`.
-    ///
-    /// # Errors
-    /// See [`codec::decode`].
     fn decode_command(&self, bytes: &[u8]) -> Result<S::Command, CodecError>;
 
     /// Encodes a query for a replica on another node.
-    ///
-    /// # Errors
-    /// See [`codec::encode`].
     fn encode_query(&self, query: &S::Query) -> Result<Vec<u8>, CodecError>;
 
     /// Decodes a command's outcome from the start of `bytes`.
-    ///
-    /// # Errors
-    /// See [`codec::decode_prefix`].
     fn decode_outcome<'a>(&self, bytes: &'a [u8]) -> Prefix<'a, Outcome<S::Reply>>;
 
     /// Decodes a query's answer from the start of `bytes`.
-    ///
-    /// # Errors
-    /// See [`codec::decode_prefix`].
     fn decode_answer<'a>(&self, bytes: &'a [u8]) -> Prefix<'a, S::Answer>;
 
     /// Decodes a list of change batches from the start of `bytes`.
-    ///
-    /// # Errors
-    /// See [`codec::decode_prefix`].
     fn decode_batches<'a>(&self, bytes: &'a [u8]) -> Prefix<'a, Vec<ChangeBatch<S::Change>>>;
 }
 

@@ -92,12 +92,12 @@ fn a_replicas_encoded_outcomes_equal_the_typed_ones() {
     let applied = grid_core::erased::Partition::apply(&mut partition(), 1, &bytes);
     let mut encoded = applied.expect("applied").outcomes;
     assert_eq!((encoded.count(), typed.len()), (4, 4));
-    for (place, outcome) in typed.iter().enumerate() {
+    for (position, outcome) in typed.iter().enumerate() {
         let mut sent = Vec::new();
-        encoded.encode(place, &mut sent).expect("plain");
+        encoded.encode(position, &mut sent).expect("plain");
         assert_eq!(sent, codec::encode(outcome).expect("plain"));
-        assert!(!encoded.is_deferred(place));
-        assert_eq!(encoded.take(place).downcast_ref(), Some(outcome));
+        assert!(!encoded.is_deferred(position));
+        assert_eq!(encoded.take(position).downcast_ref(), Some(outcome));
     }
 }
 
@@ -239,10 +239,10 @@ fn a_restored_snapshot_continues_like_the_original() {
         state.view().digest().expect("encodable")
     );
     let next = entry(4000, &[(5, 0, "5"), (9999, 0, "new")]);
-    let (mine, theirs) = (state.apply(3001, &next), copy.apply(3001, &next));
+    let (from_original, from_copy) = (state.apply(3001, &next), copy.apply(3001, &next));
     assert_eq!(
-        mine.expect("applied").outcomes,
-        theirs.expect("applied").outcomes
+        from_original.expect("applied").outcomes,
+        from_copy.expect("applied").outcomes
     );
     assert_eq!(copy.hash(), state.hash());
 }

@@ -153,8 +153,8 @@ impl Item {
     ///
     /// # Errors
     /// A message that names the needed roles.
-    pub fn admit(&self, held: Roles) -> Result<(), String> {
-        if self.roles.iter().any(|role| held.has(*role)) {
+    pub fn admit(&self, caller_roles: Roles) -> Result<(), String> {
+        if self.roles.iter().any(|role| caller_roles.has(*role)) {
             return Ok(());
         }
         let needed: Vec<_> = self.roles.iter().map(|role| role.name()).collect();
@@ -197,7 +197,7 @@ impl EntityType {
             items.find(|(_, item)| is_kind(item) && (item.name == name || kind == Kind::Watch));
         found.ok_or_else(|| {
             let known = self.items.iter().filter(|item| is_kind(item));
-            let known = listed(known.map(|item| item.name.as_str()));
+            let known = quoted_list(known.map(|item| item.name.as_str()));
             match kind {
                 Kind::Watch => format!("`{}` has no watch handler", self.name),
                 _ => format!(
@@ -240,7 +240,7 @@ impl Interface {
     pub fn entity(&self, name: &str) -> Result<(usize, &EntityType), String> {
         let mut all = self.entities.iter().enumerate();
         all.find(|(_, entity)| entity.name == name).ok_or_else(|| {
-            let known = listed(self.entities.iter().map(|entity| entity.name.as_str()));
+            let known = quoted_list(self.entities.iter().map(|entity| entity.name.as_str()));
             format!(
                 "`{}` has no entity type `{name}`; it has {known}",
                 self.name
@@ -257,7 +257,7 @@ impl Interface {
     }
 }
 
-fn listed<'a>(names: impl Iterator<Item = &'a str>) -> String {
+fn quoted_list<'a>(names: impl Iterator<Item = &'a str>) -> String {
     let names: Vec<_> = names.map(|name| format!("`{name}`")).collect();
     match names.is_empty() {
         true => "none".to_owned(),

@@ -114,7 +114,7 @@ impl<'a> Scanner<'a> {
     }
 
     /// Copies `token` if it comes next.
-    fn copy(&mut self, token: &str) -> bool {
+    fn copy_token(&mut self, token: &str) -> bool {
         self.peek();
         let rest = self.rest.strip_prefix(token);
         if let Some(rest) = rest {
@@ -125,7 +125,7 @@ impl<'a> Scanner<'a> {
     }
 
     fn expect(&mut self, token: &str) -> Scanned {
-        self.copy(token).then_some(()).ok_or(INVALID)
+        self.copy_token(token).then_some(()).ok_or(INVALID)
     }
 
     fn value(&mut self, depth: usize) -> Scanned {
@@ -150,12 +150,12 @@ impl<'a> Scanner<'a> {
         mut element: impl FnMut(&mut Self) -> Scanned,
     ) -> Scanned {
         self.expect(open)?;
-        if self.copy(close) {
+        if self.copy_token(close) {
             return Ok(());
         }
         loop {
             element(self)?;
-            if !self.copy(",") {
+            if !self.copy_token(",") {
                 return self.expect(close);
             }
         }

@@ -60,7 +60,7 @@ pub const LOG_LINES_MAX: usize = 200;
 
 /// The timers and messages that one call may cause, directly or through each other, without a pause.
 pub const CHAIN_MAX: u32 = 4_096;
-/// Before containment, only a timer that is set at least this far ahead starts a new chain, in ms.
+/// Below `LEVEL_CONTAINMENT`, only a timer that is set at least this far ahead starts a new chain, in ms.
 pub const CHAIN_PAUSE_MS: u64 = 1_000;
 /// A unit's messages in flight from one partition to one range of slots. Commands and timers may use half of them.
 pub const OPEN_MESSAGES_MAX: u32 = 512;
@@ -70,9 +70,9 @@ pub const OPEN_WEBHOOKS_MAX: u32 = 512;
 pub const UNIT_WEBHOOKS_MAX: u32 = 8_192;
 /// The failed and waiting messages of one entity, or a partition's failed webhooks of one name. Further ones block their senders.
 pub const RECEIVER_BACKLOG_MAX: u32 = 1_024;
-/// The same limit for all of a unit's receivers in one partition.
+/// The size of all failed and waiting messages and webhooks of a unit in one partition.
 pub const BACKLOG_BYTES_MAX: u64 = 32 << 20;
-/// Its value while memory is full.
+/// Replaces [`BACKLOG_BYTES_MAX`] while memory is full.
 pub const BACKLOG_BYTES_MAX_WHEN_FULL: u64 = 1 << 20;
 /// A unit's messages from one partition that exceed these limits. At this number it sends no more from there.
 pub const BLOCKING_MESSAGES_MAX: u32 = 8_192;

@@ -113,17 +113,21 @@ impl EntityManifest {
         EntityType {
             name: self.name.clone(),
             state_version: self.state_version,
-            items: self.items.iter().map(|one| one.item.clone()).collect(),
+            items: self
+                .items
+                .iter()
+                .map(|declared| declared.item.clone())
+                .collect(),
         }
     }
 
     /// The SQL views of the state and of each collection: the view's name, the collection's name, and the schema of a row.
     pub fn views(&self) -> impl Iterator<Item = (String, Option<&str>, &Value)> {
         let items = self.items.iter();
-        let collections = items.filter(|one| one.item.kind == Kind::Collection);
-        let collections = collections.map(|one| {
-            let name = one.item.name.as_str();
-            (format!("{}_{name}", self.name), Some(name), &one.data)
+        let collections = items.filter(|declared| declared.item.kind == Kind::Collection);
+        let collections = collections.map(|declared| {
+            let name = declared.item.name.as_str();
+            (format!("{}_{name}", self.name), Some(name), &declared.data)
         });
         std::iter::once((self.name.clone(), None, &self.state)).chain(collections)
     }
@@ -133,10 +137,11 @@ impl EntityManifest {
             return Err(format!("it has more than {ITEMS_MAX} items"));
         }
         let mut seen = BTreeSet::new();
-        for one in &self.items {
-            let Item { kind, name, .. } = &one.item;
+        for declared in &self.items {
+            let Item { kind, name, .. } = &declared.item;
             check_name(name)?;
-            one.check()
+            declared
+                .check()
                 .map_err(|error| format!("{} `{name}` {error}", kind.name()))?;
             let group = if kind.has_callers() {
                 "handler"
@@ -145,10 +150,10 @@ impl EntityManifest {
             };
             let mut identities = vec![format!("{group} `{name}`")];
             identities.extend((*kind == Kind::Watch).then(|| "watch handler".to_owned()));
-            let versions = one.item.versions;
+            let versions = declared.item.versions;
             identities.extend(versions.map(|(from, to)| format!("migration from {from} to {to}")));
-            if let Some(twice) = identities.into_iter().find(|id| !seen.insert(id.clone())) {
-                return Err(format!("it has more than one {twice}"));
+            if let Some(duplicate) = identities.into_iter().find(|id| !seen.insert(id.clone())) {
+                return Err(format!("it has more than one {duplicate}"));
             }
         }
         Ok(())

@@ -473,7 +473,7 @@ pub enum Change {
     Event(Event),
     /// This partition has changed a unit's active version.
     Activated(Activation),
-    /// All partitions have. Only the coordinator emits this.
+    /// All partitions have activated the change. Only the coordinator emits this.
     Deployed(Deployment),
 }
 

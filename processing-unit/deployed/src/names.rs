@@ -24,12 +24,12 @@ pub fn check_name(name: &str) -> Result<(), String> {
     }
     Err(format!(
         "{:?} is not a valid name: use up to {NAME_BYTES_MAX} lower-case letters, digits and underscores, starting with a letter",
-        cut(name, 2 * NAME_BYTES_MAX)
+        truncate(name, 2 * NAME_BYTES_MAX)
     ))
 }
 
 /// The longest prefix of at most `bytes_max` bytes.
-pub(crate) fn cut(text: &str, bytes_max: usize) -> &str {
+pub(crate) fn truncate(text: &str, bytes_max: usize) -> &str {
     &text[..text.floor_char_boundary(bytes_max)]
 }
 
@@ -74,9 +74,6 @@ impl Address {
     }
 
     /// Parses `unit/type/id`.
-    ///
-    /// # Errors
-    /// See [`Self::new`].
     pub fn parse(text: &str) -> Result<Self, String> {
         match text.splitn(3, '/').collect::<Vec<_>>()[..] {
             [unit, entity, id] => Self::new(unit, entity, id),

@@ -78,12 +78,12 @@ impl<K: DeadlineKey> Deadlines<K> {
     /// Suspending scans the whole index.
     pub fn set_suspended(&mut self, entity: Uuid, is_suspended: bool) {
         if is_suspended {
-            let own = self
+            let deadlines = self
                 .active
                 .extract_if(.., |(_, key)| key.entity() == entity);
-            self.suspended.entry(entity).or_default().extend(own);
-        } else if let Some(own) = self.suspended.remove(&entity) {
-            self.active.extend(own);
+            self.suspended.entry(entity).or_default().extend(deadlines);
+        } else if let Some(deadlines) = self.suspended.remove(&entity) {
+            self.active.extend(deadlines);
         }
     }
 
@@ -108,7 +108,7 @@ impl<K: DeadlineKey> Deadlines<K> {
     }
 }
 
-/// Ignores suspensions, so that an index equals its recount.
+/// Ignores suspensions, so that an index equals one that is rebuilt from the state.
 impl<K: DeadlineKey> PartialEq for Deadlines<K> {
     fn eq(&self, other: &Self) -> bool {
         match self.suspended.is_empty() && other.suspended.is_empty() {

@@ -13,8 +13,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::msgpack;
 
 /// Room for most values, in bytes, so that their buffer need not grow.
-const USUAL_BYTES: usize = 384;
-/// The same for messages and outbox jobs, which stay in memory.
+const INITIAL_CAPACITY_BYTES: usize = 384;
+/// A smaller initial capacity for messages and outbox jobs, which stay in memory.
 const MESSAGE_BYTES: usize = 128;
 
 /// A value that is stored with its field names. In JSON it is the value alone.
@@ -26,7 +26,7 @@ impl<T: Serialize> Serialize for Named<T> {
         if serializer.is_human_readable() {
             return self.0.serialize(serializer);
         }
-        let mut bytes = Vec::with_capacity(USUAL_BYTES);
+        let mut bytes = Vec::with_capacity(INITIAL_CAPACITY_BYTES);
         write_named(&mut Appending(&mut bytes), &self.0).map_err(S::Error::custom)?;
         serializer.serialize_bytes(&bytes)
     }
@@ -61,8 +61,8 @@ macro_rules! text_in_json {
                     return <$Stored>::deserialize(deserializer).map(Self);
                 }
                 let text = std::borrow::Cow::<str>::deserialize(deserializer)?;
-                let seen = serde::de::Unexpected::Str(&text);
-                $read(&text).ok_or_else(|| serde::de::Error::invalid_value(seen, &$expected))
+                let unexpected = serde::de::Unexpected::Str(&text);
+                $read(&text).ok_or_else(|| serde::de::Error::invalid_value(unexpected, &$expected))
             }
         }
 
@@ -84,15 +84,12 @@ macro_rules! text_in_json {
 
 pub use text_in_json;
 
-/// Whether a field can be left out.
+/// For `#[serde(skip_serializing_if)]`.
 pub fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
 /// Encodes a value as MessagePack.
-///
-/// # Errors
-/// When it cannot be encoded, a bug of its type.
 pub fn to_bytes<T: Serialize>(value: &T) -> Result<Vec<u8>, CodecError> {
     let mut bytes = Vec::with_capacity(MESSAGE_BYTES);
     let written = write_named(&mut Appending(&mut bytes), value);
@@ -101,9 +98,6 @@ pub fn to_bytes<T: Serialize>(value: &T) -> Result<Vec<u8>, CodecError> {
 }
 
 /// Decodes a MessagePack value that takes up all of `bytes`.
-///
-/// # Errors
-/// [`CodecError::Decode`].
 pub fn from_bytes<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
     msgpack::decode(bytes).map_err(|error| CodecError::Decode(error.to_string()))
 }
@@ -145,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_field_that_came_later_is_unknown_to_old_builds_and_old_values_are_known_to_new_ones() {
+    fn old_builds_reject_new_fields_and_new_builds_read_old_values() {
         let old = codec::encode(&Named(Old { number: 7 })).expect("plain");
         let note = None;
         assert_eq!(

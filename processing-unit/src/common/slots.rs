@@ -18,18 +18,12 @@ use crate::common::weight::weigh;
 /// A domain's state in one slot. Its entities are shared with views until they are written.
 pub trait SlotState: Clone + Default + Debug + Send + Sync + 'static {
     /// Appends the encoding.
-    ///
-    /// # Errors
-    /// When a value cannot be encoded, a bug of the types.
     fn encode(&self, out: &mut Vec<u8>) -> Result<(), CodecError>;
 
     /// Decodes the output of [`Self::encode`], and returns the remaining bytes.
-    ///
-    /// # Errors
-    /// When the bytes are not such a state.
     fn decode(bytes: &[u8]) -> Result<(Self, &[u8]), CodecError>;
 
-    /// Whether it is as if the domain had never been in the slot, though it was.
+    /// Whether the state has become empty again, so that snapshots omit it.
     fn is_unused(&self) -> bool {
         false
     }
@@ -72,13 +66,10 @@ pub trait SlotsView: Debug + Send + Sync {
     /// The slots in which the domain has state, ascending.
     fn slots(&self) -> Vec<Slot>;
 
-    /// Whether a slot is one of them.
+    /// Whether the domain has state in the slot.
     fn has(&self, slot: Slot) -> bool;
 
-    /// Appends one slot's state; one without anything has an encoding too.
-    ///
-    /// # Errors
-    /// When a value cannot be encoded, a bug of the types.
+    /// Appends one slot's state, or the default state if the slot is empty.
     fn encode_slot(&self, slot: Slot, out: &mut Vec<u8>) -> Result<(), CodecError>;
 }
 
@@ -101,9 +92,6 @@ impl<T: SlotState> SlotsView for SlotMap<T> {
 }
 
 /// Decodes one slot's state at the start of `bytes`, and returns the remaining bytes.
-///
-/// # Errors
-/// When the bytes are not such a state.
 pub fn restore_slot<'a, T: SlotState>(
     slots: &mut SlotMap<T>,
     slot: Slot,
@@ -114,7 +102,7 @@ pub fn restore_slot<'a, T: SlotState>(
     Ok(rest)
 }
 
-/// The logical size of an entity that is small enough to be weighed whole; 0 if there is none.
+/// An entity's logical size, or 0 if it does not exist. Traverses the entity, so use it only for small ones.
 pub fn bytes_in<K: Ord, V: Serialize>(entities: Option<&Entities<K, Named<V>>>, id: &K) -> u64 {
     let entity = entities.and_then(|entities| entities.get(id));
     entity.map_or(0, |entity| weigh(&entity.0))
@@ -137,7 +125,7 @@ pub fn remove_and_free<K: Ord, V>(map: &mut BTreeMap<K, V>, key: &K) -> Option<V
     removed
 }
 
-/// Forgets an entity. A slot that is left empty is as one that never had any, also in a snapshot.
+/// Removes an entity. A slot that becomes empty is cleared, so that snapshots omit it.
 pub fn take_entity<K: Clone + Ord, V>(slots: &mut SlotMap<Entities<K, V>>, slot: Slot, id: &K) {
     let entities = slots.get_mut(slot);
     entities.remove(id);
@@ -146,10 +134,7 @@ pub fn take_entity<K: Clone + Ord, V>(slots: &mut SlotMap<Entities<K, V>>, slot:
     }
 }
 
-/// Appends entities by their ids.
-///
-/// # Errors
-/// When a value cannot be encoded, a bug of the types.
+/// Appends each entity with its ID, without a count.
 pub fn encode_entities<K: Serialize, V: Serialize>(
     entities: &Entities<K, V>,
     out: &mut Vec<u8>,
@@ -161,9 +146,6 @@ pub fn encode_entities<K: Serialize, V: Serialize>(
 }
 
 /// Decodes `count` entities at the start of `bytes`, and returns them with the remaining bytes.
-///
-/// # Errors
-/// The bytes do not hold `count` entities.
 pub fn decode_entities<K, V>(
     count: u64,
     bytes: &[u8],

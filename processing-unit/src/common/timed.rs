@@ -1,4 +1,4 @@
-//! Entities that each have at most one deadline, and go when nothing is left of them.
+//! A store of values that each belong to an entity and have at most one deadline.
 
 use std::fmt::Debug;
 use std::ops::RangeInclusive;
@@ -15,12 +15,12 @@ use crate::common::slots::{Entities, SlotsView, remove_and_free, restore_slot};
 use crate::common::weight::weigh;
 use crate::domain::Domain;
 
-/// The entity in whose slot something lies, and which one of its own it is.
+/// The owning entity, which determines the slot, and the value's ID within that entity.
 pub type Key = (Uuid, Uuid);
 
 /// A value of [`Timed`], which may have a deadline.
 pub trait Due: Clone + Debug + Serialize + DeserializeOwned + Send + Sync + 'static {
-    /// When it next needs a turn.
+    /// The next deadline.
     fn due(&self) -> Option<Timestamp>;
 }
 
@@ -42,7 +42,7 @@ impl<T: Due> Default for Timed<T> {
     }
 }
 
-fn all_of(entity: Uuid) -> RangeInclusive<Key> {
+fn key_range(entity: Uuid) -> RangeInclusive<Key> {
     (entity, Uuid::nil())..=(entity, Uuid::max())
 }
 
@@ -52,10 +52,10 @@ impl<T: Due> Timed<T> {
         slot.get(&key).map(|stored| &stored.0)
     }
 
-    /// All of an entity.
+    /// An entity's values, in key order.
     pub fn of(&self, entity: Uuid) -> impl DoubleEndedIterator<Item = (Key, &T)> {
         let slot = self.slots.get(Slot::of(entity)).into_iter();
-        let all = slot.flat_map(move |slot| slot.range(all_of(entity)));
+        let all = slot.flat_map(move |slot| slot.range(key_range(entity)));
         all.map(|(key, stored)| (*key, &stored.0))
     }
 
@@ -66,13 +66,11 @@ impl<T: Due> Timed<T> {
         all.map(|(key, _)| *key).take(limit).collect()
     }
 
-    /// All of a slot.
     pub fn in_slot(&self, slot: Slot) -> impl Iterator<Item = &T> {
         let all = self.slots.get(slot).into_iter().flatten();
         all.map(|(_, stored)| &stored.0)
     }
 
-    /// All of the partition.
     pub fn all(&self) -> impl Iterator<Item = &T> {
         self.slots
             .iter()
@@ -141,7 +139,7 @@ impl<T: Due> Domain for Timed<T> {
     }
 }
 
-/// Makes a space a domain whose state is the [`Timed`] in one field.
+/// Implements `Domain` for a type whose state is the [`Timed`] in one field.
 #[macro_export]
 macro_rules! timed_domain {
     ($Space:ident.$field:ident) => {

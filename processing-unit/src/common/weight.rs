@@ -14,10 +14,10 @@ use serde::ser::{self, Serializer};
 const WORD_BYTES: u64 = 4;
 
 pub fn weigh<T: Serialize + ?Sized>(value: &T) -> u64 {
-    let mut scale = Scale(0);
-    // The scale never fails. A value that fails by itself cannot be stored either, and keeps its weight so far.
-    let _ = value.serialize(&mut scale);
-    scale.0
+    let mut counter = SizeCounter(0);
+    // The counter never fails. A value that fails by itself cannot be stored either, and keeps its weight so far.
+    let _ = value.serialize(&mut counter);
+    counter.0
 }
 
 /// The weight of `count` elements of a fixed weight.
@@ -25,11 +25,11 @@ pub const fn times(count: usize, bytes_each: u64) -> u64 {
     count as u64 * bytes_each
 }
 
-struct Scale(u64);
+struct SizeCounter(u64);
 
-impl Scale {
+impl SizeCounter {
     #[inline]
-    fn word(&mut self) -> &mut Self {
+    fn add_word(&mut self) -> &mut Self {
         self.0 += WORD_BYTES;
         self
     }
@@ -39,22 +39,22 @@ macro_rules! scalars {
     ($($serialize:ident($($Argument:ty),*);)*) => {$(
         #[inline]
         fn $serialize(self, $(_: $Argument),*) -> fmt::Result {
-            self.word();
+            self.add_word();
             Ok(())
         }
     )*};
 }
 
-macro_rules! openings {
+macro_rules! container_starts {
     ($($serialize:ident($($Argument:ty),*);)*) => {$(
         #[inline]
         fn $serialize(self, $(_: $Argument),*) -> Result<Self, fmt::Error> {
-            Ok(self.word())
+            Ok(self.add_word())
         }
     )*};
 }
 
-impl Serializer for &mut Scale {
+impl Serializer for &mut SizeCounter {
     type Ok = ();
     type Error = fmt::Error;
     type SerializeSeq = Self;
@@ -73,7 +73,7 @@ impl Serializer for &mut Scale {
         serialize_unit_variant(&'static str, u32, &'static str);
     }
 
-    openings! {
+    container_starts! {
         serialize_seq(Option<usize>); serialize_map(Option<usize>); serialize_tuple(usize);
         serialize_struct(&'static str, usize); serialize_tuple_struct(&'static str, usize);
         serialize_tuple_variant(&'static str, u32, &'static str, usize);
@@ -91,7 +91,7 @@ impl Serializer for &mut Scale {
 
     #[inline]
     fn serialize_bytes(self, bytes: &[u8]) -> fmt::Result {
-        self.word().0 += bytes.len() as u64;
+        self.add_word().0 += bytes.len() as u64;
         Ok(())
     }
 
@@ -114,13 +114,13 @@ impl Serializer for &mut Scale {
         _: &'static str,
         value: &T,
     ) -> fmt::Result {
-        value.serialize(self.word())
+        value.serialize(self.add_word())
     }
 }
 
 macro_rules! containers {
     ($($Container:ident { $($serialize:ident($($Name:ty)?);)* })*) => {$(
-        impl ser::$Container for &mut Scale {
+        impl ser::$Container for &mut SizeCounter {
             type Ok = ();
             type Error = fmt::Error;
 

@@ -76,13 +76,8 @@ pub(crate) struct Same {
 }
 
 impl Run {
-    /// The seed given with `--seed`.
-    pub(crate) fn only_seed(&self) -> Option<u64> {
-        self.seed
-    }
-
     /// The flags that, besides the seed, are needed to reproduce a run.
-    pub(crate) fn changes(&self) -> Vec<String> {
+    pub(crate) fn repeat_flags(&self) -> Vec<String> {
         let bug = self.bug.iter().map(|bug| format!("--bug={bug}"));
         let partitions = self.partitions.iter();
         let partitions = partitions.map(|count| format!("--partitions={count}"));

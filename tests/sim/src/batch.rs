@@ -15,10 +15,10 @@ use crate::report;
 /// A seed normally takes a second or two. One that takes this long is stuck, and is killed.
 const SEED_TIME_MAX: Duration = Duration::from_secs(240);
 /// The interval at which a seed's process is polled for its exit.
-const CHILD_PERIOD: Duration = Duration::from_millis(30);
+const CHILD_POLL_INTERVAL: Duration = Duration::from_millis(30);
 
 /// Runs one seed in this process.
-pub(crate) fn run_here(arguments: &Run, seed: u64) -> io::Result<bool> {
+pub(crate) fn run_in_process(arguments: &Run, seed: u64) -> io::Result<bool> {
     if arguments.log {
         tracing_subscriber::fmt()
             .with_env_filter(tracing_subscriber::EnvFilter::from_default_env())
@@ -48,7 +48,7 @@ pub(crate) fn run_here(arguments: &Run, seed: u64) -> io::Result<bool> {
     if let Some(path) = &arguments.trace {
         std::fs::write(path, simulation::trace_to_memory().join("\n"))?;
     }
-    report::outcome(&outcome, &plan, &arguments.changes(), arguments.json);
+    report::outcome(&outcome, &plan, &arguments.repeat_flags(), arguments.json);
     Ok(matches!(outcome, Outcome::Passed(_)))
 }
 
@@ -80,7 +80,7 @@ fn plant(_bug: &str) -> io::Result<()> {
     ))
 }
 
-fn child(seed: u64, arguments: &[&str]) -> io::Result<Output> {
+fn run_child(seed: u64, arguments: &[&str]) -> io::Result<Output> {
     let mut running = Command::new(std::env::current_exe()?)
         .args(["run", "--seed", &seed.to_string()])
         .args(arguments)
@@ -94,7 +94,7 @@ fn child(seed: u64, arguments: &[&str]) -> io::Result<Output> {
             running.kill()?;
             break;
         }
-        std::thread::sleep(CHILD_PERIOD);
+        std::thread::sleep(CHILD_POLL_INTERVAL);
     }
     running.wait_with_output()
 }
@@ -129,21 +129,21 @@ pub(crate) fn run_many(arguments: &Run) -> io::Result<bool> {
     if seeds.is_empty() {
         return Err(io::Error::other("pass --seed N, --seeds A..B or --fresh N"));
     }
-    report::fresh(fresh_of(arguments, &seeds), &arguments.changes());
+    report::fresh(fresh_of(arguments, &seeds), &arguments.repeat_flags());
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let started = Instant::now();
     let limit = arguments
         .minutes
         .map(|minutes| Duration::from_secs_f64(minutes.max(0.0) * 60.0));
     let tally = Mutex::new(Tally::default());
-    let changes = arguments.changes();
+    let repeat_flags = arguments.repeat_flags();
     let worker = || {
         while let Some(seed) = {
             let mut tally = lock(&tally);
             let in_time = limit.is_none_or(|limit| started.elapsed() < limit);
             let stops = arguments.first_failure && !tally.failed.is_empty();
-            let goes_on = in_time && !stops;
-            let seed = seeds.get(tally.next).copied().filter(|_| goes_on);
+            let should_continue = in_time && !stops;
+            let seed = seeds.get(tally.next).copied().filter(|_| should_continue);
             tally.next += usize::from(seed.is_some());
             seed
         } {
@@ -151,10 +151,10 @@ pub(crate) fn run_many(arguments: &Run) -> io::Result<bool> {
             if arguments.json {
                 forwarded.push("--json");
             }
-            forwarded.extend(changes.iter().map(String::as_str));
-            let ended = child(seed, &forwarded);
+            forwarded.extend(repeat_flags.iter().map(String::as_str));
+            let result = run_child(seed, &forwarded);
             let mut tally = lock(&tally);
-            match ended {
+            match result {
                 Ok(output) => match output.status.code() {
                     Some(0) => tally.passed += 1,
                     Some(1) if !output.stdout.is_empty() => {
@@ -162,9 +162,9 @@ pub(crate) fn run_many(arguments: &Run) -> io::Result<bool> {
                         tally.failed.push(seed);
                     }
                     _ => {
-                        let how = String::from_utf8_lossy(&output.stderr);
-                        let how = format!("{}, {how}", output.status);
-                        report::died(seed, &how, &arguments.changes());
+                        let cause = String::from_utf8_lossy(&output.stderr);
+                        let cause = format!("{}, {cause}", output.status);
+                        report::died(seed, &cause, &arguments.repeat_flags());
                         tally.failed.push(seed);
                     }
                 },
@@ -184,11 +184,11 @@ pub(crate) fn run_many(arguments: &Run) -> io::Result<bool> {
     if let Some(error) = tally.error {
         return Err(error);
     }
-    let left_out = seeds.len() - tally.next;
+    let not_started = seeds.len() - tally.next;
     report::total(
         tally.passed,
         &tally.failed,
-        left_out,
+        not_started,
         started.elapsed().as_secs_f64(),
     );
     Ok(tally.failed.is_empty())
@@ -204,7 +204,7 @@ fn lock(tally: &Mutex<Tally>) -> std::sync::MutexGuard<'_, Tally> {
 pub(crate) fn run_twice(arguments: &Same) -> io::Result<bool> {
     let mut traces = Vec::new();
     for _ in 0..2 {
-        let output = child(arguments.seed, &["--json"])?;
+        let output = run_child(arguments.seed, &["--json"])?;
         let line: serde_json::Value = serde_json::from_slice(&output.stdout)?;
         let trace = line["trace"].as_str().unwrap_or_default();
         let trace = u64::from_str_radix(trace, 16);

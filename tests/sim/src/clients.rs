@@ -17,7 +17,7 @@ use crate::history::History;
 use crate::invariants::{RunEvent, Violation};
 use crate::plan::Plan;
 use crate::random::Random;
-use crate::requests::{Operation, Request, Response, Ticket};
+use crate::requests::{Operation, Request, RequestId, Response};
 
 mod halls;
 mod live;
@@ -26,7 +26,7 @@ pub(crate) mod parking;
 mod shows;
 
 use market::Market;
-pub use market::Reached;
+pub use market::OutcomeCounts;
 use parking::Parking;
 use shows::{HeldSeats, OwedRefund, Shows};
 
@@ -41,7 +41,7 @@ const GIVE_UP_PERCENT: u64 = 15;
 /// The chance that a command is sent again although it has received a reply.
 const REPEAT_PERCENT: u64 = 10;
 /// In a run with duplicates, the chance that a command is also sent to a second node.
-const ECHO_PERCENT: u64 = 25;
+const DUPLICATE_PERCENT: u64 = 25;
 
 /// The result of checking a run event against the invariants.
 pub(crate) type Checked = Result<(), Violation>;
@@ -54,7 +54,7 @@ struct Job {
     /// The highest log index acknowledged to any client before the first attempt.
     floor: u64,
     /// Whether every attempt so far was definitely not executed.
-    is_certain: bool,
+    is_not_executed: bool,
     /// Retry until it succeeds; never give up.
     must_succeed: bool,
     is_repeat: bool,
@@ -86,7 +86,7 @@ enum State {
 }
 
 /// An event's first refund in the reference state that has failed, or was then paid by other means.
-fn owed(history: &History, layout: SlotLayout, event_id: EventId) -> Option<OwedRefund> {
+fn owed_refund(history: &History, layout: SlotLayout, event_id: EventId) -> Option<OwedRefund> {
     let log = history.get(layout.partition_of(event_id.0))?;
     let orders = &log.state().space().domains().orders;
     let mut orders = orders.in_slot(Slot::of(event_id.0));
@@ -115,7 +115,7 @@ pub(crate) struct Counts {
     pub(crate) commands: u64,
     pub(crate) queries: u64,
     pub(crate) unknown: u64,
-    pub(crate) reached: Reached,
+    pub(crate) reached: OutcomeCounts,
 }
 
 pub(crate) struct Clients {
@@ -124,15 +124,15 @@ pub(crate) struct Clients {
     market: Option<Market>,
     parking: Option<Parking>,
     clients: Vec<Client>,
-    waiting: BTreeMap<Ticket, usize>,
+    waiting: BTreeMap<RequestId, usize>,
     /// Duplicate requests sent to a second node. No client waits for their replies, but the replies are still checked.
-    echoes: BTreeMap<Ticket, Job>,
+    duplicates: BTreeMap<RequestId, Job>,
     /// The chance that a command is sent to two nodes.
-    echo_percent: u64,
+    duplicate_percent: u64,
     /// Abandoned commands, whose outcome is unknown.
-    given_up: Vec<Job>,
-    to_create: Vec<Job>,
-    next_ticket: Ticket,
+    abandoned: Vec<Job>,
+    queued_jobs: Vec<Job>,
+    next_request_id: RequestId,
     next_key: u128,
     layout: SlotLayout,
     is_closing: bool,
@@ -156,15 +156,15 @@ impl Clients {
             random,
             clients: (0..plan.clients as u128).map(client).collect(),
             waiting: BTreeMap::new(),
-            echoes: BTreeMap::new(),
-            echo_percent: if plan.faults.duplicates {
-                ECHO_PERCENT
+            duplicates: BTreeMap::new(),
+            duplicate_percent: if plan.faults.duplicates {
+                DUPLICATE_PERCENT
             } else {
                 0
             },
-            given_up: Vec::new(),
-            to_create: Vec::new(),
-            next_ticket: 1,
+            abandoned: Vec::new(),
+            queued_jobs: Vec::new(),
+            next_request_id: 1,
             next_key: 1,
             layout,
             is_closing: false,
@@ -177,7 +177,7 @@ impl Clients {
             let partition = layout.partition_of(key);
             let mut job = clients.command(partition, command, 0);
             job.must_succeed = true;
-            clients.to_create.push(job);
+            clients.queued_jobs.push(job);
         }
         clients
     }
@@ -185,32 +185,32 @@ impl Clients {
     /// Stops the random workload. From now on, commands with an unknown outcome are retried until they get a reply.
     pub(crate) fn close(&mut self) {
         self.is_closing = true;
-        for (partition, event) in self.shows.final_commands(self.layout) {
-            let job = self.command(partition, event, 0);
-            self.to_create.push(job);
+        for (partition, command) in self.shows.final_commands(self.layout) {
+            let job = self.command(partition, command, 0);
+            self.queued_jobs.push(job);
         }
     }
 
     /// Resumes every entity that has suspended work. Returns whether there is one.
     pub(crate) fn resume_all(&mut self, history: &History) -> bool {
-        let queued = self.to_create.len();
+        let queued = self.queued_jobs.len();
         for (partition, log) in history.logs() {
             let suspensions = &log.state().space().domains().suspensions;
             let items = suspensions.query(&suspension::Query {}).items;
             for entity in BTreeSet::from_iter(items.iter().map(|item| item.entity)) {
                 let resume = suspension::Command::Resume { entity };
-                let command = shows::issued(Actor::new(shows::HOST, true), resume.into());
+                let command = shows::domain_command(Actor::new(shows::HOST, true), resume.into());
                 let job = self.command(*partition, command, log.acknowledged);
-                self.to_create.push(job);
+                self.queued_jobs.push(job);
             }
         }
-        self.to_create.len() > queued
+        self.queued_jobs.len() > queued
     }
 
     /// Whether the outcome of every command is known.
     pub(crate) fn is_settled(&self) -> bool {
         let idle = |client: &Client| matches!(client.state, State::Idle { .. });
-        self.clients.iter().all(idle) && self.given_up.is_empty() && self.to_create.is_empty()
+        self.clients.iter().all(idle) && self.abandoned.is_empty() && self.queued_jobs.is_empty()
     }
 
     /// Describes the deployed unit's unfinished work, if the run has a unit.
@@ -230,7 +230,7 @@ impl Clients {
                 command,
             }),
             floor,
-            is_certain: true,
+            is_not_executed: true,
             must_succeed: false,
             is_repeat: false,
         }
@@ -254,17 +254,17 @@ impl Clients {
             let Some(mut job) = job else {
                 continue;
             };
-            self.echo(cluster, &mut job);
-            let ticket = self.next_ticket;
+            self.send_duplicate(cluster, &mut job);
+            let request_id = self.next_request_id;
             let request = Request {
-                ticket,
+                request_id,
                 partition: job.partition,
                 operation: job.operation.clone(),
             };
             let node = self.random.pick(&cluster.node_ids()).copied();
             if node.is_some_and(|node| cluster.submit(node, request)) {
-                self.next_ticket += 1;
-                self.waiting.insert(ticket, number);
+                self.next_request_id += 1;
+                self.waiting.insert(request_id, number);
                 self.clients[number].state = State::Waiting(job);
             } else {
                 // The node is down, as if it had refused the connection.
@@ -275,23 +275,23 @@ impl Clients {
     }
 
     /// Sometimes sends a duplicate of a command to a random node, without waiting for its reply.
-    fn echo(&mut self, cluster: &mut Cluster<'_>, job: &mut Job) {
-        if job.key().is_none() || !self.random.chance(self.echo_percent) {
+    fn send_duplicate(&mut self, cluster: &mut Cluster<'_>, job: &mut Job) {
+        if job.key().is_none() || !self.random.chance(self.duplicate_percent) {
             return;
         }
         let Some(node) = self.random.pick(&cluster.node_ids()).copied() else {
             return;
         };
         let request = Request {
-            ticket: self.next_ticket,
+            request_id: self.next_request_id,
             partition: job.partition,
             operation: job.operation.clone(),
         };
         if cluster.submit(node, request) {
             // The duplicate may be executed even if the original is definitely rejected.
-            job.is_certain = false;
-            self.echoes.insert(self.next_ticket, job.clone());
-            self.next_ticket += 1;
+            job.is_not_executed = false;
+            self.duplicates.insert(self.next_request_id, job.clone());
+            self.next_request_id += 1;
         }
     }
 
@@ -309,14 +309,14 @@ impl Clients {
     }
 
     fn next_job(&mut self, number: usize, history: &History, now_ms: u64) -> Option<Job> {
-        if let Some(job) = self.to_create.pop() {
+        if let Some(job) = self.queued_jobs.pop() {
             return Some(job);
         }
         if let Some(job) = self.next_unit_job(number, history, now_ms) {
             return Some(job);
         }
         if self.is_closing {
-            let mut job = self.given_up.pop()?;
+            let mut job = self.abandoned.pop()?;
             job.must_succeed = true;
             return Some(job);
         }
@@ -334,13 +334,13 @@ impl Clients {
             };
             return Some(query_job(partition, query, read, history));
         }
-        let owed = |event_id| owed(history, self.layout, event_id);
+        let owed_refund = |event_id| owed_refund(history, self.layout, event_id);
         let buyer = (client.user, &client.holds[..]);
         let (key, command) = match &mut self.market {
             Some(market) if self.random.chance(MARKET_PERCENT) => {
                 market.command(&mut self.random, client.user, (&self.shows, history))
             }
-            _ => self.shows.command(&mut self.random, buyer, &owed),
+            _ => self.shows.command(&mut self.random, buyer, &owed_refund),
         };
         let partition = self.layout.partition_of(key);
         let floor = history.get(partition).map_or(0, |log| log.acknowledged);
@@ -348,16 +348,16 @@ impl Clients {
     }
 
     /// Handles the result of a request.
-    pub(crate) fn ended(
+    pub(crate) fn on_response(
         &mut self,
-        ticket: Ticket,
-        ended: Response,
+        request_id: RequestId,
+        response: Response,
         now_ms: u64,
         history: &mut History,
         check: &mut dyn FnMut(&History, &RunEvent<'_>) -> Checked,
     ) -> Checked {
-        let Some(number) = self.waiting.remove(&ticket) else {
-            return self.echoed(ticket, &ended, history, check);
+        let Some(number) = self.waiting.remove(&request_id) else {
+            return self.on_duplicate_response(request_id, &response, history, check);
         };
         let pause = State::Idle {
             until_ms: now_ms + self.random.between(0, PAUSE_MS_MAX),
@@ -366,9 +366,9 @@ impl Clients {
         let State::Waiting(mut job) = before else {
             return Ok(());
         };
-        let error = match ended {
+        let error = match response {
             Response::Executed(Ok(executed)) => {
-                return self.executed(number, job, &executed, now_ms, history, check);
+                return self.on_executed(number, job, &executed, now_ms, history, check);
             }
             Response::Answered(Ok(answered)) => {
                 self.counts.queries += 1;
@@ -383,7 +383,7 @@ impl Clients {
                     floor: job.floor,
                 };
                 check(history, &run_event)?;
-                self.acknowledged(number, history, answered.position);
+                self.record_position(number, history, answered.position);
                 return Ok(());
             }
             Response::Answered(Err(error)) => {
@@ -396,17 +396,17 @@ impl Clients {
         if let Some(error) = &error {
             check(history, &RunEvent::Failed(error))?;
         }
-        job.is_certain &= error == Some(GridError::Unavailable);
+        job.is_not_executed &= error == Some(GridError::Unavailable);
         let Some(key) = job.key() else {
             return Ok(());
         };
         if !job.must_succeed && self.random.chance(GIVE_UP_PERCENT) {
-            if job.is_certain {
+            if job.is_not_executed {
                 let partition = job.partition;
-                return check(history, &RunEvent::CertainlyRefused { partition, key });
+                return check(history, &RunEvent::NotExecuted { partition, key });
             }
             self.counts.unknown += 1;
-            self.given_up.push(job);
+            self.abandoned.push(job);
             return Ok(());
         }
         let at_ms = now_ms + self.random.between(5, RETRY_MS_MAX);
@@ -415,17 +415,17 @@ impl Clients {
     }
 
     /// Handles the result of a duplicate request.
-    fn echoed(
+    fn on_duplicate_response(
         &mut self,
-        ticket: Ticket,
-        ended: &Response,
+        request_id: RequestId,
+        response: &Response,
         history: &mut History,
         check: &mut dyn FnMut(&History, &RunEvent<'_>) -> Checked,
     ) -> Checked {
-        let Some(job) = self.echoes.remove(&ticket) else {
+        let Some(job) = self.duplicates.remove(&request_id) else {
             return Ok(());
         };
-        let Response::Executed(Ok(executed)) = ended else {
+        let Response::Executed(Ok(executed)) = response else {
             return Ok(());
         };
         let Some(run_event) = job.executed(executed) else {
@@ -437,7 +437,7 @@ impl Clients {
         Ok(())
     }
 
-    fn executed(
+    fn on_executed(
         &mut self,
         number: usize,
         mut job: Job,
@@ -452,7 +452,7 @@ impl Clients {
         self.counts.commands += 1;
         self.counts.reached.count(&executed.reply);
         check(history, &run_event)?;
-        self.acknowledged(number, history, executed.position);
+        self.record_position(number, history, executed.position);
         self.remember_hold(number, &job, &executed.reply);
         if let (Some(parking), Operation::Execute(request)) = (&mut self.parking, &job.operation)
             && !job.is_repeat
@@ -461,14 +461,14 @@ impl Clients {
         }
         if !job.is_repeat && !self.is_closing && self.random.chance(REPEAT_PERCENT) {
             job.is_repeat = true;
-            job.is_certain = false;
+            job.is_not_executed = false;
             let at_ms = now_ms + self.random.between(0, 2 * RETRY_MS_MAX);
             self.clients[number].state = State::Retry { job, at_ms };
         }
         Ok(())
     }
 
-    fn acknowledged(&mut self, number: usize, history: &mut History, position: Cursor) {
+    fn record_position(&mut self, number: usize, history: &mut History, position: Cursor) {
         let log = history.log(position.partition);
         log.acknowledged = log.acknowledged.max(position.index);
         let seen = &mut self.clients[number].last_seen;
@@ -538,7 +538,7 @@ fn query_job(partition: PartitionId, query: Query, read: Read, history: &History
         partition,
         operation: Operation::Query(query, read),
         floor: history.get(partition).map_or(0, |log| log.acknowledged),
-        is_certain: false,
+        is_not_executed: false,
         must_succeed: false,
         is_repeat: false,
     }

@@ -13,8 +13,8 @@ use grid::{ClusterMap, GridClient, ReplicaRole};
 
 use crate::node::{self, Shared, Stopped, host_name};
 use crate::plan::Plan;
-use crate::provider::Book;
-use crate::requests::{FeedBatch, Request, Response, Ticket};
+use crate::provider::Provider;
+use crate::requests::{FeedBatch, Request, RequestId, Response};
 
 /// The length of a simulation step, in milliseconds.
 pub(crate) const STEP_MS: u64 = 2;
@@ -34,9 +34,9 @@ pub(crate) struct Cluster<'a> {
     nodes: BTreeMap<u64, Rc<RefCell<Shared>>>,
     up: BTreeSet<u64>,
     /// Requests handed to each node and not yet answered.
-    under_way: BTreeMap<u64, BTreeSet<Ticket>>,
-    lost: Vec<(Ticket, Response)>,
-    provider: Rc<RefCell<Book>>,
+    in_flight: BTreeMap<u64, BTreeSet<RequestId>>,
+    lost: Vec<(RequestId, Response)>,
+    provider: Rc<RefCell<Provider>>,
 }
 
 impl Cluster<'_> {
@@ -58,7 +58,7 @@ impl Cluster<'_> {
             sim,
             nodes: BTreeMap::new(),
             up: BTreeSet::new(),
-            under_way: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             lost: Vec::new(),
             provider: Rc::default(),
         };
@@ -81,16 +81,16 @@ impl Cluster<'_> {
             provider: Rc::clone(&self.provider),
             ..Shared::default()
         }));
-        let (plan, given) = (self.plan.clone(), Rc::clone(&shared));
+        let (plan, host_state) = (self.plan.clone(), Rc::clone(&shared));
         self.sim.host(host_name(node), move || {
-            node::run(plan.clone(), node, Rc::clone(&given))
+            node::run(plan.clone(), node, Rc::clone(&host_state))
         });
         self.nodes.insert(node, shared);
         self.up.insert(node);
     }
 
     /// The records of the payment provider, which all nodes share.
-    pub(crate) fn provider(&self) -> Rc<RefCell<Book>> {
+    pub(crate) fn provider(&self) -> Rc<RefCell<Provider>> {
         Rc::clone(&self.provider)
     }
 
@@ -152,33 +152,36 @@ impl Cluster<'_> {
         if shared.client.is_none() {
             return false;
         }
-        self.under_way
+        self.in_flight
             .entry(node)
             .or_default()
-            .insert(request.ticket);
+            .insert(request.request_id);
         shared.inbox.push_back(request);
         true
     }
 
     /// The results of requests since the last call.
-    pub(crate) fn take_results(&mut self) -> Vec<(Ticket, Response)> {
+    pub(crate) fn take_results(&mut self) -> Vec<(RequestId, Response)> {
         let mut results = std::mem::take(&mut self.lost);
         for (node, shared) in &self.nodes {
-            for (ticket, result) in std::mem::take(&mut shared.borrow_mut().results) {
-                if let Some(under_way) = self.under_way.get_mut(node) {
-                    under_way.remove(&ticket);
+            for (request_id, result) in std::mem::take(&mut shared.borrow_mut().results) {
+                if let Some(in_flight) = self.in_flight.get_mut(node) {
+                    in_flight.remove(&request_id);
                 }
-                results.push((ticket, result));
+                results.push((request_id, result));
             }
         }
         results
     }
 
     /// The batches that the nodes' change feeds delivered since the last call.
-    pub(crate) fn take_fed(&mut self) -> Vec<(u64, FeedBatch)> {
+    pub(crate) fn take_feed_batches(&mut self) -> Vec<(u64, FeedBatch)> {
         let take = |(node, shared): (&u64, &Rc<RefCell<Shared>>)| {
-            let fed = std::mem::take(&mut shared.borrow_mut().fed);
-            fed.into_iter().map(|fed| (*node, fed)).collect::<Vec<_>>()
+            let batches = std::mem::take(&mut shared.borrow_mut().feed_batches);
+            batches
+                .into_iter()
+                .map(|batch| (*node, batch))
+                .collect::<Vec<_>>()
         };
         self.nodes.iter().flat_map(take).collect()
     }
@@ -215,14 +218,14 @@ impl Cluster<'_> {
             shared.stopped = None;
             shared.inbox.clear();
             let results = &shared.results;
-            if let Some(under_way) = self.under_way.get_mut(&node) {
-                for (ticket, _) in results {
-                    under_way.remove(ticket);
+            if let Some(in_flight) = self.in_flight.get_mut(&node) {
+                for (request_id, _) in results {
+                    in_flight.remove(request_id);
                 }
-                let lost = std::mem::take(under_way);
+                let lost = std::mem::take(in_flight);
                 self.lost.extend(
                     lost.into_iter()
-                        .map(|ticket| (ticket, Response::NodeStopped)),
+                        .map(|request_id| (request_id, Response::NodeStopped)),
                 );
             }
         }
@@ -257,14 +260,14 @@ impl Cluster<'_> {
             .set_link_latency(a, b, delay.unwrap_or(LATENCY_USUAL));
     }
 
-    /// Gives each message between two nodes a random latency of up to `most`, which reorders them; `None` restores the default.
+    /// Gives each message between two nodes a random latency of up to `latency_max`, which reorders them; `None` restores the default.
     /// Also ends any delay on the link, because its minimum latency could exceed the new maximum.
-    pub(crate) fn jitter(&mut self, a: u64, b: u64, most: Option<Duration>) {
-        simulation::trace_note(&format!("jitter {a} {b} {most:?}"));
+    pub(crate) fn jitter(&mut self, a: u64, b: u64, latency_max: Option<Duration>) {
+        simulation::trace_note(&format!("jitter {a} {b} {latency_max:?}"));
         let (a, b) = (host_name(a), host_name(b));
-        let most = most.unwrap_or(LATENCY_MAX);
+        let latency_max = latency_max.unwrap_or(LATENCY_MAX);
         self.sim.set_link_latency(a.clone(), b.clone(), LATENCY_MIN);
-        self.sim.set_link_max_message_latency(a, b, most);
+        self.sim.set_link_max_message_latency(a, b, latency_max);
     }
 
     /// Holds back all messages between two nodes.

@@ -1,7 +1,7 @@
 //! Fault injection: the kinds of faults, their timing and their duration.
 //!
 //! At random intervals, one of the run's kinds of fault is injected, and healed some time later; several may be active at once.
-//! Membership changes ([`orders`]) run alongside them and are not undone. Some runs have a scripted scenario ([`stories`]) instead.
+//! Membership changes ([`membership`]) run alongside them and are not undone. Some runs have a scripted scenario ([`scenarios`]) instead.
 //!
 //! Only faults that the grid promises to tolerate are injected. Bit flips and lost disks hit at most one node per run, since a
 //! second damaged copy may be the last one. Fewer than half of the clocks are wrong at a time.
@@ -10,10 +10,10 @@
 //! overtake each other. Duplicate requests therefore come from the clients (`clients`).
 
 mod clocks;
-mod orders;
+mod membership;
 pub(crate) mod panics;
 mod scaling;
-mod stories;
+mod scenarios;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -24,19 +24,19 @@ use crate::cluster::Cluster;
 use crate::plan::{FaultMix, Plan};
 use crate::random::Random;
 use clocks::Clocks;
-use orders::Orders;
+use membership::MembershipChanges;
 use scaling::Scaling;
 pub use scaling::ScalingCounts;
-use stories::StoryProgress;
+use scenarios::ScenarioProgress;
 
 /// The time between two faults, in simulated milliseconds.
 const PAUSE_MS: (u64, u64) = (150, 2_500);
 /// How long a fault lasts.
-const LASTS_MS: (u64, u64) = (100, 5_000);
+const DURATION_MS: (u64, u64) = (100, 5_000);
 /// The chance that a clock or disk fault targets a partition leader.
 const LEADER_PERCENT: u64 = 60;
 /// A node may notice a disk error only after the fault is healed, so it may still stop for this long.
-const EXCUSE_MS: u64 = 2_000;
+const STOP_GRACE_MS: u64 = 2_000;
 /// A node that uses this share of its memory rejects growth, and keeps its replicas.
 const FULL_MEMORY_PERCENT: u64 = 85;
 
@@ -44,7 +44,7 @@ enum FaultKind {
     Down(u64),
     Cut(Vec<(u64, u64)>),
     Flapping {
-        ways: Vec<(u64, u64)>,
+        links: Vec<(u64, u64)>,
         is_cut: bool,
         next_ms: u64,
     },
@@ -71,20 +71,20 @@ pub(crate) struct Faults {
     next_ms: u64,
     active: Vec<Active>,
     /// The node whose files were corrupted, if any.
-    flipped: Option<u64>,
+    corrupted: Option<u64>,
     /// The node that has lost its disk, if one has.
     wiped: Option<u64>,
     clocks: Clocks,
-    orders: Orders,
+    membership: MembershipChanges,
     scaling: Option<Scaling>,
-    story_progress: StoryProgress,
+    scenario_progress: ScenarioProgress,
     /// Nodes that must not start again.
     gone: BTreeSet<u64>,
-    excused: Vec<(u64, u64)>,
+    may_stop_until: Vec<(u64, u64)>,
     count: u64,
 }
 
-type Strike = fn(&mut Faults, &mut Cluster<'_>, u64);
+type Injector = fn(&mut Faults, &mut Cluster<'_>, u64);
 
 impl Faults {
     pub(crate) fn new(plan: &Plan) -> Self {
@@ -94,26 +94,26 @@ impl Faults {
             // Usually enough for the cluster to start before the first fault.
             next_ms: 1_500,
             active: Vec::new(),
-            flipped: None,
+            corrupted: None,
             wiped: None,
             clocks: Clocks::new(plan),
-            orders: Orders::new(plan),
+            membership: MembershipChanges::new(plan),
             scaling: plan.is_elastic.then(|| Scaling::new(plan)),
-            story_progress: StoryProgress::new(plan.story),
+            scenario_progress: ScenarioProgress::new(plan.scenario),
             gone: BTreeSet::new(),
-            excused: Vec::new(),
+            may_stop_until: Vec::new(),
             count: 0,
         }
     }
 
     /// The number of faults injected, including membership changes.
     pub(crate) fn count(&self) -> u64 {
-        self.count + self.orders.count()
+        self.count + self.membership.count()
     }
 
     /// Whether the node's removal or replacement was requested, or the autoscaler may have removed it.
     pub(crate) fn was_removal_requested(&self, node: u64) -> bool {
-        self.orders.was_removal_requested(node) || self.scaling.is_some() && node > 3
+        self.membership.was_removal_requested(node) || self.scaling.is_some() && node > 3
     }
 
     /// Runs the autoscaler's driver, which goes on after the faults are healed.
@@ -137,16 +137,16 @@ impl Faults {
 
     /// Heals expired faults, and injects the next one if it is due.
     pub(crate) fn act(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
-        let (over, active) = std::mem::take(&mut self.active)
+        let (expired, active) = std::mem::take(&mut self.active)
             .into_iter()
             .partition(|fault| fault.until_ms <= now_ms);
         self.active = active;
-        for fault in over {
+        for fault in expired {
             self.undo(cluster, fault.fault_kind, now_ms);
         }
         for fault in &mut self.active {
             if let FaultKind::Flapping {
-                ways,
+                links,
                 is_cut,
                 next_ms,
             } = &mut fault.fault_kind
@@ -154,7 +154,7 @@ impl Faults {
             {
                 *is_cut = !*is_cut;
                 *next_ms = now_ms + self.random.between(50, 800);
-                for (from, to) in ways {
+                for (from, to) in links {
                     if *is_cut {
                         cluster.cut(*from, *to);
                     } else {
@@ -164,20 +164,20 @@ impl Faults {
             }
         }
         if self.mix.membership {
-            self.orders.act(cluster, now_ms);
+            self.membership.act(cluster, now_ms);
         }
-        self.advance_story(cluster, now_ms);
+        self.advance_scenario(cluster, now_ms);
         if now_ms < self.next_ms {
             return;
         }
         self.next_ms = now_ms + self.random.between(PAUSE_MS.0, PAUSE_MS.1);
         let mix = self.mix;
-        let kinds: [(bool, Strike); 13] = [
+        let kinds: [(bool, Injector); 13] = [
             (mix.crashes || mix.bit_flips, Self::crash),
             (mix.power_cuts, Self::power_cut),
             (mix.partitions, Self::partition),
             (mix.delays, Self::slow_link),
-            (mix.reordering, Self::overtaking),
+            (mix.reordering, Self::reorder_messages),
             (mix.reordering, Self::hold_messages),
             (mix.reordering, Self::freeze),
             (mix.clock_jumps, Self::clock_jump),
@@ -187,13 +187,13 @@ impl Faults {
             (mix.wiped_disks, Self::wipe),
             (mix.full_memory, Self::full_memory),
         ];
-        let kinds: Vec<Strike> = kinds
+        let kinds: Vec<Injector> = kinds
             .into_iter()
-            .filter_map(|(happens, strike)| happens.then_some(strike))
+            .filter_map(|(is_enabled, inject)| is_enabled.then_some(inject))
             .collect();
-        if let Some(strike) = self.random.pick(&kinds).copied() {
+        if let Some(inject) = self.random.pick(&kinds).copied() {
             self.count += 1;
-            strike(self, cluster, now_ms);
+            inject(self, cluster, now_ms);
         }
     }
 
@@ -203,21 +203,20 @@ impl Faults {
             self.undo(cluster, fault.fault_kind, now_ms);
         }
         if let Some(scaling) = &mut self.scaling {
-            scaling.calm_down();
+            scaling.stop_faults();
         }
     }
 
     /// Whether a disk fault justifies that the node stopped by itself.
     pub(crate) fn justifies_stop(&self, node: u64, now_ms: u64) -> bool {
-        let at_work =
-            |fault: &Active| matches!(fault.fault_kind, FaultKind::Disk(of) if of == node);
-        self.flipped == Some(node)
-            || self.story_progress.is_outdated(node)
-            || self.active.iter().any(at_work)
+        let is_disk_fault = |fault: &Active| matches!(fault.fault_kind, FaultKind::Disk(affected) if affected == node);
+        self.corrupted == Some(node)
+            || self.scenario_progress.is_outdated(node)
+            || self.active.iter().any(is_disk_fault)
             || self
-                .excused
+                .may_stop_until
                 .iter()
-                .any(|(of, until_ms)| *of == node && now_ms <= *until_ms)
+                .any(|(affected, until_ms)| *affected == node && now_ms <= *until_ms)
     }
 
     /// Powers off a node that stopped by itself; permanently if its files are damaged or the grid has removed it.
@@ -225,27 +224,27 @@ impl Faults {
         &mut self,
         cluster: &mut Cluster<'_>,
         node: u64,
-        for_good: bool,
+        is_permanent: bool,
         now: u64,
     ) {
         cluster.crash(node, CrashLoss::Some);
-        self.story_progress.empty(node);
-        if for_good {
+        self.scenario_progress.wipe_if_outdated(node);
+        if is_permanent {
             self.gone.insert(node);
             if let Some(scaling) = &mut self.scaling {
                 scaling.counts.removed += 1;
             }
         } else {
-            self.keep(FaultKind::Down(node), now);
+            self.heal_later(FaultKind::Down(node), now);
         }
     }
 
-    fn keep(&mut self, fault_kind: FaultKind, now_ms: u64) {
-        let until_ms = now_ms + self.random.between(LASTS_MS.0, LASTS_MS.1);
-        self.keep_until(fault_kind, until_ms);
+    fn heal_later(&mut self, fault_kind: FaultKind, now_ms: u64) {
+        let until_ms = now_ms + self.random.between(DURATION_MS.0, DURATION_MS.1);
+        self.heal_at(fault_kind, until_ms);
     }
 
-    fn keep_until(&mut self, fault_kind: FaultKind, until_ms: u64) {
+    fn heal_at(&mut self, fault_kind: FaultKind, until_ms: u64) {
         self.active.push(Active {
             until_ms,
             fault_kind,
@@ -259,8 +258,8 @@ impl Faults {
                     cluster.restart(node);
                 }
             }
-            FaultKind::Cut(ways) | FaultKind::Flapping { ways, .. } => {
-                for (from, to) in ways {
+            FaultKind::Cut(links) | FaultKind::Flapping { links, .. } => {
+                for (from, to) in links {
                     cluster.heal(from, to);
                 }
             }
@@ -272,12 +271,12 @@ impl Faults {
                 }
             }
             FaultKind::Disk(node) => {
-                self.excused.push((node, now_ms + EXCUSE_MS));
+                self.may_stop_until.push((node, now_ms + STOP_GRACE_MS));
                 simulation::disk_faults(node, DiskFaults::default());
             }
             FaultKind::DiskDegraded(node) => simulation::disk_faults(node, DiskFaults::default()),
             FaultKind::MemoryFull(node) => simulation::set_memory_percent(node, 0),
-            FaultKind::Clock(node) => self.clocks.set_right(node, now_ms),
+            FaultKind::Clock(node) => self.clocks.correct(node, now_ms),
         }
     }
 
@@ -286,7 +285,7 @@ impl Faults {
     }
 
     /// A random running node, preferably a leader.
-    fn leader_mostly(&mut self, cluster: &Cluster<'_>) -> Option<u64> {
+    fn pick_preferring_leader(&mut self, cluster: &Cluster<'_>) -> Option<u64> {
         let leaders = cluster.leaders();
         if !leaders.is_empty() && self.random.chance(LEADER_PERCENT) {
             return self.random.pick(&leaders).copied();
@@ -307,7 +306,7 @@ impl Faults {
         let losses = [CrashLoss::All, CrashLoss::Some, CrashLoss::Nothing];
         let loss = losses[self.random.next() as usize % losses.len()];
         cluster.crash(node, loss);
-        if self.mix.bit_flips && self.flipped.is_none_or(|flipped| flipped == node) {
+        if self.mix.bit_flips && self.corrupted.is_none_or(|corrupted| corrupted == node) {
             let extension = if self.random.chance(60) {
                 "seg"
             } else {
@@ -315,16 +314,16 @@ impl Faults {
             };
             if let Some((path, at)) = simulation::corrupt_disk(node, extension) {
                 simulation::trace_note(&format!("flip {} {at}", path.display()));
-                self.flipped = Some(node);
+                self.corrupted = Some(node);
             }
         }
-        self.keep(FaultKind::Down(node), now_ms);
+        self.heal_later(FaultKind::Down(node), now_ms);
     }
 
     fn power_cut(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
         for node in cluster.up() {
             cluster.crash(node, CrashLoss::All);
-            self.keep(FaultKind::Down(node), now_ms);
+            self.heal_later(FaultKind::Down(node), now_ms);
         }
     }
 
@@ -339,56 +338,56 @@ impl Faults {
             }
         }
         let one_way = self.random.chance(35);
-        let mut ways = Vec::new();
+        let mut links = Vec::new();
         for a in &left {
             for b in &right {
-                ways.push((*a, *b));
+                links.push((*a, *b));
                 if !one_way {
-                    ways.push((*b, *a));
+                    links.push((*b, *a));
                 }
             }
         }
         if self.random.chance(30) {
             let flapping = FaultKind::Flapping {
-                ways,
+                links,
                 is_cut: false,
                 next_ms: now_ms,
             };
-            return self.keep(flapping, now_ms);
+            return self.heal_later(flapping, now_ms);
         }
-        for (from, to) in &ways {
+        for (from, to) in &links {
             cluster.cut(*from, *to);
         }
-        self.keep(FaultKind::Cut(ways), now_ms);
+        self.heal_later(FaultKind::Cut(links), now_ms);
     }
 
     fn slow_link(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
         if let Some((a, b)) = self.any_two(cluster) {
             let delay = Duration::from_millis(self.random.between(20, 1_500));
             cluster.delay(a, b, Some(delay));
-            self.keep(FaultKind::Slow(a, b), now_ms);
+            self.heal_later(FaultKind::Slow(a, b), now_ms);
         }
     }
 
-    fn overtaking(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
+    fn reorder_messages(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
         if let Some((a, b)) = self.any_two(cluster) {
-            let most = Duration::from_millis(self.random.between(20, 600));
-            cluster.jitter(a, b, Some(most));
-            self.keep(FaultKind::Jitter(a, b), now_ms);
+            let latency_max = Duration::from_millis(self.random.between(20, 600));
+            cluster.jitter(a, b, Some(latency_max));
+            self.heal_later(FaultKind::Jitter(a, b), now_ms);
         }
     }
 
     fn hold_messages(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
         if let Some((a, b)) = self.any_two(cluster) {
             cluster.hold(a, b);
-            self.keep(FaultKind::Held(vec![(a, b)]), now_ms);
+            self.heal_later(FaultKind::Held(vec![(a, b)]), now_ms);
         }
     }
 
     /// Holds back a node's messages in both directions, then delivers them at once. The node thus receives stale messages after
     /// another node may have taken over as leader.
     fn freeze(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
-        let Some(node) = self.leader_mostly(cluster) else {
+        let Some(node) = self.pick_preferring_leader(cluster) else {
             return;
         };
         let others = cluster.node_ids().into_iter();
@@ -399,55 +398,55 @@ impl Faults {
         for (a, b) in &pairs {
             cluster.hold(*a, *b);
         }
-        self.keep(FaultKind::Held(pairs), now_ms);
+        self.heal_later(FaultKind::Held(pairs), now_ms);
     }
 
     /// Replaces a node's disk with an empty one. Only when all other nodes are up, because a quorum for acknowledged writes may
     /// depend on this copy.
     fn wipe(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
         let up = cluster.up();
-        let is_whole = up.len() + self.gone.len() == cluster.node_ids().len()
+        let are_all_up = up.len() + self.gone.len() == cluster.node_ids().len()
             && up.iter().all(|node| cluster.map_of(*node).is_some());
         let Some(node) = self.any_up(cluster) else {
             return;
         };
-        if !is_whole || self.wiped.is_some() {
+        if !are_all_up || self.wiped.is_some() {
             return;
         }
         cluster.crash(node, CrashLoss::All);
         simulation::trace_note(&format!("wipe {node}"));
         simulation::wipe_disk(node);
         self.wiped = Some(node);
-        self.keep(FaultKind::Down(node), now_ms);
+        self.heal_later(FaultKind::Down(node), now_ms);
     }
 
     fn full_memory(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
         if let Some(node) = self.any_up(cluster) {
             simulation::trace_note(&format!("full memory {node}"));
             simulation::set_memory_percent(node, FULL_MEMORY_PERCENT);
-            self.keep(FaultKind::MemoryFull(node), now_ms);
+            self.heal_later(FaultKind::MemoryFull(node), now_ms);
         }
     }
 
     fn clock_jump(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
-        let Some(node) = self.leader_mostly(cluster) else {
+        let Some(node) = self.pick_preferring_leader(cluster) else {
             return;
         };
         if self.clocks.jump(&mut self.random, node, now_ms) {
-            self.keep(FaultKind::Clock(node), now_ms);
+            self.heal_later(FaultKind::Clock(node), now_ms);
         }
     }
 
-    fn disk(
+    fn inject_disk_fault(
         &mut self,
         cluster: &mut Cluster<'_>,
         now_ms: u64,
         (fault_kind, faults): (fn(u64) -> FaultKind, DiskFaults),
     ) {
-        if let Some(node) = self.leader_mostly(cluster) {
+        if let Some(node) = self.pick_preferring_leader(cluster) {
             simulation::trace_note(&format!("disk {node} {faults:?}"));
             simulation::disk_faults(node, faults);
-            self.keep(fault_kind(node), now_ms);
+            self.heal_later(fault_kind(node), now_ms);
         }
     }
 
@@ -456,7 +455,7 @@ impl Faults {
             sync_delay_ms: self.random.between(5, 700),
             ..DiskFaults::default()
         };
-        self.disk(cluster, now_ms, (FaultKind::DiskDegraded, faults));
+        self.inject_disk_fault(cluster, now_ms, (FaultKind::DiskDegraded, faults));
     }
 
     fn failing_disk(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
@@ -466,7 +465,7 @@ impl Faults {
             fail_syncs: !fail_writes,
             ..DiskFaults::default()
         };
-        self.disk(cluster, now_ms, (FaultKind::Disk, faults));
+        self.inject_disk_fault(cluster, now_ms, (FaultKind::Disk, faults));
     }
 
     fn full_disk(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
@@ -474,6 +473,6 @@ impl Faults {
             is_full: true,
             ..DiskFaults::default()
         };
-        self.disk(cluster, now_ms, (FaultKind::DiskDegraded, faults));
+        self.inject_disk_fault(cluster, now_ms, (FaultKind::DiskDegraded, faults));
     }
 }

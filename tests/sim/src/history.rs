@@ -19,7 +19,7 @@ pub(crate) struct Committed {
     pub(crate) partition: PartitionId,
     pub(crate) index: u64,
     /// The node that applied it first.
-    pub(crate) by: u64,
+    pub(crate) first_node: u64,
     /// The encoded entry; `None` for a blank entry, which has no payload for the state machine.
     pub(crate) entry: Option<Vec<u8>>,
     /// The state's time after it.
@@ -42,7 +42,7 @@ pub(crate) struct Log {
     /// All entries, by log index.
     pub(crate) entries: BTreeMap<u64, Committed>,
     /// The log indexes at which each idempotency key appears, in order.
-    pub(crate) places: BTreeMap<u128, Vec<u64>>,
+    pub(crate) indexes_by_key: BTreeMap<u128, Vec<u64>>,
     /// The highest index returned to any client, for a command or a query.
     pub(crate) acknowledged: u64,
     reference: PartitionState<Unit>,
@@ -58,7 +58,7 @@ impl History {
     pub(crate) fn log(&mut self, partition: PartitionId) -> &mut Log {
         self.logs.entry(partition).or_insert_with(|| Log {
             entries: BTreeMap::new(),
-            places: BTreeMap::new(),
+            indexes_by_key: BTreeMap::new(),
             acknowledged: 0,
             reference: PartitionState::new(partition),
         })
@@ -135,7 +135,7 @@ impl History {
         let committed = Committed {
             partition,
             index,
-            by: node,
+            first_node: node,
             entry,
             clock: log.reference.clock(),
             seen_at,
@@ -145,7 +145,7 @@ impl History {
             batch: batch.filter(|batch| !batch.changes.is_empty()),
         };
         for (key, _) in &committed.outcomes {
-            log.places.entry(key.0).or_default().push(index);
+            log.indexes_by_key.entry(key.0).or_default().push(index);
         }
         log.entries.insert(index, committed.clone());
         Ok(Some(committed))
@@ -191,7 +191,7 @@ impl Log {
     /// The first outcome of a key that is not [transient](is_transient), with its index.
     #[must_use]
     pub(crate) fn first_outcome(&self, key: IdempotencyKey) -> Option<(u64, &Outcome<Reply>)> {
-        self.places.get(&key.0)?.iter().find_map(|index| {
+        self.indexes_by_key.get(&key.0)?.iter().find_map(|index| {
             let mut outcomes = self.outcomes_at(*index, key);
             Some((*index, outcomes.find(|outcome| !is_transient(outcome))?))
         })

@@ -41,7 +41,7 @@ mod random;
 mod requests;
 mod run;
 
-pub use clients::Reached;
+pub use clients::OutcomeCounts;
 pub use invariants::UnitCounts;
 pub use plan::Plan;
 pub use run::{Outcome, Summary, run};

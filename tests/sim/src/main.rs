@@ -12,14 +12,14 @@ use arguments::{Action, Arguments};
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    let ended = match &arguments.action {
-        Action::Run(run) => match run.only_seed() {
-            Some(seed) => batch::run_here(run, seed),
+    let result = match &arguments.action {
+        Action::Run(run) => match run.seed {
+            Some(seed) => batch::run_in_process(run, seed),
             None => batch::run_many(run),
         },
         Action::Same(same) => batch::run_twice(same),
     };
-    match ended {
+    match result {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(error) => {

@@ -35,7 +35,7 @@ impl<T: Copy> Timeline<T> {
         self.0.push((index, value));
     }
 
-    fn now(&self) -> Option<T> {
+    fn latest(&self) -> Option<T> {
         self.0.last().map(|(_, value)| *value)
     }
 
@@ -67,11 +67,11 @@ impl Model {
     ///
     /// # Errors
     /// A description of the first invalid change.
-    pub(crate) fn take(&mut self, batch: &ChangeBatch<Change>) -> Result<(), String> {
+    pub(crate) fn apply(&mut self, batch: &ChangeBatch<Change>) -> Result<(), String> {
         for change in &batch.changes {
             match change {
-                Change::BoxOffice(change) => self.take_seats(batch, change)?,
-                Change::Auction(change) => self.take_auction(batch, change)?,
+                Change::BoxOffice(change) => self.apply_seat_change(batch, change)?,
+                Change::Auction(change) => self.apply_auction_change(batch, change)?,
                 // The workloads create no waiting rooms, and money has its own invariant.
                 Change::WaitingRoom(_) | Change::Domain(_) => {}
             }
@@ -102,7 +102,7 @@ impl Model {
         Ok(seats)
     }
 
-    fn take_seats(
+    fn apply_seat_change(
         &mut self,
         batch: &ChangeBatch<Change>,
         change: &box_office::Change,
@@ -114,7 +114,7 @@ impl Model {
         let mut move_seat = |seat: u32, allowed: &dyn Fn(Holder) -> bool, to: Holder| {
             let timeline = seats.get_mut(seat as usize);
             let timeline = timeline.ok_or_else(|| format!("there is no seat {seat}"))?;
-            let from = timeline.now().unwrap_or(Holder::Nobody);
+            let from = timeline.latest().unwrap_or(Holder::Nobody);
             if !allowed(from) {
                 return Err(format!(
                     "seat {seat} of {event_id} goes from {from:?} to {to:?}"
@@ -183,7 +183,7 @@ impl Model {
                 ..
             } => {
                 for timeline in seats.iter_mut() {
-                    if let Some(Holder::Held { hold, buyer, .. }) = timeline.now()
+                    if let Some(Holder::Held { hold, buyer, .. }) = timeline.latest()
                         && hold == *hold_id
                     {
                         let until = *expires_at;
@@ -200,7 +200,7 @@ impl Model {
         Ok(())
     }
 
-    fn take_auction(
+    fn apply_auction_change(
         &mut self,
         batch: &ChangeBatch<Change>,
         change: &auction::Change,
@@ -227,7 +227,7 @@ impl Model {
         let timeline = self.auctions.get_mut(&auction_id);
         let timeline = timeline.ok_or_else(|| format!("auction {auction_id} does not exist"))?;
         let mut state = timeline
-            .now()
+            .latest()
             .ok_or_else(|| format!("auction {auction_id} has no state"))?;
         if state.has_ended {
             return Err(format!(
@@ -243,8 +243,8 @@ impl Model {
                 ..
             } => {
                 let highest = state.highest.map_or(i64::MIN, |(highest, _)| highest);
-                let counts_on = *bids == state.bids + 1;
-                if *amount < state.minimum_next || *amount <= highest || !counts_on {
+                let is_next_bid = *bids == state.bids + 1;
+                if *amount < state.minimum_next || *amount <= highest || !is_next_bid {
                     return Err(format!("a bid below the rule after {state:?}: {change:?}"));
                 }
                 state.bids = *bids;

@@ -18,8 +18,8 @@ use grid_core::{Cursor, PartitionId};
 use tokio::time::Instant;
 
 use crate::plan::Plan;
-use crate::provider::Book;
-use crate::requests::{FeedBatch, Operation, REQUEST_TIMEOUT_MS, Request, Response, Ticket};
+use crate::provider::Provider;
+use crate::requests::{FeedBatch, Operation, REQUEST_TIMEOUT_MS, Request, RequestId, Response};
 
 const PORT: u16 = 7_000;
 /// How often a node polls for requests.
@@ -27,7 +27,7 @@ const INBOX_PERIOD: Duration = Duration::from_millis(2);
 /// How often a node checks for partitions whose change feed it does not follow yet.
 const FOLLOW_PERIOD: Duration = Duration::from_millis(20);
 /// How often a node runs its outbox jobs.
-const PROVIDE_PERIOD: Duration = Duration::from_millis(100);
+const OUTBOX_PERIOD: Duration = Duration::from_millis(100);
 /// The pause before resubscribing to a feed that failed.
 const FEED_PAUSE: Duration = Duration::from_millis(200);
 
@@ -48,8 +48,8 @@ pub(crate) enum Stopped {
 #[derive(Default)]
 pub(crate) struct Shared {
     pub(crate) inbox: VecDeque<Request>,
-    pub(crate) results: Vec<(Ticket, Response)>,
-    pub(crate) fed: Vec<FeedBatch>,
+    pub(crate) results: Vec<(RequestId, Response)>,
+    pub(crate) feed_batches: Vec<FeedBatch>,
     pub(crate) scale_statuses: Vec<ScaleStatus>,
     /// Set while the node runs.
     pub(crate) client: Option<GridClient<Unit>>,
@@ -57,7 +57,7 @@ pub(crate) struct Shared {
     /// Further seed addresses for the next start, besides the founding members.
     pub(crate) seeds: Vec<String>,
     /// The external payment provider, shared by all nodes.
-    pub(crate) provider: Rc<RefCell<Book>>,
+    pub(crate) provider: Rc<RefCell<Provider>>,
 }
 
 pub(crate) fn host_name(node: u64) -> String {
@@ -130,16 +130,16 @@ pub(crate) async fn run(plan: Plan, node: u64, shared: Rc<RefCell<Shared>>) -> t
         }
     };
     let client = running.client();
-    tokio::task::spawn_local(follow_held(client.clone(), Rc::clone(&shared)));
-    tokio::task::spawn_local(provide(
+    tokio::task::spawn_local(follow_local_partitions(client.clone(), Rc::clone(&shared)));
+    tokio::task::spawn_local(run_outbox_jobs(
         client.clone(),
         Rc::clone(&shared.borrow().provider),
     ));
     shared.borrow_mut().client = Some(client.clone());
     let serving = async {
         loop {
-            let operation = std::mem::take(&mut shared.borrow_mut().inbox);
-            for request in operation {
+            let requests = std::mem::take(&mut shared.borrow_mut().inbox);
+            for request in requests {
                 tokio::task::spawn_local(serve(client.clone(), request, Rc::clone(&shared)));
             }
             tokio::time::sleep(INBOX_PERIOD).await;
@@ -163,7 +163,7 @@ pub(crate) async fn run(plan: Plan, node: u64, shared: Rc<RefCell<Shared>>) -> t
 async fn serve(client: GridClient<Unit>, request: Request, shared: Rc<RefCell<Shared>>) {
     let deadline = (Instant::now() + Duration::from_millis(REQUEST_TIMEOUT_MS)).into_std();
     let Request {
-        ticket,
+        request_id,
         partition,
         operation,
     } = request;
@@ -179,7 +179,7 @@ async fn serve(client: GridClient<Unit>, request: Request, shared: Rc<RefCell<Sh
             let _ = client.record_pumped(partition, index, deadline).await;
             Response::Pumped
         }
-        Operation::Order(action) => {
+        Operation::ChangeMembers(action) => {
             let change = MemberChange {
                 action,
                 dry_run: false,
@@ -208,7 +208,7 @@ async fn serve(client: GridClient<Unit>, request: Request, shared: Rc<RefCell<Sh
                 .await;
             Response::Ordered(format!("{decided:?}"))
         }
-        Operation::Prefer(leaders) => {
+        Operation::SetLeaderPreferences(leaders) => {
             let answered = client.placement(Some(leaders), false, deadline).await;
             Response::Ordered(format!(
                 "{:?}",
@@ -216,14 +216,14 @@ async fn serve(client: GridClient<Unit>, request: Request, shared: Rc<RefCell<Sh
             ))
         }
     };
-    shared.borrow_mut().results.push((ticket, result));
+    shared.borrow_mut().results.push((request_id, result));
 }
 
 /// Runs the outbox jobs of the partitions that the node leads, in place of the payment provider and the mail server. A job's result
 /// may be reported twice.
-async fn provide(client: GridClient<Unit>, provider: Rc<RefCell<Book>>) {
+async fn run_outbox_jobs(client: GridClient<Unit>, provider: Rc<RefCell<Provider>>) {
     loop {
-        tokio::time::sleep(PROVIDE_PERIOD).await;
+        tokio::time::sleep(OUTBOX_PERIOD).await;
         for partition in client.local_partitions() {
             let open = client.jobs_after(partition, 0).into_iter();
             for job in open.flat_map(|open| open.errands) {
@@ -251,7 +251,7 @@ async fn provide(client: GridClient<Unit>, provider: Rc<RefCell<Book>>) {
 }
 
 /// Follows each partition that the node holds, as long as it holds it.
-async fn follow_held(client: GridClient<Unit>, shared: Rc<RefCell<Shared>>) {
+async fn follow_local_partitions(client: GridClient<Unit>, shared: Rc<RefCell<Shared>>) {
     let followed = Rc::new(RefCell::new(BTreeSet::new()));
     let mut feeds = 0;
     loop {
@@ -287,7 +287,7 @@ async fn feed(
             match feed.next().await {
                 Ok(slice) => {
                     from = feed.cursor();
-                    shared.borrow_mut().fed.push(FeedBatch {
+                    shared.borrow_mut().feed_batches.push(FeedBatch {
                         partition,
                         feed: number,
                         began_after,
@@ -295,20 +295,20 @@ async fn feed(
                     });
                 }
                 Err(FeedError::CursorTooOld) => {
-                    let present = client.inspect(partition, |state| state.applied_index());
+                    let applied = client.inspect(partition, |state| state.applied_index());
                     // Wait if the local replica is behind the position that another node's replica has delivered.
-                    let Some(present) = present.filter(|present| *present > from.index) else {
+                    let Some(applied) = applied.filter(|applied| *applied > from.index) else {
                         break;
                     };
-                    from = Cursor::after_entry(partition, present);
+                    from = Cursor::after_entry(partition, applied);
                     // Report the new position now: an idle partition would deliver no slice that carries it.
-                    shared.borrow_mut().fed.push(FeedBatch {
+                    shared.borrow_mut().feed_batches.push(FeedBatch {
                         partition,
                         feed: number,
-                        began_after: present,
+                        began_after: applied,
                         slice: FeedSlice {
                             batches: Vec::new(),
-                            upto_index: present,
+                            upto_index: applied,
                         },
                     });
                     break;

@@ -25,27 +25,27 @@ pub struct Plan {
     pub has_market: bool,
     /// Whether clients also deploy and call the parking example. Every seed that ends in 3 does.
     pub has_unit: bool,
-    /// Whether the autoscaler and the placement policy change the grid. Every seed that ends in 7 does, unless it has a story.
+    /// Whether the autoscaler and the placement policy change the grid. Every seed that ends in 7 does, unless it has a scenario.
     pub is_elastic: bool,
-    /// Whether some steps panic until an operator skips them. Every seed that ends in 1 does, unless it has a story.
+    /// Whether some steps panic until an operator skips them. Every seed that ends in 1 does, unless it has a scenario.
     pub has_panics: bool,
     /// A scripted scenario that replaces the random faults.
-    pub story: Option<Story>,
+    pub scenario: Option<Scenario>,
     /// The kinds of faults to inject. Each run has only a subset, because together they would mask each other.
     pub faults: FaultMix,
 }
 
 /// A scripted sequence of faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Story {
+pub enum Scenario {
     /// A node restarts with an older copy of its disk, while another node has missed the latest writes.
     OldDisk,
     /// A grid begins with one node, grows, and the first node loses its disk.
     WipedFounder,
 }
 
-impl Story {
-    /// Each story is chosen for 8% of the seeds.
+impl Scenario {
+    /// Each scenario is chosen for 8% of the seeds.
     fn of(seed: u64) -> Option<Self> {
         match Random::new(seed, 5).between(0, 99) {
             0..8 => Some(Self::OldDisk),
@@ -55,8 +55,8 @@ impl Story {
     }
 }
 
-/// The length of the fault injection phase in a run with a story.
-const STORY_MS: u64 = 25_000;
+/// The length of the fault injection phase in a run with a scenario.
+const SCENARIO_MS: u64 = 25_000;
 /// The same with the autoscaler: long enough to grow, shrink and grow again.
 const ELASTIC_MS: u64 = 25_000;
 
@@ -123,7 +123,7 @@ impl Plan {
         let partitions_min = if has_unit { 2 } else { 1 };
         let plan = Self {
             seed,
-            story: None,
+            scenario: None,
             is_elastic: false,
             has_panics: false,
             nodes: if random.chance(70) { 3 } else { 5 },
@@ -137,8 +137,8 @@ impl Plan {
             has_unit,
             faults,
         };
-        match Story::of(seed) {
-            Some(story) => plan.with(story),
+        match Scenario::of(seed) {
+            Some(scenario) => plan.with_scenario(scenario),
             None if seed % 10 == 7 => plan.elastic(),
             None if seed % 10 == 1 => plan.with_panics(),
             None => plan,
@@ -155,18 +155,17 @@ impl Plan {
         }
     }
 
-    /// Lets the autoscaler change the membership instead of an operator. No disk is lost, so the grid has no excuse for a
-    /// missing replica.
+    /// Lets the autoscaler change the membership instead of an operator. No disk is lost, so no replica may go missing.
     #[must_use]
     pub fn elastic(self) -> Self {
-        let has_story = self.story.is_some();
+        let has_scenario = self.scenario.is_some();
         Self {
             is_elastic: true,
-            story: None,
+            scenario: None,
             nodes: self.nodes.max(3),
             safety_ms: ELASTIC_MS,
             faults: FaultMix {
-                crashes: self.faults.crashes || has_story,
+                crashes: self.faults.crashes || has_scenario,
                 bit_flips: false,
                 membership: false,
                 wiped_disks: false,
@@ -176,14 +175,14 @@ impl Plan {
         }
     }
 
-    fn with(self, story: Story) -> Self {
+    fn with_scenario(self, scenario: Scenario) -> Self {
         Self {
-            story: Some(story),
-            nodes: match story {
-                Story::OldDisk => 3,
-                Story::WipedFounder => 1,
+            scenario: Some(scenario),
+            nodes: match scenario {
+                Scenario::OldDisk => 3,
+                Scenario::WipedFounder => 1,
             },
-            safety_ms: STORY_MS,
+            safety_ms: SCENARIO_MS,
             // A new replica gets the whole log, old memberships included.
             snapshot_every_entries: u64::MAX,
             faults: FaultMix::default(),

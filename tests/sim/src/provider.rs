@@ -20,7 +20,7 @@ enum PayerBehaviour {
     /// The payment is pending at the bank, and then fails.
     DeclinedLater,
     /// The checkout page cannot be closed, and the buyer never pays.
-    Left,
+    Abandoned,
     /// The checkout page cannot be closed, and the buyer pays after the deadline.
     PaidTooLate,
 }
@@ -32,7 +32,7 @@ enum RefundOutcome {
     /// The refund is pending at the bank, and then succeeds.
     SentLater,
     /// The refund is pending at the bank, and then fails.
-    ComesBack,
+    FailsLater,
     /// The operator's balance is too low at the first attempt.
     NoFunds,
 }
@@ -42,7 +42,7 @@ enum RefundOutcome {
 enum Incident {
     None,
     /// The remaining amount is refunded from the provider's dashboard.
-    SentElsewhere,
+    ExternalRefund,
     /// A dispute that ends in a chargeback.
     Lost,
     /// A dispute that the operator wins.
@@ -55,7 +55,7 @@ const PAYER_BEHAVIOURS: [PayerBehaviour; 16] = [
     PayerBehaviour::Lapsed,
     PayerBehaviour::PaidLater,
     PayerBehaviour::DeclinedLater,
-    PayerBehaviour::Left,
+    PayerBehaviour::Abandoned,
     PayerBehaviour::PaidTooLate,
     PayerBehaviour::Paid,
     PayerBehaviour::Paid,
@@ -70,7 +70,7 @@ const PAYER_BEHAVIOURS: [PayerBehaviour; 16] = [
 const REFUND_OUTCOMES: [RefundOutcome; 8] = [
     RefundOutcome::Refused,
     RefundOutcome::SentLater,
-    RefundOutcome::ComesBack,
+    RefundOutcome::FailsLater,
     RefundOutcome::NoFunds,
     RefundOutcome::Sent,
     RefundOutcome::Sent,
@@ -78,7 +78,7 @@ const REFUND_OUTCOMES: [RefundOutcome; 8] = [
     RefundOutcome::Sent,
 ];
 const INCIDENTS: [Incident; 8] = [
-    Incident::SentElsewhere,
+    Incident::ExternalRefund,
     Incident::Lost,
     Incident::Won,
     Incident::None,
@@ -88,12 +88,12 @@ const INCIDENTS: [Incident; 8] = [
     Incident::None,
 ];
 /// When the grid closes the checkout page of a buyer who would have paid, one in this many has paid just before.
-const PAID_JUST_THEN: u128 = 4;
+const PAID_BEFORE_CLOSE_ONE_IN: u128 = 4;
 /// One in this many card authorisations has expired when it is captured.
-const HOLD_LAPSED: u128 = 8;
+const HOLD_EXPIRED_ONE_IN: u128 = 8;
 
 /// Picks an element deterministically by `number`.
-fn drawn<T: Copy>(table: &[T], number: Uuid) -> T {
+fn pick<T: Copy>(table: &[T], number: Uuid) -> T {
     table[(number.as_u128() % table.len() as u128) as usize]
 }
 
@@ -105,10 +105,10 @@ pub(crate) struct Payment {
     /// Whether the card is only authorised, to be captured later.
     is_hold: bool,
     /// The final result once reported. Only an authorisation can change it afterwards.
-    end: Option<TaskResult>,
+    result: Option<TaskResult>,
     /// The amount and state of each refund, by the grid's refund ID.
     refunds: BTreeMap<Uuid, (Money, SentBackState)>,
-    elsewhere: Option<Money>,
+    external_refund: Option<Money>,
     dispute: Option<(Money, DisputeState)>,
     /// The results of mutating jobs by idempotency key, so that a retry gets the same result.
     job_results: BTreeMap<Uuid, TaskResult>,
@@ -116,25 +116,25 @@ pub(crate) struct Payment {
 
 impl Payment {
     /// The operator's net amount after refunds and lost disputes, in minor units. Includes amounts in open disputes.
-    pub(crate) fn kept(&self) -> i64 {
+    pub(crate) fn net_amount(&self) -> i64 {
         let refunds = self.refunds.values();
         let refunds = refunds.filter(|(_, state)| *state != SentBackState::Failed);
         let refunds: i64 = refunds.map(|(money, _)| money.minor).sum();
-        let elsewhere = self.elsewhere.map_or(0, |money| money.minor);
+        let external_refund = self.external_refund.map_or(0, |money| money.minor);
         let lost = self.dispute;
         let lost = lost.filter(|(_, state)| *state == DisputeState::Lost);
         let disputed = lost.map_or(0, |(money, _)| money.minor);
-        match &self.end {
-            Some(TaskResult::Paid) => self.money.minor - refunds - elsewhere - disputed,
+        match &self.result {
+            Some(TaskResult::Paid) => self.money.minor - refunds - external_refund - disputed,
             _ => 0,
         }
     }
 
     /// The refundable amount, which excludes amounts in open disputes.
-    fn left(&self) -> i64 {
+    fn refundable(&self) -> i64 {
         let disputed = self.dispute;
         let disputed = disputed.filter(|(_, state)| *state == DisputeState::Open);
-        self.kept() - disputed.map_or(0, |(money, _)| money.minor)
+        self.net_amount() - disputed.map_or(0, |(money, _)| money.minor)
     }
 
     /// Whether the refund has succeeded.
@@ -144,64 +144,66 @@ impl Payment {
     }
 
     /// Sets the final result unless there already is one, and returns the stored result.
-    fn end(&mut self, end: TaskResult) -> TaskResult {
-        let end = match end {
+    fn finish(&mut self, result: TaskResult) -> TaskResult {
+        let result = match result {
             TaskResult::Paid if self.is_hold => TaskResult::Held,
-            end => end,
+            result => result,
         };
-        self.end.get_or_insert(end).clone()
+        self.result.get_or_insert(result).clone()
     }
 
     /// Captures or releases the card authorisation.
-    fn end_hold(&mut self, reference: Uuid, is_taken: bool) -> TaskResult {
-        let has_lapsed = (reference.as_u128() / 256).is_multiple_of(HOLD_LAPSED);
-        if self.end == Some(TaskResult::Held) {
-            self.end = (is_taken && !has_lapsed).then_some(TaskResult::Paid);
+    fn end_hold(&mut self, reference: Uuid, is_capture: bool) -> TaskResult {
+        let has_lapsed = (reference.as_u128() / 256).is_multiple_of(HOLD_EXPIRED_ONE_IN);
+        if self.result == Some(TaskResult::Held) {
+            self.result = (is_capture && !has_lapsed).then_some(TaskResult::Paid);
         }
-        self.end(TaskResult::Lapsed)
+        self.finish(TaskResult::Lapsed)
     }
 
-    /// The payment's status. `has_until`: the checkout page has a deadline. `is_promised`: the grid already knows that the payment
+    /// The payment's status. `has_deadline`: the checkout page has a deadline. `is_promised`: the grid already knows that the payment
     /// is pending at the bank.
-    fn watched(&mut self, reference: Uuid, has_until: bool, is_promised: bool) -> TaskResult {
-        match drawn(&PAYER_BEHAVIOURS, reference) {
-            PayerBehaviour::Paid => self.end(TaskResult::Paid),
-            PayerBehaviour::Declined => self.end(TaskResult::Declined),
-            PayerBehaviour::Lapsed => self.end(TaskResult::Lapsed),
-            PayerBehaviour::PaidLater if is_promised => self.end(TaskResult::Paid),
-            PayerBehaviour::DeclinedLater if is_promised => self.end(TaskResult::Declined),
+    fn poll(&mut self, reference: Uuid, has_deadline: bool, is_promised: bool) -> TaskResult {
+        match pick(&PAYER_BEHAVIOURS, reference) {
+            PayerBehaviour::Paid => self.finish(TaskResult::Paid),
+            PayerBehaviour::Declined => self.finish(TaskResult::Declined),
+            PayerBehaviour::Lapsed => self.finish(TaskResult::Lapsed),
+            PayerBehaviour::PaidLater if is_promised => self.finish(TaskResult::Paid),
+            PayerBehaviour::DeclinedLater if is_promised => self.finish(TaskResult::Declined),
             PayerBehaviour::PaidLater | PayerBehaviour::DeclinedLater => {
-                self.end.clone().unwrap_or(TaskResult::Promised)
+                self.result.clone().unwrap_or(TaskResult::Promised)
             }
-            PayerBehaviour::Left | PayerBehaviour::PaidTooLate if has_until && !is_promised => {
-                self.end.clone().unwrap_or(TaskResult::Left)
+            PayerBehaviour::Abandoned | PayerBehaviour::PaidTooLate
+                if has_deadline && !is_promised =>
+            {
+                self.result.clone().unwrap_or(TaskResult::Left)
             }
-            PayerBehaviour::Left => self.end(TaskResult::Lapsed),
-            PayerBehaviour::PaidTooLate => self.end(TaskResult::Paid),
+            PayerBehaviour::Abandoned => self.finish(TaskResult::Lapsed),
+            PayerBehaviour::PaidTooLate => self.finish(TaskResult::Paid),
         }
     }
 
-    fn closed(&mut self, reference: Uuid) -> TaskResult {
-        let is_just_paid = (reference.as_u128() / 64).is_multiple_of(PAID_JUST_THEN);
-        match drawn(&PAYER_BEHAVIOURS, reference) {
-            PayerBehaviour::Left | PayerBehaviour::PaidTooLate => {
-                self.watched(reference, true, false)
+    fn close_checkout(&mut self, reference: Uuid) -> TaskResult {
+        let is_just_paid = (reference.as_u128() / 64).is_multiple_of(PAID_BEFORE_CLOSE_ONE_IN);
+        match pick(&PAYER_BEHAVIOURS, reference) {
+            PayerBehaviour::Abandoned | PayerBehaviour::PaidTooLate => {
+                self.poll(reference, true, false)
             }
-            PayerBehaviour::Paid if is_just_paid => self.end(TaskResult::Paid),
+            PayerBehaviour::Paid if is_just_paid => self.finish(TaskResult::Paid),
             // A payment that is pending at the bank cannot be cancelled.
-            PayerBehaviour::PaidLater => self.end(TaskResult::Paid),
-            PayerBehaviour::DeclinedLater => self.end(TaskResult::Declined),
-            _ => self.end(TaskResult::Lapsed),
+            PayerBehaviour::PaidLater => self.finish(TaskResult::Paid),
+            PayerBehaviour::DeclinedLater => self.finish(TaskResult::Declined),
+            _ => self.finish(TaskResult::Lapsed),
         }
     }
 
     /// Refunds money, at most once per refund ID.
-    fn send_back(
+    fn refund(
         &mut self,
         job_key: Uuid,
         refund_id: Uuid,
         money: Money,
-        is_later: bool,
+        is_retry: bool,
     ) -> TaskResult {
         let known = self.refunds.get(&refund_id).map(|(_, state)| *state);
         match known {
@@ -209,12 +211,12 @@ impl Payment {
             Some(SentBackState::WithBank) => return TaskResult::WithBank,
             Some(SentBackState::Failed) | None => {}
         }
-        let (state, job_result) = match drawn(&REFUND_OUTCOMES, job_key) {
-            _ if self.left() < money.minor => return TaskResult::Declined,
+        let (state, job_result) = match pick(&REFUND_OUTCOMES, job_key) {
+            _ if self.refundable() < money.minor => return TaskResult::Declined,
             RefundOutcome::Refused => return TaskResult::Declined,
-            RefundOutcome::NoFunds if !is_later => return TaskResult::NoFunds,
+            RefundOutcome::NoFunds if !is_retry => return TaskResult::NoFunds,
             RefundOutcome::Sent | RefundOutcome::NoFunds => (SentBackState::Sent, TaskResult::Paid),
-            RefundOutcome::SentLater | RefundOutcome::ComesBack => {
+            RefundOutcome::SentLater | RefundOutcome::FailsLater => {
                 (SentBackState::WithBank, TaskResult::WithBank)
             }
         };
@@ -223,13 +225,13 @@ impl Payment {
     }
 
     /// Resolves a refund that was pending at the bank.
-    fn followed(&mut self, job_key: Uuid, refund_id: Uuid) -> TaskResult {
+    fn poll_refund(&mut self, job_key: Uuid, refund_id: Uuid) -> TaskResult {
         let Some((_, state)) = self.refunds.get_mut(&refund_id) else {
             return TaskResult::Declined;
         };
         if *state == SentBackState::WithBank {
-            *state = match drawn(&REFUND_OUTCOMES, job_key) {
-                RefundOutcome::ComesBack => SentBackState::Failed,
+            *state = match pick(&REFUND_OUTCOMES, job_key) {
+                RefundOutcome::FailsLater => SentBackState::Failed,
                 _ => SentBackState::Sent,
             };
         }
@@ -240,31 +242,33 @@ impl Payment {
     }
 
     /// Advances the payment's [`Incident`], and returns all its refunds and disputes.
-    fn reviewed(&mut self, reference: Uuid) -> Gone {
-        let left = Money {
-            minor: self.left(),
+    fn review(&mut self, reference: Uuid) -> Gone {
+        let refundable = Money {
+            minor: self.refundable(),
             ..self.money
         };
-        if left.minor > 0 && self.elsewhere.is_none() && self.dispute.is_none() {
-            match drawn(&INCIDENTS, reference) {
+        if refundable.minor > 0 && self.external_refund.is_none() && self.dispute.is_none() {
+            match pick(&INCIDENTS, reference) {
                 Incident::None => {}
-                Incident::SentElsewhere => self.elsewhere = Some(left),
-                Incident::Lost | Incident::Won => self.dispute = Some((left, DisputeState::Open)),
+                Incident::ExternalRefund => self.external_refund = Some(refundable),
+                Incident::Lost | Incident::Won => {
+                    self.dispute = Some((refundable, DisputeState::Open))
+                }
             }
         } else if let Some((_, state @ DisputeState::Open)) = &mut self.dispute {
-            *state = match drawn(&INCIDENTS, reference) {
+            *state = match pick(&INCIDENTS, reference) {
                 Incident::Won => DisputeState::Won,
                 _ => DisputeState::Lost,
             };
         }
-        let own = self.refunds.iter();
-        let own = own.map(|(refund_id, (money, state))| SentBack {
+        let grid_refunds = self.refunds.iter();
+        let grid_refunds = grid_refunds.map(|(refund_id, (money, state))| SentBack {
             reference: format!("refund {refund_id}"),
             refund_id: Some(*refund_id),
             money: *money,
             state: *state,
         });
-        let elsewhere = self.elsewhere.map(|money| SentBack {
+        let external_refund = self.external_refund.map(|money| SentBack {
             reference: format!("elsewhere {reference}"),
             refund_id: None,
             money,
@@ -276,16 +280,16 @@ impl Payment {
             state,
         });
         Gone {
-            refunds: own.chain(elsewhere).collect(),
+            refunds: grid_refunds.chain(external_refund).collect(),
             disputes: disputed.into_iter().collect(),
         }
     }
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Book(BTreeMap<Uuid, Payment>);
+pub(crate) struct Provider(BTreeMap<Uuid, Payment>);
 
-impl Book {
+impl Provider {
     /// All payments that were opened for one of the grid's payment IDs.
     pub(crate) fn payments_of(&self, payment_id: Uuid) -> impl Iterator<Item = &Payment> {
         let payments = self.0.values();
@@ -305,9 +309,9 @@ impl Book {
                 payment_id: *payment_id,
                 money: *money,
                 is_hold: *is_hold,
-                end: None,
+                result: None,
                 refunds: BTreeMap::new(),
-                elsewhere: None,
+                external_refund: None,
                 dispute: None,
                 job_results: BTreeMap::new(),
             });
@@ -339,12 +343,12 @@ impl Book {
         let job_result = match task {
             Task::Watch {
                 until, is_promised, ..
-            } => payment.watched(reference, until.is_some(), *is_promised),
-            Task::Look { .. } => match payment.watched(reference, true, false) {
+            } => payment.poll(reference, until.is_some(), *is_promised),
+            Task::Look { .. } => match payment.poll(reference, true, false) {
                 TaskResult::Left => TaskResult::NotYet,
                 job_result => job_result,
             },
-            Task::Close { .. } => payment.closed(reference),
+            Task::Close { .. } => payment.close_checkout(reference),
             Task::Capture { .. } => payment.end_hold(reference, true),
             Task::Release { .. } => payment.end_hold(reference, false),
             Task::Refund {
@@ -352,9 +356,9 @@ impl Book {
                 money,
                 not_before,
                 ..
-            } => payment.send_back(job_key, *refund_id, *money, not_before.is_some()),
-            Task::Follow { refund_id, .. } => payment.followed(job_key, *refund_id),
-            _ => TaskResult::Reviewed(payment.reviewed(reference)),
+            } => payment.refund(job_key, *refund_id, *money, not_before.is_some()),
+            Task::Follow { refund_id, .. } => payment.poll_refund(job_key, *refund_id),
+            _ => TaskResult::Reviewed(payment.review(reference)),
         };
         if let Task::Refund { .. } | Task::Review { .. } = task {
             payment.job_results.insert(job_key, job_result.clone());

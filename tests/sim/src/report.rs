@@ -4,10 +4,10 @@
 use grid_sim::{Outcome, Plan, Summary};
 
 /// The command that repeats a seed.
-pub(crate) fn repeat_command(seed: u64, changes: &[String]) -> String {
+pub(crate) fn repeat_command(seed: u64, flags: &[String]) -> String {
     let seed = seed.to_string();
     let words = ["scripts/simulate run --seed", &seed].into_iter();
-    let words = words.chain(changes.iter().map(String::as_str));
+    let words = words.chain(flags.iter().map(String::as_str));
     words.collect::<Vec<_>>().join(" ")
 }
 
@@ -26,17 +26,17 @@ fn describe(summary: &Summary) -> String {
 }
 
 /// Prints the outcome of one seed.
-pub(crate) fn outcome(outcome: &Outcome, plan: &Plan, changes: &[String], json: bool) {
+pub(crate) fn outcome(outcome: &Outcome, plan: &Plan, flags: &[String], json: bool) {
     let (summary, violation) = match outcome {
         Outcome::Passed(summary) => (summary, None),
         Outcome::Failed { violation, summary } => (summary, Some(violation)),
     };
     if json {
-        let wrong = violation.map(|violation| {
+        let violation_json = violation.map(|violation| {
             serde_json::json!({
                 "invariant": violation.invariant,
                 "detail": violation.detail,
-                "repeat": repeat_command(plan.seed, changes),
+                "repeat": repeat_command(plan.seed, flags),
             })
         });
         let line = serde_json::json!({
@@ -70,7 +70,7 @@ pub(crate) fn outcome(outcome: &Outcome, plan: &Plan, changes: &[String], json: 
             "nodes_started": summary.scaling.started,
             "nodes_removed": summary.scaling.removed,
             "has_weighed": summary.scaling.has_weighed,
-            "violation": wrong,
+            "violation": violation_json,
         });
         println!("{line}");
         return;
@@ -81,21 +81,21 @@ pub(crate) fn outcome(outcome: &Outcome, plan: &Plan, changes: &[String], json: 
             println!("seed {} FAILED: {violation}", plan.seed);
             println!("  {}", describe(summary));
             println!("  {plan:?}");
-            println!("  again: {}", repeat_command(plan.seed, changes));
+            println!("  again: {}", repeat_command(plan.seed, flags));
         }
     }
 }
 
 /// Reports a seed whose process exited without an outcome.
-pub(crate) fn died(seed: u64, how: &str, changes: &[String]) {
-    println!("seed {seed} FAILED: its process ended: {how}");
-    println!("  again: {}", repeat_command(seed, changes));
+pub(crate) fn died(seed: u64, cause: &str, flags: &[String]) {
+    println!("seed {seed} FAILED: its process ended: {cause}");
+    println!("  again: {}", repeat_command(seed, flags));
 }
 
 /// Prints the random seeds before they run, so that they can be reproduced even after a crash.
-pub(crate) fn fresh(seeds: &[u64], changes: &[String]) {
+pub(crate) fn fresh(seeds: &[u64], flags: &[String]) {
     for seed in seeds {
-        println!("fresh seed {seed}: {}", repeat_command(*seed, changes));
+        println!("fresh seed {seed}: {}", repeat_command(*seed, flags));
     }
 }
 
@@ -104,13 +104,13 @@ pub(crate) fn print_child_output(text: &str) {
 }
 
 /// Prints the summary of a batch of seeds.
-pub(crate) fn total(passed: usize, failed: &[u64], left_out: usize, seconds: f64) {
-    let left_out = match left_out {
+pub(crate) fn total(passed: usize, failed: &[u64], not_started: usize, seconds: f64) {
+    let not_started = match not_started {
         0 => String::new(),
-        left_out => format!(", {left_out} not begun"),
+        not_started => format!(", {not_started} not begun"),
     };
     println!(
-        "{passed} seeds passed, {} failed{left_out}, in {seconds:.1} s",
+        "{passed} seeds passed, {} failed{not_started}, in {seconds:.1} s",
         failed.len()
     );
     if !failed.is_empty() {

@@ -7,33 +7,29 @@ use grid::elastic::{LeaderPreferences, ScalingSettings};
 use grid::{Answered, CommandRequest, Executed, FeedSlice, GridError, MemberAction, Read, Remedy};
 use grid_core::PartitionId;
 
-/// A request ID, which matches a result to its request.
-pub(crate) type Ticket = u64;
+/// Matches a result to its request.
+pub(crate) type RequestId = u64;
 
 /// How long a node may take for a request, in simulated milliseconds.
 pub(crate) const REQUEST_TIMEOUT_MS: u64 = 3_000;
 
 #[derive(Clone, Debug)]
 pub(crate) enum Operation {
-    /// Execute a command.
     Execute(CommandRequest<Command>),
-    /// Answer a query.
     Query(Query, Read),
     /// Record the pump's checkpoint.
     Pumped(u64),
-    /// Change the membership.
-    Order(MemberAction),
+    ChangeMembers(MemberAction),
     /// Read the autoscaler's state, after replacing its settings if some are given.
     Scale(Option<ScalingSettings>),
-    /// Replace the preferences for leaders.
-    Prefer(LeaderPreferences),
+    SetLeaderPreferences(LeaderPreferences),
     /// Skip or retry the entry at this index.
     ResolveHalt(u64, Remedy),
 }
 
 #[derive(Clone, Debug)]
 pub(crate) struct Request {
-    pub(crate) ticket: Ticket,
+    pub(crate) request_id: RequestId,
     pub(crate) partition: PartitionId,
     pub(crate) operation: Operation,
 }
@@ -44,7 +40,7 @@ pub(crate) enum Response {
     Answered(Result<Answered<Answer>, GridError>),
     Pumped,
     /// The response to an operator's request, as text.
-    #[expect(dead_code, reason = "the trace has it")]
+    #[expect(dead_code, reason = "only printed in the trace")]
     Ordered(String),
     /// The node stopped while the request was in flight.
     NodeStopped,

@@ -9,7 +9,7 @@ use grid::{ClusterMap, META, ReplicaRole};
 use grid_core::directives::Step;
 use grid_core::{PartitionId, SlotLayout, Timestamp};
 
-use crate::clients::{Clients, Reached};
+use crate::clients::{Clients, OutcomeCounts};
 use crate::cluster::{Cluster, STEP_MS};
 use crate::faults::panics::{PLANTED_MESSAGE, Panics};
 use crate::faults::{Faults, ScalingCounts};
@@ -28,7 +28,7 @@ const PUMP_EVERY: u64 = 150;
 /// How long a healed cluster may take to converge, in simulated milliseconds.
 const CONVERGE_MS_MAX: u64 = 60_000;
 /// Request IDs from here on belong to the pump, which ignores the results.
-const PUMP_TICKETS: u64 = 1 << 60;
+const PUMP_FIRST_REQUEST_ID: u64 = 1 << 60;
 
 /// Statistics of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -58,7 +58,7 @@ pub struct Summary {
     /// The same for messages and job results.
     pub skipped_deliveries: u64,
     /// The rare outcomes of a run with a market.
-    pub reached: Reached,
+    pub reached: OutcomeCounts,
     /// The figures of a run with a deployed unit.
     pub unit: UnitCounts,
     /// The figures of a run with the autoscaler.
@@ -108,7 +108,7 @@ struct Run<'a> {
     invariants: Invariants,
     unit_counts: Rc<Cell<UnitCounts>>,
     /// The index up to which each node's feed has delivered.
-    fed: BTreeMap<(u64, PartitionId), u64>,
+    feed_positions: BTreeMap<(u64, PartitionId), u64>,
     steps: u64,
     plan: Plan,
 }
@@ -139,7 +139,7 @@ pub fn run(plan: &Plan) -> Outcome {
         history: History::default(),
         invariants,
         unit_counts,
-        fed: BTreeMap::new(),
+        feed_positions: BTreeMap::new(),
         steps: 0,
         plan: plan.clone(),
     };
@@ -250,17 +250,21 @@ impl Run<'_> {
         })?;
         let now_ms = self.cluster.now_ms();
         self.observe()?;
-        for (ticket, result) in self.cluster.take_results() {
-            simulation::trace_note(&format!("result {ticket} {result:?}"));
+        for (request_id, result) in self.cluster.take_results() {
+            simulation::trace_note(&format!("result {request_id} {result:?}"));
             let invariants = &mut self.invariants;
             let mut check =
                 |history: &History, run_event: &RunEvent<'_>| invariants.check(history, run_event);
             self.clients
-                .ended(ticket, result, now_ms, &mut self.history, &mut check)?;
+                .on_response(request_id, result, now_ms, &mut self.history, &mut check)?;
         }
-        for (node, fed) in self.cluster.take_fed() {
-            self.fed.insert((node, fed.partition), fed.slice.upto_index);
-            self.check(&RunEvent::Fed { node, fed: &fed })?;
+        for (node, delivered) in self.cluster.take_feed_batches() {
+            self.feed_positions
+                .insert((node, delivered.partition), delivered.slice.upto_index);
+            self.check(&RunEvent::FeedDelivered {
+                node,
+                delivered: &delivered,
+            })?;
         }
         self.handle_stopped_nodes(now_ms)?;
         self.faults.scale(&mut self.cluster, now_ms);
@@ -291,8 +295,8 @@ impl Run<'_> {
                     entry,
                     hash,
                 } => {
-                    let place = (node, partition, index);
-                    let committed = self.history.applied(seen_at, place, entry.clone(), hash);
+                    let position = (node, partition, index);
+                    let committed = self.history.applied(seen_at, position, entry.clone(), hash);
                     let committed = committed.map_err(|detail| Violation {
                         invariant: "replicas_agree",
                         detail,
@@ -320,12 +324,12 @@ impl Run<'_> {
                     index,
                     hash,
                 })?,
-                // Leave `fed` unchanged: the feed may have continued from another node meanwhile.
+                // Leave `feed_positions` unchanged: the feed may have continued from another node meanwhile.
                 Observation::Opened { node, partition } => {
                     self.check(&RunEvent::Opened { node, partition })?;
                 }
                 Observation::SwitchedOff { node } => {
-                    self.fed.retain(|(of, _), _| *of != node);
+                    self.feed_positions.retain(|(other, _), _| *other != node);
                     self.check(&RunEvent::Crashed { node })?;
                 }
             }
@@ -335,7 +339,7 @@ impl Run<'_> {
 
     fn handle_stopped_nodes(&mut self, now_ms: u64) -> Result<(), Violation> {
         for (node, stopped) in self.cluster.stopped() {
-            let is_excused = match stopped {
+            let is_expected = match stopped {
                 Stopped::Removed => self.faults.was_removal_requested(node),
                 _ => self.faults.justifies_stop(node, now_ms),
             };
@@ -344,11 +348,11 @@ impl Run<'_> {
             self.check(&RunEvent::Stopped {
                 node,
                 reason: &reason,
-                is_excused,
+                is_expected,
             })?;
-            let is_for_good = matches!(stopped, Stopped::Damaged(_) | Stopped::Removed);
+            let is_permanent = matches!(stopped, Stopped::Damaged(_) | Stopped::Removed);
             self.faults
-                .retire(&mut self.cluster, node, is_for_good, now_ms);
+                .retire(&mut self.cluster, node, is_permanent, now_ms);
         }
         Ok(())
     }
@@ -395,12 +399,12 @@ impl Run<'_> {
                 continue;
             };
             for replica in client.status().replicas {
-                let fed = self.fed.get(&(node, replica.partition)).copied();
+                let delivered = self.feed_positions.get(&(node, replica.partition)).copied();
                 if replica.role == ReplicaRole::Leader
-                    && let Some(upto) = fed
+                    && let Some(upto) = delivered
                 {
                     let request = Request {
-                        ticket: PUMP_TICKETS + self.steps,
+                        request_id: PUMP_FIRST_REQUEST_ID + self.steps,
                         partition: replica.partition,
                         operation: Operation::Pumped(upto),
                     };
@@ -440,9 +444,12 @@ impl Run<'_> {
         if epoch != map.epoch {
             return Some(format!("node {node} has the map of epoch {epoch}"));
         }
-        let missed = client.status().unreachable;
+        let unreachable = client.status().unreachable;
         let is_member = |node: u64| map.members().any(|(member, _)| member == node);
-        if let Some(gone) = missed.into_iter().find(|missed| !is_member(*missed)) {
+        if let Some(gone) = unreachable
+            .into_iter()
+            .find(|unreachable| !is_member(*unreachable))
+        {
             return Some(format!(
                 "node {node} looks for node {gone}, which is no member"
             ));
@@ -491,10 +498,14 @@ impl Run<'_> {
                     continue;
                 };
                 has_leader |= replica.role == ReplicaRole::Leader;
-                let fed = self.fed.get(&(node, *partition)).copied().unwrap_or(0);
-                if replica.applied_index != last || fed != last || replica.halt.is_some() {
+                let delivered = self
+                    .feed_positions
+                    .get(&(node, *partition))
+                    .copied()
+                    .unwrap_or(0);
+                if replica.applied_index != last || delivered != last || replica.halt.is_some() {
                     return Some(format!(
-                        "partition {partition} is at {last}, its feed on node {node} at {fed}, the replica {replica:?}"
+                        "partition {partition} is at {last}, its feed on node {node} at {delivered}, the replica {replica:?}"
                     ));
                 }
             }

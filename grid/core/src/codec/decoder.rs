@@ -171,8 +171,8 @@ impl<'de> de::Deserializer<'de> for &mut Decoder<'de> {
     fn deserialize_char<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         // The first byte of a UTF-8 sequence has as many leading ones as the sequence has bytes.
         let width = self.rest.first().map_or(1, |first| first.leading_ones());
-        let letter = text(self.take(width.max(1) as usize)?)?.chars().next();
-        visitor.visit_char(letter.ok_or_else(|| invalid("a character is missing"))?)
+        let character = text(self.take(width.max(1) as usize)?)?.chars().next();
+        visitor.visit_char(character.ok_or_else(|| invalid("a character is missing"))?)
     }
 
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -387,11 +387,11 @@ mod tests {
             samples in prop::collection::vec(sample(), 1..4),
             damage in any::<[(prop::sample::Index, u8); 32]>(),
         ) {
-            let sound = encode(&samples).unwrap();
-            prop_assert_eq!(&decode::<Vec<Sample>>(&sound).unwrap(), &samples);
-            for (place, byte) in damage {
-                let mut bytes = sound.clone();
-                *place.get_mut(&mut bytes) = byte;
+            let intact = encode(&samples).unwrap();
+            prop_assert_eq!(&decode::<Vec<Sample>>(&intact).unwrap(), &samples);
+            for (index, byte) in damage {
+                let mut bytes = intact.clone();
+                *index.get_mut(&mut bytes) = byte;
                 let limited = bincode::config::standard().with_limit::<VALUE_BYTES_MAX>();
                 let expected = bincode::serde::decode_from_slice(&bytes, limited).ok();
                 let found = decode_prefix::<Vec<Sample>>(&bytes).ok();

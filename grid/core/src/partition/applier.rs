@@ -21,7 +21,7 @@ use crate::work::{ENTRY_STEPS_MAX, EntryWork};
 /// An output buffer shrinks to this capacity, in bytes, after an entry that fits into it.
 const BUFFER_BYTES_RETAINED: usize = 64 << 10;
 /// After a larger entry it shrinks to this capacity, because an idle partition may not apply another entry for long.
-const BUFFER_BYTES_KEPT_MAX: usize = 512 << 10;
+const BUFFER_BYTES_RETAINED_MAX: usize = 512 << 10;
 
 #[cfg(not(any(debug_assertions, feature = "planted-bugs")))]
 const fn check_planted(_: Step, _: &[u8]) {}
@@ -46,7 +46,7 @@ pub enum Outcome<R> {
     ReplyDropped,
 }
 
-/// An [`Outcome`] in the forms that the applier has at hand.
+/// An [`Outcome`] whose reply is available in encoded form.
 pub(crate) enum RawOutcome<'a, R> {
     /// The reply to a command that has just been applied, and its encoding.
     Applied(R, &'a [u8]),
@@ -97,7 +97,7 @@ impl Outputs {
         for buffer in [&mut self.replies, &mut self.changes] {
             let retained_capacity = match buffer.len() <= BUFFER_BYTES_RETAINED {
                 true => BUFFER_BYTES_RETAINED,
-                false => BUFFER_BYTES_KEPT_MAX,
+                false => BUFFER_BYTES_RETAINED_MAX,
             };
             buffer.clear();
             buffer.shrink_to(retained_capacity);
@@ -124,7 +124,7 @@ pub(super) struct EntryApplier<'a, S: Space> {
 impl<S: Space> EntryApplier<'_, S> {
     /// `level_before` is the feature level of the previous entry.
     pub(super) fn run(&mut self, entry: Entry<'_>, level_before: u16) -> Result<(), CodecError> {
-        self.post.make_room(&mut self.context.sending);
+        self.post.update_capacity(&mut self.context.sending);
         if level_before < self.context.feature_level() {
             self.space.follow_newer(&mut self.context, level_before);
         }
@@ -146,7 +146,7 @@ impl<S: Space> EntryApplier<'_, S> {
         entry
             .commands
             .iter()
-            .try_for_each(|record| self.command(record, &mut work))?;
+            .try_for_each(|record| self.apply_command(record, &mut work))?;
         self.outputs.work = self.steps();
         Ok(())
     }
@@ -163,7 +163,7 @@ impl<S: Space> EntryApplier<'_, S> {
     }
 
     /// Encodes the changes, messages and jobs that the space has produced since the last call.
-    fn collect(&mut self) -> Result<(), CodecError> {
+    fn encode_outputs(&mut self) -> Result<(), CodecError> {
         let outputs = &mut *self.outputs;
         for change in &self.context.changes[outputs.changes_encoded..] {
             let start = outputs.changes.len();
@@ -175,7 +175,7 @@ impl<S: Space> EntryApplier<'_, S> {
         if !sending.messages.is_empty() || !sending.jobs.is_empty() {
             codec::encode_into(&sending.messages, &mut outputs.replies)?;
             codec::encode_into(&sending.jobs, &mut outputs.replies)?;
-            self.post.keep(now, sending);
+            self.post.enqueue(now, sending);
         }
         Ok(())
     }
@@ -184,7 +184,7 @@ impl<S: Space> EntryApplier<'_, S> {
     fn fire_due(&mut self) -> Result<(), CodecError> {
         if !self.has_budgets {
             self.space.fire_due(&mut self.context, TICK_DEADLINES_MAX);
-            return self.collect();
+            return self.encode_outputs();
         }
         let mut is_due = self.has_due_deadline();
         for _ in 0..TICK_DEADLINES_MAX {
@@ -192,7 +192,7 @@ impl<S: Space> EntryApplier<'_, S> {
             self.outputs.step = entity.map_or(Step::Other, Step::Deadline);
             self.space.fire_due(&mut self.context, 1);
             check_planted(self.outputs.step, &[]);
-            self.collect()?;
+            self.encode_outputs()?;
             is_due = self.has_due_deadline();
             if !is_due || self.steps() >= ENTRY_STEPS_MAX {
                 break;
@@ -237,35 +237,35 @@ impl<S: Space> EntryApplier<'_, S> {
         match delivery {
             Delivery::Parcel(batch) => {
                 let from = batch.from;
-                for sent in self.post.messages.take(batch) {
+                for sent in self.post.messages.accept_batch(batch) {
                     self.deliver_message(&sent.letter);
                     let messages = self.context.sending.messages.iter();
                     let answers = messages.filter(|message| message.is_answer).count();
-                    self.post.messages.answered(from, answers as u64);
-                    self.collect()?;
+                    self.post.messages.count_answers(from, answers as u64);
+                    self.encode_outputs()?;
                 }
             }
-            Delivery::Receipt(receipt) => self.post.messages.receive(&receipt),
+            Delivery::Receipt(receipt) => self.post.messages.apply_receipt(&receipt),
             Delivery::Settle { with, layout } => self.post.messages.settle(with, layout),
             Delivery::Errand(update) => {
                 if let Some((job, result)) = self.post.outbox.update(update) {
                     self.finish_job(&job, result.as_deref());
-                    self.collect()?;
+                    self.encode_outputs()?;
                 }
             }
         }
-        self.post.make_room(&mut self.context.sending);
+        self.post.update_capacity(&mut self.context.sending);
         Ok(())
     }
 
-    fn command(
+    fn apply_command(
         &mut self,
         record: &CommandRecord<'_>,
         work: &mut EntryWork,
     ) -> Result<(), CodecError> {
         let is_skipped = !self.begin(Step::Command(record.key));
         // A command that is not applied contributes one marker byte to the state hash.
-        let (mark, outcome) = match self.idempotency.look_up(record.key, record.fingerprint) {
+        let (marker, outcome) = match self.idempotency.look_up(record.key, record.fingerprint) {
             KeyLookup::Before([]) if self.has_budgets => (b'-', Outcome::ReplyDropped),
             KeyLookup::Before(reply) if work.admits_bytes(reply.len()) => {
                 work.charge(Uuid::nil(), reply.len() as u64);
@@ -279,7 +279,7 @@ impl<S: Space> EntryApplier<'_, S> {
             {
                 Some(reply) => return self.finish_command(record, reply),
                 None => {
-                    self.collect()?;
+                    self.encode_outputs()?;
                     (b'?', Outcome::Malformed)
                 }
             },
@@ -302,7 +302,7 @@ impl<S: Space> EntryApplier<'_, S> {
             }
             KeyLookup::Before(_) | KeyLookup::Never => (b'>', Outcome::Deferred),
         };
-        self.outputs.replies.push(mark);
+        self.outputs.replies.push(marker);
         (self.outcomes)(RawOutcome::WithoutReply(outcome))
     }
 
@@ -328,6 +328,6 @@ impl<S: Space> EntryApplier<'_, S> {
             );
         }
         (self.outcomes)(RawOutcome::Applied(reply, encoded))?;
-        self.collect()
+        self.encode_outputs()
     }
 }

@@ -48,9 +48,9 @@ impl<S: Space> EncodedOutcomes<S> {
         Ok(())
     }
 
-    fn get(&self, place: usize) -> &[u8] {
-        let start = place.checked_sub(1).map_or(0, |before| self.ends[before]);
-        &self.bytes[start..self.ends[place]]
+    fn get(&self, index: usize) -> &[u8] {
+        let start = index.checked_sub(1).map_or(0, |before| self.ends[before]);
+        &self.bytes[start..self.ends[index]]
     }
 }
 
@@ -59,17 +59,17 @@ impl<S: Space> Outcomes for EncodedOutcomes<S> {
         self.ends.len()
     }
 
-    fn is_deferred(&self, place: usize) -> bool {
-        self.get(place) == DEFERRED
+    fn is_deferred(&self, index: usize) -> bool {
+        self.get(index) == DEFERRED
     }
 
-    fn take(&mut self, place: usize) -> AnyValue {
-        let decoded = self.codec.decode_outcome(self.get(place));
+    fn take(&mut self, index: usize) -> AnyValue {
+        let decoded = self.codec.decode_outcome(self.get(index));
         Box::new(decoded.map_or(Outcome::ReplyDropped, |(outcome, _)| outcome))
     }
 
-    fn encode(&self, place: usize, out: &mut Vec<u8>) -> Result<(), CodecError> {
-        out.extend_from_slice(self.get(place));
+    fn encode(&self, index: usize, out: &mut Vec<u8>) -> Result<(), CodecError> {
+        out.extend_from_slice(self.get(index));
         Ok(())
     }
 }

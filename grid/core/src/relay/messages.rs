@@ -75,18 +75,18 @@ impl Mark {
     #[must_use]
     pub fn after(self, sent: &SentMessage) -> Self {
         let message = &sent.letter;
-        let mut text = Vec::with_capacity(80 + message.body.len());
-        text.extend_from_slice(&self.hash.to_le_bytes());
-        text.extend_from_slice(&sent.number.to_le_bytes());
-        text.extend_from_slice(&sent.at.as_millis().to_le_bytes());
-        text.extend_from_slice(message.from.as_bytes());
-        text.extend_from_slice(message.to.as_bytes());
-        text.push(u8::from(message.is_answer));
-        text.extend_from_slice(&message.body);
+        let mut input = Vec::with_capacity(80 + message.body.len());
+        input.extend_from_slice(&self.hash.to_le_bytes());
+        input.extend_from_slice(&sent.number.to_le_bytes());
+        input.extend_from_slice(&sent.at.as_millis().to_le_bytes());
+        input.extend_from_slice(message.from.as_bytes());
+        input.extend_from_slice(message.to.as_bytes());
+        input.push(u8::from(message.is_answer));
+        input.extend_from_slice(&message.body);
         Self {
             number: sent.number,
             at: sent.at,
-            hash: xxh3_128(&text),
+            hash: xxh3_128(&input),
         }
     }
 }
@@ -228,7 +228,7 @@ impl MessageQueues {
     }
 
     /// How many more requests may be sent.
-    pub(crate) fn room(&self) -> usize {
+    pub(crate) fn capacity_left(&self) -> usize {
         let open = self.counts.waiting_requests as i64 + self.counts.answers_due;
         REQUESTS_OPEN_MAX.saturating_sub(usize::try_from(open).unwrap_or(0))
     }
@@ -250,7 +250,7 @@ impl MessageQueues {
     }
 
     /// Records a batch as received, and returns its new messages, which must be delivered now.
-    pub(crate) fn take(&mut self, batch: MessageBatch) -> Vec<SentMessage> {
+    pub(crate) fn accept_batch(&mut self, batch: MessageBatch) -> Vec<SentMessage> {
         let taken = self.taken.entry(batch.from).or_default();
         let mut mark = batch.after;
         let mut messages = batch.letters.into_iter().peekable();
@@ -280,42 +280,42 @@ impl MessageQueues {
     }
 
     /// Counts answers that were sent to another partition.
-    pub(crate) fn answered(&mut self, to: PartitionId, answers: u64) {
+    pub(crate) fn count_answers(&mut self, to: PartitionId, answers: u64) {
         if answers > 0 {
             self.taken.entry(to).or_default().answers += answers;
         }
     }
 
     /// Applies a receipt: drops the acknowledged messages, or records a mismatch.
-    pub(crate) fn receive(&mut self, receipt: &Receipt) {
+    pub(crate) fn apply_receipt(&mut self, receipt: &Receipt) {
         let known = self.acknowledged(receipt.by);
-        let is_old = receipt.mark.number < known.mark.number && !receipt.is_present;
-        if known.disagrees.is_some() || is_old {
+        let is_stale = receipt.mark.number < known.mark.number && !receipt.is_present;
+        if known.disagrees.is_some() || is_stale {
             return;
         }
         let last = receipt.mark.number;
-        let is_taken = |sent: &SentMessage| {
+        let is_acknowledged = |sent: &SentMessage| {
             sent.number <= last && receipt.layout.partition_of(sent.letter.to) == receipt.by
         };
         let mut mark = known.mark;
         let chunks = self.waiting.range(..=last / CHUNK_NUMBERS);
         let messages = chunks.flat_map(|(_, chunk)| chunk.iter());
-        for sent in messages.filter(|sent| is_taken(sent)) {
+        for sent in messages.filter(|sent| is_acknowledged(sent)) {
             mark = mark.after(sent);
         }
         if mark != receipt.mark {
             let disagrees = Some(receipt.mark);
-            let present = OutboundProgress { disagrees, ..known };
-            self.acknowledged.insert(receipt.by, present);
+            let progress = OutboundProgress { disagrees, ..known };
+            self.acknowledged.insert(receipt.by, progress);
             return;
         }
         let mut requests = 0;
         for (_, chunk) in self.waiting.range_mut(..=last / CHUNK_NUMBERS) {
-            if chunk.iter().any(&is_taken) {
+            if chunk.iter().any(&is_acknowledged) {
                 Arc::make_mut(chunk).retain(|sent| {
-                    let goes = is_taken(sent);
-                    requests += u64::from(goes && !sent.letter.is_answer);
-                    !goes
+                    let is_removed = is_acknowledged(sent);
+                    requests += u64::from(is_removed && !sent.letter.is_answer);
+                    !is_removed
                 });
             }
         }
@@ -323,12 +323,12 @@ impl MessageQueues {
         self.counts.waiting_requests -= requests;
         let answers = receipt.answers.max(known.answers);
         self.counts.answers_due += (answers - known.answers) as i64;
-        let present = OutboundProgress {
+        let progress = OutboundProgress {
             mark,
             answers,
             disagrees: None,
         };
-        self.acknowledged.insert(receipt.by, present);
+        self.acknowledged.insert(receipt.by, progress);
     }
 
     /// Resolves a mismatch with a partition, and resumes delivery from the mark that it reported.
@@ -339,23 +339,26 @@ impl MessageQueues {
         };
         // Messages that were pending in the restored state have been received since. Messages sent after the restore reuse the
         // numbers of other messages, so they are renumbered.
-        let bears_old_number = |sent: &SentMessage| {
+        let has_received_number = |sent: &SentMessage| {
             sent.number <= mark.number && layout.partition_of(sent.letter.to) == with
         };
-        let mut again = Vec::new();
+        let mut to_renumber = Vec::new();
         for chunk in self.waiting.values_mut() {
-            if chunk.iter().any(bears_old_number) {
+            if chunk.iter().any(has_received_number) {
                 Arc::make_mut(chunk).retain(|sent| {
-                    let goes = bears_old_number(sent);
-                    if goes {
-                        again.push(sent.clone());
+                    let is_removed = has_received_number(sent);
+                    if is_removed {
+                        to_renumber.push(sent.clone());
                     }
-                    !goes
+                    !is_removed
                 });
             }
         }
         self.waiting.retain(|_, chunk| !chunk.is_empty());
-        let requests = again.iter().filter(|sent| !sent.letter.is_answer).count();
+        let requests = to_renumber
+            .iter()
+            .filter(|sent| !sent.letter.is_answer)
+            .count();
         self.counts.waiting_requests -= requests as u64;
         // Skip one number: leaders rescan the queue only when this counter grows.
         self.counts.sent = self.counts.sent.max(mark.number) + 1;
@@ -363,7 +366,7 @@ impl MessageQueues {
             at,
             letter: message,
             ..
-        } in again
+        } in to_renumber
         {
             if at > mark.at {
                 self.send(at, message);
@@ -371,12 +374,12 @@ impl MessageQueues {
         }
         // Answers that were announced earlier may have been lost.
         self.counts.answers_due = 0;
-        let present = OutboundProgress {
+        let progress = OutboundProgress {
             mark,
             answers: 0,
             disagrees: None,
         };
-        self.acknowledged.insert(with, present);
+        self.acknowledged.insert(with, progress);
     }
 
     pub(crate) fn each_section<E>(
@@ -431,8 +434,6 @@ impl MessageQueues {
         Ok(())
     }
 
-    /// # Errors
-    /// A description of the first violated invariant.
     pub(crate) fn check_invariants(&self) -> Result<(), String> {
         let all = || self.waiting.values().flat_map(|chunk| chunk.iter());
         let requests = all().filter(|sent| !sent.letter.is_answer).count() as u64;
@@ -459,8 +460,8 @@ impl MessageQueues {
 mod tests {
     use super::*;
 
-    const HERE: PartitionId = PartitionId(0);
-    const THERE: PartitionId = PartitionId(1);
+    const SENDER: PartitionId = PartitionId(0);
+    const RECEIVER: PartitionId = PartitionId(1);
 
     fn layout() -> SlotLayout {
         SlotLayout::new(2).expect("in range")
@@ -471,12 +472,12 @@ mod tests {
         (0..)
             .map(|more| Uuid::from_u128(number << 64 | more))
             .find(|id| layout().partition_of(*id) == partition)
-            .expect("half of them are")
+            .expect("each partition owns half of all IDs")
     }
 
     fn request(to: PartitionId, number: u128) -> PartitionMessage {
         PartitionMessage {
-            from: entity(HERE, 1),
+            from: entity(SENDER, 1),
             to: entity(to, number),
             is_answer: false,
             body: number.to_le_bytes().to_vec(),
@@ -488,16 +489,16 @@ mod tests {
         let messages = from.after(0, usize::MAX);
         let messages = messages.filter(|sent| layout().partition_of(sent.letter.to) == to);
         MessageBatch {
-            from: HERE,
+            from: SENDER,
             after: from.acknowledged(to).mark,
             letters: messages.cloned().collect(),
         }
     }
 
     fn receipt(by: &MessageQueues, is_present: bool) -> Receipt {
-        let taken = by.taken(HERE);
+        let taken = by.taken(SENDER);
         Receipt {
-            by: THERE,
+            by: RECEIVER,
             layout: layout(),
             mark: taken.mark,
             answers: taken.answers,
@@ -511,77 +512,88 @@ mod tests {
 
     #[test]
     fn messages_are_accepted_once_and_in_order_despite_redelivery() {
-        let (mut here, mut there) = (MessageQueues::default(), MessageQueues::default());
+        let (mut sender, mut receiver) = (MessageQueues::default(), MessageQueues::default());
         for number in 0..600 {
-            let to = if number % 3 == 0 { HERE } else { THERE };
-            here.send(Timestamp::from_millis(number as u64), request(to, number));
+            let to = if number % 3 == 0 { SENDER } else { RECEIVER };
+            sender.send(Timestamp::from_millis(number as u64), request(to, number));
         }
-        let first = batch(&here, THERE);
+        let first = batch(&sender, RECEIVER);
         let mut half = first.clone();
         half.letters.truncate(150);
-        assert_eq!(there.take(half).len(), 150);
-        let early = receipt(&there, false);
-        assert_eq!(there.take(first.clone()).len(), 250, "the rest of them");
-        assert_eq!(there.take(first), [], "again");
-
-        here.receive(&receipt(&there, false));
-        assert_eq!(here.waiting(), 200, "for this partition itself");
-        here.receive(&early);
-        assert_eq!(here.acknowledged(THERE).mark, there.taken(HERE).mark);
+        assert_eq!(receiver.accept_batch(half).len(), 150);
+        let early = receipt(&receiver, false);
         assert_eq!(
-            here.disagreements().count(),
+            receiver.accept_batch(first.clone()).len(),
+            250,
+            "the rest of them"
+        );
+        assert_eq!(receiver.accept_batch(first), [], "a duplicate batch");
+
+        sender.apply_receipt(&receipt(&receiver, false));
+        assert_eq!(
+            sender.waiting(),
+            200,
+            "the sender's messages to itself remain"
+        );
+        sender.apply_receipt(&early);
+        assert_eq!(
+            sender.acknowledged(RECEIVER).mark,
+            receiver.taken(SENDER).mark
+        );
+        assert_eq!(
+            sender.disagreements().count(),
             0,
             "an old receipt changes nothing"
         );
-        here.send(Timestamp::ZERO, request(THERE, 7));
-        let next = batch(&here, THERE);
-        assert_eq!(numbers(&there.take(next)), [601]);
-        here.check_invariants().expect("in order");
+        sender.send(Timestamp::ZERO, request(RECEIVER, 7));
+        let next = batch(&sender, RECEIVER);
+        assert_eq!(numbers(&receiver.accept_batch(next)), [601]);
+        sender.check_invariants().expect("the invariants hold");
     }
 
     #[test]
     fn a_batch_with_a_gap_or_a_different_history_is_not_accepted() {
-        let (mut here, mut there) = (MessageQueues::default(), MessageQueues::default());
+        let (mut sender, mut receiver) = (MessageQueues::default(), MessageQueues::default());
         for number in 0..4 {
-            here.send(Timestamp::ZERO, request(THERE, number));
+            sender.send(Timestamp::ZERO, request(RECEIVER, number));
         }
-        let whole = batch(&here, THERE);
-        let mut gap = whole.clone();
+        let complete = batch(&sender, RECEIVER);
+        let mut gap = complete.clone();
         gap.after = Mark::default().after(&gap.letters.remove(0));
-        assert_eq!(there.take(gap), []);
-        let mut disordered = whole.clone();
+        assert_eq!(receiver.accept_batch(gap), []);
+        let mut disordered = complete.clone();
         disordered.letters.swap(2, 3);
         assert_eq!(
-            numbers(&there.take(disordered)),
+            numbers(&receiver.accept_batch(disordered)),
             [1, 2, 4],
             "up to the one that is late"
         );
-        assert_eq!(there.take(whole), [], "the histories differ");
-        here.receive(&receipt(&there, false));
-        assert_eq!(here.disagreements().count(), 1);
-        assert_eq!(here.waiting(), 4, "nothing is lost");
+        assert_eq!(receiver.accept_batch(complete), [], "the histories differ");
+        sender.apply_receipt(&receipt(&receiver, false));
+        assert_eq!(sender.disagreements().count(), 1);
+        assert_eq!(sender.waiting(), 4, "nothing is lost");
     }
 
     #[test]
     fn sender_and_receiver_detect_a_partition_restored_to_an_earlier_state() {
-        let (mut here, mut there) = (MessageQueues::default(), MessageQueues::default());
-        here.send(Timestamp::ZERO, request(THERE, 1));
-        let before = (here.clone(), there.clone());
-        here.send(Timestamp::ZERO, request(THERE, 2));
-        there.take(batch(&here, THERE));
-        here.receive(&receipt(&there, false));
+        let (mut sender, mut receiver) = (MessageQueues::default(), MessageQueues::default());
+        sender.send(Timestamp::ZERO, request(RECEIVER, 1));
+        let before = (sender.clone(), receiver.clone());
+        sender.send(Timestamp::ZERO, request(RECEIVER, 2));
+        receiver.accept_batch(batch(&sender, RECEIVER));
+        sender.apply_receipt(&receipt(&receiver, false));
 
         let (mut restored, _) = before.clone();
-        restored.receive(&receipt(&there, false));
+        restored.apply_receipt(&receipt(&receiver, false));
         assert_eq!(
             restored.disagreements().count(),
             1,
             "the receiver accepted messages that were never sent"
         );
         let (_, restored) = before;
-        here.receive(&receipt(&restored, true));
+        sender.apply_receipt(&receipt(&restored, true));
         assert_eq!(
-            here.disagreements().count(),
+            sender.disagreements().count(),
             1,
             "the receiver lost messages that it had accepted"
         );
@@ -589,64 +601,70 @@ mod tests {
 
     #[test]
     fn settled_partitions_resume_and_accept_no_message_twice() {
-        let (mut here, mut there) = (MessageQueues::default(), MessageQueues::default());
-        let send = |here: &mut MessageQueues, number: u64| {
-            here.send(
+        let (mut sender, mut receiver) = (MessageQueues::default(), MessageQueues::default());
+        let send = |sender: &mut MessageQueues, number: u64| {
+            sender.send(
                 Timestamp::from_millis(number),
-                request(THERE, u128::from(number)),
+                request(RECEIVER, u128::from(number)),
             );
         };
         let bodies = |messages: &[SentMessage]| -> Vec<u8> {
             messages.iter().map(|sent| sent.letter.body[0]).collect()
         };
-        send(&mut here, 1);
-        let (old_here, old_there) = (here.clone(), there.clone());
-        send(&mut here, 2);
-        there.take(batch(&here, THERE));
-        here.receive(&receipt(&there, false));
+        send(&mut sender, 1);
+        let (old_sender, old_receiver) = (sender.clone(), receiver.clone());
+        send(&mut sender, 2);
+        receiver.accept_batch(batch(&sender, RECEIVER));
+        sender.apply_receipt(&receipt(&receiver, false));
 
         // The sender was restored to before its second message. The receiver already has the first.
-        let (mut restored, mut taker) = (old_here, there);
+        let (mut restored, mut receiver) = (old_sender, receiver);
         send(&mut restored, 3);
-        restored.receive(&receipt(&taker, false));
-        restored.settle(THERE, layout());
-        assert_eq!(bodies(&taker.take(batch(&restored, THERE))), [3]);
-        restored.receive(&receipt(&taker, false));
+        restored.apply_receipt(&receipt(&receiver, false));
+        restored.settle(RECEIVER, layout());
+        assert_eq!(
+            bodies(&receiver.accept_batch(batch(&restored, RECEIVER))),
+            [3]
+        );
+        restored.apply_receipt(&receipt(&receiver, false));
         assert_eq!(
             (restored.waiting(), restored.disagreements().count()),
             (0, 0)
         );
-        restored.check_invariants().expect("in order");
+        restored.check_invariants().expect("the invariants hold");
 
         // The receiver was restored to before its first message. The lost messages stay lost, and the next one is delivered.
-        let mut restored = old_there;
-        here.receive(&receipt(&restored, true));
-        send(&mut here, 4);
-        let sent = here.sent();
-        here.settle(THERE, layout());
-        assert!(here.sent() > sent, "the leader is notified");
-        assert_eq!(bodies(&restored.take(batch(&here, THERE))), [4]);
-        here.receive(&receipt(&restored, false));
-        assert_eq!((here.waiting(), here.disagreements().count()), (0, 0));
-        assert_eq!(here.room(), REQUESTS_OPEN_MAX);
+        let mut restored = old_receiver;
+        sender.apply_receipt(&receipt(&restored, true));
+        send(&mut sender, 4);
+        let sent = sender.sent();
+        sender.settle(RECEIVER, layout());
+        assert!(sender.sent() > sent, "the leader is notified");
+        assert_eq!(
+            bodies(&restored.accept_batch(batch(&sender, RECEIVER))),
+            [4]
+        );
+        sender.apply_receipt(&receipt(&restored, false));
+        assert_eq!((sender.waiting(), sender.disagreements().count()), (0, 0));
+        assert_eq!(sender.capacity_left(), REQUESTS_OPEN_MAX);
     }
 
     #[test]
     fn requests_are_bounded_until_they_are_answered() {
-        let (mut here, mut there) = (MessageQueues::default(), MessageQueues::default());
+        let (mut sender, mut receiver) = (MessageQueues::default(), MessageQueues::default());
         for number in 0..10 {
-            here.send(Timestamp::ZERO, request(THERE, number));
+            sender.send(Timestamp::ZERO, request(RECEIVER, number));
         }
-        assert_eq!(here.room(), REQUESTS_OPEN_MAX - 10);
-        there.take(batch(&here, THERE));
-        there.answered(HERE, 3);
-        here.receive(&receipt(&there, false));
+        assert_eq!(sender.capacity_left(), REQUESTS_OPEN_MAX - 10);
+        receiver.accept_batch(batch(&sender, RECEIVER));
+        receiver.count_answers(SENDER, 3);
+        sender.apply_receipt(&receipt(&receiver, false));
         assert_eq!(
-            here.room(),
+            sender.capacity_left(),
             REQUESTS_OPEN_MAX - 3,
             "three answers will come"
         );
-        let mut answer = request(HERE, 1);
+        let mut answer = request(SENDER, 1);
         answer.is_answer = true;
         let sent = |number| SentMessage {
             number,
@@ -654,25 +672,25 @@ mod tests {
             letter: answer.clone(),
         };
         let answers = MessageBatch {
-            from: THERE,
+            from: RECEIVER,
             after: Mark::default(),
             letters: vec![sent(1), sent(2), sent(3)],
         };
-        assert_eq!(here.take(answers).len(), 3);
-        assert_eq!(here.room(), REQUESTS_OPEN_MAX);
+        assert_eq!(sender.accept_batch(answers).len(), 3);
+        assert_eq!(sender.capacity_left(), REQUESTS_OPEN_MAX);
     }
 
     #[test]
     fn a_snapshot_restores_the_message_queues_completely() {
-        let (mut here, mut there) = (MessageQueues::default(), MessageQueues::default());
+        let (mut sender, mut receiver) = (MessageQueues::default(), MessageQueues::default());
         for number in 0..700 {
-            here.send(Timestamp::ZERO, request(THERE, number));
+            sender.send(Timestamp::ZERO, request(RECEIVER, number));
         }
-        let mut some = batch(&here, THERE);
-        some.letters.truncate(300);
-        there.take(some);
-        here.receive(&receipt(&there, false));
-        for state in [here, there] {
+        let mut partial = batch(&sender, RECEIVER);
+        partial.letters.truncate(300);
+        receiver.accept_batch(partial);
+        sender.apply_receipt(&receipt(&receiver, false));
+        for state in [sender, receiver] {
             let mut copy = MessageQueues::default();
             let restored = state.each_section(|section| {
                 let bytes = crate::codec::encode(&section)?;

@@ -99,20 +99,20 @@ impl Post {
     }
 
     /// Moves the pending messages and jobs into the replicated state.
-    pub(crate) fn keep(&mut self, at: Timestamp, sending: &mut PendingSends) {
+    pub(crate) fn enqueue(&mut self, at: Timestamp, sending: &mut PendingSends) {
         for message in sending.messages.drain(..) {
             self.messages.send(at, message);
         }
         for job in sending.jobs.drain(..) {
             self.outbox.open(at, job);
         }
-        self.make_room(sending);
+        self.update_capacity(sending);
     }
 
     /// Updates `sending` with the remaining capacity for requests and jobs.
-    pub(crate) fn make_room(&self, sending: &mut PendingSends) {
-        sending.requests_left = self.messages.room();
-        sending.jobs_left = self.outbox.room();
+    pub(crate) fn update_capacity(&self, sending: &mut PendingSends) {
+        sending.requests_left = self.messages.capacity_left();
+        sending.jobs_left = self.outbox.capacity_left();
     }
 }
 

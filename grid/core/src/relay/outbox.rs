@@ -145,7 +145,7 @@ impl Outbox {
         self.open.is_empty()
     }
 
-    pub(crate) fn room(&self) -> usize {
+    pub(crate) fn capacity_left(&self) -> usize {
         JOBS_OPEN_MAX.saturating_sub(self.open.len())
     }
 
@@ -170,11 +170,11 @@ impl Outbox {
             JobUpdate::Drop { number } => Some((self.open.remove(&number)?, None)),
             JobUpdate::GivenUp { number, mut reason } => {
                 reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
-                self.set_given_up(number, Some(reason));
+                self.set_dead_letter_reason(number, Some(reason));
                 None
             }
             JobUpdate::Retry { number } => {
-                self.set_given_up(number, None);
+                self.set_dead_letter_reason(number, None);
                 None
             }
             JobUpdate::RunBy { grid } => {
@@ -184,7 +184,7 @@ impl Outbox {
         }
     }
 
-    fn set_given_up(&mut self, number: u64, reason: Option<String>) {
+    fn set_dead_letter_reason(&mut self, number: u64, reason: Option<String>) {
         if let Some(job) = self.open.get_mut(&number) {
             Arc::make_mut(job).given_up = reason;
         }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::interface::{Audience, Item, Kind, Role};
 use crate::manifest::{EntityManifest, ItemManifest, Manifest};
 pub use schema::check_value;
-use schema::{Extra, accepts};
+use schema::{UnknownField, accepts};
 
 /// The reasons why `new` cannot replace `old` safely; empty if it can.
 #[must_use]
@@ -45,12 +45,12 @@ fn entity_breaks(
 /// not considered, because a rollback is meant to take new features away. The state machine checks the reverse migrations.
 #[must_use]
 pub fn rollback_breaks(active: &Manifest, target: &Manifest) -> Vec<String> {
-    entity_breaks(active, target, |written, reader| {
-        let mut found = match written.state_version == reader.state_version {
-            true => state_breaks(written, reader),
+    entity_breaks(active, target, |writer, reader| {
+        let mut found = match writer.state_version == reader.state_version {
+            true => state_breaks(writer, reader),
             false => Vec::new(),
         };
-        let tasks = written
+        let tasks = writer
             .items
             .iter()
             .filter(|one| matches!(one.item.kind, Kind::Timer | Kind::Message));
@@ -70,7 +70,7 @@ fn state_breaks(old: &EntityManifest, new: &EntityManifest) -> Vec<String> {
     let check = |(view, collection, schema): (String, Option<&str>, &Value)| {
         let label = collection.map_or("the state".to_owned(), |c| format!("the collection `{c}`"));
         let reason = match new.views().find(|(other, _, _)| *other == view) {
-            Some((_, _, reader)) => accepts(reader, schema, Extra::Lost).err()?,
+            Some((_, _, reader)) => accepts(reader, schema, UnknownField::Lost).err()?,
             None => "it is removed".to_owned(),
         };
         Some(format!("{label} changes without a migration: {reason}"))
@@ -96,7 +96,7 @@ fn item_break(old: &ItemManifest, entity: &EntityManifest) -> Option<String> {
 }
 
 fn compare(old: &ItemManifest, new: &ItemManifest) -> Result<(), String> {
-    let is_kept = |role: &&Role| {
+    let keeps_access = |role: &&Role| {
         let covers = |by: &Role| {
             by == *role
                 || *by == Role::Anyone
@@ -105,7 +105,7 @@ fn compare(old: &ItemManifest, new: &ItemManifest) -> Result<(), String> {
         };
         new.item.roles.iter().any(covers)
     };
-    if let Some(role) = old.item.roles.iter().find(|role| !is_kept(role)) {
+    if let Some(role) = old.item.roles.iter().find(|role| !keeps_access(role)) {
         return Err(format!("the role {} loses access", role.name()));
     }
     match (old.item.audience, new.item.audience) {
@@ -119,10 +119,12 @@ fn compare(old: &ItemManifest, new: &ItemManifest) -> Result<(), String> {
     }
     let input = |reason| format!("existing input would be rejected or ignored: {reason}");
     let output = |reason| format!("its readers would get values that they do not expect: {reason}");
-    accepts(&new.input, &old.input, Extra::Lost).map_err(input)?;
-    accepts(&old.output, &new.output, Extra::Ignored).map_err(output)?;
+    accepts(&new.input, &old.input, UnknownField::Lost).map_err(input)?;
+    accepts(&old.output, &new.output, UnknownField::Ignored).map_err(output)?;
     match old.item.kind {
-        Kind::Timer | Kind::Message => accepts(&new.data, &old.data, Extra::Lost).map_err(input),
-        _ => accepts(&old.data, &new.data, Extra::Ignored).map_err(output),
+        Kind::Timer | Kind::Message => {
+            accepts(&new.data, &old.data, UnknownField::Lost).map_err(input)
+        }
+        _ => accepts(&old.data, &new.data, UnknownField::Ignored).map_err(output),
     }
 }

@@ -16,23 +16,27 @@ static ANY: Value = Value::Bool(true);
 
 /// The meaning of a field that the writer has and the reader does not know.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Extra {
+pub(super) enum UnknownField {
     Ignored,
     /// An error: stored data or a caller's input would lose it.
     Lost,
 }
 
-pub(super) fn accepts(reader: &Value, writer: &Value, extra: Extra) -> Result<(), String> {
+pub(super) fn accepts(
+    reader: &Value,
+    writer: &Value,
+    unknown_field: UnknownField,
+) -> Result<(), String> {
     if reader == writer {
         return Ok(());
     }
     let mut check = Check {
         roots: (reader, writer),
-        extra,
+        unknown_field,
         steps: 0,
-        open: Vec::new(),
+        in_progress: Vec::new(),
     };
-    check.schemas(reader, writer, "")
+    check.compare_schemas(reader, writer, "")
 }
 
 /// Checks the types, ranges and field names of a value that an operator has written. Formats of strings are not checked.
@@ -43,25 +47,25 @@ pub fn check_value(schema: &Value, json: &Json) -> Result<(), String> {
     let value = serde_json::from_str(json.as_str()).map_err(|error| error.to_string())?;
     let mut check = Check {
         roots: (schema, &ANY),
-        extra: Extra::Lost,
+        unknown_field: UnknownField::Lost,
         steps: 0,
-        open: Vec::new(),
+        in_progress: Vec::new(),
     };
     check.value(schema, &value, "")
 }
 
 /// A schema with a single `type`, and without references or alternatives at its top.
-type Simple = Map<String, Value>;
+type FlatSchema = Map<String, Value>;
 
 struct Check<'a> {
     roots: (&'a Value, &'a Value),
-    extra: Extra,
+    unknown_field: UnknownField,
     steps: u32,
     /// The comparisons in progress. Meeting one again means a recursive type.
-    open: Vec<(Value, Value)>,
+    in_progress: Vec<(Value, Value)>,
 }
 
-fn at(path: &str, problem: &str) -> String {
+fn error_at(path: &str, problem: &str) -> String {
     match path.strip_prefix('.') {
         Some(field) => format!("`{field}` {problem}"),
         None => format!("the value{path} {problem}"),
@@ -69,7 +73,7 @@ fn at(path: &str, problem: &str) -> String {
 }
 
 impl Check<'_> {
-    fn step(&mut self, depth: usize) -> Result<(), String> {
+    fn count_step(&mut self, depth: usize) -> Result<(), String> {
         self.steps += 1;
         match self.steps > STEPS_MAX || depth > DEPTH_MAX {
             true => Err("the schemas are too complex to compare".to_owned()),
@@ -77,15 +81,27 @@ impl Check<'_> {
         }
     }
 
-    fn schemas(&mut self, reader: &Value, writer: &Value, path: &str) -> Result<(), String> {
-        if *reader == ANY || self.open.iter().any(|(r, w)| r == reader && w == writer) {
+    fn compare_schemas(
+        &mut self,
+        reader: &Value,
+        writer: &Value,
+        path: &str,
+    ) -> Result<(), String> {
+        if *reader == ANY
+            || self
+                .in_progress
+                .iter()
+                .any(|(r, w)| r == reader && w == writer)
+        {
             return Ok(());
         }
-        let readers = self.alternatives(self.roots.0, reader, &Simple::new(), 0)?;
-        let writers = self.alternatives(self.roots.1, writer, &Simple::new(), 0)?;
-        self.open.push((reader.clone(), writer.clone()));
-        let result = writers.iter().try_for_each(|w| self.any(&readers, w, path));
-        self.open.pop();
+        let readers = self.alternatives(self.roots.0, reader, &FlatSchema::new(), 0)?;
+        let writers = self.alternatives(self.roots.1, writer, &FlatSchema::new(), 0)?;
+        self.in_progress.push((reader.clone(), writer.clone()));
+        let result = writers
+            .iter()
+            .try_for_each(|w| self.compare_with_any(&readers, w, path));
+        self.in_progress.pop();
         result
     }
 
@@ -95,19 +111,19 @@ impl Check<'_> {
         }
         let integer = value.as_number().and_then(integer_of);
         let found = integer.map_or(type_of_value(value), |_| "integer");
-        let mut reason = at(path, &format!("cannot be of type {found}"));
-        for option in self.alternatives(self.roots.0, schema, &Simple::new(), 0)? {
+        let mut reason = error_at(path, &format!("cannot be of type {found}"));
+        for option in self.alternatives(self.roots.0, schema, &FlatSchema::new(), 0)? {
             let (low, high) = range(&option);
             let checked = match type_of(&option) {
                 "number" if value.is_number() => Ok(()),
                 other if other != found => continue,
                 _ if option.get("const").is_some_and(|only| only != value) => {
-                    Err(at(path, "is none of the allowed values"))
+                    Err(error_at(path, "is none of the allowed values"))
                 }
                 _ if integer.is_some_and(|number| !(low..=high).contains(&number)) => {
-                    Err(at(path, "is out of range"))
+                    Err(error_at(path, "is out of range"))
                 }
-                _ => self.parts(&option, value, path),
+                _ => self.check_children(&option, value, path),
             };
             match checked {
                 Ok(()) => return Ok(()),
@@ -117,7 +133,12 @@ impl Check<'_> {
         Err(reason)
     }
 
-    fn parts(&mut self, schema: &Simple, value: &Value, path: &str) -> Result<(), String> {
+    fn check_children(
+        &mut self,
+        schema: &FlatSchema,
+        value: &Value,
+        path: &str,
+    ) -> Result<(), String> {
         for (index, item) in value.as_array().into_iter().flatten().enumerate() {
             let declared = list(schema, "prefixItems")
                 .get(index)
@@ -137,27 +158,34 @@ impl Check<'_> {
                 .or(schema.get("additionalProperties"))
             {
                 None if known.is_none() => {}
-                None | Some(Value::Bool(false)) => return Err(at(&path, "is unknown to the unit")),
+                None | Some(Value::Bool(false)) => {
+                    return Err(error_at(&path, "is unknown to the unit"));
+                }
                 Some(declared) => self.value(declared, field, &path)?,
             }
         }
         let mut required = list(schema, "required").iter().filter_map(Value::as_str);
         match required.find(|name| !fields.contains_key(*name)) {
-            Some(name) => Err(at(&format!("{path}.{name}"), "is missing")),
+            Some(name) => Err(error_at(&format!("{path}.{name}"), "is missing")),
             None => Ok(()),
         }
     }
 
-    fn any(&mut self, readers: &[Simple], writer: &Simple, path: &str) -> Result<(), String> {
+    fn compare_with_any(
+        &mut self,
+        readers: &[FlatSchema],
+        writer: &FlatSchema,
+        path: &str,
+    ) -> Result<(), String> {
         let written = type_of(writer);
-        let mut reason = at(
+        let mut reason = error_at(
             path,
             &format!("may be of type {written}, which does not fit"),
         );
         for reader in readers {
-            self.step(self.open.len())?;
+            self.count_step(self.in_progress.len())?;
             if type_of(reader) == written || (type_of(reader), written) == ("number", "integer") {
-                match self.simple(reader, writer, path) {
+                match self.compare_flat(reader, writer, path) {
                     Ok(()) => return Ok(()),
                     Err(found) => reason = found,
                 }
@@ -171,10 +199,10 @@ impl Check<'_> {
         &mut self,
         root: &Value,
         schema: &Value,
-        outer: &Simple,
+        outer: &FlatSchema,
         depth: usize,
-    ) -> Result<Vec<Simple>, String> {
-        self.step(depth)?;
+    ) -> Result<Vec<FlatSchema>, String> {
+        self.count_step(depth)?;
         let mut own = match schema {
             Value::Bool(false) => return Ok(Vec::new()),
             Value::Object(own) => merged(outer, own),
@@ -192,7 +220,7 @@ impl Check<'_> {
             } else if let Some(Value::Array(values)) = own.remove("enum") {
                 values
                     .into_iter()
-                    .map(|value| single("const", value))
+                    .map(|value| schema_with("const", value))
                     .collect()
             } else if let Some(value) = own.get("const") {
                 own.insert("type".to_owned(), type_of_value(value).into());
@@ -200,9 +228,12 @@ impl Check<'_> {
             } else if own.get("type").is_some_and(Value::is_string) {
                 return Ok(vec![own]);
             } else if let Some(Value::Array(types)) = own.remove("type") {
-                types.into_iter().map(|name| single("type", name)).collect()
+                types
+                    .into_iter()
+                    .map(|name| schema_with("type", name))
+                    .collect()
             } else {
-                TYPES.map(|name| single("type", name.into())).to_vec()
+                TYPES.map(|name| schema_with("type", name.into())).to_vec()
             };
         let mut all = Vec::new();
         for choice in &choices {
@@ -211,86 +242,109 @@ impl Check<'_> {
         Ok(all)
     }
 
-    fn simple(&mut self, reader: &Simple, writer: &Simple, path: &str) -> Result<(), String> {
+    fn compare_flat(
+        &mut self,
+        reader: &FlatSchema,
+        writer: &FlatSchema,
+        path: &str,
+    ) -> Result<(), String> {
         if let Some(only) = reader.get("const") {
             return match writer.get("const") {
                 Some(value) if value == only => Ok(()),
-                Some(value) => Err(at(path, &format!("may be {value}, which does not fit"))),
-                None => Err(at(path, "may have values that do not fit")),
+                Some(value) => Err(error_at(
+                    path,
+                    &format!("may be {value}, which does not fit"),
+                )),
+                None => Err(error_at(path, "may have values that do not fit")),
             };
         }
         match type_of(writer) {
             "null" | "boolean" => Ok(()),
-            "integer" | "number" if may_round(reader, writer) => Err(at(path, "may be rounded")),
+            "integer" | "number" if may_round(reader, writer) => {
+                Err(error_at(path, "may be rounded"))
+            }
             "integer" | "number" => {
                 let ((low, high), (from, to)) = (range(reader), range(writer));
                 let fits = low <= from && to <= high;
                 fits.then_some(())
-                    .ok_or_else(|| at(path, "may be out of range"))
+                    .ok_or_else(|| error_at(path, "may be out of range"))
             }
-            "string" => restrictions(
+            "string" => compare_keywords(
                 reader,
                 writer,
                 &["pattern", "format", "minLength", "maxLength"],
                 path,
             ),
-            "array" => self.arrays(reader, writer, path),
-            _ => self.objects(reader, writer, path),
+            "array" => self.compare_arrays(reader, writer, path),
+            _ => self.compare_objects(reader, writer, path),
         }
     }
 
-    fn arrays(&mut self, reader: &Simple, writer: &Simple, path: &str) -> Result<(), String> {
-        restrictions(
+    fn compare_arrays(
+        &mut self,
+        reader: &FlatSchema,
+        writer: &FlatSchema,
+        path: &str,
+    ) -> Result<(), String> {
+        compare_keywords(
             reader,
             writer,
             &["minItems", "maxItems", "uniqueItems"],
             path,
         )?;
-        let element = |schema: &Simple, index: usize| {
+        let element = |schema: &FlatSchema, index: usize| {
             let listed = schema.get("prefixItems").and_then(|all| all.get(index));
             listed.or(schema.get("items")).unwrap_or(&ANY).clone()
         };
         let listed = [reader, writer].map(|schema| list(schema, "prefixItems").len());
         let path = format!("{path}[]");
         (0..=listed[0].max(listed[1]))
-            .try_for_each(|i| self.schemas(&element(reader, i), &element(writer, i), &path))
+            .try_for_each(|i| self.compare_schemas(&element(reader, i), &element(writer, i), &path))
     }
 
-    fn objects(&mut self, reader: &Simple, writer: &Simple, path: &str) -> Result<(), String> {
-        restrictions(reader, writer, &["allOf", "patternProperties"], path)?;
+    fn compare_objects(
+        &mut self,
+        reader: &FlatSchema,
+        writer: &FlatSchema,
+        path: &str,
+    ) -> Result<(), String> {
+        compare_keywords(reader, writer, &["allOf", "patternProperties"], path)?;
         let field = |name: &str| format!("{path}.{name}");
         let mut required = list(reader, "required").iter();
         if let Some(name) = required.find(|name| !list(writer, "required").contains(name)) {
             let name = name.as_str().unwrap_or_default();
-            return Err(at(&field(name), "is required, but may be missing"));
+            return Err(error_at(&field(name), "is required, but may be missing"));
         }
         let others = reader.get("additionalProperties");
         let properties = writer.get("properties").and_then(Value::as_object);
         for (name, written) in properties.into_iter().flatten() {
             let known = reader.get("properties").and_then(|all| all.get(name));
             match known.or(others) {
-                None if self.extra == Extra::Ignored => {}
+                None if self.unknown_field == UnknownField::Ignored => {}
                 None | Some(Value::Bool(false)) => {
-                    return Err(at(&field(name), "is unknown to the reader"));
+                    return Err(error_at(&field(name), "is unknown to the reader"));
                 }
-                Some(read) => self.schemas(read, written, &field(name))?,
+                Some(read) => self.compare_schemas(read, written, &field(name))?,
             }
         }
         match (others, writer.get("additionalProperties")) {
             (_, None | Some(Value::Bool(false))) => Ok(()),
-            (None, _) if self.extra == Extra::Ignored => Ok(()),
-            (None, _) => Err(at(path, "may have fields that are unknown to the reader")),
-            (Some(read), Some(written)) => self.schemas(read, written, &field("*")),
+            (None, _) if self.unknown_field == UnknownField::Ignored => Ok(()),
+            (None, _) => Err(error_at(
+                path,
+                "may have fields that are unknown to the reader",
+            )),
+            (Some(read), Some(written)) => self.compare_schemas(read, written, &field("*")),
         }
     }
 }
 
-fn single(keyword: &str, value: Value) -> Value {
+fn schema_with(keyword: &str, value: Value) -> Value {
     Value::Object(Map::from_iter([(keyword.to_owned(), value)]))
 }
 
 /// The keywords of both schemas. Their properties and required fields are joined; otherwise `inner` wins.
-fn merged(outer: &Simple, inner: &Simple) -> Simple {
+fn merged(outer: &FlatSchema, inner: &FlatSchema) -> FlatSchema {
     let mut both = outer.clone();
     for (keyword, value) in inner {
         match (keyword.as_str(), both.get_mut(keyword), value) {
@@ -306,12 +360,12 @@ fn merged(outer: &Simple, inner: &Simple) -> Simple {
     both
 }
 
-fn list<'a>(schema: &'a Simple, keyword: &str) -> &'a [Value] {
+fn list<'a>(schema: &'a FlatSchema, keyword: &str) -> &'a [Value] {
     let values = schema.get(keyword).and_then(Value::as_array);
     values.map_or(&[], Vec::as_slice)
 }
 
-fn type_of(schema: &Simple) -> &str {
+fn type_of(schema: &FlatSchema) -> &str {
     let name = schema.get("type").and_then(Value::as_str);
     name.unwrap_or_default()
 }
@@ -329,9 +383,9 @@ fn type_of_value(value: &Value) -> &'static str {
 }
 
 /// Each of these keywords must be absent in the reader, or equal in the writer.
-fn restrictions(
-    reader: &Simple,
-    writer: &Simple,
+fn compare_keywords(
+    reader: &FlatSchema,
+    writer: &FlatSchema,
     keywords: &[&str],
     path: &str,
 ) -> Result<(), String> {
@@ -341,7 +395,7 @@ fn restrictions(
             .is_some_and(|r| writer.get(**keyword) != Some(r))
     };
     match keywords.iter().find(differs) {
-        Some(keyword) => Err(at(path, &format!("has a different `{keyword}`"))),
+        Some(keyword) => Err(error_at(path, &format!("has a different `{keyword}`"))),
         None => Ok(()),
     }
 }
@@ -360,21 +414,21 @@ fn integer_of(number: &Number) -> Option<i128> {
 }
 
 /// Whether a floating-point reader has fewer digits than the writer.
-fn may_round(reader: &Simple, writer: &Simple) -> bool {
-    let bits = |schema: &Simple| match schema.get("format").and_then(Value::as_str) {
+fn may_round(reader: &FlatSchema, writer: &FlatSchema) -> bool {
+    let bits = |schema: &FlatSchema| match schema.get("format").and_then(Value::as_str) {
         Some("float") => Some(SINGLE_BITS),
         Some("double") => Some(DOUBLE_BITS),
         _ => None,
     };
     let (low, high) = range(writer);
-    bits(reader).is_some_and(|kept| match type_of(writer) {
-        "integer" => low.unsigned_abs().max(high.unsigned_abs()) > 1 << kept,
-        _ => bits(writer).unwrap_or(DOUBLE_BITS) > kept,
+    bits(reader).is_some_and(|reader_bits| match type_of(writer) {
+        "integer" => low.unsigned_abs().max(high.unsigned_abs()) > 1 << reader_bits,
+        _ => bits(writer).unwrap_or(DOUBLE_BITS) > reader_bits,
     })
 }
 
 /// The bounds of a number, from its format and its whole-number limits.
-fn range(schema: &Simple) -> (i128, i128) {
+fn range(schema: &FlatSchema) -> (i128, i128) {
     let bound = |keyword| schema.get(keyword)?.as_number()?.as_i128();
     let (low, high) = match schema.get("format").and_then(Value::as_str) {
         Some("int32" | "int") => (i32::MIN.into(), i32::MAX.into()),

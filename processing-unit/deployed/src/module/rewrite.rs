@@ -12,7 +12,7 @@ use wasmparser::{
 
 use super::meter::{self, Counters};
 use crate::limits::MEMORY_PAGES_MAX;
-use crate::names::cut;
+use crate::names::truncate;
 
 /// The import module of version 1 of the module interface.
 pub(crate) const IMPORT_MODULE: &str = "spacegrid_v1";
@@ -39,14 +39,14 @@ pub(super) fn invalid(error: BinaryReaderError) -> String {
     let message = error.to_string();
     format!(
         "the module is invalid, or uses an unsupported feature: {}",
-        cut(&message, 300)
+        truncate(&message, 300)
     )
 }
 
-fn at_most(count: impl Into<u64>, limit: impl Into<u64>, things: &str) -> Result<(), String> {
+fn check_limit(count: impl Into<u64>, limit: impl Into<u64>, label: &str) -> Result<(), String> {
     match (count.into(), limit.into()) {
         (count, limit) if count > limit => Err(format!(
-            "the module has {count} {things}, and the limit is {limit}"
+            "the module has {count} {label}, and the limit is {limit}"
         )),
         _ => Ok(()),
     }
@@ -117,18 +117,18 @@ impl Rewriter {
             }
             Payload::ImportSection(imports) => check_imports(imports)?,
             Payload::FunctionSection(functions) => {
-                at_most(functions.count(), FUNCTIONS_MAX, "functions")?
+                check_limit(functions.count(), FUNCTIONS_MAX, "functions")?
             }
             Payload::TypeSection(types) => {
                 for function in types.clone().into_iter_err_on_gc_types() {
                     let function = function.map_err(invalid)?;
                     let (parameters, results) = TYPE_VALUES_MAX;
-                    at_most(
+                    check_limit(
                         function.params().len() as u64,
                         parameters as u64,
                         "parameters in one type",
                     )?;
-                    at_most(
+                    check_limit(
                         function.results().len() as u64,
                         results as u64,
                         "results in one type",
@@ -136,9 +136,9 @@ impl Rewriter {
                 }
             }
             Payload::TableSection(tables) => {
-                at_most(tables.count(), 1_u32, "tables")?;
+                check_limit(tables.count(), 1_u32, "tables")?;
                 for table in tables.clone() {
-                    at_most(
+                    check_limit(
                         table.map_err(invalid)?.ty.initial,
                         TABLE_ELEMENTS_MAX,
                         "table elements",
@@ -148,7 +148,7 @@ impl Rewriter {
             Payload::MemorySection(memories) => {
                 for memory in memories.clone() {
                     let pages = memory.map_err(invalid)?.initial;
-                    at_most(
+                    check_limit(
                         pages * 64,
                         MEMORY_PAGES_MAX * 64,
                         "KiB of memory at its start",
@@ -169,7 +169,7 @@ impl Rewriter {
         file: &[u8],
         globals: &GlobalSectionReader<'_>,
     ) -> Result<(), String> {
-        at_most(globals.count(), GLOBALS_MAX, "globals")?;
+        check_limit(globals.count(), GLOBALS_MAX, "globals")?;
         for (index, global) in (0..).zip(globals.clone().into_iter_with_offsets()) {
             let (start, global) = global.map_err(invalid)?;
             let end = global.init_expr.get_binary_reader().range().end;
@@ -205,12 +205,12 @@ impl Rewriter {
             (DESCRIBE, ExternalKind::Func, ExportKind::Func),
             (MEMORY, ExternalKind::Memory, ExportKind::Memory),
         ];
-        for (name, kind, written) in needed {
+        for (name, kind, export_kind) in needed {
             let mut all = original.clone().into_iter().flatten();
             let found = all.find(|export| export.name == name && export.kind == kind);
             exports.export(
                 name,
-                written,
+                export_kind,
                 found.ok_or_else(|| missing_export(name))?.index,
             );
         }
@@ -240,10 +240,10 @@ fn check_imports(imports: &ImportSectionReader<'_>) -> Result<(), String> {
                 "A unit may import only the functions of `spacegrid_v1`: remove the library that needs this import"
             }
         };
-        let (module, name) = (cut(import.module, 64), cut(import.name, 64));
+        let (module, name) = (truncate(import.module, 64), truncate(import.name, 64));
         return Err(format!(
             "the module imports {name:?} from {module:?}. {advice}"
         ));
     }
-    at_most(imports.count(), 64_u32, "imports")
+    check_limit(imports.count(), 64_u32, "imports")
 }

@@ -15,7 +15,7 @@ use crate::limits::{
     PAYLOAD_BYTES_MAX, TASK_BYTES_MAX, TEXT_BYTES_MAX, VALUE_BYTES_MAX,
 };
 use crate::messages::{Cause, Failure, Outcome, Release};
-use crate::names::{Address, check_name, cut};
+use crate::names::{Address, check_name, truncate};
 
 /// The end of the year 9999. Later timers are set to this time, so that sums of times cannot overflow.
 const TIME_MS_MAX: u64 = 253_402_300_799_999;
@@ -57,7 +57,6 @@ pub(crate) struct Inputs {
     pub(crate) entropy: u128,
 }
 
-/// See the module.
 #[derive(Default)]
 pub(crate) struct Frame {
     /// `None` while the module describes itself.
@@ -82,41 +81,41 @@ enum Pending {
     Random([u8; 32]),
 }
 
-fn misuse(message: impl Into<String>) -> Stop {
+fn interface_error(message: impl Into<String>) -> Stop {
     Outcome::Failed(Failure::new(Cause::Interface, message))
 }
 
-fn limit(message: String) -> Stop {
+fn limit_error(message: String) -> Stop {
     Outcome::Failed(Failure::new(Cause::Limit, message))
 }
 
 fn text(bytes: &[u8]) -> Result<&str, Stop> {
-    str::from_utf8(bytes).map_err(|_| misuse("a name or key is not UTF-8"))
+    str::from_utf8(bytes).map_err(|_| interface_error("a name or key is not UTF-8"))
 }
 
 fn message(bytes: &[u8]) -> String {
     let start = String::from_utf8_lossy(&bytes[..bytes.len().min(TEXT_BYTES_MAX)]);
-    cut(&start, TEXT_BYTES_MAX).to_owned()
+    truncate(&start, TEXT_BYTES_MAX).to_owned()
 }
 
-fn new_key(bytes: &[u8]) -> Result<&str, Stop> {
+fn checked_key(bytes: &[u8]) -> Result<&str, Stop> {
     match text(bytes)? {
-        key if key.len() > KEY_BYTES_MAX || key.contains(char::is_control) => Err(limit(format!(
-            "a key has at most {KEY_BYTES_MAX} bytes and no control characters"
-        ))),
+        key if key.len() > KEY_BYTES_MAX || key.contains(char::is_control) => Err(limit_error(
+            format!("a key has at most {KEY_BYTES_MAX} bytes and no control characters"),
+        )),
         key => Ok(key),
     }
 }
 
 fn json(label: &str, bytes: &[u8], bytes_max: usize) -> Result<Json, Stop> {
-    Json::parse(bytes, bytes_max).map_err(|reason| limit(format!("{label} {reason}")))
+    Json::parse(bytes, bytes_max).map_err(|reason| limit_error(format!("{label} {reason}")))
 }
 
-fn check_room(count: usize, count_max: usize, things: &str) -> Result<(), Stop> {
+fn check_count(count: usize, count_max: usize, label: &str) -> Result<(), Stop> {
     match count < count_max {
         true => Ok(()),
-        false => Err(limit(format!(
-            "one call may produce at most {count_max} {things}"
+        false => Err(limit_error(format!(
+            "one call may produce at most {count_max} {label}"
         ))),
     }
 }
@@ -147,7 +146,7 @@ impl Frame {
     }
 
     /// Returns the length of the value for `read`, or -1 if there is none.
-    fn offer(&mut self, pending: Option<Pending>) -> Result<i32, Stop> {
+    fn set_pending(&mut self, pending: Option<Pending>) -> Result<i32, Stop> {
         self.pending = pending;
         Ok(self
             .pending
@@ -158,14 +157,14 @@ impl Frame {
     fn check_may_write(&self) -> Result<(), Stop> {
         match self.handler {
             Some((_, Kind::Command | Kind::Timer | Kind::Message | Kind::Migration)) => Ok(()),
-            _ => Err(misuse("a query cannot write")),
+            _ => Err(interface_error("a query cannot write")),
         }
     }
 
     /// Checks that the handler may have effects, and that an entity type (its own by default) declares the item.
     fn declared(&self, entity: Option<&str>, kind: Kind, name: &[u8]) -> Result<&Item, Stop> {
         let Some((release, Kind::Command | Kind::Timer | Kind::Message)) = &self.handler else {
-            return Err(misuse(format!(
+            return Err(interface_error(format!(
                 "a query or a migration cannot use a {}",
                 kind.name()
             )));
@@ -174,15 +173,15 @@ impl Frame {
             Some(name) => {
                 release
                     .interface
-                    .entity(cut(name, KEY_BYTES_MAX))
-                    .map_err(misuse)?
+                    .entity(truncate(name, KEY_BYTES_MAX))
+                    .map_err(interface_error)?
                     .1
             }
             None => &release.interface.entities[self.entity],
         };
-        let name = cut(text(name)?, KEY_BYTES_MAX);
+        let name = truncate(text(name)?, KEY_BYTES_MAX);
         let missing = || {
-            misuse(format!(
+            interface_error(format!(
                 "`{}` declares no {} `{name}`",
                 entity.name,
                 kind.name()
@@ -193,7 +192,7 @@ impl Frame {
 
     fn write(&mut self, key: &[u8], value: Option<Json>) -> Result<(), Stop> {
         self.check_may_write()?;
-        let key: Arc<str> = new_key(key)?.into();
+        let key: Arc<str> = checked_key(key)?.into();
         if self.has_copy {
             write_to(Arc::make_mut(&mut self.values), &key, value.as_ref());
         }
@@ -202,15 +201,15 @@ impl Frame {
     }
 
     pub(super) fn input(&mut self) -> Result<i32, Stop> {
-        self.offer(Some(Pending::Text(Arc::clone(&self.inputs.input))))
+        self.set_pending(Some(Pending::Text(Arc::clone(&self.inputs.input))))
     }
 
     pub(super) fn entity_id(&mut self) -> Result<i32, Stop> {
-        self.offer(Some(Pending::Text(Arc::clone(&self.id))))
+        self.set_pending(Some(Pending::Text(Arc::clone(&self.id))))
     }
 
     pub(super) fn caller(&mut self) -> Result<i32, Stop> {
-        self.offer(
+        self.set_pending(
             self.inputs
                 .caller
                 .map(|id| Pending::Text(id.to_string().into())),
@@ -218,7 +217,7 @@ impl Frame {
     }
 
     pub(super) fn sender(&mut self) -> Result<i32, Stop> {
-        self.offer(
+        self.set_pending(
             self.inputs
                 .sender
                 .as_deref()
@@ -237,19 +236,19 @@ impl Frame {
 
     pub(super) fn random(&mut self) -> Result<i32, Stop> {
         self.check_may_write()
-            .map_err(|_| misuse("a query has no random numbers"))?;
+            .map_err(|_| interface_error("a query has no random numbers"))?;
         self.drawn += 1;
         let hash = Sha256::new_with_prefix("spacegrid-unit-random")
             .chain_update(self.inputs.entropy.to_le_bytes())
             .chain_update(self.drawn.to_le_bytes());
-        self.offer(Some(Pending::Random(hash.finalize().into())))
+        self.set_pending(Some(Pending::Random(hash.finalize().into())))
     }
 
     pub(super) fn get(&mut self, key: &[u8]) -> Result<i32, Stop> {
         let key = text(key)?;
         let written = self.effects.writes.get(key).cloned();
         let value = written.unwrap_or_else(|| self.values.get(key).cloned());
-        self.offer(value.map(Pending::Value))
+        self.set_pending(value.map(Pending::Value))
     }
 
     pub(super) fn next_key(&mut self, key: &[u8]) -> Result<i32, Stop> {
@@ -263,7 +262,7 @@ impl Frame {
         }
         let above = (Bound::Excluded(text(key)?), Bound::Unbounded);
         let next = self.values.range::<str, _>(above).next();
-        self.offer(next.map(|(key, _)| Pending::Text(Arc::clone(key))))
+        self.set_pending(next.map(|(key, _)| Pending::Text(Arc::clone(key))))
     }
 
     pub(super) fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), Stop> {
@@ -275,7 +274,7 @@ impl Frame {
     }
 
     pub(super) fn emit(&mut self, name: &[u8], data: &[u8]) -> Result<(), Stop> {
-        check_room(self.effects.events.len(), CALL_EVENTS_MAX, "events")?;
+        check_count(self.effects.events.len(), CALL_EVENTS_MAX, "events")?;
         let item = self.declared(None, Kind::Event, name)?;
         let event = (
             item.name.clone(),
@@ -288,7 +287,7 @@ impl Frame {
 
     fn timer_id(&self, name: &[u8], key: &[u8]) -> Result<(String, String), Stop> {
         let item = self.declared(None, Kind::Timer, name)?;
-        Ok((item.name.clone(), new_key(key)?.to_owned()))
+        Ok((item.name.clone(), checked_key(key)?.to_owned()))
     }
 
     pub(super) fn set_timer(
@@ -318,7 +317,7 @@ impl Frame {
         name: &[u8],
         input: &[u8],
     ) -> Result<(), Stop> {
-        check_room(self.effects.messages.len(), CALL_SENDS_MAX, "messages")?;
+        check_count(self.effects.messages.len(), CALL_SENDS_MAX, "messages")?;
         let entity = text(entity)?;
         let name = self
             .declared(Some(entity), Kind::Message, name)?
@@ -328,7 +327,7 @@ impl Frame {
             .handler
             .as_ref()
             .map_or("", |(release, _)| &release.interface.name);
-        let to = Address::new(unit, entity, text(id)?).map_err(limit)?;
+        let to = Address::new(unit, entity, text(id)?).map_err(limit_error)?;
         self.effects
             .messages
             .push((to, name, json("a message", input, TASK_BYTES_MAX)?));
@@ -336,7 +335,7 @@ impl Frame {
     }
 
     pub(super) fn webhook(&mut self, name: &[u8], data: &[u8]) -> Result<(), Stop> {
-        check_room(self.effects.webhooks.len(), CALL_SENDS_MAX, "webhooks")?;
+        check_count(self.effects.webhooks.len(), CALL_SENDS_MAX, "webhooks")?;
         let name = self.declared(None, Kind::Webhook, name)?.name.clone();
         self.effects
             .webhooks
@@ -361,7 +360,7 @@ impl Frame {
 
     pub(super) fn reject(&self, code: &[u8], text_bytes: &[u8]) -> Result<(), Stop> {
         let code = text(code)?.to_owned();
-        check_name(&code).map_err(|reason| misuse(format!("the error code {reason}")))?;
+        check_name(&code).map_err(|reason| interface_error(format!("the error code {reason}")))?;
         let message = message(text_bytes);
         Err(Outcome::Rejected { code, message })
     }

@@ -7,12 +7,12 @@ use crate::messages::{Cause, Failure, Outcome};
 use crate::module::rewrite::IMPORT_MODULE;
 
 /// The cost of an import: for the call, and for each byte of its arguments.
-type Price = (u64, u64);
+type FuelCost = (u64, u64);
 
-const READ: Price = (100, 1);
+const READ: FuelCost = (100, 1);
 /// A write is checked, hashed, kept in the change feed and stored in SQL.
-const WRITE: Price = (1_000, 12);
-const DELETE: Price = (500, 1);
+const WRITE: FuelCost = (1_000, 12);
+const DELETE: FuelCost = (500, 1);
 
 /// The data of an instance's store.
 #[derive(Default)]
@@ -33,7 +33,7 @@ fn out_of_range() -> Stop {
 }
 
 /// Pays `fuel`, then runs `work` on the frame and the memory. A [`Stop`] ends the call.
-fn enter<T>(
+fn run_import<T>(
     caller: &mut Caller<'_, Host>,
     fuel: u64,
     work: impl FnOnce(&mut Frame, &mut [u8]) -> Result<T, Stop>,
@@ -60,13 +60,13 @@ fn slice(memory: &[u8], start: u32, length: u32) -> Result<&[u8], Stop> {
 
 /// Defines each import as the frame's method of the same name. A pair of names stands for a pointer and a length.
 macro_rules! define {
-    ($linker:ident: $($price:ident $name:ident($($start:ident $length:ident),* $(; $number:ident)?);)*) => {$(
+    ($linker:ident: $($cost:ident $name:ident($($start:ident $length:ident),* $(; $number:ident)?);)*) => {$(
         $linker.func_wrap(
             IMPORT_MODULE,
             stringify!($name),
             |mut caller: Caller<'_, Host> $(, $start: u32, $length: u32)* $(, $number: u64)?| {
-                let fuel = $price.0 $(+ $price.1 * u64::from($length))*;
-                enter(&mut caller, fuel, |frame, _memory| {
+                let fuel = $cost.0 $(+ $cost.1 * u64::from($length))*;
+                run_import(&mut caller, fuel, |frame, _memory| {
                     frame.$name($(slice(_memory, $start, $length)?,)* $($number)?)
                 })
             },
@@ -85,7 +85,7 @@ pub(super) fn linker(engine: &Engine) -> Result<Linker<Host>, Error> {
                 .frame
                 .as_ref()
                 .map_or(0, |frame| frame.result().len());
-            enter(&mut caller, READ.0 + length as u64 / 16, |frame, memory| {
+            run_import(&mut caller, READ.0 + length as u64 / 16, |frame, memory| {
                 let target = memory
                     .get_mut(to as usize..)
                     .and_then(|rest| rest.get_mut(..length));

@@ -192,8 +192,8 @@ impl Instance {
     fn run(&mut self, handler: Option<(u32, u32)>, frame: Frame, fuel_max: u64) -> Run {
         let store = &mut self.store;
         store.data_mut().frame = Some(frame);
-        let filled = self.fuel.set(&mut *store, Val::I64(fuel_max.cast_signed()));
-        let result = filled
+        let fuel_set = self.fuel.set(&mut *store, Val::I64(fuel_max.cast_signed()));
+        let result = fuel_set
             .map_err(wasmi::Error::from)
             .and_then(|()| match handler {
                 Some(handler) => call_in_slices(store, self.call, handler),

@@ -14,7 +14,7 @@ use super::calls::{PAUSE_MS, ROW_FUEL, Task};
 use super::entities::{Entity, Index, TaskError, Timer};
 use super::quotas::MESSAGES_FULL;
 use super::registry::{LogSource, Purpose, Sweep, Unit};
-use super::{Entry, Units, Work};
+use super::{Entry, UnitContext, Units};
 use crate::interface::Kind;
 use crate::limits::{BACKGROUND_FUEL_PER_MS, ENTRY_BACKGROUND_FUEL_MAX};
 use crate::messages::{Change, MEMORY_FULL, Outcome, Resolution};
@@ -30,6 +30,7 @@ enum Action {
     /// The message at this position of the inbox.
     Message(usize),
     WaitingMessage(Attempt),
+    /// The next task of a [`Pass`](super::backlog::Pass) over the failed tasks.
     Pass,
     /// The sweep's next entity, or its end.
     Sweep(Option<Uuid>),
@@ -119,8 +120,8 @@ impl Units {
         self.due
     }
 
-    /// The entity on which [`Self::fire_next`] works next, or the partition's home key for a step that runs no handler. Before
-    /// containment the choice also depends on the entry's time, so another due entity may come first.
+    /// The entity on which [`Self::fire_next`] works next, or the partition's home key for a step that runs no handler. Below
+    /// `LEVEL_CONTAINMENT` the choice also depends on the entry's time, so another due entity may come first.
     #[must_use]
     pub fn next_deadline_entity(&self) -> Option<Uuid> {
         self.next_step(self.due?).map(|(_, step)| step.entity)
@@ -154,11 +155,11 @@ impl Units {
     }
 
     pub(super) fn schedule(&mut self) {
-        let dues = self.registry.units.iter().filter_map(|(name, unit)| {
+        let deadlines = self.registry.units.iter().filter_map(|(name, unit)| {
             let earliest = self.steps(name, unit).map(|step| step.at).min()?;
             Some(earliest.max(unit.background.ready_at()))
         });
-        let due = dues.min();
+        let due = deadlines.min();
         let (last, fuel) = self.registry.background;
         let earliest = last + u64::from(fuel >= ENTRY_BACKGROUND_FUEL_MAX);
         self.due = due.map(|due| due.max(earliest));
@@ -177,10 +178,10 @@ impl Units {
         let (name, busy_shares) = (name.clone(), self.registry.busy_shares(now));
         // Adopting earlier failures changes the inbox, so it takes the place of the chosen step.
         if entry.has_containment() && !self.registry.units[&name].failed.is_empty() {
-            self.with(entry, &name, |_| ());
+            self.with_unit(entry, &name, |_| ());
             return self.schedule();
         }
-        let fuel = self.with(entry, &name, |work| {
+        let fuel = self.with_unit(entry, &name, |work| {
             let fuel = STEP_FUEL + work.step(step).unwrap_or(0);
             work.unit
                 .background
@@ -197,7 +198,7 @@ impl Units {
     }
 }
 
-impl Work<'_> {
+impl UnitContext<'_> {
     /// Returns the fuel of the step's handlers.
     fn step(&mut self, step: Step) -> Option<u64> {
         self.unit.turn = self.unit.next_turn();
@@ -275,7 +276,7 @@ impl Work<'_> {
             timer: Some(&id),
         });
         let has_containment = self.entry.has_containment();
-        let kept = match &outcome {
+        let remaining_timer = match &outcome {
             Outcome::Done(_) => return Some(fuel),
             Outcome::Rejected { .. } if !has_containment => None,
             Outcome::Busy(reason) => Some(Timer {
@@ -289,8 +290,9 @@ impl Work<'_> {
                 ..timer
             }),
         };
-        self.entities
-            .update(&address, (0, 0), |entity| entity.set_timer(&id, kept));
+        self.entities.update(&address, (0, 0), |entity| {
+            entity.set_timer(&id, remaining_timer)
+        });
         Some(fuel)
     }
 
@@ -336,7 +338,7 @@ impl Work<'_> {
         Some(fuel)
     }
 
-    /// Returns the fuel.
+    /// Returns the fuel used.
     pub(super) fn migrate_in_background(&mut self, address: &Address) -> u64 {
         let mut fuel = 0;
         let shape = self.unit.versions.active_shape(&address.entity);

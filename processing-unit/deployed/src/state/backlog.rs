@@ -64,7 +64,7 @@ impl Payload {
 
 /// A message or webhook that counts towards the backlog.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Held {
+pub(super) struct BacklogTask {
     pub(super) number: u64,
     pub(super) payload: Payload,
     /// Whether it arrived beyond the limits.
@@ -98,8 +98,8 @@ pub(super) enum Wait {
 pub(super) struct Backlog {
     last_number: u64,
     /// By entity and number.
-    pub(super) failed: BTreeMap<(Uuid, u64), (Held, Arc<TaskError>)>,
-    waiting: BTreeMap<(Channel, u64), Held>,
+    pub(super) failed: BTreeMap<(Uuid, u64), (BacklogTask, Arc<TaskError>)>,
+    waiting: BTreeMap<(Channel, u64), BacklogTask>,
     /// One for each channel in `waiting`.
     pub(super) attempts: BTreeSet<Attempt>,
     /// The number of tasks for each receiver.
@@ -124,7 +124,7 @@ impl Backlog {
     }
 
     /// Counts a new task. The caller passes it on to [`Self::fail`] or [`Self::wait`].
-    pub(super) fn admit(&mut self, payload: Payload, is_memory_full: bool) -> Held {
+    pub(super) fn admit(&mut self, payload: Payload, is_memory_full: bool) -> BacklogTask {
         let count = self.counts.entry(payload.receiver()).or_default();
         *count += 1;
         self.bytes += payload.bytes();
@@ -133,7 +133,7 @@ impl Backlog {
             true => BACKLOG_BYTES_MAX_WHEN_FULL,
             false => BACKLOG_BYTES_MAX,
         };
-        Held {
+        BacklogTask {
             number: self.last_number,
             payload,
             is_blocking: *count > RECEIVER_BACKLOG_MAX || self.bytes > bytes_max,
@@ -141,31 +141,31 @@ impl Backlog {
     }
 
     /// Stops counting a task that was taken out.
-    pub(super) fn release(&mut self, held: &Held) {
-        self.bytes -= held.payload.bytes();
-        super::quotas::decrement(&mut self.counts, &held.payload.receiver());
+    pub(super) fn release(&mut self, task: &BacklogTask) {
+        self.bytes -= task.payload.bytes();
+        super::quotas::decrement(&mut self.counts, &task.payload.receiver());
     }
 
-    pub(super) fn fail(&mut self, held: Held, error: Arc<TaskError>) {
-        let key = (held.payload.entity().key, held.number);
-        self.failed.insert(key, (held, error));
+    pub(super) fn fail(&mut self, task: BacklogTask, error: Arc<TaskError>) {
+        let key = (task.payload.entity().key, task.number);
+        self.failed.insert(key, (task, error));
     }
 
-    fn first_of(&self, channel: Channel) -> Option<&Held> {
+    fn first_of(&self, channel: Channel) -> Option<&BacklogTask> {
         let mut all = self.waiting.range((channel, 0)..=(channel, u64::MAX));
-        all.next().map(|(_, held)| held)
+        all.next().map(|(_, task)| task)
     }
 
     /// Queues a message. It runs at `at`, unless its channel is waiting already.
-    pub(super) fn wait(&mut self, channel: Channel, held: Held, at: Timestamp) {
+    pub(super) fn wait(&mut self, channel: Channel, task: BacklogTask, at: Timestamp) {
         if self.first_of(channel).is_none() {
-            self.attempts.insert((at, held.number, channel));
+            self.attempts.insert((at, task.number, channel));
         }
-        self.waiting.insert((channel, held.number), held);
+        self.waiting.insert((channel, task.number), task);
     }
 
     /// The channel's first message. End the attempt with [`Self::postpone`] or [`Self::advance`].
-    pub(super) fn begin(&mut self, attempt: Attempt) -> Option<Held> {
+    pub(super) fn begin(&mut self, attempt: Attempt) -> Option<BacklogTask> {
         self.attempts.remove(&attempt);
         self.first_of(attempt.2).cloned()
     }
@@ -197,9 +197,9 @@ impl Backlog {
 
     pub(super) fn is_consistent(&self) -> bool {
         let mut recounted = Self::default();
-        let failed = self.failed.values().map(|(held, _)| held);
-        for held in failed.chain(self.waiting.values()) {
-            recounted.admit(held.payload.clone(), false);
+        let failed = self.failed.values().map(|(task, _)| task);
+        for task in failed.chain(self.waiting.values()) {
+            recounted.admit(task.payload.clone(), false);
         }
         let channels: BTreeSet<_> = self.waiting.keys().map(|(channel, _)| channel).collect();
         (recounted.bytes, &recounted.counts) == (self.bytes, &self.counts)

@@ -9,7 +9,7 @@ use super::quotas::{MESSAGES_FULL, in_flight_max};
 use super::registry::LogSource;
 use super::share::Fuel;
 use super::versions::{Step, Versions};
-use super::{Entry, Units, Work};
+use super::{Entry, UnitContext, Units};
 use crate::interface::Kind;
 use crate::limits::{
     CALL_FUEL_MAX, CALLS_FUEL_PER_MS, CHAIN_MAX, CHAIN_PAUSE_MS, ENTITY_BYTES_MAX,
@@ -24,7 +24,7 @@ use crate::runtime::{Effects, Frame, Inputs, Run};
 
 /// The cost of a change event that the host emits by itself, for a migrated or removed value.
 pub(super) const ROW_FUEL: u64 = 1_000;
-/// Before containment, a handler that has found a queue full runs again after this long.
+/// Below `LEVEL_CONTAINMENT`, a handler that has found a queue full runs again after this long.
 pub(super) const PAUSE_MS: u64 = 200;
 const WEBHOOKS_FULL: &str = "too many of the unit's webhooks are not delivered yet";
 pub(super) const SHARE_USED: &str = "the unit has used up its share of the partition's time";
@@ -200,7 +200,7 @@ impl Units {
             allowance: CHAIN_MAX,
             timer: None,
         };
-        let called = self.with(entry, &to.unit, |work| {
+        let called = self.with_unit(entry, &to.unit, |work| {
             let (outcome, fuel) = match work.unit.commands.wait_ms(now) {
                 0 => work.run(task),
                 _ => (Outcome::Busy(SHARE_USED.to_owned()), Fuel::default()),
@@ -224,7 +224,7 @@ impl Units {
     }
 }
 
-impl Work<'_> {
+impl UnitContext<'_> {
     /// Runs a task, commits its effects if it succeeds, and logs its failure. Returns the outcome and the fuel.
     pub(super) fn run(&mut self, mut task: Task<'_>) -> (Outcome, Fuel) {
         let handler = match Handler::find(&self.unit.versions, &task) {
@@ -496,7 +496,7 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// Before containment, all receivers share one quota.
+    /// Below `LEVEL_CONTAINMENT`, all receivers share one quota.
     fn check_shared_quotas(&self, kind: Kind, effects: &Effects) -> Result<(), String> {
         let (messages, webhooks) = (effects.messages.len() as u32, effects.webhooks.len() as u32);
         let quota = in_flight_max(kind, messages);

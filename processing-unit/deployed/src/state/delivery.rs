@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
-use super::backlog::{Attempt, Channel, Held, Payload, Received};
+use super::backlog::{Attempt, BacklogTask, Channel, Payload, Received};
 use super::calls::{PAUSE_MS, Task};
 use super::entities::TaskError;
 use super::quotas::MESSAGES_FULL;
-use super::{Entry, Units, Work};
+use super::{Entry, UnitContext, Units};
 use crate::interface::Kind;
 use crate::messages::{Notice, NoticeBody, Outcome, UnitMessage, Webhook, WebhookResult};
 use crate::runtime::Inputs;
 
-/// Before containment: after this many pauses in which the message quota has stayed full, messages that need it count as failed.
+/// Below `LEVEL_CONTAINMENT`: after this many pauses in which the message quota has stayed full, messages that need it count as failed.
 const PAUSES_MAX: u32 = 150;
 
 impl Received {
@@ -28,7 +28,7 @@ impl Units {
         webhook: &Webhook,
         result: WebhookResult<'_>,
     ) {
-        self.with(entry, &webhook.from.unit, |work| {
+        self.with_unit(entry, &webhook.from.unit, |work| {
             if webhook.epoch >= work.unit.first_epoch {
                 work.finish_webhook(webhook, result);
             }
@@ -37,7 +37,7 @@ impl Units {
     }
 }
 
-impl Work<'_> {
+impl UnitContext<'_> {
     pub(super) fn receive(&mut self, epoch: u64, message: Arc<UnitMessage>) {
         let is_removed = self.unit.epoch > 0 && self.unit.versions.active().is_none();
         if epoch < self.unit.first_epoch || is_removed {
@@ -53,7 +53,7 @@ impl Work<'_> {
         }
     }
 
-    /// Moves the messages for suspended entities, and for those with a backlog, out of the others' way.
+    /// Moves the messages for suspended entities, and for those with a backlog, from the inbox to the backlog.
     fn divert_inbox(&mut self) {
         for received in std::mem::take(&mut self.unit.inbox) {
             let to = received.message.to.key;
@@ -65,40 +65,40 @@ impl Work<'_> {
     }
 
     fn queue_in_backlog(&mut self, received: &Received) {
-        let (channel, held) = (received.channel(), self.hold(received));
-        self.unit.backlog.wait(channel, held, self.entry.now());
+        let (channel, task) = (received.channel(), self.admit_to_backlog(received));
+        self.unit.backlog.wait(channel, task, self.entry.now());
     }
 
-    /// Moves the messages that failed before containment to the backlog, which numbers them from 1.
+    /// Moves the messages that failed below `LEVEL_CONTAINMENT` to the backlog, which numbers them from 1.
     pub(super) fn adopt_failed(&mut self) {
         for received in std::mem::take(&mut self.unit.failed) {
-            let held = self.hold(&received);
-            self.unit.backlog.fail(held, TaskError::unrecorded());
+            let task = self.admit_to_backlog(&received);
+            self.unit.backlog.fail(task, TaskError::unrecorded());
         }
         self.divert_inbox();
     }
 
-    fn hold(&mut self, received: &Received) -> Held {
+    fn admit_to_backlog(&mut self, received: &Received) -> BacklogTask {
         let payload = Payload::Message(received.clone());
-        let held = self
+        let task = self
             .unit
             .backlog
             .admit(payload, self.entry.is_memory_full());
-        if held.is_blocking {
+        if task.is_blocking {
             self.notify_sender(
                 received,
                 NoticeBody::Blocked(received.message.to.local_name()),
             );
         }
         self.acknowledge(received);
-        held
+        task
     }
 
-    /// Ends a task's time in the backlog.
-    pub(super) fn release(&mut self, held: &Held) {
-        self.unit.backlog.release(held);
-        match &held.payload {
-            _ if !held.is_blocking => {}
+    /// Removes a task from the backlog's totals, and unblocks its sender.
+    pub(super) fn release(&mut self, task: &BacklogTask) {
+        self.unit.backlog.release(task);
+        match &task.payload {
+            _ if !task.is_blocking => {}
             Payload::Message(received) => {
                 self.notify_sender(
                     received,
@@ -147,14 +147,17 @@ impl Work<'_> {
             Outcome::Done(_) => self.acknowledge(&received),
             _ if !self.entry.has_containment() => self.settle_without_backlog(received, outcome),
             Outcome::Busy(reason) => {
-                let (held, at) = (self.hold(&received), self.retry_at(&reason, fuel));
-                self.unit.backlog.wait(received.channel(), held, at);
+                let (task, at) = (
+                    self.admit_to_backlog(&received),
+                    self.retry_at(&reason, fuel),
+                );
+                self.unit.backlog.wait(received.channel(), task, at);
                 self.divert_inbox();
             }
             _ => {
-                let held = self.hold(&received);
+                let task = self.admit_to_backlog(&received);
                 self.unit.backlog.fail(
-                    held,
+                    task,
                     TaskError::new(self.entry.now(), &outcome.error_text()),
                 );
                 self.divert_inbox();
@@ -163,7 +166,7 @@ impl Work<'_> {
         Some(fuel)
     }
 
-    /// The rules before containment, which old logs need.
+    /// The behaviour below `LEVEL_CONTAINMENT`, for replaying old logs.
     fn settle_without_backlog(&mut self, received: Received, outcome: Outcome) {
         match outcome {
             Outcome::Done(_) | Outcome::Rejected { .. } => self.acknowledge(&received),
@@ -184,8 +187,8 @@ impl Work<'_> {
 
     /// Runs the first message of a waiting channel, and returns the fuel.
     pub(super) fn handle_waiting(&mut self, attempt: Attempt) -> Option<u64> {
-        let (held, now) = (self.unit.backlog.begin(attempt)?, self.entry.now());
-        let (outcome, fuel) = match &held.payload {
+        let (task, now) = (self.unit.backlog.begin(attempt)?, self.entry.now());
+        let (outcome, fuel) = match &task.payload {
             Payload::Message(received) if received.epoch <= self.unit.epoch => {
                 self.run_message(&received.message)
             }
@@ -200,13 +203,13 @@ impl Work<'_> {
             self.unit.backlog.postpone(attempt, at);
             return Some(fuel);
         }
-        self.unit.backlog.advance(attempt.2, held.number, now);
+        self.unit.backlog.advance(attempt.2, task.number, now);
         match outcome {
-            Outcome::Done(_) => self.release(&held),
+            Outcome::Done(_) => self.release(&task),
             _ => self
                 .unit
                 .backlog
-                .fail(held, TaskError::new(now, &outcome.error_text())),
+                .fail(task, TaskError::new(now, &outcome.error_text())),
         }
         Some(fuel)
     }
@@ -233,21 +236,21 @@ impl Work<'_> {
             return;
         }
         let payload = Payload::Webhook(Arc::new(Webhook {
-            // A retry goes to the URL of its own time.
+            // A retry looks up the URL in the version that is active then.
             url: String::new(),
             ..webhook.clone()
         }));
-        let held = self
+        let task = self
             .unit
             .backlog
             .admit(payload, self.entry.is_memory_full());
-        if held.is_blocking {
+        if task.is_blocking {
             self.unit.quotas.open_webhook(&webhook.name);
         }
         let error = TaskError::new(self.entry.now(), reason);
         match result {
-            WebhookResult::Dropped => self.discard_held(&held, &error),
-            _ => self.unit.backlog.fail(held, error),
+            WebhookResult::Dropped => self.discard_task(&task, &error),
+            _ => self.unit.backlog.fail(task, error),
         }
     }
 }

@@ -19,7 +19,7 @@ use uuid::Uuid;
 use super::backlog::Backlog;
 use super::registry::{Purpose, Sweep, Unit};
 use super::versions::Versions;
-use super::{Entry, Units, Work};
+use super::{Entry, UnitContext, Units};
 use crate::interface::{Kind, Role};
 use crate::json::Json;
 use crate::limits::UNITS_MAX;
@@ -137,7 +137,7 @@ impl Units {
             staged: 0,
             activated,
         });
-        self.with(entry, &name, |work| work.repeat_step());
+        self.with_unit(entry, &name, |work| work.repeat_step());
         Reply::Started { epoch }
     }
 
@@ -196,7 +196,7 @@ impl Units {
         )
     }
 
-    fn forget(&mut self, name: &str) {
+    fn remove_unit(&mut self, name: &str) {
         self.registry.units.remove(name);
         self.local.remove(name);
     }
@@ -224,10 +224,10 @@ impl Units {
         (coordinator, home): (Uuid, Uuid),
         change: (&str, u64),
     ) {
-        let is_removing = self.with(entry, change.0, |work| {
+        let is_removing = self.with_unit(entry, change.0, |work| {
             if let Some((_, action)) = work.unit.staged.take_if(|(epoch, _)| *epoch == change.1) {
                 work.unit.epoch = change.1;
-                work.switch(action, (coordinator, home));
+                work.switch_version(action, (coordinator, home));
             }
             matches!(
                 work.unit.sweep,
@@ -261,7 +261,7 @@ impl Units {
             );
             match unit.coordination {
                 Some(_) => Arc::make_mut(unit).sweep = None,
-                None => self.forget(name),
+                None => self.remove_unit(name),
             }
         }
     }
@@ -272,24 +272,24 @@ impl Units {
         from: Uuid,
         (name, epoch): (&str, u64),
     ) {
-        let done = self.with(entry, name, |work| work.complete(from, epoch));
+        let done = self.with_unit(entry, name, |work| work.complete(from, epoch));
         if done
             .flatten()
             .is_some_and(|action| action == Action::Remove)
         {
-            self.forget(name);
+            self.remove_unit(name);
         }
     }
 }
 
-impl Work<'_> {
+impl UnitContext<'_> {
     /// In the coordinator: sends the messages whose answers are due.
     pub(super) fn repeat_step(&mut self) {
         let Some(pending) = self
             .unit
             .coordination
             .as_ref()
-            .and_then(|all| all.pending.as_ref())
+            .and_then(|coordination| coordination.pending.as_ref())
         else {
             return;
         };
@@ -308,7 +308,7 @@ impl Work<'_> {
             .unit
             .coordination
             .as_mut()
-            .and_then(|all| all.pending.as_mut())
+            .and_then(|coordination| coordination.pending.as_mut())
             && pending.epoch == epoch
             && pending.homes.get(pending.staged) == Some(&from)
         {
@@ -317,7 +317,7 @@ impl Work<'_> {
         }
     }
 
-    fn switch(&mut self, action: Action, (coordinator, home): (Uuid, Uuid)) {
+    fn switch_version(&mut self, action: Action, (coordinator, home): (Uuid, Uuid)) {
         let unit = &mut *self.unit;
         let watchers_before = watchers(&unit.versions);
         unit.sweep = None;

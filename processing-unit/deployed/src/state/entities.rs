@@ -11,7 +11,7 @@ use uuid::Uuid;
 use crate::json::Json;
 use crate::limits::ENTRY_OVERHEAD_BYTES;
 use crate::messages::Row;
-use crate::names::{Address, cut};
+use crate::names::{Address, truncate};
 use crate::runtime::Values;
 
 /// A timer's handler name and key.
@@ -41,11 +41,11 @@ pub(super) struct TaskError {
 
 impl TaskError {
     pub(super) fn new(at: Timestamp, text: &str) -> Arc<Self> {
-        let text = cut(text, ERROR_BYTES_MAX).to_owned();
+        let text = truncate(text, ERROR_BYTES_MAX).to_owned();
         Arc::new(Self { at: Some(at), text })
     }
 
-    /// For a task that failed before containment.
+    /// For a task that failed below `LEVEL_CONTAINMENT`, which stored no error.
     pub(super) fn unrecorded() -> Arc<Self> {
         let text = "it failed before the grid's upgrade: retry it to see the error".to_owned();
         Arc::new(Self { at: None, text })
@@ -207,8 +207,8 @@ impl Index {
 
     fn replace(&mut self, address: &Address, before: Option<Summary>, after: Option<Summary>) {
         let key = address.key;
-        let total = |figure: fn(Summary) -> u64, total: &mut u64| {
-            *total = *total + after.map_or(0, figure) - before.map_or(0, figure);
+        let total = |field: fn(Summary) -> u64, total: &mut u64| {
+            *total = *total + after.map_or(0, field) - before.map_or(0, field);
         };
         total(|entity| entity.bytes, &mut self.bytes);
         total(|entity| entity.timers, &mut self.timers);
@@ -217,10 +217,10 @@ impl Index {
             true => self.with_failed_timers.insert(key),
             false => self.with_failed_timers.remove(&key),
         };
-        let dues = [before, after].map(|entity| Some((entity?.due?, key)));
-        if dues[0] != dues[1] {
-            dues[0].map(|due| self.due.remove(&due));
-            self.due.extend(dues[1]);
+        let deadlines = [before, after].map(|entity| Some((entity?.due?, key)));
+        if deadlines[0] != deadlines[1] {
+            deadlines[0].map(|due| self.due.remove(&due));
+            self.due.extend(deadlines[1]);
         }
         let shapes = [before, after].map(|entity| Some(entity?.shape));
         if shapes[0] == shapes[1] {

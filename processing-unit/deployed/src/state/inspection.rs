@@ -100,9 +100,9 @@ impl Units {
             TaskId::Number(number) => (first.0, number),
             TaskId::Timer(_) => (first.0, u64::MAX),
         };
-        let held = unit.backlog.failed.range(start..).take(PAGE_ITEMS_MAX);
-        let mut tasks: Vec<_> = held
-            .map(|(_, (held, error))| describe_payload(held.number, &held.payload, error))
+        let failed = unit.backlog.failed.range(start..).take(PAGE_ITEMS_MAX);
+        let mut tasks: Vec<_> = failed
+            .map(|(_, (task, error))| describe_payload(task.number, &task.payload, error))
             .collect();
         // The unit's next step moves these to the backlog, under the same numbers.
         let earlier = (1..).zip(&unit.failed).map(|(number, received)| {

@@ -41,7 +41,7 @@ pub use snapshot::View;
 pub trait Entry {
     /// The entry's time.
     fn now(&self) -> Timestamp;
-    /// Whether the entry's feature level has *containment*: the backlog, quotas for each receiver, and the newer rules for timers.
+    /// Whether the entry's feature level is at least `LEVEL_CONTAINMENT`, which adds the backlog, quotas for each receiver, and the newer rules for timers.
     fn has_containment(&self) -> bool;
     /// Whether work that adds data must be rejected or wait.
     fn is_memory_full(&self) -> bool;
@@ -77,7 +77,7 @@ pub struct Units {
 }
 
 /// One unit while an entry is applied to it.
-struct Work<'a> {
+struct UnitContext<'a> {
     entry: &'a mut dyn Entry,
     name: &'a str,
     unit: &'a mut Unit,
@@ -92,7 +92,7 @@ impl Units {
             Command::Call(call) => Reply::Called(self.call(entry, call)),
             Command::Change(request) => self.begin_change(entry, *request),
             Command::Failed { unit, discard, .. } => {
-                let found = self.with(entry, &unit, |work| {
+                let found = self.with_unit(entry, &unit, |work| {
                     work.repeat_step();
                     work.unit.quotas.reset_messages();
                     work.resolve_failed(discard)
@@ -105,11 +105,11 @@ impl Units {
                 resolution,
                 ..
             } => {
-                let found = self.with(entry, &unit, |work| work.resolve(&tasks, &resolution));
+                let found = self.with_unit(entry, &unit, |work| work.resolve(&tasks, &resolution));
                 Reply::Found(found.unwrap_or(0))
             }
             Command::Edit { to, edit, by } => {
-                match self.with(entry, &to.unit, |work| work.edit(&to, edit, by)) {
+                match self.with_unit(entry, &to.unit, |work| work.edit(&to, edit, by)) {
                     Some(Ok(())) => Reply::Found(1),
                     Some(Err(reason)) => Reply::Refused(reason),
                     None => Reply::Refused(calls::unknown_unit(&to.unit).error_text()),
@@ -128,14 +128,14 @@ impl Units {
             NoticeBody::Stage(action) => self.stage(entry, (from, to), (&unit, epoch), action),
             NoticeBody::Activate => self.activate(entry, (from, to), (&unit, epoch)),
             NoticeBody::Staged => {
-                self.with(entry, &unit, |work| work.note_staged(from, epoch));
+                self.with_unit(entry, &unit, |work| work.note_staged(from, epoch));
             }
             NoticeBody::Activated => self.note_activated(entry, from, (&unit, epoch)),
             NoticeBody::Message(message) => {
-                self.with(entry, &unit, |work| work.receive(epoch, message));
+                self.with_unit(entry, &unit, |work| work.receive(epoch, message));
             }
             NoticeBody::Handled | NoticeBody::Blocked(_) | NoticeBody::Unblocked(_) => {
-                self.with(entry, &unit, |work| {
+                self.with_unit(entry, &unit, |work| {
                     work.unit.note_receipt(from, epoch, body)
                 });
             }
@@ -148,14 +148,14 @@ impl Units {
     }
 
     /// Runs `work` on a unit, if the partition knows it.
-    fn with<T>(
+    fn with_unit<T>(
         &mut self,
         entry: &mut dyn Entry,
         name: &str,
-        work: impl FnOnce(&mut Work<'_>) -> T,
+        work: impl FnOnce(&mut UnitContext<'_>) -> T,
     ) -> Option<T> {
         let unit = Arc::make_mut(self.registry.units.get_mut(name)?);
-        let mut current = Work {
+        let mut current = UnitContext {
             entry,
             name,
             unit,
@@ -168,7 +168,7 @@ impl Units {
         Some(work(&mut current))
     }
 
-    /// Checks the derived figures against the entities.
+    /// Checks the derived totals against the entities.
     ///
     /// # Errors
     /// The first violated invariant.

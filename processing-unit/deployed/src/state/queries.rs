@@ -17,7 +17,7 @@ use crate::names::Address;
 use crate::runtime::Inputs;
 use crate::status::{BLOCKED_LISTED_MAX, Description, LogLine, UnitStatus, VersionInfo};
 
-/// A longer wait can only come from a gateway whose clock is ahead, and is forgiven.
+/// A longer wait can only come from a gateway whose clock is ahead, and resets the share.
 const WAIT_MS_MAX: u64 = 10_000;
 
 /// A replica's own share and log lines for one unit's queries, which are not in the log.
@@ -115,10 +115,10 @@ fn describe(unit: &Unit) -> Description {
         epoch: unit.epoch,
         active: unit.versions.active().map(version_info),
         previous: unit.versions.previous().map(version_info),
-        pending: coordination.and_then(|own| own.progress()),
+        pending: coordination.and_then(|state| state.progress()),
         history: coordination
             .iter()
-            .flat_map(|own| own.history.iter().cloned())
+            .flat_map(|state| state.history.iter().cloned())
             .collect(),
     }
 }
@@ -199,12 +199,12 @@ impl Units {
         };
         let handler = Handler::find(&unit.versions, &task)?;
         let entity = self.entities.get(to.key).cloned();
-        let behind = entity
+        let unmigrated = entity
             .iter()
             .filter(|entity| entity.shape != handler.shape.0);
         Ok(CapturedQuery {
             to: to.clone(),
-            migrations: behind
+            migrations: unmigrated
                 .flat_map(|entity| unit.versions.steps(&to.entity, entity.shape))
                 .collect(),
             handler,

@@ -14,7 +14,7 @@ use super::share::Share;
 use super::versions::Versions;
 use crate::limits::{LOG_LINES_MAX, TEXT_BYTES_MAX};
 use crate::messages::{Action, NoticeBody};
-use crate::names::{Address, cut};
+use crate::names::{Address, truncate};
 use crate::status::LogLine;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -53,11 +53,11 @@ pub(super) struct Unit {
     pub(super) background: Share,
     /// Received messages, oldest first.
     pub(super) inbox: VecDeque<Received>,
-    /// Before containment: the first message of the inbox waits for room in a queue until then.
+    /// Below `LEVEL_CONTAINMENT`: the first message of the inbox waits for room in a queue until then.
     pub(super) inbox_paused_until: Timestamp,
     /// How often it has waited for the message quota since the quota last gained room.
     pub(super) inbox_pauses: u32,
-    /// Before containment: the messages whose handlers have failed.
+    /// Below `LEVEL_CONTAINMENT`: the messages whose handlers have failed.
     pub(super) failed: Vec<Received>,
     /// Messages from this partition that are not handled yet.
     pub(super) open_messages: u32,
@@ -70,7 +70,7 @@ pub(super) struct Unit {
     pub(super) calls: u64,
     pub(super) failures: u64,
     pub(super) fuel: u64,
-    /// This field and the next are empty before containment, and stored apart; see [`super::snapshot`].
+    /// This field and the next are empty below `LEVEL_CONTAINMENT`, and stored apart; see [`super::snapshot`].
     #[serde(skip)]
     pub(super) backlog: Backlog,
     #[serde(skip)]
@@ -139,7 +139,7 @@ impl Logs {
             entity: source.entity.local_name(),
             handler: source.handler.to_owned(),
             is_error,
-            text: cut(text, TEXT_BYTES_MAX).to_owned(),
+            text: truncate(text, TEXT_BYTES_MAX).to_owned(),
         }));
     }
 }

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use super::Work;
-use super::backlog::{Held, Pass, Payload};
+use super::UnitContext;
+use super::backlog::{BacklogTask, Pass, Payload};
 use super::calls::ROW_FUEL;
 use super::entities::{TaskError, Timer, TimerId};
 use super::inspection::{describe_payload, describe_timer};
@@ -24,7 +24,7 @@ use crate::status::{FailedTask, TaskId};
 /// The cost of each byte of a task that a pass records or sends again, as for a handler's writes.
 const BYTE_FUEL: u64 = 12;
 
-impl Work<'_> {
+impl UnitContext<'_> {
     /// Starts to retry or discard all failed tasks, and to repeat failed migrations. Returns the number of failed tasks.
     pub(super) fn resolve_failed(&mut self, discard: bool) -> u64 {
         if self.unit.versions.active().is_none() {
@@ -62,50 +62,50 @@ impl Work<'_> {
     pub(super) fn continue_pass(&mut self) -> Option<u64> {
         let backlog = &mut self.unit.backlog;
         let pass = backlog.pass.take()?;
-        let (&(key, number), (held, error)) = backlog.failed.range(pass.next..).next()?;
-        let (next, fuel) = ((key, number + 1), BYTE_FUEL * held.payload.bytes());
+        let (&(key, number), (failed, error)) = backlog.failed.range(pass.next..).next()?;
+        let (next, fuel) = ((key, number + 1), BYTE_FUEL * failed.payload.bytes());
         backlog.pass = Some(Pass { next, ..pass });
         let resolution = match pass.discard {
             _ if error.at > Some(pass.began) => return None,
             true => Resolution::Discard,
             false => Resolution::Retry(None),
         };
-        self.resolve_held((key, number), &resolution).map(|()| fuel)
+        self.resolve_task((key, number), &resolution).map(|()| fuel)
     }
 
     /// Returns how many of the tasks were resolved.
     pub(super) fn resolve(&mut self, tasks: &[(Uuid, TaskId)], resolution: &Resolution) -> u64 {
         let resolved = tasks.iter().filter_map(|(key, task)| match task {
-            TaskId::Number(number) => self.resolve_held((*key, *number), resolution),
+            TaskId::Number(number) => self.resolve_task((*key, *number), resolution),
             TaskId::Timer(id) => self.resolve_timer(*key, id, resolution),
         });
         resolved.count() as u64
     }
 
-    fn resolve_held(&mut self, key: (Uuid, u64), resolution: &Resolution) -> Option<()> {
-        let (mut held, error) = self.unit.backlog.failed.remove(&key)?;
+    fn resolve_task(&mut self, key: (Uuid, u64), resolution: &Resolution) -> Option<()> {
+        let (mut failed, error) = self.unit.backlog.failed.remove(&key)?;
         let Resolution::Retry(input) = resolution else {
-            self.discard_held(&held, &error);
+            self.discard_task(&failed, &error);
             return Some(());
         };
         if let Some(input) = input {
-            let original = describe_payload(held.number, &held.payload, &error);
-            self.record_task(held.payload.entity(), &original, Some(input));
-            self.unit.backlog.bytes -= held.payload.bytes();
-            match &mut held.payload {
+            let original = describe_payload(failed.number, &failed.payload, &error);
+            self.record_task(failed.payload.entity(), &original, Some(input));
+            self.unit.backlog.bytes -= failed.payload.bytes();
+            match &mut failed.payload {
                 Payload::Message(received) => {
                     Arc::make_mut(&mut received.message).input = input.clone()
                 }
                 Payload::Webhook(webhook) => Arc::make_mut(webhook).data = input.clone(),
             }
-            self.unit.backlog.bytes += held.payload.bytes();
+            self.unit.backlog.bytes += failed.payload.bytes();
         }
         let now = self.entry.now();
-        let webhook = match &mut held.payload {
+        let webhook = match &mut failed.payload {
             Payload::Message(received) => {
                 Arc::make_mut(&mut received.message).allowance = CHAIN_MAX;
                 let channel = received.channel();
-                self.unit.backlog.wait(channel, held, now);
+                self.unit.backlog.wait(channel, failed, now);
                 return Some(());
             }
             Payload::Webhook(webhook) => Webhook::clone(webhook),
@@ -116,19 +116,19 @@ impl Work<'_> {
             Some(_) if !self.entry.may_enqueue() => "the outbox was full: retry it later",
             Some(url) => {
                 let url = url.to_owned();
-                self.release(&held);
+                self.release(&failed);
                 self.enqueue(Webhook { url, ..webhook });
                 return Some(());
             }
         };
-        self.unit.backlog.fail(held, TaskError::new(now, reason));
+        self.unit.backlog.fail(failed, TaskError::new(now, reason));
         Some(())
     }
 
-    pub(super) fn discard_held(&mut self, held: &Held, error: &TaskError) {
-        let task = describe_payload(held.number, &held.payload, error);
-        self.record_task(held.payload.entity(), &task, None);
-        self.release(held);
+    pub(super) fn discard_task(&mut self, failed: &BacklogTask, error: &TaskError) {
+        let task = describe_payload(failed.number, &failed.payload, error);
+        self.record_task(failed.payload.entity(), &task, None);
+        self.release(failed);
     }
 
     pub(super) fn resolve_timer(

@@ -2,7 +2,7 @@
 //!
 //! A *shape* is the form of an entity type's state. It is named by the version that introduced it, and each entity stores the name
 //! of its shape. State version numbers would not do: after a rollback, another deployment may use the same number for other data.
-//! Shapes form a tree, so an entity that has slept through a rollback is migrated back to the common ancestor, then forward.
+//! Shapes form a tree, so an entity that was not migrated after a rollback is migrated back to the common ancestor, then forward.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -79,7 +79,7 @@ impl Versions {
     pub(super) fn deploy(&mut self, release: Arc<Release>) {
         self.newest += 1;
         let number = self.newest;
-        let mut own = self
+        let mut version_shapes = self
             .line
             .last()
             .map(|last| last.shapes.clone())
@@ -87,14 +87,14 @@ impl Versions {
         for entity in &release.interface.entities {
             let state_version = entity.state_version;
             let shapes = self.shapes.entry(entity.name.clone()).or_default();
-            let parent = own.get(&entity.name).copied();
+            let parent = version_shapes.get(&entity.name).copied();
             let is_same = |name: &u32| {
                 shapes
                     .get(name)
                     .is_some_and(|old| old.state_version == state_version)
             };
             let name = parent.filter(is_same).unwrap_or(number);
-            own.insert(entity.name.clone(), name);
+            version_shapes.insert(entity.name.clone(), name);
             let mut shape = shapes.get(&name).copied().unwrap_or(Shape {
                 state_version,
                 parent,
@@ -112,7 +112,7 @@ impl Versions {
         self.modules.insert(number, release);
         self.line.push(Version {
             number,
-            shapes: own,
+            shapes: version_shapes,
         });
         if self.line.len() > ROLLBACKS_MAX + 1 {
             self.line.remove(0);

@@ -55,7 +55,7 @@ fn a_reservation_moves_between_partitions_and_an_unconfirmed_hold_expires() {
         )
         .done();
     }
-    let [kept, _] = [0, 1].map(|_| {
+    let [reservation, _] = [0, 1].map(|_| {
         grid.command(&from, "hold", json!({"plate": "X"})).done()["reservation_id"].clone()
     });
     assert_eq!(
@@ -65,12 +65,12 @@ fn a_reservation_moves_between_partitions_and_an_unconfirmed_hold_expires() {
             &from[15..]
         )
     );
-    grid.command(&from, "confirm", json!({"reservation_id": kept}))
+    grid.command(&from, "confirm", json!({"reservation_id": reservation}))
         .done();
     grid.command(
         &from,
         "transfer",
-        json!({"reservation_id": kept, "to": &to[15..]}),
+        json!({"reservation_id": reservation, "to": &to[15..]}),
     )
     .done();
     let taken = |grid: &Grid| [&from, &to].map(|garage| grid.stored(garage, "")["taken"].clone());
@@ -79,7 +79,7 @@ fn a_reservation_moves_between_partitions_and_an_unconfirmed_hold_expires() {
     grid.run_for(1);
     assert_eq!(taken(&grid), [0, 1]);
     assert_eq!(
-        grid.query(&to, "find", json!({"reservation_id": kept}))
+        grid.query(&to, "find", json!({"reservation_id": reservation}))
             .done()["status"],
         "confirmed"
     );
@@ -111,7 +111,7 @@ fn a_timer_or_message_that_triggers_itself_ends_with_an_error_and_is_kept() {
         );
         grid.check();
 
-        // A fixed version handles the kept ones.
+        // A fixed version handles the failed tasks.
         grid.changes.clear();
         grid.deploy(&unit(&again, kind, RAN));
         grid.run_for(10_000);

@@ -11,7 +11,7 @@ fn parse(manifest: &Value) -> Result<Manifest, String> {
     Manifest::parse(&Json::parse(manifest.to_string().as_bytes(), 1 << 20).unwrap())
 }
 
-fn with(state: &Value, items: &Value) -> Value {
+fn manifest_with(state: &Value, items: &Value) -> Value {
     json!({"name": "test", "entities": [{"name": "thing", "state_version": 1, "state": state, "items": items}]})
 }
 
@@ -85,9 +85,9 @@ fn a_schema_may_widen_for_its_reader_and_not_narrow() {
         let breaks = |old: &Value, new: &Value| {
             deployment_breaks(&parse(old).unwrap(), &parse(new).unwrap())
         };
-        let state = |schema| with(schema, &json!([]));
+        let state = |schema| manifest_with(schema, &json!([]));
         let input = |schema| {
-            with(
+            manifest_with(
                 &json!(true),
                 &json!([{"kind": "command", "name": "a", "roles": ["user"], "input": schema}]),
             )
@@ -119,7 +119,7 @@ fn callers_keep_their_handlers_roles_and_fields() {
         )
     };
     let query = |name, role, output| {
-        parse(&with(
+        parse(&manifest_with(
             &json!(true),
             &json!([{"kind": "query", "name": name, "roles": [role], "output": fields(output)}]),
         ))
@@ -130,7 +130,7 @@ fn callers_keep_their_handlers_roles_and_fields() {
         deployment_breaks(&old, &query("get", "anyone", &["a", "b"])),
         [""; 0]
     );
-    for (new, words) in [
+    for (new, expected) in [
         (query("fetch", "user", &["a"]), "query `get`: it is removed"),
         (
             query("get", "manager", &["a"]),
@@ -142,22 +142,23 @@ fn callers_keep_their_handlers_roles_and_fields() {
         ),
     ] {
         assert!(
-            deployment_breaks(&old, &new).concat().contains(words),
-            "{words}"
+            deployment_breaks(&old, &new).concat().contains(expected),
+            "{expected}"
         );
     }
 }
 
 #[test]
 fn a_rollback_is_unsafe_if_the_earlier_version_cannot_read_the_state() {
-    let state = |values: &[&str]| parse(&with(&json!({"enum": values}), &json!([]))).unwrap();
+    let state =
+        |values: &[&str]| parse(&manifest_with(&json!({"enum": values}), &json!([]))).unwrap();
     assert!(rollback_breaks(&state(&["a", "b"]), &state(&["a"]))[0].contains("may be \"b\""));
     assert!(rollback_breaks(&state(&["a"]), &state(&["a", "b"])).is_empty());
 }
 
 #[test]
 fn a_schema_that_refers_only_to_itself_ends_the_check() {
-    let state = |schema| parse(&with(&schema, &json!([]))).unwrap();
+    let state = |schema| parse(&manifest_with(&schema, &json!([]))).unwrap();
     let endless = state(json!({"anyOf": [{"$ref": "#"}, {"$ref": "#"}]}));
     assert!(
         deployment_breaks(&state(json!({"type": "null"})), &endless)[0].contains("too complex")
@@ -169,7 +170,7 @@ fn an_exported_event_cannot_contain_personal_data() {
     let (_, parking) = prepare(PARKING_1).unwrap();
     let reservation = &parking.entities[0].items[0].data;
     let event = |audience| {
-        parse(&with(
+        parse(&manifest_with(
             &json!(true),
             &json!([{"kind": "event", "name": "a", "audience": audience, "data": reservation}]),
         ))
@@ -180,7 +181,7 @@ fn an_exported_event_cannot_contain_personal_data() {
 
 #[test]
 fn a_rollback_may_drop_a_command_but_no_stored_data() {
-    let manifest = |fields, items| parse(&with(&object(&fields, &[]), &items)).unwrap();
+    let manifest = |fields, items| parse(&manifest_with(&object(&fields, &[]), &items)).unwrap();
     let breaks =
         |fields, items| rollback_breaks(&manifest(fields, items), &manifest(json!({}), json!([])));
     assert!(breaks(json!({"savings": true}), json!([]))[0].contains("`savings` is unknown"));

@@ -31,7 +31,7 @@ fn version(state_version: u32, migrations: &[(u32, u32, &str, &str)]) -> Vec<u8>
     migrations.iter().fold(script, add).build()
 }
 
-fn created() -> Grid {
+fn grid_with_entity() -> Grid {
     let mut grid = Grid::with(&version(1, &[]));
     grid.command(THING, "create", json!({})).done();
     grid
@@ -82,8 +82,8 @@ fn parking_is_upgraded_and_rolled_back_with_a_full_garage() {
 }
 
 #[test]
-fn an_entity_that_sleeps_through_several_changes_follows_their_migrations() {
-    let mut grid = created();
+fn an_entity_that_is_idle_during_several_deployments_gets_all_their_migrations() {
+    let mut grid = grid_with_entity();
     grid.deploy(&version(2, &[(1, 2, "1", "22"), (2, 1, "22", "1")]));
     grid.command(THING, "touch", json!({})).done();
     grid.change("test", Action::Rollback).unwrap();
@@ -109,7 +109,7 @@ fn an_entity_that_sleeps_through_several_changes_follows_their_migrations() {
 #[test]
 fn a_migration_that_fails_loses_nothing_and_can_be_fixed_or_rolled_back() {
     for is_fixed in [true, false] {
-        let mut grid = created();
+        let mut grid = grid_with_entity();
         grid.deploy(&version(2, &[(1, 2, "wrong", "22"), (2, 1, "22", "1")]));
         grid.run_for(100);
         assert!(grid.errors("test")[0].contains("the migration `m1_2` failed"));
@@ -133,7 +133,7 @@ fn a_migration_that_fails_loses_nothing_and_can_be_fixed_or_rolled_back() {
 
 #[test]
 fn a_rollback_needs_an_earlier_version_and_the_reverse_migration() {
-    let mut grid = created();
+    let mut grid = grid_with_entity();
     assert!(
         grid.change("test", Action::Rollback)
             .unwrap_err()
@@ -207,7 +207,7 @@ fn no_partition_activates_before_all_have_the_module_and_every_step_survives_a_r
 
 #[test]
 fn repeating_the_steps_of_a_change_applies_it_once() {
-    let mut grid = created();
+    let mut grid = grid_with_entity();
     grid.begin("test", release(&version(1, &[]))).unwrap();
     for _ in 0..12 {
         grid.deliver_one();

@@ -238,7 +238,9 @@ impl Grid {
     }
 
     pub(crate) fn begin(&mut self, unit: &str, action: Action) -> Result<(), String> {
-        let expected_epoch = self.describe(unit).map_or(0, |now| now.epoch);
+        let expected_epoch = self
+            .describe(unit)
+            .map_or(0, |description| description.epoch);
         self.begin_at(unit, expected_epoch, action)
     }
 
@@ -323,13 +325,13 @@ impl Grid {
         }
     }
 
-    fn ask(&self, query: &Query) -> Answer {
+    fn run_query(&self, query: &Query) -> Answer {
         self.partitions[self.partition_of(query.key())][0].query(query)
     }
 
     #[expect(clippy::needless_pass_by_value, reason = "for `json!`")]
     pub(crate) fn query(&self, entity: &str, name: &str, input: Value) -> Called {
-        match self.ask(&Query::Call {
+        match self.run_query(&Query::Call {
             call: self.call(entity, name, &input),
             kind: Kind::Query,
             now: self.now,
@@ -340,7 +342,7 @@ impl Grid {
     }
 
     pub(crate) fn describe(&self, unit: &str) -> Option<Description> {
-        match self.ask(&Query::Describe {
+        match self.run_query(&Query::Describe {
             home: self.homes[0],
             unit: unit.to_owned(),
         }) {
@@ -353,7 +355,7 @@ impl Grid {
     pub(crate) fn status(&self) -> UnitStatus {
         let mut total = UnitStatus::default();
         for home in &self.homes {
-            let Answer::Status(all) = self.ask(&Query::Status { home: *home }) else {
+            let Answer::Status(all) = self.run_query(&Query::Status { home: *home }) else {
                 unreachable!()
             };
             all.iter().for_each(|one| total.add(one));
@@ -380,7 +382,7 @@ impl Grid {
 
     pub(crate) fn errors(&self, unit: &str) -> Vec<String> {
         let lines = self.homes.iter().flat_map(|home| {
-            match self.ask(&Query::Logs {
+            match self.run_query(&Query::Logs {
                 home: *home,
                 unit: unit.to_owned(),
             }) {

@@ -30,7 +30,7 @@ fn blanks_and_exponents_are_written_out() {
 
 #[test]
 fn values_that_sql_would_change_or_refuse_are_errors() {
-    for (text, words) in [
+    for (text, reason) in [
         (r#"{"a":1,"\u0061":2}"#, "twice"),
         (r#""\u0000""#, "NUL"),
         (r#""\ud800""#, "not valid"),
@@ -39,7 +39,7 @@ fn values_that_sql_would_change_or_refuse_are_errors() {
         ("[1e400,1e400,1e400]", "longer than"),
         (&"[".repeat(33), "nested"),
     ] {
-        assert!(parse(text).unwrap_err().contains(words), "{text}");
+        assert!(parse(text).unwrap_err().contains(reason), "{text}");
     }
 }
 

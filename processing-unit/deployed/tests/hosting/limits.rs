@@ -94,7 +94,7 @@ fn each_fault_rejects_the_command_and_discards_its_effects() {
         ("(call $put 'k' '{')", Cause::Limit, "not valid JSON"),
         ("(call $put 'a\nb' '1')", Cause::Limit, "control characters"),
     ];
-    for (code, cause, words) in faults {
+    for (code, cause, expected) in faults {
         let mut grid = grid_with(
             "command",
             &format!("(call $put '' '1') (call $emit 'happened' '1') {code}"),
@@ -103,7 +103,7 @@ fn each_fault_rejects_the_command_and_discards_its_effects() {
         let called = grid.command(THING, "run", json!({}));
         assert!(called.fuel < CALL_FUEL_MAX + 100_000, "{code}");
         let message = called.failed(cause);
-        assert!(message.contains(words), "{code}: {message}");
+        assert!(message.contains(expected), "{code}: {message}");
         assert_eq!(grid.errors("test"), [message]);
         assert_eq!(
             (grid.changes.len(), grid.status().entities),

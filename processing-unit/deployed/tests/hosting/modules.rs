@@ -86,9 +86,9 @@ fn an_invalid_module_is_rejected_with_its_cause() {
             "consecutive",
         ),
     ];
-    for (file, words) in files {
-        let reason = prepare(&file).map(drop).expect_err(words);
-        assert!(reason.contains(words), "{words}: {reason}");
+    for (file, expected) in files {
+        let reason = prepare(&file).map(drop).expect_err(expected);
+        assert!(reason.contains(expected), "{expected}: {reason}");
     }
 }
 

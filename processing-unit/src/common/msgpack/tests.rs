@@ -15,7 +15,7 @@ use super::decode;
 use crate::moment::Moment;
 
 /// Decodes as released builds do. Only at the end of the input does rmp-serde find no marker to read.
-fn model<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
+fn decode_with_rmp_serde<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
     let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
     let value = T::deserialize(&mut reader).ok()?;
     let next = bool::deserialize(&mut reader);
@@ -27,7 +27,11 @@ fn compare<T: DeserializeOwned + Debug>(bytes: &[u8]) -> bool {
     let text = |value: T| format!("{value:?}");
     let found = decode(bytes).ok().map(text);
     let name = std::any::type_name::<T>();
-    assert_eq!(found, model(bytes).map(text), "{name} from {bytes:02x?}");
+    assert_eq!(
+        found,
+        decode_with_rmp_serde(bytes).map(text),
+        "{name} from {bytes:02x?}"
+    );
     found.is_some()
 }
 
@@ -210,13 +214,13 @@ proptest! {
     ) {
         let named = rmp_serde::to_vec_named(&samples).unwrap();
         prop_assert_eq!(&decode::<Vec<Sample>>(&named).unwrap(), &samples);
-        for sound in [named, rmp_serde::to_vec(&samples).unwrap()] {
-            compare::<Vec<Sample>>(&sound);
-            for (place, byte) in damage {
-                let place = place.index(sound.len());
-                prop_assert!(!compare::<Vec<Sample>>(&sound[..place]));
-                let mut bytes = sound.clone();
-                bytes[place] = byte;
+        for intact in [named, rmp_serde::to_vec(&samples).unwrap()] {
+            compare::<Vec<Sample>>(&intact);
+            for (offset, byte) in damage {
+                let offset = offset.index(intact.len());
+                prop_assert!(!compare::<Vec<Sample>>(&intact[..offset]));
+                let mut bytes = intact.clone();
+                bytes[offset] = byte;
                 compare::<Vec<Sample>>(&bytes);
                 compare::<IgnoredAny>(&bytes);
             }
@@ -268,7 +272,7 @@ fn a_damaged_length_is_rejected_before_memory_is_reserved() {
     assert_eq!(error.to_string(), "the input ends within a value");
 }
 
-/// Without the model: unoptimised, rmp-serde overflows a test's stack before it reaches its limit.
+/// Not compared with rmp-serde: unoptimised, it overflows a test's stack before it reaches its limit.
 #[test]
 fn nesting_is_limited() {
     #[derive(Debug, Deserialize)]

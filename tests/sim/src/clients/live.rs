@@ -9,7 +9,7 @@ use grid_core::{Space as _, Timestamp};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::market::{Draft, euros, party, saleroom_command};
+use super::market::{Draft, billing_details, euros, saleroom_command};
 use super::shows::HOST;
 use crate::history::Log;
 use crate::random::Random;
@@ -61,7 +61,7 @@ fn rings(log: &Log) -> Option<Vec<RingStatus>> {
 
 fn creation() -> Draft {
     let first_end = Moment(Timestamp::from_millis(WALL_EPOCH_MS + PLANNED_END_MS));
-    let terms = json!({"title": "Live sale", "currency": "EUR", "first_end": first_end, "grace_ms": GRACE_MS, "issuer": party()});
+    let terms = json!({"title": "Live sale", "currency": "EUR", "first_end": first_end, "grace_ms": GRACE_MS, "issuer": billing_details()});
     (HOST, "Create", json!({"terms": terms, "seed": vec![7; 32]}))
 }
 
@@ -85,7 +85,7 @@ fn clerk(ring: &RingStatus, action: &str, mut fields: Value) -> Draft {
 }
 
 fn registration(bidder: UserId) -> Draft {
-    (bidder, "Enrol", json!({"billing": party()}))
+    (bidder, "Enrol", json!({"billing": billing_details()}))
 }
 
 fn absentee_bid(random: &mut Random, bidder: UserId) -> Draft {
@@ -126,7 +126,7 @@ fn before_first_lot(random: &mut Random, bidder: UserId, ring: &RingStatus) -> D
             (
                 HOST,
                 "RegisterFloorBidder",
-                json!({"billing": party(), "paddle": paddle}),
+                json!({"billing": billing_details(), "paddle": paddle}),
             )
         }
         65..80 => absentee_bid(random, bidder),
@@ -135,7 +135,7 @@ fn before_first_lot(random: &mut Random, bidder: UserId, ring: &RingStatus) -> D
 }
 
 /// Changes the result of the ring's latest lot, or invoices its buyer.
-fn at_desk(random: &mut Random, now: &LotNow) -> Draft {
+fn back_office_command(random: &mut Random, now: &LotNow) -> Draft {
     let (lot, paddle) = (now.lot, random.between(1, PADDLES_MAX));
     match now.state {
         LotState::Sold if random.chance(40) => {
@@ -157,7 +157,7 @@ fn between_lots(random: &mut Random, bidder: UserId, ring: &RingStatus, now: &Lo
         12..18 => clerk(ring, "sell", json!({})),
         18..30 => absentee_bid(random, bidder),
         30..36 => late_bid(bidder, now),
-        36..54 => at_desk(random, now),
+        36..54 => back_office_command(random, now),
         54..56 => clerk(ring, "keep_open", json!({})),
         _ if ring.waiting == 0 => clerk(ring, "end_sale", json!({})),
         _ => clerk(ring, "open", json!({})),
@@ -194,11 +194,11 @@ fn on_open_lot(
         25..30 => late_bid(bidder, &now),
         30..33 => registration(bidder),
         33..36 => {
-            let seen = RingStatus {
+            let stale = RingStatus {
                 step: ring.step - 1,
                 ..ring.clone()
             };
-            clerk(&seen, "sell", json!({}))
+            clerk(&stale, "sell", json!({}))
         }
         36..42 => clerk(ring, "undo", json!({})),
         42..44 => clerk(ring, "skip", json!({})),

@@ -38,7 +38,7 @@ const ROOM_BYTES_MAX: u64 = 200;
 
 /// How often the replies showed each rare outcome. A test checks that the workload reaches all of them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Reached {
+pub struct OutcomeCounts {
     /// Rejections with `entity_full`.
     pub full: u64,
     /// Rejections with `memory_full`.
@@ -63,7 +63,7 @@ pub struct Reached {
     pub brought_back: u64,
 }
 
-impl Reached {
+impl OutcomeCounts {
     pub(super) fn count(&mut self, reply: &Reply) {
         let Reply::Domain(Named(result)) = reply else {
             return;
@@ -104,11 +104,11 @@ pub(super) struct Market {
     packs: BTreeMap<[u8; 32], Vec<u8>>,
 }
 
-fn issued(user: UserId, command: domains::Command) -> Command {
-    shows::issued(Actor::new(user, user == HOST), command)
+fn command_by(user: UserId, command: domains::Command) -> Command {
+    shows::domain_command(Actor::new(user, user == HOST), command)
 }
 
-pub(super) fn party() -> Value {
+pub(super) fn billing_details() -> Value {
     json!({"name": "Ann Lee", "address": "1 High Street"})
 }
 
@@ -196,7 +196,7 @@ impl Market {
                 let bytes = random
                     .chance(40)
                     .then(|| bytes + random.between(1, ROOM_BYTES_MAX));
-                (entity, issued(HOST, SetBudget { entity, bytes }.into()))
+                (entity, command_by(HOST, SetBudget { entity, bytes }.into()))
             }
         }
     }
@@ -238,7 +238,7 @@ impl Market {
             .into_iter()
             .flatten()
             .find(|request| request.status.is_open());
-        issued(
+        command_by(
             user,
             match open {
                 Some(request) => CancelRequest {
@@ -282,7 +282,7 @@ impl Market {
                 offset: offset as u64,
                 piece: piece.to_vec().into(),
             };
-            return Some(issued(HOST, bring.into()));
+            return Some(command_by(HOST, bring.into()));
         }
         let answer = history.get(self.layout.partition_of(entity)).map(|log| {
             let query = ended::Query::Pack {
@@ -298,7 +298,7 @@ impl Market {
         {
             let digest = Digest::of(&bytes);
             self.packs.insert(digest.0, bytes.into_vec());
-            return Some(issued(
+            return Some(command_by(
                 HOST,
                 ended::Command::Leave(Away { entity, digest }).into(),
             ));
@@ -308,7 +308,7 @@ impl Market {
 }
 
 fn sale_creation(ends_at: Timestamp) -> Draft {
-    let terms = json!({"title": "Sale", "currency": "EUR", "first_end": Moment(ends_at), "pace_s": 0, "extension_s": 0, "issuer": party()});
+    let terms = json!({"title": "Sale", "currency": "EUR", "first_end": Moment(ends_at), "pace_s": 0, "extension_s": 0, "issuer": billing_details()});
     (HOST, "Create", json!({"terms": terms, "seed": vec![7; 32]}))
 }
 
@@ -330,7 +330,7 @@ fn sale_command(
             )
         }
         20..30 => (HOST, "Publish", json!({})),
-        30..48 => (bidder, "Enrol", json!({"billing": party()})),
+        30..48 => (bidder, "Enrol", json!({"billing": billing_details()})),
         48..72 => (
             bidder,
             "Bid",
@@ -375,7 +375,7 @@ pub(super) fn saleroom_command(sale_id: Uuid, (user, name, mut fields): Draft) -
         fields = json!({"sent": fields, "reputation": app_rules::auctions::reputation::ReputationCounts::default()});
     }
     let command = serde_json::from_value(json!({"Saleroom": {name: fields}}));
-    issued(user, command.expect("a draft has its command's fields"))
+    command_by(user, command.expect("a draft has its command's fields"))
 }
 
 /// One step of a login by a mailed code.
@@ -386,8 +386,13 @@ fn account_command(random: &mut Random, user: UserId) -> (Uuid, Command) {
         "123456".to_owned(),
     );
     let session_id = Uuid::from_u128(random.between(1, 30).into());
-    let of_handle = |act| (handle, issued(user, handle::Command { handle, act }.into()));
-    let of_account = |command: AccountCommand| (user.0, issued(user, command.into()));
+    let of_handle = |act| {
+        (
+            handle,
+            command_by(user, handle::Command { handle, act }.into()),
+        )
+    };
+    let of_account = |command: AccountCommand| (user.0, command_by(user, command.into()));
     match random.between(0, 9) {
         0..3 => of_handle(Act::SendCode(Code {
             to: mail,

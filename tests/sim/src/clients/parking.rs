@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use test_support::modules::{PARKING_1, PARKING_2};
 use uuid::Uuid;
 
-use super::shows::{HOST, issued};
+use super::shows::{HOST, domain_command};
 use crate::history::History;
 use crate::plan::Plan;
 use crate::random::Random;
@@ -87,7 +87,7 @@ fn call(user: UserId, to: &Address, name: &str, input: &Value) -> (Uuid, Command
         caller: Some(user.0),
         roles: [Role::Anyone, role].into_iter().collect(),
     });
-    (to.key, issued(Actor::new(user, false), call.into()))
+    (to.key, domain_command(Actor::new(user, false), call.into()))
 }
 
 /// The call and its outcome, if the command is a call to a unit.
@@ -145,7 +145,7 @@ impl Parking {
         }
     }
 
-    /// The operator's next change with its routing key, if one is due. A repeated request meets the check of the epoch.
+    /// The operator's next change with its routing key, if one is due. The epoch check rejects a duplicate.
     pub(super) fn change(&mut self, history: &History, now_ms: u64) -> Option<(Uuid, Command)> {
         let epoch = match self.describe(history) {
             Some(description) if description.pending.is_some() => return None,
@@ -164,7 +164,10 @@ impl Parking {
             action: action.clone(),
             by: HOST.0,
         }));
-        Some((change.key(), issued(Actor::new(HOST, true), change.into())))
+        Some((
+            change.key(),
+            domain_command(Actor::new(HOST, true), change.into()),
+        ))
     }
 
     /// A call with its routing key, or `None` if the client should use the built-in domains this time.

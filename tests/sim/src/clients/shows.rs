@@ -28,7 +28,7 @@ const AUCTIONS: u128 = 3;
 const EVENTS_IN_MS: u64 = 86_400_000;
 
 /// The share of commands that concern the buyer's own wallet or profile.
-const OWN_PERCENT: u64 = 35;
+const USER_COMMAND_PERCENT: u64 = 35;
 
 /// Seats that a client holds, or has ordered.
 #[derive(Clone, Debug)]
@@ -46,17 +46,17 @@ pub(super) struct OwedRefund {
     pub(super) is_settled: bool,
 }
 
-pub(super) fn issued(by: Actor, command: domains::Command) -> Command {
+pub(super) fn domain_command(by: Actor, command: domains::Command) -> Command {
     Command::of_domain(domains::Issued { by, command }, app_rules::LEVEL_COMPACT)
 }
 
 /// Tops up the user's wallet, transfers money to another user, or sets the email address.
-fn own_order(random: &mut Random, user: UserId) -> Command {
+fn user_command(random: &mut Random, user: UserId) -> Command {
     let money = Money {
         minor: random.between(1, 500) as i64,
         currency: currency(),
     };
-    let order: domains::Command = match random.between(0, 9) {
+    let command: domains::Command = match random.between(0, 9) {
         0..=1 => TopUp {
             money,
             quote_id: None,
@@ -76,20 +76,20 @@ fn own_order(random: &mut Random, user: UserId) -> Command {
         }
         .into(),
     };
-    issued(Actor::new(user, false), order)
+    domain_command(Actor::new(user, false), command)
 }
 
 /// A random order command: checkout with the built-in provider, refresh, return, dropping a seat, handling a failed refund, or
 /// changing the payment settings.
-fn order(
+fn order_command(
     random: &mut Random,
     (user, holds): (UserId, &[HeldSeats]),
     held: &HeldSeats,
-    owed: &dyn Fn(EventId) -> Option<OwedRefund>,
+    owed_refund: &dyn Fn(EventId) -> Option<OwedRefund>,
 ) -> Command {
     let (event_id, order_id) = (held.event_id, held.hold_id);
     let refresh = OrderCommand::LookAgain(RefreshOrder { event_id, order_id });
-    let order = match random.between(0, 19) {
+    let command = match random.between(0, 19) {
         0..=8 => OrderCommand::Checkout(check_out(random, held, holds)),
         9..=10 => refresh,
         11..=13 => OrderCommand::GiveBack(ReturnTickets {
@@ -103,7 +103,7 @@ fn order(
             hold_id: order_id,
             seats: held.seats.last().cloned().into_iter().collect(),
         }),
-        17..=18 => match owed(event_id) {
+        17..=18 => match owed_refund(event_id) {
             Some(OwedRefund {
                 order_id,
                 refund_id,
@@ -124,7 +124,7 @@ fn order(
             bank_days: random.between(0, 1) as u8,
         }),
     };
-    issued(Actor::new(user, true), domains::Command::Tickets(order))
+    domain_command(Actor::new(user, true), domains::Command::Tickets(command))
 }
 
 /// Starts a checkout. It sometimes includes a second hold, even one with an open payment, and sometimes pays partly from the
@@ -167,7 +167,7 @@ fn currency() -> Currency {
     Currency::from_code("EUR").expect("the euro is in the list")
 }
 
-pub(super) fn create_auction(item_id: ItemId, auction_id: AuctionId, lasts_ms: u64) -> Command {
+pub(super) fn create_auction(item_id: ItemId, auction_id: AuctionId, duration_ms: u64) -> Command {
     let start_time = Timestamp::from_millis(WALL_EPOCH_MS - 1_000);
     let step = IncrementStep {
         from_price: 0,
@@ -191,7 +191,7 @@ pub(super) fn create_auction(item_id: ItemId, auction_id: AuctionId, lasts_ms: u
             reserve_price: None,
             increments: vec![step],
             start_time,
-            end_time: Timestamp::from_millis(WALL_EPOCH_MS + lasts_ms),
+            end_time: Timestamp::from_millis(WALL_EPOCH_MS + duration_ms),
             soft_close: Some(SoftClose {
                 window_ms: 1_000,
                 extend_ms: 2_000,
@@ -230,20 +230,20 @@ impl Shows {
     }
 
     /// The event whose hall has a detailed plan and is edited. The other halls never change.
-    fn edited(&self) -> EventId {
+    fn edited_event(&self) -> EventId {
         self.events[self.events.len() - 1]
     }
 
     fn edit_hall(&self, random: &mut Random) -> Command {
-        let edit = halls::edit(random, self.edited(), currency());
-        issued(
+        let edit = halls::edit(random, self.edited_event(), currency());
+        domain_command(
             Actor::new(HOST, false),
             show::Command::EditHall(edit).into(),
         )
     }
 
     fn create_event(&self, event_id: EventId) -> Command {
-        let sections = match event_id == self.edited() {
+        let sections = match event_id == self.edited_event() {
             true => halls::planned(),
             false => halls::plain(),
         };
@@ -270,7 +270,7 @@ impl Shows {
 
     /// A final command for each partition, to check that it is available.
     pub(super) fn final_commands(&self, layout: SlotLayout) -> Vec<(PartitionId, Command)> {
-        let mut at_partition = Vec::new();
+        let mut commands = Vec::new();
         for partition in layout.iter() {
             // A rejection proves availability as well as a success does.
             let command = Command::BoxOffice(box_office::Command::HoldBestAvailable {
@@ -279,9 +279,9 @@ impl Shows {
                 section: None,
                 quantity: 1,
             });
-            at_partition.push((partition, command));
+            commands.push((partition, command));
         }
-        at_partition
+        commands
     }
 
     /// A random query, with its partition key.
@@ -302,11 +302,11 @@ impl Shows {
         &self,
         random: &mut Random,
         (buyer, holds): (UserId, &[HeldSeats]),
-        owed: &dyn Fn(EventId) -> Option<OwedRefund>,
+        owed_refund: &dyn Fn(EventId) -> Option<OwedRefund>,
     ) -> (Uuid, Command) {
         use box_office::Command as C;
-        if random.chance(OWN_PERCENT) {
-            return (buyer.0, own_order(random, buyer));
+        if random.chance(USER_COMMAND_PERCENT) {
+            return (buyer.0, user_command(random, buyer));
         }
         let event_id = self.any_event(random);
         let kind = random.between(0, 99);
@@ -315,7 +315,10 @@ impl Shows {
         {
             let (event_id, hold_id) = (held.event_id, held.hold_id);
             if kind < 14 {
-                return (event_id.0, order(random, (buyer, holds), held, owed));
+                return (
+                    event_id.0,
+                    order_command(random, (buyer, holds), held, owed_refund),
+                );
             }
             let command = if kind < 22 {
                 C::Confirm {
@@ -358,15 +361,15 @@ impl Shows {
             return (event_id.0, Command::BoxOffice(command));
         }
         if kind < 74 {
-            return (self.edited().0, self.edit_hall(random));
+            return (self.edited_event().0, self.edit_hall(random));
         }
         let (item, auction_id) = self.auctions[random.next() as usize % self.auctions.len()];
         // Most bids are too low once an auction has run for a while, but some are accepted.
-        let reach = 10 * (1 + random.next() % 60) as i64;
+        let raise = 10 * (1 + random.next() % 60) as i64;
         let command = auction::Command::PlaceBid {
             auction_id,
             bidder: buyer,
-            amount: 100 + reach,
+            amount: 100 + raise,
         };
         (item.0, Command::Auction(command))
     }

@@ -10,19 +10,19 @@ use crate::random::Random;
 
 /// The largest jump: an hour, as with a daylight saving mistake.
 const JUMP_MS_MAX: u64 = 3_600_000;
-const SMALL_MS_MAX: u64 = 60_000;
+const SMALL_JUMP_MS_MAX: u64 = 60_000;
 /// The chance that a clock stays wrong until the end of the run.
-const STAY_PERCENT: u64 = 30;
+const PERMANENT_PERCENT: u64 = 30;
 /// How long other nodes use a clock's reading, plus a margin.
-const REMEMBERED_MS: u64 = 12_000;
+const READING_LIFETIME_MS: u64 = 12_000;
 
 /// The clocks that are wrong, or were recently.
 pub(super) struct Clocks {
     wrong_max: usize,
-    may_stay: bool,
+    may_stay_wrong: bool,
     /// The time until which each node's clock counts as wrong.
     wrong: BTreeMap<u64, u64>,
-    stay: BTreeSet<u64>,
+    permanently_wrong: BTreeSet<u64>,
 }
 
 impl Clocks {
@@ -30,9 +30,9 @@ impl Clocks {
         Self {
             wrong_max: plan.wrong_clocks_max(),
             // If a bit flip takes a node down permanently, one wrong clock may be half of the remaining clocks.
-            may_stay: !plan.faults.bit_flips,
+            may_stay_wrong: !plan.faults.bit_flips,
             wrong: BTreeMap::new(),
-            stay: BTreeSet::new(),
+            permanently_wrong: BTreeSet::new(),
         }
     }
 
@@ -42,14 +42,14 @@ impl Clocks {
         if !self.wrong.contains_key(&node) && self.wrong.len() >= self.wrong_max {
             return false;
         }
-        let far = match random.between(0, 9) {
+        let jump_ms = match random.between(0, 9) {
             0..=4 => JUMP_MS_MAX,
             5..=7 => random.between(0, JUMP_MS_MAX),
-            _ => random.between(0, SMALL_MS_MAX),
+            _ => random.between(0, SMALL_JUMP_MS_MAX),
         } as i64;
-        let skew_ms = if random.chance(50) { far } else { -far };
-        if self.may_stay && random.chance(STAY_PERCENT) {
-            self.stay.insert(node);
+        let skew_ms = if random.chance(50) { jump_ms } else { -jump_ms };
+        if self.may_stay_wrong && random.chance(PERMANENT_PERCENT) {
+            self.permanently_wrong.insert(node);
         }
         simulation::trace_note(&format!("clock {node} {skew_ms}"));
         simulation::set_wall_skew(node, skew_ms);
@@ -58,12 +58,12 @@ impl Clocks {
     }
 
     /// Corrects a node's clock, unless it was chosen to stay wrong.
-    pub(super) fn set_right(&mut self, node: u64, now_ms: u64) {
-        if self.stay.contains(&node) {
+    pub(super) fn correct(&mut self, node: u64, now_ms: u64) {
+        if self.permanently_wrong.contains(&node) {
             return;
         }
         simulation::trace_note(&format!("clock {node} right"));
         simulation::set_wall_skew(node, 0);
-        self.wrong.insert(node, now_ms + REMEMBERED_MS);
+        self.wrong.insert(node, now_ms + READING_LIFETIME_MS);
     }
 }

@@ -21,7 +21,7 @@ const COMMAND_KEYS: (u64, u64) = (30, 80);
 /// The chance that the operator retries an entry, which fails again.
 const RETRY_PERCENT: u64 = 15;
 /// Request IDs from here on belong to the operator, whose responses appear only in the trace.
-const TICKETS: u64 = 1 << 59;
+const FIRST_REQUEST_ID: u64 = 1 << 59;
 
 pub(crate) struct Panics {
     random: Random,
@@ -30,7 +30,7 @@ pub(crate) struct Panics {
 }
 
 impl Panics {
-    /// Except for the command, the first step of each kind is the victim. No replica can have passed that one before.
+    /// Except for the command, the first step of each kind panics, because no replica can have applied it yet.
     pub(crate) fn plant(plan: &Plan) -> Self {
         let mut random = Random::new(plan.seed, 72);
         let command = u128::from(random.between(COMMAND_KEYS.0, COMMAND_KEYS.1));
@@ -82,7 +82,7 @@ impl Panics {
                 false => Remedy::Skip { accept_data_loss },
             };
             let request = Request {
-                ticket: TICKETS + now_ms,
+                request_id: FIRST_REQUEST_ID + now_ms,
                 partition: replica.partition,
                 operation: Operation::ResolveHalt(halt.index, remedy),
             };

@@ -27,7 +27,7 @@ const NODES_MAX: u32 = 6;
 const CAPACITIES: [u32; 5] = [1, 1, 8, IDLE_CAPACITY, IDLE_CAPACITY];
 const IDLE_CAPACITY: u32 = 100_000;
 /// Request IDs from here on belong to this module.
-const TICKETS: u64 = 3 << 60;
+const FIRST_REQUEST_ID: u64 = 3 << 60;
 
 /// The autoscaler's effects in a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -48,7 +48,7 @@ pub(super) struct Scaling {
     leaders: LeaderPreferences,
     /// The answer that arrived last.
     latest: Option<ScaleStatus>,
-    is_calm: bool,
+    is_healed: bool,
     requests: u64,
     pub(super) counts: ScalingCounts,
 }
@@ -62,14 +62,14 @@ impl Scaling {
             capacity: CAPACITIES[0],
             leaders: LeaderPreferences::default(),
             latest: None,
-            is_calm: false,
+            is_healed: false,
             requests: 0,
             counts: ScalingCounts::default(),
         }
     }
 
-    pub(super) fn calm_down(&mut self) {
-        (self.is_calm, self.capacity) = (true, IDLE_CAPACITY);
+    pub(super) fn stop_faults(&mut self) {
+        (self.is_healed, self.capacity) = (true, IDLE_CAPACITY);
     }
 
     fn settings(&self) -> ScalingSettings {
@@ -91,19 +91,19 @@ impl Scaling {
     /// `gone` holds the removed nodes, which the driver may start again with an empty disk.
     pub(super) fn act(&mut self, cluster: &mut Cluster<'_>, gone: &mut BTreeSet<u64>, now_ms: u64) {
         for status in cluster.take_scale_statuses() {
-            self.drive(&status, cluster, gone);
+            self.start_missing_nodes(&status, cluster, gone);
             self.counts.has_weighed |= !status.policy.weights.is_empty();
             self.latest = Some(status);
         }
-        if !self.is_calm && now_ms >= self.next_change_ms {
+        if !self.is_healed && now_ms >= self.next_change_ms {
             self.next_change_ms = now_ms + self.random.between(PAUSE_MS.0, PAUSE_MS.1);
-            self.change();
+            self.change_settings();
         }
         if now_ms < self.next_poll_ms {
             return;
         }
         self.next_poll_ms = now_ms + POLL_MS;
-        if !self.is_calm && self.random.chance(DRIVER_DEATH_PERCENT) {
+        if !self.is_healed && self.random.chance(DRIVER_DEATH_PERCENT) {
             self.next_poll_ms += self.random.between(DRIVER_DEAD_MS.0, DRIVER_DEAD_MS.1);
         }
         let operation = match self.latest.as_ref().map(|status| &status.policy) {
@@ -111,17 +111,17 @@ impl Scaling {
                 Operation::Scale(None)
             }
             Some(policy) if policy.scaling == self.settings() && self.random.chance(50) => {
-                Operation::Prefer(self.leaders.clone())
+                Operation::SetLeaderPreferences(self.leaders.clone())
             }
             _ => Operation::Scale(Some(self.settings())),
         };
         if let Some(node) = self.random.pick(&cluster.up()).copied() {
             self.requests += 1;
-            let (ticket, partition) = (TICKETS + self.requests, PartitionId(0));
+            let (request_id, partition) = (FIRST_REQUEST_ID + self.requests, PartitionId(0));
             cluster.submit(
                 node,
                 Request {
-                    ticket,
+                    request_id,
                     partition,
                     operation,
                 },
@@ -129,7 +129,7 @@ impl Scaling {
         }
     }
 
-    fn change(&mut self) {
+    fn change_settings(&mut self) {
         self.capacity = self
             .random
             .pick(&CAPACITIES)
@@ -151,7 +151,12 @@ impl Scaling {
         };
     }
 
-    fn drive(&mut self, status: &ScaleStatus, cluster: &mut Cluster<'_>, gone: &mut BTreeSet<u64>) {
+    fn start_missing_nodes(
+        &mut self,
+        status: &ScaleStatus,
+        cluster: &mut Cluster<'_>,
+        gone: &mut BTreeSet<u64>,
+    ) {
         for node in status
             .nodes_to_run()
             .unwrap_or_default()

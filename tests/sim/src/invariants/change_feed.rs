@@ -22,37 +22,42 @@ impl Invariant for ChangeFeed {
 
     fn check(&mut self, history: &History, run_event: &RunEvent<'_>) -> Result<(), String> {
         match run_event {
-            RunEvent::Fed { node, fed } => {
-                let partition = fed.partition;
-                let place = format!("node {node} partition {partition}");
+            RunEvent::FeedDelivered { node, delivered } => {
+                let partition = delivered.partition;
+                let context = format!("node {node} partition {partition}");
                 let covered = self.covered.get(&(*node, partition));
                 // A replica that was removed and added again has a new feed.
-                let covered = covered.filter(|(feed, _)| *feed == fed.feed);
+                let covered = covered.filter(|(feed, _)| *feed == delivered.feed);
                 // A feed whose cursor was older than the retained log restarted at a later index.
-                let after = covered.map_or(0, |(_, upto)| *upto).max(fed.began_after);
-                let upto = fed.slice.upto_index;
+                let after = covered
+                    .map_or(0, |(_, upto)| *upto)
+                    .max(delivered.began_after);
+                let upto = delivered.slice.upto_index;
                 if upto < after {
                     return Err(format!(
-                        "{place}: the feed goes back from {after} to {upto}"
+                        "{context}: the feed goes back from {after} to {upto}"
                     ));
                 }
                 let log = history.get(partition);
-                let log = log.ok_or_else(|| format!("{place}: a feed without a log"))?;
-                let after_that = (Bound::Excluded(after), Bound::Included(upto));
+                let log = log.ok_or_else(|| format!("{context}: a feed without a log"))?;
+                let range = (Bound::Excluded(after), Bound::Included(upto));
                 let expected = (upto > after)
-                    .then(|| log.entries.range(after_that))
+                    .then(|| log.entries.range(range))
                     .into_iter()
                     .flatten()
                     .filter_map(|(_, entry)| entry.batch.as_ref());
-                if !expected.eq(&fed.slice.batches) {
+                if !expected.eq(&delivered.slice.batches) {
                     return Err(format!(
-                        "{place}: the feed differs from the log in {}..={upto}",
+                        "{context}: the feed differs from the log in {}..={upto}",
                         after + 1
                     ));
                 }
-                self.covered.insert((*node, partition), (fed.feed, upto));
+                self.covered
+                    .insert((*node, partition), (delivered.feed, upto));
             }
-            RunEvent::Crashed { node } => self.covered.retain(|(of, _), _| of != node),
+            RunEvent::Crashed { node } => {
+                self.covered.retain(|(feed_node, _), _| feed_node != node)
+            }
             _ => {}
         }
         Ok(())

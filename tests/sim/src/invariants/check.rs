@@ -39,7 +39,7 @@ pub(crate) enum RunEvent<'a> {
         floor: u64,
     },
     /// Every attempt of a command failed with an error that guarantees it was not executed.
-    CertainlyRefused {
+    NotExecuted {
         partition: PartitionId,
         key: IdempotencyKey,
     },
@@ -62,14 +62,14 @@ pub(crate) enum RunEvent<'a> {
         verdict: Result<(), String>,
     },
     /// A change feed delivered a batch.
-    Fed { node: u64, fed: &'a FeedBatch },
+    FeedDelivered { node: u64, delivered: &'a FeedBatch },
     /// A node was switched off.
     Crashed { node: u64 },
-    /// A node stopped by itself. `is_excused` is set if faults were injected into its disk.
+    /// A node stopped by itself. `is_expected` is set if faults were injected into its disk.
     Stopped {
         node: u64,
         reason: &'a str,
-        is_excused: bool,
+        is_expected: bool,
     },
     /// The run has ended: all faults are healed and the cluster is idle.
     Settled { replicas: &'a [ReplicaState] },

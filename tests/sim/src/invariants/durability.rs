@@ -22,7 +22,7 @@ impl Invariant for Durability {
                 ..
             } => {
                 let index = executed.position.index;
-                let place = format!("partition {partition} key {:032x} at {index}", key.0);
+                let context = format!("partition {partition} key {:032x} at {index}", key.0);
                 let log = history.get(*partition);
                 let mut outcomes = log
                     .into_iter()
@@ -30,14 +30,14 @@ impl Invariant for Durability {
                     .peekable();
                 let first = outcomes.peek().copied();
                 let first = first
-                    .ok_or_else(|| format!("{place} was acknowledged and is not in the log"))?;
+                    .ok_or_else(|| format!("{context} was acknowledged and is not in the log"))?;
                 let client_outcome = Outcome::Reply {
                     reply: executed.reply.clone(),
                     replayed: executed.replayed,
                 };
                 if !outcomes.any(|outcome| *outcome == client_outcome) {
                     return Err(format!(
-                        "{place}: the client received {client_outcome:?}, the log says {first:?}"
+                        "{context}: the client received {client_outcome:?}, the log says {first:?}"
                     ));
                 }
             }

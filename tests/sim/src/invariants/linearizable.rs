@@ -26,9 +26,9 @@ impl Linearizable {
         query: &Query,
         answer: &Answer,
     ) -> Result<(), String> {
-        let nothing = Model::default();
-        let model = self.models.get(&partition).unwrap_or(&nothing);
-        let wrong = |expected: &dyn std::fmt::Debug| {
+        let empty = Model::default();
+        let model = self.models.get(&partition).unwrap_or(&empty);
+        let mismatch = |expected: &dyn std::fmt::Debug| {
             Err(format!(
                 "partition {partition} at {index}: {query:?} gives {answer:?}, expected {expected:?}"
             ))
@@ -49,7 +49,7 @@ impl Linearizable {
                     Some(states.collect::<Vec<u8>>()).filter(|states| !states.is_empty())
                 });
                 if seats.as_ref().map(|seats| &seats.states) != expected.as_ref() {
-                    return wrong(&expected);
+                    return mismatch(&expected);
                 }
             }
             (
@@ -59,14 +59,14 @@ impl Linearizable {
                 let state = model.auctions.get(auction_id);
                 let state = state.and_then(|auction| auction.at(index));
                 let expected = state.map(|state| (state.bids, state.highest));
-                let seen = view
+                let actual = view
                     .as_ref()
                     .map(|view| (view.bids, view.current_price.zip(view.leader)));
-                if seen != expected {
-                    return wrong(&expected);
+                if actual != expected {
+                    return mismatch(&expected);
                 }
             }
-            _ => return wrong(&"an answer to the query"),
+            _ => return mismatch(&"an answer to the query"),
         }
         Ok(())
     }
@@ -82,7 +82,7 @@ impl Invariant for Linearizable {
             RunEvent::Committed(entry) => {
                 if let Some(batch) = &entry.batch {
                     // The invariant `seats_and_bids` checks that the changes are valid.
-                    let _ = self.models.entry(entry.partition).or_default().take(batch);
+                    let _ = self.models.entry(entry.partition).or_default().apply(batch);
                 }
                 Ok(())
             }
@@ -110,18 +110,18 @@ impl Invariant for Linearizable {
                 floor,
             } => {
                 let index = answered.position.index;
-                let least = match read {
+                let index_min = match read {
                     Read::Linearizable => *floor,
                     Read::AtLeast(position) => position.index,
                     Read::Stale | Read::StaleWithin(_) => 0,
                 };
-                if index < least {
+                if index < index_min {
                     return Err(format!(
-                        "partition {partition}: a read {read:?} is at {index}, before {least}"
+                        "partition {partition}: a read {read:?} is at {index}, before {index_min}"
                     ));
                 }
-                let known = history.get(*partition).map_or(0, Log::last_index);
-                if index > known {
+                let last_applied = history.get(*partition).map_or(0, Log::last_index);
+                if index > last_applied {
                     return Err(format!(
                         "partition {partition}: a read is at {index}, which no replica applied"
                     ));

@@ -126,7 +126,7 @@ impl Lot {
     }
 }
 
-/// By sale and lot number.
+/// The model of each lot, by sale and lot number.
 #[derive(Default)]
 pub(super) struct LiveLots(BTreeMap<(Uuid, u32), Lot>);
 
@@ -138,8 +138,8 @@ impl LiveLots {
     ) -> Result<(), String> {
         use saleroom::{Command as C, Done as D};
         let (sale_id, now) = match (command, done) {
-            (C::Bid(bid), D::Bid(taken)) => (bid.sale_id, Some(taken.now)),
-            (C::EnterWrittenBid(bid), D::Bid(taken)) => (bid.sale_id, Some(taken.now)),
+            (C::Bid(bid), D::Bid(accepted)) => (bid.sale_id, Some(accepted.now)),
+            (C::EnterWrittenBid(bid), D::Bid(accepted)) => (bid.sale_id, Some(accepted.now)),
             (C::ChangeBuyer(request), D::Lot(now)) => (request.sale_id, Some(*now)),
             (C::SellLot(request), D::Lot(now)) => (request.sale_id, Some(*now)),
             (C::BidLive(bid), D::LiveBid(result)) => (bid.sent.sale_id, Some(result.now)),

@@ -29,7 +29,7 @@ use std::rc::Rc;
 use grid_core::SlotLayout;
 
 use crate::history::History;
-use crate::provider::Book;
+use crate::provider::Provider;
 use check::Invariant;
 pub use check::Violation;
 pub(crate) use check::{ReplicaState, RunEvent};
@@ -42,7 +42,7 @@ impl Invariants {
     /// `provider` holds the simulated payment provider's records. `unit_counts` receives the figures of the deployed unit.
     pub(crate) fn new(
         layout: SlotLayout,
-        provider: Rc<RefCell<Book>>,
+        provider: Rc<RefCell<Provider>>,
         unit_counts: Rc<Cell<UnitCounts>>,
     ) -> Self {
         Self(vec![
@@ -71,11 +71,7 @@ impl Invariants {
         self.0.push(Box::new(redundancy::Redundancy::default()));
     }
 
-    /// Passes a run event to each invariant.
-    ///
-    /// # Errors
-    ///
-    /// The first violation.
+    /// Passes a run event to each invariant, and returns the first violation.
     pub(crate) fn check(
         &mut self,
         history: &History,

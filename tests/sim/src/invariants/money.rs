@@ -14,7 +14,7 @@ pub(super) struct Money {
 
 impl Money {
     /// The total in cross-partition messages that have not been delivered yet.
-    fn on_its_way(&self, history: &History) -> Result<i128, String> {
+    fn in_transit(&self, history: &History) -> Result<i128, String> {
         let mut sum = 0;
         for (from, log) in history.logs() {
             let sent = log
@@ -53,12 +53,12 @@ impl Money {
         books.check()?;
         let clearing = books.0.iter();
         let clearing = clearing.filter(|((_, account), _)| *account == Account::Clearing);
-        let left: i128 = clearing.map(|(_, sum)| sum).sum();
-        let on_its_way = self.on_its_way(history)?;
-        match left == on_its_way {
-            true => Ok(on_its_way),
+        let debited: i128 = clearing.map(|(_, sum)| sum).sum();
+        let in_transit = self.in_transit(history)?;
+        match debited == in_transit {
+            true => Ok(in_transit),
             false => Err(format!(
-                "{left} have left wallets, and {on_its_way} are in transit"
+                "{debited} have left wallets, and {in_transit} are in transit"
             )),
         }
     }

@@ -18,7 +18,7 @@ impl Invariant for NodeFailures {
             RunEvent::Stopped {
                 node,
                 reason,
-                is_excused: false,
+                is_expected: false,
             } => Err(format!("node {node} stopped: {reason}")),
             RunEvent::Failed(
                 error @ (GridError::IdempotencyConflict

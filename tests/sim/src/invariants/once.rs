@@ -19,9 +19,9 @@ impl Invariant for Once {
         let RunEvent::Committed(entry) = run_event else {
             return Ok(());
         };
-        let mut carried_out = BTreeSet::new();
+        let mut executed = BTreeSet::new();
         for (key, outcome) in &entry.outcomes {
-            let place = format!(
+            let context = format!(
                 "partition {} key {:032x} at {}",
                 entry.partition, key.0, entry.index
             );
@@ -30,22 +30,28 @@ impl Invariant for Once {
                 .and_then(|log| log.first_outcome(*key));
             let is_new = first.is_none_or(|(index, _)| index == entry.index);
             let is_deferred = matches!(outcome, Outcome::Deferred);
-            if is_deferred || (is_transient(outcome) && is_new && !carried_out.contains(key)) {
+            if is_deferred || (is_transient(outcome) && is_new && !executed.contains(key)) {
                 continue;
             }
-            let (first_index, first) = first.ok_or_else(|| format!("{place} is unknown"))?;
-            let (Outcome::Reply { reply, replayed }, Outcome::Reply { reply: before, .. }) =
-                (outcome, first)
+            let (first_index, first) = first.ok_or_else(|| format!("{context} is unknown"))?;
+            let (
+                Outcome::Reply { reply, replayed },
+                Outcome::Reply {
+                    reply: first_reply, ..
+                },
+            ) = (outcome, first)
             else {
-                return Err(format!("{place}: {outcome:?}"));
+                return Err(format!("{context}: {outcome:?}"));
             };
             // A key that comes twice in one entry is a retry in the same batch.
-            let is_first = first_index == entry.index && carried_out.insert(*key);
+            let is_first = first_index == entry.index && executed.insert(*key);
             if *replayed == is_first {
-                return Err(format!("{place} is executed again, first at {first_index}"));
+                return Err(format!(
+                    "{context} is executed again, first at {first_index}"
+                ));
             }
-            if reply != before {
-                return Err(format!("{place} says {reply:?}, before {before:?}"));
+            if reply != first_reply {
+                return Err(format!("{context} says {reply:?}, before {first_reply:?}"));
             }
         }
         Ok(())

@@ -24,7 +24,7 @@ impl Invariant for OneLeader {
             RunEvent::Status { node, status } => (node, status),
             RunEvent::Crashed { node } => {
                 // A term that was not yet synced may be lost in the crash.
-                self.terms.retain(|(of, _), _| of != node);
+                self.terms.retain(|(other, _), _| other != node);
                 return Ok(());
             }
             RunEvent::Opened { node, partition } => {

@@ -22,22 +22,22 @@ pub(super) struct OneOwner {
 }
 
 impl OneOwner {
-    fn take(&mut self, node: u64, map: &ClusterMap) -> Result<(), String> {
-        let place = format!("node {node}, map of epoch {}", map.epoch);
+    fn check_map(&mut self, node: u64, map: &ClusterMap) -> Result<(), String> {
+        let context = format!("node {node}, map of epoch {}", map.epoch);
         if let Some(before) = self.epochs.insert(node, map.epoch)
             && before > map.epoch
         {
-            return Err(format!("{place}: it goes back from epoch {before}"));
+            return Err(format!("{context}: it goes back from epoch {before}"));
         }
         if let Some(known) = self.maps.get(&map.epoch) {
             if known != map {
-                return Err(format!("{place}: {map:?}, elsewhere {known:?}"));
+                return Err(format!("{context}: {map:?}, elsewhere {known:?}"));
             }
             return Ok(());
         }
-        map.check().map_err(|wrong| format!("{place}: {wrong}"))?;
-        self.take_slots(map)
-            .map_err(|wrong| format!("{place}: {wrong}"))?;
+        map.check().map_err(|error| format!("{context}: {error}"))?;
+        self.check_slots(map)
+            .map_err(|error| format!("{context}: {error}"))?;
         for (partition, group) in &map.groups {
             let known = self
                 .holders
@@ -45,7 +45,7 @@ impl OneOwner {
                 .or_insert_with(|| group.replicas.clone());
             if *known != group.replicas {
                 return Err(format!(
-                    "{place}: partition {partition} is held by {:?} and by {known:?} in its epoch {}",
+                    "{context}: partition {partition} is held by {:?} and by {known:?} in its epoch {}",
                     group.replicas, group.epoch
                 ));
             }
@@ -70,7 +70,7 @@ impl OneOwner {
         })
     }
 
-    fn take_slots(&mut self, map: &ClusterMap) -> Result<(), String> {
+    fn check_slots(&mut self, map: &ClusterMap) -> Result<(), String> {
         let layout = SlotLayout::new(map.partitions).ok_or("an impossible number of partitions")?;
         let expected: BTreeSet<PartitionId> = layout.iter().chain([META]).collect();
         let found: BTreeSet<PartitionId> = map.groups.keys().copied().collect();
@@ -79,8 +79,8 @@ impl OneOwner {
         }
         for slot in (0..SLOT_COUNT).filter_map(Slot::new) {
             let owner = layout.owner(slot);
-            let place = (map.slots_epoch, slot.number());
-            let known = self.owners.entry(place).or_insert(owner);
+            let key = (map.slots_epoch, slot.number());
+            let known = self.owners.entry(key).or_insert(owner);
             if *known != owner {
                 return Err(format!("slot {slot} is of {owner} and of {known}"));
             }
@@ -96,7 +96,7 @@ impl Invariant for OneOwner {
 
     fn check(&mut self, _history: &History, run_event: &RunEvent<'_>) -> Result<(), String> {
         match run_event {
-            RunEvent::Map { node, map } => self.take(*node, map),
+            RunEvent::Map { node, map } => self.check_map(*node, map),
             RunEvent::Crashed { node } => {
                 // A map that was not yet synced may be lost in the crash.
                 self.epochs.remove(node);
@@ -156,7 +156,7 @@ mod tests {
             .try_for_each(|run_event| owner.check(&history, run_event))
     }
 
-    fn shown(node: u64, map: &ClusterMap) -> RunEvent<'_> {
+    fn reported(node: u64, map: &ClusterMap) -> RunEvent<'_> {
         RunEvent::Map { node, map }
     }
 
@@ -164,12 +164,16 @@ mod tests {
     fn two_maps_of_one_epoch_and_a_map_that_goes_back_are_found() {
         let (first, second) = (map(1, &[1, 2, 3]), map(2, &[1, 2, 4]));
         assert_eq!(
-            check(&[shown(1, &first), shown(2, &first), shown(1, &second)]),
+            check(&[
+                reported(1, &first),
+                reported(2, &first),
+                reported(1, &second)
+            ]),
             Ok(())
         );
         let other = map(2, &[1, 3, 4]);
-        assert!(check(&[shown(1, &second), shown(2, &other)]).is_err());
-        assert!(check(&[shown(1, &second), shown(1, &first)]).is_err());
+        assert!(check(&[reported(1, &second), reported(2, &other)]).is_err());
+        assert!(check(&[reported(1, &second), reported(1, &first)]).is_err());
     }
 
     #[test]
@@ -179,7 +183,7 @@ mod tests {
         if let Some(group) = second.groups.get_mut(&PartitionId(0)) {
             group.epoch = 1;
         }
-        assert!(check(&[shown(1, &first), shown(1, &second)]).is_err());
+        assert!(check(&[reported(1, &first), reported(1, &second)]).is_err());
     }
 
     #[test]
@@ -187,13 +191,16 @@ mod tests {
         let first = map(1, &[1, 2, 3]);
         let mut second = map(2, &[1, 2, 3]);
         second.partitions = 2;
-        assert!(check(&[shown(1, &second)]).is_err(), "a group is missing");
+        assert!(
+            check(&[reported(1, &second)]).is_err(),
+            "a group is missing"
+        );
         let group = second.groups.get(&META).cloned();
         second
             .groups
             .extend(group.map(|group| (PartitionId(1), group)));
-        assert_eq!(check(&[shown(1, &second)]), Ok(()));
-        assert!(check(&[shown(1, &first), shown(1, &second)]).is_err());
+        assert_eq!(check(&[reported(1, &second)]), Ok(()));
+        assert!(check(&[reported(1, &first), reported(1, &second)]).is_err());
     }
 
     #[test]
@@ -209,7 +216,7 @@ mod tests {
         let right = [replica_on(1), replica_on(2)];
         let wrong = [replica_on(1), replica_on(4)];
         let settled = |replicas| RunEvent::Settled { replicas };
-        assert_eq!(check(&[shown(1, &first), settled(&right)]), Ok(()));
-        assert!(check(&[shown(1, &first), settled(&wrong)]).is_err());
+        assert_eq!(check(&[reported(1, &first), settled(&right)]), Ok(()));
+        assert!(check(&[reported(1, &first), settled(&wrong)]).is_err());
     }
 }

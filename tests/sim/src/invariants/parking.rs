@@ -74,9 +74,9 @@ impl Parking {
         }
     }
 
-    fn count(&self, figure: fn(&mut UnitCounts) -> &mut u64) {
+    fn count(&self, counter: fn(&mut UnitCounts) -> &mut u64) {
         let mut counts = self.counts.get();
-        *figure(&mut counts) += 1;
+        *counter(&mut counts) += 1;
         self.counts.set(counts);
     }
 
@@ -127,7 +127,7 @@ impl Parking {
         if !row.is_deleted {
             let is_new = garage.rows.insert(id.to_owned(), value).is_none();
             let is_elsewhere = |(garage, _): (&Garage, _)| garage.partition != committed.partition;
-            if is_new && self.places(id).any(is_elsewhere) {
+            if is_new && self.garages_with(id).any(is_elsewhere) {
                 self.count(|counts| &mut counts.transfers);
             }
         } else if let Some(old) = garage.rows.remove(id)
@@ -144,7 +144,7 @@ impl Parking {
     }
 
     /// The garages that have a reservation, each with the row.
-    fn places(&self, id: &str) -> impl Iterator<Item = (&Garage, &Value)> {
+    fn garages_with(&self, id: &str) -> impl Iterator<Item = (&Garage, &Value)> {
         let garages = self.garages.values();
         garages.filter_map(move |garage| Some((garage, garage.rows.get(id)?)))
     }
@@ -152,7 +152,10 @@ impl Parking {
     fn check_reservations(&self, is_settled: bool) -> Result<(), String> {
         let stored = self.garages.values().flat_map(|garage| garage.rows.keys());
         for id in self.live.iter().chain(stored) {
-            let statuses: Vec<_> = self.places(id).map(|(_, row)| &row["status"]).collect();
+            let statuses: Vec<_> = self
+                .garages_with(id)
+                .map(|(_, row)| &row["status"])
+                .collect();
             let leaving = statuses.iter().filter(|status| ***status == "transferring");
             let leaving = leaving.count();
             let is_live = self.live.contains(id);

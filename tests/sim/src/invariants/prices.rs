@@ -23,16 +23,16 @@ pub(super) struct Prices {
 #[derive(Default)]
 struct EntryPrices {
     /// The totals in the replies to new holds.
-    shown: BTreeMap<HoldId, i64>,
+    quoted: BTreeMap<HoldId, i64>,
     /// The prices of released seats, which may carry over to a hold with more or fewer seats.
-    let_go: BTreeMap<(EventId, SeatIndex), i64>,
+    released: BTreeMap<(EventId, SeatIndex), i64>,
     /// The prices of the tickets that the next hold moves to other seats.
     moved: Vec<i64>,
 }
 
 impl EntryPrices {
     fn new(entry: &Committed) -> Self {
-        let shown = entry
+        let quoted = entry
             .outcomes
             .iter()
             .filter_map(|(_, outcome)| match outcome {
@@ -43,7 +43,7 @@ impl EntryPrices {
                 _ => None,
             });
         Self {
-            shown: shown.collect(),
+            quoted: quoted.collect(),
             ..Self::default()
         }
     }
@@ -56,21 +56,21 @@ impl EntryPrices {
         is_sold_at_once: bool,
     ) -> Result<Option<SeatPrices>, String> {
         let moved = std::mem::take(&mut self.moved);
-        let shown = self.shown.get(&hold_id);
-        if moved.is_empty() && shown.is_none() && is_sold_at_once {
+        let quoted = self.quoted.get(&hold_id);
+        if moved.is_empty() && quoted.is_none() && is_sold_at_once {
             return Ok(None);
         }
-        let price = |(place, seat): (usize, &SeatIndex)| {
-            let price = match shown {
+        let price = |(position, seat): (usize, &SeatIndex)| {
+            let price = match quoted {
                 Some(_) => list.get(*seat as usize),
-                None if moved.is_empty() => self.let_go.get(&(event_id, *seat)),
-                None => moved.get(place),
+                None if moved.is_empty() => self.released.get(&(event_id, *seat)),
+                None => moved.get(position),
             };
             Some((*seat, *price?))
         };
         let prices: Option<SeatPrices> = seats.iter().enumerate().map(price).collect();
         let prices = prices.ok_or_else(|| format!("no command requested hold {hold_id}"))?;
-        match shown {
+        match quoted {
             Some(total) if *total != prices.values().sum::<i64>() => Err(format!(
                 "hold {hold_id} costs {total}, and the list says {prices:?}"
             )),
@@ -81,19 +81,23 @@ impl EntryPrices {
 
 /// Whether the tickets cost the prices of their hold. `holds` are the buyer's. A late payment is split among its seats, so only its
 /// sum is compared.
-fn is_as_held(holds: &BTreeMap<HoldId, SeatPrices>, hold_id: HoldId, tickets: &[SoldSeat]) -> bool {
+fn matches_hold(
+    holds: &BTreeMap<HoldId, SeatPrices>,
+    hold_id: HoldId,
+    tickets: &[SoldSeat],
+) -> bool {
     let paid: SeatPrices = tickets.iter().map(|sold| (sold.seat, sold.price)).collect();
-    let is_its_sum = |held: &SeatPrices| {
+    let has_same_total = |held: &SeatPrices| {
         held.keys().eq(paid.keys()) && held.values().sum::<i64>() == paid.values().sum::<i64>()
     };
     match holds.get(&hold_id) {
         Some(held) => *held == paid,
-        None => holds.values().any(is_its_sum),
+        None => holds.values().any(has_same_total),
     }
 }
 
 impl Prices {
-    fn take(
+    fn apply(
         &mut self,
         entry_prices: &mut EntryPrices,
         change: &box_office::Change,
@@ -133,7 +137,7 @@ impl Prices {
                     .into_iter()
                     .flatten();
                 entry_prices
-                    .let_go
+                    .released
                     .extend(prices.map(|(seat, price)| ((event_id, *seat), *price)));
             }
             C::SeatsSold {
@@ -143,7 +147,7 @@ impl Prices {
                 ..
             } => {
                 let holds = self.holds.entry((event_id, *buyer)).or_default();
-                if !is_as_held(holds, *hold_id, tickets) {
+                if !matches_hold(holds, *hold_id, tickets) {
                     return Err(format!("{change:?}, and the buyer has held {holds:?}"));
                 }
             }
@@ -173,11 +177,11 @@ impl Invariant for Prices {
             return Ok(());
         };
         let mut entry_prices = EntryPrices::new(entry);
-        for (place, change) in batch.changes.iter().enumerate() {
+        for (position, change) in batch.changes.iter().enumerate() {
             if let Change::BoxOffice(change) = change {
-                let taken = self.take(&mut entry_prices, change, batch.changes.get(place + 1));
+                let result = self.apply(&mut entry_prices, change, batch.changes.get(position + 1));
                 let (partition, index) = (entry.partition, entry.index);
-                taken
+                result
                     .map_err(|problem| format!("partition {partition} entry {index}: {problem}"))?;
             }
         }

@@ -8,7 +8,7 @@ use crate::history::History;
 
 #[derive(Default)]
 pub(super) struct RejectedCommands {
-    refused: BTreeSet<u128>,
+    rejected: BTreeSet<u128>,
 }
 
 impl Invariant for RejectedCommands {
@@ -18,19 +18,19 @@ impl Invariant for RejectedCommands {
 
     fn check(&mut self, history: &History, run_event: &RunEvent<'_>) -> Result<(), String> {
         match run_event {
-            RunEvent::CertainlyRefused { partition, key } => {
+            RunEvent::NotExecuted { partition, key } => {
                 let log = history.get(*partition);
-                if let Some(places) = log.and_then(|log| log.places.get(&key.0)) {
+                if let Some(indexes) = log.and_then(|log| log.indexes_by_key.get(&key.0)) {
                     return Err(format!(
-                        "partition {partition} key {:032x} was definitely rejected and is at {places:?}",
+                        "partition {partition} key {:032x} was definitely rejected and is at {indexes:?}",
                         key.0
                     ));
                 }
-                self.refused.insert(key.0);
+                self.rejected.insert(key.0);
             }
             RunEvent::Committed(entry) => {
                 for (key, _) in &entry.outcomes {
-                    if self.refused.contains(&key.0) {
+                    if self.rejected.contains(&key.0) {
                         return Err(format!(
                             "partition {} key {:032x} was definitely rejected and comes at {}",
                             entry.partition, key.0, entry.index

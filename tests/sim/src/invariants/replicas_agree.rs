@@ -28,27 +28,27 @@ impl Invariant for ReplicasAgree {
                 entry,
                 hash,
             } => {
-                let place = format!("node {node} partition {partition} entry {index}");
-                let known = history
+                let context = format!("node {node} partition {partition} entry {index}");
+                let committed = history
                     .get(*partition)
                     .and_then(|log| log.entries.get(index));
-                let known = known.ok_or_else(|| format!("{place} is unknown"))?;
-                if known.entry.as_deref() != *entry {
+                let committed = committed.ok_or_else(|| format!("{context} is unknown"))?;
+                if committed.entry.as_deref() != *entry {
                     return Err(format!(
-                        "{place} is not the one that node {} applied",
-                        known.by
+                        "{context} is not the one that node {} applied",
+                        committed.first_node
                     ));
                 }
-                if known.hash != *hash || known.reference_hash != *hash {
+                if committed.hash != *hash || committed.reference_hash != *hash {
                     return Err(format!(
-                        "{place} gives {hash}, node {} had {}, the reference state has {}",
-                        known.by, known.hash, known.reference_hash
+                        "{context} gives {hash}, node {} had {}, the reference state has {}",
+                        committed.first_node, committed.hash, committed.reference_hash
                     ));
                 }
                 if let Some(last) = self.last.insert((*node, *partition), *index)
                     && *index != last + 1
                 {
-                    return Err(format!("{place} follows entry {last}"));
+                    return Err(format!("{context} follows entry {last}"));
                 }
             }
             // A replica that is reloaded without a snapshot starts from the empty state, before entry 0.
@@ -68,16 +68,16 @@ impl Invariant for ReplicasAgree {
                 hash,
             } => {
                 self.last.insert((*node, *partition), *index);
-                let known = history
+                let committed = history
                     .get(*partition)
                     .and_then(|log| log.entries.get(index));
-                if known.is_some_and(|known| known.hash != *hash) {
+                if committed.is_some_and(|committed| committed.hash != *hash) {
                     return Err(format!(
                         "node {node} takes over partition {partition} at {index} with another state"
                     ));
                 }
             }
-            RunEvent::Crashed { node } => self.last.retain(|(of, _), _| of != node),
+            RunEvent::Crashed { node } => self.last.retain(|(other, _), _| other != node),
             RunEvent::Settled { replicas } => {
                 for replica in *replicas {
                     let same =

@@ -27,7 +27,7 @@ impl Invariant for SeatsAndBids {
             return Ok(());
         };
         let model = self.models.entry(entry.partition).or_default();
-        model.take(batch).map_err(|problem| {
+        model.apply(batch).map_err(|problem| {
             format!(
                 "partition {} entry {}: {problem}",
                 entry.partition, entry.index

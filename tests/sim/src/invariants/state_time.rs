@@ -29,17 +29,19 @@ impl Invariant for StateTime {
     fn check(&mut self, _history: &History, run_event: &RunEvent<'_>) -> Result<(), String> {
         match run_event {
             RunEvent::Committed(entry) => {
-                let place = format!("partition {} entry {}", entry.partition, entry.index);
+                let context = format!("partition {} entry {}", entry.partition, entry.index);
                 let clock = entry.clock;
                 if let Some(before) = self.clocks.insert(entry.partition, clock)
                     && before > clock
                 {
-                    return Err(format!("{place}: time goes back from {before} to {clock}"));
+                    return Err(format!(
+                        "{context}: time goes back from {before} to {clock}"
+                    ));
                 }
                 let true_ms = entry.seen_at.as_millis();
                 let early_ms = clock.as_millis().saturating_sub(true_ms);
                 if early_ms > EARLY_MS_MAX {
-                    return Err(format!("{place}: time is {early_ms} ms early"));
+                    return Err(format!("{context}: time is {early_ms} ms early"));
                 }
                 if entry.entry.is_some() {
                     let late_ms = true_ms.saturating_sub(clock.as_millis());
@@ -70,7 +72,7 @@ mod tests {
         Committed {
             partition: PartitionId(0),
             index,
-            by: 1,
+            first_node: 1,
             entry: Some(Vec::new()),
             clock: Timestamp::from_millis(WALL_EPOCH_MS + clock_ms),
             seen_at: Timestamp::from_millis(WALL_EPOCH_MS + seen_ms),

@@ -21,46 +21,45 @@ const JOINING_MAX: u64 = 3;
 const NODES_MIN: usize = 3;
 /// The share of runs in which the replica count changes, and the share of membership changes in such a run that change it.
 const RESIZING_RUNS_PERCENT: u64 = 25;
-const RESIZING_ORDERS_PERCENT: u64 = 40;
+const RESIZING_CHANGES_PERCENT: u64 = 40;
 /// The counts that a run alternates between. With one replica, the other faults would lose data by design.
 const REPLICAS: (u32, u32) = (3, 5);
 /// Request IDs from here on belong to membership changes, whose responses appear only in the trace.
-const TICKETS: u64 = 1 << 61;
+const FIRST_REQUEST_ID: u64 = 1 << 61;
 
-pub(super) struct Orders {
+pub(super) struct MembershipChanges {
     random: Random,
     /// A separate stream, so that the other runs keep their faults; `None` in those runs.
     resizing: Option<Random>,
     next_ms: u64,
-    first: u64,
-    newest: u64,
-    given: u64,
-    /// Nodes whose removal or replacement was requested.
-    ordered_out: BTreeSet<u64>,
+    founders: u64,
+    newest_node: u64,
+    requested: u64,
+    removal_requested: BTreeSet<u64>,
 }
 
-impl Orders {
+impl MembershipChanges {
     pub(super) fn new(plan: &Plan) -> Self {
         let mut resizing = Random::new(plan.seed, 41);
         Self {
             random: Random::new(plan.seed, 4),
             resizing: resizing.chance(RESIZING_RUNS_PERCENT).then_some(resizing),
             next_ms: 2_000,
-            first: plan.nodes,
-            newest: plan.nodes,
-            given: 0,
-            ordered_out: BTreeSet::new(),
+            founders: plan.nodes,
+            newest_node: plan.nodes,
+            requested: 0,
+            removal_requested: BTreeSet::new(),
         }
     }
 
     /// The number of membership changes requested, including joins.
     pub(super) fn count(&self) -> u64 {
-        self.given
+        self.requested
     }
 
     /// Whether the node's removal or replacement was requested.
     pub(super) fn was_removal_requested(&self, node: u64) -> bool {
-        self.ordered_out.contains(&node)
+        self.removal_requested.contains(&node)
     }
 
     /// Requests a membership change if one is due.
@@ -82,31 +81,31 @@ impl Orders {
         let Some(node) = self.random.pick(&cluster.up()).copied() else {
             return;
         };
-        self.given += 1;
+        self.requested += 1;
         simulation::trace_note(&format!("order {node} {action:?}"));
         if let MemberAction::Remove { node, .. } | MemberAction::Replace { node, .. } = action {
-            self.ordered_out.insert(node);
+            self.removal_requested.insert(node);
         }
         let request = Request {
-            ticket: TICKETS + self.given,
+            request_id: FIRST_REQUEST_ID + self.requested,
             partition: PartitionId(0),
-            operation: Operation::Order(action),
+            operation: Operation::ChangeMembers(action),
         };
         cluster.submit(node, request);
     }
 
     fn join(&mut self, cluster: &mut Cluster<'_>) {
-        if self.newest < self.first + JOINING_MAX {
-            self.newest += 1;
-            self.given += 1;
-            cluster.add(self.newest);
+        if self.newest_node < self.founders + JOINING_MAX {
+            self.newest_node += 1;
+            self.requested += 1;
+            cluster.add(self.newest_node);
         }
     }
 
     fn resize(&mut self, map: &ClusterMap) -> Option<MemberAction> {
         let (low, high) = REPLICAS;
         let replicas = if map.replicas == low { high } else { low };
-        let is_due = self.resizing.as_mut()?.chance(RESIZING_ORDERS_PERCENT);
+        let is_due = self.resizing.as_mut()?.chance(RESIZING_CHANGES_PERCENT);
         let fits = map.eligible().len() >= replicas as usize;
         (is_due && fits).then_some(MemberAction::SetReplicas { replicas })
     }

@@ -1,37 +1,37 @@
-//! Scripted scenarios ("stories"): sequences of faults that random injection would rarely produce. A run with a story has no other
+//! Scripted scenarios: sequences of faults that random injection would rarely produce. A run with a scenario has no other
 //! faults.
 
 use grid::simulation::{self, CrashLoss};
 
 use super::{FaultKind, Faults};
 use crate::cluster::Cluster;
-use crate::plan::Story;
+use crate::plan::Scenario;
 
-/// When a story begins, in simulated milliseconds.
+/// When a scenario begins, in simulated milliseconds.
 const BEGIN_MS: u64 = 2_000;
 /// The downtime of a quick restart.
-const OFF_MS: u64 = 300;
+const RESTART_MS: u64 = 300;
 /// Within this time every node has reported its disk's progress to the others, and they have stored it.
 const PROPAGATION_MS: u64 = 12_000;
 /// How long one node is down, and misses writes, while the clients continue.
 const MISSED_MS: u64 = 1_500;
 /// How long the node that has all those writes stays down.
-const AWAY_MS: u64 = 5_000;
+const OUTAGE_MS: u64 = 5_000;
 /// The latency to the node that receives the whole log.
 const SLOW_MS: u64 = 120;
 
-pub(super) struct StoryProgress {
-    story: Option<Story>,
+pub(super) struct ScenarioProgress {
+    scenario: Option<Scenario>,
     step: u32,
     next_ms: u64,
     /// The node that restarted with an outdated disk, until it detects that.
     outdated: Option<u64>,
 }
 
-impl StoryProgress {
-    pub(super) fn new(story: Option<Story>) -> Self {
+impl ScenarioProgress {
+    pub(super) fn new(scenario: Option<Scenario>) -> Self {
         Self {
-            story,
+            scenario,
             step: 0,
             next_ms: BEGIN_MS,
             outdated: None,
@@ -44,7 +44,7 @@ impl StoryProgress {
     }
 
     /// Wipes the disk of a node that has detected that the disk is outdated.
-    pub(super) fn empty(&mut self, node: u64) {
+    pub(super) fn wipe_if_outdated(&mut self, node: u64) {
         if self.is_outdated(node) {
             self.outdated = None;
             simulation::trace_note(&format!("wipe {node}"));
@@ -54,50 +54,50 @@ impl StoryProgress {
 }
 
 impl Faults {
-    /// Runs the story's next step if it is due and its precondition holds.
-    pub(super) fn advance_story(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
-        let Some(story) = self.story_progress.story else {
+    /// Runs the scenario's next step if it is due and its precondition holds.
+    pub(super) fn advance_scenario(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
+        let Some(scenario) = self.scenario_progress.scenario else {
             return;
         };
-        if now_ms < self.story_progress.next_ms {
+        if now_ms < self.scenario_progress.next_ms {
             return;
         }
-        let step = self.story_progress.step;
-        let pause_ms = match story {
-            Story::OldDisk => self.old_disk(cluster, step, now_ms),
-            Story::WipedFounder => self.wiped_founder(cluster, step, now_ms),
+        let step = self.scenario_progress.step;
+        let pause_ms = match scenario {
+            Scenario::OldDisk => self.old_disk(cluster, step, now_ms),
+            Scenario::WipedFounder => self.wiped_founder(cluster, step, now_ms),
         };
         if let Some(pause_ms) = pause_ms {
             self.count += 1;
-            self.story_progress.step += 1;
-            self.story_progress.next_ms = now_ms + pause_ms;
+            self.scenario_progress.step += 1;
+            self.scenario_progress.next_ms = now_ms + pause_ms;
         }
     }
 
-    fn off(&mut self, cluster: &mut Cluster<'_>, node: u64, until_ms: u64) {
+    fn crash_until(&mut self, cluster: &mut Cluster<'_>, node: u64, until_ms: u64) {
         cluster.crash(node, CrashLoss::All);
-        self.keep_until(FaultKind::Down(node), until_ms);
+        self.heal_at(FaultKind::Down(node), until_ms);
     }
 
     /// Restores an earlier copy of node 1's disk, while node 2 has missed the latest writes and node 3, which has them, is down.
     /// Returns the pause until the next step, or `None` if this step must wait.
     fn old_disk(&mut self, cluster: &mut Cluster<'_>, step: u32, now_ms: u64) -> Option<u64> {
         match step {
-            0 if is_whole(cluster) => {
-                self.off(cluster, 1, now_ms + OFF_MS);
+            0 if is_fully_replicated(cluster) => {
+                self.crash_until(cluster, 1, now_ms + RESTART_MS);
                 simulation::copy_disk(1);
-                Some(OFF_MS + PROPAGATION_MS)
+                Some(RESTART_MS + PROPAGATION_MS)
             }
-            1 if is_whole(cluster) => {
-                self.off(cluster, 2, now_ms + MISSED_MS);
-                Some(MISSED_MS - OFF_MS)
+            1 if is_fully_replicated(cluster) => {
+                self.crash_until(cluster, 2, now_ms + MISSED_MS);
+                Some(MISSED_MS - RESTART_MS)
             }
             2 => {
-                self.off(cluster, 1, now_ms + OFF_MS);
-                self.off(cluster, 3, now_ms + AWAY_MS);
+                self.crash_until(cluster, 1, now_ms + RESTART_MS);
+                self.crash_until(cluster, 3, now_ms + OUTAGE_MS);
                 simulation::trace_note("an old disk");
                 simulation::put_back_disk(1);
-                self.story_progress.outdated = Some(1);
+                self.scenario_progress.outdated = Some(1);
                 Some(u64::MAX / 2)
             }
             _ => None,
@@ -110,16 +110,16 @@ impl Faults {
             0 => {
                 cluster.add(2);
                 cluster.add(3);
-                Some(OFF_MS)
+                Some(RESTART_MS)
             }
-            1 if is_whole(cluster) => {
-                self.off(cluster, 1, now_ms + OFF_MS);
+            1 if is_fully_replicated(cluster) => {
+                self.crash_until(cluster, 1, now_ms + RESTART_MS);
                 simulation::trace_note("wipe 1");
                 simulation::wipe_disk(1);
                 let slow = std::time::Duration::from_millis(SLOW_MS);
                 for other in [2, 3] {
                     cluster.delay(1, other, Some(slow));
-                    self.keep_until(FaultKind::Slow(1, other), now_ms + AWAY_MS);
+                    self.heal_at(FaultKind::Slow(1, other), now_ms + OUTAGE_MS);
                 }
                 Some(u64::MAX / 2)
             }
@@ -129,11 +129,11 @@ impl Faults {
 }
 
 /// Whether all nodes are up, have the cluster map, and hold a replica of every partition.
-fn is_whole(cluster: &Cluster<'_>) -> bool {
+fn is_fully_replicated(cluster: &Cluster<'_>) -> bool {
     let nodes = cluster.node_ids();
-    let is_known = |node: &u64| cluster.map_of(*node).is_some();
+    let has_map = |node: &u64| cluster.map_of(*node).is_some();
     cluster.up().len() == nodes.len()
-        && nodes.iter().all(is_known)
+        && nodes.iter().all(has_map)
         && cluster.latest_map().is_some_and(|map| {
             let is_everywhere = |replicas: usize| replicas == nodes.len();
             map.moving().is_none()
