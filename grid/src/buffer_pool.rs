@@ -17,9 +17,6 @@ thread_local! {
 }
 
 /// The bytes that `write` appends to an empty buffer. Not for data that outlives its request, because it would pin a block.
-///
-/// # Errors
-/// The error of `write`.
 pub fn pooled_bytes<E>(write: impl FnOnce(&mut Vec<u8>) -> Result<(), E>) -> Result<Bytes, E> {
     let mut scratch = SCRATCH.take();
     scratch.reserve(POOLED_BYTES_MAX);

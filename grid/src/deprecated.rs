@@ -67,9 +67,6 @@ impl NodeClient {
     }
 
     /// Former name of [`Self::update_job`].
-    ///
-    /// # Errors
-    /// See [`GridError`].
     #[deprecated(note = "renamed to `update_job`")]
     pub async fn tell_of_errand(
         &self,
@@ -81,9 +78,6 @@ impl NodeClient {
     }
 
     /// Former name of [`Self::settle_messages`].
-    ///
-    /// # Errors
-    /// See [`GridError`].
     #[deprecated(note = "renamed to `settle_messages`")]
     pub async fn settle_letters(
         &self,
@@ -101,9 +95,6 @@ impl NodeClient {
     }
 
     /// Former name of [`Self::raise_feature_level`].
-    ///
-    /// # Errors
-    /// See [`GridError`].
     #[deprecated(note = "renamed to `raise_feature_level`")]
     #[async_recursion]
     pub async fn follow_newest_rules(

@@ -15,7 +15,7 @@ use futures_util::FutureExt;
 use grid::{Feed, FeedError, GridClient, GridError, Reach, Read};
 use grid_config::NodeSettings;
 use grid_core::{Cursor, PartitionId};
-use support::{Cluster, Command, P0, Sum, request, soon, until};
+use support::{Cluster, Command, P0, Sum, far_deadline, request, until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_command_through_any_node_is_executed_once() {
@@ -25,11 +25,11 @@ async fn a_command_through_any_node_is_executed_once() {
         for partition in client.layout().iter() {
             let key = u128::from(node) * 100 + u128::from(partition.0);
             let first = client
-                .execute(partition, request(key, Command::Add(5)), soon())
+                .execute(partition, request(key, Command::Add(5)), far_deadline())
                 .await;
             let first = first.expect("the command is executed");
             let again = client
-                .execute(partition, request(key, Command::Add(5)), soon())
+                .execute(partition, request(key, Command::Add(5)), far_deadline())
                 .await;
             let again = again.expect("remembered");
             assert!(!first.replayed && again.replayed);
@@ -39,13 +39,13 @@ async fn a_command_through_any_node_is_executed_once() {
     for node in 1..=3 {
         let answer = cluster
             .client(node)
-            .query(P0, (), Read::Linearizable, soon())
+            .query(P0, (), Read::Linearizable, far_deadline())
             .await;
         assert_eq!(answer.expect("answered").answer, 15);
     }
     let mut other = request(100, Command::Add(6));
     other.fingerprint = 1;
-    let conflict = cluster.client(1).execute(P0, other, soon()).await;
+    let conflict = cluster.client(1).execute(P0, other, far_deadline()).await;
     assert_eq!(conflict.err(), Some(GridError::IdempotencyConflict));
 }
 
@@ -55,7 +55,7 @@ async fn replicas_agree_and_a_stopped_leader_loses_nothing() {
     let client = cluster.client(2);
     for key in 0..200 {
         let done = client
-            .execute(P0, request(key, Command::Add(1)), soon())
+            .execute(P0, request(key, Command::Add(1)), far_deadline())
             .await;
         done.expect("the command is executed");
     }
@@ -64,28 +64,28 @@ async fn replicas_agree_and_a_stopped_leader_loses_nothing() {
         .expect("a replica")
         .borrow()
         .leader
-        .expect("it led");
+        .expect("a leader is known");
     cluster.stop(leader).await;
     let survivor = *cluster.nodes.keys().next().expect("two are left");
     let client = cluster.client(survivor);
     let done = client
-        .execute(P0, request(1_000, Command::Add(1)), soon())
+        .execute(P0, request(1_000, Command::Add(1)), far_deadline())
         .await;
     assert_eq!(done.expect("a new leader").reply, 201);
     cluster.restart(leader).await;
 
     let position = client
-        .query(P0, (), Read::Linearizable, soon())
+        .query(P0, (), Read::Linearizable, far_deadline())
         .await
         .expect("read")
         .position;
     let behind = cluster
         .client(leader)
-        .query(P0, (), Read::AtLeast(position), soon())
+        .query(P0, (), Read::AtLeast(position), far_deadline())
         .await;
     assert_eq!(behind.expect("caught up").answer, 201);
     // The restarted node has reached the leader, but perhaps not yet the other follower.
-    let (mut digests, deadline) = (Vec::new(), soon());
+    let (mut digests, deadline) = (Vec::new(), far_deadline());
     while digests.len() < 3 {
         assert!(Instant::now() < deadline, "a replica gives no digest");
         let replies = client.digests(P0, deadline).await.expect("known partition");
@@ -108,7 +108,7 @@ async fn all_nodes_stopped_and_started_keep_everything() {
     let client = cluster.client(1);
     for key in 0..100 {
         client
-            .execute(P0, request(key, Command::Add(2)), soon())
+            .execute(P0, request(key, Command::Add(2)), far_deadline())
             .await
             .expect("the command is executed");
     }
@@ -121,12 +121,12 @@ async fn all_nodes_stopped_and_started_keep_everything() {
     }
     let answer = cluster
         .client(2)
-        .query(P0, (), Read::Linearizable, soon())
+        .query(P0, (), Read::Linearizable, far_deadline())
         .await;
     assert_eq!(answer.expect("answered").answer, 200);
     let again = cluster
         .client(3)
-        .execute(P0, request(5, Command::Add(2)), soon())
+        .execute(P0, request(5, Command::Add(2)), far_deadline())
         .await;
     assert!(again.expect("remembered").replayed);
 }
@@ -136,11 +136,13 @@ async fn commands_are_executed_between_two_parts_of_a_query() {
     let cluster = Cluster::start(1, 1, NodeSettings::default()).await;
     let client = cluster.client(1);
     let execute = async |key, command| {
-        let done = client.execute(P0, request(key, command), soon()).await;
+        let done = client
+            .execute(P0, request(key, command), far_deadline())
+            .await;
         done.expect("the command is executed");
     };
     execute(1, Command::AnswerFrom(5)).await;
-    let pending = client.query(P0, (), Read::Stale, soon());
+    let pending = client.query(P0, (), Read::Stale, far_deadline());
     let (answer, ()) = tokio::join!(pending, execute(2, Command::Add(5)));
     assert_eq!(answer.expect("answered").answer, 5);
 
@@ -148,7 +150,7 @@ async fn commands_are_executed_between_two_parts_of_a_query() {
     execute(3, Command::AnswerFrom(6)).await;
     let shortly = Instant::now() + Duration::from_millis(100);
     let pending = client.query(P0, (), Read::Stale, shortly);
-    let unanswered = tokio::time::timeout_at(soon().into(), pending).await;
+    let unanswered = tokio::time::timeout_at(far_deadline().into(), pending).await;
     assert_eq!(
         unanswered.expect("ended").err(),
         Some(GridError::Unavailable)
@@ -164,7 +166,7 @@ async fn after_every_restart_each_node_finds_each_leader() {
             let client = cluster.client(node);
             for partition in client.layout().iter() {
                 let answer = client
-                    .query(partition, (), Read::Linearizable, soon())
+                    .query(partition, (), Read::Linearizable, far_deadline())
                     .await;
                 assert_eq!(answer.expect("a leader").answer, 0);
             }
@@ -179,11 +181,11 @@ async fn after_every_restart_each_node_finds_each_leader() {
 }
 
 /// Reads a feed up to index `end`, cancelling every call to `next` that is not ready immediately.
-async fn impatiently(mut feed: Feed<Sum>, end: u64) -> Vec<u64> {
-    let deadline = soon();
+async fn read_with_cancellations(mut feed: Feed<Sum>, end: u64) -> Vec<u64> {
+    let deadline = far_deadline();
     let mut seen = Vec::new();
     while feed.cursor().index < end {
-        assert!(Instant::now() < deadline, "it never gets there");
+        assert!(Instant::now() < deadline, "the feed does not reach the end");
         match feed.next().now_or_never() {
             Some(slice) => {
                 let batches = slice.expect("the log reaches back").batches;
@@ -207,12 +209,16 @@ async fn the_feed_gives_each_change_once_also_from_long_ago() {
     let mut early = client.follow(P0, Some(Cursor::after_entry(P0, 0)));
     for key in 0..500_u64 {
         let done = client
-            .execute(P0, request(u128::from(key), Command::Add(key)), soon())
+            .execute(
+                P0,
+                request(u128::from(key), Command::Add(key)),
+                far_deadline(),
+            )
             .await;
         done.expect("the command is executed");
     }
     let end = client
-        .query(P0, (), Read::Stale, soon())
+        .query(P0, (), Read::Stale, far_deadline())
         .await
         .expect("read")
         .position
@@ -230,7 +236,7 @@ async fn the_feed_gives_each_change_once_also_from_long_ago() {
         client.follow_in_background(P0, Cursor::after_entry(P0, 0)),
         client.replay(P0, Cursor::after_entry(P0, 0), Reach::Log),
     ] {
-        assert_eq!(impatiently(feed, end).await, seen);
+        assert_eq!(read_with_cancellations(feed, end).await, seen);
     }
 
     // A replay limited to memory gets an error for changes that have been evicted.
@@ -257,7 +263,7 @@ async fn a_snapshot_allows_a_purge_and_serves_a_restart_and_a_new_replica() {
     let client = cluster.client(1);
     for key in 0..300 {
         client
-            .execute(P0, request(key, Command::Add(1)), soon())
+            .execute(P0, request(key, Command::Add(1)), far_deadline())
             .await
             .expect("the command is executed");
     }
@@ -269,13 +275,13 @@ async fn a_snapshot_allows_a_purge_and_serves_a_restart_and_a_new_replica() {
     }
     cluster.restart(3).await;
     let position = client
-        .query(P0, (), Read::Linearizable, soon())
+        .query(P0, (), Read::Linearizable, far_deadline())
         .await
         .expect("read")
         .position;
     let third = cluster
         .client(3)
-        .query(P0, (), Read::AtLeast(position), soon())
+        .query(P0, (), Read::AtLeast(position), far_deadline())
         .await;
     assert_eq!(third.expect("from a snapshot").answer, 300);
 
@@ -284,7 +290,7 @@ async fn a_snapshot_allows_a_purge_and_serves_a_restart_and_a_new_replica() {
     cluster.restart(1).await;
     let first = cluster
         .client(1)
-        .query(P0, (), Read::Linearizable, soon())
+        .query(P0, (), Read::Linearizable, far_deadline())
         .await;
     assert_eq!(first.expect("restarted").answer, 300);
 }
@@ -304,7 +310,7 @@ async fn a_restart_replays_a_bounded_part_of_the_log() {
     for key in 0..300 {
         let partition = if key < 290 { large } else { small };
         client
-            .execute(partition, request(key, Command::Add(1)), soon())
+            .execute(partition, request(key, Command::Add(1)), far_deadline())
             .await
             .expect("the command is executed");
     }
@@ -325,7 +331,7 @@ async fn a_restart_replays_a_bounded_part_of_the_log() {
     cluster.restart(1).await;
     let client = cluster.client(1);
     let status = client.status();
-    let replayed = status.start.expect("it says").replayed_entries;
+    let replayed = status.start.expect("startup measurements").replayed_entries;
     assert!((10..=120).contains(&replayed), "{replayed} applied again");
     let small_one = status
         .replicas
@@ -334,7 +340,7 @@ async fn a_restart_replays_a_bounded_part_of_the_log() {
     assert!(small_one.is_some_and(|found| found.snapshots.is_empty()));
     for (partition, sum) in [(large, 290), (small, 10)] {
         let answer = client
-            .query(partition, (), Read::Linearizable, soon())
+            .query(partition, (), Read::Linearizable, far_deadline())
             .await;
         assert_eq!(answer.expect("restarted").answer, sum);
     }
@@ -351,10 +357,10 @@ async fn a_deadline_fires_by_itself() {
         number: 9,
     };
     client
-        .execute(P0, request(1, later), soon())
+        .execute(P0, request(1, later), far_deadline())
         .await
         .expect("the command is executed");
-    let fired = tokio::time::timeout_at(soon().into(), async {
+    let fired = tokio::time::timeout_at(far_deadline().into(), async {
         loop {
             let slice = feed.next().await.expect("feed");
             if slice.batches.iter().any(|batch| batch.changes == [9]) {
@@ -366,28 +372,28 @@ async fn a_deadline_fires_by_itself() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_without_a_replica_serves_all_the_same() {
+async fn a_node_without_a_replica_forwards_commands_queries_and_feeds() {
     let cluster = Cluster::start(4, 4, NodeSettings::default()).await;
     let client = cluster.client(4);
     cluster.founded().await;
-    let far = client
+    let remote = client
         .layout()
         .iter()
         .find(|partition| !client.local_partitions().any(|held| held == *partition));
-    let far = far.expect("three replicas on four nodes leave one out");
+    let remote = remote.expect("three replicas on four nodes leave one out");
     for key in 0..20 {
         client
-            .execute(far, request(key, Command::Add(1)), soon())
+            .execute(remote, request(key, Command::Add(1)), far_deadline())
             .await
             .expect("the command is executed");
     }
     let answer = client
-        .query(far, (), Read::Linearizable, soon())
+        .query(remote, (), Read::Linearizable, far_deadline())
         .await
         .expect("answered");
     assert_eq!(answer.answer, 20);
     // The nodes are connected by now. Earlier, the feed would report that no replica is reachable.
-    let mut feed = client.follow(far, Some(Cursor::after_entry(far, 0)));
+    let mut feed = client.follow(remote, Some(Cursor::after_entry(remote, 0)));
     let mut seen = 0;
     while seen < 20 {
         let slice = feed.next().await.expect("a remote feed");
@@ -405,11 +411,11 @@ async fn add_and_read(writer: &GridClient<Sum>, reader: &GridClient<Sum>, number
     for partition in writer.layout().iter() {
         let key = u128::from(number) * 100 + u128::from(partition.0);
         let written = writer
-            .execute(partition, request(key, Command::Add(1)), soon())
+            .execute(partition, request(key, Command::Add(1)), far_deadline())
             .await
             .expect("the command is executed");
         assert_eq!(written.reply, number, "partition {partition}");
-        let read = reader.query(partition, (), Read::Linearizable, soon());
+        let read = reader.query(partition, (), Read::Linearizable, far_deadline());
         assert_eq!(read.await.expect("answered").answer, number);
     }
 }
@@ -432,7 +438,7 @@ async fn a_rolling_restart_fails_no_command_and_hides_none_from_reads() {
         add_and_read(&writer, &reader, rounds).await;
         let leaving = cluster.nodes.remove(&node).expect("the node runs");
         let handover = tokio::spawn(async move {
-            let result = leaving.hand_over(soon()).await;
+            let result = leaving.hand_over(far_deadline()).await;
             (leaving, result)
         });
         while !handover.is_finished() {
@@ -462,7 +468,7 @@ async fn leaderships_without_a_successor_do_not_move() {
     let mut cluster = Cluster::start(3, 2, NodeSettings::default()).await;
     let client = cluster.client(1);
     for partition in client.layout().iter() {
-        let done = client.execute(partition, request(1, Command::Add(1)), soon());
+        let done = client.execute(partition, request(1, Command::Add(1)), far_deadline());
         done.await.expect("the command is executed");
     }
     cluster.stop(2).await;
@@ -473,7 +479,7 @@ async fn leaderships_without_a_successor_do_not_move() {
         u32::try_from(led.count()).expect("few")
     };
     let before = led(&client.status());
-    let result = cluster.nodes[&1].hand_over(soon()).await;
+    let result = cluster.nodes[&1].hand_over(far_deadline()).await;
     assert_eq!(result.handed_over, 0);
     assert!(result.left <= before, "{result:?}");
 }
@@ -482,7 +488,7 @@ async fn leaderships_without_a_successor_do_not_move() {
 async fn a_new_group_takes_a_snapshot_once_it_has_an_entry() {
     let cluster = Cluster::start(1, 1, NodeSettings::default()).await;
     cluster.founded().await;
-    let taken = cluster.client(1).take_snapshot(1, P0, soon()).await;
+    let taken = cluster.client(1).take_snapshot(1, P0, far_deadline()).await;
     assert!(taken.as_ref().is_ok_and(|index| *index > 0), "{taken:?}");
 }
 
@@ -498,7 +504,7 @@ async fn a_rebuilt_replica_retains_the_entries_that_the_pump_needs() {
     let client = cluster.client(1);
     let mut last = 0;
     for key in 0..10 {
-        let done = client.execute(P0, request(key, Command::Add(1)), soon());
+        let done = client.execute(P0, request(key, Command::Add(1)), far_deadline());
         last = done.await.expect("the command is executed").position.index;
     }
     let mut pumped = 0;
@@ -507,14 +513,14 @@ async fn a_rebuilt_replica_retains_the_entries_that_the_pump_needs() {
             cluster.client(node).applied_index(P0) >= Some(last)
         })
         .await;
-        let taken = client.take_snapshot(node, P0, soon()).await;
+        let taken = client.take_snapshot(node, P0, far_deadline()).await;
         pumped = pumped.max(taken.expect("taken"));
     }
     let leader = client.leadership(P0).expect("a replica").borrow().leader;
-    let leader = leader.expect("it led");
+    let leader = leader.expect("a leader is known");
     let on_leader = cluster.client(leader);
-    let recorded = on_leader.record_pumped(P0, pumped, soon()).await;
-    recorded.expect("noted");
+    let recorded = on_leader.record_pumped(P0, pumped, far_deadline()).await;
+    recorded.expect("the checkpoint is committed");
     for node in 1..=3 {
         until("the log that the pump has passed is gone", || {
             cluster.client(node).status().replicas[0].purged_index > 0
@@ -522,17 +528,17 @@ async fn a_rebuilt_replica_retains_the_entries_that_the_pump_needs() {
         .await;
     }
     for key in 10..20 {
-        let done = client.execute(P0, request(key, Command::Add(1)), soon());
+        let done = client.execute(P0, request(key, Command::Add(1)), far_deadline());
         done.await.expect("the command is executed");
     }
     let follower = (1..=3).find(|node| *node != leader).expect("two more");
-    let rebuilt = client.rebuild(follower, P0, soon()).await;
+    let rebuilt = client.rebuild(follower, P0, far_deadline()).await;
     rebuilt.expect("rebuilt");
     let from = Cursor::after_entry(P0, pumped);
     let mut feed = cluster.client(follower).follow(P0, Some(from));
     let mut changes = 0;
     while changes < 10 {
-        let slice = tokio::time::timeout_at(soon().into(), feed.next()).await;
+        let slice = tokio::time::timeout_at(far_deadline().into(), feed.next()).await;
         let slice = slice.expect("in time").expect("it reaches back");
         let batches = slice.batches.iter();
         changes += batches.map(|batch| batch.changes.len()).sum::<usize>();

@@ -125,14 +125,14 @@ impl NodeClient {
                 let (requested_at, started) = (wall_now().as_millis(), monotonic_now());
                 let status = self.components.status_of(node_id, wait).await;
                 let round_trip = whole_ms(platform::since(started));
-                let here_ms = requested_at.saturating_add(round_trip / 2);
+                let local_ms = requested_at.saturating_add(round_trip / 2);
                 NodeReport {
                     node_id,
                     round_trip_ms: status.as_ref().map(|_| round_trip),
                     clock_ahead_ms: status
                         .as_ref()
                         .filter(|status| status.clock_ms > 0)
-                        .map(|status| ahead_ms(status.clock_ms, here_ms)),
+                        .map(|status| ahead_ms(status.clock_ms, local_ms)),
                     status,
                 }
             });
@@ -149,7 +149,7 @@ impl NodeClient {
         partition: PartitionId,
         deadline: Instant,
     ) -> Result<Vec<(NodeId, Option<ReplicaDigest>)>, GridError> {
-        self.known(partition)?;
+        self.check_partition(partition)?;
         let holders = self.components.holders(partition);
         let pending = holders.into_iter().map(|node_id| async move {
             let reply = if node_id == self.components.node {
@@ -188,9 +188,6 @@ impl NodeClient {
     }
 
     /// Rebuilds a node's replica from the leader's state. The replica keeps its Raft log and its vote.
-    ///
-    /// # Errors
-    /// See [`OperationError`].
     #[async_recursion]
     pub async fn rebuild(
         &self,
@@ -201,13 +198,11 @@ impl NodeClient {
         if node == self.components.node {
             return rebuild::rebuild(&self.components, partition).await;
         }
-        self.order(node, SERVICE_REBUILD, partition, deadline).await
+        self.call_operation(node, SERVICE_REBUILD, partition, deadline)
+            .await
     }
 
     /// Takes a snapshot of a node's replica at its current position, unless one exists there. Returns the snapshot's log index.
-    ///
-    /// # Errors
-    /// See [`OperationError`].
     #[async_recursion]
     pub async fn take_snapshot(
         &self,
@@ -217,7 +212,7 @@ impl NodeClient {
     ) -> Result<u64, OperationError> {
         if node != self.components.node {
             return self
-                .order(node, SERVICE_TAKE_SNAPSHOT, partition, deadline)
+                .call_operation(node, SERVICE_TAKE_SNAPSHOT, partition, deadline)
                 .await;
         }
         let member = self.replica(partition);
@@ -238,9 +233,6 @@ impl NodeClient {
 
     /// Takes a snapshot at the future time `at`, of a partition that this node leads. Returns its log index and file. The
     /// snapshots of all partitions for the same time are consistent with each other.
-    ///
-    /// # Errors
-    /// See [`OperationError`].
     #[async_recursion]
     pub async fn snapshot_of_moment(
         &self,
@@ -248,7 +240,7 @@ impl NodeClient {
         at: Timestamp,
     ) -> Result<(u64, std::path::PathBuf), OperationError> {
         let member = self.replica(partition).ok_or(OperationError::NotHeld)?;
-        let index = keep_moment(&member, &self.components.opener.clock, at).await?;
+        let index = snapshot_at(&member, &self.components.opener.clock, at).await?;
         let stored = member.snapshots.oldest_from(index);
         let stored = stored.filter(|(position, _)| position.index() == index);
         let (_, file) = stored.ok_or_else(|| {
@@ -257,7 +249,7 @@ impl NodeClient {
         Ok((index, file.path))
     }
 
-    async fn order<T: DeserializeOwned>(
+    async fn call_operation<T: DeserializeOwned>(
         &self,
         node: NodeId,
         service: u8,
@@ -267,7 +259,7 @@ impl NodeClient {
         if !self.components.nodes().contains(&node) {
             return Err(OperationError::NotHeld);
         }
-        let failed = |error: String| OperationError::Failed(error);
+        let failed = OperationError::Failed;
         let payload = codec::encode(&partition).map_err(|error| failed(error.to_string()))?;
         let wait = remaining(deadline);
         let reply = self.components.request(node, service, payload, wait).await;
@@ -300,32 +292,29 @@ pub(crate) async fn digest_of(member: &Member) -> Option<DigestReply> {
     }
 }
 
-fn ahead_ms(there_ms: u64, here_ms: u64) -> i64 {
-    let difference = i128::from(there_ms) - i128::from(here_ms);
+fn ahead_ms(remote_ms: u64, local_ms: u64) -> i64 {
+    let difference = i128::from(remote_ms) - i128::from(local_ms);
     i64::try_from(difference).unwrap_or(if difference < 0 { i64::MIN } else { i64::MAX })
 }
 
 /// Takes a snapshot at the future time `at` on the partition's leader, and returns its log index.
-///
-/// # Errors
-/// See [`OperationError`].
-async fn keep_moment(
+async fn snapshot_at(
     member: &Member,
     clock: &GridClock,
     at: Timestamp,
 ) -> Result<u64, OperationError> {
     member.check_in_service()?;
-    let stored = member.replica.pending_sync_point().expect(at);
+    let stored = member.replica.pending_sync_point().request(at);
     if member.replica.read(|state| state.clock()) > at {
         let text = "the partition's log has passed that moment: choose a later one";
         return Err(OperationError::Failed(text.to_owned()));
     }
     clock
-        .reach(Timestamp::from_millis(at.as_millis() + 1))
+        .sleep_until(Timestamp::from_millis(at.as_millis() + 1))
         .await;
     // An idle partition would never pass `at`, so propose an entry.
-    let decided = member.submit_pumped(0).ok_or(OperationError::Busy)?;
-    match decided.await {
+    let committed = member.submit_pumped(0).ok_or(OperationError::Busy)?;
+    match committed.await {
         Ok(Ok(())) => {}
         Ok(Err(_)) | Err(_) => return Err(OperationError::NoLeader),
     }

@@ -12,7 +12,7 @@ use futures_util::FutureExt as _;
 use grid_config::WalSync;
 use grid_core::{CodecError, Cursor, IdempotencyKey, Outcome, PartitionId, Space, codec};
 
-use super::logged;
+use super::await_commit;
 use super::{ATTEMPT_TIMEOUT, NodeClient, Router, SpaceClient};
 use crate::buffer_pool::pooled_bytes;
 use crate::error::{COMMAND_BYTES_MAX, GridError};
@@ -58,7 +58,7 @@ pub struct Executed<R> {
 enum Attempt {
     Done(ErasedOutcome),
     /// The command was definitely not applied. Holds a hint about the current leader, if there is one.
-    Elsewhere(Option<NodeId>),
+    NotLeader(Option<NodeId>),
     /// The command may have been applied.
     Unknown,
     Failed(GridError),
@@ -67,9 +67,6 @@ enum Attempt {
 impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
     /// Sends a command to the partition's leader, which applies it exactly once. Retries with the same
     /// idempotency key until `deadline`.
-    ///
-    /// # Errors
-    /// See [`GridError`].
     pub async fn execute(
         &self,
         partition: PartitionId,
@@ -81,9 +78,6 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
     }
 
     /// Like [`Self::execute`], with an explicit admission class instead of [`CommandClass::New`].
-    ///
-    /// # Errors
-    /// See [`GridError`].
     pub async fn execute_as(
         &self,
         class: CommandClass,
@@ -113,17 +107,11 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
     }
 
     /// Like [`Self::encode_command`], in a [pooled buffer](pooled_bytes).
-    ///
-    /// # Errors
-    /// See [`Self::encode_command`].
     pub fn command_body(&self, command: &S::Command) -> Result<Bytes, CodecError> {
         pooled_bytes(|out| S::wire_codec().encode_command_into(command, out))
     }
 
     /// Like [`Self::execute`], for a command that the caller has encoded and so need not keep while it waits.
-    ///
-    /// # Errors
-    /// See [`GridError`].
     pub fn execute_encoded<'a>(
         &'a self,
         command: &'a EncodedCommand,
@@ -131,9 +119,9 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
     ) -> impl Future<Output = Result<Executed<S::Reply>, GridError>> + use<'a, S, H> {
         self.as_ref()
             .route_command(command, deadline)
-            .map(|settled| {
+            .map(|encoded_outcome| {
                 // If decoding fails, the command was applied by a build whose reply this build cannot read.
-                let decoded = settled?.read(|bytes| S::wire_codec().decode_outcome(bytes));
+                let decoded = encoded_outcome?.read(|bytes| S::wire_codec().decode_outcome(bytes));
                 let (outcome, index) = decoded.ok_or(GridError::OutcomeUnknown)?;
                 executed(command.partition, outcome, index)
             })
@@ -142,8 +130,8 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
 
 /// An attempt in flight. Every waiting client holds one, so keep it small.
 enum PendingAttempt {
-    Here(OutcomeReceiver),
-    There(PendingReply),
+    Local(OutcomeReceiver),
+    Remote(PendingReply),
 }
 
 impl Future for PendingAttempt {
@@ -151,21 +139,21 @@ impl Future for PendingAttempt {
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Attempt> {
         match self.get_mut() {
-            Self::Here(deciding) => deciding.poll_unpin(cx).map(|decided| match decided {
-                Ok(Ok(settled)) => Attempt::Done(settled),
-                Ok(Err(error)) => attempt_of(error.into()),
+            Self::Local(receiver) => receiver.poll_unpin(cx).map(|decided| match decided {
+                Ok(Ok(encoded_outcome)) => Attempt::Done(encoded_outcome),
+                Ok(Err(error)) => attempt_from_rejection(error.into()),
                 // The Raft group stopped while the command was pending.
                 Err(_) => Attempt::Unknown,
             }),
-            Self::There(pending) => pending.poll_unpin(cx).map(|replied| match replied {
+            Self::Remote(pending) => pending.poll_unpin(cx).map(|replied| match replied {
                 Ok(reply) => match codec::decode_prefix(&reply) {
-                    Ok((ExecuteReply::Decided, settled)) => {
-                        Attempt::Done(ErasedOutcome(reply.slice_ref(settled)))
+                    Ok((ExecuteReply::Decided, encoded_outcome)) => {
+                        Attempt::Done(ErasedOutcome(reply.slice_ref(encoded_outcome)))
                     }
-                    Ok((refused, _)) => attempt_of(refused),
+                    Ok((rejection, _)) => attempt_from_rejection(rejection),
                     Err(_) => Attempt::Unknown,
                 },
-                Err(error) => attempt_after(&error),
+                Err(error) => attempt_from_transport_error(&error),
             }),
         }
     }
@@ -182,12 +170,12 @@ impl Router {
             return Err(GridError::CommandTooLarge);
         }
         let sent_at = monotonic_now();
-        let settled = match self.attempt(command, sent_at, deadline).await {
-            Attempt::Done(settled) => settled,
+        let encoded_outcome = match self.attempt(command, sent_at, deadline).await {
+            Attempt::Done(encoded_outcome) => encoded_outcome,
             first => self.retry(command, first, deadline).await?,
         };
         self.grid_view.command_delay.note(platform::since(sent_at));
-        Ok(settled)
+        Ok(encoded_outcome)
     }
 
     #[async_recursion]
@@ -197,16 +185,16 @@ impl Router {
         mut attempt: Attempt,
         deadline: Instant,
     ) -> Result<ErasedOutcome, GridError> {
-        let (mut unknown, mut is_halted) = (false, false);
+        let (mut may_be_applied, mut is_halted) = (false, false);
         loop {
             match attempt {
-                Attempt::Done(settled) => return Ok(settled),
+                Attempt::Done(encoded_outcome) => return Ok(encoded_outcome),
                 Attempt::Failed(error) => return Err(error),
-                Attempt::Unknown => unknown = true,
-                Attempt::Elsewhere(leader) => self.hint(command.partition, leader),
+                Attempt::Unknown => may_be_applied = true,
+                Attempt::NotLeader(leader) => self.cache_leader(command.partition, leader),
             }
             if is_halted || remaining(deadline).is_zero() {
-                return Err(match unknown {
+                return Err(match may_be_applied {
                     true => GridError::OutcomeUnknown,
                     false => GridError::Unavailable,
                 });
@@ -224,7 +212,7 @@ impl Router {
         deadline: Instant,
     ) -> impl Future<Output = Attempt> + use<> {
         match self.begin(command, now, deadline) {
-            Ok((begun, until)) => tokio::time::timeout_at(until.into(), begun)
+            Ok((pending, until)) => tokio::time::timeout_at(until.into(), pending)
                 .map(|ended| ended.unwrap_or(Attempt::Unknown))
                 .left_future(),
             Err(attempt) => std::future::ready(attempt).right_future(),
@@ -246,11 +234,11 @@ impl Router {
             ref body,
         } = *command;
         let leader = self.leader(partition).map_err(Attempt::Failed)?;
-        let node = leader.ok_or(Attempt::Elsewhere(None))?;
+        let node = leader.ok_or(Attempt::NotLeader(None))?;
         if node == self.grid_view.node {
-            let member = self.replica(partition).ok_or(Attempt::Elsewhere(None))?;
-            let deciding = member.begin(command.clone(), now, deadline);
-            return Ok((PendingAttempt::Here(deciding), deadline));
+            let member = self.replica(partition).ok_or(Attempt::NotLeader(None))?;
+            let receiver = member.begin(command.clone(), now, deadline);
+            return Ok((PendingAttempt::Local(receiver), deadline));
         }
         let timeout = deadline.saturating_duration_since(now).min(ATTEMPT_TIMEOUT);
         let message = ExecuteRequest {
@@ -261,21 +249,22 @@ impl Router {
             remaining_ms: whole_ms(timeout),
             body,
         };
-        let (service, payload) = match trace::current().filter(|_| self.grid_view.is_elastic()) {
-            Some(parent) => (
-                SERVICE_EXECUTE_TRACED,
-                pooled_bytes(|out| codec::encode_into(&(parent, &message), out)),
-            ),
-            None => (
-                SERVICE_EXECUTE,
-                pooled_bytes(|out| codec::encode_into(&message, out)),
-            ),
-        };
+        let (service, payload) =
+            match trace::current().filter(|_| self.grid_view.has_elastic_services()) {
+                Some(parent) => (
+                    SERVICE_EXECUTE_TRACED,
+                    pooled_bytes(|out| codec::encode_into(&(parent, &message), out)),
+                ),
+                None => (
+                    SERVICE_EXECUTE,
+                    pooled_bytes(|out| codec::encode_into(&message, out)),
+                ),
+            };
         let payload = payload.map_err(|_| Attempt::Failed(GridError::Malformed))?;
         let transport = &self.grid_view.transport;
         match transport.send_request(node, Lane::Control, service, payload) {
-            Ok(pending) => Ok((PendingAttempt::There(pending), now + timeout)),
-            Err(error) => Err(attempt_after(&error)),
+            Ok(pending) => Ok((PendingAttempt::Remote(pending), now + timeout)),
+            Err(error) => Err(attempt_from_transport_error(&error)),
         }
     }
 }
@@ -283,19 +272,19 @@ impl Router {
 impl NodeClient {
     /// Reports the index up to which the database has each partition. A local replica that is behind that index, because its disk
     /// is an old copy, does not lead until it has caught up from its peers.
-    pub fn note_written(&self, written: &BTreeMap<PartitionId, u64>) {
+    pub fn note_written(&self, database_indexes: &BTreeMap<PartitionId, u64>) {
         let opener = &self.components.opener;
         // An unsynced WAL may lose its tail in a power failure. The operator accepted that risk with the setting.
         let is_synced = opener.cluster.wal_sync == WalSync::Always;
         if self.components.storage.forgone_records > 0 || !is_synced {
             return;
         }
-        for (partition, index) in written {
+        for (partition, index) in database_indexes {
             if let Some(member) = self.replica(*partition) {
                 let (index, ended) = (*index, member.stop.clone());
                 opener.tasks.spawn(async move {
                     ended
-                        .run_until_cancelled(member.group.note_written(index))
+                        .run_until_cancelled(member.group.set_database_index(index))
                         .await
                 });
             }
@@ -304,9 +293,6 @@ impl NodeClient {
 
     /// Records in the partition's log that every change event up to `index` is in the database, so that older entries can be
     /// purged. Call it on the leader's node.
-    ///
-    /// # Errors
-    /// See [`GridError`].
     #[async_recursion]
     pub async fn record_pumped(
         &self,
@@ -315,15 +301,15 @@ impl NodeClient {
         deadline: Instant,
     ) -> Result<(), GridError> {
         let member = self.replica(partition).ok_or(GridError::UnknownPartition)?;
-        let awaited = member.submit_pumped(index).ok_or(GridError::Overloaded {
+        let commit_receiver = member.submit_pumped(index).ok_or(GridError::Overloaded {
             retry_after_ms: CHECKPOINT_RETRY_AFTER_MS,
         })?;
-        logged(awaited, deadline).await
+        await_commit(commit_receiver, deadline).await
     }
 }
 
 /// Maps a transport error to the result of an attempt.
-fn attempt_after(error: &TransportError) -> Attempt {
+fn attempt_from_transport_error(error: &TransportError) -> Attempt {
     match error {
         TransportError::TooLarge { .. } => Attempt::Failed(GridError::CommandTooLarge),
         // A full send queue is overload, just like a full queue on the leader.
@@ -331,19 +317,19 @@ fn attempt_after(error: &TransportError) -> Attempt {
             retry_after_ms: FORWARDING_RETRY_AFTER_MS,
         }),
         error if error.may_have_been_sent() => Attempt::Unknown,
-        _ => Attempt::Elsewhere(None),
+        _ => Attempt::NotLeader(None),
     }
 }
 
 /// Maps a node's rejection to the result of an attempt.
-fn attempt_of(refused: ExecuteReply) -> Attempt {
-    match refused {
-        ExecuteReply::NotLeader(leader) => Attempt::Elsewhere(leader),
+fn attempt_from_rejection(rejection: ExecuteReply) -> Attempt {
+    match rejection {
+        ExecuteReply::NotLeader(leader) => Attempt::NotLeader(leader),
         ExecuteReply::Overloaded { retry_after_ms } => {
             Attempt::Failed(GridError::Overloaded { retry_after_ms })
         }
         // The replica has just moved off that node.
-        ExecuteReply::UnknownPartition => Attempt::Elsewhere(None),
+        ExecuteReply::UnknownPartition => Attempt::NotLeader(None),
         ExecuteReply::Unknown | ExecuteReply::Decided => Attempt::Unknown,
     }
 }

@@ -20,8 +20,8 @@ const ANSWER_WAIT: Duration = Duration::from_millis(500);
 
 /// One node's answers for its partitions.
 enum Answers {
-    Here(Vec<Option<AnyValue>>),
-    There(Bytes),
+    Local(Vec<Option<AnyValue>>),
+    Remote(Bytes),
 }
 
 impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
@@ -30,22 +30,24 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
     /// Use [`Self::query`] for those partitions.
     pub async fn query_each(&self, query: &S::Query, deadline: Instant) -> Vec<Option<S::Answer>> {
         let router = self.as_ref();
-        let mut all: Vec<Option<S::Answer>> = router.layout().iter().map(|_| None).collect();
+        let mut by_partition: Vec<Option<S::Answer>> =
+            router.layout().iter().map(|_| None).collect();
         let Ok(encoded) = S::wire_codec().encode_query(query) else {
-            return all;
+            return by_partition;
         };
-        for (partitions, answers) in router.ask_leaders(query, &encoded, deadline).await {
-            let places = partitions.into_iter().map(|partition| partition.0 as usize);
+        for (partitions, answers) in router.query_leaders(query, &encoded, deadline).await {
+            let indexes = partitions.into_iter().map(|partition| partition.0 as usize);
             match answers {
-                Answers::Here(answers) => {
-                    for (place, answer) in places.zip(answers) {
-                        all[place] = answer.and_then(|answer| Some(*answer.downcast().ok()?));
+                Answers::Local(answers) => {
+                    for (index, answer) in indexes.zip(answers) {
+                        by_partition[index] =
+                            answer.and_then(|answer| Some(*answer.downcast().ok()?));
                     }
                 }
-                Answers::There(message) => {
+                Answers::Remote(message) => {
                     let mut rest = &message[..];
-                    for place in places {
-                        (all[place], rest) = match rest.split_first() {
+                    for index in indexes {
+                        (by_partition[index], rest) = match rest.split_first() {
                             Some((0, rest)) => (None, rest),
                             Some((_, rest)) => match S::wire_codec().decode_answer(rest) {
                                 Ok((answer, rest)) => (Some(answer), rest),
@@ -57,40 +59,40 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
                 }
             }
         }
-        all
+        by_partition
     }
 }
 
 impl Router {
     #[async_recursion]
-    async fn ask_leaders(
+    async fn query_leaders(
         &self,
         query: &(dyn Any + Send + Sync),
         encoded: &[u8],
         deadline: Instant,
     ) -> Vec<(Vec<PartitionId>, Answers)> {
         let grid_view = &self.grid_view;
-        let mut led: BTreeMap<NodeId, Vec<PartitionId>> = BTreeMap::new();
-        if grid_view.is_elastic() {
-            for (partition, known) in grid_view
+        let mut by_leader: BTreeMap<NodeId, Vec<PartitionId>> = BTreeMap::new();
+        if grid_view.has_elastic_services() {
+            for (partition, leadership) in grid_view
                 .leaderships
                 .range(..PartitionId(grid_view.layout.partitions()))
             {
-                if let Some(leader) = known.borrow().leader {
-                    led.entry(leader).or_default().push(*partition);
+                if let Some(leader) = leadership.borrow().leader {
+                    by_leader.entry(leader).or_default().push(*partition);
                 }
             }
         }
-        let requests = led.into_iter().map(async |(node, partitions)| {
+        let requests = by_leader.into_iter().map(async |(node, partitions)| {
             let answers = match self.node().filter(|components| components.node == node) {
                 Some(components) => {
-                    Answers::Here(components.held.answer_each(&partitions, query).await)
+                    Answers::Local(components.held.answer_each(&partitions, query).await)
                 }
                 None => {
                     let mut payload = codec::encode(&partitions).ok()?;
                     payload.extend_from_slice(encoded);
                     let wait = remaining(deadline).min(ANSWER_WAIT);
-                    Answers::There(
+                    Answers::Remote(
                         grid_view
                             .request(node, SERVICE_QUERY_EACH, payload, wait)
                             .await

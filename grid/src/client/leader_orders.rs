@@ -1,4 +1,4 @@
-//! Operators' orders that only a partition's leader can carry out. Any node accepts them, and finds the leader.
+//! Operators' commands that only a partition's leader can execute. Any node accepts them, and finds the leader.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -20,7 +20,7 @@ use crate::service::wire::SERVICE_LEADER_ORDER;
 /// How long a leader waits until an update of a job is committed.
 const COMMIT_WAIT: Duration = Duration::from_secs(5);
 
-/// An order for a partition's leader.
+/// An operator's command for a partition's leader.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum LeaderOrder {
     /// Transfer the leadership to this node. The balancer may move it again later.
@@ -30,7 +30,7 @@ pub enum LeaderOrder {
 }
 
 impl NodeClient {
-    /// Sends an order to the partition's leader, and waits for its outcome.
+    /// Sends a command to the partition's leader, and waits for its outcome.
     ///
     /// # Errors
     /// [`OperationError::NoLeader`] if no reachable node leads the partition; otherwise the leader's reason.
@@ -51,7 +51,7 @@ impl NodeClient {
         for node in holders {
             let outcome = if node == components.node {
                 Some(execute_order(components, request.clone()).await)
-            } else if components.is_elastic() {
+            } else if components.has_elastic_services() {
                 components
                     .call(node, SERVICE_LEADER_ORDER, &request, remaining(deadline))
                     .await
@@ -67,7 +67,7 @@ impl NodeClient {
     }
 }
 
-/// Carries out an order, if this node leads the partition.
+/// Executes an operator's command, if this node leads the partition.
 pub(crate) async fn execute_order(
     components: &Arc<Components>,
     (partition, order): (PartitionId, LeaderOrder),
@@ -96,7 +96,7 @@ pub(crate) async fn execute_order(
                     "node {to} is unreachable or has not caught up with the partition; try again later"
                 )));
             }
-            handover::hand_to(&member, own, to).await;
+            handover::transfer_leadership(&member, own, to).await;
             let leader = member.leadership.borrow().leader;
             (leader == Some(to)).then_some(()).ok_or_else(|| {
                 OperationError::Failed(format!(

@@ -178,7 +178,7 @@ impl NodeClient {
     pub fn commit_delay(&self, partition: PartitionId) -> Duration {
         let member = self.replica(partition);
         member.map_or(Duration::ZERO, |member| {
-            member.replica.commit_delay().present()
+            member.replica.commit_delay().average()
         })
     }
 
@@ -186,7 +186,7 @@ impl NodeClient {
     /// them. It is zero if there are no commands.
     #[must_use]
     pub fn command_delay(&self) -> Duration {
-        self.grid_view.command_delay.present()
+        self.grid_view.command_delay.average()
     }
 }
 
@@ -224,14 +224,14 @@ impl Router {
     pub fn gateways(&self) -> Vec<String> {
         let own = self.grid_view.node;
         let map = self.grid_view.present_map();
-        let of_nodes = map.iter().flat_map(|map| map.members());
-        let of_nodes = of_nodes.filter(|(node, entry)| {
-            let is_there = *node == own || self.grid_view.transport.is_reachable(*node);
-            is_there && entry.is_eligible() && !entry.gateway_address.is_empty()
+        let node_gateways = map.iter().flat_map(|map| map.members());
+        let node_gateways = node_gateways.filter(|(node, entry)| {
+            let is_reachable = *node == own || self.grid_view.transport.is_reachable(*node);
+            is_reachable && entry.is_eligible() && !entry.gateway_address.is_empty()
         });
-        let of_nodes = of_nodes.map(|(_, entry)| entry.gateway_address.clone());
-        let others = self.grid_view.gateways.present().into_iter();
-        of_nodes.chain(others.map(|entry| entry.url)).collect()
+        let node_gateways = node_gateways.map(|(_, entry)| entry.gateway_address.clone());
+        let others = self.grid_view.gateways.live().into_iter();
+        node_gateways.chain(others.map(|entry| entry.url)).collect()
     }
 
     /// Watches a partition's leadership. Without a local replica, changes arrive slightly later and the term may be unknown.
@@ -253,9 +253,9 @@ impl Router {
     /// is ready, because it finds the leader on demand. Any other process must reach a node that has a replica.
     #[must_use]
     pub fn is_ready_for(&self, partition: PartitionId) -> bool {
-        let leads = self.grid_view.leader(partition).is_some();
+        let has_leader = self.grid_view.leader(partition).is_some();
         match &self.components {
-            Some(components) if components.held.get(partition).is_some() => leads,
+            Some(components) if components.held.get(partition).is_some() => has_leader,
             // The founders of a restored grid still load their replicas when the gateway starts.
             Some(components) => {
                 components.local_state.has_applied_map()
@@ -281,12 +281,12 @@ impl Router {
     }
 
     /// The local replica, if it can serve reads. A diverged, halted or unloaded replica cannot.
-    fn serving(&self, partition: PartitionId) -> Option<Arc<Member>> {
+    fn serving_replica(&self, partition: PartitionId) -> Option<Arc<Member>> {
         let own = self.replica(partition);
         own.filter(|member| member.is_serving() && member.replica.is_in_service())
     }
 
-    pub(crate) fn known(&self, partition: PartitionId) -> Result<(), GridError> {
+    pub(crate) fn check_partition(&self, partition: PartitionId) -> Result<(), GridError> {
         if partition.0 < self.grid_view.layout.partitions() {
             Ok(())
         } else {
@@ -296,7 +296,7 @@ impl Router {
 
     /// The last known leader of a partition. Without one, and without a serving local replica, any reachable node with a replica.
     fn leader(&self, partition: PartitionId) -> Result<Option<NodeId>, GridError> {
-        self.known(partition)?;
+        self.check_partition(partition)?;
         let leader = self.grid_view.leader(partition);
         let components = self.components.as_ref();
         if leader.is_some()
@@ -307,19 +307,19 @@ impl Router {
         Ok(self.first_reachable(&self.grid_view.holders(partition)))
     }
 
-    /// A reachable node that has a replica and is not in `passed_over`. Prefers this node, then the leader.
+    /// A reachable node that has a replica and is not in `excluded`. Prefers this node, then the leader.
     fn nearest(
         &self,
         partition: PartitionId,
-        passed_over: &[NodeId],
+        excluded: &[NodeId],
     ) -> Result<Option<NodeId>, GridError> {
-        self.known(partition)?;
-        let own = self.serving(partition);
+        self.check_partition(partition)?;
+        let own = self.serving_replica(partition);
         let leader = self.grid_view.leader(partition);
         let others = leader.into_iter().chain(self.grid_view.holders(partition));
         let others = others.filter(|node| self.grid_view.transport.is_reachable(*node));
         let mut all = own.map(|_| self.grid_view.node).into_iter().chain(others);
-        Ok(all.find(|node| !passed_over.contains(node)))
+        Ok(all.find(|node| !excluded.contains(node)))
     }
 
     fn first_reachable(&self, holders: &[NodeId]) -> Option<NodeId> {
@@ -330,14 +330,14 @@ impl Router {
     }
 
     /// Caches the leader of a partition without a local replica. `None` clears a wrong hint.
-    fn hint(&self, partition: PartitionId, leader: Option<NodeId>) {
+    fn cache_leader(&self, partition: PartitionId, leader: Option<NodeId>) {
         match &self.components {
             Some(components) => components.note_leader(partition, leader, 0),
             None => self.grid_view.record_leader(partition, leader, 0),
         }
     }
 
-    /// Requests for a halted partition fail early, so that they do not occupy the places of requests for other partitions.
+    /// Requests for a halted partition fail early, so that they do not use up the concurrency slots of requests for other partitions.
     fn is_halted(&self, partition: PartitionId) -> bool {
         self.grid_view.policy.borrow().halted.contains(&partition)
     }
@@ -360,9 +360,9 @@ impl Router {
 }
 
 /// Waits until a submission that has no reply, such as a checkpoint or a delivery, is committed.
-async fn logged(awaited: CommitReceiver, deadline: Instant) -> Result<(), GridError> {
-    match tokio::time::timeout_at(deadline.into(), awaited).await {
-        Ok(Ok(noted)) => noted.map_err(|_| GridError::Unavailable),
+async fn await_commit(commit_receiver: CommitReceiver, deadline: Instant) -> Result<(), GridError> {
+    match tokio::time::timeout_at(deadline.into(), commit_receiver).await {
+        Ok(Ok(result)) => result.map_err(|_| GridError::Unavailable),
         Ok(Err(_)) | Err(_) => Err(GridError::OutcomeUnknown),
     }
 }

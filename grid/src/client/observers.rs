@@ -23,7 +23,7 @@ impl Router {
             components.observers.deliver(&payload);
         }
         let view = &self.grid_view;
-        if view.is_elastic() {
+        if view.has_elastic_services() {
             let wait = remaining(deadline);
             let send = |node| view.request(node, SERVICE_BROADCAST, payload.to_vec(), wait);
             futures_util::future::join_all(view.reachable().into_iter().map(send)).await;
@@ -59,7 +59,7 @@ impl NodeClient {
         if node == components.node {
             return components.observers.read(name.as_bytes());
         }
-        if !components.is_elastic() {
+        if !components.has_elastic_services() {
             return None;
         }
         let (name, wait) = (Bytes::from_static(name.as_bytes()), remaining(deadline));

@@ -13,7 +13,7 @@ use grid_core::{CodecError, Cursor, PartitionId, PartitionState, Space, StateHas
 use super::{ATTEMPT_TIMEOUT, GridClient, NodeClient, Router, SpaceClient};
 use crate::error::GridError;
 use crate::feed::filtered::{FeedKeys, FilteredFeed};
-use crate::feed::{Feed, Reach, Reader, ReplayPace};
+use crate::feed::{Feed, Reach, Reader, ReplayPriority};
 use crate::node_id::NodeId;
 use crate::platform::{self, remaining, whole_ms};
 use crate::replica::member::ReplicaAnswer;
@@ -93,26 +93,26 @@ impl<S: Space> ErasedQuery for TypedQuery<'_, S> {
 /// A type-erased answer, for the router.
 enum ErasedAnswer {
     /// From a local replica: a value of the space's answer type.
-    Here(ReplicaAnswer<AnyValue>),
+    Local(ReplicaAnswer<AnyValue>),
     /// From a local replica of another space than the client's: the encoded answer.
     Converted(ReplicaAnswer<Vec<u8>>),
     /// From another node: the encoded answer, its log index and, if requested, its age.
-    There { bytes: Bytes, has_age: bool },
+    Remote { bytes: Bytes, has_age: bool },
 }
 
 impl ErasedAnswer {
     /// Returns `None` if the answer belongs to another space, or comes from a newer build and cannot be decoded.
     fn read<S: Space>(self) -> Option<ReplicaAnswer<S::Answer>> {
         let (answer, index, age_ms) = match self {
-            Self::Here(fresh) => {
-                let answer = fresh.answer.downcast::<S::Answer>().ok()?;
-                (*answer, fresh.index, fresh.age_ms)
+            Self::Local(result) => {
+                let answer = result.answer.downcast::<S::Answer>().ok()?;
+                (*answer, result.index, result.age_ms)
             }
-            Self::Converted(fresh) => {
-                let (answer, _) = S::wire_codec().decode_answer(&fresh.answer).ok()?;
-                (answer, fresh.index, fresh.age_ms)
+            Self::Converted(result) => {
+                let (answer, _) = S::wire_codec().decode_answer(&result.answer).ok()?;
+                (answer, result.index, result.age_ms)
             }
-            Self::There { bytes, has_age } => {
+            Self::Remote { bytes, has_age } => {
                 let (answer, rest) = S::wire_codec().decode_answer(&bytes).ok()?;
                 let (index, rest) = codec::decode_prefix(rest).ok()?;
                 let age_ms = match has_age {
@@ -132,9 +132,6 @@ impl ErasedAnswer {
 
 impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
     /// Runs a query at the consistency level `read`.
-    ///
-    /// # Errors
-    /// See [`GridError`].
     pub async fn query(
         &self,
         partition: PartitionId,
@@ -146,16 +143,16 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
             .as_ref()
             .route_query(partition, &TypedQuery::<S>(&query), read, deadline)
             .await?;
-        let fresh = answer.read::<S>().ok_or(GridError::Unavailable)?;
-        let age = match (read, fresh.age_ms) {
+        let result = answer.read::<S>().ok_or(GridError::Unavailable)?;
+        let age = match (read, result.age_ms) {
             (_, Some(age_ms)) => Some(Duration::from_millis(age_ms)),
             // The query went to the leader as a linearizable read.
             (Read::StaleWithin(_), None) => Some(Duration::ZERO),
             _ => None,
         };
         Ok(Answered {
-            answer: fresh.answer,
-            position: Cursor::after_entry(partition, fresh.index),
+            answer: result.answer,
+            position: Cursor::after_entry(partition, result.index),
             age,
         })
     }
@@ -164,32 +161,32 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
     #[must_use]
     pub fn follow(&self, partition: PartitionId, from: Option<Cursor>) -> Feed<S> {
         let router = self.as_ref();
-        Feed::of(router.follow_at(partition, from, ReplayPace::Usual))
+        Feed::of(router.follow_at(partition, from, ReplayPriority::Normal))
     }
 
     /// Switches a remote feed to the local replica, once that replica can serve the feed's cursor from memory. This avoids
     /// encoding, sending and decoding change events that are available locally.
     pub fn bring_home(&self, feed: &mut Feed<S>) {
-        if let Some(local) = self.local_successor(feed) {
+        if let Some(local) = self.local_replacement(feed) {
             *feed = local;
         }
     }
 
     /// Like [`Self::bring_home`], for a filtered feed.
     pub fn bring_filtered_home(&self, feed: &mut FilteredFeed<S>) {
-        if let Some(local) = self.local_successor(&feed.feed) {
+        if let Some(local) = self.local_replacement(&feed.feed) {
             feed.replace(local);
         }
     }
 
-    fn local_successor(&self, feed: &Feed<S>) -> Option<Feed<S>> {
+    fn local_replacement(&self, feed: &Feed<S>) -> Option<Feed<S>> {
         if !feed.is_remote() || feed.is_unplaced() {
             return None;
         }
         let at = feed.cursor();
-        let member = self.as_ref().serving(at.partition)?;
+        let member = self.as_ref().serving_replica(at.partition)?;
         let is_recent = member.replica.is_recent(resume_after(at));
-        is_recent.then(|| Feed::of(member.feed(Some(at), ReplayPace::Usual)))
+        is_recent.then(|| Feed::of(member.feed(Some(at), ReplayPriority::Normal)))
     }
 
     /// Like [`Self::follow`], for the change events of `keys` only.
@@ -201,14 +198,15 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
         keys: &Arc<FeedKeys>,
     ) -> FilteredFeed<S> {
         let router = self.as_ref();
-        let filters = router.grid_view.is_elastic();
-        let service = if filters {
+        let can_filter = router.grid_view.has_elastic_services();
+        let service = if can_filter {
             SERVICE_FILTERED_FEED
         } else {
             SERVICE_FEED
         };
-        let feed = Feed::of(router.follow_through(service, partition, from, ReplayPace::Usual));
-        let is_filtered = filters && feed.is_remote();
+        let feed =
+            Feed::of(router.follow_through(service, partition, from, ReplayPriority::Normal));
+        let is_filtered = can_filter && feed.is_remote();
         FilteredFeed::new(feed, Arc::clone(keys), is_filtered)
     }
 
@@ -230,12 +228,12 @@ impl Router {
         read: Read,
         deadline: Instant,
     ) -> Result<ErasedAnswer, GridError> {
-        let (mut passed_over, mut is_halted) = (Vec::new(), false);
+        let (mut excluded, mut is_halted) = (Vec::new(), false);
         loop {
             let target = match read {
                 Read::Linearizable => self.leader(partition)?,
                 Read::Stale | Read::StaleWithin(_) | Read::AtLeast(_) => {
-                    self.nearest(partition, &passed_over)?
+                    self.nearest(partition, &excluded)?
                 }
             };
             let answer = match target {
@@ -251,18 +249,18 @@ impl Router {
             match answer {
                 Ok(answer) => return Ok(answer),
                 // The replica has just moved off that node, or has not arrived yet.
-                Err(QueryReply::UnknownPartition) => self.hint(partition, None),
-                Err(QueryReply::NotLeader(leader)) => self.hint(partition, leader),
+                Err(QueryReply::UnknownPartition) => self.cache_leader(partition, None),
+                Err(QueryReply::NotLeader(leader)) => self.cache_leader(partition, leader),
                 Err(QueryReply::TooLarge) => return Err(GridError::AnswerTooLarge),
                 Err(_) => {}
             }
             // If one replica is too stale or unreachable, try another.
             if matches!(read, Read::Stale | Read::StaleWithin(_)) {
-                passed_over.extend(target);
-                if self.nearest(partition, &passed_over)?.is_some() {
+                excluded.extend(target);
+                if self.nearest(partition, &excluded)?.is_some() {
                     continue;
                 }
-                passed_over.clear();
+                excluded.clear();
             }
             if is_halted || remaining(deadline).is_zero() {
                 return Err(GridError::Unavailable);
@@ -283,18 +281,18 @@ impl Router {
         let member = member.ok_or(QueryReply::UnknownPartition)?;
         let kind = self.node().ok_or(QueryReply::UnknownPartition)?.kind;
         if kind.is_own_query(query.value()) {
-            let fresh = member.answer(query.value(), read.into(), deadline).await?;
-            return Ok(ErasedAnswer::Here(fresh));
+            let result = member.answer(query.value(), read.into(), deadline).await?;
+            return Ok(ErasedAnswer::Local(result));
         }
         let converted = query.encode().and_then(|bytes| kind.decode_query(&bytes));
         // A remote replica that cannot decode a query counts as unavailable too.
         let converted = converted.map_err(|_| QueryReply::NotYet)?;
-        let fresh = member.answer(&*converted, read.into(), deadline).await?;
-        let answer = kind.encode_answer(&*fresh.answer);
+        let result = member.answer(&*converted, read.into(), deadline).await?;
+        let answer = kind.encode_answer(&*result.answer);
         Ok(ErasedAnswer::Converted(ReplicaAnswer {
             answer: answer.map_err(|_| QueryReply::TooLarge)?,
-            index: fresh.index,
-            age_ms: fresh.age_ms,
+            index: result.index,
+            age_ms: result.age_ms,
         }))
     }
 
@@ -308,11 +306,11 @@ impl Router {
     ) -> Result<Result<ErasedAnswer, QueryReply>, GridError> {
         let timeout = remaining(deadline).min(ATTEMPT_TIMEOUT);
         // The leader has the latest state, and nodes of older builds do not support `StaleWithin`.
-        let leads = self.grid_view.leader(partition) == Some(node);
+        let is_leader = self.grid_view.leader(partition) == Some(node);
         let request = QueryRequest {
             partition,
             freshness: match Freshness::from(read) {
-                Freshness::StaleWithin { .. } if leads => Freshness::Linearizable,
+                Freshness::StaleWithin { .. } if is_leader => Freshness::Linearizable,
                 other => other,
             },
             remaining_ms: whole_ms(timeout),
@@ -329,18 +327,23 @@ impl Router {
         };
         Ok(match codec::decode_prefix(&reply) {
             Ok((kind @ (QueryReply::Answer | QueryReply::Stale), rest)) => {
-                Ok(ErasedAnswer::There {
+                Ok(ErasedAnswer::Remote {
                     bytes: reply.slice_ref(rest),
                     has_age: kind == QueryReply::Stale,
                 })
             }
-            Ok((refused, _)) => Err(refused),
+            Ok((rejection, _)) => Err(rejection),
             Err(_) => Err(QueryReply::NotLeader(None)),
         })
     }
 
-    fn follow_at(&self, partition: PartitionId, from: Option<Cursor>, pace: ReplayPace) -> Reader {
-        self.follow_through(SERVICE_FEED, partition, from, pace)
+    fn follow_at(
+        &self,
+        partition: PartitionId,
+        from: Option<Cursor>,
+        priority: ReplayPriority,
+    ) -> Reader {
+        self.follow_through(SERVICE_FEED, partition, from, priority)
     }
 
     /// `service` is used for a remote feed that is no replay.
@@ -349,17 +352,17 @@ impl Router {
         service: u8,
         partition: PartitionId,
         from: Option<Cursor>,
-        pace: ReplayPace,
+        priority: ReplayPriority,
     ) -> Reader {
-        if let Some(member) = self.serving(partition) {
-            return member.feed(from, pace);
+        if let Some(member) = self.serving_replica(partition) {
+            return member.feed(from, priority);
         }
         let node = match self.nearest(partition, &[]) {
             Ok(Some(node)) if node != self.grid_view.node => node,
-            _ => return Reader::nowhere(partition, from),
+            _ => return Reader::unavailable(partition, from),
         };
         let header = FeedHeader { partition, from };
-        let (service, header) = match pace.reach() {
+        let (service, header) = match priority.reach() {
             Some(reach) => (SERVICE_REPLAY, codec::encode(&(header, reach))),
             None => (service, codec::encode(&header)),
         };
@@ -371,7 +374,7 @@ impl Router {
         });
         match opened {
             Some(stream) => Reader::remote(stream, partition, from),
-            None => Reader::nowhere(partition, from),
+            None => Reader::unavailable(partition, from),
         }
     }
 }
@@ -395,7 +398,7 @@ impl<S: Space> GridClient<S> {
     /// not delay those of clients or of the data pump.
     #[must_use]
     pub fn follow_in_background(&self, partition: PartitionId, from: Cursor) -> Feed<S> {
-        Feed::of(self.follow_at(partition, Some(from), ReplayPace::Background))
+        Feed::of(self.follow_at(partition, Some(from), ReplayPriority::Background))
     }
 
     /// Calls `inspect` with the state of a partition that this node leads. Returns `None` if this node is not the leader. `inspect`
@@ -436,9 +439,6 @@ impl NodeClient {
 
     /// Reads the entries from `first` to `last` of the local log, from disk if they are no longer in memory. This node must have
     /// applied them. Stops early at `bytes_max`, but returns at least one entry.
-    ///
-    /// # Errors
-    /// See [`LogError`].
     #[async_recursion]
     pub async fn read_log(
         &self,

@@ -8,10 +8,10 @@ use grid_core::relay::outbox::{JobUpdate, OutboxJob};
 use grid_core::{Delivery, PartitionId, codec};
 use tokio::sync::watch;
 
-use super::logged;
+use super::await_commit;
 use super::{NodeClient, Router};
 use crate::error::GridError;
-use crate::service::wire::{BatchAck, POST_TIMEOUT, PostReply, SERVICE_POST};
+use crate::service::wire::{BATCH_TIMEOUT, BatchAck, BatchReply, SERVICE_MESSAGE_BATCH};
 
 /// The unfinished outbox jobs of a partition that this node leads.
 #[derive(Clone, Debug)]
@@ -33,25 +33,28 @@ impl Router {
         let leader = self.leader(to).ok()??;
         if leader == self.grid_view.node {
             let components = self.components.as_ref()?;
-            let taking = components.held.get(to)?;
-            let taking = taking.accept_batch(&components.opener.clock, batch);
-            return tokio::time::timeout(POST_TIMEOUT, taking).await.ok()?.ok();
+            let member = components.held.get(to)?;
+            let accepting = member.accept_batch(&components.opener.clock, batch);
+            return tokio::time::timeout(BATCH_TIMEOUT, accepting)
+                .await
+                .ok()?
+                .ok();
         }
         let payload = codec::encode(&(to, batch)).ok()?;
         let request = self
             .grid_view
-            .request(leader, SERVICE_POST, payload, POST_TIMEOUT);
+            .request(leader, SERVICE_MESSAGE_BATCH, payload, BATCH_TIMEOUT);
         let Ok(reply) = request.await else {
-            self.hint(to, None);
+            self.cache_leader(to, None);
             return None;
         };
         match codec::decode(&reply).ok()? {
-            PostReply::Told(ack) => Some(ack),
-            PostReply::NotLeader(leader) => {
-                self.hint(to, leader);
+            BatchReply::Told(ack) => Some(ack),
+            BatchReply::NotLeader(leader) => {
+                self.cache_leader(to, leader);
                 None
             }
-            PostReply::NotNow => None,
+            BatchReply::NotNow => None,
         }
     }
 }
@@ -105,9 +108,6 @@ impl NodeClient {
     }
 
     /// Commits a job's result, or an operator's decision about the outbox, to a partition that this node leads.
-    ///
-    /// # Errors
-    /// See [`GridError`].
     pub async fn update_job(
         &self,
         partition: PartitionId,
@@ -120,9 +120,6 @@ impl NodeClient {
 
     /// Resumes message delivery from `partition`, which this node must lead, to `with`, after a restore of either caused a
     /// mismatch. Lost messages stay lost, and delivered messages are not delivered again.
-    ///
-    /// # Errors
-    /// See [`GridError`].
     pub async fn settle_messages(
         &self,
         partition: PartitionId,
@@ -143,7 +140,7 @@ impl NodeClient {
         let member = self.replica(partition);
         let member = member.ok_or(GridError::UnknownPartition)?;
         let submitted = member.submit_delivery(delivery);
-        logged(submitted.map_err(|_| GridError::Unavailable)?, deadline).await
+        await_commit(submitted.map_err(|_| GridError::Unavailable)?, deadline).await
     }
 }
 
@@ -154,7 +151,7 @@ pub(super) async fn commit_update(
     wait: std::time::Duration,
 ) -> Result<(), GridError> {
     let submitted = member.submit_delivery(Delivery::Errand(update));
-    logged(
+    await_commit(
         submitted.map_err(|_| GridError::Unavailable)?,
         crate::platform::monotonic_now() + wait,
     )

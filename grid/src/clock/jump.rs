@@ -42,7 +42,7 @@ pub(crate) struct LogTimes {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum KnownTime {
     /// The current time, derived from the last grid time and the uptime elapsed in the same boot.
-    Counted(Timestamp),
+    FromUptime(Timestamp),
     /// The last known grid time, a lower bound for the current time.
     Last(Timestamp),
     /// Only log entries are available, because the previous build stored no clock mark. An idle grid writes no entries, but it
@@ -68,12 +68,12 @@ pub(super) fn is_near(one: Timestamp, other: Timestamp) -> bool {
 impl KnownTime {
     /// Combines the node's clock mark with its log. The log may be ahead of the mark, because other nodes lead too, and an
     /// operator may have confirmed their clocks.
-    pub(super) fn of(noted: Option<Self>, entries: LogTimes) -> Option<Self> {
-        match noted {
-            Some(noted) if entries.newest.millis_since(noted.at()) > STEP_MAX_MS => {
+    pub(super) fn of(from_mark: Option<Self>, entries: LogTimes) -> Option<Self> {
+        match from_mark {
+            Some(from_mark) if entries.newest.millis_since(from_mark.at()) > STEP_MAX_MS => {
                 Some(Self::Last(entries.newest))
             }
-            Some(noted) => Some(noted),
+            Some(from_mark) => Some(from_mark),
             None if entries.newest == Timestamp::ZERO => None,
             None => Some(Self::Entries(entries)),
         }
@@ -81,7 +81,7 @@ impl KnownTime {
 
     pub(super) fn at(self) -> Timestamp {
         match self {
-            Self::Counted(at) | Self::Last(at) => at,
+            Self::FromUptime(at) | Self::Last(at) => at,
             Self::Entries(entries) => entries.newest,
         }
     }
@@ -89,46 +89,47 @@ impl KnownTime {
     /// Whether `time` is possible as the current time.
     fn is_possible(self, time: Timestamp) -> bool {
         match self {
-            Self::Counted(at) => is_near(at, time),
+            Self::FromUptime(at) => is_near(at, time),
             _ => self.at().millis_since(time) <= STEP_MAX_MS,
         }
     }
 
     /// Whether `time` is plausible enough to accept without an operator's confirmation.
     pub(super) fn allows(self, time: Timestamp, gap_max_ms: u64) -> bool {
-        let is_short = time.millis_since(self.at()) <= gap_max_ms;
-        let is_usual = match self {
-            Self::Counted(_) => true,
-            Self::Last(_) => is_short,
-            Self::Entries(entries) => is_short || entries.due.is_none_or(|due| due > time),
+        let is_short_gap = time.millis_since(self.at()) <= gap_max_ms;
+        let is_plausible = match self {
+            Self::FromUptime(_) => true,
+            Self::Last(_) => is_short_gap,
+            Self::Entries(entries) => is_short_gap || entries.due.is_none_or(|due| due > time),
         };
-        is_usual && self.is_possible(time)
+        is_plausible && self.is_possible(time)
     }
 }
 
 /// Chooses the time source when the clocks agree on `clock_time`. `others` holds readings from other machines, and must include one
-/// near `clock_time` only if that is independent confirmation. `past` is `None` on a new disk.
+/// near `clock_time` only if that is independent confirmation. `known_time` is `None` on a new disk.
 pub(super) fn choose_source(
     clock_time: Timestamp,
-    past: Option<KnownTime>,
+    known_time: Option<KnownTime>,
     others: &[Timestamp],
     gap_max_ms: u64,
 ) -> TimeSource {
-    let Some(past) = past else {
+    let Some(known_time) = known_time else {
         return TimeSource::Clocks;
     };
-    let is_counted = matches!(past, KnownTime::Counted(at) if is_near(at, clock_time));
-    if is_counted || others.iter().any(|other| is_near(*other, clock_time)) {
+    let matches_uptime = matches!(known_time, KnownTime::FromUptime(at) if is_near(at, clock_time));
+    if matches_uptime || others.iter().any(|other| is_near(*other, clock_time)) {
         return TimeSource::Clocks;
     }
     // Running late is safer than running early, so ignore clocks that are even further ahead.
     let others = others.iter().filter(|other| {
-        past.is_possible(**other) && (**other < clock_time || !past.is_possible(clock_time))
+        known_time.is_possible(**other)
+            && (**other < clock_time || !known_time.is_possible(clock_time))
     });
-    match (others.min(), past) {
+    match (others.min(), known_time) {
         (Some(other), _) => TimeSource::Other(*other),
-        _ if past.allows(clock_time, gap_max_ms) => TimeSource::Clocks,
-        (None, KnownTime::Counted(at)) => TimeSource::Other(at),
+        _ if known_time.allows(clock_time, gap_max_ms) => TimeSource::Clocks,
+        (None, KnownTime::FromUptime(at)) => TimeSource::Other(at),
         (None, _) => TimeSource::Unknown,
     }
 }
@@ -142,8 +143,8 @@ mod tests {
     const DAY: u64 = 24 * HOUR;
     const LAST: Timestamp = Timestamp::from_millis(1_767_225_600_000);
 
-    fn decide(clock_time: Timestamp, past: KnownTime, elsewhere: &[Timestamp]) -> TimeSource {
-        choose_source(clock_time, Some(past), elsewhere, HOUR)
+    fn decide(clock_time: Timestamp, known_time: KnownTime, elsewhere: &[Timestamp]) -> TimeSource {
+        choose_source(clock_time, Some(known_time), elsewhere, HOUR)
     }
 
     #[test]
@@ -153,51 +154,59 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_that_ran_on_knows_how_long_the_grid_was_stopped() {
-        let a_week_later = KnownTime::Counted(LAST + 7 * DAY);
+    fn without_a_reboot_the_uptime_shows_how_long_the_grid_was_stopped() {
+        let a_week_later = KnownTime::FromUptime(LAST + 7 * DAY);
         assert_eq!(
             decide(LAST + 7 * DAY, a_week_later, &[]),
             TimeSource::Clocks
         );
         let soon = LAST + MINUTE;
         for wrong in [LAST + 30 * DAY, LAST + HOUR, LAST - 30 * DAY] {
-            let verdict = decide(wrong, KnownTime::Counted(soon), &[]);
+            let verdict = decide(wrong, KnownTime::FromUptime(soon), &[]);
             assert_eq!(verdict, TimeSource::Other(soon), "{wrong}");
         }
     }
 
     #[test]
     fn after_a_reboot_only_a_long_gap_needs_confirmation() {
-        let past = KnownTime::Last(LAST);
+        let known_time = KnownTime::Last(LAST);
         for usual in [LAST, LAST + 10 * MINUTE, LAST + HOUR, LAST - 5_000] {
-            assert_eq!(decide(usual, past, &[]), TimeSource::Clocks, "{usual}");
+            assert_eq!(
+                decide(usual, known_time, &[]),
+                TimeSource::Clocks,
+                "{usual}"
+            );
         }
         for unclear in [LAST + HOUR + 1, LAST + 30 * DAY, LAST - HOUR] {
-            assert_eq!(decide(unclear, past, &[]), TimeSource::Unknown, "{unclear}");
+            assert_eq!(
+                decide(unclear, known_time, &[]),
+                TimeSource::Unknown,
+                "{unclear}"
+            );
         }
     }
 
     #[test]
     fn another_machines_clock_confirms_or_refutes_a_jump() {
-        let past = KnownTime::Last(LAST);
+        let known_time = KnownTime::Last(LAST);
         let after_a_week = LAST + 7 * DAY;
         assert_eq!(
-            decide(after_a_week, past, &[after_a_week + 900]),
+            decide(after_a_week, known_time, &[after_a_week + 900]),
             TimeSource::Clocks,
             "it was off for a week"
         );
         let true_time = LAST + 2 * HOUR;
         for wrong in [LAST + 30 * DAY, LAST - 30 * DAY] {
-            let verdict = decide(wrong, past, &[true_time]);
+            let verdict = decide(wrong, known_time, &[true_time]);
             assert_eq!(verdict, TimeSource::Other(true_time), "{wrong}");
         }
         let soon = LAST + 5 * MINUTE;
         assert_eq!(
-            decide(LAST + 40 * MINUTE, past, &[soon]),
+            decide(LAST + 40 * MINUTE, known_time, &[soon]),
             TimeSource::Other(soon),
             "half an hour needs no confirmation, but is still wrong"
         );
-        let counted = KnownTime::Counted(LAST);
+        let counted = KnownTime::FromUptime(LAST);
         assert_eq!(
             decide(after_a_week, counted, &[after_a_week]),
             TimeSource::Clocks,
@@ -211,7 +220,7 @@ mod tests {
         for useless in [LAST + 30 * DAY, LAST - DAY] {
             let verdict = decide(clock_time, KnownTime::Last(LAST), &[useless]);
             assert_eq!(verdict, TimeSource::Unknown, "{useless}");
-            let verdict = decide(clock_time, KnownTime::Counted(LAST), &[useless]);
+            let verdict = decide(clock_time, KnownTime::FromUptime(LAST), &[useless]);
             assert_eq!(verdict, TimeSource::Other(LAST), "{useless}");
         }
     }
@@ -228,7 +237,7 @@ mod tests {
         assert_eq!(
             decide(clock_time, later, &[]),
             TimeSource::Clocks,
-            "it ran, idle"
+            "the grid may have been idle"
         );
         let missed = due(Some(clock_time - HOUR));
         assert_eq!(decide(clock_time, missed, &[]), TimeSource::Unknown);
@@ -240,10 +249,13 @@ mod tests {
     fn newer_log_entries_override_the_clock_mark() {
         let newest = LAST + 30 * DAY;
         let entries = LogTimes { newest, due: None };
-        let noted = Some(KnownTime::Counted(LAST));
-        let past = KnownTime::of(noted, entries).expect("known");
-        assert_eq!(decide(newest + 900, past, &[]), TimeSource::Clocks);
+        let from_mark = Some(KnownTime::FromUptime(LAST));
+        let known_time = KnownTime::of(from_mark, entries).expect("known");
+        assert_eq!(decide(newest + 900, known_time, &[]), TimeSource::Clocks);
         let newest = LAST + 900;
-        assert_eq!(KnownTime::of(noted, LogTimes { newest, due: None }), noted);
+        assert_eq!(
+            KnownTime::of(from_mark, LogTimes { newest, due: None }),
+            from_mark
+        );
     }
 }

@@ -17,8 +17,7 @@ use crate::platform::{self, Uptime};
 use crate::storage::files;
 
 const FILE: &str = "clock.json";
-/// How often the mark is persisted.
-const NOTE_INTERVAL: Duration = Duration::from_secs(60);
+const PERSIST_INTERVAL: Duration = Duration::from_secs(60);
 /// Poll interval while there is no mark yet, as on a new disk.
 const FIRST_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -41,11 +40,11 @@ struct StoredMark {
 }
 
 impl ClockMark {
-    /// The evidence that this mark gives of the current time, at the uptime `present`.
-    pub(super) fn past(self, present: Uptime) -> KnownTime {
-        match present.ms.checked_sub(self.uptime.ms) {
-            Some(since_ms) if present.boot == self.uptime.boot => {
-                KnownTime::Counted(self.time + since_ms)
+    /// The evidence that this mark gives of the current time, at the uptime `current`.
+    pub(super) fn known_time(self, current: Uptime) -> KnownTime {
+        match current.ms.checked_sub(self.uptime.ms) {
+            Some(since_ms) if current.boot == self.uptime.boot => {
+                KnownTime::FromUptime(self.time + since_ms)
             }
             _ => KnownTime::Last(self.time),
         }
@@ -94,7 +93,11 @@ impl ClockMark {
 }
 
 /// Persists the mark periodically once the time is known, and again at shutdown.
-pub(crate) async fn keep(clock: Arc<GridClock>, directory: PathBuf, stop: CancellationToken) {
+pub(crate) async fn persist_mark(
+    clock: Arc<GridClock>,
+    directory: PathBuf,
+    stop: CancellationToken,
+) {
     loop {
         let is_last = stop.is_cancelled();
         let mark = clock.mark();
@@ -110,7 +113,7 @@ pub(crate) async fn keep(clock: Arc<GridClock>, directory: PathBuf, stop: Cancel
             return;
         }
         let interval = match mark {
-            Some(_) => NOTE_INTERVAL,
+            Some(_) => PERSIST_INTERVAL,
             None => FIRST_INTERVAL,
         };
         stop.run_until_cancelled(platform::pause(interval)).await;
@@ -128,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mark_counts_on_while_the_machine_runs() {
+    fn a_mark_advances_with_the_uptime_of_the_same_boot() {
         let time = Timestamp::from_millis(1_000_000);
         let uptime_then = uptime(7, 500);
         let mark = ClockMark {
@@ -136,16 +139,19 @@ mod tests {
             uptime: uptime_then,
             has_database: false,
         };
-        assert_eq!(mark.past(uptime(7, 800)), KnownTime::Counted(time + 300));
         assert_eq!(
-            mark.past(uptime(8, 800)),
-            KnownTime::Last(time),
-            "started anew"
+            mark.known_time(uptime(7, 800)),
+            KnownTime::FromUptime(time + 300)
         );
         assert_eq!(
-            mark.past(uptime(7, 400)),
+            mark.known_time(uptime(8, 800)),
             KnownTime::Last(time),
-            "it cannot be"
+            "the machine has rebooted"
+        );
+        assert_eq!(
+            mark.known_time(uptime(7, 400)),
+            KnownTime::Last(time),
+            "uptime cannot decrease"
         );
     }
 
@@ -161,13 +167,19 @@ mod tests {
         };
         mark.write(directory.path()).expect("written");
         assert_eq!(read(), Some(mark));
-        let nameless = ClockMark {
+        let without_boot_id = ClockMark {
             uptime: Uptime { boot: None, ms: 1 },
             ..mark
         };
-        nameless.write(directory.path()).expect("written");
-        let past = read().expect("written").past(Uptime { boot: None, ms: 5 });
-        assert_eq!(past, KnownTime::Last(mark.time), "another process's count");
+        without_boot_id.write(directory.path()).expect("written");
+        let known_time = read()
+            .expect("written")
+            .known_time(Uptime { boot: None, ms: 5 });
+        assert_eq!(
+            known_time,
+            KnownTime::Last(mark.time),
+            "the boot is unknown"
+        );
         std::fs::write(directory.path().join(FILE), "{").expect("written");
         assert_eq!(read(), None);
     }

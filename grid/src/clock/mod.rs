@@ -43,7 +43,7 @@ use crate::platform::{self, Uptime};
 
 pub(crate) use jump::LogTimes;
 use jump::{KnownTime, TimeSource, choose_source, is_near};
-pub(crate) use mark::{ClockMark, keep as keep_mark};
+pub(crate) use mark::{ClockMark, persist_mark};
 pub(crate) use witnesses::{about, is_clock_service, serve};
 
 /// Older readings are ignored, because the clock may have been corrected since.
@@ -58,7 +58,7 @@ const DATABASE_WAIT: Duration = Duration::from_secs(10);
 /// Maximum age of a database reading that is still used to report the database's clock offset.
 const DATABASE_AGE_MAX: Duration = Duration::from_secs(180);
 /// A local clock this far from the agreed time causes a warning.
-const OFF_MS: u64 = 5_000;
+const OFFSET_WARNING_MS: u64 = 5_000;
 
 /// A wall clock value, and the monotonic instant at which it was read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,8 +80,7 @@ impl ClockReading {
 
     /// Extrapolates the reading to `now`, assuming that both clocks run at the same rate.
     fn now(self, now: Instant) -> Timestamp {
-        let since = now.saturating_duration_since(self.at).as_millis();
-        let since = u64::try_from(since).unwrap_or(u64::MAX);
+        let since = platform::whole_ms(now.saturating_duration_since(self.at));
         Timestamp::from_millis(self.clock_time.as_millis().saturating_add(since))
     }
 }
@@ -89,16 +88,16 @@ impl ClockReading {
 #[derive(Clone, Copy, Debug)]
 struct PeerClock {
     reading: ClockReading,
-    about: AboutPeer,
+    about: PeerClockInfo,
 }
 
 /// A peer's machine and grid time. Empty if the peer runs an older build.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct AboutPeer {
+pub(crate) struct PeerClockInfo {
     /// The boot ID of the peer's machine.
     machine: Option<u128>,
     /// The peer's grid time, which may differ from its wall clock. `None` if the peer has only an unverified guess.
-    goes_by: Option<ClockReading>,
+    grid_time: Option<ClockReading>,
 }
 
 /// Identifies an independent clock. All nodes on one machine share one.
@@ -118,7 +117,7 @@ pub(crate) struct MachineTime {
 }
 
 impl MachineTime {
-    pub(crate) fn present() -> Self {
+    pub(crate) fn now() -> Self {
         Self {
             wall: platform::wall_now(),
             uptime: platform::uptime(),
@@ -131,16 +130,16 @@ impl MachineTime {
 struct AgreedTime {
     reading: ClockReading,
     /// Whether the time came from a majority of all members. Only then may it substitute for missing readings and break ties.
-    is_settled: bool,
+    has_majority: bool,
 }
 
 /// The numbers of nodes whose clocks may count, including this node.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Electorate {
+pub(crate) struct NodeCounts {
     /// All members of the grid.
     pub(crate) members: usize,
     /// The nodes that share at least one group with this node.
-    pub(crate) sharers: usize,
+    pub(crate) group_peers: usize,
 }
 
 fn majority(nodes: usize) -> usize {
@@ -185,7 +184,7 @@ impl GridClock {
         peer: NodeId,
         clock_time: Timestamp,
         (sent_at, answered): (Instant, Instant),
-        about: AboutPeer,
+        about: PeerClockInfo,
     ) {
         let reading = ClockReading::between(clock_time, sent_at, answered);
         let clock = PeerClock { reading, about };
@@ -193,7 +192,7 @@ impl GridClock {
     }
 
     /// A peer's cached machine and grid time. `None` during a clock jump, so that the caller fetches them again.
-    fn about(&self, peer: NodeId) -> Option<AboutPeer> {
+    fn about(&self, peer: NodeId) -> Option<PeerClockInfo> {
         let known = self.readings.lock().get(&peer)?.about;
         self.jump().is_none().then_some(known)
     }
@@ -208,7 +207,7 @@ impl GridClock {
     pub(crate) fn agree(
         &self,
         moment: MachineTime,
-        electorate: Electorate,
+        node_counts: NodeCounts,
         is_peer: impl Fn(NodeId) -> bool,
         entries: impl FnOnce() -> LogTimes,
     ) {
@@ -220,20 +219,20 @@ impl GridClock {
             clocks.extend(readings.values().map(|clock| clock.reading.now(now)));
         }
         let before = *self.agreed.borrow();
-        let is_settled = clocks.len() >= majority(electorate.members);
-        let was_settled = before.is_some_and(|before| before.is_settled);
+        let has_majority = clocks.len() >= majority(node_counts.members);
+        let had_majority = before.is_some_and(|before| before.has_majority);
         let is_late = now.saturating_duration_since(self.started) >= MAJORITY_TIMEOUT;
-        let is_usable = clocks.len() >= majority(electorate.sharers)
+        let is_usable = clocks.len() >= majority(node_counts.group_peers)
             || (is_late && clocks.len() >= CLOCKS_AFTER_TIMEOUT);
         // Keep a time that came from a majority rather than replace it with a minority's readings.
-        if !is_settled && (was_settled || !is_usable) {
+        if !has_majority && (had_majority || !is_usable) {
             return;
         }
-        let running = before.filter(|_| was_settled);
+        let running = before.filter(|_| had_majority);
         let running = running.map(|running| running.reading.now(now));
-        let clock_time = choose(clocks, electorate.members.min(CLOCKS_COUNTED), running);
-        let others = self.others(clock_time, moment, is_settled);
-        let Some(clock_time) = self.examine(clock_time, moment, &others, entries) else {
+        let clock_time = median_time(clocks, node_counts.members.min(CLOCKS_COUNTED), running);
+        let others = self.independent_readings(clock_time, moment, has_majority);
+        let Some(clock_time) = self.verify_time(clock_time, moment, &others, entries) else {
             return;
         };
         if self.jump.borrow().is_none() {
@@ -245,16 +244,16 @@ impl GridClock {
         };
         self.agreed.send_replace(Some(AgreedTime {
             reading,
-            is_settled,
+            has_majority,
         }));
     }
 
     /// Independent readings that confirm or contradict `clock_time`. Confirmation requires the clocks of two machines.
-    fn others(
+    fn independent_readings(
         &self,
         clock_time: Timestamp,
         moment: MachineTime,
-        is_settled: bool,
+        has_majority: bool,
     ) -> Vec<Timestamp> {
         let now = moment.at;
         let mut clocks = BTreeMap::from([(Machine::Own, moment.wall)]);
@@ -268,7 +267,8 @@ impl GridClock {
             }
         }
         // While some readings or machines are unknown, the dissenting clocks may all be wrong.
-        let may_object = is_settled && readings.values().all(|peer| peer.about.machine.is_some());
+        let dissent_counts =
+            has_majority && readings.values().all(|peer| peer.about.machine.is_some());
         drop(readings);
         let database = *self.database.lock();
         if let Some(reading) = database.filter(|reading| reading.is_fresh(now)) {
@@ -278,7 +278,7 @@ impl GridClock {
         let is_agreed = agreeing.count() > 1;
         clocks.retain(|machine, clock| match is_near(*clock, clock_time) {
             true => is_agreed,
-            false => may_object || *machine == Machine::Database,
+            false => dissent_counts || *machine == Machine::Database,
         });
         // A peer that already uses this time confirms it: the time was verified there, or confirmed by an operator.
         let peer_grid_times = self.peer_grid_times(now).into_iter();
@@ -289,12 +289,12 @@ impl GridClock {
     /// The peers' grid times, extrapolated to `now`.
     fn peer_grid_times(&self, now: Instant) -> Vec<Timestamp> {
         let readings = self.readings.lock();
-        let peer_grid_times = readings.values().filter_map(|clock| clock.about.goes_by);
+        let peer_grid_times = readings.values().filter_map(|clock| clock.about.grid_time);
         peer_grid_times.map(|reading| reading.now(now)).collect()
     }
 
     /// The grid time to use when the clocks agree on `clock_time`; `None` while it cannot be determined.
-    fn examine(
+    fn verify_time(
         &self,
         clock_time: Timestamp,
         moment: MachineTime,
@@ -304,28 +304,28 @@ impl GridClock {
         let mut mark = self.mark.lock();
         // A node with a new disk has no mark, so it uses its peers' grid time instead.
         let of_peers = || self.peer_grid_times(moment.at).into_iter().min();
-        let noted = match *mark {
-            Some(mark) => Some(mark.past(moment.uptime)),
-            None => of_peers().map(KnownTime::Counted),
+        let from_mark = match *mark {
+            Some(mark) => Some(mark.known_time(moment.uptime)),
+            None => of_peers().map(KnownTime::FromUptime),
         };
-        let past = match noted {
+        let known_time = match from_mark {
             // Ignore the log here, because an operator may have confirmed a clock that is behind it.
-            Some(noted) if noted.allows(clock_time, self.gap_max_ms) => Some(noted),
-            _ => KnownTime::of(noted, entries()),
+            Some(from_mark) if from_mark.allows(clock_time, self.gap_max_ms) => Some(from_mark),
+            _ => KnownTime::of(from_mark, entries()),
         };
         let has_database = self.has_database(*mark, moment.at);
-        let is_gap = matches!(past, Some(KnownTime::Last(at)) if !is_near(at, clock_time));
+        let is_gap = matches!(known_time, Some(KnownTime::Last(at)) if !is_near(at, clock_time));
         let is_corroborated = others.iter().any(|other| is_near(*other, clock_time));
         if is_gap && !is_corroborated && has_database && self.database.lock().is_none() {
             return None;
         }
-        let verdict = choose_source(clock_time, past, others, self.gap_max_ms);
+        let verdict = choose_source(clock_time, known_time, others, self.gap_max_ms);
         let time = match verdict {
             TimeSource::Clocks => Some(clock_time),
             TimeSource::Other(time) => Some(time),
             TimeSource::Unknown => None,
         };
-        match (time, past) {
+        match (time, known_time) {
             (Some(time), Some(_)) => {
                 *mark = Some(ClockMark {
                     time,
@@ -339,7 +339,7 @@ impl GridClock {
             }
             _ => {}
         }
-        let known = time.or(past.map(KnownTime::at)).unwrap_or(clock_time);
+        let known = time.or(known_time.map(KnownTime::at)).unwrap_or(clock_time);
         self.report_jump((verdict != TimeSource::Clocks).then(|| ClockJump {
             clock_ms: clock_time.as_millis(),
             grid_ms: known.as_millis(),
@@ -411,8 +411,7 @@ impl GridClock {
         Some(agreed.reading.now(platform::monotonic_now()))
     }
 
-    /// Waits until the time is known.
-    pub(crate) async fn known(&self) {
+    pub(crate) async fn wait_until_known(&self) {
         let mut agreed = self.agreed.subscribe();
         if agreed.wait_for(Option::is_some).await.is_err() {
             // Unreachable, because `self` owns the sender.
@@ -421,9 +420,9 @@ impl GridClock {
     }
 
     /// Waits until the grid time reaches `at`.
-    pub(crate) async fn reach(&self, at: Timestamp) {
+    pub(crate) async fn sleep_until(&self, at: Timestamp) {
         loop {
-            self.known().await;
+            self.wait_until_known().await;
             let left_ms = at.millis_since(self.now().unwrap_or_default());
             if left_ms == 0 {
                 return;
@@ -445,7 +444,7 @@ impl GridClock {
 /// The median of `clocks` in a grid of `nodes` nodes. The previously agreed time, `running`, substitutes for missing readings
 /// and breaks ties. Without it, the result is the latest reading, up to the median, that is not ahead even if the maximum
 /// tolerated number of clocks is ahead.
-fn choose(mut clocks: Vec<Timestamp>, nodes: usize, running: Option<Timestamp>) -> Timestamp {
+fn median_time(mut clocks: Vec<Timestamp>, nodes: usize, running: Option<Timestamp>) -> Timestamp {
     if let Some(running) = running {
         let missing = nodes.saturating_sub(clocks.len());
         let for_a_tie = (clocks.len() + missing + 1) % 2;
@@ -454,17 +453,17 @@ fn choose(mut clocks: Vec<Timestamp>, nodes: usize, running: Option<Timestamp>) 
     clocks.sort_unstable();
     let wrong_max = nodes.saturating_sub(1) / 2;
     let last = clocks.len() - 1;
-    let place = match running {
+    let index = match running {
         Some(_) => last / 2,
         None => last.saturating_sub(wrong_max).min(last / 2),
     };
-    clocks[place]
+    clocks[index]
 }
 
 fn log_own_offset(wall: Timestamp, agreed: Timestamp, is_first: bool) {
     let off_ms = wall.as_millis().abs_diff(agreed.as_millis());
     metrics::gauge!("grid_clock_off_seconds").set(off_ms as f64 / 1_000.0);
-    if off_ms < OFF_MS {
+    if off_ms < OFFSET_WARNING_MS {
         return;
     }
     if is_first {
@@ -488,19 +487,19 @@ mod tests {
     const EPOCH_MS: u64 = 1_767_225_600_000;
 
     /// A [`GridClock`] driven by simulated time.
-    struct Bench {
+    struct Fixture {
         clock: GridClock,
         begun: Instant,
         at_ms: u64,
         members: usize,
-        sharers: usize,
+        group_peers: usize,
         is_one_machine: bool,
         entries: LogTimes,
     }
 
     const OWN_MACHINE: u128 = 77;
 
-    impl Bench {
+    impl Fixture {
         fn new(members: usize) -> Self {
             let begun = Instant::now();
             Self {
@@ -508,7 +507,7 @@ mod tests {
                 begun,
                 at_ms: 0,
                 members,
-                sharers: members,
+                group_peers: members,
                 is_one_machine: false,
                 entries: LogTimes::default(),
             }
@@ -532,19 +531,19 @@ mod tests {
                     false => u128::from(*peer),
                 };
                 let clock_time = Timestamp::from_millis(clock_time);
-                let about = AboutPeer {
+                let about = PeerClockInfo {
                     machine: Some(machine),
-                    goes_by: None,
+                    grid_time: None,
                 };
                 self.clock.note(*peer, clock_time, (now, now), about);
             }
-            let electorate = Electorate {
+            let node_counts = NodeCounts {
                 members: self.members,
-                sharers: self.sharers,
+                group_peers: self.group_peers,
             };
             let moment = self.moment(own_off_ms);
             self.clock
-                .agree(moment, electorate, |_| true, || self.entries);
+                .agree(moment, node_counts, |_| true, || self.entries);
         }
 
         fn moment(&self, own_off_ms: i64) -> MachineTime {
@@ -571,33 +570,33 @@ mod tests {
 
     #[test]
     fn the_time_is_unknown_until_a_majority_has_answered() {
-        let mut bench = Bench::new(3);
-        bench.round(0, &[]);
-        assert_eq!(bench.off_ms(), None);
-        bench.round(0, &[(2, 0)]);
-        assert_eq!(bench.off_ms(), Some(0));
+        let mut fixture = Fixture::new(3);
+        fixture.round(0, &[]);
+        assert_eq!(fixture.off_ms(), None);
+        fixture.round(0, &[(2, 0)]);
+        assert_eq!(fixture.off_ms(), Some(0));
     }
 
     #[test]
     fn one_node_believes_its_own_clock() {
-        let mut bench = Bench::new(1);
-        bench.round(HOUR, &[]);
-        assert_eq!(bench.off_ms(), Some(HOUR));
+        let mut fixture = Fixture::new(1);
+        fixture.round(HOUR, &[]);
+        assert_eq!(fixture.off_ms(), Some(HOUR));
     }
 
     #[test]
     fn a_jump_of_the_own_clock_changes_nothing() {
         for jump in [HOUR, -HOUR] {
-            let mut bench = Bench::new(3);
-            bench.round(0, &[(2, 0), (3, 0)]);
-            bench.at_ms = 2_000;
-            bench.round(jump, &[(2, 0)]);
-            assert_eq!(bench.off_ms(), Some(0));
+            let mut fixture = Fixture::new(3);
+            fixture.round(0, &[(2, 0), (3, 0)]);
+            fixture.at_ms = 2_000;
+            fixture.round(jump, &[(2, 0)]);
+            assert_eq!(fixture.off_ms(), Some(0));
             // The same holds when the peers stop responding, both before and after their readings expire.
             for at_ms in [5_000, 11_500, 60_000] {
-                bench.at_ms = at_ms;
-                bench.round(jump, &[]);
-                assert_eq!(bench.off_ms(), Some(0), "after {at_ms} ms");
+                fixture.at_ms = at_ms;
+                fixture.round(jump, &[]);
+                assert_eq!(fixture.off_ms(), Some(0), "after {at_ms} ms");
             }
         }
     }
@@ -605,38 +604,42 @@ mod tests {
     #[test]
     fn of_two_clocks_the_one_that_did_not_jump_is_trusted() {
         for jump in [HOUR, -HOUR] {
-            let mut bench = Bench::new(3);
-            bench.round(0, &[(2, 0)]);
-            bench.at_ms = 1_000;
-            bench.round(0, &[(2, jump)]);
-            assert_eq!(bench.off_ms(), Some(0));
-            bench.at_ms = 2_000;
-            bench.round(jump, &[(2, 0)]);
-            assert_eq!(bench.off_ms(), Some(0));
+            let mut fixture = Fixture::new(3);
+            fixture.round(0, &[(2, 0)]);
+            fixture.at_ms = 1_000;
+            fixture.round(0, &[(2, jump)]);
+            assert_eq!(fixture.off_ms(), Some(0));
+            fixture.at_ms = 2_000;
+            fixture.round(jump, &[(2, 0)]);
+            assert_eq!(fixture.off_ms(), Some(0));
         }
     }
 
     #[test]
     fn a_node_that_starts_with_a_wrong_clock_is_never_early() {
-        let mut bench = Bench::new(3);
-        bench.round(HOUR, &[(2, 0)]);
-        assert_eq!(bench.off_ms(), Some(0));
-        let mut bench = Bench::new(3);
-        bench.round(-HOUR, &[(2, 0)]);
-        assert_eq!(bench.off_ms(), Some(-HOUR), "late, until the third answers");
-        bench.round(-HOUR, &[(2, 0), (3, 0)]);
-        assert_eq!(bench.off_ms(), Some(0));
+        let mut fixture = Fixture::new(3);
+        fixture.round(HOUR, &[(2, 0)]);
+        assert_eq!(fixture.off_ms(), Some(0));
+        let mut fixture = Fixture::new(3);
+        fixture.round(-HOUR, &[(2, 0)]);
+        assert_eq!(
+            fixture.off_ms(),
+            Some(-HOUR),
+            "late, until the third answers"
+        );
+        fixture.round(-HOUR, &[(2, 0), (3, 0)]);
+        assert_eq!(fixture.off_ms(), Some(0));
     }
 
     #[test]
     fn two_wrong_clocks_of_five_are_outvoted() {
-        let mut bench = Bench::new(5);
-        bench.round(HOUR, &[(2, HOUR), (3, 0)]);
-        assert_eq!(bench.off_ms(), Some(0), "of three that are known");
-        bench.round(HOUR, &[(2, HOUR), (3, 0), (4, 0)]);
-        assert_eq!(bench.off_ms(), Some(0), "of four");
-        bench.round(-HOUR, &[(2, -HOUR), (3, 0), (4, 0), (5, 0)]);
-        assert_eq!(bench.off_ms(), Some(0), "of all");
+        let mut fixture = Fixture::new(5);
+        fixture.round(HOUR, &[(2, HOUR), (3, 0)]);
+        assert_eq!(fixture.off_ms(), Some(0), "of three that are known");
+        fixture.round(HOUR, &[(2, HOUR), (3, 0), (4, 0)]);
+        assert_eq!(fixture.off_ms(), Some(0), "of four");
+        fixture.round(-HOUR, &[(2, -HOUR), (3, 0), (4, 0), (5, 0)]);
+        assert_eq!(fixture.off_ms(), Some(0), "of all");
     }
 
     #[test]
@@ -644,91 +647,93 @@ mod tests {
         for (members, peers) in [(4, vec![2, 3, 4]), (2, vec![2])] {
             let right: Vec<(NodeId, i64)> = peers.iter().map(|peer| (*peer, 0)).collect();
             for jump in [HOUR, -HOUR] {
-                let mut bench = Bench::new(members);
-                bench.round(0, &right);
-                bench.round(jump, &right);
-                assert_eq!(bench.off_ms(), Some(0), "of {members}, {jump}");
+                let mut fixture = Fixture::new(members);
+                fixture.round(0, &right);
+                fixture.round(jump, &right);
+                assert_eq!(fixture.off_ms(), Some(0), "of {members}, {jump}");
             }
         }
     }
 
     #[test]
     fn when_most_clocks_move_the_time_moves() {
-        let mut bench = Bench::new(3);
-        bench.round(0, &[(2, 0), (3, 0)]);
-        bench.round(HOUR, &[(2, HOUR)]);
-        assert_eq!(bench.off_ms(), Some(HOUR));
+        let mut fixture = Fixture::new(3);
+        fixture.round(0, &[(2, 0), (3, 0)]);
+        fixture.round(HOUR, &[(2, HOUR)]);
+        assert_eq!(fixture.off_ms(), Some(HOUR));
     }
 
     #[test]
     fn after_a_while_two_clocks_of_many_are_enough_to_begin_with() {
-        let mut bench = Bench::new(5);
-        bench.round(0, &[(2, 0)]);
-        assert_eq!(bench.off_ms(), None);
-        bench.at_ms = 6_000;
-        bench.round(0, &[(2, HOUR)]);
-        assert_eq!(bench.off_ms(), Some(0));
+        let mut fixture = Fixture::new(5);
+        fixture.round(0, &[(2, 0)]);
+        assert_eq!(fixture.off_ms(), None);
+        fixture.at_ms = 6_000;
+        fixture.round(0, &[(2, HOUR)]);
+        assert_eq!(fixture.off_ms(), Some(0));
     }
 
     #[test]
     fn a_removed_nodes_clock_does_not_count() {
-        let mut bench = Bench::new(3);
-        bench.round(0, &[]);
-        let now = bench.instant();
-        let wall = Timestamp::from_millis(bench.true_ms());
-        bench.clock.note(9, wall, (now, now), AboutPeer::default());
-        let electorate = Electorate {
-            members: 3,
-            sharers: 3,
-        };
-        let moment = bench.moment(0);
-        bench
+        let mut fixture = Fixture::new(3);
+        fixture.round(0, &[]);
+        let now = fixture.instant();
+        let wall = Timestamp::from_millis(fixture.true_ms());
+        fixture
             .clock
-            .agree(moment, electorate, |peer| peer != 9, LogTimes::default);
-        assert_eq!(bench.off_ms(), None);
+            .note(9, wall, (now, now), PeerClockInfo::default());
+        let node_counts = NodeCounts {
+            members: 3,
+            group_peers: 3,
+        };
+        let moment = fixture.moment(0);
+        fixture
+            .clock
+            .agree(moment, node_counts, |peer| peer != 9, LogTimes::default);
+        assert_eq!(fixture.off_ms(), None);
     }
 
     #[test]
-    fn a_node_that_shares_nothing_begins_alone_and_gives_way_to_the_others() {
-        let mut bench = Bench::new(3);
-        bench.sharers = 1;
-        bench.round(HOUR, &[]);
-        assert_eq!(bench.off_ms(), Some(HOUR));
-        bench.sharers = 3;
-        bench.round(HOUR, &[(2, 0)]);
-        assert_eq!(bench.off_ms(), Some(0), "its first guess has no vote");
-        bench.at_ms = 20_000;
-        bench.sharers = 1;
-        bench.round(HOUR, &[]);
-        assert_eq!(bench.off_ms(), Some(0), "the majority's time is retained");
+    fn a_node_without_shared_groups_uses_its_own_clock_until_a_majority_answers() {
+        let mut fixture = Fixture::new(3);
+        fixture.group_peers = 1;
+        fixture.round(HOUR, &[]);
+        assert_eq!(fixture.off_ms(), Some(HOUR));
+        fixture.group_peers = 3;
+        fixture.round(HOUR, &[(2, 0)]);
+        assert_eq!(fixture.off_ms(), Some(0), "its first guess has no vote");
+        fixture.at_ms = 20_000;
+        fixture.group_peers = 1;
+        fixture.round(HOUR, &[]);
+        assert_eq!(fixture.off_ms(), Some(0), "the majority's time is retained");
     }
 
     #[test]
     fn a_jump_of_a_clock_shared_by_all_nodes_is_reported_and_grid_time_continues() {
         const MONTH: i64 = 30 * 24 * HOUR;
         for jump in [MONTH, -MONTH] {
-            let mut bench = Bench::new(3);
-            bench.is_one_machine = true;
-            bench.entries.newest = Timestamp::from_millis(EPOCH_MS);
-            bench.round(0, &[(2, 0), (3, 0)]);
-            assert_eq!(bench.clock.jump(), None);
-            bench.at_ms = 1_000;
-            bench.round(jump, &[(2, jump), (3, jump)]);
-            assert_eq!(bench.off_ms(), Some(0));
-            let found = bench.clock.jump().expect("a jump");
+            let mut fixture = Fixture::new(3);
+            fixture.is_one_machine = true;
+            fixture.entries.newest = Timestamp::from_millis(EPOCH_MS);
+            fixture.round(0, &[(2, 0), (3, 0)]);
+            assert_eq!(fixture.clock.jump(), None);
+            fixture.at_ms = 1_000;
+            fixture.round(jump, &[(2, jump), (3, jump)]);
+            assert_eq!(fixture.off_ms(), Some(0));
+            let found = fixture.clock.jump().expect("a jump");
             assert_eq!((found.off_ms(), found.waits), (jump.unsigned_abs(), false));
             // Correcting the clock needs no confirmation.
-            bench.round(0, &[(2, 0), (3, 0)]);
-            assert_eq!((bench.off_ms(), bench.clock.jump()), (Some(0), None));
+            fixture.round(0, &[(2, 0), (3, 0)]);
+            assert_eq!((fixture.off_ms(), fixture.clock.jump()), (Some(0), None));
             // An operator confirms that the new time is correct.
-            bench.round(jump, &[(2, jump), (3, jump)]);
-            let uptime = bench.moment(jump).uptime;
-            assert!(bench.clock.confirm(uptime).is_some());
-            bench.at_ms = 2_000;
-            bench.round(jump, &[(2, jump), (3, jump)]);
-            assert_eq!((bench.off_ms(), bench.clock.jump()), (Some(jump), None));
+            fixture.round(jump, &[(2, jump), (3, jump)]);
+            let uptime = fixture.moment(jump).uptime;
+            assert!(fixture.clock.confirm(uptime).is_some());
+            fixture.at_ms = 2_000;
+            fixture.round(jump, &[(2, jump), (3, jump)]);
+            assert_eq!((fixture.off_ms(), fixture.clock.jump()), (Some(jump), None));
             assert_eq!(
-                bench.clock.confirm(uptime),
+                fixture.clock.confirm(uptime),
                 None,
                 "no confirmation is requested"
             );
@@ -739,7 +744,7 @@ mod tests {
     fn after_a_start_of_the_machine_nothing_is_stamped_until_the_time_is_known() {
         const WEEK: i64 = 7 * 24 * HOUR;
         let restarted = || {
-            let mut bench = Bench::new(1);
+            let mut fixture = Fixture::new(1);
             let last = ClockMark {
                 time: Timestamp::from_millis(EPOCH_MS),
                 uptime: Uptime {
@@ -748,22 +753,23 @@ mod tests {
                 },
                 has_database: false,
             };
-            bench.clock = GridClock::new(bench.begun, Some(last), Duration::from_secs(3_600));
-            bench.round(WEEK, &[]);
-            assert_eq!(bench.off_ms(), None);
-            assert!(bench.clock.jump().expect("a reported jump").waits);
-            bench
+            fixture.clock = GridClock::new(fixture.begun, Some(last), Duration::from_secs(3_600));
+            fixture.round(WEEK, &[]);
+            assert_eq!(fixture.off_ms(), None);
+            assert!(fixture.clock.jump().expect("a reported jump").waits);
+            fixture
         };
-        let observe = |bench: &Bench, off_ms: i64| {
-            let clock_time = Timestamp::from_millis(bench.true_ms().saturating_add_signed(off_ms));
-            bench
+        let observe = |fixture: &Fixture, off_ms: i64| {
+            let clock_time =
+                Timestamp::from_millis(fixture.true_ms().saturating_add_signed(off_ms));
+            fixture
                 .clock
-                .observe(clock_time, bench.instant(), bench.instant());
+                .observe(clock_time, fixture.instant(), fixture.instant());
         };
-        let mut set_right = restarted();
-        set_right.round(0, &[]);
+        let mut corrected = restarted();
+        corrected.round(0, &[]);
         assert_eq!(
-            (set_right.off_ms(), set_right.clock.jump()),
+            (corrected.off_ms(), corrected.clock.jump()),
             (Some(0), None)
         );
 
@@ -784,7 +790,7 @@ mod tests {
 
     #[test]
     fn a_late_node_learns_that_its_peers_already_trust_the_clock() {
-        let mut bench = Bench::new(2);
+        let mut fixture = Fixture::new(2);
         let last = ClockMark {
             time: Timestamp::from_millis(EPOCH_MS),
             uptime: Uptime {
@@ -793,51 +799,51 @@ mod tests {
             },
             has_database: false,
         };
-        bench.clock = GridClock::new(bench.begun, Some(last), Duration::from_secs(3_600));
-        bench.is_one_machine = true;
-        bench.round(24 * HOUR, &[(2, 24 * HOUR)]);
-        assert_eq!(bench.off_ms(), None);
-        let now = bench.instant();
+        fixture.clock = GridClock::new(fixture.begun, Some(last), Duration::from_secs(3_600));
+        fixture.is_one_machine = true;
+        fixture.round(24 * HOUR, &[(2, 24 * HOUR)]);
+        assert_eq!(fixture.off_ms(), None);
+        let now = fixture.instant();
         let clock_time = Timestamp::from_millis(EPOCH_MS + 24 * HOUR_MS);
-        let about = AboutPeer {
+        let about = PeerClockInfo {
             machine: Some(OWN_MACHINE),
-            goes_by: Some(ClockReading {
+            grid_time: Some(ClockReading {
                 clock_time,
                 at: now,
             }),
         };
-        bench.clock.note(2, clock_time, (now, now), about);
-        bench.round(24 * HOUR, &[]);
-        assert_eq!(bench.off_ms(), Some(24 * HOUR));
+        fixture.clock.note(2, clock_time, (now, now), about);
+        fixture.round(24 * HOUR, &[]);
+        assert_eq!(fixture.off_ms(), Some(24 * HOUR));
     }
 
     #[test]
     fn a_node_with_a_new_disk_has_the_time_from_the_others() {
-        let mut bench = Bench::new(2);
-        bench.is_one_machine = true;
-        bench.round(24 * HOUR, &[(2, 24 * HOUR)]);
-        assert_eq!(bench.off_ms(), Some(24 * HOUR), "its guess");
+        let mut fixture = Fixture::new(2);
+        fixture.is_one_machine = true;
+        fixture.round(24 * HOUR, &[(2, 24 * HOUR)]);
+        assert_eq!(fixture.off_ms(), Some(24 * HOUR), "its guess");
         assert_eq!(
-            bench.clock.mark(),
+            fixture.clock.mark(),
             None,
             "the guess is not shared with peers"
         );
-        let now = bench.instant();
-        let goes_by = ClockReading {
+        let now = fixture.instant();
+        let grid_time = ClockReading {
             clock_time: Timestamp::from_millis(EPOCH_MS),
             at: now,
         };
-        let about = AboutPeer {
+        let about = PeerClockInfo {
             machine: Some(OWN_MACHINE),
-            goes_by: Some(goes_by),
+            grid_time: Some(grid_time),
         };
         let wrong = Timestamp::from_millis(EPOCH_MS + 24 * HOUR_MS);
-        bench.clock.note(2, wrong, (now, now), about);
-        bench.round(24 * HOUR, &[]);
-        assert_eq!(bench.off_ms(), Some(0));
-        assert!(bench.clock.jump().is_some());
+        fixture.clock.note(2, wrong, (now, now), about);
+        fixture.round(24 * HOUR, &[]);
+        assert_eq!(fixture.off_ms(), Some(0));
+        assert!(fixture.clock.jump().is_some());
 
-        let mut alone = Bench::new(1);
+        let mut alone = Fixture::new(1);
         alone.round(24 * HOUR, &[]);
         alone.entries = LogTimes {
             newest: Timestamp::from_millis(EPOCH_MS),
@@ -851,7 +857,7 @@ mod tests {
     #[test]
     fn a_node_waits_for_the_clock_of_a_known_remote_database() {
         let restarted = || {
-            let mut bench = Bench::new(1);
+            let mut fixture = Fixture::new(1);
             let last = ClockMark {
                 time: Timestamp::from_millis(EPOCH_MS),
                 uptime: Uptime {
@@ -860,10 +866,10 @@ mod tests {
                 },
                 has_database: true,
             };
-            bench.clock = GridClock::new(bench.begun, Some(last), Duration::from_secs(3_600));
-            bench.round(HOUR / 2, &[]);
-            assert_eq!((bench.off_ms(), bench.clock.jump()), (None, None));
-            bench
+            fixture.clock = GridClock::new(fixture.begun, Some(last), Duration::from_secs(3_600));
+            fixture.round(HOUR / 2, &[]);
+            assert_eq!((fixture.off_ms(), fixture.clock.jump()), (None, None));
+            fixture
         };
         let mut wrong = restarted();
         let clock_time = Timestamp::from_millis(EPOCH_MS + 300_000);
@@ -874,20 +880,28 @@ mod tests {
         assert_eq!(wrong.off_ms(), Some(300_000));
         assert!(wrong.clock.jump().is_some());
 
-        let mut lonely = restarted();
-        lonely.at_ms = 10_000;
-        lonely.round(HOUR / 2, &[]);
-        assert_eq!(lonely.off_ms(), Some(HOUR / 2), "it does not come");
+        let mut without_database = restarted();
+        without_database.at_ms = 10_000;
+        without_database.round(HOUR / 2, &[]);
+        assert_eq!(
+            without_database.off_ms(),
+            Some(HOUR / 2),
+            "the wait has timed out"
+        );
     }
 
     #[test]
     fn one_wrong_remote_clock_does_not_override_the_known_time() {
-        let mut bench = Bench::new(3);
-        bench.entries.newest = Timestamp::from_millis(EPOCH_MS);
-        bench.round(0, &[(2, 0), (3, 0)]);
-        let mark = bench.clock.mark();
-        bench.clock = GridClock::new(bench.begun, mark, Duration::from_secs(3_600));
-        bench.round(0, &[(2, -HOUR)]);
-        assert_eq!(bench.off_ms(), Some(0), "not late until the third answers");
+        let mut fixture = Fixture::new(3);
+        fixture.entries.newest = Timestamp::from_millis(EPOCH_MS);
+        fixture.round(0, &[(2, 0), (3, 0)]);
+        let mark = fixture.clock.mark();
+        fixture.clock = GridClock::new(fixture.begun, mark, Duration::from_secs(3_600));
+        fixture.round(0, &[(2, -HOUR)]);
+        assert_eq!(
+            fixture.off_ms(),
+            Some(0),
+            "not late until the third answers"
+        );
     }
 }

@@ -8,7 +8,7 @@ use async_recursion::async_recursion;
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::{AboutPeer, ClockJump, ClockReading};
+use super::{ClockJump, ClockReading, PeerClockInfo};
 use crate::client::NodeClient;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
@@ -30,6 +30,7 @@ const CONFIRM_WAIT: Duration = Duration::from_millis(2_000);
 #[derive(Debug, Serialize, Deserialize)]
 struct AboutReply {
     machine: Option<u128>,
+    /// The node's grid time.
     goes_by: Option<Timestamp>,
 }
 
@@ -61,19 +62,19 @@ pub(crate) fn serve(components: &Components, service: u8, reply: Replier) {
 }
 
 /// Returns a peer's machine and grid time, fetching them unless they are cached.
-pub(crate) async fn about(components: &Components, peer: NodeId) -> AboutPeer {
+pub(crate) async fn about(components: &Components, peer: NodeId) -> PeerClockInfo {
     if let Some(known) = components.opener.clock.about(peer) {
         return known;
     }
     let sent_at = monotonic_now();
     let reply = components.call::<AboutReply>(peer, SERVICE_ABOUT, &(), ABOUT_WAIT);
     let Some(AboutReply { machine, goes_by }) = reply.await else {
-        return AboutPeer::default();
+        return PeerClockInfo::default();
     };
     let reading = |clock_time| ClockReading::between(clock_time, sent_at, monotonic_now());
-    AboutPeer {
+    PeerClockInfo {
         machine,
-        goes_by: goes_by.map(reading),
+        grid_time: goes_by.map(reading),
     }
 }
 

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 
 use super::map::{ClusterMap, GroupEntry, META};
 use super::messages::SERVICE_ADMIN;
-use super::meta::{execute_meta, meta_leader, present};
+use super::meta::{execute_meta, meta_leader, read_map};
 use super::plan::{Conditions, Move, plan};
 use super::reconciler::{conditions, surveyed_conditions};
 use super::space::{MapCommand, MapSpace, Rejection};
@@ -23,13 +23,13 @@ use crate::platform::{monotonic_now, remaining};
 use crate::replica::member::Member;
 
 /// Timeout for committing an operator's command in the meta group.
-const ORDER_WAIT: Duration = Duration::from_secs(5);
+const COMMIT_WAIT: Duration = Duration::from_secs(5);
 /// How long to wait for unreachable nodes before rejecting a change for lack of a quorum. A node that has just joined or
 /// restarted may still be connecting.
 const CONNECT_WAIT: Duration = Duration::from_millis(3_000);
 /// Poll interval during [`CONNECT_WAIT`].
 const CONNECT_PAUSE: Duration = Duration::from_millis(100);
-/// Timeout of one request to the meta leader. It exceeds [`ORDER_WAIT`] plus [`CONNECT_WAIT`].
+/// Timeout of one request to the meta leader. It exceeds [`COMMIT_WAIT`] plus [`CONNECT_WAIT`].
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(9_000);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
@@ -108,6 +108,7 @@ pub struct MembershipStatus {
 pub(super) enum AdminRequest {
     Status,
     Change(MemberChange),
+    /// Raise the grid to the newest feature level of its members.
     FollowNewest,
 }
 
@@ -121,9 +122,6 @@ pub(super) enum AdminReply {
 }
 
 /// Translates an operator's request into a map command, and plans the moves that follow from it.
-///
-/// # Errors
-/// See [`Rejection`].
 pub(super) fn prepare(
     map: &ClusterMap,
     action: &MemberAction,
@@ -226,11 +224,11 @@ async fn prepare_connected(
 ) -> Option<(u64, Result<(MapCommand, Vec<Move>), Rejection>)> {
     let until = monotonic_now() + CONNECT_WAIT;
     loop {
-        let map = present(meta)?;
+        let map = read_map(meta)?;
         let conditions = surveyed_conditions(components, &map).await;
         let prepared = prepare(&map, action, &conditions);
-        let may_pass = matches!(prepared, Err(Rejection::NoQuorum { .. }));
-        if !may_pass || monotonic_now() >= until {
+        let is_transient = matches!(prepared, Err(Rejection::NoQuorum { .. }));
+        if !is_transient || monotonic_now() >= until {
             return Some((map.epoch, prepared));
         }
         tokio::time::sleep(CONNECT_PAUSE).await;
@@ -242,7 +240,7 @@ async fn prepare_connected(
 async fn announced_newest_level(components: &Components, meta: &Member) -> Option<u16> {
     let until = monotonic_now() + CONNECT_WAIT;
     loop {
-        let map = present(meta)?;
+        let map = read_map(meta)?;
         let newest = map.newest_feature_level();
         let agree = map.members().all(|(_, entry)| entry.rules == newest);
         if (agree && newest >= components.info.rules) || monotonic_now() >= until {
@@ -253,7 +251,10 @@ async fn announced_newest_level(components: &Components, meta: &Member) -> Optio
 }
 
 /// Handles an admin request on the meta leader. Other nodes reply `NotLeader`.
-pub(super) async fn administer(components: &Arc<Components>, request: AdminRequest) -> AdminReply {
+pub(super) async fn handle_admin_request(
+    components: &Arc<Components>,
+    request: AdminRequest,
+) -> AdminReply {
     let Some(meta) = components.held.meta() else {
         return AdminReply::NotLeader(components.leader(META));
     };
@@ -263,7 +264,7 @@ pub(super) async fn administer(components: &Arc<Components>, request: AdminReque
             .filter(|node| *node != components.node);
         return AdminReply::NotLeader(leader);
     }
-    let Some(map) = present(&meta) else {
+    let Some(map) = read_map(&meta) else {
         return AdminReply::NotLeader(None);
     };
     match request {
@@ -282,8 +283,8 @@ pub(super) async fn administer(components: &Arc<Components>, request: AdminReque
                 return AdminReply::NotLeader(None);
             };
             let command = MapCommand::Follow { rules };
-            match execute_meta(components, &command, monotonic_now() + ORDER_WAIT).await {
-                Ok(decided) => AdminReply::Followed(decided.map(|_| rules)),
+            match execute_meta(components, &command, monotonic_now() + COMMIT_WAIT).await {
+                Ok(reply) => AdminReply::Followed(reply.map(|_| rules)),
                 Err(_) => AdminReply::NotLeader(None),
             }
         }
@@ -300,8 +301,8 @@ pub(super) async fn administer(components: &Arc<Components>, request: AdminReque
             if change.dry_run {
                 return AdminReply::Changed(Ok(MovePlan { epoch, moves }));
             }
-            match execute_meta(components, &command, monotonic_now() + ORDER_WAIT).await {
-                Ok(decided) => AdminReply::Changed(decided.map(|epoch| MovePlan { epoch, moves })),
+            match execute_meta(components, &command, monotonic_now() + COMMIT_WAIT).await {
+                Ok(reply) => AdminReply::Changed(reply.map(|epoch| MovePlan { epoch, moves })),
                 Err(_) => AdminReply::NotLeader(None),
             }
         }
@@ -333,9 +334,9 @@ impl NodeClient {
     /// [`GridError::Unavailable`] if no leader is known by the deadline.
     #[async_recursion]
     pub async fn leader_of_map(&self, deadline: Instant) -> Result<NodeId, GridError> {
-        let known = self.components.leaderships.get(&META);
-        let mut known = known.ok_or(GridError::Unavailable)?.subscribe();
-        let led = known.wait_for(|leadership| leadership.leader.is_some());
+        let leaderships = self.components.leaderships.get(&META);
+        let mut leaderships = leaderships.ok_or(GridError::Unavailable)?.subscribe();
+        let led = leaderships.wait_for(|leadership| leadership.leader.is_some());
         match tokio::time::timeout_at(deadline.into(), led).await {
             Ok(Ok(leadership)) => leadership.leader.ok_or(GridError::Unavailable),
             _ => Err(GridError::Unavailable),
@@ -393,7 +394,7 @@ async fn call_meta_leader(
     loop {
         let reply = match meta_leader(components, attempt) {
             Some(node) if node == components.node => {
-                Some(administer(components, request.clone()).await)
+                Some(handle_admin_request(components, request.clone()).await)
             }
             Some(node) => {
                 let timeout = remaining(deadline).min(ATTEMPT_TIMEOUT);

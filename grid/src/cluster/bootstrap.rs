@@ -31,7 +31,6 @@ use crate::transport::{RejectionReason, VisitError};
 const ROUND_PAUSE: Duration = Duration::from_millis(100);
 /// Timeout of a discovery request.
 const ANSWER_WAIT: Duration = Duration::from_millis(1_000);
-/// Timeout of a join request.
 const JOIN_WAIT: Duration = Duration::from_millis(6_000);
 /// How long to retry a join while the node ID is in use. The previous process may still be shutting down.
 const IN_USE_WAIT: Duration = Duration::from_secs(20);
@@ -49,13 +48,13 @@ pub(crate) struct Bootstrap {
 /// The outcome of one discovery round.
 enum BootstrapRound {
     /// The node is a member of this map.
-    Placed(ClusterMap),
+    Admitted(ClusterMap),
     /// No result yet: retry.
-    Again,
+    Retry,
     /// The grid has removed a node with this ID.
     Removed,
     /// Bootstrap has failed permanently, for this reason.
-    Hopeless(String),
+    Failed(String),
 }
 
 impl Bootstrap {
@@ -66,13 +65,13 @@ impl Bootstrap {
             let round = stop.run_until_cancelled(self.round(&components, started));
             match round.await {
                 None => return,
-                Some(BootstrapRound::Placed(map)) => return components.learn_map(map),
+                Some(BootstrapRound::Admitted(map)) => return components.learn_map(map),
                 Some(BootstrapRound::Removed) => return components.note_removed(),
-                Some(BootstrapRound::Hopeless(why)) => {
+                Some(BootstrapRound::Failed(why)) => {
                     components.opener.failure.send_replace(Some(why));
                     return;
                 }
-                Some(BootstrapRound::Again) => {}
+                Some(BootstrapRound::Retry) => {}
             }
             let pause = tokio::time::sleep(ROUND_PAUSE);
             if stop.run_until_cancelled(pause).await.is_none() {
@@ -105,8 +104,8 @@ impl Bootstrap {
                 .await;
             (address, response)
         });
-        let mut blank = vec![own.clone()];
-        let mut silent = 0;
+        let mut new_nodes = vec![own.clone()];
+        let mut unanswered = 0;
         for (address, response) in join_all(pending).await {
             let reply = match response {
                 Ok(reply) => codec::decode::<IntroductionReply>(&reply).ok(),
@@ -120,7 +119,7 @@ impl Bootstrap {
                     );
                     // A founding node keeps retrying, because the misconfiguration may be on the other nodes and get fixed.
                     if is_misconfigured && !self.first.contains_key(&own.node) {
-                        return BootstrapRound::Hopeless(format!("it cannot join: {rejection}"));
+                        return BootstrapRound::Failed(format!("it cannot join: {rejection}"));
                     }
                     None
                 }
@@ -131,53 +130,53 @@ impl Bootstrap {
             };
             match reply {
                 Some(IntroductionReply::Founded(map)) if map.admits(own.node, own.incarnation) => {
-                    return BootstrapRound::Placed(map);
+                    return BootstrapRound::Admitted(map);
                 }
                 Some(IntroductionReply::Founded(map)) => {
-                    let is_noted = map
+                    let awaits_readmission = map
                         .nodes
                         .get(&own.node)
                         .is_some_and(|entry| entry.returning == Some(own.incarnation));
-                    return if is_noted {
-                        BootstrapRound::Again
+                    return if awaits_readmission {
+                        BootstrapRound::Retry
                     } else {
                         join(components, address, started).await
                     };
                 }
-                Some(IntroductionReply::Blank(info)) => blank.push(info),
-                None => silent += 1,
+                Some(IntroductionReply::Blank(info)) => new_nodes.push(info),
+                None => unanswered += 1,
             }
         }
         // A node that did not respond may belong to an existing grid.
-        if silent > 0 {
-            return BootstrapRound::Again;
+        if unanswered > 0 {
+            return BootstrapRound::Retry;
         }
-        self.found(components, blank)
+        self.found(components, new_nodes)
     }
 
     /// Founds the grid if all founding nodes have responded and this node has the lowest ID.
-    fn found(&self, components: &Components, mut blank: Vec<NodeInfo>) -> BootstrapRound {
+    fn found(&self, components: &Components, mut new_nodes: Vec<NodeInfo>) -> BootstrapRound {
         let own = components.info.node;
-        blank.retain(|info| self.first.contains_key(&info.node));
-        blank.sort_by_key(|info| info.node);
-        blank.dedup_by_key(|info| info.node);
-        let is_complete = blank.len() == self.first.len();
+        new_nodes.retain(|info| self.first.contains_key(&info.node));
+        new_nodes.sort_by_key(|info| info.node);
+        new_nodes.dedup_by_key(|info| info.node);
+        let is_complete = new_nodes.len() == self.first.len();
         if !is_complete || self.first.keys().next() != Some(&own) {
-            return BootstrapRound::Again;
+            return BootstrapRound::Retry;
         }
-        let map = plan::found(blank, self.partitions, self.replicas);
+        let map = plan::found(new_nodes, self.partitions, self.replicas);
         // Persist the map before publishing it. Otherwise the founder could crash and then found a second grid.
         if let Err(error) = components.storage.directory.store_map(&map) {
-            return BootstrapRound::Hopeless(format!("it cannot store the cluster map: {error}"));
+            return BootstrapRound::Failed(format!("it cannot store the cluster map: {error}"));
         }
         tracing::info!(nodes = self.first.len(), "the grid is founded");
-        BootstrapRound::Placed(map)
+        BootstrapRound::Admitted(map)
     }
 }
 
 async fn join(components: &Arc<Components>, address: &str, started: Instant) -> BootstrapRound {
     let Ok(payload) = codec::encode(&components.info) else {
-        return BootstrapRound::Again;
+        return BootstrapRound::Retry;
     };
     let response = components
         .transport
@@ -189,23 +188,23 @@ async fn join(components: &Arc<Components>, address: &str, started: Instant) -> 
     let own = &components.info;
     match joined {
         Some(JoinReply::Noted(map)) if map.admits(own.node, own.incarnation) => {
-            BootstrapRound::Placed(map)
+            BootstrapRound::Admitted(map)
         }
         Some(JoinReply::Noted(_)) => {
             tracing::info!(
                 "the grid removes this node's old disk from its groups before it admits the new one"
             );
-            BootstrapRound::Again
+            BootstrapRound::Retry
         }
         Some(JoinReply::Refused(Rejection::InUse { .. } | Rejection::NotFounded))
             if platform::since(started) < IN_USE_WAIT =>
         {
-            BootstrapRound::Again
+            BootstrapRound::Retry
         }
         Some(JoinReply::Refused(Rejection::Removed { .. })) => BootstrapRound::Removed,
         Some(JoinReply::Refused(rejection)) => {
-            BootstrapRound::Hopeless(format!("it cannot join: {rejection}"))
+            BootstrapRound::Failed(format!("it cannot join: {rejection}"))
         }
-        Some(JoinReply::NotNow) | None => BootstrapRound::Again,
+        Some(JoinReply::NotNow) | None => BootstrapRound::Retry,
     }
 }

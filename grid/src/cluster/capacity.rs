@@ -45,11 +45,12 @@ impl Usage<'_> {
 
     pub(super) fn fits_easily(&self, bytes: u64) -> bool {
         self.fits(bytes)
-            && self.bytes + bytes <= comfortable_bytes(self.status, self.largest_bytes.max(bytes))
+            && self.bytes + bytes <= target_bytes_max(self.status, self.largest_bytes.max(bytes))
     }
 }
 
-fn comfortable_bytes(status: &MemoryStatus, largest_bytes: u64) -> u64 {
+/// The most memory that an optional move may leave in use on its target.
+fn target_bytes_max(status: &MemoryStatus, largest_bytes: u64) -> u64 {
     status
         .warning_bytes_with(largest_bytes)
         .saturating_sub(status.share(MARGIN_PERCENT))
@@ -119,8 +120,8 @@ impl Capacity {
         all
     }
 
-    /// The fewest nodes like the smallest current one that hold all replicas within `fill_percent` of their comfortable room.
-    /// A replica that exceeds that room gets a node of its own, because more nodes would not help it.
+    /// The fewest nodes like the smallest current one that hold all replicas within `fill_percent` of [`target_bytes_max`].
+    /// A replica that exceeds that size gets a node of its own, because more nodes would not help it.
     pub(super) fn nodes_needed(&self, replicas: u32, fill_percent: u64) -> u32 {
         let Some(node) = self.nodes.values().min_by_key(|status| status.limit_bytes) else {
             return 0;
@@ -141,11 +142,13 @@ impl Capacity {
                         (*used, *largest) = (*used + bytes, bytes.max(*largest));
                         *used == *largest
                             || *used + other_bytes
-                                <= comfortable_bytes(node, *largest) / 100 * fill_percent
+                                <= target_bytes_max(node, *largest) / 100 * fill_percent
                     })
             })
         };
-        let most = sizes.len() * replicas as usize;
-        (replicas as usize..most).find(is_enough).unwrap_or(most) as u32
+        let nodes_max = sizes.len() * replicas as usize;
+        (replicas as usize..nodes_max)
+            .find(is_enough)
+            .unwrap_or(nodes_max) as u32
     }
 }

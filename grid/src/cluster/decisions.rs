@@ -73,12 +73,13 @@ pub(super) fn decide(
     let latest = policy
         .decisions
         .iter()
-        .rfind(|known| (known.partition, known.index) == (partition, index));
-    let is_open =
-        |halt: &&Halt| halt.index == index && latest.is_none_or(|known| !known.is_new_to(halt));
-    let Some(halt) = replicas().find_map(|replica| replica.halt.as_ref().filter(is_open)) else {
+        .rfind(|earlier| (earlier.partition, earlier.index) == (partition, index));
+    let is_undecided =
+        |halt: &&Halt| halt.index == index && latest.is_none_or(|earlier| !earlier.is_new_to(halt));
+    let Some(halt) = replicas().find_map(|replica| replica.halt.as_ref().filter(is_undecided))
+    else {
         // The request may be a repetition whose first answer was lost.
-        let same = latest.filter(|known| known.skip.is_none() == (remedy == Remedy::Retry));
+        let same = latest.filter(|earlier| earlier.skip.is_none() == (remedy == Remedy::Retry));
         return same.cloned().ok_or_else(|| format!("partition {partition} is not halted at entry {index}; `grid doctor` shows its state"));
     };
     let mut absent = Vec::new();
@@ -104,7 +105,7 @@ pub(super) fn decide(
                     if replica
                         .halt
                         .as_ref()
-                        .filter(is_open)
+                        .filter(is_undecided)
                         .is_some_and(|own| own.step == halt.step) => {}
                 Some(_) => {
                     return Err(format!(

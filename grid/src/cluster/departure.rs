@@ -26,7 +26,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// Requests this node's removal once it is drained and has no clients. Runs until stopped.
 pub(crate) async fn leave(components: Arc<Components>, stop: CancellationToken) {
     let leaving = async {
-        components.local_state.leaving.wanted().await;
+        components.local_state.leaving.wait_until_requested().await;
         components.local_state.leaving.clients_gone().await;
         loop {
             let map = components.present_map();

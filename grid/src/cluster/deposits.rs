@@ -16,7 +16,6 @@ use tokio::sync::mpsc;
 
 use crate::transport::Replier;
 
-/// Capacity of a node's deposit queue.
 const DEPOSITS_MAX: usize = 64;
 const DEPOSIT_BYTES_MAX: usize = 64 * 1024;
 
@@ -45,10 +44,10 @@ impl Deposits {
     /// Queues a deposit for the local consumer.
     pub(super) fn enqueue_remote(&self, gateway: u64, payload: &Bytes, reply: Replier) {
         if payload.len() <= DEPOSIT_BYTES_MAX
-            && let Some(taker) = &*self.0.read()
+            && let Some(sender) = &*self.0.read()
         {
             // If the queue is full, dropping the deposit rejects the request.
-            let _ = taker.try_send(Deposit {
+            let _ = sender.try_send(Deposit {
                 gateway,
                 payload: payload.clone(),
                 reply,
@@ -57,8 +56,8 @@ impl Deposits {
     }
 
     pub(crate) fn register_consumer(&self) -> mpsc::Receiver<Deposit> {
-        let (taker, deposits) = mpsc::channel(DEPOSITS_MAX);
-        *self.0.write() = Some(taker);
+        let (sender, deposits) = mpsc::channel(DEPOSITS_MAX);
+        *self.0.write() = Some(sender);
         deposits
     }
 }

@@ -9,7 +9,7 @@ use grid_config::WalSync;
 use grid_core::codec;
 use tokio_util::sync::CancellationToken;
 
-use super::disks::{DiskReport, Extent};
+use super::disks::{DiskReport, WalLength};
 use super::gossip;
 use super::keeper::peer_specs;
 use super::map::ClusterMap;
@@ -42,7 +42,7 @@ enum DiskVerdict {
     /// The peer's build does not track disks, which counts as vouching.
     IsEarlierBuild,
     /// The peer has seen this many records, more than the disk has.
-    KnowsMore(u64),
+    SawMoreRecords(u64),
 }
 
 fn report(components: &Components) -> DiskReport {
@@ -51,7 +51,7 @@ fn report(components: &Components) -> DiskReport {
     let synced = components.storage.wal.synced_records();
     DiskReport {
         node: components.node,
-        extent: Extent {
+        extent: WalLength {
             incarnation: components.info.incarnation,
             records: if is_synced {
                 synced.max(components.storage.forgone_records)
@@ -76,7 +76,7 @@ async fn fetch_verdict(components: &Components, peer: NodeId) -> Option<DiskVerd
                     return Some(DiskVerdict::Vouches);
                 }
                 return Some(match known > report.extent.records {
-                    true => DiskVerdict::KnowsMore(known),
+                    true => DiskVerdict::SawMoreRecords(known),
                     false => DiskVerdict::Vouches,
                 });
             }
@@ -98,7 +98,7 @@ async fn report_to(components: &Components, peers: &[NodeId]) -> Result<Vec<Node
     let pending = peers.iter().map(async |peer| {
         let peer_verdict = match fetch_verdict(components, *peer).await {
             None => return Ok(None),
-            Some(DiskVerdict::KnowsMore(known)) => {
+            Some(DiskVerdict::SawMoreRecords(known)) => {
                 return Err(StartError::OlderDisk {
                     node: components.node,
                     known,
@@ -112,42 +112,40 @@ async fn report_to(components: &Components, peers: &[NodeId]) -> Result<Vec<Node
         Ok((peer_verdict == DiskVerdict::IsEarlierBuild).then_some(*peer))
     });
     // Fail as soon as one peer has seen more records, without waiting for slower peers.
-    let earlier = try_join_all(pending).await?;
-    Ok(earlier.into_iter().flatten().collect())
+    let older_builds = try_join_all(pending).await?;
+    Ok(older_builds.into_iter().flatten().collect())
 }
 
-fn silent(components: &Components) -> Vec<NodeId> {
+fn unconfirmed_peers(components: &Components) -> Vec<NodeId> {
     let mut peers = components.nodes();
-    peers.retain(|peer| *peer != components.node && !components.opener.vouchers.include(*peer));
+    peers.retain(|peer| *peer != components.node && !components.opener.vouchers.has_vouched(*peer));
     peers
 }
 
 /// Checks the disk with the peers at startup, before any replica is opened.
-///
-/// # Errors
-/// [`StartError::OlderDisk`].
 pub(crate) async fn check(components: &Components, map: &ClusterMap) -> Result<(), StartError> {
     let peers = peer_specs(
         map,
         components.node,
-        &components.local_state.given_addresses,
+        &components.local_state.configured_addresses,
     );
     components.transport.set_peers(peers);
     let deadline = tokio::time::Instant::now() + START_WAIT;
     loop {
-        let silent = silent(components);
-        if silent.is_empty() || tokio::time::Instant::now() >= deadline {
+        let unconfirmed_peers = unconfirmed_peers(components);
+        if unconfirmed_peers.is_empty() || tokio::time::Instant::now() >= deadline {
             return Ok(());
         }
-        let reported = tokio::time::timeout_at(deadline, report_to(components, &silent)).await;
+        let reported =
+            tokio::time::timeout_at(deadline, report_to(components, &unconfirmed_peers)).await;
         reported.unwrap_or_else(|_| Ok(Vec::new()))?;
         tokio::time::sleep(START_PAUSE).await;
     }
 }
 
 /// Periodically sends disk reports and persists the peers' reports. Runs until stopped.
-pub(crate) async fn vouch(components: Arc<Components>, stop: CancellationToken) {
-    let mut earlier: BTreeMap<NodeId, Instant> = BTreeMap::new();
+pub(crate) async fn exchange_disk_reports(components: Arc<Components>, stop: CancellationToken) {
+    let mut older_builds: BTreeMap<NodeId, Instant> = BTreeMap::new();
     let mut stored = (
         components.local_state.disks.known.lock().clone(),
         monotonic_now(),
@@ -155,12 +153,15 @@ pub(crate) async fn vouch(components: Arc<Components>, stop: CancellationToken) 
     let mut last_report = None;
     loop {
         let now = monotonic_now();
-        earlier.retain(|_, since| now.saturating_duration_since(*since) < EARLIER_BUILD_PERIOD);
+        older_builds
+            .retain(|_, since| now.saturating_duration_since(*since) < EARLIER_BUILD_PERIOD);
         let mut peers = components.reachable();
         let is_due = last_report
             .is_none_or(|last_report| now.saturating_duration_since(last_report) >= PERIOD);
         let vouchers = &components.opener.vouchers;
-        peers.retain(|peer| !earlier.contains_key(peer) && (is_due || !vouchers.include(*peer)));
+        peers.retain(|peer| {
+            !older_builds.contains_key(peer) && (is_due || !vouchers.has_vouched(*peer))
+        });
         if is_due {
             last_report = Some(now);
         }
@@ -169,7 +170,7 @@ pub(crate) async fn vouch(components: Arc<Components>, stop: CancellationToken) 
             .await
         {
             None => break,
-            Some(Ok(found)) => earlier.extend(found.into_iter().map(|peer| (peer, now))),
+            Some(Ok(found)) => older_builds.extend(found.into_iter().map(|peer| (peer, now))),
             Some(Err(error)) => {
                 tracing::error!(%error, "the node stops");
                 components
@@ -186,7 +187,7 @@ pub(crate) async fn vouch(components: Arc<Components>, stop: CancellationToken) 
             }
             stored = (known, now);
         }
-        let is_urgent = !silent(&components).is_empty();
+        let is_urgent = !unconfirmed_peers(&components).is_empty();
         let pause = platform::pause(if is_urgent { URGENT_PERIOD } else { PERIOD });
         if stop.run_until_cancelled(pause).await.is_none() {
             break;

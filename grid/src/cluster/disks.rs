@@ -32,7 +32,7 @@ const FORMAT: u16 = 1;
 
 /// The length of the WAL on one disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Extent {
+pub(super) struct WalLength {
     /// Identifies the disk.
     pub(super) incarnation: u64,
     /// The number of the last synced record.
@@ -43,7 +43,7 @@ pub(super) struct Extent {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct DiskReport {
     pub(super) node: NodeId,
-    pub(super) extent: Extent,
+    pub(super) extent: WalLength,
 }
 
 /// The peers that have vouched for this node's disk since it was started.
@@ -64,7 +64,7 @@ impl Vouchers {
     }
 
     /// Whether this node may exchange Raft messages with `peer`.
-    pub(crate) fn include(&self, peer: NodeId) -> bool {
+    pub(crate) fn has_vouched(&self, peer: NodeId) -> bool {
         self.is_new || self.peers.read().contains(&peer)
     }
 }
@@ -73,9 +73,9 @@ impl Vouchers {
 #[derive(Debug, Default)]
 pub(crate) struct Disks {
     path: PathBuf,
-    pub(super) known: Mutex<BTreeMap<NodeId, Extent>>,
+    pub(super) known: Mutex<BTreeMap<NodeId, WalLength>>,
     /// Peers that last reported an outdated disk, with the length that they reported.
-    outdated: Mutex<BTreeMap<NodeId, Extent>>,
+    outdated: Mutex<BTreeMap<NodeId, WalLength>>,
 }
 
 impl Disks {
@@ -105,12 +105,12 @@ impl Disks {
     pub(super) fn record(&self, report: &DiskReport) -> u64 {
         let DiskReport { node, extent } = *report;
         let mut known = self.known.lock();
-        let most = known.entry(node).or_insert(extent);
-        if most.incarnation != extent.incarnation {
-            *most = extent;
+        let highest = known.entry(node).or_insert(extent);
+        if highest.incarnation != extent.incarnation {
+            *highest = extent;
         }
-        let before = most.records;
-        most.records = before.max(extent.records);
+        let before = highest.records;
+        highest.records = before.max(extent.records);
         let mut outdated = self.outdated.lock();
         if extent.records >= before {
             outdated.remove(&node);
@@ -127,10 +127,10 @@ impl Disks {
 
     /// A message for operators if the node's disk is outdated.
     pub(crate) fn problem(&self, node: NodeId) -> Option<String> {
-        let has = self.outdated.lock().get(&node)?.records;
+        let reported = self.outdated.lock().get(&node)?.records;
         let known = self.known.lock().get(&node)?.records;
         Some(format!(
-            "its disk is older than the one it had: {has} log records of {known}; put the newer one back, or \
+            "its disk is older than the one it had: {reported} log records of {known}; put the newer one back, or \
              give it an empty directory"
         ))
     }
@@ -156,7 +156,7 @@ mod tests {
     fn report(incarnation: u64, records: u64) -> DiskReport {
         DiskReport {
             node: 1,
-            extent: Extent {
+            extent: WalLength {
                 incarnation,
                 records,
             },

@@ -9,7 +9,7 @@
 //! logout, [`deposits`](super::deposits), [`inquiries`](super::inquiries), key checks, load reports, monitoring data and reservations. Node-to-node
 //! services (consensus, membership, rebuilding, node status) are excluded. A new service is denied until it is added here.
 //!
-//! Invariants: the table is bounded; a gateway expires from it after [`PRESENCE`] without a report; the only cluster metadata
+//! Invariants: the table is bounded; a gateway expires from it after [`REPORT_LIFETIME`] without a report; the only cluster metadata
 //! that a gateway can change are the revocation list, which it can only make stricter, and the reservations of partitions.
 //!
 //! This module does not persist gateways, which are stateless, and does not inspect commands or queries.
@@ -47,8 +47,8 @@ pub(crate) const SERVICE_RESERVE: u8 = 56;
 /// Takes a process's [monitoring data](super::observers).
 pub(crate) const SERVICE_BROADCAST: u8 = 57;
 
-/// How long a gateway counts as present after its last report.
-const PRESENCE: Duration = Duration::from_millis(5_000);
+/// How long a gateway counts as live after its last report.
+const REPORT_LIFETIME: Duration = Duration::from_millis(5_000);
 /// Capacity of the table. While it is full, new gateways are not recorded.
 const GATEWAYS_MAX: usize = 256;
 /// Maximum length of a gateway's URL. A gateway with a longer one is not recorded.
@@ -120,10 +120,10 @@ impl Gateways {
     /// Records an entry received from a gateway or a node. An empty or invalid URL removes the gateway.
     pub(crate) fn note(&self, entry: GatewayEntry, now: Instant) {
         let is_text = entry.url.bytes().all(|byte| byte.is_ascii_graphic());
-        let is_fit = is_text && entry.url.len() <= URL_BYTES_MAX;
+        let is_valid = is_text && entry.url.len() <= URL_BYTES_MAX;
         let mut last_seen = self.last_seen.lock();
-        last_seen.retain(|_, (_, at)| is_present(*at, now));
-        if entry.url.is_empty() || !is_fit {
+        last_seen.retain(|_, (_, at)| is_live(*at, now));
+        if entry.url.is_empty() || !is_valid {
             last_seen.remove(&entry.id);
         } else if last_seen.len() < GATEWAYS_MAX || last_seen.contains_key(&entry.id) {
             last_seen.insert(entry.id, (entry, now));
@@ -131,20 +131,20 @@ impl Gateways {
     }
 
     /// The live gateways, sorted by URL.
-    pub(crate) fn present(&self) -> Vec<GatewayEntry> {
+    pub(crate) fn live(&self) -> Vec<GatewayEntry> {
         let now = monotonic_now();
         let last_seen = self.last_seen.lock();
-        let present = last_seen.values().filter(|(_, at)| is_present(*at, now));
-        let mut present: Vec<GatewayEntry> = present.map(|(entry, _)| entry.clone()).collect();
-        present.sort_by(|one, other| (&one.url, one.id).cmp(&(&other.url, other.id)));
+        let live = last_seen.values().filter(|(_, at)| is_live(*at, now));
+        let mut live: Vec<GatewayEntry> = live.map(|(entry, _)| entry.clone()).collect();
+        live.sort_by(|one, other| (&one.url, one.id).cmp(&(&other.url, other.id)));
         // A gateway that was killed and restarted at the same URL has two entries. List it once.
-        present.dedup_by(|one, other| one.url == other.url);
-        present
+        live.dedup_by(|one, other| one.url == other.url);
+        live
     }
 }
 
-fn is_present(at: Instant, now: Instant) -> bool {
-    now.saturating_duration_since(at) < PRESENCE
+fn is_live(at: Instant, now: Instant) -> bool {
+    now.saturating_duration_since(at) < REPORT_LIFETIME
 }
 
 #[cfg(test)]
@@ -160,15 +160,17 @@ mod tests {
     }
 
     fn urls(gateways: &Gateways) -> Vec<String> {
-        let present = gateways.present().into_iter();
-        present.map(|entry| entry.url).collect()
+        let live = gateways.live().into_iter();
+        live.map(|entry| entry.url).collect()
     }
 
     #[test]
     fn a_gateway_is_listed_while_it_sends_reports() {
         let gateways = Gateways::default();
         let now = monotonic_now();
-        let long_ago = now.checked_sub(2 * PRESENCE).expect("since the start");
+        let long_ago = now
+            .checked_sub(2 * REPORT_LIFETIME)
+            .expect("since the start");
         gateways.note(entry(1, "http://gone"), long_ago);
         assert!(
             urls(&gateways).is_empty(),
@@ -200,9 +202,9 @@ mod tests {
         for id in 1..GATEWAYS_MAX as u64 + 50 {
             gateways.note(entry(id, &format!("http://{id}")), now);
         }
-        let present = urls(&gateways);
-        assert_eq!(present.len(), GATEWAYS_MAX);
-        assert!(present.contains(&"http://first".to_owned()));
+        let live = urls(&gateways);
+        assert_eq!(live.len(), GATEWAYS_MAX);
+        assert!(live.contains(&"http://first".to_owned()));
     }
 
     #[test]

@@ -15,7 +15,7 @@ use super::map::{ClusterMap, GroupEntry, META};
 use super::messages::{GossipUpdate, SERVICE_GOSSIP, SERVICE_REVOCATIONS};
 use super::meta::{execute_meta, meta_leader};
 use super::space::MapCommand;
-use crate::clock::{self, Electorate, LogTimes, MachineTime};
+use crate::clock::{self, LogTimes, MachineTime, NodeCounts};
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, wall_now};
@@ -31,9 +31,9 @@ const ANSWER_WAIT: Duration = Duration::from_millis(1_000);
 const ANNOUNCE_WAIT: Duration = Duration::from_millis(3_000);
 
 /// Runs the gossip loop until stopped.
-pub(crate) async fn gather(components: Arc<Components>, stop: CancellationToken) {
-    let mut turn = 0;
-    check_clocks(&components);
+pub(crate) async fn run_gossip(components: Arc<Components>, stop: CancellationToken) {
+    let mut round = 0;
+    update_grid_time(&components);
     loop {
         let leaderless = components
             .leaderships
@@ -41,49 +41,49 @@ pub(crate) async fn gather(components: Arc<Components>, stop: CancellationToken)
             .any(|known| known.borrow().leader.is_none());
         let clock = &components.opener.clock;
         // A clock jump may need an operator's confirmation, so fast polling would not help.
-        let is_clockless = clock.now().is_none() && clock.jump().is_none();
-        let is_urgent = leaderless || is_clockless;
+        let lacks_time = clock.now().is_none() && clock.jump().is_none();
+        let is_urgent = leaderless || lacks_time;
         let period = if is_urgent { URGENT_PERIOD } else { PERIOD };
         if !platform::sleep_unless_stopped(period, &stop).await {
             return;
         }
         let work = async {
             notice_removal(&components);
-            poll_peer(&components, turn).await;
-            fetch_revocations(&components, turn).await;
-            check_clocks(&components);
+            poll_peer(&components, round).await;
+            fetch_revocations(&components, round).await;
+            update_grid_time(&components);
             announce(&components).await;
         };
         if stop.run_until_cancelled(work).await.is_none() {
             return;
         }
-        turn += 1;
+        round += 1;
     }
 }
 
 fn notice_removal(components: &Components) {
-    let refused = components.nodes().into_iter().any(|node| {
+    let is_removed = components.nodes().into_iter().any(|node| {
         let rejection = components.transport.rejection(node);
         rejection.is_some_and(|rejection| rejection.reason == RejectionReason::Removed)
     });
-    if refused {
+    if is_removed {
         components.note_removed();
     }
 }
 
-async fn poll_peer(components: &Components, turn: usize) {
+async fn poll_peer(components: &Components, round: usize) {
     let peers = components.reachable();
-    let Some(peer) = peers.get(turn % peers.len().max(1)) else {
+    let Some(peer) = peers.get(round % peers.len().max(1)) else {
         return;
     };
     let sent_at = monotonic_now();
     let Some(update) = fetch_update(components, *peer).await else {
         return;
     };
-    let answered = monotonic_now();
+    let answered_at = monotonic_now();
     let about = clock::about(components, *peer).await;
     let clock = &components.opener.clock;
-    clock.note(*peer, update.clock, (sent_at, answered), about);
+    clock.note(*peer, update.clock, (sent_at, answered_at), about);
     if let Some(map) = update.map {
         components.learn_map(map);
     }
@@ -93,7 +93,7 @@ async fn poll_peer(components: &Components, turn: usize) {
 }
 
 /// Updates the grid time from the known clock readings. This needs the map, which defines the nodes whose clocks count.
-fn check_clocks(components: &Components) {
+fn update_grid_time(components: &Components) {
     let Some(map) = components.present_map() else {
         return;
     };
@@ -106,20 +106,20 @@ fn check_clocks(components: &Components) {
         .groups
         .values()
         .filter(|group| group.holders().any(|node| node == own));
-    let sharers: BTreeSet<NodeId> = shared.flat_map(GroupEntry::holders).collect();
-    let electorate = Electorate {
+    let group_peers: BTreeSet<NodeId> = shared.flat_map(GroupEntry::holders).collect();
+    let node_counts = NodeCounts {
         members: map.members().count(),
-        sharers: sharers.len(),
+        group_peers: group_peers.len(),
     };
-    let entries = || time_of_log(components);
+    let entries = || log_times(components);
     components
         .opener
         .clock
-        .agree(MachineTime::present(), electorate, is_peer, entries);
+        .agree(MachineTime::now(), node_counts, is_peer, entries);
 }
 
 /// The newest entry timestamp and the earliest deadline across this node's replicas.
-fn time_of_log(components: &Components) -> LogTimes {
+fn log_times(components: &Components) -> LogTimes {
     let held = components.held.all();
     let times = held.iter().map(|(_, member)| {
         let read = |state: &dyn Partition| (state.clock(), state.next_deadline());
@@ -144,9 +144,9 @@ async fn announce(components: &Arc<Components>) {
     let Some(map) = components.present_map() else {
         return;
     };
-    let is_in = map.admits(components.node, components.info.incarnation);
+    let is_member = map.admits(components.node, components.info.incarnation);
     // The entry cannot be updated until the meta group has a leader.
-    if !is_in || components.info.is_known_to(&map) || components.leader(META).is_none() {
+    if !is_member || components.info.is_known_to(&map) || components.leader(META).is_none() {
         return;
     }
     let command = MapCommand::Join(components.info.clone());
@@ -178,11 +178,11 @@ pub(super) fn update_since(components: &Components, epoch: u64) -> GossipUpdate 
 }
 
 /// Fetches new revocations from the meta leader, unless this node has its own replica of the meta group.
-async fn fetch_revocations(components: &Components, turn: usize) {
+async fn fetch_revocations(components: &Components, round: usize) {
     if components.held.is_serving(META) {
         return;
     }
-    let Some(node) = meta_leader(components, turn).filter(|node| *node != components.node) else {
+    let Some(node) = meta_leader(components, round).filter(|node| *node != components.node) else {
         return;
     };
     let known = components.revocations.borrow().serial();

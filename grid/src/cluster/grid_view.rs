@@ -85,23 +85,23 @@ impl GridView {
         self.map.borrow().clone()
     }
 
-    pub(crate) fn present_policy(&self) -> Arc<Policy> {
+    pub(crate) fn current_policy(&self) -> Arc<Policy> {
         self.policy.borrow().clone()
     }
 
     /// Replaces the cached policy if `policy` has a higher serial.
     pub(crate) fn learn_policy(&self, policy: Policy) {
-        self.policy.send_if_modified(|known| {
-            let is_newer = known.serial < policy.serial;
+        self.policy.send_if_modified(|cached| {
+            let is_newer = cached.serial < policy.serial;
             if is_newer {
-                *known = Arc::new(policy);
+                *cached = Arc::new(policy);
             }
             is_newer
         });
     }
 
     /// Whether all nodes have the services of [`ELASTIC_LEVEL`].
-    pub(crate) fn is_elastic(&self) -> bool {
+    pub(crate) fn has_elastic_services(&self) -> bool {
         let map = self.map.borrow();
         map.as_ref()
             .is_some_and(|map| map.rules >= self.elastic_level)
@@ -109,7 +109,7 @@ impl GridView {
 
     /// How suitable a node is to lead a group, according to the cached policy.
     pub(crate) fn rank(&self, partition: PartitionId, node: NodeId) -> Rank {
-        let rank = |map: Arc<ClusterMap>| self.present_policy().rank(&map, partition, node);
+        let rank = |map: Arc<ClusterMap>| self.current_policy().rank(&map, partition, node);
         self.present_map().map_or(Rank::Preferred, rank)
     }
 
@@ -144,15 +144,15 @@ impl GridView {
 
     /// Caches the leader of a group in which this process is not a voter. A term of 0 means unknown.
     pub(crate) fn record_leader(&self, partition: PartitionId, leader: Option<NodeId>, term: u64) {
-        if let Some(known) = self.leaderships.get(&partition) {
-            known.send_if_modified(|known| {
-                let is_older = leader.is_some() && term != 0 && term < known.term;
-                if is_older || known.leader == leader {
+        if let Some(cached) = self.leaderships.get(&partition) {
+            cached.send_if_modified(|cached| {
+                let is_older = leader.is_some() && term != 0 && term < cached.term;
+                if is_older || cached.leader == leader {
                     return false;
                 }
-                *known = Leadership {
+                *cached = Leadership {
                     leader,
-                    term: known.term.max(term),
+                    term: cached.term.max(term),
                     is_local: false,
                 };
                 true
@@ -162,10 +162,12 @@ impl GridView {
 
     /// Replaces the cached map if `map` has a higher epoch.
     pub(crate) fn learn_map(&self, map: ClusterMap) {
-        self.map.send_if_modified(|known| {
-            let is_newer = known.as_ref().is_none_or(|known| known.epoch < map.epoch);
+        self.map.send_if_modified(|cached| {
+            let is_newer = cached
+                .as_ref()
+                .is_none_or(|cached| cached.epoch < map.epoch);
             if is_newer {
-                *known = Some(Arc::new(map));
+                *cached = Some(Arc::new(map));
             }
             is_newer
         });
@@ -174,13 +176,10 @@ impl GridView {
     /// Merges revocations from the local replica or from another node.
     pub(crate) fn learn_revocations(&self, update: RevocationUpdate) {
         self.revocations
-            .send_if_modified(|known| Arc::make_mut(known).learn(update));
+            .send_if_modified(|cached| Arc::make_mut(cached).learn(update));
     }
 
     /// Sends a request on the control lane, with `wait` as its timeout.
-    ///
-    /// # Errors
-    /// See [`TransportError`].
     pub(crate) async fn request(
         &self,
         peer: NodeId,

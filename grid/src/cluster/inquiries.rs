@@ -16,7 +16,6 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::transport::Replier;
 
-/// Capacity of a node's inquiry queue.
 const INQUIRIES_MAX: usize = 256;
 const INQUIRY_BYTES_MAX: usize = 512 << 10;
 
@@ -30,22 +29,22 @@ pub struct Inquiry {
 
 #[derive(Debug)]
 enum Requester {
-    Here(oneshot::Sender<Bytes>),
-    There(Replier),
+    Local(oneshot::Sender<Bytes>),
+    Remote(Replier),
 }
 
 impl Inquiry {
     /// Whether the requester has stopped waiting. Always false for a requester in another process.
     #[must_use]
     pub fn is_given_up(&self) -> bool {
-        matches!(&self.requester, Requester::Here(requester) if requester.is_closed())
+        matches!(&self.requester, Requester::Local(requester) if requester.is_closed())
     }
 
     /// Sends the answer. It is discarded if the requester has stopped waiting.
     pub fn answer(self, answer: Bytes) {
         match self.requester {
-            Requester::Here(requester) => drop(requester.send(answer)),
-            Requester::There(requester) => requester.send(answer),
+            Requester::Local(requester) => drop(requester.send(answer)),
+            Requester::Remote(requester) => requester.send(answer),
         }
     }
 }
@@ -57,29 +56,29 @@ pub(crate) struct Inquiries(RwLock<Option<mpsc::Sender<Inquiry>>>);
 impl Inquiries {
     /// Queues an inquiry from another process.
     pub(super) fn enqueue_remote(&self, payload: &Bytes, reply: Replier) {
-        self.queue(payload, Requester::There(reply));
+        self.queue(payload, Requester::Remote(reply));
     }
 
     /// Queues an inquiry of this process, and returns the receiver of its answer.
     pub(crate) fn submit(&self, payload: &Bytes) -> oneshot::Receiver<Bytes> {
         let (requester, answer) = oneshot::channel();
-        self.queue(payload, Requester::Here(requester));
+        self.queue(payload, Requester::Local(requester));
         answer
     }
 
     fn queue(&self, payload: &Bytes, requester: Requester) {
         if payload.len() <= INQUIRY_BYTES_MAX
-            && let Some(taker) = &*self.0.read()
+            && let Some(sender) = &*self.0.read()
         {
             let payload = payload.clone();
             // If the queue is full, dropping the inquiry rejects the request.
-            let _ = taker.try_send(Inquiry { payload, requester });
+            let _ = sender.try_send(Inquiry { payload, requester });
         }
     }
 
     pub(crate) fn register_consumer(&self) -> mpsc::Receiver<Inquiry> {
-        let (taker, inquiries) = mpsc::channel(INQUIRIES_MAX);
-        *self.0.write() = Some(taker);
+        let (sender, inquiries) = mpsc::channel(INQUIRIES_MAX);
+        *self.0.write() = Some(sender);
         inquiries
     }
 }

@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::gossip::fetch_update;
 use super::map::{ClusterMap, GroupEntry, META, NodeState};
-use super::meta::{learn_policy, present};
+use super::meta::{learn_policy, read_map};
 use super::newcomer;
 use super::space::MapSpace;
 use crate::error::StartError;
@@ -38,14 +38,14 @@ const OPENING_RETRY: Duration = Duration::from_millis(100);
 const ROOM_RETRY: Duration = Duration::from_secs(1);
 
 /// Applies each new map until stopped.
-pub(crate) async fn keep(components: Arc<Components>, stop: CancellationToken) {
+pub(crate) async fn apply_maps(components: Arc<Components>, stop: CancellationToken) {
     let mut maps = components.map.subscribe();
     let mut epoch = components.local_state.adopted_epoch.load(Ordering::Relaxed);
     loop {
         let next = stop.run_until_cancelled(next_map(&mut maps, epoch)).await;
-        let Some(Some(present)) = next else { return };
-        match adopt(&components, &present).await {
-            Ok(true) => epoch = present.epoch,
+        let Some(Some(current)) = next else { return };
+        match adopt(&components, &current).await {
+            Ok(true) => epoch = current.epoch,
             Ok(false) => {
                 let pause = crate::platform::pause(OPENING_RETRY);
                 if stop.run_until_cancelled(pause).await.is_none() {
@@ -101,7 +101,7 @@ pub(crate) async fn adopt(
     // Until the upgrade is finished, gateways of the older build may still connect.
     let is_upgraded = map.rules >= components.kind.feature_level();
     components.transport.demand_gateway_secret(is_upgraded);
-    let peers = peer_specs(map, node, &components.local_state.given_addresses);
+    let peers = peer_specs(map, node, &components.local_state.configured_addresses);
     components.transport.set_peers(peers);
     if !map.admits(node, incarnation) {
         let Some(entry) = map.nodes.get(&node) else {
@@ -117,7 +117,7 @@ pub(crate) async fn adopt(
     let are_open = open_missing(components, map).await?;
     close_surplus(components, map).await;
     if map.is_leaving(node) {
-        components.local_state.leaving.want();
+        components.local_state.leaving.request();
     }
     if are_open {
         let adopted = &components.local_state.adopted_epoch;
@@ -148,14 +148,14 @@ async fn store(components: &Components, map: &Arc<ClusterMap>) -> std::io::Resul
 pub(crate) fn peer_specs(
     map: &ClusterMap,
     own: NodeId,
-    given_addresses: &BTreeMap<NodeId, String>,
+    configured_addresses: &BTreeMap<NodeId, String>,
 ) -> PeerTable {
     let peers: BTreeMap<NodeId, PeerSpec> = map
         .members()
         .filter(|(node, _)| *node != own)
         .map(|(node, entry)| {
             let mut addresses = vec![entry.peer_address.clone()];
-            let given = given_addresses.get(&node);
+            let given = configured_addresses.get(&node);
             addresses.extend(given.filter(|given| **given != entry.peer_address).cloned());
             let incarnation = Some(entry.incarnation);
             let spec = PeerSpec {
@@ -200,29 +200,30 @@ async fn open_missing(components: &Arc<Components>, map: &ClusterMap) -> Result<
             are_open = false;
             continue;
         }
-        let is_first = group.epoch == 1;
+        let is_founding = group.epoch == 1;
         if partition == META {
-            let opening = components
-                .opener
-                .open(MapSpace::kind(), partition, leadership, is_first);
+            let opening =
+                components
+                    .opener
+                    .open(MapSpace::kind(), partition, leadership, is_founding);
             let meta = Arc::new(opening.await?);
             components.held.set(META, Some(Arc::clone(&meta)));
             follow_meta(components, Arc::clone(&meta));
             if let Some(voters) = founders(node, group) {
-                begin(components, &meta, voters);
+                initialize_group(components, &meta, voters);
             }
         } else {
-            missing.push((partition, leadership, is_first));
+            missing.push((partition, leadership, is_founding));
         }
     }
     let opening = missing
         .into_iter()
-        .map(|(partition, leadership, is_first)| {
+        .map(|(partition, leadership, is_founding)| {
             let components = Arc::clone(components);
             async move {
                 let opened = tokio::spawn(async move {
                     let Components { opener, kind, .. } = &*components;
-                    opener.open(*kind, partition, leadership, is_first).await
+                    opener.open(*kind, partition, leadership, is_founding).await
                 });
                 let opened = opened.await;
                 let opened = opened.map_err(|error| StartError::Damaged(error.to_string()))?;
@@ -238,7 +239,7 @@ async fn open_missing(components: &Arc<Components>, map: &ClusterMap) -> Result<
             .get(&partition)
             .and_then(|group| founders(node, group))
         {
-            begin(components, &member, voters);
+            initialize_group(components, &member, voters);
         }
         // A concurrent drain withdraws only the replicas that it finds from elections. The drain sets its flag before listing
         // the replicas, and this code checks the flag after adding one. So at least one side sees the other.
@@ -252,18 +253,18 @@ async fn open_missing(components: &Arc<Components>, map: &ClusterMap) -> Result<
 /// The group's initial voters, if this node is the one that initializes the group. That happens only in the founding placement,
 /// with the founding disks. Every later replica joins as a learner.
 fn founders(node: NodeId, group: &GroupEntry) -> Option<BTreeSet<NodeId>> {
-    let is_first = group.epoch == 1 && group.replicas.first() == Some(&node);
-    is_first.then(|| group.replicas.iter().copied().collect())
+    let is_founding = group.epoch == 1 && group.replicas.first() == Some(&node);
+    is_founding.then(|| group.replicas.iter().copied().collect())
 }
 
 /// Initializes a group once its initial voters have opened their replicas. Starting earlier would waste an election timeout.
-fn begin(components: &Arc<Components>, member: &Member, voters: BTreeSet<NodeId>) {
+fn initialize_group(components: &Arc<Components>, member: &Member, voters: BTreeSet<NodeId>) {
     let (components, group) = (Arc::clone(components), member.group.clone());
     // A node that restarts with an old map may close this replica again at once. That is no failure.
     let stop = member.stop.clone();
     let tasks = components.opener.tasks.clone();
     tasks.spawn(async move {
-        let beginning = async {
+        let initializing = async {
             let founders_deadline = monotonic_now() + FOUNDERS_WAIT;
             while !group.is_initialized().await
                 && !has_adopted(&components, &voters).await
@@ -273,7 +274,7 @@ fn begin(components: &Arc<Components>, member: &Member, voters: BTreeSet<NodeId>
             }
             group.initialize(voters).await
         };
-        if let Some(Err(error)) = stop.run_until_cancelled(beginning).await
+        if let Some(Err(error)) = stop.run_until_cancelled(initializing).await
             && !stop.is_cancelled()
         {
             tracing::error!(%error, "a group could not be founded");
@@ -302,21 +303,21 @@ async fn has_adopted(components: &Components, nodes: &BTreeSet<NodeId>) -> bool 
 
 /// Publishes the map, the policy and the revocations whenever the local meta replica applies entries.
 fn follow_meta(components: &Arc<Components>, meta: Arc<Member>) {
-    let followed = Arc::clone(components);
+    let node = Arc::clone(components);
     let stop = meta.stop.clone();
     components.opener.tasks.spawn(async move {
         let mut applied = meta.replica.applied();
         let following = async {
             loop {
-                if let Some(map) = present(&meta) {
-                    followed.learn_map(map);
+                if let Some(map) = read_map(&meta) {
+                    node.learn_map(map);
                 }
-                learn_policy(&followed, &meta);
+                learn_policy(&node, &meta);
                 meta.replica.read_as(|state: &PartitionState<MapSpace>| {
-                    let present = state.space().revocations();
-                    let known = followed.revocations.borrow().serial();
-                    if present.serial() > known {
-                        followed.learn_revocations(present.since(known));
+                    let current = state.space().revocations();
+                    let known = node.revocations.borrow().serial();
+                    if current.serial() > known {
+                        node.learn_revocations(current.since(known));
                     }
                 });
                 if applied.changed().await.is_err() {
@@ -334,21 +335,21 @@ async fn close_surplus(components: &Arc<Components>, map: &ClusterMap) {
     for (partition, member) in components.held.all() {
         if !is_held(partition) {
             components.held.set(partition, None);
-            report(partition, components.opener.close(partition, &member).await);
+            log_removal(partition, components.opener.close(partition, &member).await);
         }
     }
     for partition in components.opener.unopened() {
         if !is_held(partition) {
             match components.opener.close_unopened(partition).await {
                 Ok(false) => {}
-                Ok(true) => report(partition, Ok(())),
-                Err(error) => report(partition, Err(error)),
+                Ok(true) => log_removal(partition, Ok(())),
+                Err(error) => log_removal(partition, Err(error)),
             }
         }
     }
 }
 
-fn report(partition: PartitionId, closed: std::io::Result<()>) {
+fn log_removal(partition: PartitionId, closed: std::io::Result<()>) {
     match closed {
         Ok(()) => tracing::info!(%partition, "a replica has left this node"),
         // The removal is retried at the next start.
@@ -370,17 +371,17 @@ mod tests {
             map.epoch = epoch;
             Some(Arc::new(map))
         };
-        let learnt = watch::Sender::new(map(5));
-        let mut maps = learnt.subscribe();
+        let sender = watch::Sender::new(map(5));
+        let mut maps = sender.subscribe();
         let mut next = |epoch| {
             let next = next_map(&mut maps, epoch).now_or_never();
             next.map(|map| map.map(|map| map.epoch))
         };
         assert_eq!(next(4), Some(Some(5)));
         assert_eq!(next(5), None, "it waits");
-        learnt.send_replace(map(7));
+        sender.send_replace(map(7));
         assert_eq!(next(5), Some(Some(7)));
-        drop(learnt);
+        drop(sender);
         assert_eq!(next(7), Some(None), "the node has ended");
     }
 }

@@ -50,20 +50,20 @@ impl Keys {
     }
 
     /// Compares or stores a key ID, depending on `order`.
-    pub(super) fn note(
+    pub(super) fn apply(
         &mut self,
         name: String,
         id: KeyId,
         order: KeyOrder,
     ) -> Result<(), Rejection> {
-        let known = self.0.get(&name);
-        if order != KeyOrder::Replace && known.is_some_and(|known| *known != id) {
+        let stored = self.0.get(&name);
+        if order != KeyOrder::Replace && stored.is_some_and(|stored| *stored != id) {
             return Err(Rejection::OtherKey { name });
         }
-        if order == KeyOrder::Compare || known == Some(&id) {
+        if order == KeyOrder::Compare || stored == Some(&id) {
             return Ok(());
         }
-        if name.len() > NAME_BYTES_MAX || (self.0.len() >= KEYS_MAX && known.is_none()) {
+        if name.len() > NAME_BYTES_MAX || (self.0.len() >= KEYS_MAX && stored.is_none()) {
             return Err(Rejection::Invalid {
                 what: "the key's name".to_owned(),
             });
@@ -91,26 +91,29 @@ mod tests {
     #[test]
     fn the_first_key_counts_until_it_is_replaced() {
         let mut keys = Keys::default();
-        let mut note = |id: u8, order| keys.note("tickets".to_owned(), [id; 16], order).is_ok();
-        assert!(note(1, KeyOrder::Compare), "there is none yet");
-        assert!(note(2, KeyOrder::Introduce));
-        assert!(!note(1, KeyOrder::Introduce));
-        assert!(!note(1, KeyOrder::Compare));
-        assert!(note(2, KeyOrder::Introduce));
-        assert!(note(1, KeyOrder::Replace));
-        assert!(!note(2, KeyOrder::Compare));
+        let mut apply = |id: u8, order| keys.apply("tickets".to_owned(), [id; 16], order).is_ok();
+        assert!(apply(1, KeyOrder::Compare), "there is none yet");
+        assert!(apply(2, KeyOrder::Introduce));
+        assert!(!apply(1, KeyOrder::Introduce));
+        assert!(!apply(1, KeyOrder::Compare));
+        assert!(apply(2, KeyOrder::Introduce));
+        assert!(apply(1, KeyOrder::Replace));
+        assert!(!apply(2, KeyOrder::Compare));
     }
 
     #[test]
     fn keys_are_bounded() {
         let mut keys = Keys::default();
-        let mut note = |name: String| keys.note(name, [1; 16], KeyOrder::Introduce);
-        assert!(note("x".repeat(NAME_BYTES_MAX + 1)).is_err());
+        let mut apply = |name: String| keys.apply(name, [1; 16], KeyOrder::Introduce);
+        assert!(apply("x".repeat(NAME_BYTES_MAX + 1)).is_err());
         for number in 0..KEYS_MAX {
-            note(number.to_string()).expect("room");
+            apply(number.to_string()).expect("room");
         }
-        assert!(note("one more".to_owned()).is_err());
-        assert!(note("0".to_owned()).is_ok(), "it is there");
+        assert!(apply("one more".to_owned()).is_err());
+        assert!(
+            apply("0".to_owned()).is_ok(),
+            "an existing key needs no room"
+        );
     }
 
     #[test]

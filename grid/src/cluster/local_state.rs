@@ -19,7 +19,7 @@ use crate::platform::{self, monotonic_now};
 #[derive(Default)]
 pub(crate) struct LocalState {
     /// Addresses given on the command line, tried beside those of the map.
-    pub(super) given_addresses: BTreeMap<NodeId, String>,
+    pub(super) configured_addresses: BTreeMap<NodeId, String>,
     /// The epoch of the last map that this node has fully applied.
     pub(super) adopted_epoch: AtomicU64,
     /// The WAL lengths that the peers have reported.
@@ -38,9 +38,9 @@ pub(crate) struct LocalState {
 
 impl LocalState {
     /// Loads the stored disk reports from the node's directory.
-    pub(crate) fn new(directory: &Path, given_addresses: BTreeMap<NodeId, String>) -> Self {
+    pub(crate) fn new(directory: &Path, configured_addresses: BTreeMap<NodeId, String>) -> Self {
         Self {
-            given_addresses,
+            configured_addresses,
             disks: Disks::open(directory.join("disks")),
             ..Self::default()
         }
@@ -64,22 +64,22 @@ impl LocalState {
 #[derive(Debug, Default)]
 pub(crate) struct Departure {
     /// The node is marked for removal and holds no more replicas.
-    wanted: watch::Sender<bool>,
+    requested: watch::Sender<bool>,
     /// Whether a gateway on this node still serves clients.
     has_clients: watch::Sender<bool>,
 }
 
 impl Departure {
-    pub(super) fn want(&self) {
-        self.wanted
-            .send_if_modified(|wanted| !std::mem::replace(wanted, true));
+    pub(super) fn request(&self) {
+        self.requested
+            .send_if_modified(|requested| !std::mem::replace(requested, true));
     }
 
     /// Waits until the node is drained and marked for removal.
-    pub(crate) async fn wanted(&self) {
-        let mut wanted = self.wanted.subscribe();
+    pub(crate) async fn wait_until_requested(&self) {
+        let mut requested = self.requested.subscribe();
         // This cannot fail, because `self` owns the sender.
-        let _ = wanted.wait_for(|wanted| *wanted).await;
+        let _ = requested.wait_for(|requested| *requested).await;
     }
 
     pub(crate) fn set_clients(&self, has_clients: bool) {
@@ -100,7 +100,7 @@ pub(crate) struct ReconcilerStatus {
     /// The group that is being moved, and when this node first saw the move.
     pub(super) moving: Option<(PartitionId, Instant)>,
     /// The unreachable target of the move, and when it was first seen unreachable.
-    pub(super) silent: Option<(NodeId, Instant)>,
+    pub(super) unreachable_target: Option<(NodeId, Instant)>,
     /// The drained node that awaits removal, and when it was first seen empty.
     pub(super) leaving: Option<(NodeId, Instant)>,
 }

@@ -235,9 +235,6 @@ impl ClusterMap {
     }
 
     /// Rejects a build that does not support the grid's feature level.
-    ///
-    /// # Errors
-    /// [`StartError::OlderBuild`].
     pub(crate) fn check_build(&self, build: &dyn SpaceKind) -> Result<(), StartError> {
         let (followed, known) = (self.rules, build.feature_level());
         match followed > known {

@@ -34,7 +34,7 @@ pub(super) enum MetaReply {
 }
 
 /// Executes a command locally, if this node leads the meta group.
-pub(super) async fn execute_here(
+pub(super) async fn execute_locally(
     components: &Components,
     command: &MapCommand,
     deadline: Instant,
@@ -78,21 +78,18 @@ pub(super) async fn execute_here(
 }
 
 /// Executes a command on the meta leader, retrying until the deadline. Map commands are idempotent.
-///
-/// # Errors
-/// [`GridError::Unavailable`], [`GridError::OutcomeUnknown`].
 pub(super) async fn execute_meta(
     components: &Arc<Components>,
     command: &MapCommand,
     deadline: Instant,
 ) -> Result<MapReply, GridError> {
-    let mut unknown = false;
+    let mut may_be_committed = false;
     let mut attempt = 0;
     loop {
         let timeout = remaining(deadline).min(ATTEMPT_TIMEOUT);
         let node = meta_leader(components, attempt);
         let reply = if node == Some(components.node) {
-            Some(execute_here(components, command, monotonic_now() + timeout).await)
+            Some(execute_locally(components, command, monotonic_now() + timeout).await)
         } else if let Some(node) = node {
             let remaining_ms = whole_ms(timeout);
             let payload =
@@ -100,7 +97,7 @@ pub(super) async fn execute_meta(
             let response = components
                 .request(node, SERVICE_META, payload, timeout)
                 .await;
-            unknown |= response
+            may_be_committed |= response
                 .as_ref()
                 .is_err_and(TransportError::may_have_been_sent);
             response.ok().and_then(|bytes| codec::decode(&bytes).ok())
@@ -110,11 +107,11 @@ pub(super) async fn execute_meta(
         match reply {
             Some(MetaReply::Decided(reply)) => return Ok(reply),
             Some(MetaReply::NotLeader(leader)) => components.note_leader(META, leader, 0),
-            Some(MetaReply::Unknown) => unknown = true,
+            Some(MetaReply::Unknown) => may_be_committed = true,
             None => components.note_leader(META, None, 0),
         }
         if remaining(deadline).is_zero() {
-            return Err(if unknown {
+            return Err(if may_be_committed {
                 GridError::OutcomeUnknown
             } else {
                 GridError::Unavailable
@@ -139,17 +136,17 @@ pub(super) fn meta_leader(components: &Components, attempt: usize) -> Option<Nod
 }
 
 /// Reads the map from a local meta replica; `None` before the grid is founded.
-pub(super) fn present(meta: &Member) -> Option<ClusterMap> {
+pub(super) fn read_map(meta: &Member) -> Option<ClusterMap> {
     let read = |state: &PartitionState<MapSpace>| state.space().map().cloned();
     meta.replica.read_as(read).flatten()
 }
 
 /// Updates the node's copy of the placement policy from a local meta replica.
 pub(super) fn learn_policy(components: &Components, meta: &Member) {
-    let known = components.present_policy().serial;
+    let cached_serial = components.current_policy().serial;
     let newer = |state: &PartitionState<MapSpace>| {
         let stored = state.space().policy();
-        (stored.serial > known).then(|| serde_json::from_str(&stored.json))
+        (stored.serial > cached_serial).then(|| serde_json::from_str(&stored.json))
     };
     match meta.replica.read_as(newer).flatten() {
         Some(Ok(policy)) => components.learn_policy(policy),

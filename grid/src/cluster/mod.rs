@@ -69,10 +69,10 @@ pub use zones::ZoneRisk;
 
 pub(crate) use bootstrap::Bootstrap;
 pub(crate) use departure::leave;
-pub(crate) use disk_check::{check as check_disk, vouch};
+pub(crate) use disk_check::{check as check_disk, exchange_disk_reports};
 pub(crate) use gateways::{Briefing, Report, SERVICE_REPORT, may_follow, may_request};
-pub(crate) use gossip::gather;
-pub(crate) use keeper::{adopt, keep, peer_specs};
+pub(crate) use gossip::run_gossip;
+pub(crate) use keeper::{adopt, apply_maps, peer_specs};
 pub(crate) use local_state::LocalState;
 pub(crate) use map::NodeInfo;
 pub(crate) use plan::first_holders;

@@ -26,9 +26,6 @@ const LEADER_WAIT: Duration = Duration::from_secs(2);
 
 /// Stores the voting floor if the replica needs one. Returns whether the replica may be opened: false until the group's leader
 /// has provided the floor.
-///
-/// # Errors
-/// When the log cannot be read or written.
 pub(super) async fn prepare(
     components: &Arc<Components>,
     partition: PartitionId,
@@ -57,13 +54,16 @@ pub(super) async fn prepare(
         let (transport, own) = (&components.transport, components.node);
         let end = fetch_end_of_log(transport, own, leader, partition.0, LEADER_WAIT).await?;
         let after = view().await?;
-        (after.leader == leader && after.is_kept(end.index)).then_some(end)
+        (after.leader == leader && after.is_on_quorum(end.index)).then_some(end)
     };
     let response = tokio::time::timeout(LEADER_WAIT, pending).await;
     let Some(end) = response.ok().flatten() else {
         tracing::debug!(%partition, "a new replica waits for its group to have a leader");
         return Ok(false);
     };
-    opener.begin_below(partition, end).await.map_err(failed)?;
+    opener
+        .set_voting_floor(partition, end)
+        .await
+        .map_err(failed)?;
     Ok(true)
 }

@@ -20,8 +20,8 @@ use crate::node::components::Components;
 use crate::platform::{monotonic_now, remaining, whole_ms};
 
 /// Timeout of a request through one node, and the pause before trying the next node.
-const THROUGH_WAIT: Duration = Duration::from_millis(3_000);
-const THROUGH_PAUSE: Duration = Duration::from_millis(50);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(3_000);
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 impl Router {
     /// Watches the local copy of the revocation list. A node with a meta replica sees a revocation when it is applied. Other
@@ -45,16 +45,16 @@ impl Router {
     ) -> Result<(), GridError> {
         match self.node() {
             Some(components) => {
-                let command = revocation(components, order, now_s);
+                let command = revoke_command(components, order, now_s);
                 let decided = execute_meta(components, &command, deadline).await?;
                 // The state machine never rejects a revocation.
                 decided.map_err(|_| GridError::Unavailable)?;
             }
-            None => revoke_through(&self.grid_view, order, deadline).await?,
+            None => revoke_via_nodes(&self.grid_view, order, deadline).await?,
         }
-        self.grid_view.revocations.send_modify(|known| {
-            let serial = known.serial();
-            Arc::make_mut(known).insert(order, serial, REVOCATIONS_MAX);
+        self.grid_view.revocations.send_modify(|cached| {
+            let serial = cached.serial();
+            Arc::make_mut(cached).insert(order, serial, REVOCATIONS_MAX);
         });
         Ok(())
     }
@@ -72,13 +72,13 @@ impl Router {
         deadline: Instant,
     ) -> Result<KeyVerdict, GridError> {
         if let Some(components) = self.node() {
-            return judge(components, (name, id, order), deadline).await;
+            return check_key(components, (name, id, order), deadline).await;
         }
         let mut attempt = 0;
         while !remaining(deadline).is_zero() {
             let nodes = self.grid_view.reachable();
             if let Some(node) = nodes.get(attempt % nodes.len().max(1)) {
-                let wait = remaining(deadline).min(THROUGH_WAIT);
+                let wait = remaining(deadline).min(ATTEMPT_TIMEOUT);
                 let request = KeyRequest {
                     name: name.to_owned(),
                     id,
@@ -90,7 +90,7 @@ impl Router {
                 }
             }
             attempt += 1;
-            tokio::time::sleep(THROUGH_PAUSE.min(remaining(deadline))).await;
+            tokio::time::sleep(RETRY_PAUSE.min(remaining(deadline))).await;
         }
         Err(GridError::Unavailable)
     }
@@ -113,9 +113,9 @@ impl Router {
 
 /// Builds a revocation command that every meta replica can decode. Once the grid has reached this build's feature level, all
 /// members run this build or a newer one.
-pub(super) fn revocation(components: &Components, order: Revocation, now_s: u64) -> MapCommand {
-    let followed = components.opener.feature_level.load(Ordering::Relaxed);
-    match followed >= components.kind.feature_level() {
+pub(super) fn revoke_command(components: &Components, order: Revocation, now_s: u64) -> MapCommand {
+    let grid_level = components.opener.feature_level.load(Ordering::Relaxed);
+    match grid_level >= components.kind.feature_level() {
         true => MapCommand::RevokeAmong {
             order,
             now_s,
@@ -126,7 +126,7 @@ pub(super) fn revocation(components: &Components, order: Revocation, now_s: u64)
 }
 
 /// Sends a revocation to each reachable node in turn, until one confirms it.
-async fn revoke_through(
+async fn revoke_via_nodes(
     grid_view: &GridView,
     order: Revocation,
     deadline: Instant,
@@ -135,7 +135,7 @@ async fn revoke_through(
     loop {
         let nodes = grid_view.reachable();
         if let Some(node) = nodes.get(attempt % nodes.len().max(1)) {
-            let wait = remaining(deadline).min(THROUGH_WAIT);
+            let wait = remaining(deadline).min(ATTEMPT_TIMEOUT);
             let request = RevokeRequest {
                 order,
                 remaining_ms: whole_ms(wait),
@@ -149,15 +149,12 @@ async fn revoke_through(
             return Err(GridError::OutcomeUnknown);
         }
         attempt += 1;
-        tokio::time::sleep(THROUGH_PAUSE.min(remaining(deadline))).await;
+        tokio::time::sleep(RETRY_PAUSE.min(remaining(deadline))).await;
     }
 }
 
 /// Checks a key ID through the meta leader.
-///
-/// # Errors
-/// [`GridError::Unavailable`], [`GridError::OutcomeUnknown`].
-async fn judge(
+async fn check_key(
     components: &Arc<Components>,
     (name, id, order): (&str, KeyId, KeyOrder),
     deadline: Instant,
@@ -183,7 +180,9 @@ pub(super) async fn answer_key(
     components: &Arc<Components>,
     request: KeyRequest,
 ) -> Option<KeyVerdict> {
-    let wait = Duration::from_millis(request.remaining_ms).min(THROUGH_WAIT);
+    let wait = Duration::from_millis(request.remaining_ms).min(ATTEMPT_TIMEOUT);
     let order = (request.name.as_str(), request.id, KeyOrder::Compare);
-    judge(components, order, monotonic_now() + wait).await.ok()
+    check_key(components, order, monotonic_now() + wait)
+        .await
+        .ok()
 }

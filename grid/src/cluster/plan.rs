@@ -102,8 +102,8 @@ impl Conditions {
 
     /// Describes the problems for operators; empty if there are none.
     pub(super) fn describe(&self) -> String {
-        let silent = self.down.iter();
-        let silent = silent.map(|node| format!("node {node} does not answer"));
+        let unreachable = self.down.iter();
+        let unreachable = unreachable.map(|node| format!("node {node} does not answer"));
         let unfit = self.disks.iter().map(|(node, problem)| {
             let problem = match problem {
                 DiskProblem::Full => "full",
@@ -111,7 +111,7 @@ impl Conditions {
             };
             format!("the disk of node {node} is {problem}")
         });
-        let all: Vec<String> = silent.chain(unfit).collect();
+        let all: Vec<String> = unreachable.chain(unfit).collect();
         all.join(", ")
     }
 
@@ -148,8 +148,8 @@ pub(crate) fn next_move(map: &ClusterMap, conditions: &Conditions) -> Option<Mov
         .evict()
         .or_else(|| planner.grow())
         .or_else(|| planner.shrink())
-        .or_else(|| planner.improve())
-        .or_else(|| planner.relieve())
+        .or_else(|| planner.lower_penalty())
+        .or_else(|| planner.relieve_memory())
         .or_else(|| planner.balance())
 }
 
@@ -235,7 +235,7 @@ struct Planner<'a> {
     /// The sum of the weights of each node's replicas.
     loads: BTreeMap<NodeId, u32>,
     /// The replica count, capped by the number of eligible nodes.
-    copies: usize,
+    replica_count: usize,
 }
 
 impl<'a> Planner<'a> {
@@ -249,7 +249,7 @@ impl<'a> Planner<'a> {
                 }
             }
         }
-        let copies = (map.replicas as usize).min(eligible.len());
+        let replica_count = (map.replicas as usize).min(eligible.len());
         Self {
             map,
             policy: &conditions.policy,
@@ -259,7 +259,7 @@ impl<'a> Planner<'a> {
             memory: conditions.capacity.usage(map),
             eligible,
             loads,
-            copies,
+            replica_count,
         }
     }
 
@@ -358,7 +358,7 @@ impl<'a> Planner<'a> {
 
     fn evict(&self) -> Option<Move> {
         self.groups().find_map(|(partition, group)| {
-            let leaver = group
+            let leaving_node = group
                 .replicas
                 .iter()
                 .copied()
@@ -367,12 +367,12 @@ impl<'a> Planner<'a> {
                 .replicas
                 .iter()
                 .copied()
-                .filter(|node| *node != leaver)
+                .filter(|node| *node != leaving_node)
                 .collect();
             let successor = self
                 .map
                 .nodes
-                .get(&leaver)
+                .get(&leaving_node)
                 .and_then(|entry| entry.replaced_by)
                 .filter(|node| {
                     self.eligible.contains(node)
@@ -380,15 +380,15 @@ impl<'a> Planner<'a> {
                         && self.can_take(*node, partition)
                 });
             let to = successor.or_else(|| self.best_target(partition, &others));
-            let is_spare = others.len() >= self.copies;
+            let is_surplus = others.len() >= self.replica_count;
             let candidate = Move {
                 partition,
-                from: Some(leaver),
-                to: if is_spare { None } else { to },
+                from: Some(leaving_node),
+                to: if is_surplus { None } else { to },
                 reason: MoveReason::Leaving,
             };
             // Without a usable target the replica stays, unless the group needs no replacement for it.
-            let is_possible = candidate.to.is_some() || is_spare;
+            let is_possible = candidate.to.is_some() || is_surplus;
             let is_due = is_possible && !self.waits_for_zone(group, &candidate);
             (is_due && self.allowed(group, &candidate)).then_some(candidate)
         })
@@ -423,7 +423,7 @@ impl<'a> Planner<'a> {
 
     fn grow(&self) -> Option<Move> {
         self.groups().find_map(|(partition, group)| {
-            if group.replicas.len() >= self.copies {
+            if group.replicas.len() >= self.replica_count {
                 return None;
             }
             let candidate = Move {
@@ -438,7 +438,7 @@ impl<'a> Planner<'a> {
 
     fn shrink(&self) -> Option<Move> {
         self.groups().find_map(|(partition, group)| {
-            if group.replicas.len() <= self.copies {
+            if group.replicas.len() <= self.replica_count {
                 return None;
             }
             let without = |node: NodeId| -> Vec<NodeId> {
@@ -465,10 +465,10 @@ impl<'a> Planner<'a> {
     }
 
     /// A swap that lowers a group's penalty. While the policy is frozen, only zones are a reason.
-    fn improve(&self) -> Option<Move> {
+    fn lower_penalty(&self) -> Option<Move> {
         self.groups().find_map(|(partition, group)| {
-            let present = self.penalty(partition, &group.replicas);
-            if (present.collisions, present.leader, present.misplaced)
+            let current = self.penalty(partition, &group.replicas);
+            if (current.collisions, current.leader, current.misplaced)
                 == (0, Some(Rank::Preferred), 0)
             {
                 return None;
@@ -476,14 +476,14 @@ impl<'a> Planner<'a> {
             let swaps = self.swaps(partition, group, MoveReason::Zone);
             let better = swaps.filter_map(|mut candidate| {
                 let penalty = self.penalty(partition, &candidate.applied_to(&group.replicas));
-                if penalty.collisions == present.collisions {
-                    candidate.reason = match penalty.leader == present.leader {
+                if penalty.collisions == current.collisions {
+                    candidate.reason = match penalty.leader == current.leader {
                         _ if self.policy.is_frozen => return None,
                         true => MoveReason::Dedicated,
                         false => MoveReason::LeaderZone,
                     };
                 }
-                (penalty < present && self.allowed(group, &candidate))
+                (penalty < current && self.allowed(group, &candidate))
                     .then_some((candidate, penalty))
             });
             better
@@ -498,7 +498,7 @@ impl<'a> Planner<'a> {
 
     /// The swap of the largest replica that can leave a node past its memory warning. A freeze does not delay it, because a full
     /// node would stop the sale.
-    fn relieve(&self) -> Option<Move> {
+    fn relieve_memory(&self) -> Option<Move> {
         let swaps = self.groups().flat_map(|(partition, group)| {
             let bytes = self.capacity.bytes_of(partition);
             self.swaps(partition, group, MoveReason::Balance)
@@ -522,14 +522,14 @@ impl<'a> Planner<'a> {
     fn balance(&self) -> Option<Move> {
         let groups = self.groups().filter(|_| !self.policy.is_frozen);
         let gains = groups.flat_map(|(partition, group)| {
-            let present = self.penalty(partition, &group.replicas);
+            let current = self.penalty(partition, &group.replicas);
             let weight = self.policy.weight(partition);
             self.swaps(partition, group, MoveReason::Balance)
                 .filter_map(move |candidate| {
                     let (from, to) = candidate.from.zip(candidate.to)?;
                     let gain = gain(weight, self.load(from), self.load(to))?;
                     let is_harmless =
-                        self.penalty(partition, &candidate.applied_to(&group.replicas)) <= present;
+                        self.penalty(partition, &candidate.applied_to(&group.replicas)) <= current;
                     (is_harmless && !self.is_slow(to) && self.allowed(group, &candidate))
                         .then_some((gain, candidate))
                 })

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::capacity::Capacity;
 use super::map::{ClusterMap, GroupEntry, META, name_of};
 use super::messages::{GroupReply, GroupRequest, SERVICE_GROUP, SERVICE_MAP};
-use super::meta::{execute_meta, present};
+use super::meta::{execute_meta, read_map};
 use super::plan::{Conditions, MoveReason, next_move};
 use super::space::{MapCommand, Rejection};
 use super::step::{GroupView, Step, next_step};
@@ -46,14 +46,14 @@ const PUSH_WAIT: Duration = Duration::from_millis(1_000);
 
 /// Runs until stopped, and is active only while this node leads the meta group.
 pub(crate) async fn reconcile(components: Arc<Components>, stop: CancellationToken) {
-    let mut pushed = 0;
+    let mut pushed_epoch = 0;
     let mut map = components.map.subscribe();
     loop {
-        let turn = async {
-            push(&components, &mut pushed);
-            turn(&components).await
+        let iteration = async {
+            push_map(&components, &mut pushed_epoch);
+            run_once(&components).await
         };
-        let Some(worked) = stop.run_until_cancelled(turn).await else {
+        let Some(worked) = stop.run_until_cancelled(iteration).await else {
             return;
         };
         let pause = if worked { STEP_PAUSE } else { IDLE_PERIOD };
@@ -67,14 +67,14 @@ pub(crate) async fn reconcile(components: Arc<Components>, stop: CancellationTok
 }
 
 /// Pushes a new map to all other members, if this node is the meta leader.
-fn push(components: &Arc<Components>, pushed: &mut u64) {
+fn push_map(components: &Arc<Components>, pushed_epoch: &mut u64) {
     let Some(map) = components.present_map() else {
         return;
     };
-    if map.epoch == *pushed || components.leader(META) != Some(components.node) {
+    if map.epoch == *pushed_epoch || components.leader(META) != Some(components.node) {
         return;
     }
-    *pushed = map.epoch;
+    *pushed_epoch = map.epoch;
     let Ok(payload) = codec::encode(&*map) else {
         return;
     };
@@ -91,22 +91,22 @@ fn push(components: &Arc<Components>, pushed: &mut u64) {
 }
 
 /// Performs one step. Returns whether more work may be ready immediately.
-async fn turn(components: &Arc<Components>) -> bool {
+async fn run_once(components: &Arc<Components>) -> bool {
     let Some(meta) = components.held.meta() else {
         return false;
     };
     if !meta.leadership.borrow().is_local || meta.group.await_linearizable().await.is_err() {
-        note(components, None);
+        set_activity(components, None);
         components.local_state.reconciling.lock().note_moving(None);
         return false;
     }
-    let Some(map) = present(&meta) else {
+    let Some(map) = read_map(&meta) else {
         // The first meta leader of a new grid commits the map that it received from the founder.
         let Some(founded) = components.present_map() else {
             return false;
         };
         let command = MapCommand::Found(ClusterMap::clone(&founded));
-        return command_now(components, &command).await;
+        return try_commit(components, &command).await;
     };
     let moving = map.moving();
     let group = moving.map(|(partition, _)| partition);
@@ -114,22 +114,23 @@ async fn turn(components: &Arc<Components>) -> bool {
     if let Some((partition, group)) = moving {
         return advance_move(components, &map, partition, group).await;
     }
-    if let Some(command) = housekeeping(components, &map) {
-        return command_now(components, &command).await;
+    if let Some(command) = next_node_command(components, &map) {
+        return try_commit(components, &command).await;
     }
     let conditions = conditions(components, &map).await;
     let Some(next) = next_move(&map, &conditions) else {
         // A lack of memory or a disk problem may be blocking a move, so report it.
         let lacks_memory = next_move(&map, &conditions.without_memory())
             .filter(|next| matches!(next.reason, MoveReason::Leaving | MoveReason::MissingCopy));
-        let waits = lacks_memory.map(|next| {
+        let blocker = lacks_memory.map(|next| {
             Rejection::NoMemory {
                 partitions: vec![next.partition],
             }
             .to_string()
         });
-        let waits = waits.or_else(|| (!conditions.disks.is_empty()).then(|| conditions.describe()));
-        note(components, waits);
+        let blocker =
+            blocker.or_else(|| (!conditions.disks.is_empty()).then(|| conditions.describe()));
+        set_activity(components, blocker);
         return false;
     };
     let Some(group) = map.groups.get(&next.partition) else {
@@ -144,7 +145,7 @@ async fn turn(components: &Arc<Components>) -> bool {
         replicas: next.applied_to(&group.replicas),
         epoch: group.epoch,
     };
-    command_now(components, &command).await
+    try_commit(components, &command).await
 }
 
 /// Current node health. The nodes are asked only if the next move has a target node.
@@ -162,7 +163,7 @@ pub(super) fn reported_conditions(components: &Components, map: &ClusterMap) -> 
         down: down(components, map),
         disks: BTreeMap::new(),
         capacity: Capacity::of(components.local_state.loads.lock().memory()),
-        policy: components.present_policy(),
+        policy: components.current_policy(),
     }
 }
 
@@ -194,7 +195,7 @@ fn problem_of(status: &NodeStatus) -> Option<DiskProblem> {
 }
 
 /// The next readmission or removal of a node, if one is due. Called only while no group is moving.
-fn housekeeping(components: &Components, map: &ClusterMap) -> Option<MapCommand> {
+fn next_node_command(components: &Components, map: &ClusterMap) -> Option<MapCommand> {
     let returning = map
         .members()
         .find(|(node, entry)| entry.returning.is_some() && !map.holds_anything(*node));
@@ -206,17 +207,17 @@ fn housekeeping(components: &Components, map: &ClusterMap) -> Option<MapCommand>
         components.local_state.reconciling.lock().leaving = None;
         return None;
     };
-    let present = monotonic_now();
+    let now = monotonic_now();
     let since = {
         let known = &mut components.local_state.reconciling.lock().leaving;
         let since = known.filter(|(known, _)| *known == node);
-        known.insert(since.unwrap_or((node, present))).1
+        known.insert(since.unwrap_or((node, now))).1
     };
-    let is_late = present.saturating_duration_since(since) >= LEAVING_TIMEOUT;
+    let is_late = now.saturating_duration_since(since) >= LEAVING_TIMEOUT;
     (is_late || down(components, map).contains(&node)).then_some(MapCommand::Remove { node })
 }
 
-async fn command_now(components: &Arc<Components>, command: &MapCommand) -> bool {
+async fn try_commit(components: &Arc<Components>, command: &MapCommand) -> bool {
     match execute_meta(components, command, monotonic_now() + COMMAND_WAIT).await {
         Ok(Ok(_)) => true,
         Ok(Err(rejection)) => {
@@ -230,7 +231,7 @@ async fn command_now(components: &Arc<Components>, command: &MapCommand) -> bool
     }
 }
 
-fn note(components: &Components, activity: Option<String>) {
+fn set_activity(components: &Components, activity: Option<String>) {
     let mut reconciling = components.local_state.reconciling.lock();
     if reconciling.activity != activity {
         if let Some(activity) = &activity {
@@ -251,7 +252,7 @@ async fn advance_move(
         Ok(Some(view)) => view,
         Ok(None) => return false,
         Err(error) => {
-            note(components, Some(format!("{}: {error}", name_of(partition))));
+            set_activity(components, Some(format!("{}: {error}", name_of(partition))));
             return true;
         }
     };
@@ -267,12 +268,14 @@ async fn advance_move(
     );
     let down = &down;
     let step = next_step(&wanted, &view, down);
-    note(components, Some(format!("{}: {step}", name_of(partition))));
-    if let Some(command) = give_up(components, map, partition, group, &view, &step, down) {
-        return command_now(components, &command).await;
+    set_activity(components, Some(format!("{}: {step}", name_of(partition))));
+    if let Some(command) =
+        revert_stalled_move(components, map, partition, group, &view, &step, down)
+    {
+        return try_commit(components, &command).await;
     }
     let change = match step {
-        Step::Flatten => MembershipChange::Flatten,
+        Step::LeaveJoint => MembershipChange::Flatten,
         Step::AddLearner(node) => MembershipChange::AddLearner(node),
         Step::Promote(node) => MembershipChange::Promote(node),
         Step::TransferLeader(node) => {
@@ -281,11 +284,11 @@ async fn advance_move(
                 .copied()
                 .filter(|other| view.is_caught_up(*other));
             // Of equal ranks, the first is taken.
-            let heir = [node]
+            let successor = [node]
                 .into_iter()
                 .chain(ready)
                 .min_by_key(|other| components.rank(partition, *other));
-            MembershipChange::TransferLeader(heir.unwrap_or(node))
+            MembershipChange::TransferLeader(successor.unwrap_or(node))
         }
         Step::SetVoters(voters) => MembershipChange::SetVoters(voters),
         Step::DropLearner(node) => MembershipChange::DropLearner(node),
@@ -295,7 +298,7 @@ async fn advance_move(
                 group: partition,
                 epoch: group.epoch,
             };
-            return command_now(components, &command).await;
+            return try_commit(components, &command).await;
         }
     };
     tracing::info!(%partition, ?change, "a group's membership is changed");
@@ -306,7 +309,7 @@ async fn advance_move(
 }
 
 /// The command that reverts a move, if its target is not yet a voter and has been unreachable for too long.
-fn give_up(
+fn revert_stalled_move(
     components: &Components,
     map: &ClusterMap,
     partition: PartitionId,
@@ -323,22 +326,22 @@ fn give_up(
             *node
         }
         _ => {
-            reconciling.silent = None;
+            reconciling.unreachable_target = None;
             return None;
         }
     };
-    let since = match reconciling.silent {
+    let since = match reconciling.unreachable_target {
         Some((node, since)) if node == target => since,
         _ => {
             let now = monotonic_now();
-            reconciling.silent = Some((target, now));
+            reconciling.unreachable_target = Some((target, now));
             now
         }
     };
     if platform::since(since) < TARGET_TIMEOUT {
         return None;
     }
-    reconciling.silent = None;
+    reconciling.unreachable_target = None;
     // Revert to the current voters, in the map's order where it lists them.
     let mut replicas: Vec<NodeId> = group
         .holders()
@@ -356,9 +359,6 @@ fn give_up(
 }
 
 /// Finds a group's leader, and reads or changes the membership there.
-///
-/// # Errors
-/// See [`MembershipError`].
 pub(super) async fn call_leader(
     components: &Arc<Components>,
     group: &GroupEntry,
@@ -380,7 +380,7 @@ pub(super) async fn call_leader(
             change: change.clone(),
         };
         let reply: Option<GroupReply> = if node == components.node {
-            Some(group_here(components, request).await)
+            Some(serve_group_request(components, request).await)
         } else {
             components
                 .call(node, SERVICE_GROUP, &request, CHANGE_WAIT)
@@ -406,7 +406,10 @@ pub(super) async fn call_leader(
 }
 
 /// Reads or changes the membership of a group that this node leads.
-pub(super) async fn group_here(components: &Components, request: GroupRequest) -> GroupReply {
+pub(super) async fn serve_group_request(
+    components: &Components,
+    request: GroupRequest,
+) -> GroupReply {
     let GroupRequest { group, change } = request;
     let member = components.held.group(group);
     let member = member.ok_or(MembershipError::NotLeader(None))?;

@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 /// Capacity of the list. Beyond it, the oldest records are folded into the floor.
 pub(crate) const REVOCATIONS_MAX: usize = 65_536;
 /// The capacity in builds that predate [`RevokeAmong`](super::space::MapCommand::RevokeAmong).
-pub(super) const REVOCATIONS_MAX_BEFORE: usize = 16_384;
+pub(super) const LEGACY_REVOCATIONS_MAX: usize = 16_384;
 /// Records per update message, about half a megabyte.
 const UPDATE_RECORDS_MAX: usize = 16_384;
 
@@ -92,21 +92,21 @@ impl Revocations {
     }
 
     /// Adds a revocation, drops the records that have expired by `now_s`, and evicts the oldest beyond `records_max`.
-    pub(super) fn note(&mut self, order: Revocation, now_s: u64, records_max: usize) {
+    pub(super) fn revoke(&mut self, revocation: Revocation, now_s: u64, records_max: usize) {
         self.serial += 1;
         let serial = self.serial;
         self.records.retain(|_, record| record.forget_at_s > now_s);
-        self.insert(order, serial, records_max);
+        self.insert(revocation, serial, records_max);
     }
 
-    pub(super) fn insert(&mut self, order: Revocation, serial: u64, records_max: usize) {
-        let record = self.records.entry(order.subject).or_insert(Record {
+    pub(super) fn insert(&mut self, revocation: Revocation, serial: u64, records_max: usize) {
+        let record = self.records.entry(revocation.subject).or_insert(Record {
             not_before_s: 0,
             forget_at_s: 0,
             serial,
         });
-        record.not_before_s = record.not_before_s.max(order.not_before_s);
-        record.forget_at_s = record.forget_at_s.max(order.forget_at_s);
+        record.not_before_s = record.not_before_s.max(revocation.not_before_s);
+        record.forget_at_s = record.forget_at_s.max(revocation.forget_at_s);
         record.serial = record.serial.max(serial);
         while self.records.len() > records_max {
             let oldest = self
@@ -158,8 +158,8 @@ impl Revocations {
         let serial = self.serial.max(update.serial);
         self.serial = serial;
         self.floor_s = self.floor_s.max(update.floor_s);
-        for order in update.records {
-            self.insert(order, serial, REVOCATIONS_MAX);
+        for revocation in update.records {
+            self.insert(revocation, serial, REVOCATIONS_MAX);
         }
         is_newer
     }
@@ -170,7 +170,7 @@ mod tests {
     use super::super::space::{MapCommand, MapSpace};
     use super::*;
 
-    fn order(subject: u128, not_before_s: u64) -> Revocation {
+    fn revocation(subject: u128, not_before_s: u64) -> Revocation {
         Revocation {
             subject,
             not_before_s,
@@ -179,8 +179,8 @@ mod tests {
     }
 
     impl Revocations {
-        fn noted(&mut self, order: Revocation, now_s: u64) {
-            self.note(order, now_s, REVOCATIONS_MAX);
+        fn revoke_with_default_capacity(&mut self, revocation: Revocation, now_s: u64) {
+            self.revoke(revocation, now_s, REVOCATIONS_MAX);
         }
     }
 
@@ -188,14 +188,14 @@ mod tests {
     fn older_credentials_are_rejected_until_they_expire() {
         let mut list = Revocations::default();
         assert!(!list.refuses(1, 0));
-        list.noted(order(1, 50), 50);
+        list.revoke_with_default_capacity(revocation(1, 50), 50);
         assert!(list.refuses(1, 49));
         assert!(!list.refuses(1, 50));
         assert!(!list.refuses(2, 49));
         // An earlier cutoff does not make revoked credentials valid again.
-        list.noted(order(1, 40), 51);
+        list.revoke_with_default_capacity(revocation(1, 40), 51);
         assert!(list.refuses(1, 49));
-        list.noted(order(2, 200), 200);
+        list.revoke_with_default_capacity(revocation(2, 200), 200);
         assert_eq!(list.len(), 1, "the first has run out");
     }
 
@@ -203,15 +203,15 @@ mod tests {
     fn a_full_list_refuses_too_many_rather_than_too_few() {
         let mut list = Revocations::default();
         // Each single revocation scans the whole list, so load most of them in one update.
-        let orders =
-            (0..REVOCATIONS_MAX as u128).map(|subject| order(subject, 1_000 + subject as u64));
+        let revocations =
+            (0..REVOCATIONS_MAX as u128).map(|subject| revocation(subject, 1_000 + subject as u64));
         list.learn(RevocationUpdate {
             serial: 1,
             floor_s: 0,
-            records: orders.collect(),
+            records: revocations.collect(),
         });
         for subject in REVOCATIONS_MAX as u128..REVOCATIONS_MAX as u128 + 10 {
-            list.noted(order(subject, 1_000 + subject as u64), 1_000);
+            list.revoke_with_default_capacity(revocation(subject, 1_000 + subject as u64), 1_000);
         }
         assert_eq!(list.len(), REVOCATIONS_MAX);
         for subject in 0..REVOCATIONS_MAX as u128 + 10 {
@@ -222,12 +222,12 @@ mod tests {
     }
 
     #[test]
-    fn orders_of_older_builds_keep_their_bound_and_drop_nothing_that_newer_ones_keep() {
-        let before = REVOCATIONS_MAX_BEFORE as u128;
+    fn the_legacy_revoke_command_keeps_its_capacity_and_does_not_shorten_a_longer_list() {
+        let before = LEGACY_REVOCATIONS_MAX as u128;
         let revoke = |space: &mut MapSpace, subject| {
-            let order = order(subject, 2_000 + subject as u64);
+            let revocation = revocation(subject, 2_000 + subject as u64);
             let command = MapCommand::Revoke {
-                order,
+                order: revocation,
                 now_s: 1_000,
             };
             space
@@ -237,11 +237,12 @@ mod tests {
         };
         let with = |records: u128| {
             let mut space = MapSpace::default();
-            let orders = (0..records).map(|subject| order(subject, 1_000 + subject as u64));
+            let revocations =
+                (0..records).map(|subject| revocation(subject, 1_000 + subject as u64));
             space.revocations_mut().learn(RevocationUpdate {
                 serial: 1,
                 floor_s: 0,
-                records: orders.collect(),
+                records: revocations.collect(),
             });
             space
         };
@@ -257,7 +258,9 @@ mod tests {
         let update = |serial, subjects: std::ops::Range<usize>| RevocationUpdate {
             serial,
             floor_s: 0,
-            records: subjects.map(|subject| order(subject as u128, 60)).collect(),
+            records: subjects
+                .map(|subject| revocation(subject as u128, 60))
+                .collect(),
         };
         let mut list = Revocations::default();
         list.learn(update(1, 0..UPDATE_RECORDS_MAX));
@@ -268,7 +271,7 @@ mod tests {
         assert!(other.learn(list.since(other.serial)));
         assert!(!other.learn(list.since(other.serial)), "nothing is new");
         assert_eq!(other.len(), list.len());
-        list.noted(order(3, 90), 61);
+        list.revoke_with_default_capacity(revocation(3, 90), 61);
         other.learn(list.since(other.serial));
         assert!(other.refuses(3, 89));
         assert!(other.refuses(4, 59));

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use grid_core::codec;
 
-use super::admin::{administer, check_upgraded};
+use super::admin::{check_upgraded, handle_admin_request};
 use super::disks::DiskReport;
 use super::elastic::{reporter, requests};
 use super::gateways::{
@@ -20,9 +20,9 @@ use super::messages::{
     SERVICE_INTRODUCE, SERVICE_JOIN, SERVICE_MAP, SERVICE_META, SERVICE_POLICY,
     SERVICE_REVOCATIONS,
 };
-use super::meta::{execute_here, execute_meta};
+use super::meta::{execute_locally, execute_meta};
 use super::operations;
-use super::reconciler::group_here;
+use super::reconciler::serve_group_request;
 use super::space::{MapCommand, Rejection};
 use crate::health::status::GatewayEntry;
 use crate::node::components::Components;
@@ -61,14 +61,19 @@ pub(crate) fn serve(
             payload,
             |components, (command, remaining_ms)| {
                 let deadline = monotonic_now() + Duration::from_millis(remaining_ms);
-                async move { reply_with(reply, &execute_here(&components, &command, deadline).await) }
+                async move {
+                    reply_with(
+                        reply,
+                        &execute_locally(&components, &command, deadline).await,
+                    )
+                }
             },
         ),
         SERVICE_GROUP => spawn_decoded(components, payload, async |components, request| {
-            reply_with(reply, &group_here(&components, request).await);
+            reply_with(reply, &serve_group_request(&components, request).await);
         }),
         SERVICE_ADMIN => spawn_decoded(components, payload, async |components, request| {
-            reply_with(reply, &administer(&components, request).await);
+            reply_with(reply, &handle_admin_request(&components, request).await);
         }),
         SERVICE_REVOCATIONS => {
             if let Ok(serial) = codec::decode::<u64>(payload) {
@@ -89,7 +94,7 @@ pub(crate) fn serve(
         }
         SERVICE_REPORT => {
             if let Ok(report) = codec::decode(payload) {
-                reply_with(reply, &brief(components, from, report));
+                reply_with(reply, &answer_gateway_report(components, from, report));
             }
         }
         SERVICE_REVOKE => {
@@ -100,10 +105,10 @@ pub(crate) fn serve(
                     let wait = Duration::from_millis(request.remaining_ms).min(REVOKE_WAIT_MAX);
                     // Use this node's clock: a wrong gateway clock could expire revocations too early.
                     let now_s = wall_now().as_millis() / 1_000;
-                    let command = operations::revocation(&components, request.order, now_s);
-                    let decided = execute_meta(&components, &command, monotonic_now() + wait).await;
+                    let command = operations::revoke_command(&components, request.order, now_s);
+                    let result = execute_meta(&components, &command, monotonic_now() + wait).await;
                     // On failure, send no reply. The gateway retries.
-                    if let Ok(Ok(_)) = decided {
+                    if let Ok(Ok(_)) = result {
                         reply_with(reply, &());
                     }
                 },
@@ -155,17 +160,17 @@ pub(crate) fn serve_visit(
 async fn join(components: &Arc<Components>, info: NodeInfo) -> JoinReply {
     let deadline = monotonic_now() + JOIN_WAIT;
     let node = info.node;
-    let Ok(decided) = execute_meta(components, &MapCommand::Join(info), deadline).await else {
+    let Ok(result) = execute_meta(components, &MapCommand::Join(info), deadline).await else {
         return JoinReply::NotNow;
     };
-    if decided == Err(Rejection::TooManyNodes) && check_upgraded(components).is_ok() {
+    if result == Err(Rejection::TooManyNodes) && check_upgraded(components).is_ok() {
         // Removed nodes must not fill up the map. The joining node retries once there is room.
         return match execute_meta(components, &MapCommand::ForgetRemoved, deadline).await {
             Ok(Err(rejection)) => JoinReply::Refused(rejection),
             Ok(Ok(_)) | Err(_) => JoinReply::NotNow,
         };
     }
-    let epoch = match decided {
+    let epoch = match result {
         Ok(epoch) => epoch,
         Err(rejection) => return JoinReply::Refused(rejection),
     };
@@ -181,7 +186,7 @@ async fn join(components: &Arc<Components>, info: NodeInfo) -> JoinReply {
     }
 }
 
-fn brief(components: &Components, from: u64, report: Report) -> Briefing {
+fn answer_gateway_report(components: &Components, from: u64, report: Report) -> Briefing {
     let entry = GatewayEntry {
         id: from,
         url: report.url,
@@ -193,6 +198,6 @@ fn brief(components: &Components, from: u64, report: Report) -> Briefing {
         grid_id: components.grid_id,
         news: update_since(components, report.epoch),
         revocations,
-        gateways: components.gateways.present(),
+        gateways: components.gateways.live(),
     }
 }

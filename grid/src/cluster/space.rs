@@ -11,7 +11,7 @@ use super::elastic::policy::StoredPolicy;
 use super::keys::{KeyId, KeyOrder, Keys};
 use super::map::{ClusterMap, NodeInfo, NodeState};
 pub(super) use super::rejection::Rejection;
-use super::revocations::{REVOCATIONS_MAX_BEFORE, Revocation, Revocations};
+use super::revocations::{LEGACY_REVOCATIONS_MAX, Revocation, Revocations};
 use crate::node_id::NodeId;
 
 /// The longest address or zone, in bytes.
@@ -116,9 +116,6 @@ impl MapSpace {
 }
 
 /// Checks that a node may be drained.
-///
-/// # Errors
-/// See [`Rejection`].
 pub(crate) fn check_drain(
     map: &ClusterMap,
     node: NodeId,
@@ -181,7 +178,7 @@ fn join(map: &mut ClusterMap, info: NodeInfo) -> Result<(), Rejection> {
             followed: map.rules,
         });
     }
-    let held = map.holds_anything(node);
+    let holds_replicas = map.holds_anything(node);
     let count = map.nodes.len();
     match map.nodes.get_mut(&node) {
         None if count >= NODES_MAX => return Err(Rejection::TooManyNodes),
@@ -197,7 +194,7 @@ fn join(map: &mut ClusterMap, info: NodeInfo) -> Result<(), Rejection> {
             entry.zone = info.zone;
             entry.rules = info.rules;
         }
-        Some(entry) if held => {
+        Some(entry) if holds_replicas => {
             // Keep the old incarnation's addresses until every group has removed it.
             if entry.returning == Some(info.incarnation) {
                 return Ok(());
@@ -332,13 +329,13 @@ fn place(
     entry.replicas = replicas;
     entry.leaving = leaving;
     entry.settled = false;
-    entry.epoch += epochs_of_a_move();
+    entry.epoch += epoch_increment();
     map.epoch += 1;
     Ok(())
 }
 
 /// The increment of a group's epoch per placement change. A function, so that the simulation can plant a bug.
-fn epochs_of_a_move() -> u64 {
+fn epoch_increment() -> u64 {
     #[cfg(feature = "planted-bugs")]
     if crate::platform::simulated::is_planted("same-epoch") {
         return 0;
@@ -376,7 +373,7 @@ fn readmit(map: &mut ClusterMap, node: NodeId) -> Result<(), Rejection> {
 }
 
 /// Irreversible: from then on, logs may hold entries that older builds cannot apply.
-fn follow(map: &mut ClusterMap, rules: u16) -> Result<(), Rejection> {
+fn raise_feature_level(map: &mut ClusterMap, rules: u16) -> Result<(), Rejection> {
     let older: Vec<NodeId> = map
         .members()
         .filter(|(_, entry)| entry.rules < rules)
@@ -403,7 +400,7 @@ impl MapSpace {
         let revoked = match &command {
             MapCommand::Revoke { order, now_s } => {
                 // Older builds use this capacity. A longer list implies that no member runs an older build.
-                let records_max = self.revocations.len().max(REVOCATIONS_MAX_BEFORE);
+                let records_max = self.revocations.len().max(LEGACY_REVOCATIONS_MAX);
                 Some((*order, *now_s, records_max))
             }
             MapCommand::RevokeAmong {
@@ -414,11 +411,11 @@ impl MapSpace {
             _ => None,
         };
         if let Some((order, now_s, records_max)) = revoked {
-            self.revocations.note(order, now_s, records_max);
+            self.revocations.revoke(order, now_s, records_max);
             return Ok(self.map.as_ref().map_or(0, |map| map.epoch));
         }
         if let MapCommand::NoteKey { name, id, order } = command {
-            self.keys.note(name, id, order)?;
+            self.keys.apply(name, id, order)?;
             return Ok(self.map.as_ref().map_or(0, |map| map.epoch));
         }
         let map = self.map.as_mut().ok_or(Rejection::NotFounded)?;
@@ -443,7 +440,7 @@ impl MapSpace {
             } => place(map, group, replicas, epoch)?,
             MapCommand::Settle { group, epoch } => settle(map, group, epoch)?,
             MapCommand::Readmit { node } => readmit(map, node)?,
-            MapCommand::Follow { rules } => follow(map, rules)?,
+            MapCommand::Follow { rules } => raise_feature_level(map, rules)?,
             MapCommand::SetReplicas { replicas } => set_replicas(map, replicas)?,
             MapCommand::ForgetRemoved => forget_removed(map)?,
             MapCommand::SetPolicy(policy) if policy.serial == self.policy.serial + 1 => {

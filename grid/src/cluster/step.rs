@@ -40,22 +40,22 @@ impl GroupView {
     }
 
     /// Whether a quorum of voters has replicated the leader's log up to `index`.
-    pub(crate) fn is_kept(&self, index: u64) -> bool {
-        let has = |node: &&NodeId| match **node == self.leader {
+    pub(crate) fn is_on_quorum(&self, index: u64) -> bool {
+        let has_entry = |node: &&NodeId| match **node == self.leader {
             true => self.last_index >= index,
             false => self
                 .matched
                 .get(*node)
                 .is_some_and(|matched| *matched >= index),
         };
-        self.voters.iter().filter(has).count() > self.voters.len() / 2
+        self.voters.iter().filter(has_entry).count() > self.voters.len() / 2
     }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
     /// Leave joint consensus, completing an interrupted change of voters.
-    Flatten,
+    LeaveJoint,
     AddLearner(NodeId),
     /// Wait for `node`, which lags by `behind` entries.
     CatchUp {
@@ -77,7 +77,7 @@ pub(crate) enum Step {
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Flatten => f.write_str("a change of its voters is finished"),
+            Self::LeaveJoint => f.write_str("a change of its voters is finished"),
             Self::AddLearner(node) => write!(f, "node {node} gets a copy"),
             Self::CatchUp { node, behind } => write!(f, "node {node} is {behind} entries behind"),
             Self::Promote(node) => write!(f, "node {node} gets a vote"),
@@ -101,7 +101,7 @@ pub(crate) fn next_step(
     down: &BTreeSet<NodeId>,
 ) -> Step {
     if view.is_joint {
-        return Step::Flatten;
+        return Step::LeaveJoint;
     }
     let behind = |node: &NodeId| {
         let matched = view.matched.get(node).copied().unwrap_or(0);
@@ -111,8 +111,8 @@ pub(crate) fn next_step(
         if !view.learners.contains(&node) {
             return Step::AddLearner(node);
         }
-        let has_begun = view.matched.get(&node).is_some_and(|matched| *matched > 0);
-        if down.contains(&node) || !has_begun || behind(&node) > CATCH_UP_ENTRIES_MAX {
+        let has_entries = view.matched.get(&node).is_some_and(|matched| *matched > 0);
+        if down.contains(&node) || !has_entries || behind(&node) > CATCH_UP_ENTRIES_MAX {
             return Step::CatchUp {
                 node,
                 behind: behind(&node),
@@ -133,11 +133,11 @@ pub(crate) fn next_step(
         if wanted.contains(&view.leader) {
             return Step::SetVoters(wanted.clone());
         }
-        let heir = wanted
+        let successor = wanted
             .iter()
             .filter(|node| !down.contains(node))
             .min_by_key(|node| behind(node));
-        return match heir.copied() {
+        return match successor.copied() {
             None => Step::NoQuorum,
             Some(node) if behind(&node) > CATCH_UP_ENTRIES_MAX => Step::CatchUp {
                 node,
@@ -177,10 +177,10 @@ mod tests {
     fn a_replica_moves_step_by_step() {
         let wanted = set(&[1, 2, 4]);
         let none = set(&[]);
-        let mut now = view(3, &[1, 2, 3], &[]);
-        assert_eq!(next_step(&wanted, &now, &none), Step::AddLearner(4));
-        now.learners.insert(4);
-        let caught_up = next_step(&wanted, &now, &none);
+        let mut group = view(3, &[1, 2, 3], &[]);
+        assert_eq!(next_step(&wanted, &group, &none), Step::AddLearner(4));
+        group.learners.insert(4);
+        let caught_up = next_step(&wanted, &group, &none);
         assert_eq!(
             caught_up,
             Step::CatchUp {
@@ -188,62 +188,65 @@ mod tests {
                 behind: 1_000
             }
         );
-        now.matched.insert(4, 990);
-        assert_eq!(next_step(&wanted, &now, &none), Step::Promote(4));
-        now = view(3, &[1, 2, 3, 4], &[]);
-        assert_eq!(next_step(&wanted, &now, &none), Step::TransferLeader(1));
-        now.leader = 1;
+        group.matched.insert(4, 990);
+        assert_eq!(next_step(&wanted, &group, &none), Step::Promote(4));
+        group = view(3, &[1, 2, 3, 4], &[]);
+        assert_eq!(next_step(&wanted, &group, &none), Step::TransferLeader(1));
+        group.leader = 1;
         assert_eq!(
-            next_step(&wanted, &now, &none),
+            next_step(&wanted, &group, &none),
             Step::SetVoters(wanted.clone())
         );
-        now = view(1, &[1, 2, 4], &[3]);
-        assert_eq!(next_step(&wanted, &now, &none), Step::DropLearner(3));
-        now.learners.clear();
-        assert_eq!(next_step(&wanted, &now, &none), Step::Settle);
+        group = view(1, &[1, 2, 4], &[3]);
+        assert_eq!(next_step(&wanted, &group, &none), Step::DropLearner(3));
+        group.learners.clear();
+        assert_eq!(next_step(&wanted, &group, &none), Step::Settle);
     }
 
     #[test]
     fn a_dead_voter_is_replaced_and_a_dead_learner_is_waited_for() {
         let down = set(&[3]);
-        let now = view(1, &[1, 2, 3, 4], &[]);
+        let group = view(1, &[1, 2, 3, 4], &[]);
         let wanted = set(&[1, 2, 4]);
         assert_eq!(
-            next_step(&wanted, &now, &down),
+            next_step(&wanted, &group, &down),
             Step::SetVoters(wanted.clone())
         );
-        let now = view(1, &[1, 2, 3], &[4]);
-        let waits = next_step(&wanted, &now, &set(&[4]));
+        let group = view(1, &[1, 2, 3], &[4]);
+        let waits = next_step(&wanted, &group, &set(&[4]));
         assert!(matches!(waits, Step::CatchUp { node: 4, .. }), "{waits:?}");
     }
 
     #[test]
     fn a_learner_without_entries_is_not_promoted() {
-        let mut now = view(1, &[1], &[2]);
-        now.last_index = 3;
+        let mut group = view(1, &[1], &[2]);
+        group.last_index = 3;
         let wanted = set(&[1, 2]);
         for matched in [None, Some(0)] {
-            now.matched.extend(matched.map(|index| (2, index)));
-            let waits = next_step(&wanted, &now, &set(&[]));
+            group.matched.extend(matched.map(|index| (2, index)));
+            let waits = next_step(&wanted, &group, &set(&[]));
             assert_eq!(waits, Step::CatchUp { node: 2, behind: 3 });
         }
-        now.matched.insert(2, 1);
-        assert_eq!(next_step(&wanted, &now, &set(&[])), Step::Promote(2));
+        group.matched.insert(2, 1);
+        assert_eq!(next_step(&wanted, &group, &set(&[])), Step::Promote(2));
     }
 
     #[test]
     fn entries_on_a_majority_of_voters_count_as_durable() {
-        let mut now = view(1, &[1, 2, 3], &[]);
-        now.matched = [(2, 990), (3, 980)].into();
-        assert!(now.is_kept(990) && !now.is_kept(991));
-        assert!(view(1, &[1], &[]).is_kept(1_000));
+        let mut group = view(1, &[1, 2, 3], &[]);
+        group.matched = [(2, 990), (3, 980)].into();
+        assert!(group.is_on_quorum(990) && !group.is_on_quorum(991));
+        assert!(view(1, &[1], &[]).is_on_quorum(1_000));
     }
 
     #[test]
     fn a_joint_configuration_is_finished_first() {
-        let mut now = view(1, &[1, 2, 3, 4], &[]);
-        now.is_joint = true;
-        assert_eq!(next_step(&set(&[1, 2, 4]), &now, &set(&[])), Step::Flatten);
+        let mut group = view(1, &[1, 2, 3, 4], &[]);
+        group.is_joint = true;
+        assert_eq!(
+            next_step(&set(&[1, 2, 4]), &group, &set(&[])),
+            Step::LeaveJoint
+        );
     }
 
     proptest! {
@@ -258,7 +261,7 @@ mod tests {
         ) {
             let leader = voters.iter().find(|node| !down.contains(node)).copied();
             prop_assume!(leader.is_some() && has_quorum(&voters, &down));
-            let mut now = GroupView {
+            let mut group = GroupView {
                 leader: leader.unwrap_or_default(),
                 learners: learners.difference(&voters).copied().collect(),
                 voters,
@@ -267,34 +270,34 @@ mod tests {
                 matched: (1..6).map(|node| (node, 1)).collect(),
             };
             for _ in 0..32 {
-                match next_step(&wanted, &now, &down) {
-                    Step::Flatten => now.is_joint = false,
-                    Step::AddLearner(node) => { now.learners.insert(node); }
+                match next_step(&wanted, &group, &down) {
+                    Step::LeaveJoint => group.is_joint = false,
+                    Step::AddLearner(node) => { group.learners.insert(node); }
                     Step::CatchUp { node, .. } => {
                         prop_assert!(down.contains(&node));
                         return Ok(());
                     }
                     Step::Promote(node) => {
-                        now.learners.remove(&node);
-                        now.voters.insert(node);
+                        group.learners.remove(&node);
+                        group.voters.insert(node);
                     }
                     Step::TransferLeader(node) => {
-                        prop_assert!(now.voters.contains(&node) && !down.contains(&node));
-                        now.leader = node;
+                        prop_assert!(group.voters.contains(&node) && !down.contains(&node));
+                        group.leader = node;
                     }
                     Step::SetVoters(voters) => {
-                        prop_assert!(voters.contains(&now.leader));
-                        now.voters = voters;
+                        prop_assert!(voters.contains(&group.leader));
+                        group.voters = voters;
                     }
-                    Step::DropLearner(node) => { now.learners.remove(&node); }
+                    Step::DropLearner(node) => { group.learners.remove(&node); }
                     Step::Settle => {
-                        prop_assert_eq!(&now.voters, &wanted);
-                        prop_assert!(now.learners.is_empty());
+                        prop_assert_eq!(&group.voters, &wanted);
+                        prop_assert!(group.learners.is_empty());
                         return Ok(());
                     }
                     Step::NoQuorum => return Ok(()),
                 }
-                prop_assert!(has_quorum(&now.voters, &down));
+                prop_assert!(has_quorum(&group.voters, &down));
             }
             prop_assert!(false, "the steps do not end");
         }

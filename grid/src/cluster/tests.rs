@@ -27,7 +27,7 @@ pub(super) fn grid(zones: &[&str], partitions: u32, replicas: u32) -> ClusterMap
     let nodes = zones
         .iter()
         .enumerate()
-        .map(|(place, zone)| info(place as u64 + 1, zone));
+        .map(|(index, zone)| info(index as u64 + 1, zone));
     found(nodes.collect(), partitions, replicas)
 }
 
@@ -35,11 +35,11 @@ pub(super) fn space(map: &ClusterMap) -> MapSpace {
     let mut space = MapSpace::default();
     space
         .apply_command(MapCommand::Found(map.clone()))
-        .expect("there was none");
+        .expect("the first map");
     space
 }
 
-fn none() -> Conditions {
+fn healthy() -> Conditions {
     Conditions::default()
 }
 
@@ -66,7 +66,11 @@ pub(super) fn settle_all(space: &mut MapSpace, conditions: &Conditions) -> usize
         space
             .apply_command(place)
             .expect("a planned move is allowed");
-        space.map().expect("founded").check().expect("sound");
+        space
+            .map()
+            .expect("founded")
+            .check()
+            .expect("the invariants hold");
         let settle = MapCommand::Settle {
             group: next.partition,
             epoch: group.epoch + 1,
@@ -82,9 +86,9 @@ pub(super) fn settle_all(space: &mut MapSpace, conditions: &Conditions) -> usize
 fn a_new_grid_is_balanced_and_needs_no_moves() {
     for nodes in 1..8 {
         let map = grid(&vec![""; nodes], 16, 3);
-        map.check().expect("sound");
+        map.check().expect("the invariants hold");
         assert!(spread(&loads(&map)) <= 1, "{nodes}: {:?}", loads(&map));
-        assert_eq!(plan(&map, &none()), []);
+        assert_eq!(plan(&map, &healthy()), []);
         for group in map.groups.values() {
             assert_eq!(group.replicas.len(), nodes.min(3));
         }
@@ -110,7 +114,7 @@ fn a_fourth_node_gets_its_share_with_the_fewest_moves() {
     space
         .apply_command(MapCommand::Join(info(4, "")))
         .expect("the node is admitted");
-    let moves = settle_all(&mut space, &none());
+    let moves = settle_all(&mut space, &healthy());
     let map = space.map().expect("founded");
     assert!(spread(&loads(map)) <= 1);
     assert_eq!(moves, map.load(4), "each move brings one replica to it");
@@ -159,7 +163,7 @@ fn a_full_disk_gets_no_copy_and_a_slow_one_only_where_there_is_no_other() {
         &mut space,
         &with(&[(4, DiskProblem::Slow), (5, DiskProblem::Full)]),
     );
-    assert_eq!(load(&space, 1), 0, "a copy on a slow disk is one");
+    assert_eq!(load(&space, 1), 0, "a slow disk is the last resort");
     assert!(load(&space, 4) > 0);
     let mut space = five();
     drain(&mut space);
@@ -184,7 +188,7 @@ fn a_drained_node_is_emptied_and_may_then_be_removed() {
     };
     space.apply_command(drain).expect("three are left");
     let held = space.map().expect("founded").load(2);
-    assert_eq!(settle_all(&mut space, &none()), held);
+    assert_eq!(settle_all(&mut space, &healthy()), held);
     assert!(!space.map().expect("founded").holds_anything(2));
     space
         .apply_command(MapCommand::Remove { node: 2 })
@@ -206,44 +210,44 @@ fn a_drained_node_is_emptied_and_may_then_be_removed() {
 fn commands_that_would_lose_replicas_are_rejected() {
     let map = grid(&["", "", ""], 4, 3);
     let drain = |node, fewer_copies| MemberAction::Drain { node, fewer_copies };
-    let refused = prepare(&map, &drain(1, false), &none());
+    let rejected = prepare(&map, &drain(1, false), &healthy());
     assert!(
-        matches!(refused, Err(Rejection::FewerCopies { nodes: 2, .. })),
-        "{refused:?}"
+        matches!(rejected, Err(Rejection::FewerCopies { nodes: 2, .. })),
+        "{rejected:?}"
     );
-    let (_, moves) = prepare(&map, &drain(1, true), &none()).expect("accepted");
+    let (_, moves) = prepare(&map, &drain(1, true), &healthy()).expect("accepted");
     assert!(
         moves
             .iter()
-            .all(|made| made.from == Some(1) && made.to.is_none())
+            .all(|planned| planned.from == Some(1) && planned.to.is_none())
     );
     assert_eq!(moves.len(), 5);
-    let unknown = prepare(&map, &drain(9, true), &none());
+    let unknown = prepare(&map, &drain(9, true), &healthy());
     assert_eq!(unknown.err(), Some(Rejection::UnknownNode { node: 9 }));
 
-    let lonely = grid(&[""], 2, 3);
-    let refused = prepare(&lonely, &drain(1, true), &none());
-    assert_eq!(refused.err(), Some(Rejection::LastNode { node: 1 }));
+    let one_node = grid(&[""], 2, 3);
+    let rejected = prepare(&one_node, &drain(1, true), &healthy());
+    assert_eq!(rejected.err(), Some(Rejection::LastNode { node: 1 }));
 
     // The only replica of a group cannot be moved off an unreachable node.
     let single = grid(&["", ""], 4, 1);
     let dead = Conditions::with_down(&BTreeSet::from([2]));
-    let refused = prepare(&single, &drain(2, false), &dead);
-    let refused = refused.expect_err("no other node has its data");
-    assert_eq!(refused.code(), "no_quorum");
-    let words = refused.to_string();
-    assert!(words.ends_with("node 2 does not answer"), "{words}");
+    let rejected = prepare(&single, &drain(2, false), &dead);
+    let rejected = rejected.expect_err("no other node has its data");
+    assert_eq!(rejected.code(), "no_quorum");
+    let message = rejected.to_string();
+    assert!(message.ends_with("node 2 does not answer"), "{message}");
     // The meta group is shown by name, because its ID means nothing to operators.
     let of_the_map = Rejection::NoQuorum {
         partitions: vec![PartitionId(3), META],
         why: String::new(),
     };
-    let words = of_the_map.to_string();
+    let message = of_the_map.to_string();
     assert!(
-        words.starts_with("partition 3, the cluster map would"),
-        "{words}"
+        message.starts_with("partition 3, the cluster map would"),
+        "{message}"
     );
-    prepare(&single, &drain(2, false), &none()).expect("it answers");
+    prepare(&single, &drain(2, false), &healthy()).expect("it answers");
 }
 
 #[test]
@@ -255,16 +259,16 @@ fn a_successor_takes_the_replicas() {
         .expect("the node is admitted");
     map = newcomer.map().expect("founded").clone();
     let replace = MemberAction::Replace { node: 1, with: 6 };
-    let (command, moves) = prepare(&map, &replace, &none()).expect("possible");
+    let (command, moves) = prepare(&map, &replace, &healthy()).expect("possible");
     let leaving: Vec<&Move> = moves
         .iter()
-        .filter(|made| made.reason == MoveReason::Leaving)
+        .filter(|planned| planned.reason == MoveReason::Leaving)
         .collect();
     assert_eq!(leaving.len(), map.load(1));
-    assert!(leaving.iter().all(|made| made.to == Some(6)));
+    assert!(leaving.iter().all(|planned| planned.to == Some(6)));
     let mut space = space(&map);
     space.apply_command(command).expect("prepared");
-    settle_all(&mut space, &none());
+    settle_all(&mut space, &healthy());
     assert!(!space.map().expect("founded").holds_anything(1));
 }
 
@@ -275,7 +279,7 @@ fn a_node_with_a_lost_disk_is_readmitted_after_every_group_removed_it() {
     wiped.incarnation = 31;
     space
         .apply_command(MapCommand::Join(wiped.clone()))
-        .expect("noted");
+        .expect("the new disk is recorded");
     let map = space.map().expect("founded");
     assert!(map.admits(3, 30) && !map.admits(3, 31));
     let early = space.apply_command(MapCommand::Readmit { node: 3 });
@@ -290,7 +294,7 @@ fn a_node_with_a_lost_disk_is_readmitted_after_every_group_removed_it() {
         .expect("nothing counts on the old disk");
     let map = space.map().expect("founded");
     assert!(!map.admits(3, 30) && map.admits(3, 31));
-    assert_eq!(settle_all(&mut space, &none()), 5);
+    assert_eq!(settle_all(&mut space, &healthy()), 5);
     let map = space.map().expect("founded");
     assert!(map.groups.values().all(|group| group.epoch > 1));
     assert_eq!(map.load(3), 5);
@@ -307,7 +311,9 @@ fn one_group_moves_at_a_time_and_outdated_commands_are_refused() {
     };
     let stale = space.apply_command(place(0, 7));
     assert_eq!(stale, Err(Rejection::Outdated));
-    space.apply_command(place(0, 1)).expect("at rest");
+    space
+        .apply_command(place(0, 1))
+        .expect("no group is moving");
     let second = space.apply_command(place(1, 1));
     assert_eq!(second, Err(Rejection::Outdated));
     let group = &space.map().expect("founded").groups[&PartitionId(0)];
@@ -334,15 +340,17 @@ fn the_replicated_state_survives_the_codec() {
     let map = grid(&["a", ""], 2, 3);
     let replies: [super::space::MapReply; 2] = [Ok(3), Err(Rejection::LastNode { node: 1 })];
     for reply in replies {
-        let bytes = codec::encode(&reply).expect("plain");
-        let back: super::space::MapReply = codec::decode(&bytes).expect("same");
+        let bytes = codec::encode(&reply).expect("encodable");
+        let back: super::space::MapReply = codec::decode(&bytes).expect("decodable");
         assert_eq!(back, reply);
     }
     let mut copy = MapSpace::default();
     let mut bytes = Vec::new();
     let slot = Slot::new(0).expect("in range");
-    space(&map).encode_slot(slot, &mut bytes).expect("plain");
-    copy.restore_slot(slot, &bytes).expect("same");
+    space(&map)
+        .encode_slot(slot, &mut bytes)
+        .expect("encodable");
+    copy.restore_slot(slot, &bytes).expect("decodable");
     assert_eq!(copy.map(), Some(&map));
 }
 
@@ -363,8 +371,8 @@ proptest! {
         let names: Vec<String> = zones.iter().map(zone).collect();
         let texts: Vec<&str> = names.iter().map(String::as_str).collect();
         let mut space = space(&grid(&texts, partitions, replicas));
-        for (place, other) in joining.iter().enumerate() {
-            let node = (zones.len() + place) as u64 + 1;
+        for (index, other) in joining.iter().enumerate() {
+            let node = (zones.len() + index) as u64 + 1;
             space.apply_command(MapCommand::Join(info(node, &zone(other)))).expect("the node is admitted");
         }
         for node in &leaving {
@@ -386,16 +394,16 @@ proptest! {
         let majority = |nodes: &[NodeId]| {
             nodes.iter().filter(|node| !down.contains(node)).count() > nodes.len() / 2
         };
-        for made in plan(&before, &Conditions::with_down(&down)) {
-            let present = replicas_now.get_mut(&made.partition).expect("a group of the map");
-            prop_assert!(majority(present));
-            *present = made.applied_to(present);
-            prop_assert!(majority(present));
-            prop_assert!(made.to.is_none_or(|node| !down.contains(&node)));
+        for planned in plan(&before, &Conditions::with_down(&down)) {
+            let current = replicas_now.get_mut(&planned.partition).expect("a group of the map");
+            prop_assert!(majority(current));
+            *current = planned.applied_to(current);
+            prop_assert!(majority(current));
+            prop_assert!(planned.to.is_none_or(|node| !down.contains(&node)));
         }
         settle_all(&mut space, &Conditions::with_down(&down));
         let map = space.map().expect("founded");
-        map.check().expect("sound");
+        map.check().expect("the invariants hold");
         for (partition, group) in &map.groups {
             prop_assert_eq!(&replicas_now[partition], &group.replicas);
         }
@@ -417,38 +425,38 @@ proptest! {
 #[test]
 fn the_feature_level_rises_once_all_members_support_it_and_never_falls() {
     let mut space = space(&grid(&["", "", ""], 2, 3));
-    let knowing = |node, rules| NodeInfo {
+    let with_level = |node, rules| NodeInfo {
         rules,
         ..info(node, "")
     };
-    let follow = MapCommand::Follow { rules: 2 };
+    let raise = MapCommand::Follow { rules: 2 };
     for node in [1, 2] {
-        let known = space.apply_command(MapCommand::Join(knowing(node, 2)));
-        known.expect("a member announces its feature level");
+        let joined = space.apply_command(MapCommand::Join(with_level(node, 2)));
+        joined.expect("a member announces its feature level");
     }
-    let refused = space.apply_command(follow.clone());
+    let rejected = space.apply_command(raise.clone());
     let (rules, nodes) = (2, vec![3]);
-    assert_eq!(refused, Err(Rejection::OlderNodes { rules, nodes }));
+    assert_eq!(rejected, Err(Rejection::OlderNodes { rules, nodes }));
 
-    let known = space.apply_command(MapCommand::Join(knowing(3, 2)));
-    known.expect("a member announces its feature level");
+    let joined = space.apply_command(MapCommand::Join(with_level(3, 2)));
+    joined.expect("a member announces its feature level");
     let epoch = space
-        .apply_command(follow.clone())
+        .apply_command(raise.clone())
         .expect("all members support the level");
     assert_eq!(space.map().expect("founded").rules, 2);
-    assert_eq!(space.apply_command(follow), Ok(epoch), "nothing is new");
+    assert_eq!(space.apply_command(raise), Ok(epoch), "nothing is new");
     let back = space.apply_command(MapCommand::Follow { rules: 1 });
     assert_eq!(back, Ok(epoch), "there is no way back");
     assert_eq!(space.map().expect("founded").rules, 2);
 
     for node in [3, 4] {
-        let refused = space.apply_command(MapCommand::Join(knowing(node, 1)));
+        let rejected = space.apply_command(MapCommand::Join(with_level(node, 1)));
         let older = Rejection::OlderRules {
             node,
             known: 1,
             followed: 2,
         };
-        assert_eq!(refused, Err(older));
+        assert_eq!(rejected, Err(older));
     }
     assert_eq!(space.check_invariants(), Ok(()));
 }

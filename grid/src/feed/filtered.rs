@@ -42,7 +42,7 @@ struct KeyState {
 }
 
 impl KeyState {
-    fn note_change(&mut self, key: Uuid) {
+    fn record_change(&mut self, key: Uuid) {
         self.serial += 1;
         if self.unsent.len() <= KEYS_MAX {
             self.unsent.insert(key);
@@ -64,7 +64,7 @@ impl FeedKeys {
     pub fn lease(self: &Arc<Self>, key: Uuid) -> KeyLease {
         let mut state = self.state.lock();
         if !state.leased.contains_key(&key) {
-            state.note_change(key);
+            state.record_change(key);
             self.changed.notify_one();
         }
         let added_at = state.serial;
@@ -136,7 +136,7 @@ impl Drop for KeyLease {
         *leases -= 1;
         if *leases == 0 {
             state.leased.remove(&self.key);
-            state.note_change(self.key);
+            state.record_change(self.key);
             self.keys.changed.notify_one();
         }
     }
@@ -164,9 +164,9 @@ impl<C> FilteredBatch<C> {
     /// Each event with its sequence number within the entry.
     pub fn changes(&self) -> impl Iterator<Item = (u32, &C)> {
         let numbered = (0..).zip(&self.batch.changes);
-        numbered.map(|(place, change)| {
+        numbered.map(|(index, change)| {
             (
-                self.numbers.get(place as usize).copied().unwrap_or(place),
+                self.numbers.get(index as usize).copied().unwrap_or(index),
                 change,
             )
         })
@@ -238,9 +238,6 @@ impl<S: Space> FilteredFeed<S> {
     }
 
     /// Waits for followed change events, or for a change of the keys to take effect. Cancel safe.
-    ///
-    /// # Errors
-    /// See [`FeedError`].
     pub async fn next(&mut self) -> Result<FilteredSlice<S::Change>, FeedError> {
         let slice = self.read(&erased::decode_batches::<S>).await?;
         let batches = slice.batches.into_iter();
@@ -255,9 +252,6 @@ impl<S: Space> FilteredFeed<S> {
     }
 
     /// Like [`Self::next`], in a grid that runs the space `kind`, which need not be `S`.
-    ///
-    /// # Errors
-    /// See [`FeedError`].
     pub async fn next_erased(
         &mut self,
         kind: &dyn SpaceKind,
@@ -277,7 +271,7 @@ impl<S: Space> FilteredFeed<S> {
                 () = self.keys.changed.notified() => continue,
             };
             let (batches, upto_index) = match slice {
-                Some(Slice::There(message)) if self.is_filtered => {
+                Some(Slice::Remote(message)) if self.is_filtered => {
                     return self.decode(&message, decode);
                 }
                 Some(slice) => {
@@ -343,7 +337,7 @@ impl<S: Space> FilteredFeed<S> {
             codec::decode_prefix::<Result<FilteredHead, FeedError>>(message).map_err(malformed)?;
         let head = head?;
         let (batches, _) = decode(rest).map_err(malformed)?;
-        self.feed.reader.passed(head.upto_index);
+        self.feed.reader.advance_past(head.upto_index);
         Ok(ErasedFilteredSlice {
             batches: batches.into_iter().zip(head.numbers).collect(),
             upto_index: head.upto_index,

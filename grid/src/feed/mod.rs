@@ -33,7 +33,7 @@ use crate::transport::{StreamReceiver, StreamSender};
 use history::HistoryReplay;
 pub(crate) use history::ReplaySlots;
 pub use pace::Reach;
-pub(crate) use pace::ReplayPace;
+pub(crate) use pace::ReplayPriority;
 
 /// The change events of a range of consecutive entries.
 #[derive(Clone, Debug)]
@@ -106,12 +106,12 @@ pub(crate) fn decode_slice<B>(
 /// A slice as it arrives from a replica.
 pub(crate) enum Slice {
     /// From the local replica.
-    Here {
+    Local {
         batches: Vec<Arc<dyn Batch>>,
         upto_index: u64,
     },
     /// An encoded message from another node; see [`decode_slice`].
-    There(Bytes),
+    Remote(Bytes),
 }
 
 /// The parts of the node that a local reader uses.
@@ -121,7 +121,7 @@ pub(crate) struct FeedSource {
     pub(crate) group: Group,
     pub(crate) snapshots: SnapshotStore,
     pub(crate) replays: ReplaySlots,
-    pub(crate) pace: ReplayPace,
+    pub(crate) priority: ReplayPriority,
 }
 
 /// The source of a reader's change events.
@@ -135,10 +135,10 @@ enum Origin {
         sender: StreamSender,
         receiver: StreamReceiver,
         /// The last slice has not been acknowledged yet.
-        owes: bool,
+        ack_pending: bool,
         pieces: pieces::Pieces,
     },
-    Nowhere,
+    Unavailable,
 }
 
 /// A running replay step, which returns the replay and its next slice.
@@ -148,8 +148,8 @@ type Step = BoxFuture<'static, Result<(HistoryReplay, Slice), FeedError>>;
 /// instead of restoring the snapshot again.
 enum Replaying {
     No,
-    Resting(Box<HistoryReplay>),
-    Working(Step),
+    Paused(Box<HistoryReplay>),
+    Running(Step),
 }
 
 /// A reader of one partition's change events.
@@ -177,7 +177,7 @@ impl<S: Space> Feed<S> {
     /// is then empty and sets the position.
     #[must_use]
     pub fn is_unplaced(&self) -> bool {
-        self.reader.unplaced
+        self.reader.is_cursor_unknown
     }
 
     /// Whether the feed streams from another node.
@@ -193,9 +193,6 @@ impl<S: Space> Feed<S> {
 
     /// Waits for the next change events and returns them, at most 4,096 batches per slice. This is cancel safe: dropping the
     /// future loses no events, and the next call resumes at the same position.
-    ///
-    /// # Errors
-    /// See [`FeedError`].
     pub async fn next(&mut self) -> Result<FeedSlice<S::Change>, FeedError> {
         let slice = self.reader.next().await?;
         let slice = self.reader.accept(slice, &erased::decode_batches::<S>)?;
@@ -207,9 +204,6 @@ impl<S: Space> Feed<S> {
     }
 
     /// Like [`Self::next`], in a grid that runs the space `kind`, which need not be `S`.
-    ///
-    /// # Errors
-    /// See [`FeedError`].
     pub async fn next_erased(&mut self, kind: &dyn SpaceKind) -> Result<ErasedSlice, FeedError> {
         let slice = self.reader.next().await?;
         self.reader
@@ -222,7 +216,7 @@ pub(crate) struct Reader {
     origin: Origin,
     cursor: Cursor,
     /// The cursor is not known yet. The peer sends it with the first slice.
-    unplaced: bool,
+    is_cursor_unknown: bool,
 }
 
 impl Reader {
@@ -230,8 +224,8 @@ impl Reader {
     pub(crate) fn local(source: FeedSource, from: Option<Cursor>) -> Self {
         let partition = source.replica.partition();
         let applied = source.replica.applied();
-        let present = *applied.borrow();
-        let cursor = from.unwrap_or(Cursor::after_entry(partition, present));
+        let applied_index = *applied.borrow();
+        let cursor = from.unwrap_or(Cursor::after_entry(partition, applied_index));
         Self {
             origin: Origin::Local {
                 source,
@@ -239,7 +233,7 @@ impl Reader {
                 replaying: Replaying::No,
             },
             cursor,
-            unplaced: false,
+            is_cursor_unknown: false,
         }
     }
 
@@ -253,20 +247,20 @@ impl Reader {
             origin: Origin::Remote {
                 sender,
                 receiver,
-                owes: false,
+                ack_pending: false,
                 pieces: pieces::Pieces::default(),
             },
             cursor: from.unwrap_or(Cursor::after_entry(partition, 0)),
-            unplaced: from.is_none(),
+            is_cursor_unknown: from.is_none(),
         }
     }
 
     /// A reader for a partition without a reachable replica. Every read fails with [`FeedError::Stopped`].
-    pub(crate) fn nowhere(partition: PartitionId, from: Option<Cursor>) -> Self {
+    pub(crate) fn unavailable(partition: PartitionId, from: Option<Cursor>) -> Self {
         Self {
-            origin: Origin::Nowhere,
+            origin: Origin::Unavailable,
             cursor: from.unwrap_or(Cursor::after_entry(partition, 0)),
-            unplaced: from.is_none(),
+            is_cursor_unknown: from.is_none(),
         }
     }
 
@@ -278,13 +272,13 @@ impl Reader {
     /// Decodes a slice, and advances the cursor past it.
     fn accept(&mut self, slice: Slice, decode: DecodeBatches) -> Result<ErasedSlice, FeedError> {
         let (batches, upto_index) = match slice {
-            Slice::Here {
+            Slice::Local {
                 batches,
                 upto_index,
             } => (batches, upto_index),
-            Slice::There(message) => decode_slice(&message, decode)?,
+            Slice::Remote(message) => decode_slice(&message, decode)?,
         };
-        self.passed(upto_index);
+        self.advance_past(upto_index);
         Ok(ErasedSlice {
             batches,
             upto_index,
@@ -292,12 +286,12 @@ impl Reader {
     }
 
     /// Advances the cursor past the entry at `upto_index`.
-    pub(crate) fn passed(&mut self, upto_index: u64) {
+    pub(crate) fn advance_past(&mut self, upto_index: u64) {
         self.cursor = Cursor::after_entry(self.cursor.partition, upto_index);
-        self.unplaced = false;
+        self.is_cursor_unknown = false;
     }
 
-    /// See [`Feed::next`]. The caller must call [`Self::passed`] after it has consumed the slice.
+    /// See [`Feed::next`]. The caller must call [`Self::advance_past`] after it has consumed the slice.
     pub(crate) fn next(&mut self) -> BoxFuture<'_, Result<Slice, FeedError>> {
         let after = resume_after(self.cursor);
         Box::pin(async move {
@@ -310,14 +304,16 @@ impl Reader {
                 Origin::Remote {
                     sender,
                     receiver,
-                    owes,
+                    ack_pending,
                     pieces,
                 } => loop {
-                    if let Some(message) = pieces.join(next_frame(sender, receiver, owes).await?) {
-                        return Ok(Slice::There(message));
+                    if let Some(message) =
+                        pieces.join(next_frame(sender, receiver, ack_pending).await?)
+                    {
+                        return Ok(Slice::Remote(message));
                     }
                 },
-                Origin::Nowhere => Err(FeedError::Stopped),
+                Origin::Unavailable => Err(FeedError::Stopped),
             }
         })
     }
@@ -330,24 +326,24 @@ async fn next_local(
     after: u64,
 ) -> Result<Slice, FeedError> {
     loop {
-        let present = *applied.borrow_and_update();
+        let applied_index = *applied.borrow_and_update();
         if !source.replica.is_in_service() {
             return Err(FeedError::Stopped);
         }
         match source.replica.recent(after) {
             RecentChanges::Slice(batches, upto_index) => {
                 *replaying = Replaying::No;
-                return Ok(Slice::Here {
+                return Ok(Slice::Local {
                     batches,
                     upto_index,
                 });
             }
             RecentChanges::Ahead => return Err(FeedError::CursorAhead),
-            RecentChanges::TooOld if source.pace == ReplayPace::Never => {
+            RecentChanges::TooOld if source.priority == ReplayPriority::Never => {
                 return Err(FeedError::CursorTooOld);
             }
             RecentChanges::TooOld => {
-                return next_from_replay(source, replaying, after, present).await;
+                return next_from_replay(source, replaying, after, applied_index).await;
             }
             RecentChanges::Nothing => {
                 // A replay that has reached the present must free its slot, even if no further change arrives.
@@ -364,46 +360,48 @@ async fn next_from_replay(
     source: &FeedSource,
     replaying: &mut Replaying,
     after: u64,
-    present: u64,
+    applied_index: u64,
 ) -> Result<Slice, FeedError> {
     let step = match std::mem::replace(replaying, Replaying::No) {
-        Replaying::Working(step) => step,
-        Replaying::Resting(past) if past.is_at(after) => Box::pin(past.step(after, present)),
-        Replaying::Resting(_) | Replaying::No => {
+        Replaying::Running(step) => step,
+        Replaying::Paused(replay) if replay.is_at(after) => {
+            Box::pin(replay.step(after, applied_index))
+        }
+        Replaying::Paused(_) | Replaying::No => {
             let source = source.clone();
             Box::pin(async move {
                 HistoryReplay::begin(source, after)
                     .await?
-                    .step(after, present)
+                    .step(after, applied_index)
                     .await
             })
         }
     };
-    *replaying = Replaying::Working(step);
+    *replaying = Replaying::Running(step);
     let done = match replaying {
-        Replaying::Working(step) => step.await,
-        Replaying::Resting(_) | Replaying::No => return Err(FeedError::Stopped),
+        Replaying::Running(step) => step.await,
+        Replaying::Paused(_) | Replaying::No => return Err(FeedError::Stopped),
     };
     *replaying = Replaying::No;
-    let (past, slice) = done?;
-    *replaying = Replaying::Resting(Box::new(past));
+    let (replay, slice) = done?;
+    *replaying = Replaying::Paused(Box::new(replay));
     Ok(slice)
 }
 
 async fn next_frame(
     sender: &StreamSender,
     receiver: &mut StreamReceiver,
-    owes: &mut bool,
+    ack_pending: &mut bool,
 ) -> Result<Bytes, FeedError> {
     // The acknowledgement opens the sender's window for one more slice. It is sent before the next receive, not after the
     // previous one, so that there is no await at which a cancellation could lose a received slice.
-    if *owes {
+    if *ack_pending {
         let acknowledged = sender.send(Bytes::new()).await;
         acknowledged.map_err(|_| FeedError::Stopped)?;
-        *owes = false;
+        *ack_pending = false;
     }
     let message = receiver.recv().await.ok_or(FeedError::Stopped)?;
     let message = message.map_err(|_| FeedError::Stopped)?;
-    *owes = true;
+    *ack_pending = true;
     Ok(message)
 }

@@ -2,9 +2,9 @@
 
 /// The priority of a reader's replays, relative to the node's other work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ReplayPace {
+pub(crate) enum ReplayPriority {
     /// Normal priority, because the data pump or all of a gateway's subscribers are waiting.
-    Usual,
+    Normal,
     /// Low-priority threads, because only one client is waiting, and it can do without the replay.
     Client,
     /// Low-priority threads, for work that no caller is waiting for.
@@ -13,13 +13,13 @@ pub(crate) enum ReplayPace {
     Never,
 }
 
-impl ReplayPace {
-    /// The [`Reach`] that corresponds to this pace, or `None` if the pace is not for clients.
+impl ReplayPriority {
+    /// The [`Reach`] that corresponds to this priority, or `None` if it is not for clients.
     pub(crate) const fn reach(self) -> Option<Reach> {
         match self {
             Self::Client => Some(Reach::Log),
             Self::Never => Some(Reach::Memory),
-            Self::Usual | Self::Background => None,
+            Self::Normal | Self::Background => None,
         }
     }
 }
@@ -33,7 +33,7 @@ pub enum Reach {
     Log,
 }
 
-impl From<Reach> for ReplayPace {
+impl From<Reach> for ReplayPriority {
     fn from(reach: Reach) -> Self {
         match reach {
             Reach::Memory => Self::Never,

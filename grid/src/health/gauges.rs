@@ -62,8 +62,8 @@ fn publish_node(status: &NodeStatus) {
     gauge!("grid_wal_segments").set(wal.segments as f64);
     gauge!("grid_wal_bytes").set(wal.bytes as f64);
     gauge!("grid_wal_writable").set(flag(wal.writable));
-    if let Some(usual_us) = wal.usual_sync_us {
-        gauge!("grid_wal_usual_fsync_seconds").set(usual_us as f64 / 1e6);
+    if let Some(median_us) = wal.usual_sync_us {
+        gauge!("grid_wal_usual_fsync_seconds").set(median_us as f64 / 1e6);
     }
     gauge!("grid_backlog_bytes").set(status.backlog.bytes as f64);
     gauge!("grid_backlog_drained_bytes_per_second").set(status.backlog.drained_bytes_per_s as f64);

@@ -118,7 +118,7 @@ pub(crate) fn serves(replica: &ReplicaStatus) -> bool {
 fn has_quorum(status: &NodeStatus, replica: &ReplicaStatus) -> bool {
     let lease_ms = match status.lease_ms {
         0 => LEASE_MS_UNKNOWN,
-        known => known,
+        reported => reported,
     };
     // A single voter is a quorum by itself.
     replica.voters.len() == 1 || replica.quorum_silent_ms.is_some_and(|ms| ms <= lease_ms)
@@ -162,46 +162,46 @@ fn assess_node(report: &NodeReport, partitions: &[PartitionHealth]) -> NodeHealt
     };
     let mut state = HealthState::Healthy;
     let mut reasons = Vec::new();
-    let mut note = |worse: HealthState, reason: String| {
+    let mut report_problem = |worse: HealthState, reason: String| {
         state = state.max(worse);
         reasons.push(reason);
     };
     if !status.wal.writable {
         let reason = "its log takes no writes: it failed, or the disk has no room";
-        note(HealthState::ReadOnly, reason.to_owned());
+        report_problem(HealthState::ReadOnly, reason.to_owned());
     }
     if status
         .memory
         .as_ref()
         .is_some_and(|memory| memory.level == MemoryLevel::Full)
     {
-        note(HealthState::Degraded, "its memory is full".to_owned());
+        report_problem(HealthState::Degraded, "its memory is full".to_owned());
     }
     if let Some(jump) = status.clock_jump {
         let worse = match jump.waits {
             true => HealthState::ReadOnly,
             false => HealthState::Degraded,
         };
-        note(worse, jump.cause());
+        report_problem(worse, jump.cause());
     }
     if status.wal.trouble == Some(DiskProblem::Slow) {
         let ms = status.wal.usual_sync_us.unwrap_or(0) / 1_000;
         let reason = format!("its disk is slow ({ms} ms a sync); others lead in its place");
-        note(HealthState::Degraded, reason);
+        report_problem(HealthState::Degraded, reason);
     }
     let damaged = status.wal.scrub.damaged.iter();
     for found in damaged.filter(|found| found.repaired_at_ms.is_none()) {
         let reason = format!("a stored file is damaged: {}: {}", found.file, found.what);
-        note(HealthState::Degraded, reason);
+        report_problem(HealthState::Degraded, reason);
     }
     if !status.unreachable.is_empty() {
         let nodes = list(&status.unreachable);
-        note(HealthState::Degraded, format!("it cannot reach {nodes}"));
+        report_problem(HealthState::Degraded, format!("it cannot reach {nodes}"));
     }
     for replica in status.replicas.iter().filter(|replica| !serves(replica)) {
         let partition = replica.partition;
         let why = outage_reason(replica);
-        note(
+        report_problem(
             HealthState::Degraded,
             format!("partition {partition} {why}"),
         );
@@ -228,13 +228,13 @@ fn list(nodes: &[NodeId]) -> String {
 }
 
 fn assess_partition(reports: &[NodeReport], partition: PartitionId) -> PartitionHealth {
-    let known: Vec<(&NodeStatus, &ReplicaStatus)> = reports
+    let replicas: Vec<(&NodeStatus, &ReplicaStatus)> = reports
         .iter()
         .filter_map(|report| report.status.as_ref())
         .flat_map(|status| status.replicas.iter().map(move |replica| (status, replica)))
         .filter(|(_, replica)| replica.partition == partition)
         .collect();
-    let leader = known
+    let leader = replicas
         .iter()
         .filter(|(status, replica)| {
             replica.role == ReplicaRole::Leader && serves(replica) && has_quorum(status, replica)
@@ -242,7 +242,7 @@ fn assess_partition(reports: &[NodeReport], partition: PartitionId) -> Partition
         .max_by_key(|(_, replica)| replica.term)
         .copied();
     // Without a leader, the replica with the highest term has the best view of the voter set.
-    let newest = known
+    let newest = replicas
         .iter()
         .max_by_key(|(_, replica)| replica.term)
         .copied();
@@ -261,18 +261,19 @@ fn assess_partition(reports: &[NodeReport], partition: PartitionId) -> Partition
         reasons: Vec::new(),
     };
     for &voter in &reference.voters {
-        note_voter(&mut found, &known, leader, voter);
+        assess_voter(&mut found, &replicas, leader, voter);
     }
     match leader {
         None => {
-            let can_answer = known.iter().any(|(_, replica)| serves(replica));
+            let can_answer = replicas.iter().any(|(_, replica)| serves(replica));
             found.state = if can_answer {
                 HealthState::ReadOnly
             } else {
                 HealthState::Unavailable
             };
-            let away = reference.voters.len() - answering(&known, &reference.voters);
-            let missing = known
+            let unreachable_voters =
+                reference.voters.len() - answering(&replicas, &reference.voters);
+            let missing = replicas
                 .iter()
                 .filter_map(|(_, replica)| replica.missing_until);
             found.reasons.push(if let Some(index) = missing.max() {
@@ -280,7 +281,7 @@ fn assess_partition(reports: &[NodeReport], partition: PartitionId) -> Partition
                     "the database has its entries up to {index}, and no disk that answers has them: start the node \
                      that has them, or restore the grid from the database"
                 )
-            } else if 2 * away >= reference.voters.len() {
+            } else if 2 * unreachable_voters >= reference.voters.len() {
                 "no majority of its voters answers".to_owned()
             } else if !can_answer {
                 "none of its replicas is in service".to_owned()
@@ -327,16 +328,16 @@ fn moving(reference: &ReplicaStatus) -> Option<Move> {
     })
 }
 
-fn answering(known: &[(&NodeStatus, &ReplicaStatus)], voters: &[NodeId]) -> usize {
+fn answering(replicas: &[(&NodeStatus, &ReplicaStatus)], voters: &[NodeId]) -> usize {
     voters
         .iter()
-        .filter(|voter| known.iter().any(|(status, _)| status.node_id == **voter))
+        .filter(|voter| replicas.iter().any(|(status, _)| status.node_id == **voter))
         .count()
 }
 
-fn note_voter(
+fn assess_voter(
     found: &mut PartitionHealth,
-    known: &[(&NodeStatus, &ReplicaStatus)],
+    replicas: &[(&NodeStatus, &ReplicaStatus)],
     leader: Option<(&NodeStatus, &ReplicaStatus)>,
     voter: NodeId,
 ) {
@@ -344,7 +345,7 @@ fn note_voter(
         found.state = found.state.max(HealthState::Degraded);
         found.reasons.push(reason);
     };
-    let replica = known.iter().find(|(status, _)| status.node_id == voter);
+    let replica = replicas.iter().find(|(status, _)| status.node_id == voter);
     match replica {
         None => degrade(format!("node {voter} does not answer")),
         Some((_, replica)) if !serves(replica) => {
@@ -360,15 +361,16 @@ fn note_voter(
         }
         Some(_) => {}
     }
-    let Some((status, lead)) = leader.filter(|(status, _)| status.node_id != voter) else {
+    let Some((status, leader_replica)) = leader.filter(|(status, _)| status.node_id != voter)
+    else {
         return;
     };
-    let matched = lead
+    let matched = leader_replica
         .followers
         .iter()
         .find(|follower| follower.node_id == voter)
         .map_or(0, |follower| follower.matched_index);
-    let lag = lead.last_log_index.saturating_sub(matched);
+    let lag = leader_replica.last_log_index.saturating_sub(matched);
     if lag > LAG_ENTRIES_MAX && replica.is_some() {
         let leader = status.node_id;
         degrade(format!(

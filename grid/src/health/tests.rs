@@ -91,7 +91,7 @@ fn status(reports: &mut [NodeReport], node: usize) -> &mut NodeStatus {
     reports[node - 1].status.as_mut().expect("it answers")
 }
 
-fn only(health: &GridHealth) -> &PartitionHealth {
+fn partition(health: &GridHealth) -> &PartitionHealth {
     &health.partitions[0]
 }
 
@@ -99,9 +99,9 @@ fn only(health: &GridHealth) -> &PartitionHealth {
 fn a_grid_without_faults_is_healthy() {
     let health = assess(&grid(), 1);
     assert_eq!(health.state, HealthState::Healthy, "{health:?}");
-    assert_eq!(only(&health).leader, Some(1));
+    assert_eq!(partition(&health).leader, Some(1));
     assert_eq!(
-        only(&health).lag_entries,
+        partition(&health).lag_entries,
         BTreeMap::from([(2, 10), (3, 10)])
     );
     assert_eq!(health.nodes[0].leads, 1);
@@ -112,9 +112,9 @@ fn an_unreachable_voter_degrades_the_grid() {
     let mut reports = grid();
     reports[2].status = None;
     let health = assess(&reports, 1);
-    assert_eq!(only(&health).state, HealthState::Degraded);
+    assert_eq!(partition(&health).state, HealthState::Degraded);
     assert_eq!(health.nodes[2].state, HealthState::Unavailable);
-    assert_eq!(only(&health).reasons, ["node 3 does not answer"]);
+    assert_eq!(partition(&health).reasons, ["node 3 does not answer"]);
 }
 
 #[test]
@@ -122,8 +122,11 @@ fn a_voter_that_lags_or_differs_degrades() {
     let mut reports = grid();
     status(&mut reports, 1).replicas[0].followers[1].matched_index = 10_000 - LAG_ENTRIES_MAX - 1;
     let health = assess(&reports, 1);
-    assert_eq!(only(&health).state, HealthState::Degraded);
-    assert!(only(&health).reasons[0].contains("behind"), "{health:?}");
+    assert_eq!(partition(&health).state, HealthState::Degraded);
+    assert!(
+        partition(&health).reasons[0].contains("behind"),
+        "{health:?}"
+    );
 
     let mut reports = grid();
     status(&mut reports, 2).replicas[0].divergence = Some(Divergence {
@@ -134,8 +137,8 @@ fn a_voter_that_lags_or_differs_degrades() {
         decided: true,
     });
     let health = assess(&reports, 1);
-    assert_eq!(only(&health).state, HealthState::Degraded);
-    assert!(only(&health).reasons[0].contains("77"), "{health:?}");
+    assert_eq!(partition(&health).state, HealthState::Degraded);
+    assert!(partition(&health).reasons[0].contains("77"), "{health:?}");
     assert_eq!(health.nodes[1].state, HealthState::Degraded);
 }
 
@@ -150,8 +153,8 @@ fn an_undecided_divergence_degrades_the_grid() {
         decided: false,
     });
     let health = assess(&reports, 1);
-    assert_eq!(only(&health).state, HealthState::Degraded);
-    assert_eq!(only(&health).leader, Some(1), "it goes on serving");
+    assert_eq!(partition(&health).state, HealthState::Degraded);
+    assert_eq!(partition(&health).leader, Some(1), "it goes on serving");
 }
 
 #[test]
@@ -162,10 +165,10 @@ fn a_partition_without_a_majority_is_read_only() {
     // The old leader has not yet noticed that it lost its quorum.
     status(&mut reports, 1).replicas[0].quorum_silent_ms = Some(60_000);
     let health = assess(&reports, 1);
-    assert_eq!(only(&health).state, HealthState::ReadOnly);
-    assert_eq!(only(&health).leader, None);
+    assert_eq!(partition(&health).state, HealthState::ReadOnly);
+    assert_eq!(partition(&health).leader, None);
     assert!(
-        only(&health)
+        partition(&health)
             .reasons
             .iter()
             .any(|reason| reason.contains("majority")),
@@ -178,13 +181,13 @@ fn only_the_leaders_full_disk_makes_a_partition_read_only() {
     let mut reports = grid();
     status(&mut reports, 1).wal.writable = false;
     let health = assess(&reports, 1);
-    assert_eq!(only(&health).state, HealthState::ReadOnly);
+    assert_eq!(partition(&health).state, HealthState::ReadOnly);
     assert_eq!(health.nodes[0].state, HealthState::ReadOnly);
 
     let mut reports = grid();
     status(&mut reports, 2).wal.writable = false;
     let health = assess(&reports, 1);
-    assert_eq!(only(&health).state, HealthState::Healthy);
+    assert_eq!(partition(&health).state, HealthState::Healthy);
     assert_eq!(health.state, HealthState::Degraded, "the node is unhealthy");
 }
 
@@ -200,7 +203,10 @@ fn a_partition_without_reachable_replicas_is_unavailable() {
     for node in 1..=3 {
         status(&mut reports, node).replicas[0].fault = Some("damaged".to_owned());
     }
-    assert_eq!(only(&assess(&reports, 1)).state, HealthState::Unavailable);
+    assert_eq!(
+        partition(&assess(&reports, 1)).state,
+        HealthState::Unavailable
+    );
 }
 
 #[test]
@@ -212,8 +218,11 @@ fn an_election_is_distinguished_from_a_lost_majority() {
         replica.leader = None;
     }
     let health = assess(&reports, 1);
-    assert_eq!(only(&health).state, HealthState::ReadOnly);
-    assert!(only(&health).reasons[0].contains("election"), "{health:?}");
+    assert_eq!(partition(&health).state, HealthState::ReadOnly);
+    assert!(
+        partition(&health).reasons[0].contains("election"),
+        "{health:?}"
+    );
 }
 
 #[test]
@@ -221,10 +230,10 @@ fn a_learner_is_reported_as_a_move() {
     let mut reports = grid();
     status(&mut reports, 1).replicas[0].learners = vec![4];
     let health = assess(&reports, 1);
-    let joining = only(&health)
+    let joining = partition(&health)
         .moving
         .as_ref()
         .map(|moving| moving.joining.clone());
     assert_eq!(joining, Some(vec![4]));
-    assert_eq!(only(&health).state, HealthState::Healthy);
+    assert_eq!(partition(&health).state, HealthState::Healthy);
 }

@@ -39,7 +39,7 @@ async fn abstain(components: &Components) {
     let mut leaderless: BTreeMap<PartitionId, Instant> = BTreeMap::new();
     loop {
         let abstains = components
-            .present_policy()
+            .current_policy()
             .leaders
             .never
             .contains(&components.node);
@@ -59,7 +59,7 @@ async fn abstain(components: &Components) {
             if platform::since(since) < grace_period {
                 leaderless.insert(partition, since);
             } else {
-                member.group.campaign_if_wanted().await;
+                member.group.campaign_if_eligible().await;
             }
         }
         if !abstains {

@@ -63,13 +63,13 @@ impl View {
             let Some(status) = status else {
                 continue;
             };
-            let takes_none = status.draining || status.wal.trouble.is_some();
-            if !takes_none {
+            let is_ineligible = status.draining || status.wal.trouble.is_some();
+            if !is_ineligible {
                 view.nodes.insert(node);
             }
             for replica in &status.replicas {
                 let group = groups.entry(replica.partition).or_default();
-                group.push((node, takes_none, replica));
+                group.push((node, is_ineligible, replica));
             }
         }
         for (partition, replicas) in groups {
@@ -84,7 +84,7 @@ impl View {
                 continue;
             };
             let mut candidates = BTreeSet::new();
-            for (node, takes_none, replica) in &replicas {
+            for (node, is_ineligible, replica) in &replicas {
                 if node == leader {
                     continue;
                 }
@@ -93,7 +93,7 @@ impl View {
                     let text =
                         format!("node {node} is {lag} entries behind in partition {partition}");
                     view.obstacles.push(text);
-                } else if !takes_none && crate::health::serves(replica) {
+                } else if !is_ineligible && crate::health::serves(replica) {
                     candidates.insert(*node);
                 }
             }
@@ -162,12 +162,12 @@ pub(super) fn chain(
     busiest.sort_by_key(|(node, leads)| (std::cmp::Reverse(*leads), *node));
     busiest
         .iter()
-        .find_map(|(node, most)| chain_from(*node, *most, nodes, led, leads))
+        .find_map(|(node, start_count)| chain_from(*node, *start_count, nodes, led, leads))
 }
 
 fn chain_from(
     start: NodeId,
-    most: u32,
+    start_count: u32,
     nodes: &BTreeSet<NodeId>,
     led: &[Led],
     leads: &BTreeMap<NodeId, u32>,
@@ -194,8 +194,8 @@ fn chain_from(
             }
             reached.insert(step.to, Some(step));
             waiting.push_back(step.to);
-            let less = leads.get(&step.to).copied().unwrap_or(0);
-            if less + DIFFERENCE_MIN <= most {
+            let target_count = leads.get(&step.to).copied().unwrap_or(0);
+            if target_count + DIFFERENCE_MIN <= start_count {
                 let mut chain = Vec::new();
                 let mut at = step.to;
                 while let Some(Some(step)) = reached.get(&at) {
@@ -224,7 +224,7 @@ mod tests {
         }
     }
 
-    fn carried_out(view: &View, moves: &[Move]) -> View {
+    fn after_moves(view: &View, moves: &[Move]) -> View {
         let mut view = view.clone();
         for step in moves {
             let group = view
@@ -254,13 +254,13 @@ mod tests {
         };
         let moves = plan(&view);
         assert_eq!(moves.len(), 5);
-        let after = carried_out(&view, &moves).leads();
+        let after = after_moves(&view, &moves).leads();
         assert!(
             after.values().all(|leads| (5..=6).contains(leads)),
             "{after:?}"
         );
         // A difference of one leadership triggers no transfer.
-        assert!(plan(&carried_out(&view, &moves)).is_empty());
+        assert!(plan(&after_moves(&view, &moves)).is_empty());
     }
 
     #[test]
@@ -283,7 +283,7 @@ mod tests {
             obstacles: Vec::new(),
         };
         let moves = plan(&view);
-        let after = carried_out(&view, &moves).leads();
+        let after = after_moves(&view, &moves).leads();
         assert!(after.values().all(|leads| *leads == 1), "{after:?}");
         assert_eq!(
             moves[0].from, 2,
@@ -309,7 +309,7 @@ mod tests {
     proptest! {
         #[test]
         fn a_plan_is_executable_and_needs_no_second_plan(view in views()) {
-            let after = carried_out(&view, &plan(&view));
+            let after = after_moves(&view, &plan(&view));
             prop_assert!(plan(&after).is_empty(), "{after:?}");
             let busiest = |view: &View| view.leads().into_values().max();
             prop_assert!(busiest(&after) <= busiest(&view));

@@ -24,48 +24,50 @@ const PERIOD: Duration = Duration::from_millis(2_000);
 /// The interval while a plan is being executed.
 const BUSY_PERIOD: Duration = Duration::from_millis(500);
 /// How long the grid must be stable before a transfer for balance: the same nodes respond, and no group is recovering.
-const REST_MIN: Duration = Duration::from_secs(8);
+const STABLE_PERIOD_MIN: Duration = Duration::from_secs(8);
 /// Timeout for the nodes' status reports.
 const REQUEST_WAIT: Duration = Duration::from_millis(1_000);
 
 /// Since when the same nodes have responded, with no group recovering.
-type Rest = Option<(Vec<NodeId>, Instant)>;
+type StableSince = Option<(Vec<NodeId>, Instant)>;
 
 /// Runs until `stop` is cancelled or the node starts draining.
 pub(crate) async fn run(client: NodeClient, stop: CancellationToken) {
-    let mut rest: Rest = None;
+    let mut stable: StableSince = None;
     let mut period = PERIOD;
     while platform::sleep_unless_stopped(period, &stop).await
         && !client.components.local_state.is_draining()
     {
-        let is_busy = turn(&client, &mut rest).await;
+        let is_busy = run_once(&client, &mut stable).await;
         period = if is_busy { BUSY_PERIOD } else { PERIOD };
     }
 }
 
 /// Returns whether transfers for balance are under way in the grid.
-async fn turn(client: &NodeClient, rest: &mut Rest) -> bool {
+async fn run_once(client: &NodeClient, stable: &mut StableSince) -> bool {
     let components = &*client.components;
-    let (Some(map), policy) = (components.present_map(), components.present_policy()) else {
+    let (Some(map), policy) = (components.present_map(), components.current_policy()) else {
         return false;
     };
-    let balances = components.opener.settings.balance_leaders;
+    let is_balancing_enabled = components.opener.settings.balance_leaders;
     let is_own = |step: &Transfer| {
-        step.from == components.node && (balances || step.reason != TransferReason::Balance)
+        step.from == components.node
+            && (is_balancing_enabled || step.reason != TransferReason::Balance)
     };
     let rank = |node: NodeId| policy.rank(&map, META, node);
-    let meta_heirs = components
+    let better_meta_leaders = components
         .holders(META)
         .into_iter()
         .filter(|node| rank(*node) < rank(components.node));
-    let gives_meta = components.leader(META) == Some(components.node) && meta_heirs.count() > 0;
+    let should_transfer_meta =
+        components.leader(META) == Some(components.node) && better_meta_leaders.count() > 0;
     // Status requests are expensive, so they are sent only if this node may have a leadership to give up.
-    if !gives_meta
+    if !should_transfer_meta
         && !transfers::plan(&assumed_view(components, &map), &map, &policy)
             .iter()
             .any(is_own)
     {
-        *rest = None;
+        *stable = None;
         return false;
     }
     let reports = client.cluster_status(monotonic_now() + REQUEST_WAIT).await;
@@ -74,13 +76,13 @@ async fn turn(client: &NodeClient, rest: &mut Rest) -> bool {
             .iter()
             .map(|report| (report.node_id, report.status.as_ref())),
     );
-    let present = reports.iter().filter(|report| report.status.is_some());
-    let present: Vec<NodeId> = present.map(|report| report.node_id).collect();
-    let since = match rest.take() {
-        Some((known, since)) if known == present => since,
+    let responding = reports.iter().filter(|report| report.status.is_some());
+    let responding: Vec<NodeId> = responding.map(|report| report.node_id).collect();
+    let since = match stable.take() {
+        Some((known, since)) if known == responding => since,
         _ => monotonic_now(),
     };
-    if gives_meta {
+    if should_transfer_meta {
         transfer_meta_leadership(components, &map, &policy, &view).await;
     }
     let plan = transfers::plan(&view, &map, &policy);
@@ -99,18 +101,18 @@ async fn turn(client: &NodeClient, rest: &mut Rest) -> bool {
     if !view.obstacles.is_empty() || is_moving {
         return false;
     }
-    *rest = Some((present, since));
+    *stable = Some((responding, since));
     let first = plan
         .first()
         .filter(|step| step.reason == TransferReason::Balance);
-    let Some(step) = first.filter(|_| platform::since(since) >= REST_MIN) else {
+    let Some(step) = first.filter(|_| platform::since(since) >= STABLE_PERIOD_MIN) else {
         return false;
     };
     // A failed transfer causes an election, so the stability period starts again.
     if is_own(step) && !execute(components, step).await {
-        *rest = None;
+        *stable = None;
     }
-    rest.is_some()
+    stable.is_some()
 }
 
 /// Returns `false` if the transfer began and failed.
@@ -125,7 +127,7 @@ async fn execute(components: &Components, step: &Transfer) -> bool {
                 && member.leadership.borrow().is_local
                 && handover::candidates(components, &member).contains(&step.to) =>
         {
-            handover::hand_to(&member, components.node, step.to).await
+            handover::transfer_leadership(&member, components.node, step.to).await
         }
         _ => true,
     }
@@ -151,7 +153,7 @@ async fn transfer_meta_leadership(
         candidates.filter(|node| view.nodes.contains(node) && rank(node) < rank(&components.node));
     let is_moving = map.moving().is_some_and(|(group, _)| group == META);
     if let Some(to) = better.min_by_key(rank).filter(|_| !is_moving) {
-        handover::hand_to(&meta, components.node, to).await;
+        handover::transfer_leadership(&meta, components.node, to).await;
     }
 }
 

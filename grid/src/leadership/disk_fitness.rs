@@ -69,25 +69,25 @@ fn is_much_faster(other: &NodeStatus, own_sync_us: u64) -> bool {
 /// Decides from successive checks of sync latency whether the disk is slow.
 #[derive(Debug)]
 pub(crate) struct SlowDiskDetector {
-    bound_us: u64,
+    threshold_us: u64,
     is_slow: bool,
     /// Consecutive checks that contradict `is_slow`.
     contrary_checks: u32,
 }
 
 impl SlowDiskDetector {
-    /// `bound_ms` is the sync latency threshold; 0 disables the detection.
-    pub(crate) fn new(bound_ms: u64) -> Self {
+    /// `threshold_ms` is the sync latency threshold; 0 disables the detection.
+    pub(crate) fn new(threshold_ms: u64) -> Self {
         Self {
-            bound_us: bound_ms.saturating_mul(1_000),
+            threshold_us: threshold_ms.saturating_mul(1_000),
             is_slow: false,
             contrary_checks: 0,
         }
     }
 
     /// Whether this sync latency exceeds the threshold, so that it is worth comparing with other nodes.
-    pub(crate) fn is_suspicious(&self, own_us: Option<u64>) -> bool {
-        self.bound_us > 0 && own_us.is_some_and(|us| us > self.bound_us)
+    pub(crate) fn exceeds_threshold(&self, own_us: Option<u64>) -> bool {
+        self.threshold_us > 0 && own_us.is_some_and(|us| us > self.threshold_us)
     }
 
     pub(crate) fn is_slow(&self) -> bool {
@@ -98,9 +98,9 @@ impl SlowDiskDetector {
     /// `is_other_faster` is whether another node's disk is much faster.
     pub(crate) fn record(&mut self, own_us: Option<u64>, is_other_faster: bool) -> bool {
         let contradicts_verdict = if self.is_slow {
-            own_us.is_some_and(|us| us < self.bound_us / 2)
+            own_us.is_some_and(|us| us < self.threshold_us / 2)
         } else {
-            self.is_suspicious(own_us) && is_other_faster
+            self.exceeds_threshold(own_us) && is_other_faster
         };
         self.contrary_checks = if contradicts_verdict {
             self.contrary_checks + 1

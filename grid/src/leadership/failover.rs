@@ -31,7 +31,7 @@ use crate::replica::member::Member;
 /// too soon, the vote splits and a whole election timeout is lost.
 const CAMPAIGN_GAP: Duration = Duration::from_millis(250);
 /// Rounds of ordered campaigns. After these, the normal election timeouts apply.
-const TURNS_MAX: u32 = 4;
+const ROUNDS_MAX: u32 = 4;
 
 /// Runs until `stop` is cancelled. The task is idle while no connection is lost.
 pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
@@ -46,7 +46,7 @@ struct LostLeader {
     leader: NodeId,
     term: u64,
     /// This node's position in the campaign order of the group's remaining voters.
-    place: usize,
+    position: usize,
     /// When any lease that the leader held at the time of the disconnect has expired.
     due: Instant,
 }
@@ -63,7 +63,7 @@ async fn replace_lost_leaders(components: &Components) {
                 if changed.is_err() {
                     return;
                 }
-                for (partition, loss) in orphans(components, Instant::now() + lease) {
+                for (partition, loss) in lost_leaders(components, Instant::now() + lease) {
                     lost.entry(partition).or_insert(loss);
                 }
             }
@@ -81,19 +81,19 @@ async fn replace_lost_leaders(components: &Components) {
 /// process may have restarted, and then leads no group.
 async fn campaign_in_turns(components: &Components, mut lost: BTreeMap<PartitionId, LostLeader>) {
     let updated = |partition: PartitionId, loss: LostLeader| {
-        let held = components.held.group(partition)?;
-        loss.updated(&held.leadership.borrow())
+        let member = components.held.group(partition)?;
+        loss.updated(&member.leadership.borrow())
     };
-    for _ in 0..TURNS_MAX {
+    for _ in 0..ROUNDS_MAX {
         lost = lost
             .into_iter()
             .filter_map(|(partition, loss)| Some((partition, updated(partition, loss)?)))
             .collect();
-        let Some(last) = lost.values().map(|loss| loss.place).max() else {
+        let Some(last) = lost.values().map(|loss| loss.position).max() else {
             return;
         };
-        for place in 0..=last {
-            for (partition, loss) in lost.iter().filter(|(_, loss)| loss.place == place) {
+        for position in 0..=last {
+            for (partition, loss) in lost.iter().filter(|(_, loss)| loss.position == position) {
                 // Otherwise another voter is campaigning or has been elected meanwhile.
                 if updated(*partition, *loss) == Some(*loss) {
                     campaign(components, *partition).await;
@@ -119,44 +119,47 @@ impl LostLeader {
 }
 
 /// The groups whose leader is unreachable.
-fn orphans(components: &Components, due: Instant) -> BTreeMap<PartitionId, LostLeader> {
+fn lost_leaders(components: &Components, due: Instant) -> BTreeMap<PartitionId, LostLeader> {
     if components.local_state.is_draining() {
         return BTreeMap::new();
     }
-    let held = components.held.all().into_iter();
-    held.filter_map(|(partition, held)| Some((partition, loss(components, partition, &held, due)?)))
+    let replicas = components.held.all().into_iter();
+    replicas
+        .filter_map(|(partition, member)| {
+            Some((partition, lost_leader(components, partition, &member, due)?))
+        })
         .collect()
 }
 
 /// Returns the group's leader if it is unreachable. `None` if it is reachable, unknown or local, or if this node is no voter or
 /// should never lead.
-fn loss(
+fn lost_leader(
     components: &Components,
     partition: PartitionId,
-    held: &Member,
+    member: &Member,
     due: Instant,
 ) -> Option<LostLeader> {
-    let Leadership { leader, term, .. } = *held.leadership.borrow();
+    let Leadership { leader, term, .. } = *member.leadership.borrow();
     let leader = leader?;
     if leader == components.node || components.transport.is_reachable(leader) {
         return None;
     }
-    let voters = held.group.state().voters;
+    let voters = member.group.state().voters;
     let rank = |node: &NodeId| components.rank(partition, *node);
-    let mut order = order(partition, voters, leader);
+    let mut order = campaign_order(partition, voters, leader);
     order.retain(|node| rank(node) != Rank::Never);
     order.sort_by_key(rank);
-    let place = order.into_iter().position(|node| node == components.node)?;
+    let position = order.into_iter().position(|node| node == components.node)?;
     Some(LostLeader {
         leader,
         term,
-        place,
+        position,
         due,
     })
 }
 
 /// The campaign order of the voters other than the leader. It is rotated by partition, so each voter is first in some groups.
-fn order(
+fn campaign_order(
     partition: PartitionId,
     voters: impl IntoIterator<Item = NodeId>,
     leader: NodeId,
@@ -172,8 +175,8 @@ fn order(
 
 async fn campaign(components: &Components, partition: PartitionId) {
     tracing::debug!(%partition, "the leader is out of reach; this replica campaigns");
-    if let Some(held) = components.held.group(partition) {
-        held.group.campaign_if_wanted().await;
+    if let Some(member) = components.held.group(partition) {
+        member.group.campaign_if_eligible().await;
     }
 }
 
@@ -186,7 +189,7 @@ mod tests {
         let loss = LostLeader {
             leader: 1,
             term: 7,
-            place: 1,
+            position: 1,
             due: Instant::now(),
         };
         let now = |leader, term| Leadership {
@@ -206,9 +209,9 @@ mod tests {
     #[test]
     fn voters_campaign_in_turn_and_each_is_first_for_some_partition() {
         let voters = [1, 2, 3, 4, 5];
-        assert_eq!(order(PartitionId(0), voters, 2), [1, 3, 4, 5]);
-        assert_eq!(order(PartitionId(1), voters, 2), [3, 4, 5, 1]);
-        assert_eq!(order(PartitionId(6), voters, 2), [4, 5, 1, 3]);
-        assert!(order(PartitionId(7), [2], 2).is_empty());
+        assert_eq!(campaign_order(PartitionId(0), voters, 2), [1, 3, 4, 5]);
+        assert_eq!(campaign_order(PartitionId(1), voters, 2), [3, 4, 5, 1]);
+        assert_eq!(campaign_order(PartitionId(6), voters, 2), [4, 5, 1, 3]);
+        assert!(campaign_order(PartitionId(7), [2], 2).is_empty());
     }
 }

@@ -69,31 +69,31 @@ pub(crate) fn candidates(components: &Components, member: &Member) -> Vec<NodeId
 }
 
 /// Transfers one group's leadership to `to`. Returns whether any other node became leader within [`HANDOVER_WAIT`].
-pub(crate) async fn hand_to(member: &Member, own: NodeId, to: NodeId) -> bool {
+pub(crate) async fn transfer_leadership(member: &Member, own: NodeId, to: NodeId) -> bool {
     let partition = member.replica.partition();
     let started = monotonic_now();
     let mut leadership = member.leadership.clone();
     member.group.begin_handover(to).await;
-    let elsewhere = leadership.wait_for(|now| now.leader.is_some_and(|leader| leader != own));
-    let is_led = matches!(
-        tokio::time::timeout(HANDOVER_WAIT, elsewhere).await,
+    let new_leader = leadership.wait_for(|now| now.leader.is_some_and(|leader| leader != own));
+    let has_new_leader = matches!(
+        tokio::time::timeout(HANDOVER_WAIT, new_leader).await,
         Ok(Ok(_))
     );
     let took_ms = whole_ms(platform::since(started));
-    if is_led {
+    if has_new_leader {
         metrics::counter!("grid_leaderships_handed_over_total").increment(1);
         tracing::info!(%partition, to, took_ms, "a leadership was handed over");
     } else {
         tracing::warn!(%partition, to, took_ms, "a leadership was not taken over");
     }
-    is_led
+    has_new_leader
 }
 
 /// Transfers all of this node's leaderships; see [`crate::RunningNode::hand_over`].
 pub(crate) async fn drain(components: &Components, deadline: Instant) -> Handover {
     components.local_state.begin_draining();
-    for (_, held) in components.held.all() {
-        held.group.leave_elections();
+    for (_, member) in components.held.all() {
+        member.group.leave_elections();
     }
     let mut result = Handover::default();
     let mut stuck = BTreeSet::new();
@@ -107,9 +107,9 @@ pub(crate) async fn drain(components: &Components, deadline: Instant) -> Handove
         let Some((partition, member)) = next.filter(|_| !remaining(deadline).is_zero()) else {
             break;
         };
-        match choose(components, &member, &mut polls_left).await {
+        match choose_successor(components, &member, &mut polls_left).await {
             Some(to) => {
-                if hand_to(&member, components.node, to).await {
+                if transfer_leadership(&member, components.node, to).await {
                     result.handed_over += 1;
                 } else {
                     stuck.insert(partition);
@@ -123,9 +123,9 @@ pub(crate) async fn drain(components: &Components, deadline: Instant) -> Handove
     }
     // The meta group goes last, so that one leader coordinates any moves during the drain. Clients do not wait for it.
     if let Some(meta) = components.held.meta()
-        && let Some(to) = choose(components, &meta, &mut polls_left).await
+        && let Some(to) = choose_successor(components, &meta, &mut polls_left).await
     {
-        hand_to(&meta, components.node, to).await;
+        transfer_leadership(&meta, components.node, to).await;
     }
     result
 }
@@ -139,18 +139,22 @@ fn led_here(components: &Components) -> Vec<(PartitionId, Arc<Member>)> {
 
 /// Picks the candidate that the policy ranks best, has the fewest leaderships and is not draining. A candidate with a disk
 /// problem is the last resort.
-async fn choose(components: &Components, member: &Member, polls_left: &mut u32) -> Option<NodeId> {
+async fn choose_successor(
+    components: &Components,
+    member: &Member,
+    polls_left: &mut u32,
+) -> Option<NodeId> {
     loop {
         if !member.leadership.borrow().is_local {
             return None;
         }
-        let mut choice = candidates(components, member);
+        let mut ranked = candidates(components, member);
         let leads = leads(components);
         let rank = |node: NodeId| components.rank(member.replica.partition(), node);
-        choice.sort_by_key(|node| (rank(*node), leads.get(node).copied().unwrap_or(0), *node));
-        let is_anyone_here = !choice.is_empty();
+        ranked.sort_by_key(|node| (rank(*node), leads.get(node).copied().unwrap_or(0), *node));
+        let has_candidates = !ranked.is_empty();
         let mut next_best = None;
-        for node in choice {
+        for node in ranked {
             let status = components.status_of(node, REQUEST_WAIT).await;
             match status.filter(|status| !status.draining) {
                 Some(status) if status.wal.trouble.is_none() => return Some(node),
@@ -164,7 +168,7 @@ async fn choose(components: &Components, member: &Member, polls_left: &mut u32) 
         // Waiting does not help if all candidates are draining, or if the group has no other voter.
         let voters = member.group.state().voters;
         let is_alone = voters.iter().all(|voter| *voter == components.node);
-        if is_anyone_here || is_alone || *polls_left == 0 {
+        if has_candidates || is_alone || *polls_left == 0 {
             return None;
         }
         *polls_left -= 1;

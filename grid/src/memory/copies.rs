@@ -6,7 +6,7 @@ use grid_core::PartitionId;
 
 use super::status::CEILING_PERCENT;
 use super::{Memory, MemoryStatus};
-use crate::feed::ReplayPace;
+use crate::feed::ReplayPriority;
 
 /// Concurrent copies may take the node's memory divided by this, or [`BUDGET_BYTES_MIN`].
 const BUDGET_DIVISOR: u64 = 5;
@@ -16,22 +16,22 @@ const BUDGET_BYTES_MIN: u64 = 64 << 20;
 #[derive(Debug, Default)]
 pub(super) struct Copies {
     bytes: u64,
-    /// The number of copies at [`ReplayPace::Usual`].
+    /// The number of copies at [`ReplayPriority::Normal`].
     urgent: usize,
 }
 
 impl Copies {
-    fn admit(&self, status: &MemoryStatus, bytes: u64, pace: ReplayPace) -> bool {
+    fn admit(&self, status: &MemoryStatus, bytes: u64, priority: ReplayPriority) -> bool {
         let fits = status.used_bytes + self.bytes + bytes <= status.share(CEILING_PERCENT);
         let is_in_budget =
             self.bytes + bytes <= BUDGET_BYTES_MIN.max(status.used_bytes / BUDGET_DIVISOR);
-        match pace {
+        match priority {
             // A client can take a snapshot instead.
-            ReplayPace::Client | ReplayPace::Never => fits && is_in_budget,
+            ReplayPriority::Client | ReplayPriority::Never => fits && is_in_budget,
             // One copy may always try, and ends if the memory does run out.
             _ if self.bytes == 0 => true,
-            ReplayPace::Usual => fits && (is_in_budget || self.urgent == 0),
-            ReplayPace::Background => fits && is_in_budget,
+            ReplayPriority::Normal => fits && (is_in_budget || self.urgent == 0),
+            ReplayPriority::Background => fits && is_in_budget,
         }
     }
 }
@@ -57,12 +57,12 @@ impl Memory {
     pub(crate) fn admit_copy(
         self: &Arc<Self>,
         partition: PartitionId,
-        pace: ReplayPace,
+        priority: ReplayPriority,
     ) -> Option<CopyPermit> {
-        let (status, is_urgent) = (self.status(), pace == ReplayPace::Usual);
+        let (status, is_urgent) = (self.status(), priority == ReplayPriority::Normal);
         let bytes = status.bytes_of(partition);
         let mut copies = self.copies.lock();
-        copies.admit(&status, bytes, pace).then(|| {
+        copies.admit(&status, bytes, priority).then(|| {
             copies.bytes += bytes;
             copies.urgent += usize::from(is_urgent);
             CopyPermit {
@@ -92,15 +92,21 @@ mod tests {
             replica_bytes: vec![(large, 1 << 30), (small, 1 << 20)],
             ..MemoryStatus::default()
         };
-        assert!(memory.admit_copy(small, ReplayPace::Client).is_some());
-        assert!(memory.admit_copy(large, ReplayPace::Client).is_none());
-        let first = memory.admit_copy(large, ReplayPace::Usual).unwrap();
-        assert!(memory.admit_copy(large, ReplayPace::Usual).is_none());
-        assert!(memory.admit_copy(large, ReplayPace::Background).is_none());
-        drop(first);
-        let _export = memory.admit_copy(large, ReplayPace::Background).unwrap();
+        assert!(memory.admit_copy(small, ReplayPriority::Client).is_some());
+        assert!(memory.admit_copy(large, ReplayPriority::Client).is_none());
+        let first = memory.admit_copy(large, ReplayPriority::Normal).unwrap();
+        assert!(memory.admit_copy(large, ReplayPriority::Normal).is_none());
         assert!(
-            memory.admit_copy(large, ReplayPace::Usual).is_some(),
+            memory
+                .admit_copy(large, ReplayPriority::Background)
+                .is_none()
+        );
+        drop(first);
+        let _export = memory
+            .admit_copy(large, ReplayPriority::Background)
+            .unwrap();
+        assert!(
+            memory.admit_copy(large, ReplayPriority::Normal).is_some(),
             "background work does not delay the pump"
         );
     }

@@ -29,7 +29,9 @@ pub(crate) struct Components {
     pub(crate) info: NodeInfo,
     /// The node's view of the grid, shared with its clients.
     pub(crate) grid_view: Arc<GridView>,
+    /// Node-wide resources: settings, clock, WAL and tasks.
     pub(crate) opener: Opener,
+    /// The replicas that are open on this node.
     pub(crate) held: Arc<ReplicaTable>,
     pub(crate) storage: Arc<Storage>,
     pub(crate) local_state: LocalState,
@@ -118,7 +120,7 @@ impl Components {
             unreachable: self.transport.unreachable(),
             encrypted: self.transport.is_encrypted(),
             refused_connections: self.transport.refused_counts(),
-            gateways: self.gateways.present(),
+            gateways: self.gateways.live(),
             refusals: self
                 .nodes()
                 .iter()
@@ -128,8 +130,12 @@ impl Components {
     }
 
     fn rejection(&self, node: NodeId) -> Option<String> {
-        let refused = || Some(self.transport.rejection(node)?.detail);
-        let why = self.local_state.disks.problem(node).or_else(refused)?;
+        let handshake_rejection = || Some(self.transport.rejection(node)?.detail);
+        let why = self
+            .local_state
+            .disks
+            .problem(node)
+            .or_else(handshake_rejection)?;
         Some(format!("node {node}: {why}"))
     }
 }

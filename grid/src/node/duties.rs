@@ -29,13 +29,16 @@ pub(super) fn begin(components: &Arc<Components>, keep_for_pump: bool, level: Ro
     let held = || Arc::clone(&components.held);
     tasks.spawn(memory::guard::run(Arc::clone(components), stop.clone()));
     tasks.spawn(supervisor::run(Arc::clone(components), stop.clone()));
-    tasks.spawn(cluster::keep(Arc::clone(components), stop.clone()));
-    tasks.spawn(cluster::vouch(Arc::clone(components), stop.clone()));
-    tasks.spawn(cluster::gather(Arc::clone(components), stop.clone()));
+    tasks.spawn(cluster::apply_maps(Arc::clone(components), stop.clone()));
+    tasks.spawn(cluster::exchange_disk_reports(
+        Arc::clone(components),
+        stop.clone(),
+    ));
+    tasks.spawn(cluster::run_gossip(Arc::clone(components), stop.clone()));
     tasks.spawn(cluster::reconcile(Arc::clone(components), stop.clone()));
     tasks.spawn(cluster::leave(Arc::clone(components), stop.clone()));
     let (clock, directory) = (Arc::clone(&opener.clock), settings.data_dir.clone());
-    tasks.spawn(clock::keep_mark(clock, directory, stop.clone()));
+    tasks.spawn(clock::persist_mark(clock, directory, stop.clone()));
     tasks.spawn(divergence::run(Arc::clone(components), stop.clone()));
     tasks.spawn(failover::run(Arc::clone(components), stop.clone()));
     tasks.spawn(relay::run(client(), stop.clone()));
@@ -50,7 +53,7 @@ pub(super) fn begin(components: &Arc<Components>, keep_for_pump: bool, level: Ro
         tasks.spawn(backlog::monitor::run(backlog, held(), stop.clone()));
     }
     tasks.spawn(retention::run(Arc::clone(components), policy, stop.clone()));
-    tasks.spawn(stop_with_log(Arc::clone(components), stop.clone()));
+    tasks.spawn(stop_on_wal_failure(Arc::clone(components), stop.clone()));
     tasks.spawn(disk_guard::run(client(), level, stop.clone()));
     let scrubber = Scrubber {
         storage: Arc::clone(&components.storage),
@@ -66,7 +69,7 @@ pub(super) fn begin(components: &Arc<Components>, keep_for_pump: bool, level: Ro
 }
 
 /// Stops the node when its WAL fails, so that a failed write is never treated as durable.
-async fn stop_with_log(components: Arc<Components>, stop: CancellationToken) {
+async fn stop_on_wal_failure(components: Arc<Components>, stop: CancellationToken) {
     let mut failure = components.storage.wal.failure();
     let failed = stop.run_until_cancelled(failure.wait_for(Option::is_some));
     if let Some(Ok(text)) = failed.await {

@@ -54,17 +54,11 @@ impl<S> Deref for GridNode<S> {
 impl<S: Space> GridNode<S> {
     /// Opens the WAL, restores the replicas, and joins their groups. If the node is not yet a member of a grid, this returns
     /// immediately, and the bootstrap succeeds or fails in the background.
-    ///
-    /// # Errors
-    /// See [`StartError`].
     pub async fn start(options: NodeOptions) -> Result<Self, StartError> {
         Self::start_as(S::kind(), options).await
     }
 
     /// Like [`Self::start`], for partitions of the space `kind`; see [`SpaceClient::for_space`].
-    ///
-    /// # Errors
-    /// See [`StartError`].
     pub async fn start_as(
         kind: &'static dyn SpaceKind,
         options: NodeOptions,
@@ -122,7 +116,11 @@ impl RunningNode {
     /// Waits until the node is drained and marked for removal. The caller should then disconnect its clients.
     #[async_recursion]
     pub async fn leaving(&self) {
-        self.components.local_state.leaving.wanted().await;
+        self.components
+            .local_state
+            .leaving
+            .wait_until_requested()
+            .await;
     }
 
     /// Declares that this node no longer serves clients. A pending removal then proceeds (see [`Self::failed`]).

@@ -143,37 +143,28 @@ impl Opener {
     }
 
     /// Whether this disk has Raft state that other replicas may rely on, for a group that is not open.
-    ///
-    /// # Errors
-    /// If the group's WAL metadata cannot be read.
     pub(crate) fn has_history(&self, partition: PartitionId) -> std::io::Result<bool> {
         Ok(self.log_of(partition)?.has_history())
     }
 
     /// Stores the voting floor of an empty replica: it may not campaign until its log has reached `floor`.
-    ///
-    /// # Errors
-    /// When the log cannot be written.
-    pub(crate) async fn begin_below(
+    pub(crate) async fn set_voting_floor(
         &self,
         partition: PartitionId,
         floor: LogId,
     ) -> std::io::Result<()> {
-        let begun = self.log_of(partition)?.begin_below(floor).await?;
-        self.recovered.lock().groups.insert(partition.0, begun);
+        let wal_state = self.log_of(partition)?.set_voting_floor(floor).await?;
+        self.recovered.lock().groups.insert(partition.0, wal_state);
         Ok(())
     }
 
-    /// Opens a replica. `is_first` means that it belongs to the group's founding placement.
-    ///
-    /// # Errors
-    /// See [`StartError`].
+    /// Opens a replica. `is_founding` means that it belongs to the group's founding placement.
     pub(crate) async fn open(
         &self,
         kind: &'static dyn SpaceKind,
         partition: PartitionId,
         leadership: watch::Sender<Leadership>,
-        is_first: bool,
+        is_founding: bool,
     ) -> Result<Member, StartError> {
         let directory = self.snapshots(partition);
         let restoring = RestoreSource {
@@ -205,11 +196,11 @@ impl Opener {
             utilisation: Arc::clone(&self.utilisation),
         })
         .await?;
-        recall_divergence(&snapshots, &replica, &group)
+        restore_divergence(&snapshots, &replica, &group)
             .map_err(in_file("cannot read", &directory))?;
         // Reserve one extra slot for the pump's checkpoint, and more for the relay's cross-partition messages.
-        let room = self.settings.proposal_queue_max + 1 + ENTRY_DELIVERIES_MAX;
-        let (submissions, queue) = mpsc::channel(room);
+        let capacity = self.settings.proposal_queue_max + 1 + ENTRY_DELIVERIES_MAX;
+        let (submissions, queue) = mpsc::channel(capacity);
         let admission = Arc::new(Admission::new(AdmissionLimits {
             commands_max: self.settings.proposal_queue_max,
             bytes_max: self.settings.proposal_queue_bytes_max,
@@ -239,7 +230,7 @@ impl Opener {
                 .await
         });
         let watched = leadership.subscribe();
-        let serving = Arc::new(AtomicBool::new(is_first));
+        let serving = Arc::new(AtomicBool::new(is_founding));
         self.watch(
             &replica,
             group.clone(),
@@ -279,16 +270,16 @@ impl Opener {
         self.tasks.spawn(async move {
             let mut leaderless_since: Option<Instant> = None;
             let leaderless_seconds = metrics::histogram!("grid_leaderless_seconds");
-            let mut publish = |mut present: Leadership, role, is_loaded: bool| {
+            let mut publish = |mut current: Leadership, role, is_loaded: bool| {
                 // Without its state, a leader must do none of a leader's work.
-                present.is_local &= is_loaded;
+                current.is_local &= is_loaded;
                 let has_vote = !matches!(role, ReplicaRole::Learner | ReplicaRole::Stopped);
                 serving.fetch_or(has_vote, Ordering::Relaxed);
                 // A new replica that no leader has contacted yet must not overwrite the leader known from gossip.
-                if present.leader.is_none() && !serving.load(Ordering::Relaxed) {
+                if current.leader.is_none() && !serving.load(Ordering::Relaxed) {
                     return;
                 }
-                match (present.leader, leaderless_since) {
+                match (current.leader, leaderless_since) {
                     (None, None) => leaderless_since = Some(monotonic_now()),
                     (Some(_), Some(since)) => {
                         let took = platform::since(since);
@@ -298,11 +289,11 @@ impl Opener {
                     _ => {}
                 }
                 leadership.send_if_modified(|known| {
-                    let changed = *known != present;
+                    let changed = *known != current;
                     if changed {
                         metrics::counter!("grid_leader_changes_total").increment(1);
                     }
-                    *known = present;
+                    *known = current;
                     changed
                 });
             };
@@ -310,7 +301,7 @@ impl Opener {
             let watching = async {
                 loop {
                     let is_loaded = outage.borrow_and_update().is_none();
-                    let seen = |present, role| publish(present, role, is_loaded);
+                    let on_change = |current, role| publish(current, role, is_loaded);
                     // Until the node has registered this replica, a routing hint can overwrite the
                     // leader that it published. Raft reports changes only, so it publishes again.
                     let overwritten = async {
@@ -319,7 +310,7 @@ impl Opener {
                     tokio::select! {
                         biased;
                         Ok(()) = outage.changed() => {}
-                        () = group.watch_leadership(seen) => return,
+                        () = group.watch_leadership(on_change) => return,
                         () = overwritten => {}
                     }
                 }
@@ -328,9 +319,9 @@ impl Opener {
             if ended && !stop.is_cancelled() {
                 let fault = group.state().fault.unwrap_or_else(|| "it ended".to_owned());
                 // A WAL failure is the root cause, so prefer its message.
-                let words = log_failure.borrow().clone();
-                let words = words.unwrap_or_else(|| format!("partition {partition}: {fault}"));
-                failure.send_replace(Some(words));
+                let reason = log_failure.borrow().clone();
+                let reason = reason.unwrap_or_else(|| format!("partition {partition}: {fault}"));
+                failure.send_replace(Some(reason));
             }
             leadership.send_replace(Leadership::default());
         });
@@ -350,21 +341,18 @@ impl Opener {
         member
             .replica
             .retire("the replica has moved to another node");
-        let remains = member.group.leave_log().await?;
-        self.recovered.lock().groups.insert(partition.0, remains);
+        let wal_state = member.group.leave_log().await?;
+        self.recovered.lock().groups.insert(partition.0, wal_state);
         self.remove_files(partition).await.map(drop)
     }
 
     /// Deletes the leftover data of a group that is not open. Returns whether there was any.
-    ///
-    /// # Errors
-    /// If the log entries or files cannot be deleted.
     pub(crate) async fn close_unopened(&self, partition: PartitionId) -> std::io::Result<bool> {
         let log = self.log_of(partition)?;
         let has_left = log.has_left();
         if !has_left {
-            let remains = log.leave().await?;
-            self.recovered.lock().groups.insert(partition.0, remains);
+            let wal_state = log.leave().await?;
+            self.recovered.lock().groups.insert(partition.0, wal_state);
         }
         // The node may have stopped after deleting the log entries but before deleting the files.
         let had_files = self.remove_files(partition).await?;
@@ -379,7 +367,7 @@ impl Opener {
     }
 }
 
-fn recall_divergence(
+fn restore_divergence(
     snapshots: &snapshot::SnapshotStore,
     replica: &ReplicaState,
     group: &Group,

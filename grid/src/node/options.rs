@@ -62,14 +62,14 @@ impl NodeOptions {
 
     /// The peers to dial before a map is applied. Only founding nodes dial each other at this point. An existing member gets
     /// its peers from its stored map, and a joining node has none until it receives a map.
-    pub(super) fn first_peers(&self, has_place: bool) -> PeerTable {
+    pub(super) fn first_peers(&self, has_map: bool) -> PeerTable {
         let spec = |address: &String| PeerSpec {
             addresses: vec![address.clone()],
             incarnation: None,
         };
-        let begins = !has_place && self.members.contains_key(&self.node_id);
-        let given = self.members.iter().filter(|_| begins);
-        let peers = given.map(|(other, address)| (*other, spec(address)));
+        let is_founding = !has_map && self.members.contains_key(&self.node_id);
+        let configured = self.members.iter().filter(|_| is_founding);
+        let peers = configured.map(|(other, address)| (*other, spec(address)));
         PeerTable {
             peers: peers.collect(),
             removed: BTreeMap::new(),
@@ -78,8 +78,8 @@ impl NodeOptions {
 
     /// Loads and validates the security settings for node-to-node connections.
     pub(super) fn secure(&self) -> Result<Security, StartError> {
-        let wrong = |error: SecurityError| StartError::Options(error.to_string());
-        let security = Security::open(&self.settings).map_err(wrong)?;
+        let invalid = |error: SecurityError| StartError::Options(error.to_string());
+        let security = Security::open(&self.settings).map_err(invalid)?;
         let listen = self
             .listener
             .local_addr()
@@ -87,7 +87,9 @@ impl NodeOptions {
                 what: "the address for other nodes".to_owned(),
                 source,
             })?;
-        security.check_start(self.node_id, listen).map_err(wrong)?;
+        security
+            .check_start(self.node_id, listen)
+            .map_err(invalid)?;
         Ok(security)
     }
 
@@ -134,11 +136,11 @@ impl NodeOptions {
         incarnation: u64,
     ) -> Result<NodeInfo, StartError> {
         let listening = || self.listener.local_addr().map(|bound| bound.to_string());
-        let given = self
+        let configured = self
             .peer_address
             .clone()
             .or_else(|| self.members.get(&self.node_id).cloned());
-        let peer_address = match given {
+        let peer_address = match configured {
             Some(address) => address,
             None => listening().map_err(|source| StartError::Io {
                 what: "the listening address".to_owned(),

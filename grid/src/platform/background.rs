@@ -47,6 +47,6 @@ fn spawn(work: impl FnOnce() + Send + 'static) -> io::Result<()> {
 }
 
 /// Sleeps, to leave the disk and the CPU to other work.
-pub(crate) fn rest(duration: Duration) {
+pub(crate) fn sleep_blocking(duration: Duration) {
     std::thread::sleep(duration);
 }

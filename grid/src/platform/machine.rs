@@ -52,7 +52,6 @@ pub(crate) mod fs {
     }
 }
 
-/// TCP sockets.
 pub(crate) mod net {
     use std::io;
 

@@ -27,13 +27,14 @@ mod utilisation;
 mod watch;
 
 #[cfg(not(feature = "sim"))]
-pub(crate) use background::{in_background, rest};
+pub(crate) use background::{in_background, sleep_blocking};
 pub(crate) use deferred_drop::DeferredDrop;
 #[cfg(not(feature = "sim"))]
 pub(crate) use machine::{AsyncFile, Runtime, blocking, fs, net, random, uptime};
 #[cfg(feature = "sim")]
 pub(crate) use simulated::{
-    AsyncFile, Runtime, blocking, fs, in_background, net, random, read_memory, rest, uptime,
+    AsyncFile, Runtime, blocking, fs, in_background, net, random, read_memory, sleep_blocking,
+    uptime,
 };
 #[cfg(feature = "sim")]
 use simulated::{free, wall_clock_ms};
@@ -62,10 +63,10 @@ pub(crate) fn release_memory() {}
 #[cfg(feature = "sim")]
 pub fn align_timers(_heartbeat: Duration) {}
 
-/// Sleeps for exactly `about`; simulated timers are not aligned.
+/// Sleeps for exactly `duration`; simulated timers are not aligned.
 #[cfg(feature = "sim")]
-pub(crate) async fn pause(about: Duration) {
-    tokio::time::sleep(about).await;
+pub(crate) async fn pause(duration: Duration) {
+    tokio::time::sleep(duration).await;
 }
 
 use std::time::{Duration, Instant};
@@ -97,7 +98,6 @@ pub(crate) fn remaining(deadline: Instant) -> Duration {
     deadline.saturating_duration_since(monotonic_now())
 }
 
-/// A duration's whole milliseconds.
 pub(crate) fn whole_ms(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }

@@ -30,21 +30,21 @@ const ALIGNED_MIN: Duration = Duration::from_millis(1);
 
 /// The evenly spaced instants at which aligned sleeps end.
 #[derive(Clone, Copy, Debug)]
-struct Grid {
+struct TickSchedule {
     origin: TokioInstant,
     step_us: u128,
 }
 
 /// While this is unset, sleeps are not aligned.
-static GRID: OnceLock<Grid> = OnceLock::new();
+static SCHEDULE: OnceLock<TickSchedule> = OnceLock::new();
 
 /// Aligns the timers of all Raft groups in this process from now on, so that they fire together. `heartbeat` is the node's
 /// heartbeat interval. Use it in a process that runs one node, not in tests that control their own clock.
 pub fn align_timers(heartbeat: Duration) {
-    GRID.get_or_init(|| Grid::new(TokioInstant::now(), heartbeat));
+    SCHEDULE.get_or_init(|| TickSchedule::new(TokioInstant::now(), heartbeat));
 }
 
-impl Grid {
+impl TickSchedule {
     fn new(origin: TokioInstant, heartbeat: Duration) -> Self {
         let step = heartbeat * EIGHTEENTHS_OF_A_HEARTBEAT / 18;
         Self {
@@ -63,15 +63,17 @@ impl Grid {
 
 /// The instant at which a sleep until `deadline` actually ends.
 fn aligned(deadline: TokioInstant) -> TokioInstant {
-    match GRID.get() {
-        Some(grid) if deadline >= TokioInstant::now() + ALIGNED_MIN => grid.at_or_after(deadline),
+    match SCHEDULE.get() {
+        Some(schedule) if deadline >= TokioInstant::now() + ALIGNED_MIN => {
+            schedule.at_or_after(deadline)
+        }
         _ => deadline,
     }
 }
 
-/// Sleeps for at least `about`, and slightly longer to wake together with other timers. Meant for periodic tasks.
-pub(crate) async fn pause(about: Duration) {
-    TokioRuntime::sleep_until(aligned(TokioInstant::now() + about)).await;
+/// Sleeps for at least `duration`, and slightly longer to wake together with other timers. Meant for periodic tasks.
+pub(crate) async fn pause(duration: Duration) {
+    TokioRuntime::sleep_until(aligned(TokioInstant::now() + duration)).await;
 }
 
 /// openraft's runtime with aligned sleeps; see the module documentation.
@@ -102,13 +104,13 @@ mod tests {
     #[test]
     fn sleeps_end_together_and_never_early() {
         let origin = TokioInstant::now();
-        let grid = Grid::new(origin, HEARTBEAT);
+        let schedule = TickSchedule::new(origin, HEARTBEAT);
         let at = |micros| origin + Duration::from_micros(micros);
-        assert_eq!(grid.at_or_after(at(0)), at(0));
-        assert_eq!(grid.at_or_after(at(1)), at(STEP_US));
-        assert_eq!(grid.at_or_after(at(STEP_US - 1)), at(STEP_US));
-        assert_eq!(grid.at_or_after(at(STEP_US)), at(STEP_US));
-        assert_eq!(grid.at_or_after(at(STEP_US + 1)), at(2 * STEP_US));
+        assert_eq!(schedule.at_or_after(at(0)), at(0));
+        assert_eq!(schedule.at_or_after(at(1)), at(STEP_US));
+        assert_eq!(schedule.at_or_after(at(STEP_US - 1)), at(STEP_US));
+        assert_eq!(schedule.at_or_after(at(STEP_US)), at(STEP_US));
+        assert_eq!(schedule.at_or_after(at(STEP_US + 1)), at(2 * STEP_US));
     }
 
     #[test]
@@ -116,10 +118,10 @@ mod tests {
         let origin = TokioInstant::now();
         for heartbeat_ms in [1, 50, 150, 1_000] {
             let heartbeat = Duration::from_millis(heartbeat_ms);
-            let grid = Grid::new(origin, heartbeat);
+            let schedule = TickSchedule::new(origin, heartbeat);
             // A heartbeat is due one interval after the previous one, which was sent just after an aligned instant.
             let due = origin + heartbeat + Duration::from_micros(20);
-            let late = grid.at_or_after(due) - due;
+            let late = schedule.at_or_after(due) - due;
             assert!(
                 late <= heartbeat / 6 + ALIGNED_MIN,
                 "{heartbeat_ms}: {late:?}"

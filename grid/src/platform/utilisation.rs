@@ -10,7 +10,7 @@ use super::monotonic_now;
 pub(crate) const BUSY_UTILISATION: f64 = 0.3;
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 /// A sample's weight in the average is its length divided by this.
-const MEMORY: Duration = Duration::from_millis(200);
+const WINDOW: Duration = Duration::from_millis(200);
 
 /// The share of time in which the runtime's threads work or wait for a processor. It is sampled on demand.
 #[derive(Debug, Default)]
@@ -36,7 +36,7 @@ impl Average {
                 .saturating_sub(busy_then)
                 .div_duration_f64(elapsed)
                 .min(1.0);
-            self.share += (share - self.share) * elapsed.div_duration_f64(MEMORY).min(1.0);
+            self.share += (share - self.share) * elapsed.div_duration_f64(WINDOW).min(1.0);
             self.sampled = Some((now, busy));
         }
         self.share
@@ -64,7 +64,7 @@ fn busy_time(_before: Duration) -> Duration {
 /// Simulated work takes no time, so the seed decides when a node is busy.
 #[cfg(feature = "sim")]
 fn busy_time(before: Duration) -> Duration {
-    before + MEMORY * (super::random::u64().unwrap_or(0) % 2) as u32
+    before + WINDOW * (super::random::u64().unwrap_or(0) % 2) as u32
 }
 
 #[cfg(test)]

@@ -10,7 +10,6 @@ use std::task::{Context, Poll, Waker};
 use openraft::rt::watch::{RecvError, SendError, Watch, WatchReceiver, WatchSender};
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 
-/// The channel types.
 pub(crate) struct LightWatch;
 
 /// Lock order: `value`, then `state`. Wakers are woken and dropped without either, because that may drop a receiver.
@@ -32,8 +31,8 @@ struct State {
 
 impl State {
     fn take_waker(&mut self, receiver_id: u64) -> Option<Waker> {
-        let place = self.wakers.iter().position(|(id, _)| *id == receiver_id)?;
-        Some(self.wakers.swap_remove(place).1)
+        let index = self.wakers.iter().position(|(id, _)| *id == receiver_id)?;
+        Some(self.wakers.swap_remove(index).1)
     }
 }
 

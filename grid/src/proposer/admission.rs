@@ -8,8 +8,10 @@
 //!
 //! The delay is the time that commands have waited when the proposer takes them, as in the CoDel algorithm for routers. A queue
 //! that absorbs a burst is useful; a queue that stays long only adds latency. Once the delay has exceeded its target for
-//! [`GRACE_PERIOD`], new work is rejected until the delay is below the target again. That grace period does not apply for [`RELAPSE`]
-//! afterwards. The queue then stays short but never empty, so rejections cost no throughput. If the proposer takes no commands at
+//! [`GRACE_PERIOD`], new work is rejected until the delay is below the target again. That grace period does not apply for
+//! [`RECENT_OVERLOAD`] afterwards.
+//!
+//! The queue then stays short but never empty, so rejections cost no throughput. If the proposer takes no commands at
 //! all, the time since its last take counts as the delay.
 //!
 //! Invariants: [`CommandClass::Draining`] commands are rejected only when the queue is full, and part of the queue is reserved
@@ -24,15 +26,14 @@ use serde::{Deserialize, Serialize};
 
 /// Grace period: how long the delay may exceed its target before new work is rejected.
 const GRACE_PERIOD: Duration = Duration::from_millis(500);
-/// For this long after an overload, the next overload causes rejections without the [`GRACE_PERIOD`] grace period.
-const RELAPSE: Duration = Duration::from_millis(2_000);
+/// For this long after an overload, the next overload causes rejections without the [`GRACE_PERIOD`].
+const RECENT_OVERLOAD: Duration = Duration::from_millis(2_000);
 /// The queue's capacity divided by this is reserved for draining commands.
 const DRAINING_SHARE_DIVISOR: usize = 8;
 /// The drain rate is measured over this long.
 const RATE_WINDOW: Duration = Duration::from_millis(250);
 /// Lower bound of the retry delay returned with a rejection.
 const RETRY_AFTER_MS_MIN: u64 = 50;
-/// Upper bound of the retry delay.
 const RETRY_AFTER_MS_MAX: u64 = 5_000;
 /// The retry delay while the drain rate is unknown.
 const RETRY_AFTER_MS_UNKNOWN: u64 = 250;
@@ -48,12 +49,12 @@ pub enum CommandClass {
 }
 
 impl CommandClass {
-    /// The part of the capacity `whole` that this class may fill. New commands leave an eighth for draining commands.
+    /// The part of `capacity` that this class may fill. New commands leave an eighth for draining commands.
     #[must_use]
-    pub fn share(self, whole: usize) -> usize {
+    pub fn share(self, capacity: usize) -> usize {
         match self {
-            Self::New => whole - whole / DRAINING_SHARE_DIVISOR,
-            Self::Draining => whole,
+            Self::New => capacity - capacity / DRAINING_SHARE_DIVISOR,
+            Self::Draining => capacity,
         }
     }
 }
@@ -135,7 +136,7 @@ impl Admission {
         let mut state = self.state.lock();
         state.sample.commands += 1;
         if state.commands > 0 {
-            let refused = |state: &mut State, reason| {
+            let rejection = |state: &mut State, reason| {
                 state.sample.rejections += 1;
                 Err(AdmissionRejection {
                     retry_after_ms: state.retry_after_ms(),
@@ -143,14 +144,14 @@ impl Admission {
                 })
             };
             if state.commands >= class.share(self.limits.commands_max) {
-                return refused(&mut state, "queue");
+                return rejection(&mut state, "queue");
             }
             if state.bytes + bytes > class.share(self.limits.bytes_max) {
-                return refused(&mut state, "bytes");
+                return rejection(&mut state, "bytes");
             }
             if class == CommandClass::New && (state.refuses_new || self.is_stuck(&state, now)) {
                 state.overloaded_at = Some(now);
-                return refused(&mut state, "delay");
+                return rejection(&mut state, "delay");
             }
         }
         state.commands += 1;
@@ -167,7 +168,13 @@ impl Admission {
     }
 
     /// Removes the commands that the proposer took from the counts. `oldest` is when the first of them was queued.
-    pub(crate) fn taken(&self, commands: usize, bytes: usize, oldest: Instant, now: Instant) {
+    pub(crate) fn record_dequeued(
+        &self,
+        commands: usize,
+        bytes: usize,
+        oldest: Instant,
+        now: Instant,
+    ) {
         let mut state = self.state.lock();
         state.commands = state.commands.saturating_sub(commands);
         state.bytes = state.bytes.saturating_sub(bytes);
@@ -182,16 +189,16 @@ impl Admission {
             return;
         }
         let since = *state.late_since.get_or_insert(now);
-        let relapsed = state
+        let was_overloaded = state
             .overloaded_at
-            .is_some_and(|at| now.saturating_duration_since(at) < RELAPSE);
-        if relapsed || now.saturating_duration_since(since) >= GRACE_PERIOD {
+            .is_some_and(|at| now.saturating_duration_since(at) < RECENT_OVERLOAD);
+        if was_overloaded || now.saturating_duration_since(since) >= GRACE_PERIOD {
             state.refuses_new = true;
         }
     }
 
     /// Removes a command from the counts that was admitted but could not be queued.
-    pub(crate) fn withdrawn(&self, bytes: usize) {
+    pub(crate) fn withdraw(&self, bytes: usize) {
         let mut state = self.state.lock();
         state.commands = state.commands.saturating_sub(1);
         state.bytes = state.bytes.saturating_sub(bytes);
@@ -265,8 +272,8 @@ mod tests {
         for _ in 0..7 {
             queue.admit(CommandClass::New, 10, now).expect("room");
         }
-        let refused = queue.admit(CommandClass::New, 10, now).expect_err("full");
-        assert_eq!(refused.reason, "queue");
+        let rejection = queue.admit(CommandClass::New, 10, now).expect_err("full");
+        assert_eq!(rejection.reason, "queue");
         queue
             .admit(CommandClass::Draining, 10, now)
             .expect("the reserve has room");
@@ -276,15 +283,17 @@ mod tests {
 
         let queue = admission(100, 800);
         queue.admit(CommandClass::New, 5_000, now).expect("empty");
-        let refused = queue.admit(CommandClass::Draining, 1, now);
-        assert_eq!(refused.expect_err("full").reason, "bytes");
-        queue.taken(1, 5_000, now, now);
+        let rejection = queue.admit(CommandClass::Draining, 1, now);
+        assert_eq!(rejection.expect_err("full").reason, "bytes");
+        queue.record_dequeued(1, 5_000, now, now);
         queue.admit(CommandClass::New, 600, now).expect("room");
-        queue.admit(CommandClass::New, 200, now).expect_err("kept");
+        queue
+            .admit(CommandClass::New, 200, now)
+            .expect_err("the rest is reserved");
         queue
             .admit(CommandClass::Draining, 200, now)
             .expect("the reserve has room");
-        queue.withdrawn(200);
+        queue.withdraw(200);
         queue
             .admit(CommandClass::Draining, 200, now)
             .expect("it was not queued");
@@ -298,37 +307,37 @@ mod tests {
             queue.admit(CommandClass::New, 1, start).expect("room");
         }
         // A brief delay is a burst.
-        queue.taken(100, 100, start, start + ms(200));
+        queue.record_dequeued(100, 100, start, start + ms(200));
         queue
             .admit(CommandClass::New, 1, start + ms(200))
-            .expect("patience");
+            .expect("within the grace period");
         // A lasting delay is an overload.
-        queue.taken(100, 100, start, start + ms(700));
-        let refused = queue
+        queue.record_dequeued(100, 100, start, start + ms(700));
+        let rejection = queue
             .admit(CommandClass::New, 1, start + ms(700))
             .expect_err("late for too long");
-        assert_eq!(refused.reason, "delay");
+        assert_eq!(rejection.reason, "delay");
         // 200 were taken in half a second; nearly 9,801 wait.
-        assert_eq!(refused.retry_after_ms, RETRY_AFTER_MS_MAX);
+        assert_eq!(rejection.retry_after_ms, RETRY_AFTER_MS_MAX);
         queue
             .admit(CommandClass::Draining, 1, start + ms(700))
-            .expect("it drains");
+            .expect("draining commands are admitted");
         // These commands were queued recently, so the queue is short again.
-        queue.taken(9_000, 9_000, start + ms(650), start + ms(700));
+        queue.record_dequeued(9_000, 9_000, start + ms(650), start + ms(700));
         queue
             .admit(CommandClass::New, 1, start + ms(700))
             .expect("short again");
         // Soon after an overload there is no grace period.
-        queue.taken(1, 1, start + ms(650), start + ms(800));
+        queue.record_dequeued(1, 1, start + ms(650), start + ms(800));
         queue
             .admit(CommandClass::New, 1, start + ms(800))
-            .expect_err("a relapse");
+            .expect_err("no grace period");
         // Later the grace period applies again.
-        queue.taken(1, 1, start + ms(5_000), start + ms(5_000));
-        queue.taken(1, 1, start + ms(5_000), start + ms(5_200));
+        queue.record_dequeued(1, 1, start + ms(5_000), start + ms(5_000));
+        queue.record_dequeued(1, 1, start + ms(5_000), start + ms(5_200));
         queue
             .admit(CommandClass::New, 1, start + ms(5_200))
-            .expect("patience");
+            .expect("within the grace period");
     }
 
     #[test]
@@ -340,8 +349,8 @@ mod tests {
         queue.admit(CommandClass::New, 1, late).expect_err("stuck");
         queue
             .admit(CommandClass::Draining, 1, late)
-            .expect("it drains");
-        queue.taken(2, 2, start, late);
+            .expect("draining commands are admitted");
+        queue.record_dequeued(2, 2, start, late);
         assert_eq!(queue.waiting(), 0);
         queue.admit(CommandClass::New, 1, late).expect("empty");
     }

@@ -32,7 +32,7 @@ const ENTRY_SPACING_MAX: Duration = Duration::from_millis(8);
 /// The most streams that count towards that cap. The product of the two is the most latency that spacing adds.
 const STREAMS_COUNTED_MAX: u32 = 4;
 /// A partition counts as having a stream for this long after an entry that indicated one.
-const STREAM_MEMORY: Duration = Duration::from_millis(100);
+const STREAM_LIFETIME: Duration = Duration::from_millis(100);
 
 /// The partitions that this node leads and that have a stream of commands.
 #[derive(Debug, Default)]
@@ -57,9 +57,9 @@ impl Streams {
         utilisation: f64,
         now: Instant,
     ) -> Option<Instant> {
-        let shortage =
+        let cpu_pressure =
             (utilisation - BUSY_UTILISATION) / (FULL_SPACING_UTILISATION - BUSY_UTILISATION);
-        if shortage <= 0.0 {
+        if cpu_pressure <= 0.0 {
             return None;
         }
         let mut rounds = self.0.lock();
@@ -68,11 +68,11 @@ impl Streams {
             seen.insert(partition, now);
         }
         if next.is_none_or(|next| next <= now) {
-            seen.retain(|_, at| now.saturating_duration_since(*at) <= STREAM_MEMORY);
+            seen.retain(|_, at| now.saturating_duration_since(*at) <= STREAM_LIFETIME);
             let streams = u32::try_from(seen.len()).unwrap_or(u32::MAX);
-            let most = ENTRY_SPACING_MAX * streams.min(STREAMS_COUNTED_MAX);
+            let spacing_max = ENTRY_SPACING_MAX * streams.min(STREAMS_COUNTED_MAX);
             let spacing = delay.saturating_mul(streams.min(ENTRY_SPACING_COMMITS_MAX));
-            *next = Some(now + most.min(spacing.mul_f64(shortage.min(1.0))));
+            *next = Some(now + spacing_max.min(spacing.mul_f64(cpu_pressure.min(1.0))));
         }
         *next
     }
@@ -88,25 +88,25 @@ pub(super) async fn gather<T>(
     mut taken: impl FnMut(&[T]),
 ) -> bool {
     let all_others = ENTRIES_IN_FLIGHT_MAX as u32 - 1;
-    let mut have_landed = false;
+    let mut others_applied = false;
     let spacing = until(not_before);
     tokio::pin!(spacing);
     while waiting.len() < PIPELINED_COMMANDS_MIN {
-        let (known, room) = (waiting.len(), ENTRY_COMMANDS_MAX - waiting.len());
+        let (previous_len, room) = (waiting.len(), ENTRY_COMMANDS_MAX - waiting.len());
         tokio::select! {
             biased;
-            landed = in_flight.acquire_many(all_others), if !have_landed => {
-                if landed.is_err() {
+            acquired = in_flight.acquire_many(all_others), if !others_applied => {
+                if acquired.is_err() {
                     return false;
                 }
-                have_landed = true;
+                others_applied = true;
             }
-            () = &mut spacing, if have_landed => return true,
+            () = &mut spacing, if others_applied => return true,
             count = submissions.recv_many(waiting, room) => {
                 if count == 0 {
                     return false;
                 }
-                taken(&waiting[known..]);
+                taken(&waiting[previous_len..]);
             }
         }
     }
@@ -132,7 +132,7 @@ mod tests {
         Duration::from_millis(ms)
     }
 
-    struct Scene {
+    struct Fixture {
         sender: mpsc::Sender<u32>,
         in_flight: Arc<Semaphore>,
         own: OwnedSemaphorePermit,
@@ -140,14 +140,14 @@ mod tests {
     }
 
     /// Sets up one waiting command, `others` entries in flight, and `spacing` before the next entry.
-    async fn scene(
+    async fn start_gathering(
         others: u32,
         spacing: Option<Duration>,
-    ) -> (Scene, Option<OwnedSemaphorePermit>) {
+    ) -> (Fixture, Option<OwnedSemaphorePermit>) {
         let in_flight = Arc::new(Semaphore::new(ENTRIES_IN_FLIGHT_MAX));
         let take = |count| Arc::clone(&in_flight).acquire_many_owned(count);
         let own = take(1).await.expect("it is open");
-        let flying = match others {
+        let other_entries = match others {
             0 => None,
             _ => take(others).await.ok(),
         };
@@ -169,16 +169,16 @@ mod tests {
             );
             (waiting, start.elapsed())
         });
-        let scene = Scene {
+        let fixture = Fixture {
             sender,
             in_flight,
             own,
             waiting,
         };
-        (scene, flying)
+        (fixture, other_entries)
     }
 
-    impl Scene {
+    impl Fixture {
         async fn send(&self, count: usize) {
             for _ in 0..count {
                 self.sender.send(1).await.expect("it listens");
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn streams_of_one_node_leave_together_and_share_its_time_while_they_last() {
+    fn streams_of_one_node_share_rounds_whose_spacing_grows_with_their_number() {
         let (streams, start) = (Streams::default(), Instant::now());
         let next = |partition, delay, after| {
             let next = streams.next_round(PartitionId(partition), 100, delay, 1.0, start + after);
@@ -228,32 +228,32 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_single_command_is_proposed_at_once() {
-        let (scene, _) = scene(0, None).await;
-        assert_eq!(scene.ended().await, (1, ms(0)));
+        let (fixture, _) = start_gathering(0, None).await;
+        assert_eq!(fixture.ended().await, (1, ms(0)));
     }
 
     #[tokio::test(start_paused = true)]
     async fn commands_gather_until_the_entry_in_flight_and_the_spacing_have_ended() {
-        let (scene_, flying) = scene(1, Some(ms(8))).await;
+        let (fixture, other_entries) = start_gathering(1, Some(ms(8))).await;
         tokio::time::sleep(ms(3)).await;
-        scene_.send(5).await;
-        drop(flying);
+        fixture.send(5).await;
+        drop(other_entries);
         tokio::time::sleep(ms(3)).await;
-        scene_.send(2).await;
-        assert_eq!(scene_.ended().await, (8, ms(8)));
+        fixture.send(2).await;
+        assert_eq!(fixture.ended().await, (8, ms(8)));
 
-        let (scene_, flying) = scene(1, Some(ms(2))).await;
+        let (fixture, other_entries) = start_gathering(1, Some(ms(2))).await;
         tokio::time::sleep(ms(5)).await;
-        assert!(!scene_.waiting.is_finished(), "an entry is in flight");
-        drop(flying);
-        assert_eq!(scene_.ended().await, (1, ms(5)));
+        assert!(!fixture.waiting.is_finished(), "an entry is in flight");
+        drop(other_entries);
+        assert_eq!(fixture.ended().await, (1, ms(5)));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn enough_commands_leave_at_once() {
-        let (scene, _flying) = scene(1, Some(ms(8))).await;
-        scene.send(PIPELINED_COMMANDS_MIN - 1).await;
-        let (count, took) = scene.ended().await;
+    async fn a_large_batch_is_proposed_at_once() {
+        let (fixture, _other_entries) = start_gathering(1, Some(ms(8))).await;
+        fixture.send(PIPELINED_COMMANDS_MIN - 1).await;
+        let (count, took) = fixture.ended().await;
         assert_eq!((count, took), (PIPELINED_COMMANDS_MIN, ms(0)));
     }
 }

@@ -63,20 +63,20 @@ impl Drop for InFlight {
 }
 
 /// The result of proposing a command.
-pub(crate) type Decision<'a> = Result<OutcomeRef<'a>, ProposalError>;
+pub(crate) type ProposalResult<'a> = Result<OutcomeRef<'a>, ProposalError>;
 
 /// A reference to one command's outcome among the outcomes of its entry.
 pub(crate) struct OutcomeRef<'a> {
     pub(crate) outcomes: &'a dyn Outcomes,
     /// The command's position in `outcomes`.
-    pub(crate) place: usize,
+    pub(crate) position: usize,
     /// The entry's log index.
     pub(crate) index: u64,
     /// When the entry was handed to the Raft group.
     pub(crate) proposed_at: Instant,
 }
 
-type OutcomeCallback = Box<dyn FnOnce(Decision<'_>) + Send>;
+type OutcomeCallback = Box<dyn FnOnce(ProposalResult<'_>) + Send>;
 
 /// An item in the proposer's queue.
 pub(crate) enum Submission {
@@ -87,16 +87,19 @@ pub(crate) enum Submission {
         body: Bytes,
         deadline: Instant,
         queued: Instant,
-        decided: OutcomeCallback,
+        on_result: OutcomeCallback,
     },
     /// The pump's checkpoint.
-    Pumped { index: u64, decided: CommitCallback },
+    Pumped {
+        index: u64,
+        on_result: CommitCallback,
+    },
     /// Input from the relay or the outbox, such as a message batch, a receipt or a job's result.
     Delivery {
         delivery: Delivery,
         /// Approximate size of the delivery.
         bytes: usize,
-        decided: CommitCallback,
+        on_result: CommitCallback,
     },
 }
 
@@ -169,51 +172,55 @@ struct EntryBatch {
     pumped_index: Option<u64>,
     deliveries: Vec<Delivery>,
     /// Callbacks of submissions without an outcome: pump checkpoints and deliveries.
-    noted: Vec<CommitCallback>,
+    commit_callbacks: Vec<CommitCallback>,
     /// When the oldest command was queued.
     oldest: Option<Instant>,
 }
 
 impl EntryBatch {
     /// Rejects the commands whose deadline has passed, and builds a batch from the other submissions.
-    fn from_unexpired(taken: Vec<Submission>, present: Instant) -> Self {
+    fn from_unexpired(taken: Vec<Submission>, proposed_at: Instant) -> Self {
         let mut batch = Self {
             bodies: Vec::with_capacity(taken.len()),
             waiting: Vec::with_capacity(taken.len()),
             pumped_index: None,
             deliveries: Vec::new(),
-            noted: Vec::new(),
+            commit_callbacks: Vec::new(),
             oldest: None,
         };
         for submission in taken {
             match submission {
                 Submission::Command {
-                    deadline, decided, ..
-                } if deadline <= present => {
-                    decided(Err(ProposalError::NotLeader(None)));
+                    deadline,
+                    on_result,
+                    ..
+                } if deadline <= proposed_at => {
+                    on_result(Err(ProposalError::NotLeader(None)));
                 }
                 Submission::Command {
                     key,
                     fingerprint,
                     body,
                     queued,
-                    decided,
+                    on_result,
                     ..
                 } => {
                     let oldest = batch.oldest.get_or_insert(queued);
                     *oldest = queued.min(*oldest);
                     batch.bodies.push((key, fingerprint, body));
-                    batch.waiting.push(decided);
+                    batch.waiting.push(on_result);
                 }
-                Submission::Pumped { index, decided } => {
+                Submission::Pumped { index, on_result } => {
                     batch.pumped_index = batch.pumped_index.max(Some(index));
-                    batch.noted.push(decided);
+                    batch.commit_callbacks.push(on_result);
                 }
                 Submission::Delivery {
-                    delivery, decided, ..
+                    delivery,
+                    on_result,
+                    ..
                 } => {
                     batch.deliveries.push(delivery);
-                    batch.noted.push(decided);
+                    batch.commit_callbacks.push(on_result);
                 }
             }
         }
@@ -247,7 +254,7 @@ impl Proposer {
         let in_flight = Arc::new(Semaphore::new(ENTRIES_IN_FLIGHT_MAX));
         let mut deadline = self.replica.deadline();
         let mut waiting: Vec<Submission> = Vec::new();
-        let mut ticked: Option<(Timestamp, Instant)> = None;
+        let mut last_tick: Option<(Timestamp, Instant)> = None;
         let mut not_before = None;
         loop {
             let Ok(permit) = Arc::clone(&in_flight).acquire_owned().await else {
@@ -270,15 +277,15 @@ impl Proposer {
                         }
                         record_dequeued(&self.admission, &self.metrics, &waiting);
                     }
-                    () = until_due(&self.clock, due, ticked) => tick = is_due(&self.clock, due),
+                    () = until_due(&self.clock, due, last_tick) => tick = is_due(&self.clock, due),
                 }
                 if tick {
-                    ticked = due.map(|due| (due, monotonic_now()));
+                    last_tick = due.map(|due| (due, monotonic_now()));
                 }
             }
             if !self.leadership.borrow().is_local {
                 let leader = self.leadership.borrow().leader;
-                refuse(waiting.drain(..), || ProposalError::NotLeader(leader));
+                reject(waiting.drain(..), || ProposalError::NotLeader(leader));
                 continue;
             }
             if self.clock.now().is_none() {
@@ -286,9 +293,9 @@ impl Proposer {
                     biased;
                     () = self.stop.cancelled() => return,
                     changed = self.leadership.changed() => if changed.is_err() { return },
-                    () = self.clock.known() => {}
+                    () = self.clock.wait_until_known() => {}
                     // A clock in doubt may stay so until an operator checks it.
-                    () = self.clock.time_lost() => refuse(waiting.drain(..), || {
+                    () = self.clock.time_lost() => reject(waiting.drain(..), || {
                         overloaded("clock", CLOCK_RETRY_AFTER_MS)
                     }),
                 }
@@ -300,7 +307,7 @@ impl Proposer {
                 return;
             }
             let batch = take_batch(&mut waiting);
-            let delay = self.replica.commit_delay().present();
+            let delay = self.replica.commit_delay().average();
             let (partition, now) = (self.replica.partition(), monotonic_now());
             let weight = batch.iter().map(Submission::weight).sum();
             not_before =
@@ -340,9 +347,9 @@ impl Proposer {
 
     /// Proposes `batch` as one entry; an empty batch is a tick. No entry is proposed if all of its commands have timed out.
     async fn propose(&self, batch: Vec<Submission>, permit: tokio::sync::OwnedSemaphorePermit) {
-        let present = monotonic_now();
+        let proposed_at = monotonic_now();
         let is_tick = batch.is_empty();
-        let batch = EntryBatch::from_unexpired(batch, present);
+        let batch = EntryBatch::from_unexpired(batch, proposed_at);
         if batch.is_empty() && !is_tick {
             return;
         }
@@ -351,7 +358,7 @@ impl Proposer {
             waiting,
             pumped_index,
             deliveries,
-            noted,
+            commit_callbacks,
             oldest,
         } = batch;
         let entry = Entry {
@@ -389,7 +396,7 @@ impl Proposer {
         };
         self.metrics.entry_commands.record(bodies.len() as f64);
         if let Some(oldest) = oldest {
-            let waited = present.saturating_duration_since(oldest);
+            let waited = proposed_at.saturating_duration_since(oldest);
             self.metrics.queue_seconds.record(waited.as_secs_f64());
         }
         if tracing::enabled!(target: REQUEST_LOG, tracing::Level::DEBUG) {
@@ -406,28 +413,28 @@ impl Proposer {
         let commit_seconds = self.metrics.commit_seconds.clone();
         let partition = self.replica.partition();
         let replica = Arc::clone(&self.replica);
-        let ended = move |result: Result<(u64, Option<Box<dyn Outcomes>>), _>| {
+        let on_applied = move |result: Result<(u64, Option<Box<dyn Outcomes>>), _>| {
             drop(permit);
             drop(in_flight);
-            let took = platform::since(present);
+            let took = platform::since(proposed_at);
             if result.is_ok() {
                 commit_seconds.record(took.as_secs_f64());
             }
             if has_client_work {
                 replica.commit_delay().note(took);
             }
-            answer(waiting, noted, result, (partition, present));
+            run_callbacks(waiting, commit_callbacks, result, (partition, proposed_at));
         };
         // If the group has stopped, the callbacks are dropped, and their callers notice that.
-        if self.group.propose(bytes, ended).await.is_err() {
+        if self.group.propose(bytes, on_applied).await.is_err() {
             tracing::debug!(%partition, "the group takes no proposals");
         }
     }
 }
 
-fn answer(
+fn run_callbacks(
     waiting: Vec<OutcomeCallback>,
-    noted: Vec<CommitCallback>,
+    commit_callbacks: Vec<CommitCallback>,
     result: Result<(u64, Option<Box<dyn Outcomes>>), ProposalError>,
     (partition, proposed_at): (grid_core::PartitionId, Instant),
 ) {
@@ -441,41 +448,41 @@ fn answer(
                 "partition {partition}: an entry must have one outcome per command"
             );
 
-            for (place, decided) in waiting.into_iter().enumerate() {
-                if outcomes.is_deferred(place) {
+            for (position, on_result) in waiting.into_iter().enumerate() {
+                if outcomes.is_deferred(position) {
                     // The command was not executed. Its sender backs off and retries, as after a leader change.
                     metrics::counter!("grid_deferred_commands_total").increment(1);
-                    decided(Err(ProposalError::NotLeader(None)));
+                    on_result(Err(ProposalError::NotLeader(None)));
                     continue;
                 }
-                decided(Ok(OutcomeRef {
+                on_result(Ok(OutcomeRef {
                     outcomes: &*outcomes,
-                    place,
+                    position,
                     index,
                     proposed_at,
                 }));
             }
-            for decided in noted {
-                decided(Ok(()));
+            for on_result in commit_callbacks {
+                on_result(Ok(()));
             }
         }
         Err(error) => {
-            for decided in waiting {
-                decided(Err(error));
+            for on_result in waiting {
+                on_result(Err(error));
             }
-            for decided in noted {
-                decided(Err(error));
+            for on_result in commit_callbacks {
+                on_result(Err(error));
             }
         }
     }
 }
 
-fn refuse(submissions: impl Iterator<Item = Submission>, error: impl Fn() -> ProposalError) {
+fn reject(submissions: impl Iterator<Item = Submission>, error: impl Fn() -> ProposalError) {
     for submission in submissions {
         match submission {
-            Submission::Command { decided, .. } => decided(Err(error())),
-            Submission::Pumped { decided, .. } | Submission::Delivery { decided, .. } => {
-                decided(Err(error()));
+            Submission::Command { on_result, .. } => on_result(Err(error())),
+            Submission::Pumped { on_result, .. } | Submission::Delivery { on_result, .. } => {
+                on_result(Err(error()));
             }
         }
     }
@@ -496,7 +503,7 @@ fn record_dequeued(admission: &Admission, metrics: &ProposerMetrics, taken: &[Su
         let now = monotonic_now();
         let waited = now.saturating_duration_since(oldest);
         metrics.queue_delay_seconds.record(waited.as_secs_f64());
-        admission.taken(commands, bytes, oldest, now);
+        admission.record_dequeued(commands, bytes, oldest, now);
     }
 }
 
@@ -527,15 +534,15 @@ fn is_due(clock: &GridClock, due: Option<Timestamp>) -> bool {
 async fn until_due(
     clock: &GridClock,
     due: Option<Timestamp>,
-    ticked: Option<(Timestamp, Instant)>,
+    last_tick: Option<(Timestamp, Instant)>,
 ) {
     let Some(due) = due else {
         return std::future::pending().await;
     };
-    clock.known().await;
+    clock.wait_until_known().await;
     let now = clock.now().unwrap_or_default();
     let mut wait = Duration::from_millis(due.millis_since(now)).min(DEADLINE_SLEEP_MAX);
-    if let Some((last, at)) = ticked
+    if let Some((last, at)) = last_tick
         && last == due
     {
         wait = wait.max(TICK_RETRY.saturating_sub(platform::since(at)));
@@ -553,7 +560,7 @@ mod tests {
         number: u128,
         queued: Instant,
         deadline: Instant,
-        decided: impl FnOnce(Decision<'_>) + Send + 'static,
+        on_result: impl FnOnce(ProposalResult<'_>) + Send + 'static,
     ) -> Submission {
         Submission::Command {
             key: IdempotencyKey(number),
@@ -561,14 +568,14 @@ mod tests {
             body: Bytes::new(),
             deadline,
             queued,
-            decided: Box::new(decided),
+            on_result: Box::new(on_result),
         }
     }
 
     #[test]
     fn commands_whose_callers_have_gone_are_not_proposed() {
-        let present = Instant::now() + Duration::from_secs(10);
-        let ago = |seconds| present - Duration::from_secs(seconds);
+        let proposed_at = Instant::now() + Duration::from_secs(10);
+        let ago = |seconds| proposed_at - Duration::from_secs(seconds);
         let (sender, answers) = mpsc::channel();
         let expired = |number| {
             let sender = sender.clone();
@@ -576,24 +583,24 @@ mod tests {
                 sender.send(decision.err()).expect("the test listens");
             })
         };
-        let batch = EntryBatch::from_unexpired(vec![expired(1), expired(2)], present);
+        let batch = EntryBatch::from_unexpired(vec![expired(1), expired(2)], proposed_at);
         assert!(batch.is_empty(), "an empty entry would be proposed");
-        let refused = Some(ProposalError::NotLeader(None));
-        assert_eq!(answers.try_iter().collect::<Vec<_>>(), [refused, refused]);
+        let rejected = Some(ProposalError::NotLeader(None));
+        assert_eq!(answers.try_iter().collect::<Vec<_>>(), [rejected, rejected]);
 
-        let later = present + Duration::from_secs(1);
+        let later = proposed_at + Duration::from_secs(1);
         let waiting = |number, queued| command(number, queued, later, |_| ());
         let taken = vec![waiting(3, ago(1)), expired(4), waiting(5, ago(2))];
-        let batch = EntryBatch::from_unexpired(taken, present);
+        let batch = EntryBatch::from_unexpired(taken, proposed_at);
         let keys: Vec<u128> = batch.bodies.iter().map(|(key, ..)| key.0).collect();
         assert_eq!((keys, batch.oldest), (vec![3, 5], Some(ago(2))));
         assert_eq!(answers.try_iter().count(), 1);
 
         let pumped = |index| Submission::Pumped {
             index,
-            decided: Box::new(|_| ()),
+            on_result: Box::new(|_| ()),
         };
-        let batch = EntryBatch::from_unexpired(vec![pumped(7), pumped(9), pumped(8)], present);
+        let batch = EntryBatch::from_unexpired(vec![pumped(7), pumped(9), pumped(8)], proposed_at);
         assert!(!batch.is_empty());
         assert_eq!(batch.pumped_index, Some(9));
     }

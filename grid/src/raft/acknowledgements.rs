@@ -46,21 +46,23 @@ impl Acknowledgements {
     }
 
     /// The send time of the latest request of `term` that `node` accepted.
-    pub(super) fn of(&self, node: u64, term: u64) -> Option<Instant> {
+    pub(super) fn latest_of(&self, node: u64, term: u64) -> Option<Instant> {
         let latest = self.latest.lock();
-        let (of, sent) = latest.get(&node)?;
-        (*of == term).then_some(*sent)
+        let (acked_term, sent) = latest.get(&node)?;
+        (*acked_term == term).then_some(*sent)
     }
 
     /// The latest time such that a majority of each voter set accepted requests of `term` sent at or after it. `None` if there is
     /// no such majority, or if no peer has acknowledged, as in a group with a single voter.
-    pub(super) fn of_majority(
+    pub(super) fn latest_of_majority(
         &self,
         (own, term): (u64, u64),
         voters: &[BTreeSet<u64>],
     ) -> Option<Instant> {
         let latest = self.latest.lock();
-        let moments = latest.values().filter(|(of, _)| *of == term);
+        let moments = latest
+            .values()
+            .filter(|(acked_term, _)| *acked_term == term);
         moments
             .map(|(_, moment)| *moment)
             .filter(|moment| is_majority(&latest, (own, term), voters, |sent| sent >= *moment))
@@ -82,7 +84,8 @@ fn is_majority(
 ) -> bool {
     let counts = |node: &&u64| {
         let known = latest.get(node);
-        **node == own || known.is_some_and(|(of, sent)| *of == term && counts(*sent))
+        **node == own
+            || known.is_some_and(|(acked_term, sent)| *acked_term == term && counts(*sent))
     };
     voters
         .iter()
@@ -140,16 +143,23 @@ mod tests {
         let acknowledged = Acknowledgements::default();
         let began = Instant::now();
         let at = |ms: u64| began + Duration::from_millis(ms);
-        let of = |term, voters: &[BTreeSet<u64>]| acknowledged.of_majority((1, term), voters);
+        let majority_time =
+            |term, voters: &[BTreeSet<u64>]| acknowledged.latest_of_majority((1, term), voters);
         let five = sets([&[1, 2, 3, 4, 5]]);
         acknowledged.note(2, 7, at(10));
-        assert_eq!(of(7, &five), None, "two of five");
+        assert_eq!(majority_time(7, &five), None, "two of five");
         acknowledged.note(3, 7, at(30));
         acknowledged.note(4, 7, at(20));
-        assert_eq!(of(7, &five), Some(at(20)));
-        assert_eq!(of(7, &sets([&[1, 2, 3], &[1, 4, 5]])), Some(at(20)));
-        assert_eq!(of(8, &five), None, "another term's");
-        assert_eq!(acknowledged.of(3, 7), Some(at(30)));
-        assert_eq!((acknowledged.of(3, 8), acknowledged.of(5, 7)), (None, None));
+        assert_eq!(majority_time(7, &five), Some(at(20)));
+        assert_eq!(
+            majority_time(7, &sets([&[1, 2, 3], &[1, 4, 5]])),
+            Some(at(20))
+        );
+        assert_eq!(majority_time(8, &five), None, "another term's");
+        assert_eq!(acknowledged.latest_of(3, 7), Some(at(30)));
+        assert_eq!(
+            (acknowledged.latest_of(3, 8), acknowledged.latest_of(5, 7)),
+            (None, None)
+        );
     }
 }

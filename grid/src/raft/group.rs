@@ -114,13 +114,13 @@ impl Group {
             .await
             .map_err(|error| StartError::Raft(error.to_string()))?;
         let voted_for = log.voted_for();
-        let past = PriorState::new(options.node, &voters, voted_for, log.is_below_floor());
+        let prior = PriorState::new(options.node, &voters, voted_for, log.is_below_floor());
         let group = Self {
             raft,
             lease: Arc::new(Lease::new(
                 options.cluster.election_timeout_max_ms,
                 acknowledged,
-                past,
+                prior,
             )),
             contact: Arc::new(LeaderContact::new(options.cluster.election_timeout_max_ms)),
             snapshots,
@@ -156,18 +156,18 @@ impl Group {
             .map_err(|error| failed(error.to_string()))
     }
 
-    /// Proposes an entry. `ended` receives the entry's log index and outcomes, or the error.
+    /// Proposes an entry. `on_result` receives the entry's log index and outcomes, or the error.
     ///
     /// # Errors
-    /// When the group has stopped. `ended` is then dropped without being called.
+    /// When the group has stopped. `on_result` is then dropped without being called.
     pub(crate) async fn propose(
         &self,
         entry: Bytes,
-        ended: impl FnOnce(Result<(u64, Option<Box<dyn Outcomes>>), ProposalError>) + Send + 'static,
+        on_result: impl FnOnce(Result<(u64, Option<Box<dyn Outcomes>>), ProposalError>) + Send + 'static,
     ) -> Result<(), ProposalError> {
         let callback = Callback::new(move |result: WriteResult| match result {
-            Ok(response) => ended(Ok((response.log_id.index, response.data.outcomes))),
-            Err(error) => ended(Err(ProposalError::from_write(&error))),
+            Ok(response) => on_result(Ok((response.log_id.index, response.data.outcomes))),
+            Err(error) => on_result(Err(ProposalError::from_write(&error))),
         });
         self.raft
             .client_write_ff(EntryBytes(entry), Some(callback))
@@ -181,7 +181,7 @@ impl Group {
         if state.role != ReplicaRole::Leader {
             return;
         }
-        let Some(to) = state.heir() else { return };
+        let Some(to) = state.successor() else { return };
         tracing::warn!(
             to,
             group = self.log.group(),
@@ -245,9 +245,6 @@ impl Group {
     }
 
     /// Removes the group's entries from the WAL; see [`LogStore::leave`]. The group must have been shut down.
-    ///
-    /// # Errors
-    /// When the log cannot be read or written.
     pub(crate) async fn leave_log(&self) -> io::Result<RecoveredGroup> {
         self.log.leave().await
     }

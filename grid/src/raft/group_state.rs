@@ -32,7 +32,7 @@ pub(crate) struct GroupState {
 
 impl GroupState {
     /// The voting follower with the highest matched index. `None` if this replica does not lead or is the only voter.
-    pub(super) fn heir(&self) -> Option<u64> {
+    pub(super) fn successor(&self) -> Option<u64> {
         let followers = self.followers.iter();
         followers
             .filter(|follower| self.voters.contains(&follower.node_id))
@@ -88,7 +88,7 @@ impl Group {
         let silent_ms = |since: Instant| whole_ms(now.saturating_duration_since(since));
         let quorum = match metrics.state {
             ServerState::Leader => {
-                acknowledged.of_majority((own, term), membership.get_joint_config())
+                acknowledged.latest_of_majority((own, term), membership.get_joint_config())
             }
             _ => None,
         };
@@ -108,14 +108,16 @@ impl Group {
             voters_change: membership.get_joint_config().len() > 1,
             quorum_silent_ms: quorum.map(silent_ms),
             missing_until: self.log.missing_until(),
-            followers: followers(&metrics, |node| acknowledged.of(node, term).map(silent_ms)),
+            followers: followers(&metrics, |node| {
+                acknowledged.latest_of(node, term).map(silent_ms)
+            }),
         }
     }
 
-    /// Calls `seen` with the leadership and the role, at once and after each change, until the group stops.
+    /// Calls `on_change` with the leadership and the role, at once and after each change, until the group stops.
     pub(crate) async fn watch_leadership(
         &self,
-        mut seen: impl FnMut(Leadership, ReplicaRole) + Send,
+        mut on_change: impl FnMut(Leadership, ReplicaRole) + Send,
     ) {
         // Watch `server_metrics()`, because `metrics()` changes with every entry. Read the values from it too: `metrics()` is
         // published later and would still be stale.
@@ -131,7 +133,7 @@ impl Group {
                 };
                 (leadership, role_of(metrics.state))
             };
-            seen(leadership, role);
+            on_change(leadership, role);
             if metrics.changed().await.is_err() {
                 return;
             }

@@ -38,9 +38,9 @@ struct Obstacles {
     /// The operator has set the node never to lead. An explicit campaign is still possible.
     is_abstaining: bool,
     /// A lease promise from before the restart may still be in force.
-    is_bound: bool,
+    may_have_promised: bool,
     /// The replica's state has diverged from the other replicas.
-    is_wrong: bool,
+    has_diverged: bool,
     /// The log lacks entries that other nodes may rely on this node to have; see [`super::LogStore`]'s floor.
     is_behind: bool,
 }
@@ -48,17 +48,17 @@ struct Obstacles {
 impl Obstacles {
     /// Whether the replica must not lead, even if a leadership transfer targets it.
     fn is_unfit(self) -> bool {
-        self.is_wrong || self.is_behind
+        self.has_diverged || self.is_behind
     }
 }
 
-/// The facts from a replica's stored state that decide when it may campaign after a start.
+/// The parts of a replica's stored state that decide when it may campaign after a start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct PriorState {
     /// The replica has voted, so it may have made a lease promise to another node.
-    pub(crate) is_bound: bool,
+    pub(crate) may_have_promised: bool,
     /// The replica is the only voter and has voted for itself.
-    pub(crate) is_alone: bool,
+    pub(crate) is_sole_voter: bool,
     /// The log lacks entries that other nodes may rely on this node to have.
     pub(crate) is_behind: bool,
 }
@@ -66,10 +66,10 @@ pub(crate) struct PriorState {
 impl PriorState {
     /// `voted_for` is the last vote of `node`, and `voters` are the group's voters.
     pub(crate) fn new(node: u64, voters: &[u64], voted_for: Option<u64>, is_behind: bool) -> Self {
-        let is_alone = voters == [node] && voted_for == Some(node);
+        let is_sole_voter = voters == [node] && voted_for == Some(node);
         Self {
-            is_bound: voted_for.is_some() && !is_alone,
-            is_alone,
+            may_have_promised: voted_for.is_some() && !is_sole_voter,
+            is_sole_voter,
             is_behind,
         }
     }
@@ -79,12 +79,12 @@ impl PriorState {
 #[derive(Debug)]
 pub(crate) struct Lease {
     /// How long a follower keeps its promise.
-    promised: Duration,
+    promise_length: Duration,
     pub(super) length: Duration,
     pub(super) acknowledged: Arc<Acknowledgements>,
     /// When any promise from before the restart expires.
-    bound_until: Option<tokio::time::Instant>,
-    is_alone: bool,
+    promised_until: Option<tokio::time::Instant>,
+    is_sole_voter: bool,
     obstacles: Mutex<Obstacles>,
     /// The latest term in which a leadership transfer began.
     handed_over_term: AtomicU64,
@@ -95,20 +95,20 @@ impl Lease {
     pub(crate) fn new(
         election_timeout_max_ms: u64,
         acknowledged: Arc<Acknowledgements>,
-        past: PriorState,
+        prior: PriorState,
     ) -> Self {
-        let promised = Duration::from_millis(election_timeout_max_ms);
+        let promise_length = Duration::from_millis(election_timeout_max_ms);
         Self {
-            promised,
-            length: promised - promised / LEASE_DRIFT_DIVISOR,
+            promise_length,
+            length: promise_length - promise_length / LEASE_DRIFT_DIVISOR,
             acknowledged,
-            bound_until: past
-                .is_bound
-                .then(|| tokio::time::Instant::now() + promised),
-            is_alone: past.is_alone,
+            promised_until: prior
+                .may_have_promised
+                .then(|| tokio::time::Instant::now() + promise_length),
+            is_sole_voter: prior.is_sole_voter,
             obstacles: Mutex::new(Obstacles {
-                is_bound: past.is_bound,
-                is_behind: past.is_behind,
+                may_have_promised: prior.may_have_promised,
+                is_behind: prior.is_behind,
                 ..Obstacles::default()
             }),
             handed_over_term: AtomicU64::new(0),
@@ -120,8 +120,8 @@ impl Lease {
     }
 
     /// Waits until any promise from before the restart has expired.
-    pub(super) async fn until_free(&self) {
-        if let Some(until) = self.bound_until {
+    pub(super) async fn await_prior_promise(&self) {
+        if let Some(until) = self.promised_until {
             tokio::time::sleep_until(until).await;
         }
     }
@@ -171,25 +171,25 @@ impl Group {
 
     /// Allows or forbids leading. While forbidden, the replica neither campaigns nor accepts a leadership transfer.
     pub(crate) fn set_may_lead(&self, may_lead: bool) {
-        self.change_obstacles(|obstacles| obstacles.is_wrong = !may_lead);
+        self.change_obstacles(|obstacles| obstacles.has_diverged = !may_lead);
     }
 
     /// Whether this replica accepts a leadership transfer. If it lacks entries, it first waits to catch up: the old leader has
     /// stopped proposing, and in a group of two voters no other replica could lead.
-    pub(super) async fn takes_lead(&self) -> bool {
+    pub(super) async fn accepts_leadership(&self) -> bool {
         let catching_up = self.await_log_floor();
         // After a timeout the replica campaigns once it has caught up.
-        let _ = tokio::time::timeout(self.lease.promised, catching_up).await;
+        let _ = tokio::time::timeout(self.lease.promise_length, catching_up).await;
         !self.lease.obstacles.lock().is_unfit()
     }
 
     /// Runs a pre-vote, and starts an election if a majority grants it. A voter that is still in contact with a leader rejects
     /// the pre-vote, which changes no state. Does nothing while this replica must not campaign.
-    pub(crate) async fn campaign_if_wanted(&self) {
+    pub(crate) async fn campaign_if_eligible(&self) {
         let now = tokio::time::Instant::now();
-        let is_bound = self.lease.bound_until.is_some_and(|until| now < until);
+        let may_have_promised = self.lease.promised_until.is_some_and(|until| now < until);
         let obstacles = *self.lease.obstacles.lock();
-        if is_bound || obstacles.is_leaving || obstacles.is_unfit() {
+        if may_have_promised || obstacles.is_leaving || obstacles.is_unfit() {
             return;
         }
         if let Err(error) = self.raft.trigger().elect(true).await {
@@ -199,8 +199,8 @@ impl Group {
 
     /// Records that the database has the group's entries up to `index`. Until this replica has them too, it does not lead and
     /// does not vote for a candidate that lacks them. Returns once the replica has caught up.
-    pub(crate) async fn note_written(&self, index: u64) {
-        self.log.note_written(index);
+    pub(crate) async fn set_database_index(&self, index: u64) {
+        self.log.set_database_index(index);
         if !self.log.is_below_floor() {
             return;
         }
@@ -213,7 +213,7 @@ impl Group {
         let state = self.state();
         if state.role == ReplicaRole::Leader {
             // This stops proposals even without a successor, because no node has the ID 0.
-            self.begin_handover(state.heir().unwrap_or(0)).await;
+            self.begin_handover(state.successor().unwrap_or(0)).await;
         }
         self.await_log_floor().await;
     }
@@ -226,18 +226,23 @@ impl Group {
     /// Blocks campaigning until any promise from before the restart has expired. A random extra delay keeps nodes that started
     /// together from campaigning together. A group's only voter campaigns at once.
     async fn await_lease_expiry(&self) {
-        if self.lease.is_alone {
-            return self.campaign_if_wanted().await;
+        if self.lease.is_sole_voter {
+            return self.campaign_if_eligible().await;
         }
-        if self.lease.bound_until.is_none() {
+        if self.lease.promised_until.is_none() {
             return;
         }
-        self.lease.until_free().await;
+        self.lease.await_prior_promise().await;
         // Without system randomness, the worst case is a repeated election.
         let number = random::u64().unwrap_or_default() as u16;
         let share = f64::from(number) / f64::from(u16::MAX);
-        tokio::time::sleep(self.lease.promised.mul_f64(share / CAMPAIGN_SPREAD_DIVISOR)).await;
-        self.change_obstacles(|obstacles| obstacles.is_bound = false);
+        tokio::time::sleep(
+            self.lease
+                .promise_length
+                .mul_f64(share / CAMPAIGN_SPREAD_DIVISOR),
+        )
+        .await;
+        self.change_obstacles(|obstacles| obstacles.may_have_promised = false);
     }
 
     /// Blocks campaigning until the log has reached its floor. The floor is this node's last entry when the group left the node,
@@ -260,9 +265,9 @@ impl Group {
 mod tests {
     use super::*;
 
-    const BOUND: PriorState = PriorState {
-        is_bound: true,
-        is_alone: false,
+    const PROMISED: PriorState = PriorState {
+        may_have_promised: true,
+        is_sole_voter: false,
         is_behind: false,
     };
 
@@ -280,7 +285,7 @@ mod tests {
     async fn a_replica_that_voted_before_a_restart_honours_the_lease() {
         let started = tokio::time::Instant::now();
         Lease::new(1_000, Arc::default(), PriorState::default())
-            .until_free()
+            .await_prior_promise()
             .await;
         assert_eq!(
             started.elapsed(),
@@ -292,10 +297,16 @@ mod tests {
             Arc::default(),
             PriorState::new(1, &[1], Some(1), false),
         )
-        .until_free()
+        .await_prior_promise()
         .await;
-        assert_eq!(started.elapsed(), Duration::ZERO, "to itself alone");
-        Lease::new(1_000, Arc::default(), BOUND).until_free().await;
+        assert_eq!(
+            started.elapsed(),
+            Duration::ZERO,
+            "a sole voter made no promise"
+        );
+        Lease::new(1_000, Arc::default(), PROMISED)
+            .await_prior_promise()
+            .await;
         assert!(started.elapsed() >= Duration::from_secs(1));
     }
 
@@ -306,17 +317,17 @@ mod tests {
             PriorState::new(1, &[1, 2, 3], None, false),
             PriorState::default()
         );
-        assert_eq!(PriorState::new(1, &[1, 2, 3], Some(1), false), BOUND);
-        assert_eq!(PriorState::new(1, &[1, 2, 3], Some(2), false), BOUND);
+        assert_eq!(PriorState::new(1, &[1, 2, 3], Some(1), false), PROMISED);
+        assert_eq!(PriorState::new(1, &[1, 2, 3], Some(2), false), PROMISED);
         assert_eq!(
             PriorState::new(1, &[1], Some(2), false),
-            BOUND,
-            "of older voters"
+            PROMISED,
+            "it voted under an earlier membership"
         );
-        assert!(PriorState::new(1, &[1], Some(1), false).is_alone);
+        assert!(PriorState::new(1, &[1], Some(1), false).is_sole_voter);
         assert!(
-            !PriorState::new(1, &[1], None, false).is_alone,
-            "it asks itself"
+            !PriorState::new(1, &[1], None, false).is_sole_voter,
+            "it has not voted yet"
         );
     }
 
@@ -327,7 +338,7 @@ mod tests {
             Arc::default(),
             PriorState {
                 is_behind: true,
-                ..BOUND
+                ..PROMISED
             },
         );
         let campaigns = |change: fn(&mut Obstacles)| {
@@ -336,19 +347,19 @@ mod tests {
             campaigns.expect("decided")
         };
         assert!(!campaigns(|_| ()), "it may have made a promise");
-        assert!(!campaigns(|obstacles| obstacles.is_wrong = true));
+        assert!(!campaigns(|obstacles| obstacles.has_diverged = true));
         assert!(
-            !campaigns(|obstacles| obstacles.is_bound = false),
-            "it differs"
+            !campaigns(|obstacles| obstacles.may_have_promised = false),
+            "it has diverged"
         );
         assert!(
-            !campaigns(|obstacles| obstacles.is_wrong = false),
+            !campaigns(|obstacles| obstacles.has_diverged = false),
             "rebuilt"
         );
         assert!(campaigns(|obstacles| obstacles.is_behind = false));
         assert!(!campaigns(|obstacles| obstacles.is_leaving = true));
         assert!(
-            !campaigns(|obstacles| obstacles.is_wrong = false),
+            !campaigns(|obstacles| obstacles.has_diverged = false),
             "it leaves"
         );
     }

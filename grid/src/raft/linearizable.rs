@@ -26,21 +26,18 @@ pub(crate) enum ReadRejection {
 
 impl Group {
     /// Returns once this replica's state reflects every write acknowledged before the call.
-    ///
-    /// # Errors
-    /// [`ReadRejection`].
     pub(crate) async fn await_linearizable(&self) -> Result<(), ReadRejection> {
-        let came = monotonic_now();
-        if self.held_lease_at(came) {
+        let arrived_at = monotonic_now();
+        if self.held_lease_at(arrived_at) {
             return Ok(());
         }
-        let waiting = tokio::time::timeout(READ_WAIT, self.await_lease(came));
+        let waiting = tokio::time::timeout(READ_WAIT, self.await_lease(arrived_at));
         waiting.await.unwrap_or(Err(ReadRejection::NoQuorum))
     }
 
-    /// Waits until it is certain that no other node led when the read arrived at `came`, and this leader has applied the first
+    /// Waits until it is certain that no other node led when the read arrived, and this leader has applied the first
     /// entry of its term. With slow responses, the proof may arrive only after that lease has expired again.
-    async fn await_lease(&self, came: Instant) -> Result<(), ReadRejection> {
+    async fn await_lease(&self, arrived_at: Instant) -> Result<(), ReadRejection> {
         let mut metrics = self.raft.metrics();
         let mut has_requested = false;
         loop {
@@ -59,7 +56,7 @@ impl Group {
                     return Err(ReadRejection::NotLeader(other));
                 }
             }
-            if self.held_lease_at(came) {
+            if self.held_lease_at(arrived_at) {
                 return Ok(());
             }
             if !std::mem::replace(&mut has_requested, true) {

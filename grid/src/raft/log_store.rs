@@ -37,7 +37,7 @@ const KIND_MEMBERSHIP: u8 = 2;
 pub(crate) struct LogStore {
     wal: Arc<Wal>,
     group: u32,
-    known: Arc<Mutex<LogMetadata>>,
+    metadata: Arc<Mutex<LogMetadata>>,
     delay: Arc<Mutex<PurgeDelay>>,
     halts: Arc<HaltFile>,
 }
@@ -50,7 +50,7 @@ struct LogMetadata {
     purged: Option<LogId>,
     floor: Option<LogId>,
     /// The database has the entries up to this index, so they are committed.
-    written: u64,
+    database_index: u64,
 }
 
 fn invalid(error: impl std::fmt::Display) -> io::Error {
@@ -59,41 +59,38 @@ fn invalid(error: impl std::fmt::Display) -> io::Error {
 
 impl LogStore {
     /// Opens the group's log from its recovered WAL state.
-    ///
-    /// # Errors
-    /// When the stored vote or positions do not decode.
     pub(crate) fn open(
         wal: Arc<Wal>,
         group: u32,
         recovered: Option<&RecoveredGroup>,
     ) -> Result<Self, io::Error> {
-        let mut known = LogMetadata::default();
+        let mut metadata = LogMetadata::default();
         if let Some(recovered) = recovered {
             let vote = recovered.vote.as_deref().map(codec::decode).transpose();
-            known.vote = vote.map_err(invalid)?;
+            metadata.vote = vote.map_err(invalid)?;
             let committed = recovered
                 .committed
                 .as_deref()
                 .map(codec::decode)
                 .transpose();
-            known.committed = committed.map_err(invalid)?;
+            metadata.committed = committed.map_err(invalid)?;
             if let Some((index, meta)) = &recovered.purged {
-                known.purged = Some(log_id(*index, meta)?);
+                metadata.purged = Some(log_id(*index, meta)?);
             }
             let floor = recovered.floor.as_deref().map(codec::decode).transpose();
-            known.floor = floor.map_err(invalid)?;
+            metadata.floor = floor.map_err(invalid)?;
         }
         // The commit marker is flushed with the next WAL write. It may reach the disk before the entries that it covers, if other
         // replicas synced those first. After a power cut it can therefore point beyond the end of the log. Such a marker is
         // ignored: no entry of this log may be applied on its authority, and the next leader supplies the commit index.
         let end = wal
             .last_index(group)
-            .max(known.purged.map(|purged| purged.index));
-        known.committed = known.committed.filter(|mark| Some(mark.index) <= end);
+            .max(metadata.purged.map(|purged| purged.index));
+        metadata.committed = metadata.committed.filter(|mark| Some(mark.index) <= end);
         Ok(Self {
             wal,
             group,
-            known: Arc::new(Mutex::new(known)),
+            metadata: Arc::new(Mutex::new(metadata)),
             delay: Arc::default(),
             halts: Arc::default(),
         })
@@ -104,7 +101,7 @@ impl LogStore {
         Self { halts, ..self }
     }
 
-    fn read_amended(
+    fn read_with_skips(
         &self,
         range: std::ops::Range<u64>,
         bytes_max: usize,
@@ -124,7 +121,7 @@ impl LogStore {
 
     /// The node that this replica last voted for or followed, possibly itself.
     pub(super) fn voted_for(&self) -> Option<u64> {
-        let vote = self.known.lock().vote;
+        let vote = self.metadata.lock().vote;
         vote.map(|vote| vote.leader_id.voted_for)
     }
 
@@ -133,26 +130,26 @@ impl LogStore {
     /// entries also contain old memberships, in which this node may be the only voter. So until its log reaches the floor, the
     /// replica must neither lead nor vote for a candidate whose log ends below it.
     pub(super) fn floor(&self) -> Option<LogId> {
-        self.known.lock().floor
+        self.metadata.lock().floor
     }
 
     /// Whether a candidate must be denied this node's vote, because its log ends below the floor or the database's position.
-    pub(super) fn outranks(&self, candidate_last: Option<&LogId>) -> bool {
+    pub(super) fn must_deny_vote(&self, candidate_last: Option<&LogId>) -> bool {
         let index = candidate_last.map_or(0, |last| last.index);
-        candidate_last < self.floor().as_ref() || index < self.known.lock().written
+        candidate_last < self.floor().as_ref() || index < self.metadata.lock().database_index
     }
 
     /// Records that the database has the entries up to `index`, so they are committed.
-    pub(super) fn note_written(&self, index: u64) {
-        let mut known = self.known.lock();
-        known.written = known.written.max(index);
+    pub(super) fn set_database_index(&self, index: u64) {
+        let mut metadata = self.metadata.lock();
+        metadata.database_index = metadata.database_index.max(index);
     }
 
     /// The last index that the database has, if this log ends before it.
     pub(super) fn missing_until(&self) -> Option<u64> {
-        let written = self.known.lock().written;
+        let database_index = self.metadata.lock().database_index;
         let last = || self.last().ok().flatten().map_or(0, |last| last.index);
-        (written > 0 && last() < written).then_some(written)
+        (database_index > 0 && last() < database_index).then_some(database_index)
     }
 
     /// Whether the log ends below the floor or the database's position. An unreadable log counts as empty.
@@ -166,43 +163,37 @@ impl LogStore {
     pub(super) fn last(&self) -> io::Result<Option<LogId>> {
         match self.wal.last_entry(self.group).map_err(invalid)? {
             Some((index, meta)) => Ok(Some(log_id(index, &meta)?)),
-            None => Ok(self.known.lock().purged),
+            None => Ok(self.metadata.lock().purged),
         }
     }
 
     /// Whether this node has a record of the entries that other nodes may rely on: entries, a purge marker or a floor.
     pub(crate) fn has_history(&self) -> bool {
-        let known = self.known.lock();
-        let has_marks = known.purged.is_some() || known.floor.is_some();
+        let metadata = self.metadata.lock();
+        let has_marks = metadata.purged.is_some() || metadata.floor.is_some();
         has_marks || self.wal.last_index(self.group).is_some()
     }
 
     /// Whether the group has left this node: a floor remains, but no entries.
     pub(crate) fn has_left(&self) -> bool {
-        let known = self.known.lock();
-        let is_empty = known.purged.is_none() && self.wal.last_index(self.group).is_none();
-        is_empty && known.floor.is_some()
+        let metadata = self.metadata.lock();
+        let is_empty = metadata.purged.is_none() && self.wal.last_index(self.group).is_none();
+        is_empty && metadata.floor.is_some()
     }
 
     /// Drops all entries and markers, because this node no longer hosts the group. Returns the state that
     /// remains in the WAL: the vote and the floor.
-    ///
-    /// # Errors
-    /// When the log cannot be read or written.
     pub(crate) async fn leave(&self) -> io::Result<RecoveredGroup> {
         self.forget(self.floor().max(self.last()?)).await
     }
 
     /// Sets the floor of a group that has no data on this node. Returns the group's resulting WAL state.
-    ///
-    /// # Errors
-    /// When the log cannot be written.
-    pub(crate) async fn begin_below(&self, floor: LogId) -> io::Result<RecoveredGroup> {
+    pub(crate) async fn set_voting_floor(&self, floor: LogId) -> io::Result<RecoveredGroup> {
         self.forget(Some(floor)).await
     }
 
     async fn forget(&self, floor: Option<LogId>) -> io::Result<RecoveredGroup> {
-        let vote = self.known.lock().vote;
+        let vote = self.metadata.lock().vote;
         let remains = RecoveredGroup {
             vote: encoded(vote.as_ref())?,
             floor: encoded(floor.as_ref())?,
@@ -221,7 +212,7 @@ impl LogStore {
     /// Waits up to [`ROOM_WAIT`] for the WAL to have space for a leader's entries. Returns whether it has.
     pub(super) async fn wait_for_room(&self) -> bool {
         let deadline = tokio::time::Instant::now() + ROOM_WAIT;
-        while !self.wal.takes_entries() {
+        while !self.wal.accepts_entries() {
             if tokio::time::Instant::now() >= deadline {
                 return false;
             }
@@ -266,7 +257,7 @@ impl LogStore {
         last: u64,
         bytes_max: usize,
     ) -> Result<Vec<(u64, Option<Bytes>)>, io::Error> {
-        let entries = self.read_amended(first..last + 1, bytes_max)?;
+        let entries = self.read_with_skips(first..last + 1, bytes_max)?;
         let normal = |entry: &WalEntry| entry.meta.last() == Some(&KIND_NORMAL);
         Ok(entries
             .into_iter()
@@ -275,9 +266,6 @@ impl LogStore {
     }
 
     /// The term and index of the last entry, if there is one.
-    ///
-    /// # Errors
-    /// When the log cannot be read.
     #[cfg(not(feature = "sim"))]
     pub(crate) fn end(&self) -> io::Result<Option<(u64, u64)>> {
         Ok(self.last()?.map(|last| (*last.leader_id, last.index)))
@@ -291,7 +279,7 @@ impl LogStore {
 
     /// The last entry that is known to be committed.
     pub(super) fn committed(&self) -> Option<LogId> {
-        self.known.lock().committed
+        self.metadata.lock().committed
     }
 
     /// Reads the entries in `range`, stopping early at the end of the log or at `bytes_max`.
@@ -313,7 +301,7 @@ impl LogStore {
             Bound::Excluded(&end) => end,
             Bound::Unbounded => u64::MAX,
         };
-        let entries = self.read_amended(first..end, bytes_max)?;
+        let entries = self.read_with_skips(first..end, bytes_max)?;
         entries.into_iter().map(from_wal).collect()
     }
 }
@@ -401,7 +389,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
-        Ok(self.known.lock().vote)
+        Ok(self.metadata.lock().vote)
     }
 }
 
@@ -409,7 +397,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, io::Error> {
-        let purged = self.known.lock().purged;
+        let purged = self.metadata.lock().purged;
         Ok(LogState {
             last_purged_log_id: purged,
             last_log_id: self.last()?,
@@ -425,7 +413,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let (done, receiver) = completion();
         self.wal.save_vote(self.group, bytes.into(), done);
         completed(receiver).await?;
-        self.known.lock().vote = Some(*vote);
+        self.metadata.lock().vote = Some(*vote);
         Ok(())
     }
 
@@ -433,13 +421,13 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         if let Some(committed) = committed {
             let bytes = codec::encode(&committed).map_err(invalid)?;
             self.wal.save_committed(self.group, bytes.into());
-            self.known.lock().committed = Some(committed);
+            self.metadata.lock().committed = Some(committed);
         }
         Ok(())
     }
 
     async fn read_committed(&mut self) -> Result<Option<LogId>, io::Error> {
-        Ok(self.known.lock().committed)
+        Ok(self.metadata.lock().committed)
     }
 
     async fn append<I>(
@@ -468,14 +456,14 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn purge(&mut self, upto: LogId) -> Result<(), io::Error> {
-        self.known.lock().purged = Some(upto);
+        self.metadata.lock().purged = Some(upto);
         let last = self.wal.last_index(self.group);
         if last.is_none_or(|last| last < upto.index) {
             // The log ends before the purge point, so the next entry would leave a gap. Free the old entries now.
             self.delay.lock().clear();
             self.free(upto);
         } else {
-            self.delay.lock().note(upto, monotonic_now());
+            self.delay.lock().schedule(upto, monotonic_now());
         }
         Ok(())
     }
@@ -560,8 +548,8 @@ mod tests {
 
         let mut store = open(directory.path());
         assert!(store.has_left() && store.is_below_floor());
-        assert!(store.outranks(None) && store.outranks(Some(&at(9))));
-        assert!(!store.outranks(Some(&at(10))));
+        assert!(store.must_deny_vote(None) && store.must_deny_vote(Some(&at(9))));
+        assert!(!store.must_deny_vote(Some(&at(10))));
         assert_eq!(store.read_vote().await.unwrap(), Some(Vote::new(2, 3)));
         let state = store.get_log_state().await.unwrap();
         assert_eq!((state.last_purged_log_id, state.last_log_id), (None, None));

@@ -47,9 +47,6 @@ pub(crate) enum MembershipError {
 
 impl Group {
     /// Reads the group's committed membership linearizably.
-    ///
-    /// # Errors
-    /// See [`MembershipError`].
     pub(crate) async fn view(&self) -> Result<GroupView, MembershipError> {
         self.await_linearizable()
             .await
@@ -80,9 +77,6 @@ impl Group {
     }
 
     /// Applies a change. On success a membership change is committed, whereas a leadership transfer has only begun.
-    ///
-    /// # Errors
-    /// See [`MembershipError`].
     pub(crate) async fn change_membership(
         &self,
         change: MembershipChange,

@@ -77,7 +77,7 @@ pub(crate) enum RaftRequest {
 
 impl RaftRequest {
     /// Whether the request is a leadership transfer.
-    pub(crate) fn offers_lead(&self) -> bool {
+    pub(crate) fn is_leadership_transfer(&self) -> bool {
         matches!(self, Self::TransferLeader(_))
     }
 }
@@ -165,7 +165,7 @@ impl Peer {
     /// Fails if the peer has not vouched for this node's disk, so that its vote is not requested.
     fn check_voucher(&self) -> Result<(), RPCError<TypeConfig>> {
         let peer = self.target;
-        match self.network.vouchers.include(peer) {
+        match self.network.vouchers.has_vouched(peer) {
             true => Ok(()),
             false => Err(rpc_error(&TransportError::Unreachable { peer })),
         }
@@ -205,7 +205,7 @@ impl Peer {
         snapshot: &SnapshotFile,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         let io = |error: std::io::Error| StreamingError::from(NetworkError::new(&error));
-        let lost = |error: TransportError| StreamingError::from(rpc_error(&error));
+        let stream_error = |error: TransportError| StreamingError::from(rpc_error(&error));
         let mut file = AsyncFile::open(&snapshot.path).await.map_err(io)?;
         let bytes = file.metadata().await.map_err(io)?.len();
         let header = SnapshotHeader {
@@ -218,7 +218,7 @@ impl Peer {
             .network
             .transport
             .open_stream(self.target, Lane::Bulk, SERVICE_SNAPSHOT, encoded(&header)?)
-            .map_err(lost)?;
+            .map_err(stream_error)?;
         let sent_bytes = metrics::counter!("grid_snapshot_sent_bytes_total");
         let mut unacknowledged = 0;
         let mut left = bytes;
@@ -229,13 +229,13 @@ impl Peer {
                 left -= chunk.len() as u64;
                 sent_bytes.increment(chunk.len() as u64);
                 unacknowledged += 1;
-                sender.send(chunk.into()).await.map_err(lost)?;
+                sender.send(chunk.into()).await.map_err(stream_error)?;
             }
             let reply = tokio::time::timeout(SNAPSHOT_STALL, receiver.recv())
                 .await
                 .map_err(|_| StreamingError::from(self.timed_out(SNAPSHOT_STALL)))?
-                .ok_or_else(|| lost(TransportError::StreamClosed))?
-                .map_err(lost)?;
+                .ok_or_else(|| stream_error(TransportError::StreamClosed))?
+                .map_err(stream_error)?;
             // An empty message acknowledges a chunk, or shows that the install goes on.
             // The final, non-empty message is the Raft response.
             if reply.is_empty() {
@@ -342,8 +342,8 @@ impl RaftNetworkV2<TypeConfig> for Peer {
             // openraft backs off from an unreachable peer only when `input` is polled. An attempt that failed before the first
             // poll would be retried at once.
             let Some(first) = input.next().await else {
-                let nothing: BoxStream<'s, _> = Box::pin(stream::empty());
-                return Ok(nothing);
+                let empty: BoxStream<'s, _> = Box::pin(stream::empty());
+                return Ok(empty);
             };
             let header = encoded(&self.network.group)?;
             let (sender, receiver) = self
@@ -391,8 +391,8 @@ impl RaftNetworkV2<TypeConfig> for Peer {
                 let mut replies = state?;
                 match replies.next().await? {
                     Ok(result) => {
-                        let goes_on = result.is_ok();
-                        Some((Ok(result), goes_on.then_some(replies)))
+                        let continues = result.is_ok();
+                        Some((Ok(result), continues.then_some(replies)))
                     }
                     Err(error) => {
                         let error = error.unwrap_or(TransportError::StreamClosed);

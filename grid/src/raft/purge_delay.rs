@@ -19,28 +19,31 @@ use super::types::LogId;
 /// How long purged entries stay readable. Longer than a replication stream survives without a response.
 pub(super) const GRACE: Duration = Duration::from_secs(10);
 /// The most pending purge points. At the limit a new point replaces the latest one, whose entries then stay longer.
-const PLACES_MAX: usize = 32;
+const POINTS_MAX: usize = 32;
 
 /// Pending purge points, oldest first.
 #[derive(Debug, Default)]
 pub(super) struct PurgeDelay {
-    places: VecDeque<(Instant, LogId)>,
+    points: VecDeque<(Instant, LogId)>,
 }
 
 impl PurgeDelay {
     /// Records that the entries up to `upto` may be freed after the grace period.
-    pub(super) fn note(&mut self, upto: LogId, now: Instant) {
-        if self.places.len() >= PLACES_MAX {
-            self.places.pop_back();
+    pub(super) fn schedule(&mut self, upto: LogId, now: Instant) {
+        if self.points.len() >= POINTS_MAX {
+            self.points.pop_back();
         }
-        self.places.push_back((now, upto));
+        self.points.push_back((now, upto));
     }
 
     /// Removes the purge points whose grace period is over, and returns the highest.
     pub(super) fn take_due(&mut self, now: Instant) -> Option<LogId> {
-        let is_due = |noted: Instant| now.saturating_duration_since(noted) >= GRACE;
+        let is_due = |scheduled_at: Instant| now.saturating_duration_since(scheduled_at) >= GRACE;
         let mut due = None;
-        while let Some((_, upto)) = self.places.pop_front_if(|(noted, _)| is_due(*noted)) {
+        while let Some((_, upto)) = self
+            .points
+            .pop_front_if(|(scheduled_at, _)| is_due(*scheduled_at))
+        {
             due = Some(upto);
         }
         due
@@ -48,12 +51,12 @@ impl PurgeDelay {
 
     /// Drops all pending points. Used when the log is freed at once, beyond all of them.
     pub(super) fn clear(&mut self) {
-        self.places.clear();
+        self.points.clear();
     }
 
     /// Whether a purge is pending.
     pub(super) fn is_waiting(&self) -> bool {
-        !self.places.is_empty()
+        !self.points.is_empty()
     }
 }
 
@@ -66,9 +69,9 @@ mod tests {
     fn a_purge_is_due_after_its_delay_and_includes_older_ones() {
         let start = Instant::now();
         let mut delay = PurgeDelay::default();
-        delay.note(at(10), start);
-        delay.note(at(20), start + Duration::from_secs(1));
-        delay.note(at(30), start + Duration::from_secs(2));
+        delay.schedule(at(10), start);
+        delay.schedule(at(20), start + Duration::from_secs(1));
+        delay.schedule(at(30), start + Duration::from_secs(2));
         let before = start + GRACE - Duration::from_millis(1);
         assert_eq!(delay.take_due(before), None);
         let second = start + GRACE + Duration::from_secs(1);
@@ -83,11 +86,11 @@ mod tests {
     fn the_number_of_delayed_purges_is_bounded() {
         let start = Instant::now();
         let mut delay = PurgeDelay::default();
-        for index in 0..2 * PLACES_MAX as u64 {
-            delay.note(at(index), start);
+        for index in 0..2 * POINTS_MAX as u64 {
+            delay.schedule(at(index), start);
         }
-        assert_eq!(delay.places.len(), PLACES_MAX);
-        let last = at(2 * PLACES_MAX as u64 - 1);
+        assert_eq!(delay.points.len(), POINTS_MAX);
+        let last = at(2 * POINTS_MAX as u64 - 1);
         assert_eq!(delay.take_due(start + GRACE), Some(last));
     }
 }

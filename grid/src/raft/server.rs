@@ -39,12 +39,12 @@ impl Group {
                 .map(|reply| codec::encode(&reply)),
             // Deny the vote as if this replica still had its dropped entries; see [`LogStore::floor`].
             RaftRequest::Vote(request) | RaftRequest::PreVote(request)
-                if self.log.outranks(request.last_log_id.as_ref()) =>
+                if self.log.must_deny_vote(request.last_log_id.as_ref()) =>
             {
                 None
             }
             RaftRequest::Vote(request) => {
-                self.lease.until_free().await;
+                self.lease.await_prior_promise().await;
                 let reply = self.raft.vote(request).await;
                 reply.ok().map(|reply| codec::encode(&reply))
             }
@@ -54,7 +54,7 @@ impl Group {
                 .await
                 .ok()
                 .map(|reply| codec::encode(&reply)),
-            RaftRequest::TransferLeader(_) if !self.takes_lead().await => None,
+            RaftRequest::TransferLeader(_) if !self.accepts_leadership().await => None,
             RaftRequest::TransferLeader(request) => self
                 .raft
                 .handle_transfer_leader(request)

@@ -69,9 +69,6 @@ impl StateMachine {
     }
 
     /// Applies the log up to its commit index and returns the number of entries applied. Blocks until done.
-    ///
-    /// # Errors
-    /// When the log cannot be read or an entry cannot be applied.
     pub(crate) fn replay(&mut self, log: &LogStore) -> io::Result<u64> {
         self.replica
             .note_log_at_start(log.last()?.map_or(0, |last| last.index));
@@ -154,7 +151,8 @@ impl StateMachine {
         }
         let reply = match entry.payload {
             EntryPayload::Normal(bytes) => {
-                if let Some(on_written) = self.replica.pending_sync_point().passed_by(&bytes.0) {
+                if let Some(on_written) = self.replica.pending_sync_point().take_if_passed(&bytes.0)
+                {
                     self.snapshot_sync_point(on_written);
                 }
                 let outcomes = self.replica.apply(index, &bytes.0);
@@ -185,9 +183,9 @@ impl StateMachine {
         tokio::spawn(async move {
             let position = builder.meta.last_log_id;
             let _reserved = position.map(|last| builder.snapshots.reserve(last.index));
-            let turn = WRITING.acquire().await;
+            let permit = WRITING.acquire().await;
             let written = builder.build_snapshot().await;
-            drop(turn);
+            drop(permit);
             // If the disk was full, `written` is an older snapshot and no index is sent. The receiver may be gone.
             if let (Ok(written), Some(last)) = (written, position)
                 && written.meta.last_log_id == position
@@ -314,8 +312,8 @@ pub(super) fn check_position(position: &SnapshotPosition, applied: u64) -> io::R
     if index == applied {
         return Ok(());
     }
-    let seen = format!("a snapshot at entry {index} holds the state after entry {applied}");
-    Err(io::Error::other(seen))
+    let message = format!("a snapshot at entry {index} holds the state after entry {applied}");
+    Err(io::Error::other(message))
 }
 
 /// Writes one view of the state to a snapshot file, on a low-priority thread.
@@ -415,13 +413,13 @@ mod tests {
 
     #[test]
     fn an_entry_after_a_gap_or_of_an_earlier_term_stops_the_replica() {
-        for (entry, seen) in [
+        for (entry, message) in [
             (blank(2, 5), "entry 5 does not follow entry 3"),
             (blank(1, 4), "entry 4 of term 1 follows term 2"),
         ] {
             let (mut machine, _directory) = machine_at(3);
             assert!(machine.apply_entry(entry).is_err());
-            assert_eq!(machine.replica.fault().as_deref(), Some(seen));
+            assert_eq!(machine.replica.fault().as_deref(), Some(message));
         }
     }
 
@@ -431,7 +429,7 @@ mod tests {
         let sent = sender.builder().build_snapshot().await.unwrap();
         let mut elsewhere = sent.meta.clone();
         elsewhere.last_log_id = Some(blank(2, 9).log_id);
-        for (applied, meta, seen) in [
+        for (applied, meta, message) in [
             (6, &sent.meta, "a snapshot at entry 5 came after entry 6"),
             (
                 3,
@@ -441,7 +439,7 @@ mod tests {
         ] {
             let (mut machine, _directory) = machine_at(applied);
             let installed = machine.install_snapshot(meta, sent.snapshot.clone()).await;
-            assert_eq!(installed.unwrap_err().to_string(), seen);
+            assert_eq!(installed.unwrap_err().to_string(), message);
             assert_eq!(machine.snapshots.newest_index(), None);
         }
         let (mut machine, _directory) = machine_at(3);

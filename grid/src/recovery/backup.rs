@@ -30,7 +30,7 @@ use crate::storage::files;
 const POLICY_FILE: &str = "restored-policy.json";
 
 /// Serializes writes of the marker file. Two concurrent writers would share one temporary file.
-static MARKING: Mutex<()> = Mutex::new(());
+static MARKER_LOCK: Mutex<()> = Mutex::new(());
 
 /// The position and state hash of a verified snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -74,9 +74,6 @@ pub fn founding_holders(
 }
 
 /// Reads a whole snapshot and verifies its checksums, its structure and the invariants of its domain.
-///
-/// # Errors
-/// See [`BackupError`].
 pub fn check_snapshot<S: Space>(
     path: &Path,
     grid_id: u128,
@@ -86,9 +83,6 @@ pub fn check_snapshot<S: Space>(
 }
 
 /// [`check_snapshot`] for a type-erased space.
-///
-/// # Errors
-/// See [`BackupError`].
 pub fn check_snapshot_as(
     kind: &dyn SpaceKind,
     path: &Path,
@@ -114,9 +108,6 @@ pub fn check_snapshot_as(
 }
 
 /// Reads a snapshot's summary from its first section, without reading the rest of the file.
-///
-/// # Errors
-/// See [`BackupError`].
 pub fn summarize_snapshot(
     path: &Path,
     grid_id: u128,
@@ -130,9 +121,6 @@ pub fn summarize_snapshot(
 
 /// Like [`summarize_snapshot`], and also verifies that the file is complete and has valid checksums. Unlike [`check_snapshot`],
 /// it holds only one section in memory.
-///
-/// # Errors
-/// See [`BackupError`].
 pub fn scan_snapshot(
     path: &Path,
     grid_id: u128,
@@ -148,9 +136,6 @@ pub fn scan_snapshot(
 }
 
 /// Restores a state from a snapshot in any reader. `name` identifies the snapshot in error messages.
-///
-/// # Errors
-/// See [`BackupError`].
 pub fn read_snapshot<S: Space>(
     mut input: impl Read,
     name: &str,
@@ -165,9 +150,6 @@ pub fn read_snapshot<S: Space>(
 }
 
 /// [`read_snapshot`] for a type-erased space.
-///
-/// # Errors
-/// See [`BackupError`].
 pub fn read_snapshot_as(
     kind: &dyn SpaceKind,
     input: &mut dyn Read,
@@ -192,9 +174,6 @@ pub struct Planting<'a> {
 }
 
 /// Copies a snapshot into the directory of a node that has never run. Verifies the checksums while copying.
-///
-/// # Errors
-/// See [`BackupError`].
 pub fn plant_snapshot(
     source: &Path,
     node_dir: &Path,
@@ -213,9 +192,6 @@ pub fn plant_snapshot(
 
 /// Writes a state as a snapshot into the directory of a node that has never run. Returns the file's path, which
 /// [`plant_snapshot`] can take as the source for other nodes.
-///
-/// # Errors
-/// See [`BackupError`].
 pub fn plant_state<S: Space>(
     state: &PartitionState<S>,
     node_dir: &Path,
@@ -225,9 +201,6 @@ pub fn plant_state<S: Space>(
 }
 
 /// [`plant_state`] for a type-erased state.
-///
-/// # Errors
-/// See [`BackupError`].
 pub fn plant_partition(
     state: &dyn Partition,
     node_dir: &Path,
@@ -240,18 +213,12 @@ pub fn plant_partition(
 }
 
 /// Removes a planted snapshot, so that another one can be planted.
-///
-/// # Errors
-/// See [`BackupError`].
 pub fn remove_planted(node_dir: &Path, partition: PartitionId) -> Result<(), BackupError> {
     files::remove_all(&snapshot::directory(node_dir, partition))?;
     Ok(())
 }
 
 /// Writes a placement policy into the directory of a node that has never run. The new grid's meta leader commits it.
-///
-/// # Errors
-/// See [`BackupError`].
 pub fn plant_policy(policy: &Policy, node_dir: &Path) -> Result<(), BackupError> {
     let json = serde_json::to_vec_pretty(policy).map_err(io::Error::other)?;
     fs::create_dir_all(node_dir)?;
@@ -303,7 +270,7 @@ fn plant(
     fs::rename(&temporary, &path)?;
     File::open(&directory)?.sync_all()?;
     // Partitions may be planted concurrently, and they share their node's marker file.
-    let _turn = MARKING.lock();
+    let _guard = MARKER_LOCK.lock();
     NodeDirectory::new(node_dir.to_owned()).mark_planted()?;
     Ok(path)
 }

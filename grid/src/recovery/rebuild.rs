@@ -37,10 +37,10 @@ use crate::transport::{Lane, StreamReceiver, StreamSender};
 const CHUNK_BYTES: usize = 1 << 20;
 /// The most chunks that may be sent but unacknowledged.
 const CHUNKS_IN_FLIGHT_MAX: usize = 8;
-/// While the leader takes a snapshot, it shows this often that it works. Older builds cannot read that, but time out soon after.
+/// While the leader takes a snapshot, it sends a keep-alive at this interval. Older builds cannot read that, but time out soon after.
 const KEEP_ALIVE_PERIOD: Duration = Duration::from_secs(60);
 /// A peer that sends nothing for this long has failed.
-const STALL: Duration = Duration::from_secs(70);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(70);
 /// How long to wait for the replica to apply the snapshot's index, or its first entry.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(30);
 const CATCH_UP_POLL: Duration = Duration::from_millis(20);
@@ -100,8 +100,8 @@ pub(super) async fn rebuild_from(
         .held
         .get(partition)
         .ok_or(OperationError::NotHeld)?;
-    let turn = components.held.rebuilding.try_lock();
-    let _only = turn.map_err(|_| OperationError::Busy)?;
+    let locked = components.held.rebuilding.try_lock();
+    let _rebuilding = locked.map_err(|_| OperationError::Busy)?;
     let _loading = member
         .snapshots
         .loading()
@@ -195,23 +195,28 @@ async fn fetch(
         .open_stream(from, Lane::Bulk, SERVICE_FETCH, header.into())
         .map_err(|_| OperationError::Unreachable { node: from })?;
     let header: FetchHeader = loop {
-        let message = transfer::next(&mut receiver, STALL).await.map_err(failed)?;
+        let message = transfer::next(&mut receiver, IDLE_TIMEOUT)
+            .await
+            .map_err(failed)?;
         if !message.is_empty() {
             break codec::decode(&message).map_err(failed)?;
         }
     };
     member.snapshots.check_room(header.bytes).map_err(failed)?;
     let file = member.snapshots.incoming();
-    transfer::receive(&file, header.bytes, (&sender, &mut receiver), STALL, || ())
-        .await
-        .map_err(failed)?;
+    transfer::receive(
+        &file,
+        header.bytes,
+        (&sender, &mut receiver),
+        IDLE_TIMEOUT,
+        || (),
+    )
+    .await
+    .map_err(failed)?;
     Ok(header.position)
 }
 
 /// Takes a snapshot at the applied index, unless one exists there. Returns the snapshot's index.
-///
-/// # Errors
-/// See [`OperationError`].
 pub(crate) async fn take_snapshot(member: &Member) -> Result<u64, OperationError> {
     member.check_in_service()?;
     // A new group has no state to snapshot until it has applied its first leader's entry.
@@ -278,7 +283,7 @@ async fn send(
             unacknowledged += 1;
             sender.send(chunk.into()).await.map_err(io::Error::other)?;
         }
-        transfer::next(receiver, STALL).await?;
+        transfer::next(receiver, IDLE_TIMEOUT).await?;
         unacknowledged -= 1;
     }
     Ok(())

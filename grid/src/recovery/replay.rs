@@ -17,7 +17,7 @@ const STEP_BYTES: usize = 4 << 20;
 /// The most entries that one step applies.
 const STEP_ENTRIES: u64 = 4_096;
 /// A new state catches up to within about this many entries. The replica pauses while the rest are applied.
-const LAST_ENTRIES: u64 = 64;
+const LAG_ENTRIES_MAX: u64 = 64;
 
 /// Why a replay cannot continue.
 #[derive(Debug, thiserror::Error)]
@@ -33,10 +33,7 @@ pub(crate) enum ReplayError {
     Memory(#[from] std::io::Error),
 }
 
-/// Brings a state close enough to the present for [`Group::resume`]. Blocking.
-///
-/// # Errors
-/// See [`ReplayError`].
+/// Brings a state close enough to the applied index for [`Group::resume`]. Blocking.
 pub(crate) fn catch_up(
     group: &Group,
     replica: &ReplicaState,
@@ -45,8 +42,9 @@ pub(crate) fn catch_up(
     // From the position of the discarded state, the feed continues without a gap.
     let discarded_at = *replica.applied().borrow();
     loop {
-        let upto = discarded_at.max(group.state().applied_index.saturating_sub(LAST_ENTRIES));
-        if state.applied_index() >= discarded_at && state.applied_index() + LAST_ENTRIES >= upto {
+        let upto = discarded_at.max(group.state().applied_index.saturating_sub(LAG_ENTRIES_MAX));
+        if state.applied_index() >= discarded_at && state.applied_index() + LAG_ENTRIES_MAX >= upto
+        {
             return Ok(());
         }
         step(group, replica, state, upto, drop)?;
@@ -54,9 +52,6 @@ pub(crate) fn catch_up(
 }
 
 /// Applies the next entries, up to `upto` at most, and passes each batch of change events to `sink`. Blocking.
-///
-/// # Errors
-/// See [`ReplayError`].
 pub(crate) fn step(
     group: &Group,
     replica: &ReplicaState,
@@ -78,11 +73,11 @@ pub(crate) fn step(
     if entries.is_empty() {
         return Err(ReplayError::TooOld(first));
     }
-    let mut kept_bytes = 0;
+    let mut output_bytes = 0;
     for (index, payload) in entries {
         // Limit the output too, since a short command can emit large changes. Never stop after entry 0 alone, which would not
         // advance the applied index.
-        if kept_bytes >= STEP_BYTES && index > 1 {
+        if output_bytes >= STEP_BYTES && index > 1 {
             break;
         }
         if index == 0 && applied != 0 {
@@ -92,7 +87,7 @@ pub(crate) fn step(
             Some(bytes) => {
                 replica.memory.check_load()?;
                 let applied = apply_caught(replica.kind, state, index, &bytes)?;
-                kept_bytes += applied.batch_bytes;
+                output_bytes += applied.batch_bytes;
                 sink(applied.batch);
             }
             None => state.apply_blank(index).map_err(ApplyFailure::Log)?,

@@ -66,8 +66,8 @@ impl RestoreSource {
                 .map_err(|error| error.to_string()),
         };
         let position = snapshots.newest().map(|(position, _)| position);
-        self.join_to_log(&snapshots, position.as_ref())?;
-        let obstacle = restored.as_ref().err().cloned();
+        self.check_log_continuity(&snapshots, position.as_ref())?;
+        let unload_reason = restored.as_ref().err().cloned();
         let state = restored
             .ok()
             .flatten()
@@ -79,7 +79,7 @@ impl RestoreSource {
             self.memory,
             self.feed_bytes_max,
         ));
-        if let Some(reason) = obstacle {
+        if let Some(reason) = unload_reason {
             replica.unload(&reason);
         }
         #[cfg(feature = "sim")]
@@ -104,7 +104,7 @@ impl RestoreSource {
     }
 
     /// Checks that the log continues from the restored snapshot. Removes older snapshots that it does not continue from.
-    fn join_to_log(
+    fn check_log_continuity(
         &self,
         snapshots: &SnapshotStore,
         restored: Option<&SnapshotPosition>,

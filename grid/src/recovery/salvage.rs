@@ -131,16 +131,16 @@ impl Survivor {
         }
         let snapshots = self.snapshots(partition);
         let newest_first = snapshots.iter().rev().map(|(_, path)| Some(path.as_path()));
-        let from_nothing = self.log_of(partition).map(|_| None);
+        let from_empty_state = self.log_of(partition).map(|_| None);
         let mut first_error = None;
-        for base in newest_first.chain(from_nothing) {
+        for base in newest_first.chain(from_empty_state) {
             match self.rebuild_from(partition, base) {
                 Ok(salvaged) => return Ok(salvaged),
                 Err(error) => first_error = first_error.or(Some(error)),
             }
         }
-        let nothing = || SalvageError::Replica("it has no snapshot and no log".to_owned());
-        Err(first_error.unwrap_or_else(nothing))
+        let no_data = || SalvageError::Replica("it has no snapshot and no log".to_owned());
+        Err(first_error.unwrap_or_else(no_data))
     }
 
     /// The placement policy; `None` if the grid had none, or this node has no replica of the meta group. Blocking.
@@ -303,9 +303,6 @@ pub fn empty_partition(
 }
 
 /// Writes a state to `file` as a snapshot for a backup, and syncs it.
-///
-/// # Errors
-/// Any I/O error from the file system.
 pub fn write_snapshot(state: &dyn Partition, grid_id: u128, file: File) -> io::Result<()> {
     // A placeholder: a restore rewrites the header with the voters of the new grid.
     const VOTERS: [NodeId; 1] = [1];

@@ -31,7 +31,7 @@ const STATUS_WAIT: Duration = Duration::from_secs(1);
 const BACKOFF: Duration = Duration::from_secs(2);
 const DOUBLINGS_MAX: u32 = 6;
 
-/// The supervisor's notes on one replica.
+/// The retry state of one replica.
 #[derive(Default)]
 struct Progress {
     attempts: u32,
@@ -53,7 +53,7 @@ pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
 }
 
 async fn supervise(components: &Arc<Components>, member: &Arc<Member>, progress: &mut Progress) {
-    let (partition, policy) = (member.replica.partition(), components.present_policy());
+    let (partition, policy) = (member.replica.partition(), components.current_policy());
     let decisions: Vec<&Decision> = policy
         .decisions
         .iter()
@@ -83,7 +83,10 @@ async fn supervise(components: &Arc<Components>, member: &Arc<Member>, progress:
     {
         return member.group.begin_handover(peer.node_id).await;
     }
-    if is_loading || (halted_at.is_some() && peer.is_none()) || !has_room(member, peer.as_ref()) {
+    if is_loading
+        || (halted_at.is_some() && peer.is_none())
+        || !has_memory_for(member, peer.as_ref())
+    {
         return;
     }
     // The peer may have passed the entry by a decision that is still on its way to this node.
@@ -114,7 +117,7 @@ async fn supervise(components: &Arc<Components>, member: &Arc<Member>, progress:
     }));
 }
 
-fn has_room(member: &Member, peer: Option<&NodeStatus>) -> bool {
+fn has_memory_for(member: &Member, peer: Option<&NodeStatus>) -> bool {
     let own = member.replica.memory.status();
     let on_peer =
         peer.and_then(|peer| Some(peer.memory.as_ref()?.bytes_of(member.replica.partition())));
@@ -212,7 +215,7 @@ fn halt_at_missed_skip(member: &Member, decisions: &[&Decision], progress: &mut 
 /// Loads the state from this node's disk.
 async fn reload(components: &Components, member: &Arc<Member>) {
     let _loading = member.snapshots.loading().lock().await;
-    let _turn = components.held.rebuilding.lock().await;
+    let _rebuilding = components.held.rebuilding.lock().await;
     if !matches!(member.replica.outage(), Some(Outage::Unloaded(_))) {
         return;
     }

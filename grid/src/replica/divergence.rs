@@ -46,7 +46,7 @@ pub(crate) type HashesReply = Vec<Vec<Option<StateHash>>>;
 
 /// Notifies a replica that it was outvoted.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct DivergedOrder {
+pub(crate) struct DivergenceNotice {
     pub(crate) partition: PartitionId,
     pub(crate) index: u64,
     /// The hash that most replicas have at `index`.
@@ -66,7 +66,7 @@ enum HashVerdict {
 }
 
 /// A hash counts as correct if more nodes have it than any other hash.
-fn judge(hashes: &BTreeMap<NodeId, StateHash>) -> HashVerdict {
+fn compare_hashes(hashes: &BTreeMap<NodeId, StateHash>) -> HashVerdict {
     let mut counts: Vec<(StateHash, usize)> = Vec::new();
     for hash in hashes.values() {
         match counts.iter_mut().find(|(known, _)| known == hash) {
@@ -91,7 +91,7 @@ fn judge(hashes: &BTreeMap<NodeId, StateHash>) -> HashVerdict {
 
 /// Runs until `stop` is cancelled.
 pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
-    let mut before: BTreeMap<PartitionId, u64> = BTreeMap::new();
+    let mut previous_indexes: BTreeMap<PartitionId, u64> = BTreeMap::new();
     while platform::sleep_unless_stopped(PERIOD, &stop).await {
         for (_, member) in components.held.replicas() {
             if member.replica.has_diverged() {
@@ -100,7 +100,7 @@ pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
             }
         }
         if stop
-            .run_until_cancelled(compare(&components, &mut before))
+            .run_until_cancelled(compare(&components, &mut previous_indexes))
             .await
             .is_none()
         {
@@ -111,24 +111,26 @@ pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
 
 /// Picks the indexes to compare in this round. One is the applied index of the previous round, which the followers have reached
 /// by now. The other is the latest mark before it, which a slow follower has too.
-fn indexes(member: &Member, before: &mut BTreeMap<PartitionId, u64>) -> Vec<u64> {
+fn indexes(member: &Member, previous_indexes: &mut BTreeMap<PartitionId, u64>) -> Vec<u64> {
     let partition = member.replica.partition();
     let applied = member.replica.read(|state| state.applied_index());
-    let earlier = before.insert(partition, applied).unwrap_or(applied);
+    let earlier = previous_indexes
+        .insert(partition, applied)
+        .unwrap_or(applied);
     let mark = member.replica.mark_before(earlier);
     let mut indexes = vec![earlier];
     indexes.extend(mark.filter(|mark| *mark != earlier));
     indexes
 }
 
-async fn compare(components: &Components, before: &mut BTreeMap<PartitionId, u64>) {
+async fn compare(components: &Components, previous_indexes: &mut BTreeMap<PartitionId, u64>) {
     let mut requests: BTreeMap<NodeId, HashesRequest> = BTreeMap::new();
     let mut found: BTreeMap<(PartitionId, u64), BTreeMap<NodeId, StateHash>> = BTreeMap::new();
     for (partition, member) in components.held.replicas() {
         if !member.leadership.borrow().is_local || member.replica.has_diverged() {
             continue;
         }
-        let indexes = indexes(&member, before);
+        let indexes = indexes(&member, previous_indexes);
         for &index in &indexes {
             if let Some(hash) = member.replica.hash_at(index) {
                 found
@@ -169,13 +171,13 @@ async fn compare(components: &Components, before: &mut BTreeMap<PartitionId, u64
     for ((partition, index), hashes) in found {
         // A comparison needs a hash from another replica.
         if hashes.len() > 1 {
-            act(components, partition, index, &hashes).await;
+            handle_comparison(components, partition, index, &hashes).await;
         }
     }
 }
 
 /// Acts on the hashes at one index: records a match or a tie, or stops the outvoted replicas.
-async fn act(
+async fn handle_comparison(
     components: &Components,
     partition: PartitionId,
     index: u64,
@@ -193,14 +195,14 @@ async fn act(
         member.replica.note_compared(index);
         return;
     };
-    let words: Vec<String> = hashes
+    let hashes_by_node: Vec<String> = hashes
         .iter()
         .map(|(node, hash)| format!("node {node}: {hash}"))
         .collect();
-    let (hash, nodes) = match judge(hashes) {
+    let (hash, nodes) = match compare_hashes(hashes) {
         HashVerdict::Equal => return,
         HashVerdict::Undecided => {
-            tracing::error!(%partition, index, ?words, "replicas differ, and none is outvoted");
+            tracing::error!(%partition, index, words = ?hashes_by_node, "replicas differ, and none is outvoted");
             member.replica.set_divergence(Divergence {
                 index,
                 own_hash: own.to_string(),
@@ -212,17 +214,17 @@ async fn act(
         }
         HashVerdict::Wrong { hash, nodes } => (hash, nodes),
     };
-    tracing::error!(%partition, index, ?words, wrong = ?nodes, "replicas differ");
+    tracing::error!(%partition, index, words = ?hashes_by_node, wrong = ?nodes, "replicas differ");
     member.replica.forget_undecided();
-    let order = DivergedOrder {
+    let notice = DivergenceNotice {
         partition,
         index,
         hash,
     };
     for node in nodes {
         if node == components.node {
-            execute_order(&member, order).await;
-        } else if let Ok(payload) = codec::encode(&order) {
+            handle_notice(&member, notice).await;
+        } else if let Ok(payload) = codec::encode(&notice) {
             let confirmed = components
                 .request(node, SERVICE_DIVERGED, payload, ANSWER_WAIT)
                 .await;
@@ -251,22 +253,22 @@ pub(crate) fn answer(components: &Components, request: &HashesRequest) -> Hashes
 }
 
 /// Marks this replica as diverged and stops serving, if its hash really differs from the majority's.
-pub(crate) async fn execute_order(member: &Member, order: DivergedOrder) {
-    let Some(own) = member.replica.hash_at(order.index) else {
+pub(crate) async fn handle_notice(member: &Member, notice: DivergenceNotice) {
+    let Some(own) = member.replica.hash_at(notice.index) else {
         return;
     };
-    if own == order.hash || !member.replica.is_in_service() {
+    if own == notice.hash || !member.replica.is_in_service() {
         return;
     }
     let divergence = Divergence {
-        index: order.index,
+        index: notice.index,
         own_hash: own.to_string(),
-        other_hash: order.hash.to_string(),
+        other_hash: notice.hash.to_string(),
         noticed_at_ms: wall_now().as_millis(),
         decided: true,
     };
     tracing::error!(
-        partition = %order.partition,
+        partition = %notice.partition,
         index = divergence.index,
         own = divergence.own_hash,
         others = divergence.other_hash,
@@ -293,22 +295,25 @@ mod tests {
 
     #[test]
     fn the_outvoted_replica_counts_as_diverged() {
-        assert_eq!(judge(&hashes(&[7, 7, 7])), HashVerdict::Equal);
+        assert_eq!(compare_hashes(&hashes(&[7, 7, 7])), HashVerdict::Equal);
         for (values, wrong) in [([7, 7, 9], vec![3]), ([9, 7, 7], vec![1])] {
             let hash = StateHash([7; 32]);
             assert_eq!(
-                judge(&hashes(&values)),
+                compare_hashes(&hashes(&values)),
                 HashVerdict::Wrong { hash, nodes: wrong }
             );
         }
-        let verdict = judge(&hashes(&[7, 1, 7, 2, 7]));
+        let verdict = compare_hashes(&hashes(&[7, 1, 7, 2, 7]));
         assert!(matches!(verdict, HashVerdict::Wrong { nodes, .. } if nodes == [2, 4]));
     }
 
     #[test]
     fn a_tie_between_hashes_is_undecided() {
-        assert_eq!(judge(&hashes(&[7, 9])), HashVerdict::Undecided);
-        assert_eq!(judge(&hashes(&[7, 8, 9])), HashVerdict::Undecided);
-        assert_eq!(judge(&hashes(&[7, 7, 9, 9])), HashVerdict::Undecided);
+        assert_eq!(compare_hashes(&hashes(&[7, 9])), HashVerdict::Undecided);
+        assert_eq!(compare_hashes(&hashes(&[7, 8, 9])), HashVerdict::Undecided);
+        assert_eq!(
+            compare_hashes(&hashes(&[7, 7, 9, 9])),
+            HashVerdict::Undecided
+        );
     }
 }

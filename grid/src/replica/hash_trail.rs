@@ -30,10 +30,10 @@ fn push(hashes: &mut VecDeque<(u64, StateHash)>, index: u64, hash: StateHash, ma
 }
 
 fn find(hashes: &VecDeque<(u64, StateHash)>, index: u64) -> Option<StateHash> {
-    let place = hashes.partition_point(|(known, _)| *known < index);
+    let position = hashes.partition_point(|(entry_index, _)| *entry_index < index);
     hashes
-        .get(place)
-        .filter(|(known, _)| *known == index)
+        .get(position)
+        .filter(|(entry_index, _)| *entry_index == index)
         .map(|(_, hash)| *hash)
 }
 
@@ -60,8 +60,10 @@ impl HashTrail {
 
     /// The newest mark at or before an index.
     pub(crate) fn mark_before(&self, index: u64) -> Option<u64> {
-        let place = self.marks.partition_point(|(known, _)| *known <= index);
-        let (mark, _) = self.marks.get(place.checked_sub(1)?)?;
+        let position = self
+            .marks
+            .partition_point(|(entry_index, _)| *entry_index <= index);
+        let (mark, _) = self.marks.get(position.checked_sub(1)?)?;
         Some(*mark)
     }
 }

@@ -18,7 +18,7 @@ use crate::leadership::Leadership;
 use crate::platform::{monotonic_now, remaining};
 use crate::raft::Group;
 use crate::replica::state::ReplicaState;
-use crate::service::wire::SERVICE_FRONTIER;
+use crate::service::wire::SERVICE_READ_INDEX;
 use crate::transport::{Lane, Transport};
 
 /// Timeout for fetching the read index and applying the log up to it. After that the reader tries another replica.
@@ -54,38 +54,38 @@ impl Recency {
         }
     }
 
-    fn note(&self, complete_at: Instant) {
+    fn record_complete(&self, complete_at: Instant) {
         let mut known = self.complete_at.lock();
         *known = (*known).max(Some(complete_at));
     }
 
-    /// Upper bound of the state's age for a read that arrived at `came`.
-    fn age(&self, came: Instant) -> Option<Duration> {
+    /// Upper bound of the state's age at a read's arrival.
+    fn age(&self, arrived_at: Instant) -> Option<Duration> {
         let complete_at = (*self.complete_at.lock())?;
-        Some(came.saturating_duration_since(complete_at))
+        Some(arrived_at.saturating_duration_since(complete_at))
     }
 
     /// Returns an upper bound of the state's age, or `None` if the age may exceed `age_max`.
     pub(crate) async fn age_within(&self, age_max: Duration) -> Option<Duration> {
-        let came = monotonic_now();
+        let arrived_at = monotonic_now();
         if self.group.holds_lease() {
-            self.note(came);
+            self.record_complete(arrived_at);
             return Some(Duration::ZERO);
         }
-        let fitting = || self.age(came).filter(|age| *age <= age_max);
-        if let Some(age) = fitting() {
+        let acceptable_age = || self.age(arrived_at).filter(|age| *age <= age_max);
+        if let Some(age) = acceptable_age() {
             return Some(age);
         }
         let mut last_request = self.last_request.lock().await;
         // If another reader sent a request after this read arrived, reuse its result.
-        if last_request.is_none_or(|sent_at| sent_at < came) {
+        if last_request.is_none_or(|sent_at| sent_at < arrived_at) {
             let sent_at = monotonic_now();
             *last_request = Some(sent_at);
             if self.catch_up(sent_at + CATCH_UP_WAIT).await.is_some() {
-                self.note(sent_at);
+                self.record_complete(sent_at);
             }
         }
-        fitting()
+        acceptable_age()
     }
 
     /// Waits until this replica has every write that was acknowledged before the call. `None` if the read index is unavailable or
@@ -94,22 +94,22 @@ impl Recency {
         let leadership = *self.leadership.borrow();
         let catching_up = async {
             if leadership.is_local {
-                return self.frontier().await.map(drop);
+                return self.read_index().await.map(drop);
             }
             let request = codec::encode(&self.replica.partition()).ok()?;
             let wait = remaining(deadline);
             let pending = self.transport.request(
                 leadership.leader?,
                 Lane::Control,
-                SERVICE_FRONTIER,
+                SERVICE_READ_INDEX,
                 request.into(),
                 wait,
             );
-            let frontier: Option<u64> = codec::decode(&pending.await.ok()?).ok()?;
-            let frontier = frontier?;
+            let read_index: Option<u64> = codec::decode(&pending.await.ok()?).ok()?;
+            let read_index = read_index?;
             let mut applied = self.replica.applied();
             applied
-                .wait_for(|applied| *applied >= frontier)
+                .wait_for(|applied| *applied >= read_index)
                 .await
                 .ok()?;
             Some(())
@@ -119,7 +119,7 @@ impl Recency {
     }
 
     /// The read index: it covers every write acknowledged so far. `None` if this replica cannot confirm that it leads.
-    pub(crate) async fn frontier(&self) -> Option<u64> {
+    pub(crate) async fn read_index(&self) -> Option<u64> {
         self.group.await_linearizable().await.ok()?;
         self.replica.read_loaded(|state| state.applied_index())
     }

@@ -41,25 +41,25 @@ const READ_MAX: usize = 4_096;
 /// Relays for all partitions until `stop` is cancelled.
 pub(crate) async fn run(client: NodeClient, stop: CancellationToken) {
     let partitions = client.layout().iter();
-    let all = partitions.map(|partition| follow(client.clone(), partition));
+    let all = partitions.map(|partition| relay_while_leader(client.clone(), partition));
     stop.run_until_cancelled(futures_util::future::join_all(all))
         .await;
 }
 
 /// Relays for one partition whenever this node leads it.
-async fn follow(client: NodeClient, partition: PartitionId) {
+async fn relay_while_leader(client: NodeClient, partition: PartitionId) {
     let Ok(mut leadership) = client.leadership(partition) else {
         return;
     };
     while leadership
-        .wait_for(|present| present.is_local)
+        .wait_for(|current| current.is_local)
         .await
         .is_ok()
     {
         let term = leadership.borrow().term;
         if let Some(member) = client.components.held.get(partition) {
             let mut deposed = leadership.clone();
-            let deposed = deposed.wait_for(|present| !present.is_local || present.term != term);
+            let deposed = deposed.wait_for(|current| !current.is_local || current.term != term);
             let round = Box::pin(RelayTerm::new(client.clone(), member).run());
             tokio::select! {
                 _ = deposed => {}
@@ -164,11 +164,11 @@ impl RelayTerm {
 
     async fn run(mut self) {
         let mut sent = self.member.replica.messages_sent();
-        let mut under_way = FuturesUnordered::new();
+        let mut in_flight = FuturesUnordered::new();
         let mut receipts_due: Option<Instant> = None;
         loop {
             sent.borrow_and_update();
-            if self.is_settled() {
+            if self.disagreement_was_settled() {
                 return;
             }
             self.read();
@@ -184,14 +184,14 @@ impl RelayTerm {
                 }
                 queue.is_busy = true;
                 let (client, to, batch) = (self.client.clone(), *to, queue.batch(self.partition));
-                under_way.push(async move {
+                in_flight.push(async move {
                     let after = batch.after;
                     (to, after, client.send_batch(to, batch).await)
                 });
             }
             tokio::select! {
-                Some((to, after, ack)) = under_way.next(), if !under_way.is_empty() => {
-                    self.arrived(to, after, ack);
+                Some((to, after, ack)) = in_flight.next(), if !in_flight.is_empty() => {
+                    self.handle_ack(to, after, ack);
                     if !self.receipts.is_empty() {
                         receipts_due.get_or_insert_with(|| monotonic_now() + RECEIPTS_WAIT);
                     }
@@ -200,23 +200,23 @@ impl RelayTerm {
                 () = until(wake) => {}
             }
             if receipts_due.is_some_and(|due| due <= monotonic_now()) {
-                self.forget_kept_receipts();
+                self.drop_committed_receipts();
                 let is_due = !self.receipts.is_empty();
-                self.keep_receipts().await;
+                self.propose_receipts().await;
                 receipts_due = is_due.then(|| monotonic_now() + RETRY_PAUSE);
             }
         }
     }
 
     /// Whether a disagreement was settled since the last call. The queues then reflect an obsolete history.
-    fn is_settled(&mut self) -> bool {
-        let present = self.member.replica.read(|state| {
+    fn disagreement_was_settled(&mut self) -> bool {
+        let current = self.member.replica.read(|state| {
             let messages = state.post().messages();
             messages.disagreements().map(|(by, _)| by).collect()
         });
-        let is_settled = !self.disagreeing.is_subset(&present);
-        self.disagreeing = present;
-        is_settled
+        let disagreement_was_settled = !self.disagreeing.is_subset(&current);
+        self.disagreeing = current;
+        disagreement_was_settled
     }
 
     /// Reads new messages from the state into their destinations' queues.
@@ -229,13 +229,13 @@ impl RelayTerm {
                 for sent in messages.after(from, READ_MAX) {
                     (last, count) = (sent.number, count + 1);
                     let to = layout.partition_of(sent.letter.to);
-                    let known = messages.acknowledged(to);
+                    let acknowledged = messages.acknowledged(to);
                     let queue = queues.entry(to).or_insert_with(|| DestinationQueue {
-                        mark: known.mark,
+                        mark: acknowledged.mark,
                         ..DestinationQueue::default()
                     });
                     // A partition that disagrees gets no more messages until an operator has settled the disagreement.
-                    if known.disagrees.is_none() && sent.number > queue.mark.number {
+                    if acknowledged.disagrees.is_none() && sent.number > queue.mark.number {
                         queue.messages.push_back(sent.clone());
                     }
                 }
@@ -249,7 +249,7 @@ impl RelayTerm {
     }
 
     /// Handles the response to a batch. `ack` is `None` if the delivery failed.
-    fn arrived(&mut self, to: PartitionId, after: Mark, ack: Option<BatchAck>) {
+    fn handle_ack(&mut self, to: PartitionId, after: Mark, ack: Option<BatchAck>) {
         let Some(queue) = self.queues.get_mut(&to) else {
             return;
         };
@@ -284,29 +284,29 @@ impl RelayTerm {
     }
 
     /// Drops the receipts that are committed or have used up their attempts.
-    fn forget_kept_receipts(&mut self) {
+    fn drop_committed_receipts(&mut self) {
         let receipts = &mut self.receipts;
         self.member.replica.read(|state| {
             let messages = state.post().messages();
             receipts.retain(|by, (receipt, _, tries)| {
-                let known = messages.acknowledged(*by);
+                let acknowledged = messages.acknowledged(*by);
                 // A receipt from a partition that is behind appears in the state as a disagreement.
-                let is_kept = known.disagrees.is_some()
+                let is_committed = acknowledged.disagrees.is_some()
                     || (!receipt.is_present
-                        && known.mark.number >= receipt.mark.number
-                        && known.answers >= receipt.answers);
-                *tries == 0 || (!is_kept && *tries < RECEIPT_TRIES_MAX)
+                        && acknowledged.mark.number >= receipt.mark.number
+                        && acknowledged.answers >= receipt.answers);
+                *tries == 0 || (!is_committed && *tries < RECEIPT_TRIES_MAX)
             });
         });
     }
 
     /// Proposes the pending receipts. They are retried until committed, because a full disk may reject them and no later batch
     /// may come to produce them again.
-    async fn keep_receipts(&mut self) {
+    async fn propose_receipts(&mut self) {
         let clock = &self.client.components.opener.clock;
         let latest = self.receipts.values().map(|(_, at, _)| *at).max();
         if let Some(at) = latest {
-            clock.reach(at).await;
+            clock.sleep_until(at).await;
         }
         for (receipt, _, tries) in self.receipts.values_mut() {
             let delivery = Delivery::Receipt(*receipt);

@@ -92,11 +92,11 @@ impl LeaderWork {
 }
 
 /// Stores `value`, and wakes the watchers only if it has changed.
-fn replace_if_other<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
-    sender.send_if_modified(|present| {
-        let is_other = *present != value;
-        *present = value;
-        is_other
+fn send_if_changed<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
+    sender.send_if_modified(|current| {
+        let has_changed = *current != value;
+        *current = value;
+        has_changed
     });
 }
 
@@ -189,7 +189,7 @@ impl ReplicaState {
         bytes: &[u8],
     ) -> Result<Option<Box<dyn Outcomes>>, ApplyFailure> {
         let started = monotonic_now();
-        let (applied, due) = {
+        let (applied, work) = {
             let mut state = self.state.write();
             if self.is_discarded.load(Ordering::Relaxed) {
                 return Ok(None);
@@ -217,7 +217,7 @@ impl ReplicaState {
         }
         #[cfg(feature = "sim")]
         self.observe(Some(Some(bytes)));
-        self.publish(index, due);
+        self.publish(index, work);
         for preparation in applied.preparations {
             // If no thread is available, the command that needs the result computes it.
             tokio::spawn(platform::in_background(|| preparation.run()));
@@ -246,7 +246,7 @@ impl ReplicaState {
     /// # Errors
     /// See [`ApplyError`]; the replica must stop.
     pub(crate) fn apply_blank(&self, index: u64) -> Result<(), ApplyError> {
-        let due = {
+        let work = {
             let mut state = self.state.write();
             if self.is_discarded.load(Ordering::Relaxed) {
                 return Ok(());
@@ -259,16 +259,16 @@ impl ReplicaState {
         self.ring.lock().upto = index;
         #[cfg(feature = "sim")]
         self.observe(Some(None));
-        self.publish(index, due);
+        self.publish(index, work);
         Ok(())
     }
 
     /// Replaces the state between two entries. An outage lasts until [`Self::end_outage`].
     pub(crate) fn replace(&self, state: Box<dyn Partition>) {
-        let (index, hash, due) = (state.applied_index(), state.hash(), LeaderWork::of(&*state));
+        let (index, hash, work) = (state.applied_index(), state.hash(), LeaderWork::of(&*state));
         {
-            let mut present = self.state.write();
-            *present = DeferredDrop::new(state);
+            let mut current = self.state.write();
+            *current = DeferredDrop::new(state);
             self.is_discarded.store(false, Ordering::Relaxed);
             let mut ring = self.ring.lock();
             // If the new state equals the discarded one, the feed's readers continue without a replay.
@@ -279,7 +279,7 @@ impl ReplicaState {
         }
         #[cfg(feature = "sim")]
         self.observe(None);
-        self.publish(index, due);
+        self.publish(index, work);
     }
 
     /// The running hash after an entry, if it is still known.
@@ -304,15 +304,15 @@ impl ReplicaState {
 
     /// Records a divergence. If it is decided, the replica stops serving.
     pub(crate) fn set_divergence(&self, divergence: Divergence) {
-        let mut present = self.divergence.lock();
+        let mut current = self.divergence.lock();
         // Keep the first divergence, which is the one to investigate. Only a decided one replaces an undecided one.
-        let is_newer = present
+        let is_newer = current
             .as_ref()
             .is_none_or(|known| divergence.decided && !known.decided);
         if is_newer {
             self.has_diverged
                 .store(divergence.decided, Ordering::Relaxed);
-            *present = Some(divergence);
+            *current = Some(divergence);
         }
     }
 
@@ -324,9 +324,9 @@ impl ReplicaState {
 
     /// Clears the divergence if it is undecided.
     pub(crate) fn forget_undecided(&self) {
-        let mut present = self.divergence.lock();
-        if present.as_ref().is_some_and(|found| !found.decided) {
-            *present = None;
+        let mut current = self.divergence.lock();
+        if current.as_ref().is_some_and(|found| !found.decided) {
+            *current = None;
         }
     }
 
@@ -351,11 +351,11 @@ impl ReplicaState {
         platform::simulated::observe(self.partition, index, hash, entry);
     }
 
-    fn publish(&self, index: u64, due: LeaderWork) {
+    fn publish(&self, index: u64, work: LeaderWork) {
         self.applied.send_replace(index);
-        replace_if_other(&self.deadline, due.deadline);
-        replace_if_other(&self.messages_sent, due.messages_sent);
-        replace_if_other(&self.jobs_opened, due.jobs_opened);
+        send_if_changed(&self.deadline, work.deadline);
+        send_if_changed(&self.messages_sent, work.messages_sent);
+        send_if_changed(&self.jobs_opened, work.jobs_opened);
     }
 
     /// Calls `read` under the state's read lock.
@@ -371,7 +371,6 @@ impl ReplicaState {
         self.read_loaded(|state| (state as &dyn Any).downcast_ref().map(read))?
     }
 
-    /// The semaphore that limits concurrent slow queries.
     pub(crate) fn slow_queries(&self) -> Arc<Semaphore> {
         Arc::clone(&self.slow_queries)
     }

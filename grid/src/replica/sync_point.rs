@@ -17,28 +17,28 @@ pub(crate) static WRITING: Semaphore = Semaphore::const_new(1);
 #[derive(Default)]
 pub(crate) struct PendingSyncPoint {
     /// An atomic flag, because it is checked for every entry.
-    is_awaited: AtomicBool,
-    awaited: Mutex<Option<(Timestamp, oneshot::Sender<u64>)>>,
+    is_requested: AtomicBool,
+    request: Mutex<Option<(Timestamp, oneshot::Sender<u64>)>>,
 }
 
 impl PendingSyncPoint {
     /// Requests a snapshot at time `at`. Once it is written, the receiver gets the index of the last entry up to that time.
-    pub(crate) fn expect(&self, at: Timestamp) -> oneshot::Receiver<u64> {
+    pub(crate) fn request(&self, at: Timestamp) -> oneshot::Receiver<u64> {
         let (on_written, receiver) = oneshot::channel();
-        *self.awaited.lock() = Some((at, on_written));
-        self.is_awaited.store(true, Ordering::Relaxed);
+        *self.request.lock() = Some((at, on_written));
+        self.is_requested.store(true, Ordering::Relaxed);
         receiver
     }
 
     /// If `entry` is the first after the requested time, takes the request's sender. The caller must then snapshot the state
     /// before it applies the entry.
-    pub(crate) fn passed_by(&self, entry: &[u8]) -> Option<oneshot::Sender<u64>> {
-        if !self.is_awaited.load(Ordering::Relaxed) {
+    pub(crate) fn take_if_passed(&self, entry: &[u8]) -> Option<oneshot::Sender<u64>> {
+        if !self.is_requested.load(Ordering::Relaxed) {
             return None;
         }
         let now = Entry::decode(entry).ok()?.now;
-        let (_, on_written) = self.awaited.lock().take_if(|(at, _)| now > *at)?;
-        self.is_awaited.store(false, Ordering::Relaxed);
+        let (_, on_written) = self.request.lock().take_if(|(at, _)| now > *at)?;
+        self.is_requested.store(false, Ordering::Relaxed);
         Some(on_written)
     }
 }
@@ -49,24 +49,24 @@ mod tests {
 
     fn entry(at_ms: u64) -> Vec<u8> {
         let entry = Entry::tick(Timestamp::from_millis(at_ms), 0);
-        entry.encode().expect("plain")
+        entry.encode().expect("encodable")
     }
 
     #[test]
     fn the_first_entry_after_a_sync_point_triggers_it_once() {
-        let moment = PendingSyncPoint::default();
+        let sync_point = PendingSyncPoint::default();
         assert!(
-            moment.passed_by(&entry(9)).is_none(),
+            sync_point.take_if_passed(&entry(9)).is_none(),
             "no request is pending"
         );
-        let mut on_written = moment.expect(Timestamp::from_millis(5));
-        assert!(moment.passed_by(&entry(4)).is_none());
+        let mut on_written = sync_point.request(Timestamp::from_millis(5));
+        assert!(sync_point.take_if_passed(&entry(4)).is_none());
         assert!(
-            moment.passed_by(&entry(5)).is_none(),
+            sync_point.take_if_passed(&entry(5)).is_none(),
             "an entry at that time is part of the snapshot"
         );
-        let sender = moment.passed_by(&entry(6)).expect("the first one");
-        assert!(moment.passed_by(&entry(7)).is_none());
+        let sender = sync_point.take_if_passed(&entry(6)).expect("the first one");
+        assert!(sync_point.take_if_passed(&entry(7)).is_none());
         sender.send(3).expect("the requester is waiting");
         assert_eq!(on_written.try_recv(), Ok(3));
     }

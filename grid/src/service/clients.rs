@@ -8,10 +8,10 @@ use grid_core::relay::messages::MessageBatch;
 use grid_core::{PartitionId, codec};
 
 use super::wire::{
-    ExecuteReply, ExecuteRequest, FeedHeader, POST_TIMEOUT, PostReply, QueryReply, QueryRequest,
+    BATCH_TIMEOUT, BatchReply, ExecuteReply, ExecuteRequest, FeedHeader, QueryReply, QueryRequest,
     encode_answer, encode_decision, encode_slice, reply_encoded, reply_with,
 };
-use crate::feed::{ReplayPace, Slice, pieces};
+use crate::feed::{ReplayPriority, Slice, pieces};
 use crate::node::components::Components;
 use crate::platform;
 use crate::proposer::command::EncodedCommand;
@@ -62,15 +62,15 @@ async fn accept_batch(
     components: &Components,
     partition: PartitionId,
     batch: MessageBatch,
-) -> PostReply {
+) -> BatchReply {
     let Some(member) = components.held.get(partition) else {
-        return PostReply::NotLeader(None);
+        return BatchReply::NotLeader(None);
     };
-    let taking = member.accept_batch(&components.opener.clock, batch);
-    match tokio::time::timeout(POST_TIMEOUT, taking).await {
-        Ok(Ok(ack)) => PostReply::Told(ack),
-        Ok(Err(ProposalError::NotLeader(leader))) => PostReply::NotLeader(leader),
-        Ok(Err(_)) | Err(_) => PostReply::NotNow,
+    let accepting = member.accept_batch(&components.opener.clock, batch);
+    match tokio::time::timeout(BATCH_TIMEOUT, accepting).await {
+        Ok(Ok(ack)) => BatchReply::Told(ack),
+        Ok(Err(ProposalError::NotLeader(leader))) => BatchReply::NotLeader(leader),
+        Ok(Err(_)) | Err(_) => BatchReply::NotNow,
     }
 }
 
@@ -101,7 +101,7 @@ pub(super) async fn query(components: &Arc<Components>, payload: &Bytes, reply: 
                 bytes => reply_encoded(reply, bytes),
             }
         }
-        Err(refused) => reply_with(reply, &refused),
+        Err(rejection) => reply_with(reply, &rejection),
     }
 }
 
@@ -126,20 +126,20 @@ pub(super) async fn query_each(components: &Components, payload: &Bytes, reply: 
 pub(super) async fn feed(
     components: Arc<Components>,
     header: FeedHeader,
-    pace: ReplayPace,
+    priority: ReplayPriority,
     (sender, mut receiver): (StreamSender, StreamReceiver),
 ) {
     let member = components.held.get(header.partition);
     let Some(member) = member.filter(|member| member.is_serving()) else {
         return;
     };
-    let mut reader = member.feed(header.from, pace);
+    let mut reader = member.feed(header.from, priority);
     let mut in_flight = 0;
     if header.from.is_none() {
-        let Ok(place) = encode_slice(&[], reader.cursor().index) else {
+        let Ok(start_position) = encode_slice(&[], reader.cursor().index) else {
             return;
         };
-        if sender.send(place.into()).await.is_err() {
+        if sender.send(start_position.into()).await.is_err() {
             return;
         }
         in_flight += 1;
@@ -163,15 +163,15 @@ pub(super) async fn feed(
         };
         let ended = slice.is_err();
         let message = match &slice {
-            Ok(Slice::Here {
+            Ok(Slice::Local {
                 batches,
                 upto_index,
             }) => {
-                reader.passed(*upto_index);
+                reader.advance_past(*upto_index);
                 encode_slice(batches, *upto_index)
             }
             // The slice came from another node: forward it unchanged.
-            Ok(Slice::There(message)) => Ok(message.to_vec()),
+            Ok(Slice::Remote(message)) => Ok(message.to_vec()),
             Err(error) => codec::encode(&Err::<(), _>(error)),
         };
         let Ok(message) = message else { return };

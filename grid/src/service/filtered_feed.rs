@@ -12,7 +12,7 @@ use uuid::Uuid;
 use super::clients::FEED_SLICES_IN_FLIGHT_MAX;
 use super::wire::{FeedHeader, FilteredHead, KeyUpdate};
 use crate::feed::filtered::KEYS_MAX;
-use crate::feed::{FeedError, ReplayPace, Slice, pieces};
+use crate::feed::{FeedError, ReplayPriority, Slice, pieces};
 use crate::node::components::Components;
 use crate::platform::{monotonic_now, since};
 use crate::transport::{StreamReceiver, StreamSender};
@@ -43,7 +43,7 @@ pub(super) async fn serve(
         .held
         .get(header.partition)
         .filter(|member| member.is_serving())?;
-    let mut reader = member.feed(header.from, ReplayPace::Usual);
+    let mut reader = member.feed(header.from, ReplayPriority::Normal);
     let mut subscription = Subscription {
         sender,
         receiver,
@@ -71,18 +71,18 @@ pub(super) async fn serve(
             }
         };
         let (batches, upto_index) = match slice {
-            Ok(Slice::Here {
+            Ok(Slice::Local {
                 batches,
                 upto_index,
             }) => (batches, upto_index),
-            Ok(Slice::There(_)) => return None,
+            Ok(Slice::Remote(_)) => return None,
             Err(error) => {
                 return subscription
                     .send(codec::encode(&Err::<(), _>(error)).ok()?)
                     .await;
             }
         };
-        reader.passed(upto_index);
+        reader.advance_past(upto_index);
         let is_due = since(sent_at) >= PROGRESS_PERIOD;
         if let Some(message) =
             subscription.message(components.kind, &batches, upto_index, is_due)?

@@ -13,21 +13,22 @@ use crate::client::{admin, leader_orders};
 use crate::clock;
 use crate::cluster;
 use crate::error::OperationError;
-use crate::feed::{Reach, ReplayPace};
+use crate::feed::{Reach, ReplayPriority};
 use crate::node::components::Components;
 use crate::raft::{
     SERVICE_APPEND_STREAM, SERVICE_RAFT, SERVICE_SNAPSHOT, SnapshotHeader, open_envelope,
 };
 use crate::recovery::rebuild::{self, FetchRequest};
-use crate::replica::divergence::{self, DivergedOrder, HashesRequest};
+use crate::replica::divergence::{self, DivergenceNotice, HashesRequest};
 use crate::transport::{Handler, Replier, StreamReceiver, StreamSender};
 
 use clients::{execute, feed, query, query_each, receive_batch};
 use wire::{
     SERVICE_DIGEST, SERVICE_DIVERGED, SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED, SERVICE_FEED,
-    SERVICE_FETCH, SERVICE_FILTERED_FEED, SERVICE_FRONTIER, SERVICE_HASHES, SERVICE_LEADER_ORDER,
-    SERVICE_POST, SERVICE_PROVIDED, SERVICE_QUERY, SERVICE_QUERY_EACH, SERVICE_REBUILD,
-    SERVICE_REPLAY, SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT, reply_with, spawn_decoded,
+    SERVICE_FETCH, SERVICE_FILTERED_FEED, SERVICE_HASHES, SERVICE_LEADER_ORDER,
+    SERVICE_MESSAGE_BATCH, SERVICE_PROVIDED, SERVICE_QUERY, SERVICE_QUERY_EACH, SERVICE_READ_INDEX,
+    SERVICE_REBUILD, SERVICE_REPLAY, SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT, reply_with,
+    spawn_decoded,
 };
 
 /// Serves the peers. Requests get no reply until the node's components exist and have been set.
@@ -61,7 +62,7 @@ impl Handler for Services {
                 let components = Arc::clone(components);
                 tokio::spawn(async move { query_each(&components, &payload, reply).await });
             }
-            SERVICE_POST => {
+            SERVICE_MESSAGE_BATCH => {
                 let components = Arc::clone(components);
                 tokio::spawn(async move { receive_batch(&components, &payload, reply).await });
             }
@@ -69,11 +70,11 @@ impl Handler for Services {
                 let Some((group, request)) = open_envelope(&payload) else {
                     return;
                 };
-                if !components.opener.vouchers.include(from) {
+                if !components.opener.vouchers.has_vouched(from) {
                     return;
                 }
                 // A node that is about to stop ignores leadership transfers. The sender stays leader or tries another node.
-                if request.offers_lead() && components.local_state.is_draining() {
+                if request.is_leadership_transfer() && components.local_state.is_draining() {
                     return;
                 }
                 if let Some(member) = components.held.group(PartitionId(group)) {
@@ -85,10 +86,10 @@ impl Handler for Services {
                 let components = Arc::clone(components);
                 tokio::spawn(async move { query(&components, &payload, reply).await });
             }
-            SERVICE_FRONTIER => {
+            SERVICE_READ_INDEX => {
                 spawn_decoded(components, &payload, async |components, partition| {
                     if let Some(member) = components.held.get(partition) {
-                        reply_with(reply, &member.recency.frontier().await);
+                        reply_with(reply, &member.recency.read_index().await);
                     }
                 })
             }
@@ -104,9 +105,9 @@ impl Handler for Services {
             SERVICE_DIVERGED => spawn_decoded(
                 components,
                 &payload,
-                async |components, order: DivergedOrder| {
-                    if let Some(member) = components.held.get(order.partition) {
-                        divergence::execute_order(&member, order).await;
+                async |components, notice: DivergenceNotice| {
+                    if let Some(member) = components.held.get(notice.partition) {
+                        divergence::handle_notice(&member, notice).await;
                     }
                     reply_with(reply, &());
                 },
@@ -168,7 +169,7 @@ impl Handler for Services {
             return;
         };
         let is_raft = matches!(service, SERVICE_APPEND_STREAM | SERVICE_SNAPSHOT);
-        if is_raft && !components.opener.vouchers.include(from) {
+        if is_raft && !components.opener.vouchers.has_vouched(from) {
             return;
         }
         match service {
@@ -204,7 +205,12 @@ impl Handler for Services {
                 },
             ),
             SERVICE_FEED => spawn_decoded(components, &header, |components, header| {
-                feed(components, header, ReplayPace::Usual, (sender, receiver))
+                feed(
+                    components,
+                    header,
+                    ReplayPriority::Normal,
+                    (sender, receiver),
+                )
             }),
             SERVICE_FILTERED_FEED => {
                 spawn_decoded(components, &header, async |components, header| {

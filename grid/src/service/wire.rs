@@ -17,28 +17,25 @@ use uuid::Uuid;
 use crate::buffer_pool::pooled_bytes;
 use crate::feed::FeedError;
 use crate::proposer::admission::CommandClass;
-use crate::proposer::{Decision, OutcomeRef};
+use crate::proposer::{OutcomeRef, ProposalResult};
 use crate::raft::ProposalError;
 use crate::transport::Replier;
 
-/// Service: execute a command.
 pub(crate) const SERVICE_EXECUTE: u8 = 10;
-/// Service: answer a query.
 pub(crate) const SERVICE_QUERY: u8 = 11;
 /// Service: a stream of changes.
 pub(crate) const SERVICE_FEED: u8 = 12;
-/// Service: the node's status.
 pub(crate) const SERVICE_STATUS: u8 = 13;
 /// Service: a replica's state digest.
 pub(crate) const SERVICE_DIGEST: u8 = 14;
 /// Service: get from a group's leader the log index that covers all acknowledged writes.
-pub(crate) const SERVICE_FRONTIER: u8 = 15;
+pub(crate) const SERVICE_READ_INDEX: u8 = 15;
 
 /// Service: replay changes for one reconnecting client. The header is followed by how far back the replay may reach.
 pub(crate) const SERVICE_REPLAY: u8 = 18;
 
 /// Service: accept a batch of cross-partition messages.
-pub(crate) const SERVICE_POST: u8 = 19;
+pub(crate) const SERVICE_MESSAGE_BATCH: u8 = 19;
 
 /// Service: answer one query for several partitions that this node leads.
 pub(crate) const SERVICE_QUERY_EACH: u8 = 30;
@@ -48,16 +45,14 @@ pub(crate) const SERVICE_EXECUTE_TRACED: u8 = 31;
 pub(crate) const SERVICE_FILTERED_FEED: u8 = 32;
 /// Service: the monitoring data that this node provides under a name.
 pub(crate) const SERVICE_PROVIDED: u8 = 33;
-/// Service: an operator's order for a partition's leader.
+/// Service: an operator's command for a partition's leader.
 pub(crate) const SERVICE_LEADER_ORDER: u8 = 34;
 
 /// Service: running hashes at given indexes.
 pub(crate) const SERVICE_HASHES: u8 = 40;
 /// Service: notify a replica that its state has diverged from the others'.
 pub(crate) const SERVICE_DIVERGED: u8 = 41;
-/// Service: rebuild a replica.
 pub(crate) const SERVICE_REBUILD: u8 = 42;
-/// Service: take a snapshot of a replica.
 pub(crate) const SERVICE_TAKE_SNAPSHOT: u8 = 43;
 /// Service: a stream with a snapshot of a replica.
 pub(crate) const SERVICE_FETCH: u8 = 44;
@@ -104,9 +99,9 @@ pub(crate) struct ErasedOutcome(pub(crate) Bytes);
 
 impl ErasedOutcome {
     /// Copies the outcome of a command that this node has decided.
-    pub(crate) fn of(decision: Decision<'_>) -> Result<Self, ProposalError> {
-        let placed = decision?;
-        let encoded = pooled_bytes(|out| encode_outcome(&placed, out));
+    pub(crate) fn of(decision: ProposalResult<'_>) -> Result<Self, ProposalError> {
+        let outcome_ref = decision?;
+        let encoded = pooled_bytes(|out| encode_outcome(&outcome_ref, out));
         encoded.map(Self).map_err(|_| ProposalError::Unknown)
     }
 
@@ -120,23 +115,23 @@ impl ErasedOutcome {
     }
 }
 
-fn encode_outcome(placed: &OutcomeRef<'_>, out: &mut Vec<u8>) -> Result<(), CodecError> {
-    placed.outcomes.encode(placed.place, out)?;
-    codec::encode_into(&placed.index, out)
+fn encode_outcome(outcome_ref: &OutcomeRef<'_>, out: &mut Vec<u8>) -> Result<(), CodecError> {
+    outcome_ref.outcomes.encode(outcome_ref.position, out)?;
+    codec::encode_into(&outcome_ref.index, out)
 }
 
-pub(super) fn encode_decision(decision: Decision<'_>) -> Result<Bytes, CodecError> {
+pub(super) fn encode_decision(decision: ProposalResult<'_>) -> Result<Bytes, CodecError> {
     pooled_bytes(|out| match decision {
-        Ok(placed) => {
+        Ok(outcome_ref) => {
             codec::encode_into(&ExecuteReply::Decided, out)?;
-            encode_outcome(&placed, out)
+            encode_outcome(&outcome_ref, out)
         }
         Err(error) => codec::encode_into(&ExecuteReply::from(error), out),
     })
 }
 
 /// The timeout of one attempt to deliver a batch of cross-partition messages.
-pub(crate) const POST_TIMEOUT: Duration = Duration::from_secs(3);
+pub(crate) const BATCH_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A partition's acknowledgement of a batch of cross-partition messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -151,7 +146,7 @@ pub(crate) struct BatchAck {
 
 /// A node's response to a batch of cross-partition messages.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum PostReply {
+pub(crate) enum BatchReply {
     /// The receiving partition's acknowledgement.
     Told(BatchAck),
     /// This node does not lead the partition. Carries the likely leader, if known.
@@ -221,7 +216,6 @@ pub(crate) struct FilteredHead {
     pub(crate) numbers: Vec<Vec<u32>>,
 }
 
-/// A digest on the wire.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct DigestReply {
     pub(crate) applied_index: u64,
@@ -301,7 +295,7 @@ mod tests {
 
     /// The wire format that nodes of other builds read and write: the whole type, encoded in one piece.
     #[derive(Serialize)]
-    enum WholeExecuteReply {
+    enum ReferenceExecuteReply {
         Decided {
             outcome: Outcome<String>,
             index: u64,
@@ -309,7 +303,7 @@ mod tests {
     }
 
     #[derive(Serialize)]
-    struct WholeQueryRequest {
+    struct ReferenceQueryRequest {
         partition: PartitionId,
         freshness: Freshness,
         remaining_ms: u64,
@@ -317,7 +311,7 @@ mod tests {
     }
 
     #[derive(Serialize)]
-    enum WholeQueryReply {
+    enum ReferenceQueryReply {
         Answer {
             answer: Vec<String>,
             index: u64,
@@ -336,7 +330,7 @@ mod tests {
     }
 
     fn encode(value: &impl Serialize) -> Vec<u8> {
-        codec::encode(value).expect("plain")
+        codec::encode(value).expect("encodable")
     }
 
     #[test]
@@ -346,33 +340,33 @@ mod tests {
             replayed: true,
         };
         let outcomes = vec![Outcome::Malformed, outcome.clone()];
-        let placed = OutcomeRef {
+        let outcome_ref = OutcomeRef {
             outcomes: &outcomes,
-            place: 1,
+            position: 1,
             index: 70_000,
             proposed_at: std::time::Instant::now(),
         };
-        let bytes = encode_decision(Ok(placed)).expect("plain");
-        let whole = WholeExecuteReply::Decided {
+        let bytes = encode_decision(Ok(outcome_ref)).expect("encodable");
+        let reference = ReferenceExecuteReply::Decided {
             outcome: outcome.clone(),
             index: 70_000,
         };
-        assert_eq!(bytes, encode(&whole));
+        assert_eq!(bytes, encode(&reference));
         let (kind, rest) = codec::decode_prefix::<ExecuteReply>(&bytes).expect("its own encoding");
         assert_eq!(kind, ExecuteReply::Decided);
-        let there = ErasedOutcome(Bytes::copy_from_slice(rest));
+        let remote = ErasedOutcome(Bytes::copy_from_slice(rest));
         assert_eq!(
-            there.read(codec::decode_prefix),
+            remote.read(codec::decode_prefix),
             Some((outcome.clone(), 70_000))
         );
-        let here = ErasedOutcome::of(Ok(OutcomeRef {
+        let local = ErasedOutcome::of(Ok(OutcomeRef {
             outcomes: &outcomes,
-            place: 1,
+            position: 1,
             index: 70_000,
             proposed_at: std::time::Instant::now(),
         }))
-        .expect("plain");
-        assert_eq!(here.read(codec::decode_prefix), Some((outcome, 70_000)));
+        .expect("encodable");
+        assert_eq!(local.read(codec::decode_prefix), Some((outcome, 70_000)));
     }
 
     #[test]
@@ -383,26 +377,29 @@ mod tests {
             freshness: Freshness::AtLeast(9),
             remaining_ms: 500,
         };
-        let whole = WholeQueryRequest {
+        let reference = ReferenceQueryRequest {
             partition: PartitionId(3),
             freshness: Freshness::AtLeast(9),
             remaining_ms: 500,
             query: words.clone(),
         };
-        assert_eq!([encode(&request), encode(&words)].concat(), encode(&whole));
-        let whole = WholeQueryReply::Answer {
+        assert_eq!(
+            [encode(&request), encode(&words)].concat(),
+            encode(&reference)
+        );
+        let reference = ReferenceQueryReply::Answer {
             answer: words.clone(),
             index: 300,
         };
-        let bytes = encode_answer(&encode(&words), 300, None).expect("plain");
-        assert_eq!(bytes, encode(&whole));
-        let whole = WholeQueryReply::Stale {
+        let bytes = encode_answer(&encode(&words), 300, None).expect("encodable");
+        assert_eq!(bytes, encode(&reference));
+        let reference = ReferenceQueryReply::Stale {
             answer: words.clone(),
             index: 300,
             age_ms: 4,
         };
-        let bytes = encode_answer(&encode(&words), 300, Some(4)).expect("plain");
-        assert_eq!(bytes, encode(&whole));
+        let bytes = encode_answer(&encode(&words), 300, Some(4)).expect("encodable");
+        assert_eq!(bytes, encode(&reference));
     }
 
     #[test]
@@ -413,21 +410,22 @@ mod tests {
             hash: StateHash([7; 32]),
             changes: words.iter().map(|word| (*word).to_owned()).collect(),
         };
-        let whole: FeedMessage<String> = Ok((vec![batch(5, &["a", "b"]), batch(400, &["c"])], 401));
+        let reference: FeedMessage<String> =
+            Ok((vec![batch(5, &["a", "b"]), batch(400, &["c"])], 401));
         let batches: [Arc<dyn Batch>; 2] = [
             Arc::new(batch(5, &["a", "b"])),
             Arc::new(batch(400, &["c"])),
         ];
-        let bytes = encode_slice(&batches, 401).expect("plain");
-        assert_eq!(bytes, encode(&whole));
+        let bytes = encode_slice(&batches, 401).expect("encodable");
+        assert_eq!(bytes, encode(&reference));
         assert_eq!(recoded(&bytes), bytes);
         let stopped = encode(&Err::<(), _>(FeedError::Stopped));
         assert_eq!(recoded(&bytes[..bytes.len() - 1]), stopped);
         assert_eq!(recoded(&[&bytes[..], &[0]].concat()), stopped);
         for error in [FeedError::CursorTooOld, FeedError::Stopped] {
-            let whole: FeedMessage<String> = Err(error.clone());
-            assert_eq!(encode(&Err::<(), _>(error)), encode(&whole));
-            assert_eq!(recoded(&encode(&whole)), encode(&whole));
+            let reference: FeedMessage<String> = Err(error.clone());
+            assert_eq!(encode(&Err::<(), _>(error)), encode(&reference));
+            assert_eq!(recoded(&encode(&reference)), encode(&reference));
         }
     }
 }

@@ -38,9 +38,6 @@ impl SnapshotCheck {
     }
 
     /// Verifies the rest of the file in one call.
-    ///
-    /// # Errors
-    /// See [`Self::step`].
     pub(super) fn finish(mut self) -> io::Result<()> {
         while self.step()?.is_some() {}
         Ok(())
@@ -104,15 +101,15 @@ mod tests {
         SnapshotCheck::new(file.clone(), 7, META)
             .finish()
             .expect("sound");
-        let sound = std::fs::read(&file.path).expect("a snapshot");
-        for at in 0..sound.len() {
-            let mut bytes = sound.clone();
+        let intact = std::fs::read(&file.path).expect("a snapshot");
+        for at in 0..intact.len() {
+            let mut bytes = intact.clone();
             bytes[at] ^= 1 << (at % 8);
             std::fs::write(&file.path, &bytes).expect("written");
             SnapshotCheck::new(file.clone(), 7, META)
                 .finish()
                 .expect_err("flipped");
-            std::fs::write(&file.path, &sound[..at]).expect("written");
+            std::fs::write(&file.path, &intact[..at]).expect("written");
             SnapshotCheck::new(file.clone(), 7, META)
                 .finish()
                 .expect_err("cut");
@@ -123,12 +120,12 @@ mod tests {
             .expect_err("lost");
         assert_eq!(lost.kind(), io::ErrorKind::NotFound);
 
-        std::fs::write(&file.path, &sound).expect("written");
+        std::fs::write(&file.path, &intact).expect("written");
         assert!(store.set_aside(0, &io::Error::other("damaged")));
         assert!(!store.set_aside(0, &io::Error::other("damaged")), "once");
-        assert!(store.newest_index().is_none() && store.missed().is_some());
+        assert!(store.newest_index().is_none() && store.unreplaced_file().is_some());
         assert!(!file.path.exists() && file.path.with_extension("damaged").exists());
         store.write(&*state.view(), &position).expect("another");
-        assert!(store.missed().is_none());
+        assert!(store.unreplaced_file().is_none());
     }
 }

@@ -185,9 +185,6 @@ pub(crate) fn restore(
 }
 
 /// Reads a whole snapshot from any reader. `path` is used only in error messages.
-///
-/// # Errors
-/// See [`restore`].
 pub(crate) fn restore_from(
     kind: &dyn SpaceKind,
     mut input: &mut dyn Read,

@@ -6,7 +6,7 @@
 
 /// How much log to retain behind the pump's position.
 #[derive(Clone, Copy)]
-pub(crate) struct LogReach<'a> {
+pub(crate) struct LogMargin<'a> {
     /// The margin, in bytes of log.
     pub(crate) bytes: u64,
     /// Estimates the bytes of log after an index.
@@ -15,7 +15,7 @@ pub(crate) struct LogReach<'a> {
     pub(crate) old_upto: u64,
 }
 
-impl LogReach<'_> {
+impl LogMargin<'_> {
     /// Estimates the bytes of log between two indexes.
     fn between(&self, earlier: u64, later: u64) -> u64 {
         (self.bytes_after)(earlier).saturating_sub((self.bytes_after)(later))
@@ -24,7 +24,7 @@ impl LogReach<'_> {
 
 /// The indexes of the snapshots to retain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Kinds {
+pub(super) struct RetainedIndexes {
     /// The replay base, from which every change event that may still be needed can be replayed.
     pub(super) base: Option<u64>,
     /// The snapshot that becomes the base once the pump has advanced.
@@ -33,26 +33,31 @@ pub(super) struct Kinds {
     pub(super) newest: Option<u64>,
 }
 
-impl Kinds {
+impl RetainedIndexes {
     /// Chooses among the snapshots at `indexes`, which must be ascending.
-    pub(super) fn of(indexes: &[u64], pumped: u64, reach: LogReach<'_>) -> Self {
+    pub(super) fn of(indexes: &[u64], pumped: u64, margin: LogMargin<'_>) -> Self {
         let passed = &indexes[..indexes.partition_point(|index| *index <= pumped)];
-        let far = |index: &&u64| {
-            reach.bytes == 0
-                || **index <= reach.old_upto
-                || reach.between(**index, pumped) >= reach.bytes
+        let is_beyond_margin = |index: &&u64| {
+            margin.bytes == 0
+                || **index <= margin.old_upto
+                || margin.between(**index, pumped) >= margin.bytes
         };
         // Until the pump is far enough past any snapshot, the oldest one serves as the base.
-        let base = passed.iter().rev().find(far).or(indexes.first()).copied();
-        let apart = |index: &&u64| {
+        let base = passed
+            .iter()
+            .rev()
+            .find(is_beyond_margin)
+            .or(indexes.first())
+            .copied();
+        let is_far_from_base = |index: &&u64| {
             base.is_some_and(|base| {
-                let is_old = base <= reach.old_upto;
-                **index > base && (is_old || reach.between(base, **index) >= reach.bytes / 2)
+                let is_old = base <= margin.old_upto;
+                **index > base && (is_old || margin.between(base, **index) >= margin.bytes / 2)
             })
         };
-        let next_base = match reach.bytes {
+        let next_base = match margin.bytes {
             0 => None,
-            _ => indexes.iter().find(apart).copied(),
+            _ => indexes.iter().find(is_far_from_base).copied(),
         };
         Self {
             base,
@@ -67,66 +72,69 @@ mod tests {
     use super::*;
 
     /// Chooses snapshots for a log that ends at index 1,000 and has ten bytes per entry.
-    fn kinds(indexes: &[u64], pumped: u64, bytes: u64) -> (Option<u64>, Option<u64>, Option<u64>) {
-        aged(indexes, pumped, bytes, 0)
+    fn chosen(indexes: &[u64], pumped: u64, bytes: u64) -> (Option<u64>, Option<u64>, Option<u64>) {
+        chosen_with_age(indexes, pumped, bytes, 0)
     }
 
-    fn aged(
+    fn chosen_with_age(
         indexes: &[u64],
         pumped: u64,
         bytes: u64,
         old_upto: u64,
     ) -> (Option<u64>, Option<u64>, Option<u64>) {
-        let reach = LogReach {
+        let margin = LogMargin {
             bytes,
             bytes_after: &|index| (1_000 - index) * 10,
             old_upto,
         };
-        let kinds = Kinds::of(indexes, pumped, reach);
-        (kinds.base, kinds.next_base, kinds.newest)
+        let chosen = RetainedIndexes::of(indexes, pumped, margin);
+        (chosen.base, chosen.next_base, chosen.newest)
     }
 
     #[test]
     fn no_log_is_retained_behind_an_old_snapshot() {
         let indexes = [100, 200, 300];
-        assert_eq!(aged(&indexes, 500, 9_000, 0), (Some(100), None, Some(300)));
+        assert_eq!(
+            chosen_with_age(&indexes, 500, 9_000, 0),
+            (Some(100), None, Some(300))
+        );
         // The next base is retained until it is old too.
-        let wanted = (Some(100), Some(200), Some(300));
-        assert_eq!(aged(&indexes, 500, 9_000, 100), wanted);
-        let wanted = (Some(200), Some(300), Some(300));
-        assert_eq!(aged(&indexes, 500, 9_000, 250), wanted);
+        let expected = (Some(100), Some(200), Some(300));
+        assert_eq!(chosen_with_age(&indexes, 500, 9_000, 100), expected);
+        let expected = (Some(200), Some(300), Some(300));
+        assert_eq!(chosen_with_age(&indexes, 500, 9_000, 250), expected);
         // The pump has not passed the snapshot at 200, so that cannot be the base.
-        assert_eq!(aged(&indexes, 150, 9_000, 250).0, Some(100));
+        assert_eq!(chosen_with_age(&indexes, 150, 9_000, 250).0, Some(100));
     }
 
     #[test]
     fn the_base_is_the_newest_snapshot_that_the_pump_has_passed() {
-        assert_eq!(kinds(&[], 500, 0), (None, None, None));
+        assert_eq!(chosen(&[], 500, 0), (None, None, None));
         assert_eq!(
-            kinds(&[100, 400, 900], 500, 0),
+            chosen(&[100, 400, 900], 500, 0),
             (Some(400), None, Some(900))
         );
         // The pump has not passed any snapshot yet.
-        assert_eq!(kinds(&[100, 400], 50, 0), (Some(100), None, Some(400)));
+        assert_eq!(chosen(&[100, 400], 50, 0), (Some(100), None, Some(400)));
     }
 
     #[test]
     fn the_base_lies_as_far_behind_as_the_database_may_go_back() {
         let indexes = [100, 200, 300, 400, 500, 900];
         // 2,000 bytes are 200 entries. The next base is half that distance after the base.
-        let wanted = (Some(300), Some(400), Some(900));
-        assert_eq!(kinds(&indexes, 500, 2_000), wanted);
-        assert_eq!(kinds(&indexes, 499, 2_000).0, Some(200));
+        let expected = (Some(300), Some(400), Some(900));
+        assert_eq!(chosen(&indexes, 500, 2_000), expected);
+        assert_eq!(chosen(&indexes, 499, 2_000).0, Some(200));
         // The log is still shorter than the margin, so all of it is retained.
-        assert_eq!(kinds(&indexes, 500, 5_000).0, Some(100));
+        assert_eq!(chosen(&indexes, 500, 5_000).0, Some(100));
     }
 
     #[test]
-    fn a_base_follows_the_pump_by_steps_of_about_half_the_reach() {
+    fn the_base_follows_the_pump_in_steps_of_about_half_the_margin() {
         let mut retained: Vec<u64> = Vec::new();
         for at in (10..1_000).step_by(10) {
             retained.push(at);
-            let (base, next_base, newest) = kinds(&retained, at, 1_000);
+            let (base, next_base, newest) = chosen(&retained, at, 1_000);
             retained.retain(|index| [base, next_base, newest].contains(&Some(*index)));
             assert!(retained.len() <= 3);
             let behind = at - base.unwrap_or(0);

@@ -41,10 +41,10 @@ pub(crate) use format::{
     write_sections,
 };
 
-pub(crate) use kinds::LogReach;
+pub(crate) use kinds::LogMargin;
 
-use kinds::Kinds;
-use paced_file::Paced;
+use kinds::RetainedIndexes;
+use paced_file::PacedFile;
 
 /// The marker file that records that the replica has diverged from the others.
 pub(crate) const DIVERGED_FILE: &str = "diverged.json";
@@ -93,7 +93,7 @@ struct Inner {
     kind: &'static dyn SpaceKind,
     retained: Mutex<BTreeMap<u64, RetainedSnapshot>>,
     /// A corrupt file that no new snapshot has replaced yet.
-    missed: Mutex<Option<PathBuf>>,
+    unreplaced_file: Mutex<Option<PathBuf>>,
     /// The number of failed snapshot writes.
     failures: AtomicU64,
     /// The latest attempt's failure, and the earliest time of a retry in ms since the Unix epoch.
@@ -114,9 +114,6 @@ pub(crate) struct SnapshotStore {
 
 impl SnapshotStore {
     /// Opens a snapshot directory. Removes partly written files and sets corrupt ones aside.
-    ///
-    /// # Errors
-    /// The directory cannot be read or created.
     pub(crate) fn open(
         directory: PathBuf,
         grid_id: u128,
@@ -124,7 +121,7 @@ impl SnapshotStore {
         kind: &'static dyn SpaceKind,
     ) -> io::Result<Self> {
         fs::create_dir_all(&directory)?;
-        take_back_sound_files(&directory, grid_id, partition)?;
+        reinstate_intact_files(&directory, grid_id, partition)?;
         let mut retained = BTreeMap::new();
         for entry in fs::read_dir(&directory)? {
             let path = entry?.path();
@@ -150,7 +147,7 @@ impl SnapshotStore {
             partition,
             kind,
             retained: Mutex::new(retained),
-            missed: Mutex::default(),
+            unreplaced_file: Mutex::default(),
             failures: AtomicU64::new(0),
             failure: Mutex::default(),
             writing: Mutex::default(),
@@ -209,7 +206,7 @@ impl SnapshotStore {
         position: &SnapshotPosition,
     ) -> io::Result<()> {
         self.check_room(self.newest_bytes())?;
-        let mut out = Paced::create(temporary)?;
+        let mut out = PacedFile::create(temporary)?;
         let header = Header {
             format: FORMAT,
             grid_id: self.inner.grid_id,
@@ -325,14 +322,16 @@ impl SnapshotStore {
             return false;
         };
         set_aside(&retained.file.path, error);
-        *self.inner.missed.lock() = Some(retained.file.path);
+        *self.inner.unreplaced_file.lock() = Some(retained.file.path);
         true
     }
 
     /// The path of a corrupt file that no new snapshot has replaced yet.
-    pub(crate) fn missed(&self) -> Option<String> {
-        let missed = self.inner.missed.lock();
-        missed.as_ref().map(|path| path.display().to_string())
+    pub(crate) fn unreplaced_file(&self) -> Option<String> {
+        let unreplaced_file = self.inner.unreplaced_file.lock();
+        unreplaced_file
+            .as_ref()
+            .map(|path| path.display().to_string())
     }
 
     /// The temporary file for a snapshot from a peer, until [`Self::adopt`].
@@ -343,37 +342,25 @@ impl SnapshotStore {
     }
 
     /// Installs a received and verified snapshot, and removes all others.
-    ///
-    /// # Errors
-    /// Any I/O error from the file system.
     pub(crate) fn adopt(&self, file: &SnapshotFile, position: &SnapshotPosition) -> io::Result<()> {
         self.publish(&file.path, position)?;
-        self.forget(|index| index != position.index());
+        self.remove_where(|index| index != position.index());
         Ok(())
     }
 
     /// Records on disk that the replica has diverged, so that the mark survives a restart.
-    ///
-    /// # Errors
-    /// Any I/O error from the file system.
     pub(crate) fn mark_diverged(&self, divergence: &Divergence) -> io::Result<()> {
         let text = serde_json::to_vec_pretty(divergence).map_err(io::Error::other)?;
         files::replace(&self.inner.directory.join(DIVERGED_FILE), &text)
     }
 
     /// Removes the marker file that [`Self::mark_diverged`] wrote.
-    ///
-    /// # Errors
-    /// Any I/O error from the file system.
     pub(crate) fn unmark_diverged(&self) -> io::Result<()> {
         files::remove(&self.inner.directory.join(DIVERGED_FILE))?;
         File::open(&self.inner.directory)?.sync_all()
     }
 
     /// Reads the divergence that [`Self::mark_diverged`] recorded, if any.
-    ///
-    /// # Errors
-    /// The file exists but cannot be read or parsed.
     pub(crate) fn diverged(&self) -> io::Result<Option<Divergence>> {
         let path = self.inner.directory.join(DIVERGED_FILE);
         let text = files::read(&path)?;
@@ -424,12 +411,12 @@ impl SnapshotStore {
     /// Removes the snapshots before `index`. Call it with the log's purged index: a removed file can reappear after a power
     /// failure, and the log no longer continues from it.
     pub(crate) fn forget_before(&self, index: u64) {
-        self.forget(|retained| retained < index);
+        self.remove_where(|retained| retained < index);
     }
 
     /// Removes the snapshots at and after `index`.
     pub(crate) fn forget_from(&self, index: u64) {
-        self.forget(|retained| retained >= index);
+        self.remove_where(|retained| retained >= index);
     }
 
     pub(crate) fn newest_index(&self) -> Option<u64> {
@@ -454,20 +441,20 @@ impl SnapshotStore {
         reservation
     }
 
-    /// Removes the snapshots that are not needed with the pump at `pumped_index`, see [`Kinds`]. Returns the replay base's index
-    /// if the pump has passed it. The log may be purged up to that index.
-    pub(crate) fn retain(&self, pumped_index: u64, reach: LogReach<'_>) -> Option<u64> {
+    /// Removes the snapshots that are not needed with the pump at `pumped_index`, see [`RetainedIndexes`]. Returns the replay
+    /// base's index if the pump has passed it. The log may be purged up to that index.
+    pub(crate) fn retain(&self, pumped_index: u64, margin: LogMargin<'_>) -> Option<u64> {
         let indexes = self.indexes();
         let reserved = self.inner.reserved.lock().upgrade().map(|index| *index);
         let pumped_index = pumped_index.min(reserved.unwrap_or(u64::MAX));
-        let kinds = Kinds::of(&indexes, pumped_index, reach);
-        let keep = [kinds.base, kinds.next_base, kinds.newest, reserved];
+        let chosen = RetainedIndexes::of(&indexes, pumped_index, margin);
+        let keep = [chosen.base, chosen.next_base, chosen.newest, reserved];
         // A snapshot may have been finished meanwhile.
-        self.forget(|index| indexes.contains(&index) && !keep.contains(&Some(index)));
-        kinds.base.filter(|base| *base <= pumped_index)
+        self.remove_where(|index| indexes.contains(&index) && !keep.contains(&Some(index)));
+        chosen.base.filter(|base| *base <= pumped_index)
     }
 
-    fn forget(&self, is_obsolete: impl Fn(u64) -> bool) {
+    fn remove_where(&self, is_obsolete: impl Fn(u64) -> bool) {
         let mut retained = self.inner.retained.lock();
         retained.retain(|index, snapshot| {
             let stays = !is_obsolete(*index);
@@ -494,7 +481,7 @@ impl SnapshotStore {
             .retained
             .lock()
             .insert(position.index(), retained);
-        *self.inner.missed.lock() = None;
+        *self.inner.unreplaced_file.lock() = None;
         *self.inner.failure.lock() = None;
         Ok(file)
     }
@@ -502,17 +489,14 @@ impl SnapshotStore {
 
 /// Removes a partly written snapshot. The write may have failed because the disk is full.
 pub(crate) fn discard(path: &Path) {
-    match fs::remove_file(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            tracing::warn!(%error, file = %path.display(), "a partial snapshot could not be removed");
-        }
-        _ => {}
+    if let Err(error) = files::remove(path) {
+        tracing::warn!(%error, file = %path.display(), "a partial snapshot could not be removed");
     }
 }
 
 /// Reinstates files that were set aside although all their checksums are valid. Builds before feature level 16 set a snapshot
 /// aside when a section was too large for their decoder, and it may be the only copy of its partition.
-fn take_back_sound_files(
+fn reinstate_intact_files(
     directory: &Path,
     grid_id: u128,
     partition: PartitionId,

@@ -20,18 +20,18 @@ const PAUSE_FACTOR: u32 = 2;
 const PAUSE_MAX: Duration = Duration::from_millis(100);
 
 /// Pauses in proportion to the time since `began`.
-pub(super) fn rest_after(began: Instant) {
-    platform::rest((platform::since(began) * PAUSE_FACTOR).min(PAUSE_MAX));
+pub(super) fn throttle_since(began: Instant) {
+    platform::sleep_blocking((platform::since(began) * PAUSE_FACTOR).min(PAUSE_MAX));
 }
 
 /// A file writer that throttles itself.
 #[derive(Debug)]
-pub(super) struct Paced {
-    out: BufWriter<Pieces>,
+pub(super) struct PacedFile {
+    out: BufWriter<PieceWriter>,
 }
 
 #[derive(Debug)]
-struct Pieces {
+struct PieceWriter {
     file: File,
     unsynced: usize,
     /// Bytes written since the last pause.
@@ -39,13 +39,10 @@ struct Pieces {
     began: Instant,
 }
 
-impl Paced {
+impl PacedFile {
     /// Creates the file, or truncates an existing one.
-    ///
-    /// # Errors
-    /// Any I/O error from the file system.
     pub(super) fn create(path: &Path) -> io::Result<Self> {
-        let pieces = Pieces {
+        let pieces = PieceWriter {
             file: File::create(path)?,
             unsynced: 0,
             piece: 0,
@@ -57,16 +54,13 @@ impl Paced {
     }
 
     /// Flushes the buffer and syncs the file.
-    ///
-    /// # Errors
-    /// Any I/O error from the file system.
     pub(super) fn finish(self) -> io::Result<()> {
         let pieces = self.out.into_inner();
         pieces.map_err(|error| error.into_error())?.file.sync_all()
     }
 }
 
-impl Write for Paced {
+impl Write for PacedFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.out.write(bytes)
     }
@@ -76,7 +70,7 @@ impl Write for Paced {
     }
 }
 
-impl Write for Pieces {
+impl Write for PieceWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         // A long section arrives in one call. Write at most one piece; the caller then passes the rest.
         let left = PIECE_BYTES - self.piece;
@@ -88,7 +82,7 @@ impl Write for Pieces {
             self.unsynced = 0;
         }
         if self.piece >= PIECE_BYTES {
-            rest_after(self.began);
+            throttle_since(self.began);
             self.piece = 0;
             self.began = monotonic_now();
         }
@@ -111,7 +105,7 @@ mod tests {
         let bytes: Vec<u8> = (0..5 * PIECE_BYTES + 777)
             .map(|n| (n % 251) as u8)
             .collect();
-        let mut paced = Paced::create(&path).expect("a file");
+        let mut paced = PacedFile::create(&path).expect("a file");
         paced.write_all(&bytes[..5]).expect("written");
         paced.write_all(&bytes[5..]).expect("written");
         assert!(paced.out.get_ref().unsynced < SYNC_EVERY_BYTES);
@@ -124,7 +118,7 @@ mod tests {
             bytes.len()
         );
 
-        let mut paced = Paced::create(&path).expect("a file");
+        let mut paced = PacedFile::create(&path).expect("a file");
         let pieces = paced.out.get_mut();
         let longest = pieces.write(&bytes).expect("written");
         assert_eq!((longest, pieces.piece), (PIECE_BYTES, 0));

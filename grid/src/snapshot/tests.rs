@@ -86,7 +86,7 @@ fn an_undecodable_snapshot_of_an_earlier_process_is_set_aside_before_it_is_relie
     let store = open(&directory);
     let (_, file) = store.newest().expect("its header is sound");
     store.decode_found(0, &file);
-    assert!(store.newest_index().is_none() && store.missed().is_some());
+    assert!(store.newest_index().is_none() && store.unreplaced_file().is_some());
 }
 
 #[test]

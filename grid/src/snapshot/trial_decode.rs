@@ -9,7 +9,7 @@ use std::path::Path;
 use grid_core::{PartitionId, SpaceKind};
 
 use super::format::{damaged, open, read_frame};
-use super::paced_file::rest_after;
+use super::paced_file::throttle_since;
 use crate::platform::monotonic_now;
 
 /// After this many bytes of sections, the decoded state is dropped and the thread pauses.
@@ -41,6 +41,6 @@ pub(super) fn decode(
             return scratch.finish().map(drop).map_err(unreadable);
         }
         drop(scratch);
-        rest_after(began);
+        throttle_since(began);
     }
 }

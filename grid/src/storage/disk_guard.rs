@@ -125,7 +125,7 @@ async fn check_sync_latency(
             .ok()
             .flatten();
     }
-    if !detector.is_suspicious(own_us) {
+    if !detector.exceeds_threshold(own_us) {
         detector.record(own_us, false);
         return (own_us, None);
     }
@@ -155,23 +155,23 @@ fn leads_any(components: &Components) -> bool {
 async fn transfer_leaderships(components: &Components, fit: &[NodeId]) {
     let mut leads = handover::leads(components);
     for (_, member) in components.held.replicas() {
-        let Some(to) = receiver(components, &member, fit, &leads) else {
+        let Some(to) = choose_successor(components, &member, fit, &leads) else {
             continue;
         };
-        if !give(components, &member, to).await {
+        if !transfer(components, &member, to).await {
             return;
         }
         *leads.entry(to).or_insert(0) += 1;
     }
     if let Some(meta) = components.held.meta()
-        && let Some(to) = receiver(components, &meta, fit, &leads)
+        && let Some(to) = choose_successor(components, &meta, fit, &leads)
     {
-        give(components, &meta, to).await;
+        transfer(components, &meta, to).await;
     }
 }
 
 /// Chooses the next leader for a group that this node leads.
-fn receiver(
+fn choose_successor(
     components: &Components,
     member: &Member,
     fit: &[NodeId],
@@ -187,7 +187,7 @@ fn receiver(
         .min_by_key(|node| (rank(*node), leads.get(node).copied().unwrap_or(0), *node))
 }
 
-async fn give(components: &Components, member: &Member, to: NodeId) -> bool {
+async fn transfer(components: &Components, member: &Member, to: NodeId) -> bool {
     metrics::counter!("grid_leaderships_moved_off_disk_total").increment(1);
-    handover::hand_to(member, components.node, to).await
+    handover::transfer_leadership(member, components.node, to).await
 }

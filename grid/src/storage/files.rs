@@ -7,9 +7,6 @@ use crate::platform::fs;
 
 /// Replaces a file atomically: after a crash it has either the old or the new content. The new content is first written to a file
 /// of the same name with the extension `.part`.
-///
-/// # Errors
-/// Any I/O error from the file system.
 pub(crate) fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
     let part = path.with_extension("part");
     let mut file = fs::File::create(&part)?;
@@ -23,9 +20,6 @@ pub(crate) fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
 }
 
 /// Reads a file. Returns `None` if it does not exist.
-///
-/// # Errors
-/// Any I/O error from the file system.
 pub(crate) fn read(path: &Path) -> io::Result<Option<Vec<u8>>> {
     match fs::read(path) {
         Ok(content) => Ok(Some(content)),
@@ -35,9 +29,6 @@ pub(crate) fn read(path: &Path) -> io::Result<Option<Vec<u8>>> {
 }
 
 /// Removes a file if it exists.
-///
-/// # Errors
-/// Any I/O error from the file system.
 pub(crate) fn remove(path: &Path) -> io::Result<()> {
     match fs::remove_file(path) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
@@ -46,9 +37,6 @@ pub(crate) fn remove(path: &Path) -> io::Result<()> {
 }
 
 /// Lists a directory. The list is empty if the directory does not exist.
-///
-/// # Errors
-/// Any I/O error from the file system.
 pub(crate) fn list(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let entries = match fs::read_dir(directory) {
         Ok(entries) => entries,
@@ -63,9 +51,6 @@ pub(crate) fn list(directory: &Path) -> io::Result<Vec<PathBuf>> {
 }
 
 /// Removes the files in a directory, but not the directory itself. Returns whether there were any.
-///
-/// # Errors
-/// Any I/O error from the file system.
 pub(crate) fn remove_all(directory: &Path) -> io::Result<bool> {
     let files = list(directory)?;
     let had_files = !files.is_empty();

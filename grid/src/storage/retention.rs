@@ -11,7 +11,7 @@
 //! A snapshot costs as much as the state is large. So the first three reasons wait until the log has a size in proportion to the
 //! state, and the cost of snapshots follows the rate of writes.
 //!
-//! The replicas of a partition apply the same entries, and would all take their snapshots in the same second. [`Turn`] staggers
+//! The replicas of a partition apply the same entries, and would all take their snapshots in the same second. [`Stagger`] spreads
 //! them.
 //!
 //! The log is purged up to the *replay base*: the newest snapshot that the pump has passed by a margin. The margin is for a
@@ -31,7 +31,7 @@ use crate::node_id::NodeId;
 use crate::platform;
 use crate::replica::member::Member;
 use crate::replica::sync_point::WRITING;
-use crate::snapshot::LogReach;
+use crate::snapshot::LogMargin;
 use crate::wal::{RoomLevel, Wal};
 
 const PERIOD: Duration = Duration::from_millis(1_000);
@@ -42,7 +42,7 @@ const SNAPSHOT_DISTANCE_DIVISOR: u64 = 4;
 /// Even on a quiet partition, a snapshot of this age is replaced if there are newer entries, and the log before it is purged.
 const AGE_MS_MAX: u64 = 24 * 3_600_000;
 /// The age limit forces a rotation of the WAL segment at most once per this period.
-const SEAL_PERIOD_MS: u64 = 3_600_000;
+const ROTATION_PERIOD_MS: u64 = 3_600_000;
 /// The WAL may have this many segments, or as many as the snapshots' size allows. Groups that pin older ones take a snapshot.
 const SEGMENTS_MIN: u64 = 7;
 /// A snapshot pays off once the cost of a replay reaches its size divided by this.
@@ -50,7 +50,6 @@ const STATE_DIVISOR: u64 = 2;
 /// A snapshot up to this size is always cheap enough.
 const CHEAP_BYTES_MAX: u64 = 1 << 20;
 
-/// The settings for snapshots and log retention.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RetentionPolicy {
     /// A snapshot is due after this many entries.
@@ -65,17 +64,17 @@ pub(crate) struct RetentionPolicy {
 
 /// A node's rank among its peers, used to stagger their snapshots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Turn {
-    place: u64,
-    of: u64,
+struct Stagger {
+    rank: u64,
+    nodes: u64,
 }
 
-impl Turn {
+impl Stagger {
     fn of(node: NodeId, holders: &[NodeId]) -> Self {
-        let place = holders.iter().filter(|holder| **holder < node).count() as u64;
+        let rank = holders.iter().filter(|holder| **holder < node).count() as u64;
         Self {
-            place,
-            of: (holders.len() as u64).max(place + 1),
+            rank,
+            nodes: (holders.len() as u64).max(rank + 1),
         }
     }
 
@@ -83,7 +82,7 @@ impl Turn {
     /// multiple of `every`, offset by the node's rank. That is at most `every` entries after the newest snapshot, and never soon
     /// after a snapshot that was taken for another reason.
     fn is_due(self, applied: u64, newest: u64, every: u64) -> bool {
-        let shift = every / self.of * self.place;
+        let shift = every / self.nodes * self.rank;
         let multiple = |index: u64| index.saturating_add(shift) / every;
         multiple(applied) > multiple(newest)
             && applied - newest >= every / SNAPSHOT_DISTANCE_DIVISOR
@@ -91,21 +90,21 @@ impl Turn {
 
     /// Scales a limit by the node's rank, to no less than half. Each node gets a different limit, so nodes that grow at the same
     /// rate do not keep reaching theirs together.
-    fn part(self, bound: u64) -> u64 {
-        bound - bound / (2 * self.of) * self.place
+    fn scale(self, bound: u64) -> u64 {
+        bound - bound / (2 * self.nodes) * self.rank
     }
 }
 
 /// The wall-clock time when the age limit last forced a rotation of the WAL segment.
 #[derive(Debug, Default)]
-struct LastSeal(Option<Timestamp>);
+struct LastRotation(Option<Timestamp>);
 
-impl LastSeal {
-    fn seal(&mut self, wal: &Wal) {
+impl LastRotation {
+    fn rotate_if_due(&mut self, wal: &Wal) {
         let now = platform::wall_now();
-        let is_recent = |at| now.millis_since(at) < SEAL_PERIOD_MS;
+        let is_recent = |at| now.millis_since(at) < ROTATION_PERIOD_MS;
         if !self.0.is_some_and(is_recent) {
-            wal.seal();
+            wal.request_rotation();
             self.0 = Some(now);
         }
     }
@@ -125,10 +124,10 @@ pub(crate) async fn run(
             let mut pinning = pinning_groups(components);
             for (partition, member) in components.held.all() {
                 if !stop.is_cancelled()
-                    && may_take(&member)
+                    && may_take_snapshot(&member)
                     && is_due(components, &member, policy, &pinning)
                 {
-                    if member.snapshots.is_older_than(old_ms()) {
+                    if member.snapshots.is_older_than(age_cutoff_ms()) {
                         aged.lock().insert(partition);
                     }
                     take(&member, member.snapshots.newest_index().unwrap_or(0)).await;
@@ -139,29 +138,29 @@ pub(crate) async fn run(
         }
     };
     let clean_ups = async {
-        let mut sealed = LastSeal::default();
+        let mut last_rotation = LastRotation::default();
         while platform::sleep_unless_stopped(PERIOD, &stop).await {
             let pinning = pinning_groups(components);
             for (partition, member) in components.held.all() {
-                let has_old = member.snapshots.old_upto(old_ms()) > 0;
+                let has_old = member.snapshots.old_upto(age_cutoff_ms()) > 0;
                 if let Some(base) = clean_up(&member, policy, pinning.contains(&partition.0)).await
                 {
                     if aged.lock().remove(&partition) || has_old {
                         // Rotate first, so that the purge record goes to a new segment. The old one can be freed once its last
                         // entry is purged.
-                        sealed.seal(wal);
+                        last_rotation.rotate_if_due(wal);
                     }
                     member.group.purge_log(base).await;
                 }
             }
-            wal.forget_freed(Timestamp::from_millis(old_ms()));
+            wal.delete_expired_freed(Timestamp::from_millis(age_cutoff_ms()));
         }
     };
     futures_util::future::join(snapshots, clean_ups).await;
 }
 
 /// Files from before this time, in ms since the Unix epoch, have reached the age limit.
-fn old_ms() -> u64 {
+fn age_cutoff_ms() -> u64 {
     platform::wall_now().as_millis().saturating_sub(AGE_MS_MAX)
 }
 
@@ -195,7 +194,7 @@ fn pinning_groups(components: &Components) -> Vec<u32> {
         .map(|(_, member)| member.snapshots.newest_bytes())
         .sum();
     let segments_max = SEGMENTS_MIN.max(state_bytes / STATE_DIVISOR / wal.stats().segment_bytes);
-    let mut groups = wal.must_unpin(usize::try_from(segments_max).unwrap_or(usize::MAX));
+    let mut groups = wal.groups_to_unpin(usize::try_from(segments_max).unwrap_or(usize::MAX));
     if wal.room() > RoomLevel::Plenty {
         groups.extend(wal.pinned_by().map(|(_, group)| group));
     }
@@ -203,16 +202,16 @@ fn pinning_groups(components: &Components) -> Vec<u32> {
 }
 
 /// A snapshot of a diverged state would be wrong too. A backup's snapshots go first, since their views cost memory while they wait.
-fn may_take(member: &Member) -> bool {
+fn may_take_snapshot(member: &Member) -> bool {
     WRITING.available_permits() > 0
         && member.replica.is_in_service()
         && !member.snapshots.is_backing_off()
 }
 
-fn pays_off(member: &Member, turn: Turn) -> bool {
+fn pays_off(member: &Member, stagger: Stagger) -> bool {
     let bytes = member.snapshots.newest_bytes();
     bytes <= CHEAP_BYTES_MAX
-        || member.replica.replay_cost().bytes() >= turn.part(bytes / STATE_DIVISOR)
+        || member.replica.replay_cost().bytes() >= stagger.scale(bytes / STATE_DIVISOR)
 }
 
 fn is_due(
@@ -226,28 +225,29 @@ fn is_due(
     if applied <= newest {
         return false;
     }
-    let turn = Turn::of(components.node, &components.holders(partition));
+    let stagger = Stagger::of(components.node, &components.holders(partition));
     // Unpinning also requires the pump to pass the new snapshot. A purge that is still to come may already be enough.
     let may_unpin =
         pumped > newest && !member.group.is_freeing() && member.snapshots.indexes().len() <= 1;
-    member.snapshots.is_older_than(old_ms())
-        || (turn.is_due(applied, newest, policy.snapshot_every_entries) && pays_off(member, turn))
+    member.snapshots.is_older_than(age_cutoff_ms())
+        || (stagger.is_due(applied, newest, policy.snapshot_every_entries)
+            && pays_off(member, stagger))
         || (may_unpin && pinning.contains(&partition.0))
 }
 
 /// Takes snapshots that pay off, costliest replay first, until a restart would replay at most `bytes_max`. Each replica takes at
 /// most one, so that the other reasons get their turn.
 async fn bound_replay(components: &Components, bytes_max: u64) {
-    let turn = Turn::of(components.node, &components.nodes());
+    let stagger = Stagger::of(components.node, &components.nodes());
     let cost = |(_, member): &(_, Arc<Member>)| member.replica.replay_cost().bytes();
     let mut replicas = components.held.replicas();
-    replicas.retain(|(_, member)| may_take(member));
+    replicas.retain(|(_, member)| may_take_snapshot(member));
     replicas.sort_by_cached_key(|replica| std::cmp::Reverse(cost(replica)));
     // A large replica that must wait does not make the small ones take snapshots in its place.
-    replicas.retain(|(_, member)| pays_off(member, turn));
+    replicas.retain(|(_, member)| pays_off(member, stagger));
     let mut left: u64 = replicas.iter().map(cost).sum();
     for replica in replicas {
-        if left <= turn.part(bytes_max) || replica.1.stop.is_cancelled() {
+        if left <= stagger.scale(bytes_max) || replica.1.stop.is_cancelled() {
             return;
         }
         left = left.saturating_sub(cost(&replica));
@@ -272,15 +272,15 @@ async fn clean_up(member: &Member, policy: RetentionPolicy, is_pinning: bool) ->
         let decoding = platform::in_background(move || snapshots.decode_found(index, &file));
         member.stop.run_until_cancelled(decoding).await?.ok()?;
     }
-    let reach = LogReach {
+    let margin = LogMargin {
         bytes: match policy.has_pump(member) && !is_pinning {
             true => policy.keep_behind_bytes,
             false => 0,
         },
         bytes_after: &|index| member.wal.bytes_after(member.replica.partition().0, index),
-        old_upto: member.snapshots.old_upto(old_ms()),
+        old_upto: member.snapshots.old_upto(age_cutoff_ms()),
     };
-    let base = member.snapshots.retain(pumped, reach)?;
+    let base = member.snapshots.retain(pumped, margin)?;
     (base > member.group.state().purged_index).then_some(base)
 }
 
@@ -320,11 +320,11 @@ mod tests {
     const EVERY: u64 = 50_000;
 
     /// The indexes at which a replica takes snapshots if it checks after every entry.
-    fn taken(turn: Turn, from: u64, upto: u64) -> Vec<u64> {
+    fn taken(stagger: Stagger, from: u64, upto: u64) -> Vec<u64> {
         let mut newest = from;
         let mut taken = Vec::new();
         for applied in from..upto {
-            if applied > newest && turn.is_due(applied, newest, EVERY) {
+            if applied > newest && stagger.is_due(applied, newest, EVERY) {
                 taken.push(applied);
                 newest = applied;
             }
@@ -335,15 +335,18 @@ mod tests {
     #[test]
     fn replicas_take_their_snapshots_at_different_entries() {
         let holders = [2, 5, 9];
-        let turns: Vec<Turn> = holders.map(|node| Turn::of(node, &holders)).to_vec();
-        let all: Vec<Vec<u64>> = turns.iter().map(|turn| taken(*turn, 0, 400_000)).collect();
-        for (place, mine) in all.iter().enumerate() {
+        let staggers: Vec<Stagger> = holders.map(|node| Stagger::of(node, &holders)).to_vec();
+        let all: Vec<Vec<u64>> = staggers
+            .iter()
+            .map(|stagger| taken(*stagger, 0, 400_000))
+            .collect();
+        for (rank, mine) in all.iter().enumerate() {
             assert!(mine[0] <= EVERY, "{mine:?}");
             assert!(
                 mine.windows(2).all(|pair| pair[1] - pair[0] <= EVERY),
                 "{mine:?}"
             );
-            for other in all.iter().skip(place + 1).flatten() {
+            for other in all.iter().skip(rank + 1).flatten() {
                 let nearest = mine.iter().map(|index| index.abs_diff(*other)).min();
                 assert!(
                     nearest.is_some_and(|nearest| nearest > EVERY / 4),
@@ -355,19 +358,19 @@ mod tests {
 
     #[test]
     fn a_snapshot_taken_by_hand_is_not_followed_by_another_at_once() {
-        let turn = Turn::of(1, &[1]);
-        let taken = taken(turn, EVERY - 10, 3 * EVERY);
+        let stagger = Stagger::of(1, &[1]);
+        let taken = taken(stagger, EVERY - 10, 3 * EVERY);
         assert_eq!(taken, [EVERY - 10 + EVERY / 4, 2 * EVERY]);
-        assert!(!turn.is_due(u64::MAX, 0, u64::MAX) || turn.place == 0);
+        assert!(!stagger.is_due(u64::MAX, 0, u64::MAX) || stagger.rank == 0);
     }
 
     #[test]
-    fn a_bound_is_shared_out_in_parts_that_differ() {
+    fn each_node_gets_a_different_limit() {
         let nodes = [1, 2, 3];
-        let parts = nodes.map(|node| Turn::of(node, &nodes).part(600));
-        assert_eq!(parts, [600, 500, 400]);
+        let limits = nodes.map(|node| Stagger::of(node, &nodes).scale(600));
+        assert_eq!(limits, [600, 500, 400]);
         assert_eq!(
-            Turn::of(7, &[]).part(600),
+            Stagger::of(7, &[]).scale(600),
             600,
             "a node that no map names yet"
         );

@@ -2,7 +2,7 @@
 //! in old files that are never read, so a second copy could be lost before the first loss is detected.
 //!
 //! ```text
-//!   corrupt WAL segment ─► condemned: its groups take snapshots and purge past it, then it is freed
+//!   corrupt WAL segment ─► marked corrupt: its groups take snapshots and purge past it, then it is freed
 //!   corrupt snapshot ────► set aside; a new one is taken from the state in memory
 //! ```
 //!
@@ -31,7 +31,7 @@ use crate::wal::{ScrubTarget, SegmentCheck};
 /// The delay between node startup and the first pass.
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
 /// How often to check whether the corrupt files are gone.
-const SETTLE_PERIOD: Duration = Duration::from_secs(1);
+const RESOLVED_CHECK_PERIOD: Duration = Duration::from_secs(1);
 /// The most findings that the status retains.
 const FINDINGS_MAX: usize = 16;
 
@@ -55,7 +55,7 @@ impl Scrubber {
             tokio::time::sleep(FIRST_PAUSE).await;
             loop {
                 self.pass().await;
-                self.rest().await;
+                self.wait_for_next_pass().await;
             }
         };
         let _: Option<()> = stop.run_until_cancelled(working).await;
@@ -64,7 +64,7 @@ impl Scrubber {
     async fn pass(&self) {
         for target in self.storage.wal.scrub_targets() {
             self.check_segment(target).await;
-            self.settle();
+            self.close_resolved_findings();
         }
         for (_, member) in self.held.all() {
             self.check_snapshots(&member).await;
@@ -75,21 +75,21 @@ impl Scrubber {
     }
 
     /// Waits for the next pass, and closes resolved findings meanwhile.
-    async fn rest(&self) {
+    async fn wait_for_next_pass(&self) {
         let mut left = self.interval;
         while !left.is_zero() {
-            let nap = left.min(SETTLE_PERIOD);
-            platform::pause(nap).await;
-            left -= nap;
-            self.settle();
+            let pause = left.min(RESOLVED_CHECK_PERIOD);
+            platform::pause(pause).await;
+            left -= pause;
+            self.close_resolved_findings();
         }
     }
 
     /// Counts the bytes read, and sleeps to stay within the rate limit.
-    async fn pace(&self, bytes: u64) {
+    async fn throttle(&self, bytes: u64) {
         self.storage.scrub.lock().checked_bytes += bytes;
-        let share = bytes as f64 / self.bytes_per_s as f64;
-        tokio::time::sleep(Duration::from_secs_f64(share)).await;
+        let seconds = bytes as f64 / self.bytes_per_s as f64;
+        tokio::time::sleep(Duration::from_secs_f64(seconds)).await;
     }
 
     async fn check_segment(&self, target: ScrubTarget) {
@@ -99,7 +99,7 @@ impl Scrubber {
         let Err(what) = result else { return };
         if self.storage.wal.has_segment(number) {
             self.storage.wal.mark_corrupt(number);
-            self.note(&path.display().to_string(), &what, "log");
+            self.record_damage(&path.display().to_string(), &what, "log");
         }
     }
 
@@ -115,7 +115,7 @@ impl Scrubber {
             let (next, read) = stepped.await.map_err(|error| error.to_string())?;
             check = next;
             match read.map_err(|error| error.to_string())? {
-                Some(bytes) => self.pace(bytes).await,
+                Some(bytes) => self.throttle(bytes).await,
                 None => return Ok(()),
             }
         }
@@ -134,12 +134,12 @@ impl Scrubber {
             if !member.snapshots.set_aside(index, &what) {
                 continue;
             }
-            self.note(&path.display().to_string(), &what.to_string(), "snapshot");
+            self.record_damage(&path.display().to_string(), &what.to_string(), "snapshot");
             if member.replica.is_in_service() {
                 let newest = member.snapshots.newest_index().unwrap_or(0);
                 retention::take(member, newest).await;
             }
-            self.settle();
+            self.close_resolved_findings();
         }
     }
 
@@ -152,13 +152,13 @@ impl Scrubber {
             let (next, read) = stepped.await.map_err(std::io::Error::other)?;
             check = next;
             match read? {
-                Some(bytes) => self.pace(bytes).await,
+                Some(bytes) => self.throttle(bytes).await,
                 None => return Ok(()),
             }
         }
     }
 
-    fn note(&self, file: &str, what: &str, kind: &'static str) {
+    fn record_damage(&self, file: &str, what: &str, kind: &'static str) {
         let mut status = self.storage.scrub.lock();
         let is_known = |found: &DamagedFile| found.file == file && found.repaired_at_ms.is_none();
         if status.damaged.iter().any(is_known) {
@@ -179,7 +179,7 @@ impl Scrubber {
     }
 
     /// Closes the findings whose files are no longer needed.
-    fn settle(&self) {
+    fn close_resolved_findings(&self) {
         let needed = self.needed_files();
         let mut status = self.storage.scrub.lock();
         let open = status
@@ -198,7 +198,7 @@ impl Scrubber {
         let paths = segments.map(|target| target.path().display().to_string());
         let mut needed: Vec<String> = paths.collect();
         for (_, member) in self.held.all() {
-            needed.extend(member.snapshots.missed());
+            needed.extend(member.snapshots.unreplaced_file());
         }
         needed
     }

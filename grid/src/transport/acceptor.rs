@@ -63,12 +63,10 @@ pub(super) struct AcceptedConnection {
     connection: Arc<Connection>,
 }
 
-/// The semaphore that limits guest connections.
 pub(super) fn guest_permits() -> Arc<Semaphore> {
     Arc::new(Semaphore::new(GUESTS_MAX))
 }
 
-/// The semaphore that limits gateway connections.
 pub(super) fn gateway_permits() -> Arc<Semaphore> {
     Arc::new(Semaphore::new(GATEWAY_CONNECTIONS_MAX))
 }
@@ -89,7 +87,9 @@ impl Acceptor {
                         let acceptor = Arc::clone(&self);
                         self.tasks.spawn(async move {
                             let stop = acceptor.stop.clone();
-                            let _ = stop.run_until_cancelled(acceptor.greet(stream)).await;
+                            let _ = stop
+                                .run_until_cancelled(acceptor.handle_connection(stream))
+                                .await;
                             drop(permit);
                         });
                     }
@@ -103,7 +103,7 @@ impl Acceptor {
         let _: Option<()> = stop.run_until_cancelled(accept).await;
     }
 
-    async fn greet(&self, stream: TcpStream) {
+    async fn handle_connection(&self, stream: TcpStream) {
         let handshake = async {
             let mut wire = wire::accepted(stream, &self.security).await?;
             let identity = wire.identity();
@@ -152,31 +152,31 @@ impl Acceptor {
 
     /// Serves a guest, which may use only the guest services.
     fn serve_guest(&self, hello: &Hello, wire: wire::Wire) {
-        let Ok(place) = Arc::clone(&self.guests).try_acquire_owned() else {
+        let Ok(permit) = Arc::clone(&self.guests).try_acquire_owned() else {
             self.rejections.dropped("too_many");
             return;
         };
         let connection = Connection::new(hello.from, hello.lane, self.stop.child_token());
-        connection.note_guest();
+        connection.mark_guest();
         let handler = Arc::new(GuestHandler(Arc::clone(&self.handler)));
         spawn_tasks(&connection, wire, Some(handler), &self.tasks);
         self.tasks.spawn(async move {
             // Close the connection whether the guest left or timed out.
             let _ = timeout(GUEST_TIME, connection.closed()).await;
             connection.close();
-            drop(place);
+            drop(permit);
         });
     }
 
     /// Serves a gateway until its connection closes.
     fn serve_gateway(&self, hello: &Hello, wire: wire::Wire) {
-        let Ok(place) = Arc::clone(&self.gateways).try_acquire_owned() else {
+        let Ok(permit) = Arc::clone(&self.gateways).try_acquire_owned() else {
             self.rejections.dropped("too_many");
             return;
         };
         let connection = Connection::new(hello.from, hello.lane, self.stop.child_token());
-        connection.note_guest();
-        connection.note_gateway();
+        connection.mark_guest();
+        connection.mark_gateway();
         let handler = Arc::new(GatewayHandler {
             handler: Arc::clone(&self.handler),
             rejections: Arc::clone(&self.rejections),
@@ -184,20 +184,20 @@ impl Acceptor {
         spawn_tasks(&connection, wire, Some(handler), &self.tasks);
         self.tasks.spawn(async move {
             connection.closed().await;
-            drop(place);
+            drop(permit);
         });
     }
 
     /// Closes the connections of nodes that are no longer members.
-    pub(super) fn dismiss(&self) {
+    pub(super) fn close_unauthorised(&self) {
         self.accepted.lock().retain(|(node, _), accepted| {
-            let judged = self
-                .peers
-                .authorise_member(self.own.from, *node, accepted.incarnation);
-            if judged.is_err() {
+            let authorised =
+                self.peers
+                    .authorise_member(self.own.from, *node, accepted.incarnation);
+            if authorised.is_err() {
                 accepted.connection.close();
             }
-            judged.is_ok() && !accepted.connection.is_closed()
+            authorised.is_ok() && !accepted.connection.is_closed()
         });
     }
 }

@@ -57,9 +57,9 @@ pub(super) struct Connection {
     next_id: AtomicU64,
     received: AtomicU64,
     /// A guest may disconnect at any time, so its disconnect is not logged.
-    of_guest: AtomicBool,
+    is_guest: AtomicBool,
     /// A gateway may vanish silently while this side expects no reply, so it is pinged.
-    of_gateway: AtomicBool,
+    is_gateway: AtomicBool,
     closed: CancellationToken,
 }
 
@@ -74,8 +74,8 @@ impl Connection {
             streams: Mutex::default(),
             next_id: AtomicU64::new(1),
             received: AtomicU64::new(0),
-            of_guest: AtomicBool::new(false),
-            of_gateway: AtomicBool::new(false),
+            is_guest: AtomicBool::new(false),
+            is_gateway: AtomicBool::new(false),
             closed,
         })
     }
@@ -85,23 +85,23 @@ impl Connection {
     }
 
     /// Marks one end of the connection as a guest.
-    pub(super) fn note_guest(&self) {
-        self.of_guest.store(true, Ordering::Relaxed);
+    pub(super) fn mark_guest(&self) {
+        self.is_guest.store(true, Ordering::Relaxed);
     }
 
-    pub(super) fn is_of_guest(&self) -> bool {
-        self.of_guest.load(Ordering::Relaxed)
+    pub(super) fn is_guest(&self) -> bool {
+        self.is_guest.load(Ordering::Relaxed)
     }
 
     /// Marks the connection as dialled by a gateway.
-    pub(super) fn note_gateway(&self) {
-        self.of_gateway.store(true, Ordering::Relaxed);
+    pub(super) fn mark_gateway(&self) {
+        self.is_gateway.store(true, Ordering::Relaxed);
     }
 
     /// Whether the peer is pinged even when nothing is sent to it. That applies while a stream is open, and always to gateways:
     /// an undetected dead connection would occupy one of their limited slots.
     pub(super) fn is_probed(&self) -> bool {
-        self.of_gateway.load(Ordering::Relaxed) || self.has_streams()
+        self.is_gateway.load(Ordering::Relaxed) || self.has_streams()
     }
 
     pub(super) fn lane(&self) -> Lane {
@@ -152,7 +152,7 @@ impl Connection {
 
     /// Queues a frame that must not be dropped. Closes the connection if even the queue's reserve is full.
     pub(super) fn send_or_close(&self, frame: Frame) {
-        if let Err(PushError::Full(_)) = self.outbound.push(frame, OverflowPolicy::Owed) {
+        if let Err(PushError::Full(_)) = self.outbound.push(frame, OverflowPolicy::UseReserve) {
             tracing::warn!(
                 peer = self.peer,
                 lane = self.lane.name(),
@@ -171,7 +171,7 @@ impl Connection {
         // No probe is needed: a closed connection is over, and a full queue already has frames to send.
         let _ = self
             .outbound
-            .push(Frame::bare(kind, 0), OverflowPolicy::Ordinary);
+            .push(Frame::bare(kind, 0), OverflowPolicy::Reject);
     }
 
     /// Queues a request without waiting, and returns the future of its reply.
@@ -208,7 +208,7 @@ impl Connection {
             .outbound
             .push(
                 Frame::new(Kind::Request { service }, id, payload),
-                OverflowPolicy::Ordinary,
+                OverflowPolicy::Reject,
             )
             .map_err(|error| match error {
                 PushError::Full(_) => TransportError::Overloaded { peer },
@@ -233,7 +233,7 @@ impl Connection {
         self.register_stream(id, &state)?;
         let opened = self.outbound.push(
             Frame::new(Kind::Open { service }, id, header),
-            OverflowPolicy::Ordinary,
+            OverflowPolicy::Reject,
         );
         if let Err(error) = opened {
             self.forget_stream(id);
@@ -270,7 +270,7 @@ impl Connection {
         self.streams.lock().entries.get(&id).cloned()
     }
 
-    pub(super) fn answered(&self, id: u64, outcome: Result<Bytes, TransportError>) {
+    pub(super) fn complete_request(&self, id: u64, outcome: Result<Bytes, TransportError>) {
         let reply_to = self.requests.lock().entries.remove(&id);
         if let Some(reply_to) = reply_to {
             // The caller may have just stopped waiting.

@@ -21,14 +21,12 @@ use super::tls_error::explain;
 use super::wire;
 use crate::platform::random;
 
-/// How long a dial may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(2_000);
 /// The first backoff delay. The very first redial after a lost connection is immediate.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
-/// The longest backoff delay.
 const BACKOFF_MAX: Duration = Duration::from_millis(1_000);
 /// A connection that lasted this long counts as stable: losing it resets the backoff.
-const GOOD_AFTER: Duration = Duration::from_millis(1_000);
+const STABLE_AFTER: Duration = Duration::from_millis(1_000);
 
 /// A connection and the peer's incarnation (disk ID).
 #[derive(Clone, Debug)]
@@ -56,7 +54,7 @@ impl LaneSlot {
     }
 
     /// Closes the connection if `authorise` does not accept the peer's incarnation.
-    pub(super) fn dismiss(&self, authorise: impl Fn(u64) -> bool) {
+    pub(super) fn close_unauthorised(&self, authorise: impl Fn(u64) -> bool) {
         if let Some(connected) = &*self.current.read()
             && !authorise(connected.incarnation)
         {
@@ -93,7 +91,7 @@ struct Backoff {
 }
 
 impl Backoff {
-    fn succeeded(&mut self) {
+    fn reset(&mut self) {
         self.failures = 0;
     }
 
@@ -144,11 +142,11 @@ impl Dialler {
                     *self.slot.current.write() = None;
                     self.losses
                         .send_modify(|losses| *losses = losses.wrapping_add(1));
-                    if since.elapsed() >= GOOD_AFTER {
-                        backoff.succeeded();
+                    if since.elapsed() >= STABLE_AFTER {
+                        backoff.reset();
                     }
                 }
-                Ok(Err(error)) => self.failed(error),
+                Ok(Err(error)) => self.record_failure(error),
                 Err(_) => tracing::debug!(peer = self.peer(), "dialling took too long"),
             }
             // If the system has no random bytes, the node ID provides enough jitter.
@@ -187,7 +185,7 @@ impl Dialler {
         })
     }
 
-    fn failed(&self, error: HandshakeError) {
+    fn record_failure(&self, error: HandshakeError) {
         let peer = self.peer();
         match error {
             HandshakeError::RefusedHere { rejection, .. } => {
@@ -224,7 +222,7 @@ mod tests {
             assert!(pause > BACKOFF_MIN && pause <= BACKOFF_MAX);
         }
         assert_eq!(backoff.next(0), BACKOFF_MAX);
-        backoff.succeeded();
+        backoff.reset();
         assert_eq!(backoff.next(0), Duration::ZERO);
     }
 }

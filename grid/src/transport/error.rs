@@ -27,10 +27,7 @@ pub(crate) enum TransportError {
     StreamReset,
     /// The payload does not fit a frame. Do not retry; split it.
     #[error("a payload of {bytes} bytes does not fit a frame")]
-    TooLarge {
-        /// The payload's size.
-        bytes: usize,
-    },
+    TooLarge { bytes: usize },
     /// The node is not a member of the grid, or is this node itself. Do not retry.
     #[error("node {peer} is not a peer")]
     UnknownPeer { peer: u64 },

@@ -26,7 +26,6 @@ const ID_BYTES: usize = 8;
 const SERVICE_BYTES: usize = 1;
 const HEAD_BYTES_MAX: usize = LENGTH_BYTES + KIND_BYTES + ID_BYTES + SERVICE_BYTES;
 
-/// The type of a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     /// The dialler sends a request; the payload is its body.
@@ -146,10 +145,10 @@ pub(super) fn decode(buffer: &mut BytesMut) -> Result<Decoded, FrameError> {
     if bytes < KIND_BYTES + ID_BYTES {
         return Err(FrameError::TooShort { bytes });
     }
-    let whole_bytes = LENGTH_BYTES + bytes;
-    if buffer.len() < whole_bytes {
+    let total_bytes = LENGTH_BYTES + bytes;
+    if buffer.len() < total_bytes {
         return Ok(Decoded::Incomplete {
-            missing_bytes: whole_bytes - buffer.len(),
+            missing_bytes: total_bytes - buffer.len(),
         });
     }
     buffer.advance(LENGTH_BYTES);

@@ -218,11 +218,12 @@ impl Transport {
                 peer.stop.cancel();
             }
             for slot in &peer.slots {
-                slot.dismiss(|incarnation| {
-                    let judged = inner
-                        .table
-                        .authorise_member(inner.own.from, *node, incarnation);
-                    stays && judged.is_ok()
+                slot.close_unauthorised(|incarnation| {
+                    let authorised =
+                        inner
+                            .table
+                            .authorise_member(inner.own.from, *node, incarnation);
+                    stays && authorised.is_ok()
                 });
             }
             stays
@@ -230,15 +231,15 @@ impl Transport {
         for (node, spec) in table.peers {
             peers
                 .entry(node)
-                .or_insert_with(|| self.dial_for_ever(node, spec));
+                .or_insert_with(|| self.spawn_diallers(node, spec));
         }
         drop(peers);
         if let Some(acceptor) = inner.acceptor.upgrade() {
-            acceptor.dismiss();
+            acceptor.close_unauthorised();
         }
     }
 
-    fn dial_for_ever(&self, node: u64, spec: PeerSpec) -> Peer {
+    fn spawn_diallers(&self, node: u64, spec: PeerSpec) -> Peer {
         let inner = &self.inner;
         let stop = inner.stop.child_token();
         let slots = Lane::ALL.map(|lane| {
@@ -348,7 +349,6 @@ impl Transport {
         self.inner.security.demand_secret(is_demanded);
     }
 
-    /// Whether the connections are encrypted.
     pub(crate) fn is_encrypted(&self) -> bool {
         self.inner.security.is_encrypted()
     }

@@ -40,9 +40,9 @@ const WRITE_SLICES_MAX: usize = 64;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OverflowPolicy {
     /// The frame is rejected.
-    Ordinary,
+    Reject,
     /// The frame may use the reserve; beyond that the connection is closed.
-    Owed,
+    UseReserve,
 }
 
 /// Why a frame was not queued.
@@ -73,10 +73,10 @@ pub(super) struct Outbound {
 
 impl Outbound {
     /// Queues a frame without waiting. Fails if the queue is full or closed.
-    pub(super) fn push(&self, frame: Frame, admission: OverflowPolicy) -> Result<(), PushError> {
-        let factor = match admission {
-            OverflowPolicy::Ordinary => 1,
-            OverflowPolicy::Owed => REPLY_RESERVE_FACTOR,
+    pub(super) fn push(&self, frame: Frame, policy: OverflowPolicy) -> Result<(), PushError> {
+        let factor = match policy {
+            OverflowPolicy::Reject => 1,
+            OverflowPolicy::UseReserve => REPLY_RESERVE_FACTOR,
         };
         let was_empty;
         {
@@ -104,7 +104,7 @@ impl Outbound {
     /// Queues a frame, waiting for room. Fails only when the connection is closed.
     pub(super) async fn push_when_room(&self, mut frame: Frame) -> Result<(), PushError> {
         loop {
-            frame = match self.push(frame, OverflowPolicy::Ordinary) {
+            frame = match self.push(frame, OverflowPolicy::Reject) {
                 Err(PushError::Full(frame)) => frame,
                 done => return done,
             };
@@ -112,7 +112,7 @@ impl Outbound {
             tokio::pin!(room);
             // Register before the second attempt, so that space freed in between is not missed.
             room.as_mut().enable();
-            frame = match self.push(frame, OverflowPolicy::Ordinary) {
+            frame = match self.push(frame, OverflowPolicy::Reject) {
                 Err(PushError::Full(frame)) => frame,
                 done => return done,
             };
@@ -136,7 +136,7 @@ impl Outbound {
         std::mem::swap(&mut self.queue.lock().frames, batch);
     }
 
-    fn written(&self, count: usize, bytes: usize) {
+    fn release(&self, count: usize, bytes: usize) {
         {
             let mut queue = self.queue.lock();
             queue.count = queue.count.saturating_sub(count);
@@ -236,7 +236,7 @@ pub(super) async fn write_frames<W: AsyncWrite + Unpin>(
 ) -> WriteEnd {
     let outbound = connection.outbound();
     let mut batch: Vec<Frame> = Vec::new();
-    let mut gathered = WriteBuffer::default();
+    let mut buffer = WriteBuffer::default();
     let mut silence = SilenceCheck {
         timeouts,
         armed: None,
@@ -265,14 +265,14 @@ pub(super) async fn write_frames<W: AsyncWrite + Unpin>(
         }
         let write = async {
             for frame in batch.drain(..) {
-                gathered.add(frame);
-                if gathered.bytes >= WRITE_BYTES {
-                    gathered
+                buffer.add(frame);
+                if buffer.bytes >= WRITE_BYTES {
+                    buffer
                         .write(&mut socket, timeouts.write_stall, outbound)
                         .await?;
                 }
             }
-            gathered
+            buffer
                 .write(&mut socket, timeouts.write_stall, outbound)
                 .await
         };
@@ -338,7 +338,7 @@ impl WriteBuffer {
             .await
             .map_err(|_elapsed| WriteEnd::Stalled)??;
         self.small.reserve(WRITE_BYTES.min(self.bytes));
-        outbound.written(self.frames, self.bytes);
+        outbound.release(self.frames, self.bytes);
         self.frames = 0;
         self.bytes = 0;
         Ok(())

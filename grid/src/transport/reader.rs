@@ -48,11 +48,11 @@ pub(super) async fn read_frames<R: AsyncRead + Unpin>(
         let missing_bytes = loop {
             match decode(&mut buffer) {
                 Ok(Decoded::Frame(frame)) => {
-                    let acted = match handler {
+                    let handled = match handler {
                         Some(handler) => serve(connection, handler, frame),
                         None => receive(connection, frame),
                     };
-                    if let Err(end) = acted {
+                    if let Err(end) = handled {
                         return end;
                     }
                 }
@@ -77,7 +77,7 @@ pub(super) async fn read_frames<R: AsyncRead + Unpin>(
 }
 
 /// Handles the frames that either side may send.
-fn common(connection: &Arc<Connection>, frame: Frame) -> Result<(), ReadEnd> {
+fn handle_common(connection: &Arc<Connection>, frame: Frame) -> Result<(), ReadEnd> {
     match frame.kind {
         Kind::Data => connection.stream_message(frame.id, frame.payload),
         Kind::Close => connection.stream_ended(frame.id, TransportError::StreamClosed),
@@ -94,12 +94,12 @@ fn common(connection: &Arc<Connection>, frame: Frame) -> Result<(), ReadEnd> {
 /// Handles a frame on the dialling side.
 fn receive(connection: &Arc<Connection>, frame: Frame) -> Result<(), ReadEnd> {
     match frame.kind {
-        Kind::Reply => connection.answered(frame.id, Ok(frame.payload)),
+        Kind::Reply => connection.complete_request(frame.id, Ok(frame.payload)),
         Kind::Reject => {
             let peer = connection.peer();
-            connection.answered(frame.id, Err(TransportError::Rejected { peer }));
+            connection.complete_request(frame.id, Err(TransportError::Rejected { peer }));
         }
-        _ => return common(connection, frame),
+        _ => return handle_common(connection, frame),
     }
     Ok(())
 }
@@ -123,7 +123,7 @@ fn serve(connection: &Arc<Connection>, handler: &dyn Handler, frame: Frame) -> R
             let (sender, receiver) = state.handles();
             handler.on_stream(connection.peer(), service, frame.payload, sender, receiver);
         }
-        _ => return common(connection, frame),
+        _ => return handle_common(connection, frame),
     }
     Ok(())
 }

@@ -52,7 +52,7 @@ impl RejectionLog {
     pub(super) fn refused_here(&self, peer: Option<u64>, rejection: &HandshakeRejection) {
         let reason = rejection.reason.name();
         self.count(reason);
-        if !self.is_due(peer, reason) {
+        if !self.should_log(peer, reason) {
             return;
         }
         if is_transient(rejection) {
@@ -66,7 +66,7 @@ impl RejectionLog {
     pub(super) fn refused_there(&self, peer: Option<u64>, rejection: &HandshakeRejection) {
         let reason = rejection.reason.name();
         self.count(reason);
-        if !self.is_due(peer, reason) {
+        if !self.should_log(peer, reason) {
             return;
         }
         if is_transient(rejection) {
@@ -79,7 +79,7 @@ impl RejectionLog {
     /// Records a connection that was dropped as not coming from a node.
     pub(super) fn dropped(&self, reason: &'static str) {
         self.count(reason);
-        if self.is_due(None, reason) {
+        if self.should_log(None, reason) {
             tracing::warn!(
                 reason,
                 "dropped a connection that does not speak the nodes' protocol"
@@ -89,7 +89,7 @@ impl RejectionLog {
 
     /// Logs that a peer's host name does not resolve.
     pub(super) fn unresolved(&self, peer: u64, error: &io::Error) {
-        if self.is_due(Some(peer), "unresolved") {
+        if self.should_log(Some(peer), "unresolved") {
             tracing::warn!(peer, %error, "a node's host name does not resolve: check DNS and the node's configured address");
         }
     }
@@ -97,7 +97,7 @@ impl RejectionLog {
     /// Records that a gateway tried to use a service that is not allowed for gateways.
     pub(super) fn forbidden(&self, gateway: u64, service: u8) {
         self.count(FORBIDDEN);
-        if self.is_due(None, FORBIDDEN) {
+        if self.should_log(None, FORBIDDEN) {
             tracing::error!(
                 gateway,
                 service,
@@ -106,7 +106,7 @@ impl RejectionLog {
         }
     }
 
-    fn is_due(&self, peer: Option<u64>, reason: &'static str) -> bool {
+    fn should_log(&self, peer: Option<u64>, reason: &'static str) -> bool {
         let now = Instant::now();
         let mut logged = self.logged.lock();
         if let Some(last) = logged.get(&(peer, reason))
@@ -129,16 +129,16 @@ mod tests {
     #[test]
     fn each_kind_is_logged_once_and_the_memory_is_bounded() {
         let log = RejectionLog::default();
-        assert!(log.is_due(Some(1), "version"));
-        assert!(!log.is_due(Some(1), "version"));
-        assert!(log.is_due(Some(2), "version"));
-        assert!(log.is_due(Some(1), "grid_id"));
+        assert!(log.should_log(Some(1), "version"));
+        assert!(!log.should_log(Some(1), "version"));
+        assert!(log.should_log(Some(2), "version"));
+        assert!(log.should_log(Some(1), "grid_id"));
         for _ in 0..3 {
             log.dropped("garbage");
         }
         assert_eq!(log.counts(), BTreeMap::from([("garbage".to_owned(), 3)]));
         for stranger in 0..10_000 {
-            log.is_due(Some(stranger), "unknown_node");
+            log.should_log(Some(stranger), "unknown_node");
         }
         assert!(log.logged.lock().len() <= LOG_ENTRIES_MAX);
     }

@@ -102,7 +102,7 @@ pub(crate) struct Security {
 struct GatewaySecret {
     /// Derived from the secret in the settings; `None` admits every gateway.
     key: Option<[u8; 32]>,
-    is_demanded: AtomicBool,
+    is_required: AtomicBool,
 }
 
 impl GatewaySecret {
@@ -110,14 +110,14 @@ impl GatewaySecret {
         let context = "spacegrid gateways without certificates";
         Self {
             key: shared.map(|shared| blake3::derive_key(context, shared.reveal())),
-            is_demanded: AtomicBool::new(true),
+            is_required: AtomicBool::new(true),
         }
     }
 
     /// The token for a gateway ID: its hash, keyed with the secret.
-    fn proof(&self, number: u64) -> Option<blake3::Hash> {
+    fn proof(&self, gateway_id: u64) -> Option<blake3::Hash> {
         let key = self.key.as_ref()?;
-        Some(blake3::keyed_hash(key, &number.to_le_bytes()))
+        Some(blake3::keyed_hash(key, &gateway_id.to_le_bytes()))
     }
 }
 
@@ -171,7 +171,7 @@ impl Files {
     /// Checks that the local certificate is for a gateway, signed by the CA and not expired.
     fn check_gateway(&self) -> Result<(), SecurityError> {
         let path = &self.certificate;
-        let wrong =
+        let invalid =
             |error: rustls::Error| unusable(path, format!("not valid for a gateway: {error}"));
         let chain = certificates(path)?;
         let (own, rest) = chain
@@ -182,9 +182,9 @@ impl Files {
             .map_err(|error| unusable(&self.ca, error))?;
         verifier
             .verify_client_cert(own, rest, UnixTime::now())
-            .map_err(wrong)?;
-        let parsed = ParsedCertificate::try_from(own).map_err(wrong)?;
-        verify_server_name(&parsed, &any_gateway()).map_err(wrong)
+            .map_err(invalid)?;
+        let parsed = ParsedCertificate::try_from(own).map_err(invalid)?;
+        verify_server_name(&parsed, &any_gateway()).map_err(invalid)
     }
 
     /// Checks that the local certificate is for `node`, signed by the CA and not expired.
@@ -212,26 +212,26 @@ impl Files {
         let chain = certificates(&self.certificate)?;
         let key =
             PrivateKeyDer::from_pem_file(&self.key).map_err(|error| unusable(&self.key, error))?;
-        let wrong = |error: rustls::Error| unusable(&self.certificate, error);
+        let invalid = |error: rustls::Error| unusable(&self.certificate, error);
         let verifier =
             WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(&provider))
                 .build()
                 .map_err(|error| unusable(&self.ca, error))?;
         let mut server = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_protocol_versions(&[&TLS13])
-            .map_err(wrong)?
+            .map_err(invalid)?
             .with_client_cert_verifier(verifier)
             .with_single_cert(chain.clone(), key.clone_key())
-            .map_err(wrong)?;
+            .map_err(invalid)?;
         // Connections last for days. Session resumption would save nothing, and sessions would outlive replaced certificates.
         server.session_storage = Arc::new(NoServerSessionStorage {});
         server.send_tls13_tickets = 0;
         let mut client = ClientConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&TLS13])
-            .map_err(wrong)?
+            .map_err(invalid)?
             .with_root_certificates(roots)
             .with_client_auth_cert(chain, key)
-            .map_err(wrong)?;
+            .map_err(invalid)?;
         client.resumption = Resumption::disabled();
         Ok(Configs {
             server: Arc::new(server),
@@ -299,18 +299,18 @@ impl Security {
     }
 
     /// The token that this gateway presents to nodes; empty if there is no secret.
-    pub(crate) fn gateway_proof(&self, number: u64) -> String {
-        let proof = self.gateways.proof(number);
+    pub(crate) fn gateway_proof(&self, gateway_id: u64) -> String {
+        let proof = self.gateways.proof(gateway_id);
         proof
             .map(|proof| proof.to_hex().to_string())
             .unwrap_or_default()
     }
 
     /// Sets whether gateways must prove that they know the secret. Gateways of older builds cannot.
-    pub(super) fn demand_secret(&self, is_demanded: bool) {
+    pub(super) fn demand_secret(&self, is_required: bool) {
         self.gateways
-            .is_demanded
-            .store(is_demanded, Ordering::Relaxed);
+            .is_required
+            .store(is_required, Ordering::Relaxed);
     }
 
     /// Authenticates the dialler's claimed role and ID, by its certificate or by the secret.
@@ -320,14 +320,19 @@ impl Security {
         hello: &Hello,
     ) -> Result<(), HandshakeRejection> {
         identity.check_dialler(hello)?;
-        let is_bare = matches!(identity, PeerIdentity::Unproven) && hello.role == Role::Gateway;
-        let Some(proof) = self.gateways.proof(hello.from).filter(|_| is_bare) else {
+        let is_plaintext_gateway =
+            matches!(identity, PeerIdentity::Unproven) && hello.role == Role::Gateway;
+        let Some(proof) = self
+            .gateways
+            .proof(hello.from)
+            .filter(|_| is_plaintext_gateway)
+        else {
             return Ok(());
         };
-        let shown = blake3::Hash::from_hex(&hello.fingerprint);
+        let presented = blake3::Hash::from_hex(&hello.fingerprint);
         // Hashes are compared in constant time.
-        if shown.is_ok_and(|shown| shown == proof)
-            || !self.gateways.is_demanded.load(Ordering::Relaxed)
+        if presented.is_ok_and(|presented| presented == proof)
+            || !self.gateways.is_required.load(Ordering::Relaxed)
         {
             return Ok(());
         }
@@ -362,7 +367,6 @@ impl Security {
         }
     }
 
-    /// Whether connections are encrypted.
     pub(crate) fn is_encrypted(&self) -> bool {
         self.tls.is_some()
     }
@@ -434,20 +438,20 @@ impl PeerIdentity {
         self.check_name(&node_name(node), &format!("node {node}"))
     }
 
-    fn check_name(&self, name: &str, whose: &str) -> Result<(), HandshakeRejection> {
+    fn check_name(&self, name: &str, peer_name: &str) -> Result<(), HandshakeRejection> {
         let certificate = match self {
             Self::Unproven => return Ok(()),
             Self::Certificate(certificate) => certificate,
         };
-        let is_its_own = || {
+        let verify_name = || {
             let parsed = ParsedCertificate::try_from(certificate.as_ref()?).ok()?;
             let name = ServerName::try_from(name).ok()?;
             verify_server_name(&parsed, &name).ok()
         };
-        is_its_own().ok_or_else(|| {
+        verify_name().ok_or_else(|| {
             HandshakeRejection::new(
                 RejectionReason::Certificate,
-                format!("the certificate shown by {whose} is not for {name}"),
+                format!("the certificate shown by {peer_name} is not for {name}"),
             )
         })
     }
@@ -485,17 +489,17 @@ mod tests {
             let hello = hello(role, from, proof);
             node.check_dialler(&PeerIdentity::Unproven, &hello).is_ok()
         };
-        let proof = |secret, number| security(secret).gateway_proof(number);
+        let proof = |secret, gateway_id| security(secret).gateway_proof(gateway_id);
         assert!(is_admitted(&node, Role::Gateway, 7, proof(Some(1), 7)));
-        for (from, wrong) in [
+        for (from, invalid) in [
             (7, proof(None, 7)),
             (7, proof(Some(2), 7)),
             (8, proof(Some(1), 7)),
             (7, "cluster settings".to_owned()),
         ] {
             assert!(
-                !is_admitted(&node, Role::Gateway, from, wrong.clone()),
-                "{wrong}"
+                !is_admitted(&node, Role::Gateway, from, invalid.clone()),
+                "{invalid}"
             );
         }
         assert!(

@@ -124,7 +124,7 @@ impl StreamState {
         }
     }
 
-    fn refused(&self, error: &PushError) -> TransportError {
+    fn transport_error(&self, error: &PushError) -> TransportError {
         let peer = self.connection.peer();
         match error {
             PushError::Full(_) => TransportError::Overloaded { peer },
@@ -151,21 +151,18 @@ impl StreamSender {
             .outbound()
             .push_when_room(frame)
             .await
-            .map_err(|error| self.state.refused(&error))
+            .map_err(|error| self.state.transport_error(&error))
     }
 
     /// Queues a message, or fails with [`TransportError::Overloaded`] rather than wait.
-    ///
-    /// # Errors
-    /// As [`StreamSender::send`].
     #[cfg(test)]
     pub(crate) fn try_send(&self, message: Bytes) -> Result<(), TransportError> {
         let frame = self.state.frame(message)?;
         self.state
             .connection
             .outbound()
-            .push(frame, OverflowPolicy::Ordinary)
-            .map_err(|error| self.state.refused(&error))
+            .push(frame, OverflowPolicy::Reject)
+            .map_err(|error| self.state.transport_error(&error))
     }
 
     /// The node at the other end.

@@ -47,7 +47,7 @@ pub(super) fn spawn_tasks(
 }
 
 fn log_end(connection: &Connection, end: &dyn std::fmt::Display, expected: bool) {
-    if expected || connection.is_closed() || connection.is_of_guest() {
+    if expected || connection.is_closed() || connection.is_guest() {
         return;
     }
     metrics::counter!("grid_transport_disconnects_total").increment(1);

@@ -6,15 +6,15 @@ use rustls::{AlertDescription, Error};
 
 use super::handshake::{HandshakeError, HandshakeRejection, RejectionReason};
 
-/// Converts an I/O error into a handshake rejection if TLS caused it. `whom` names the peer in the message.
-pub(super) fn explain(error: io::Error, whom: &str) -> HandshakeError {
+/// Converts an I/O error into a handshake rejection if TLS caused it. `peer_name` names the peer in the message.
+pub(super) fn explain(error: io::Error, peer_name: &str) -> HandshakeError {
     let Some(tls) = error
         .get_ref()
         .and_then(|inner| inner.downcast_ref::<Error>())
     else {
         return HandshakeError::Io(error);
     };
-    let here = |reason, detail: String| HandshakeError::RefusedHere {
+    let rejected_here = |reason, detail: String| HandshakeError::RefusedHere {
         rejection: HandshakeRejection::new(reason, detail),
         peer: None,
     };
@@ -22,25 +22,25 @@ pub(super) fn explain(error: io::Error, whom: &str) -> HandshakeError {
         Error::AlertReceived(alert) => HandshakeError::RefusedThere(HandshakeRejection::new(
             RejectionReason::Certificate,
             format!(
-                "{whom} refuses this node's certificate: {}",
+                "{peer_name} refuses this node's certificate: {}",
                 describe_alert(*alert)
             ),
         )),
-        Error::InvalidCertificate(why) => here(
+        Error::InvalidCertificate(why) => rejected_here(
             RejectionReason::Certificate,
-            format!("the certificate of {whom} is refused: {why}"),
+            format!("the certificate of {peer_name} is refused: {why}"),
         ),
-        Error::NoCertificatesPresented => here(
+        Error::NoCertificatesPresented => rejected_here(
             RejectionReason::Certificate,
-            format!("{whom} has no certificate"),
+            format!("{peer_name} has no certificate"),
         ),
-        Error::InvalidMessage(_) => here(
+        Error::InvalidMessage(_) => rejected_here(
             RejectionReason::Plaintext,
-            format!("{whom} does not speak TLS; give every node its certificate"),
+            format!("{peer_name} does not speak TLS; give every node its certificate"),
         ),
-        other => here(
+        other => rejected_here(
             RejectionReason::Certificate,
-            format!("there is no TLS with {whom}: {other}"),
+            format!("there is no TLS with {peer_name}: {other}"),
         ),
     }
 }

@@ -35,9 +35,6 @@ pub(crate) enum VisitError {
 
 impl Transport {
     /// Sends one request to `service` on the node at `address`. A gateway connects as a gateway, and a node as a guest.
-    ///
-    /// # Errors
-    /// See [`VisitError`].
     pub(crate) async fn visit(
         &self,
         address: &str,
@@ -83,7 +80,7 @@ impl Transport {
             Err(_) => return Err(unreachable("the request timed out".to_owned())),
         };
         let connection = Connection::new(answer.from, hello.lane, self.inner.stop.child_token());
-        connection.note_guest();
+        connection.mark_guest();
         spawn_tasks(&connection, wire, None, &self.inner.tasks);
         let pending = async { Arc::clone(&connection).request(service, payload)?.await };
         let reply = timeout(wait, pending).await;

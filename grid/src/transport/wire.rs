@@ -52,8 +52,8 @@ impl Wire {
 pub(super) async fn dial(address: &str, security: &Security) -> Result<Wire, HandshakeError> {
     let stream = net::dial(address).await?;
     let Some(client) = security.client() else {
-        let there = stream.peer_addr()?;
-        if !security.allows_plaintext(there.ip()) {
+        let peer_address = stream.peer_addr()?;
+        if !security.allows_plaintext(peer_address.ip()) {
             let detail = format!(
                 "{address} is not on this machine and there are no certificates: make some with \
                  `grid certs`, or set node.tls_allow_plaintext"
@@ -143,13 +143,11 @@ pub(super) fn split(wire: Wire) -> (WireReader, WireWriter) {
     }
 }
 
-/// The read half of a [`Wire`].
 pub(super) enum WireReader {
     Plain(OwnedReadHalf),
     Tls(ReadHalf<TlsStream<TcpStream>>),
 }
 
-/// The write half of a [`Wire`].
 pub(super) enum WireWriter {
     Plain(OwnedWriteHalf),
     Tls(WriteHalf<TlsStream<TcpStream>>),

@@ -25,43 +25,42 @@ fn take_bytes(bytes: &mut Bytes) -> Option<Option<Bytes>> {
     }
 }
 
-/// Encodes a checkpoint's body.
-pub(super) fn encode(held: &BTreeMap<u32, RecoveredGroup>) -> Vec<u8> {
+pub(super) fn encode(groups: &BTreeMap<u32, RecoveredGroup>) -> Vec<u8> {
     let mut body = Vec::new();
-    for (group, held) in held {
+    for (group, state) in groups {
         body.put_u32_le(*group);
-        put_bytes(&mut body, held.vote.as_deref());
-        put_bytes(&mut body, held.committed.as_deref());
-        let purged = held
+        put_bytes(&mut body, state.vote.as_deref());
+        put_bytes(&mut body, state.committed.as_deref());
+        let purged = state
             .purged
             .as_ref()
             .map(|(index, meta)| record::encode_purge(*index, meta));
         put_bytes(&mut body, purged.as_deref());
-        put_bytes(&mut body, held.floor.as_deref());
+        put_bytes(&mut body, state.floor.as_deref());
     }
     body
 }
 
 /// Encodes the state that outlives a forgotten group: its vote and its floor.
-pub(super) fn encode_remains(remains: &RecoveredGroup) -> Vec<u8> {
+pub(super) fn encode_forget(retained: &RecoveredGroup) -> Vec<u8> {
     let mut body = Vec::new();
-    put_bytes(&mut body, remains.vote.as_deref());
-    put_bytes(&mut body, remains.floor.as_deref());
+    put_bytes(&mut body, retained.vote.as_deref());
+    put_bytes(&mut body, retained.floor.as_deref());
     body
 }
 
 /// Decodes a forget record's body. Earlier builds wrote an empty body, which means that nothing is retained.
-pub(super) fn decode_remains(body: &[u8]) -> Option<Option<RecoveredGroup>> {
+pub(super) fn decode_forget(body: &[u8]) -> Option<Option<RecoveredGroup>> {
     if body.is_empty() {
         return Some(None);
     }
     let mut body = Bytes::copy_from_slice(body);
-    let remains = RecoveredGroup {
+    let retained = RecoveredGroup {
         vote: take_bytes(&mut body)?,
         floor: take_bytes(&mut body)?,
         ..RecoveredGroup::default()
     };
-    body.is_empty().then_some(Some(remains))
+    body.is_empty().then_some(Some(retained))
 }
 
 /// Decodes a checkpoint's body. Checkpoints of earlier builds have no floors.
@@ -120,7 +119,7 @@ mod tests {
         assert_eq!(decode(&encode(&groups), true), Some(groups));
         assert_eq!(decode(&body, true), None, "it is not one of this build");
         assert_eq!(
-            decode_remains(&[]),
+            decode_forget(&[]),
             Some(None),
             "an earlier build kept nothing"
         );

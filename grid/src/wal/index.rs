@@ -96,9 +96,9 @@ impl Index {
         let number = self.next_operation;
         self.next_operation += 1;
         let bytes: usize = entries.iter().map(cost).sum();
-        let location = self.groups.entry(group).or_default();
-        location.last = entries.last().map(|entry| entry.index).or(location.last);
-        location
+        let state = self.groups.entry(group).or_default();
+        state.last = entries.last().map(|entry| entry.index).or(state.last);
+        state
             .cache
             .extend(entries.into_iter().map(|entry| (number, entry)));
         self.appended
@@ -120,7 +120,7 @@ impl Index {
             group.cache.pop_back();
         }
         group.locations.truncate(end);
-        if group.last.is_some_and(|present| present >= end) {
+        if group.last.is_some_and(|current| current >= end) {
             group.last = last;
         }
         if group.last.is_some() && group.last <= group.purged {
@@ -150,7 +150,7 @@ impl Index {
     }
 
     /// Records the location that the writer has assigned to a record of entries. The record is not durable yet.
-    pub(super) fn placed(&mut self, group: u32, location: RecordLocation) {
+    pub(super) fn record_location(&mut self, group: u32, location: RecordLocation) {
         let group = self.groups.entry(group).or_default();
         // A truncation may still be queued behind this record. The writer applies it again in log order.
         group.locations.truncate(location.first_index);
@@ -158,7 +158,7 @@ impl Index {
     }
 
     /// Applies a truncation when the writer reaches it, so that it also covers the records placed since it was requested.
-    pub(super) fn placed_truncation(&mut self, group: u32, end: u64) {
+    pub(super) fn truncate_locations(&mut self, group: u32, end: u64) {
         if let Some(group) = self.groups.get_mut(&group) {
             group.locations.truncate(end);
         }

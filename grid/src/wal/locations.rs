@@ -54,7 +54,7 @@ impl Run {
         self.first_index(record) + u64::from(record.count)
     }
 
-    fn place(&self, record: &Record) -> RecordLocation {
+    fn location(&self, record: &Record) -> RecordLocation {
         RecordLocation {
             first_index: self.first_index(record),
             segment: self.segment,
@@ -65,17 +65,17 @@ impl Run {
     }
 
     fn first(&self) -> Option<RecordLocation> {
-        self.records.front().map(|record| self.place(record))
+        self.records.front().map(|record| self.location(record))
     }
 
     fn last(&self) -> Option<RecordLocation> {
-        self.records.back().map(|record| self.place(record))
+        self.records.back().map(|record| self.location(record))
     }
 }
 
 /// The entries of a group that one segment holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Stretch {
+pub(super) struct SegmentRange {
     pub(super) segment: u64,
     pub(super) first_index: u64,
     /// One past the last index.
@@ -104,8 +104,8 @@ impl Locations {
     pub(super) fn push(&mut self, location: RecordLocation) {
         let after_base = |run: &Run| {
             let after = location.first_index.checked_sub(run.base)?;
-            let is_here = run.segment == location.segment;
-            u32::try_from(after).ok().filter(|_| is_here)
+            let is_same_segment = run.segment == location.segment;
+            u32::try_from(after).ok().filter(|_| is_same_segment)
         };
         let record = |after_base| Record {
             after_base,
@@ -129,8 +129,8 @@ impl Locations {
             while let Some(last) = run.records.back_mut() {
                 let first_index = run.base + u64::from(last.after_base);
                 if first_index < end {
-                    let kept = u32::try_from(end - first_index).unwrap_or(u32::MAX);
-                    last.count = last.count.min(kept);
+                    let remaining = u32::try_from(end - first_index).unwrap_or(u32::MAX);
+                    last.count = last.count.min(remaining);
                     return;
                 }
                 run.records.pop_back();
@@ -161,7 +161,7 @@ impl Locations {
             .records
             .partition_point(|record| run.first_index(record) <= index);
         let record = run.records.get(after.checked_sub(1)?)?;
-        Some(run.place(record))
+        Some(run.location(record))
     }
 
     /// Estimates the bytes of the records that have entries after `index`. Measures the first `measured_max` records and
@@ -187,9 +187,9 @@ impl Locations {
     }
 
     /// The range of indexes in each segment, in order.
-    pub(super) fn stretches(&self) -> impl Iterator<Item = Stretch> {
+    pub(super) fn segment_ranges(&self) -> impl Iterator<Item = SegmentRange> {
         self.runs.iter().filter_map(|run| {
-            Some(Stretch {
+            Some(SegmentRange {
                 segment: run.segment,
                 first_index: run.first()?.first_index,
                 end: run.last()?.end(),
@@ -248,20 +248,17 @@ mod tests {
             let spans = after.map(|location| u64::from(location.span));
             assert_eq!(locations.bytes_after(index, usize::MAX), spans.sum::<u64>());
         }
-        let held: Vec<Stretch> = locations.stretches().collect();
-        for stretch in &held {
+        let ranges: Vec<SegmentRange> = locations.segment_ranges().collect();
+        for range in &ranges {
             let mut within = model
                 .iter()
-                .filter(|location| location.segment == stretch.segment);
+                .filter(|location| location.segment == range.segment);
             let first = within.clone().next().expect("no run is empty");
-            assert_eq!(first.first_index, stretch.first_index);
-            assert_eq!(
-                within.next_back().map(RecordLocation::end),
-                Some(stretch.end)
-            );
+            assert_eq!(first.first_index, range.first_index);
+            assert_eq!(within.next_back().map(RecordLocation::end), Some(range.end));
         }
         let segments = model.chunk_by(|one, two| one.segment == two.segment);
-        assert_eq!(held.len(), segments.count());
+        assert_eq!(ranges.len(), segments.count());
     }
 
     proptest! {

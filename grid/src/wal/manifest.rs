@@ -74,9 +74,6 @@ fn newest_slot(bytes: &[u8]) -> Option<(u64, Bounds)> {
 }
 
 /// Reads the bounds. Returns `None` if the manifest is missing or has no valid slot.
-///
-/// # Errors
-/// Any I/O error from the file system.
 pub(super) fn read(directory: &Path) -> io::Result<Option<Bounds>> {
     let path = path(directory);
     let bytes = match fs::read(&path) {
@@ -100,12 +97,9 @@ pub(super) struct Manifest {
 
 impl Manifest {
     /// Opens or creates the manifest, and stores `bounds` in it.
-    ///
-    /// # Errors
-    /// Any I/O error from the file system.
     pub(super) fn open(directory: &Path, bounds: Bounds) -> io::Result<Self> {
         let path = path(directory);
-        let known = match fs::read(&path) {
+        let stored = match fs::read(&path) {
             Ok(bytes) => newest_slot(&bytes),
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             Err(error) => return Err(error),
@@ -118,10 +112,10 @@ impl Manifest {
             .open(&path)?;
         let mut manifest = Self {
             file,
-            sequence: known.map_or(0, |(sequence, _)| sequence),
-            bounds: known.map_or(Bounds::default(), |(_, bounds)| bounds),
+            sequence: stored.map_or(0, |(sequence, _)| sequence),
+            bounds: stored.map_or(Bounds::default(), |(_, bounds)| bounds),
         };
-        if known.is_none() {
+        if stored.is_none() {
             manifest.file.set_len(SLOTS * SLOT_BYTES)?;
             manifest.write(bounds)?;
             manifest.file.sync_all()?;
@@ -143,9 +137,6 @@ impl Manifest {
     }
 
     /// Stores the number of the oldest segment durably.
-    ///
-    /// # Errors
-    /// As [`Self::set`].
     pub(super) fn set_oldest(&mut self, oldest: u64) -> io::Result<()> {
         self.set(Bounds {
             oldest,
@@ -154,9 +145,6 @@ impl Manifest {
     }
 
     /// Stores the number and the file length of the newest segment durably.
-    ///
-    /// # Errors
-    /// As [`Self::set`].
     pub(super) fn set_newest(&mut self, newest: u64, newest_bytes: u64) -> io::Result<()> {
         self.set(Bounds {
             newest,
@@ -193,9 +181,9 @@ mod tests {
         let directory = tempfile::tempdir().expect("a directory");
         assert_eq!(read(directory.path()).expect("readable"), None);
         let mut manifest = Manifest::open(directory.path(), bounds(1, 1)).expect("made");
-        manifest.set_newest(2, 4_096).expect("noted");
-        manifest.set_newest(3, 4_096).expect("noted");
-        manifest.set_oldest(2).expect("noted");
+        manifest.set_newest(2, 4_096).expect("stored");
+        manifest.set_newest(3, 4_096).expect("stored");
+        manifest.set_oldest(2).expect("stored");
         assert_eq!(
             read(directory.path()).expect("readable"),
             Some(bounds(2, 3))
@@ -212,9 +200,9 @@ mod tests {
     fn a_torn_write_leaves_the_previous_bounds_and_garbage_gives_none() {
         let directory = tempfile::tempdir().expect("a directory");
         let mut manifest = Manifest::open(directory.path(), bounds(1, 1)).expect("made");
-        manifest.set_newest(2, 4_096).expect("noted");
+        manifest.set_newest(2, 4_096).expect("stored");
         let before = std::fs::read(path(directory.path())).expect("readable");
-        manifest.set_newest(3, 4_096).expect("noted");
+        manifest.set_newest(3, 4_096).expect("stored");
         let after = std::fs::read(path(directory.path())).expect("readable");
         let at = (0..before.len())
             .find(|at| before[*at] != after[*at])

@@ -153,30 +153,30 @@ impl Wal {
         Ok((wal, recovered))
     }
 
-    /// Runs `enter` on the index and queues the operations that it returns, in one total order with all other submissions.
+    /// Runs `update_index` on the index and queues the operations that it returns, in one total order with all other submissions.
     ///
     /// Blocks while the queue is full, which also blocks other callers.
     fn submit(
         &self,
         done: Option<DurableCallback>,
-        enter: impl FnOnce(&mut Index) -> Vec<Operation>,
+        update_index: impl FnOnce(&mut Index) -> Vec<Operation>,
     ) {
         let queue = self.queue.lock();
-        let refused = match &*queue {
+        let rejected = match &*queue {
             None => done,
             Some(sender) => {
-                let mut operations = enter(&mut self.shared.index.lock());
+                let mut operations = update_index(&mut self.shared.index.lock());
                 if let Some(last) = operations.last_mut() {
                     last.done = done;
                 }
-                let refused = operations
+                let rejected = operations
                     .into_iter()
                     .find_map(|next| sender.send(next).err());
-                refused.and_then(|error| error.0.done)
+                rejected.and_then(|error| error.0.done)
             }
         };
         drop(queue);
-        if let Some(done) = refused {
+        if let Some(done) = rejected {
             done(Err(io::Error::other("the log is closed")));
         }
     }
@@ -189,7 +189,7 @@ impl Wal {
         if entries.is_empty() {
             return done(Ok(()));
         }
-        let refuse = |done: DurableCallback, what: &str| {
+        let reject = |done: DurableCallback, what: &str| {
             done(Err(io::Error::new(
                 io::ErrorKind::InvalidInput,
                 format!("group {group}: {what}"),
@@ -200,13 +200,13 @@ impl Wal {
                 && record::entry_bytes(entry) <= self.record_bytes_max
         };
         if !entries.iter().all(fits) {
-            return refuse(done, "an entry is too large for the log");
+            return reject(done, "an entry is too large for the log");
         }
         let follows = |pair: &[WalEntry]| pair[0].index.checked_add(1) == Some(pair[1].index);
         let last = self.shared.index.lock().last_index(group);
         let first = entries[0].index;
         if last.is_some_and(|last| last + 1 != first) || !entries.windows(2).all(follows) {
-            return refuse(done, "entries do not follow without a gap");
+            return reject(done, "entries do not follow without a gap");
         }
         let chunks = self.chunks(entries);
         self.submit(Some(done), |index| {
@@ -277,10 +277,10 @@ impl Wal {
         });
     }
 
-    /// Removes a group's entries and marks, and retains only the vote and the floor in `remains`. The caller must not append to
+    /// Removes a group's entries and marks, and retains only the vote and the floor in `retained`. The caller must not append to
     /// the group until `done` has been called.
-    pub(crate) fn forget(&self, group: u32, remains: &RecoveredGroup, done: DurableCallback) {
-        let body = checkpoint::encode_remains(remains);
+    pub(crate) fn forget(&self, group: u32, retained: &RecoveredGroup, done: DurableCallback) {
+        let body = checkpoint::encode_forget(retained);
         self.submit(Some(done), |_| {
             vec![Operation::new(Kind::Forget, group, body)]
         });
@@ -363,9 +363,6 @@ impl Wal {
     }
 
     /// The index and metadata of a group's last entry, or `None` if it has no entries.
-    ///
-    /// # Errors
-    /// As [`Self::read`].
     pub(crate) fn last_entry(&self, group: u32) -> Result<Option<(u64, Bytes)>, WalError> {
         let Some(last) = self.last_index(group) else {
             return Ok(None);
@@ -384,7 +381,7 @@ impl Wal {
     }
 
     /// Whether to accept entries replicated from leaders on other nodes.
-    pub(crate) fn takes_entries(&self) -> bool {
+    pub(crate) fn accepts_entries(&self) -> bool {
         !self.shared.has_failed() && self.shared.room_level() < RoomLevel::Scarce
     }
 
@@ -424,27 +421,33 @@ impl Wal {
     }
 
     /// Requests a rotation, so that purged entries in the active segment do not stay on disk until it is full.
-    pub(crate) fn seal(&self) {
-        self.shared.seal_wanted.store(true, Ordering::Relaxed);
+    pub(crate) fn request_rotation(&self) {
+        self.shared
+            .rotation_requested
+            .store(true, Ordering::Relaxed);
     }
 
     /// Deletes the file of a freed segment if it has been waiting for reuse since before `before`.
-    pub(crate) fn forget_freed(&self, before: Timestamp) {
-        self.shared.spares.forget_freed(before);
+    pub(crate) fn delete_expired_freed(&self, before: Timestamp) {
+        self.shared.spares.delete_expired_freed(before);
     }
 
     /// Marks a segment as corrupt. The writer rotates away from it, and retention makes its groups take snapshots (see
-    /// [`Self::must_unpin`]).
+    /// [`Self::groups_to_unpin`]).
     pub(crate) fn mark_corrupt(&self, segment: u64) {
-        self.shared.condemned.fetch_max(segment, Ordering::Relaxed);
+        self.shared
+            .newest_corrupt
+            .fetch_max(segment, Ordering::Relaxed);
         let newest = self.shared.segments.lock().keys().next_back().copied();
         if newest == Some(segment) {
-            self.shared.seal_wanted.store(true, Ordering::Relaxed);
+            self.shared
+                .rotation_requested
+                .store(true, Ordering::Relaxed);
         }
     }
 
     /// The groups whose live entries pin a corrupt segment or an earlier one, or any but the newest `segments_max` segments.
-    pub(crate) fn must_unpin(&self, segments_max: usize) -> Vec<u32> {
+    pub(crate) fn groups_to_unpin(&self, segments_max: usize) -> Vec<u32> {
         let surplus = self
             .shared
             .segments
@@ -452,11 +455,11 @@ impl Wal {
             .keys()
             .nth_back(segments_max)
             .copied();
-        let condemned = self.shared.condemned.load(Ordering::Relaxed);
+        let newest_corrupt = self.shared.newest_corrupt.load(Ordering::Relaxed);
         self.shared
             .pins
             .lock()
-            .up_to(condemned.max(surplus.unwrap_or(0)))
+            .up_to(newest_corrupt.max(surplus.unwrap_or(0)))
     }
 
     /// The number of the last synced record. It never decreases, even after a purge or truncation.
@@ -464,7 +467,6 @@ impl Wal {
         self.shared.synced_number.load(Ordering::Relaxed)
     }
 
-    /// Statistics for the node's status.
     pub(crate) fn stats(&self) -> WalStats {
         self.shared.stats()
     }

@@ -16,7 +16,6 @@ fn segment_bytes() -> u64 {
     if is_small { 16 << 20 } else { 64 << 20 }
 }
 
-/// The settings for opening a WAL.
 #[derive(Clone, Debug)]
 pub(crate) struct WalOptions {
     /// The directory of the segment files.

@@ -6,12 +6,12 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use super::RecoveredGroup;
-use super::locations::{Locations, RecordLocation, Stretch};
+use super::locations::{Locations, RecordLocation, SegmentRange};
 
 /// Each group's live entries, by segment.
 #[derive(Debug, Default)]
 pub(super) struct Pins {
-    groups: BTreeMap<u32, VecDeque<Stretch>>,
+    groups: BTreeMap<u32, VecDeque<SegmentRange>>,
 }
 
 impl Pins {
@@ -22,7 +22,8 @@ impl Pins {
     ) -> Self {
         let mut pins = Self::default();
         for (group, locations) in locations {
-            pins.groups.insert(*group, locations.stretches().collect());
+            pins.groups
+                .insert(*group, locations.segment_ranges().collect());
         }
         for (group, recovered) in recovered {
             if let Some((index, _)) = &recovered.purged {
@@ -33,12 +34,12 @@ impl Pins {
     }
 
     /// Pins a record of entries. It replaces the group's entries from its first index on.
-    pub(super) fn place(&mut self, group: u32, location: &RecordLocation) {
+    pub(super) fn pin_record(&mut self, group: u32, location: &RecordLocation) {
         self.truncate(group, location.first_index);
         let pins = self.groups.entry(group).or_default();
         match pins.back_mut() {
             Some(pin) if pin.segment == location.segment => pin.end = location.end(),
-            _ => pins.push_back(Stretch {
+            _ => pins.push_back(SegmentRange {
                 segment: location.segment,
                 first_index: location.first_index,
                 end: location.end(),
@@ -84,7 +85,7 @@ impl Pins {
     /// The groups that pin `segment` or an earlier one.
     pub(super) fn up_to(&self, segment: u64) -> Vec<u32> {
         let needs =
-            |pins: &VecDeque<Stretch>| pins.front().is_some_and(|pin| pin.segment <= segment);
+            |pins: &VecDeque<SegmentRange>| pins.front().is_some_and(|pin| pin.segment <= segment);
         let groups = self.groups.iter().filter(|(_, pins)| needs(pins));
         groups.map(|(group, _)| *group).collect()
     }
@@ -92,7 +93,7 @@ impl Pins {
     /// The oldest pinned segment, and the group that pins it.
     pub(super) fn oldest(&self) -> Option<(u64, u32)> {
         let oldest =
-            |(group, pins): (&u32, &VecDeque<Stretch>)| Some((pins.front()?.segment, *group));
+            |(group, pins): (&u32, &VecDeque<SegmentRange>)| Some((pins.front()?.segment, *group));
         self.groups.iter().filter_map(oldest).min()
     }
 }

@@ -34,25 +34,22 @@ pub(super) struct ReadAhead {
 
 impl ReadAhead {
     /// Starts the reader threads. The last file is read from disk, bypassing the page cache.
-    ///
-    /// # Errors
-    /// A thread cannot be spawned.
     pub(super) fn start(files: &[PathBuf], cache_bytes: usize) -> std::io::Result<Self> {
         let cores = available_parallelism().map_or(1, usize::from);
         let count = cores
             .min(cache_bytes / CACHE_BYTES_PER_READER)
             .clamp(1, READERS_MAX)
             .min(files.len());
-        let reader = |place: usize| {
+        let reader = |index: usize| {
             // A rendezvous channel: a reader holds its scanned segment until recovery takes it.
             let (sender, read) = sync_channel(0);
             let (used, buffers) = sync_channel(1);
             let files: Vec<_> = files
                 .iter()
                 .enumerate()
-                .skip(place)
+                .skip(index)
                 .step_by(count)
-                .map(|(place, path)| (path.clone(), place + 1 == files.len()))
+                .map(|(index, path)| (path.clone(), index + 1 == files.len()))
                 .collect();
             Builder::new()
                 .name("wal-reader".to_owned())
@@ -72,8 +69,8 @@ impl ReadAhead {
 
     /// Returns the buffers of the latest segment to its reader for reuse.
     pub(super) fn done(&mut self, buffers: Buffers) {
-        let place = self.taken.saturating_sub(1) % self.readers.len().max(1);
-        if let Some(reader) = self.readers.get(place) {
+        let index = self.taken.saturating_sub(1) % self.readers.len().max(1);
+        if let Some(reader) = self.readers.get(index) {
             // The send fails if the reader has finished, and then the buffers are not needed.
             let _ = reader.used.try_send(buffers);
         }

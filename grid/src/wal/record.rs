@@ -18,7 +18,6 @@ const LENGTH_AND_CRC_BYTES: usize = 8;
 /// Records begin at multiples of this.
 pub(super) const ALIGNMENT: usize = 8;
 
-/// The type of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Entries,
@@ -92,7 +91,7 @@ pub(super) fn span(body_bytes: usize) -> usize {
 }
 
 /// Encodes a record and appends it to `out`.
-pub(super) fn lay_out(
+pub(super) fn encode(
     out: &mut Vec<u8>,
     salt: u64,
     number: u64,
@@ -119,18 +118,18 @@ pub(super) fn lay_out(
 pub(super) enum ParsedRecord<'a> {
     Record(Record<'a>),
     /// Zeros: nothing was written here.
-    Nothing,
+    Unwritten,
     /// Bytes that are neither a valid record nor zeros.
-    Bad,
+    Invalid,
 }
 
 /// Reads the record at the beginning of `bytes`.
 pub(super) fn read(bytes: &[u8], salt: u64) -> ParsedRecord<'_> {
     if bytes.len() < HEADER_BYTES {
         return if bytes.iter().all(|byte| *byte == 0) {
-            ParsedRecord::Nothing
+            ParsedRecord::Unwritten
         } else {
-            ParsedRecord::Bad
+            ParsedRecord::Invalid
         };
     }
     let mut header = &bytes[..HEADER_BYTES];
@@ -141,22 +140,22 @@ pub(super) fn read(bytes: &[u8], salt: u64) -> ParsedRecord<'_> {
     let kind = header.get_u8();
     let group = header.get_u32_le();
     if length == 0 && crc == 0 && number == 0 {
-        return ParsedRecord::Nothing;
+        return ParsedRecord::Unwritten;
     }
     let end = LENGTH_AND_CRC_BYTES + length as usize;
     if end < HEADER_BYTES || end > bytes.len() {
-        return ParsedRecord::Bad;
+        return ParsedRecord::Invalid;
     }
     if checksum(salt, &bytes[LENGTH_AND_CRC_BYTES..end], length) != crc {
-        return ParsedRecord::Bad;
+        return ParsedRecord::Invalid;
     }
     let Some(kind) = Kind::from_code(kind) else {
-        return ParsedRecord::Bad;
+        return ParsedRecord::Invalid;
     };
     let body = &bytes[HEADER_BYTES..end];
     let span = span(body.len());
     if bytes[end..].iter().take(span - end).any(|byte| *byte != 0) {
-        return ParsedRecord::Bad;
+        return ParsedRecord::Invalid;
     }
     ParsedRecord::Record(Record {
         number,
@@ -221,7 +220,7 @@ pub(super) fn decode_entries(mut body: Bytes) -> Option<Vec<WalEntry>> {
     let (first, count) = entries_range(&body)?;
     body.advance(12);
     let mut entries = Vec::with_capacity(count.min(65_536) as usize);
-    for place in 0..u64::from(count) {
+    for offset in 0..u64::from(count) {
         if body.len() < 5 {
             return None;
         }
@@ -233,7 +232,7 @@ pub(super) fn decode_entries(mut body: Bytes) -> Option<Vec<WalEntry>> {
         let meta = body.split_to(meta);
         let payload = body.split_to(payload);
         entries.push(WalEntry {
-            index: first + place,
+            index: first + offset,
             meta,
             payload,
         });
@@ -253,9 +252,9 @@ pub(super) fn decode_truncate(mut body: &[u8]) -> Option<Option<u64>> {
     if body.len() != 9 {
         return None;
     }
-    let some = body.get_u8() == 1;
+    let has_last = body.get_u8() == 1;
     let last = body.get_u64_le();
-    Some(some.then_some(last))
+    Some(has_last.then_some(last))
 }
 
 /// Encodes the body of a purge: the last purged index and that entry's meta.

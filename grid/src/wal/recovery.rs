@@ -50,14 +50,14 @@ pub(super) fn recover(options: &WalOptions) -> Result<Recovery, WalError> {
         },
     };
     let files = segment_files(options)?;
-    let known = check_against_manifest(options, &files)?;
+    let bounds = check_against_manifest(options, &files)?;
     let last = files.keys().next_back().copied();
     let mut expected = files.keys().next().copied();
     let paths: Vec<_> = files.values().cloned().collect();
-    let mut ahead = ReadAhead::start(&paths, options.cache_bytes_max)
+    let mut read_ahead = ReadAhead::start(&paths, options.cache_bytes_max)
         .map_err(io_error("read", &options.directory))?;
     let mut torn = None;
-    let mut unborn = None;
+    let mut unused_segment = None;
     for (number, path) in files {
         let corrupt = |what: &str| damage(&path, 0, what);
         if expected != Some(number) {
@@ -65,7 +65,7 @@ pub(super) fn recover(options: &WalOptions) -> Result<Recovery, WalError> {
         }
         expected = Some(number + 1);
         let is_last = last == Some(number);
-        let Some(read) = ahead.next() else {
+        let Some(read) = read_ahead.next() else {
             return Err(corrupt("the segment was not read"));
         };
         let ScannedSegment {
@@ -76,8 +76,10 @@ pub(super) fn recover(options: &WalOptions) -> Result<Recovery, WalError> {
             is_bad,
         } = read?;
         let bytes = &buffers.bytes;
-        let is_newest_known = known.is_some_and(|known| known.newest == number);
-        if is_newest_known && known.is_some_and(|known| (bytes.len() as u64) < known.newest_bytes) {
+        let is_manifest_newest = bounds.is_some_and(|bounds| bounds.newest == number);
+        if is_manifest_newest
+            && bounds.is_some_and(|bounds| (bytes.len() as u64) < bounds.newest_bytes)
+        {
             return Err(damage(&path, bytes.len(), "the end of the file is missing"));
         }
         let header = match header {
@@ -86,14 +88,14 @@ pub(super) fn recover(options: &WalOptions) -> Result<Recovery, WalError> {
             // never used.
             Ok(None) | Err(WalError::Corrupt { .. })
                 if is_last
-                    && !is_newest_known
+                    && !is_manifest_newest
                     && (recovery.tail.segment.is_some() || number == 1)
                     && bytes
                         .iter()
                         .skip(HEADER_BYTES as usize)
                         .all(|byte| *byte == 0) =>
             {
-                unborn = Some(path);
+                unused_segment = Some(path);
                 break;
             }
             Ok(None) => return Err(corrupt("the segment's header is missing")),
@@ -107,16 +109,16 @@ pub(super) fn recover(options: &WalOptions) -> Result<Recovery, WalError> {
                 node_id,
             });
         }
-        let follows = header.first_number.checked_sub(1);
-        let follows =
-            follows.filter(|n| recovery.segments.is_empty() || *n == recovery.tail.number);
+        let previous_number = header.first_number.checked_sub(1);
+        let previous_number =
+            previous_number.filter(|n| recovery.segments.is_empty() || *n == recovery.tail.number);
         if header.segment != number {
             return Err(corrupt("the file has another segment's name"));
         }
-        let Some(follows) = follows else {
+        let Some(previous_number) = previous_number else {
             return Err(corrupt("records are missing before this segment"));
         };
-        recovery.tail.number = follows;
+        recovery.tail.number = previous_number;
         let segment = Arc::new(Segment {
             path,
             file,
@@ -132,12 +134,12 @@ pub(super) fn recover(options: &WalOptions) -> Result<Recovery, WalError> {
         }
         recovery.segments.insert(number, Arc::clone(&segment));
         recovery.tail.segment = Some((segment, end as u64));
-        ahead.done(buffers);
+        read_ahead.done(buffers);
     }
     // A truncation may have left a record whose remaining entries are all purged.
     recovery.drop_purged();
     recovery.check_complete()?;
-    recovery.settle(options, torn, unborn.as_deref())?;
+    recovery.repair_and_sync(options, torn, unused_segment.as_deref())?;
     Ok(recovery)
 }
 
@@ -174,8 +176,8 @@ fn check_against_manifest(
     let Some((first, last)) = files.keys().next().zip(files.keys().next_back()) else {
         return Ok(None);
     };
-    let known = manifest::read(directory).map_err(io_error("read the manifest in", directory))?;
-    let Some(known) = known else {
+    let bounds = manifest::read(directory).map_err(io_error("read the manifest in", directory))?;
+    let Some(bounds) = bounds else {
         return match options.has_manifest {
             false => Ok(None),
             true => Err(damage(
@@ -185,12 +187,12 @@ fn check_against_manifest(
             )),
         };
     };
-    let missing = if *first > known.oldest {
-        known.oldest
-    } else if *last < known.newest {
-        known.newest
+    let missing = if *first > bounds.oldest {
+        bounds.oldest
+    } else if *last < bounds.newest {
+        bounds.newest
     } else {
-        return Ok(Some(known));
+        return Ok(Some(bounds));
     };
     let path = Segment::path(directory, missing);
     Err(damage(&path, 0, "the segment is missing"))
@@ -205,7 +207,7 @@ impl Recovery {
                 return Err(corrupt("a record is missing before this one"));
             }
             self.tail.number = found.number;
-            self.take(segment.header.segment, found, found.body(&read.bytes))
+            self.apply_record(segment.header.segment, found, found.body(&read.bytes))
                 .ok_or_else(|| corrupt("a record does not fit those before it"))?;
         }
         Ok(())
@@ -219,7 +221,7 @@ impl Recovery {
         offset: usize,
     ) -> Result<Option<TornTail>, WalError> {
         let rest = bytes.get(offset..).unwrap_or_default();
-        let Some(last) = last_written(rest) else {
+        let Some(last) = last_nonzero(rest) else {
             return Ok(None);
         };
         // If a later record shows that this one had already been synced, this is corruption and not a torn write.
@@ -250,7 +252,10 @@ impl Recovery {
             let Some(first) = locations.first() else {
                 continue;
             };
-            let purged = self.groups.get(group).and_then(|held| held.purged.as_ref());
+            let purged = self
+                .groups
+                .get(group)
+                .and_then(|state| state.purged.as_ref());
             let is_complete = match purged {
                 Some((purged, _)) => first.first_index <= purged.saturating_add(1),
                 None => oldest.header.segment == 1 || first.first_index <= 1,
@@ -264,13 +269,13 @@ impl Recovery {
     }
 
     /// Zeroes the torn tail and syncs all recovered records, because the writer treats them as synced from now on.
-    fn settle(
+    fn repair_and_sync(
         &mut self,
         options: &WalOptions,
         torn: Option<TornTail>,
-        unborn: Option<&Path>,
+        unused_segment: Option<&Path>,
     ) -> Result<(), WalError> {
-        if let Some(path) = unborn {
+        if let Some(path) = unused_segment {
             fs::remove_file(path).map_err(io_error("remove", path))?;
         }
         if let (Some(torn), Some((segment, _))) = (&torn, &self.tail.segment) {
@@ -297,11 +302,11 @@ impl Recovery {
         Ok(())
     }
 
-    fn take(&mut self, segment: u64, found: &FoundRecord, body: &[u8]) -> Option<()> {
-        let held = || Some(Bytes::copy_from_slice(body));
+    fn apply_record(&mut self, segment: u64, found: &FoundRecord, body: &[u8]) -> Option<()> {
+        let copy_body = || Some(Bytes::copy_from_slice(body));
         match found.kind {
-            Kind::Vote => self.groups.entry(found.group).or_default().vote = held(),
-            Kind::Committed => self.groups.entry(found.group).or_default().committed = held(),
+            Kind::Vote => self.groups.entry(found.group).or_default().vote = copy_body(),
+            Kind::Committed => self.groups.entry(found.group).or_default().committed = copy_body(),
             Kind::PurgeTo => {
                 let purged = record::decode_purge(body)?;
                 self.purge(found.group, purged.0);
@@ -336,8 +341,8 @@ impl Recovery {
                 locations.push(location);
             }
             Kind::Forget => {
-                match checkpoint::decode_remains(body)? {
-                    Some(remains) => self.groups.insert(found.group, remains),
+                match checkpoint::decode_forget(body)? {
+                    Some(retained) => self.groups.insert(found.group, retained),
                     None => self.groups.remove(&found.group),
                 };
                 self.entries.remove(&found.group);
@@ -358,8 +363,8 @@ impl Recovery {
     }
 
     fn drop_purged(&mut self) {
-        let purged = |(group, held): (&u32, &RecoveredGroup)| {
-            held.purged.as_ref().map(|(index, _)| (*group, *index))
+        let purged = |(group, state): (&u32, &RecoveredGroup)| {
+            state.purged.as_ref().map(|(index, _)| (*group, *index))
         };
         let purged: Vec<_> = self.groups.iter().filter_map(purged).collect();
         for (group, index) in purged {
@@ -375,7 +380,7 @@ impl Recovery {
 }
 
 /// The position of the last byte that is not zero. Most of a segment is zeros, so whole blocks are compared first.
-fn last_written(bytes: &[u8]) -> Option<usize> {
+fn last_nonzero(bytes: &[u8]) -> Option<usize> {
     static ZEROS: [u8; 4096] = [0; 4096];
     let mut blocks = bytes.chunks(ZEROS.len()).enumerate();
     let (number, block) = blocks.rfind(|(_, block)| **block != ZEROS[..block.len()])?;

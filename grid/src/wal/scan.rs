@@ -88,8 +88,8 @@ pub(super) fn scan(
                     });
                     end += found.span;
                 }
-                ParsedRecord::Nothing => break,
-                ParsedRecord::Bad => {
+                ParsedRecord::Unwritten => break,
+                ParsedRecord::Invalid => {
                     is_bad = true;
                     break;
                 }

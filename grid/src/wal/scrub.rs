@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::WalError;
+use super::error::io_error;
 use super::record::{self, ParsedRecord};
 use super::segment::{HEADER_BYTES, Header, Segment};
 use crate::platform::fs::{self, File, FileExt as _};
@@ -51,10 +52,7 @@ impl SegmentCheck {
     /// [`WalError::Corrupt`] or [`WalError::Io`] if the file is corrupt or missing.
     pub(crate) fn open(target: ScrubTarget) -> Result<Self, WalError> {
         let path = &target.segment.path;
-        let io = |what: &str| {
-            let what = format!("cannot {what} {}", path.display());
-            move |source| WalError::Io { what, source }
-        };
+        let io = |what: &str| io_error(what, path);
         let file = File::open(path).map_err(io("open"))?;
         // Drop the cached pages, which could hide corruption on disk.
         fs::evict_page_cache(&file);
@@ -91,9 +89,6 @@ impl SegmentCheck {
     }
 
     /// Verifies the next block and returns the number of bytes read, or `None` when the whole segment is verified.
-    ///
-    /// # Errors
-    /// As [`Self::open`].
     pub(crate) fn step(&mut self) -> Result<Option<u64>, WalError> {
         if self.number >= self.target.last_number {
             return Ok(None);
@@ -102,10 +97,7 @@ impl SegmentCheck {
         let length = self.block_bytes.min(rest);
         let mut block = vec![0; length as usize];
         let read = self.file.read_exact_at(&mut block, self.offset);
-        read.map_err(|source| WalError::Io {
-            what: format!("cannot read {}", self.target.segment.path.display()),
-            source,
-        })?;
+        read.map_err(io_error("read", &self.target.segment.path))?;
         let mut at = 0;
         while self.number < self.target.last_number {
             match record::read(&block[at..], self.target.segment.header.salt) {
@@ -118,11 +110,11 @@ impl SegmentCheck {
                     return Err(self.corrupt(offset, "a record is missing before this one"));
                 }
                 // The block may end inside this record, so start the next block here.
-                ParsedRecord::Nothing | ParsedRecord::Bad if at > 0 => break,
-                ParsedRecord::Nothing => {
+                ParsedRecord::Unwritten | ParsedRecord::Invalid if at > 0 => break,
+                ParsedRecord::Unwritten => {
                     return Err(self.corrupt(self.offset, "a record is missing"));
                 }
-                ParsedRecord::Bad => {
+                ParsedRecord::Invalid => {
                     let claimed = record::claimed_span(&block).unwrap_or(0);
                     if claimed <= length || claimed > rest {
                         return Err(self.corrupt(self.offset, "a record fails its checksum"));

@@ -84,7 +84,6 @@ impl Header {
     }
 }
 
-/// An open segment.
 #[derive(Debug)]
 pub(super) struct Segment {
     pub(super) path: PathBuf,

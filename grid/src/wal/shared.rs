@@ -56,9 +56,9 @@ pub(super) struct Shared {
     /// The number of the last record that is synced.
     pub(super) synced_number: AtomicU64,
     /// Set to request a rotation before the active segment is full.
-    pub(super) seal_wanted: AtomicBool,
+    pub(super) rotation_requested: AtomicBool,
     /// The newest segment that was found corrupt, or 0 if there is none.
-    pub(super) condemned: AtomicU64,
+    pub(super) newest_corrupt: AtomicU64,
 }
 
 impl Shared {
@@ -79,8 +79,8 @@ impl Shared {
             segment_bytes,
             times: Mutex::new(SyncTimes::new(monotonic_now())),
             synced_number: AtomicU64::new(0),
-            seal_wanted: AtomicBool::new(false),
-            condemned: AtomicU64::new(0),
+            rotation_requested: AtomicBool::new(false),
+            newest_corrupt: AtomicU64::new(0),
         }
     }
 
@@ -102,7 +102,7 @@ impl Shared {
             syncs: times.count,
             last_sync_us: times.last_us,
             slowest_sync_us: times.slowest_us(now),
-            usual_sync_us: times.usual_us(now),
+            usual_sync_us: times.median_us(now),
             spare_ready: self.spares.is_ready(),
             segment_bytes: self.segment_bytes,
         }

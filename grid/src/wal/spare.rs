@@ -52,7 +52,7 @@ impl SpareState {
     }
 
     /// Deletes a freed segment that has awaited reuse since before `before`, so that its purged data does not stay on disk.
-    pub(super) fn forget_freed(&self, before: Timestamp) {
+    pub(super) fn delete_expired_freed(&self, before: Timestamp) {
         let mut slot = self.freed.lock();
         if let Some((freed, _)) = slot.take_if(|(_, since)| *since < before) {
             remove(&freed);
@@ -75,9 +75,6 @@ pub(super) struct Spares {
 
 impl Spares {
     /// Removes the leftover files of an earlier run and starts the thread.
-    ///
-    /// # Errors
-    /// The directory cannot be read, or the thread cannot be spawned.
     pub(super) fn start(options: &WalOptions, state: Arc<SpareState>) -> io::Result<Self> {
         remove_left_over(&options.directory)?;
         // A rendezvous channel: the thread starts the next spare only after this one is taken.
@@ -118,9 +115,6 @@ impl Spares {
     }
 
     /// Takes a spare, and waits for it for at most `timeout`.
-    ///
-    /// # Errors
-    /// No spare becomes ready in time.
     pub(super) fn take_within(&mut self, timeout: Duration) -> io::Result<PathBuf> {
         self.receive(timeout).map_err(|_| no_room())
     }

@@ -33,7 +33,7 @@ impl SpareState {
         clippy::unused_self,
         reason = "the thread's counterpart has something to forget"
     )]
-    pub(super) fn forget_freed(&self, _before: Timestamp) {}
+    pub(super) fn delete_expired_freed(&self, _before: Timestamp) {}
 
     /// Whether a spare waits to be taken.
     pub(super) fn is_ready(&self) -> bool {

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 /// The minimum time for which the slowest sync is remembered.
 const SLOWEST_WINDOW: Duration = Duration::from_secs(10);
 /// Older syncs are left out of the median, since they do not reflect the disk's current state.
-const USUAL_WINDOW: Duration = Duration::from_secs(10);
+const MEDIAN_WINDOW: Duration = Duration::from_secs(10);
 /// The median uses at most this many of the latest syncs.
 const RECENT_MAX: usize = 64;
 /// The median needs at least this many syncs.
@@ -82,14 +82,14 @@ impl SyncTimes {
 
     /// The median time of the latest syncs, or `None` if there were too few. If a sync is hanging, the result is at least its
     /// elapsed time.
-    pub(super) fn usual_us(&self, now: Instant) -> Option<u64> {
+    pub(super) fn median_us(&self, now: Instant) -> Option<u64> {
         let hanging = self.began.map(|began| now.saturating_duration_since(began));
         let hanging = hanging.filter(|age| *age >= HANGING);
         let hanging_us = hanging.map(|age| u64::try_from(age.as_micros()).unwrap_or(u64::MAX));
         let mut recent: Vec<u64> = self
             .recent
             .iter()
-            .filter(|(at, _)| now.saturating_duration_since(*at) <= USUAL_WINDOW)
+            .filter(|(at, _)| now.saturating_duration_since(*at) <= MEDIAN_WINDOW)
             .map(|(_, us)| *us)
             .collect();
         if recent.len() < RECENT_MIN {
@@ -114,28 +114,28 @@ mod tests {
     }
 
     #[test]
-    fn one_slow_sync_among_many_is_the_slowest_and_not_usual() {
+    fn one_slow_sync_raises_the_maximum_but_not_the_median() {
         let start = Instant::now();
         let mut times = SyncTimes::new(start);
-        assert_eq!(times.usual_us(start), None);
+        assert_eq!(times.median_us(start), None);
         for number in 0..20 {
             let took = if number == 10 { ms(800) } else { ms(2) };
             sync(&mut times, start + ms(number * 10), took);
         }
-        assert_eq!(times.usual_us(start + ms(1_000)), Some(2_000));
+        assert_eq!(times.median_us(start + ms(1_000)), Some(2_000));
         assert_eq!(times.slowest_us(start + ms(1_000)), 800_000);
         assert_eq!((times.count, times.last_us), (20, 2_000));
     }
 
     #[test]
-    fn slow_syncs_become_usual_and_are_forgotten() {
+    fn repeated_slow_syncs_raise_the_median_until_they_expire() {
         let start = Instant::now();
         let mut times = SyncTimes::new(start);
         for number in 0..5 {
             sync(&mut times, start + ms(number * 600), ms(500));
         }
-        assert_eq!(times.usual_us(start + ms(3_000)), Some(500_000));
-        assert_eq!(times.usual_us(start + ms(30_000)), None);
+        assert_eq!(times.median_us(start + ms(3_000)), Some(500_000));
+        assert_eq!(times.median_us(start + ms(30_000)), None);
         assert_eq!(times.slowest_us(start + ms(60_000)), 0);
     }
 
@@ -144,9 +144,9 @@ mod tests {
         let start = Instant::now();
         let mut times = SyncTimes::new(start);
         times.begin(start);
-        assert_eq!(times.usual_us(start + ms(900)), None);
-        assert_eq!(times.usual_us(start + ms(5_000)), Some(5_000_000));
+        assert_eq!(times.median_us(start + ms(900)), None);
+        assert_eq!(times.median_us(start + ms(5_000)), Some(5_000_000));
         times.cancel();
-        assert_eq!(times.usual_us(start + ms(5_000)), None);
+        assert_eq!(times.median_us(start + ms(5_000)), None);
     }
 }

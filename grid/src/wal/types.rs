@@ -54,7 +54,6 @@ pub(crate) struct TornTail {
     pub(crate) bytes: u64,
 }
 
-/// Statistics for the node's status.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct WalStats {
     pub(crate) segments: u64,

@@ -107,9 +107,6 @@ pub(super) struct Worker(JoinHandle<()>);
 
 impl Worker {
     /// Starts the thread. It exits once the sender is dropped and the queue is drained.
-    ///
-    /// # Errors
-    /// The thread cannot be spawned.
     pub(super) fn start(mut writer: Writer, inbox: Inbox) -> io::Result<Self> {
         let Inbox {
             operations,
@@ -119,7 +116,7 @@ impl Worker {
             for () in wake_ups {
                 while let Ok(first) = operations.try_recv() {
                     let batch = writer.write(first, || operations.try_recv().ok());
-                    writer.settle(batch);
+                    writer.sync_and_complete(batch);
                 }
             }
             writer.finish();
@@ -130,7 +127,6 @@ impl Worker {
             .map(Self)
     }
 
-    /// Waits for the thread to exit.
     pub(super) fn join(self) {
         if self.0.join().is_err() {
             tracing::error!("the log's writer panicked");

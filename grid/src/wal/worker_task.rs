@@ -77,6 +77,6 @@ async fn run(mut writer: Writer, mut operations: mpsc::Receiver<Operation>) {
             false => None,
         });
         tokio::time::sleep(simulated::sync_delay(writer.directory())).await;
-        writer.settle(batch);
+        writer.sync_and_complete(batch);
     }
 }

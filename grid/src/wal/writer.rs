@@ -39,7 +39,7 @@ const FIRST_SEGMENT_WAIT: Duration = Duration::from_secs(10);
 pub(super) struct Writer {
     options: WalOptions,
     shared: Arc<Shared>,
-    held: BTreeMap<u32, RecoveredGroup>,
+    groups: BTreeMap<u32, RecoveredGroup>,
     active: Arc<Segment>,
     /// The offset of the next batch in the active segment.
     offset: u64,
@@ -64,7 +64,7 @@ impl Writer {
     pub(super) fn open(
         options: WalOptions,
         shared: Arc<Shared>,
-        held: BTreeMap<u32, RecoveredGroup>,
+        groups: BTreeMap<u32, RecoveredGroup>,
         tail: Tail,
     ) -> Result<Self, WalError> {
         let io = |what: &str| {
@@ -98,7 +98,7 @@ impl Writer {
         let mut writer = Self {
             options,
             shared,
-            held,
+            groups,
             active,
             offset,
             number,
@@ -110,13 +110,13 @@ impl Writer {
         if offset == HEADER_BYTES {
             // A crash may have come before the checkpoint was written. Without a checkpoint, the votes would be lost when the
             // earlier segments are freed.
-            let body = checkpoint::encode(&writer.held);
-            writer.put(Kind::Checkpoint, 0, &body);
+            let body = checkpoint::encode(&writer.groups);
+            writer.append_record(Kind::Checkpoint, 0, &body);
             writer
                 .flush(true)
                 .map_err(io("cannot write a checkpoint"))?;
         }
-        writer.note_space();
+        writer.publish_space_left();
         Ok(writer)
     }
 
@@ -127,11 +127,11 @@ impl Writer {
         mut more: impl FnMut() -> Option<Operation>,
     ) -> WriteBatch {
         let mut done: Vec<DurableCallback> = Vec::new();
-        let mut result = check(self.shared.failure.borrow().as_deref());
+        let mut result = check_not_failed(self.shared.failure.borrow().as_deref());
         if result.is_ok() {
             result = self
-                .seal_if_wanted()
-                .and_then(|()| self.lay_out_committed());
+                .rotate_if_requested()
+                .and_then(|()| self.encode_committed());
         }
         let mut next = Some(first);
         let mut sync = false;
@@ -140,7 +140,7 @@ impl Writer {
             sync |= operation.kind.needs_sync();
             durable = durable.max(operation.number);
             if result.is_ok() {
-                result = self.lay_out(&operation);
+                result = self.encode_operation(&operation);
             }
             done.extend(operation.done);
             if self.batch.len() < BATCH_BYTES_MAX {
@@ -161,7 +161,7 @@ impl Writer {
     }
 
     /// Syncs a written batch, runs its callbacks, and frees the segments that are no longer needed.
-    pub(super) fn settle(&mut self, batch: WriteBatch) {
+    pub(super) fn sync_and_complete(&mut self, batch: WriteBatch) {
         let sync = batch.sync && self.options.sync;
         let result = batch.result.and_then(|()| self.flush(sync));
         match &result {
@@ -210,16 +210,16 @@ impl Writer {
     /// Writes and syncs the pending committed positions at a clean shutdown, although no caller waits for them.
     pub(super) fn finish(&mut self) {
         if !self.shared.has_failed()
-            && let Err(error) = self.lay_out_committed().and_then(|()| self.flush(true))
+            && let Err(error) = self.encode_committed().and_then(|()| self.flush(true))
         {
             tracing::error!(%error, "cannot sync the log at its end");
         }
     }
 
-    fn lay_out_committed(&mut self) -> io::Result<()> {
+    fn encode_committed(&mut self) -> io::Result<()> {
         let committed = std::mem::take(&mut *self.shared.committed.lock());
         for (group, position) in committed {
-            self.lay_out(&Operation::new(Kind::Committed, group, position.into()))?;
+            self.encode_operation(&Operation::new(Kind::Committed, group, position.into()))?;
         }
         Ok(())
     }
@@ -234,12 +234,12 @@ impl Writer {
         }
     }
 
-    fn lay_out(&mut self, operation: &Operation) -> io::Result<()> {
+    fn encode_operation(&mut self, operation: &Operation) -> io::Result<()> {
         let span = record::span(operation.body.len()) as u64;
         if self.offset + self.batch.len() as u64 + span > self.active.bytes {
             self.rotate(span)?;
         }
-        self.hold(operation);
+        self.update_group_state(operation);
         let group = operation.group;
         match operation.kind {
             Kind::Entries => {
@@ -253,14 +253,14 @@ impl Writer {
                         span: span as u32,
                         count,
                     };
-                    self.shared.index.lock().placed(group, location);
-                    self.shared.pins.lock().place(group, &location);
+                    self.shared.index.lock().record_location(group, location);
+                    self.shared.pins.lock().pin_record(group, &location);
                 }
             }
             Kind::TruncateAfter => {
                 if let Some(last) = record::decode_truncate(&operation.body) {
                     let end = last.map_or(0, |last| last.saturating_add(1));
-                    self.shared.index.lock().placed_truncation(group, end);
+                    self.shared.index.lock().truncate_locations(group, end);
                     self.shared.pins.lock().truncate(group, end);
                 }
             }
@@ -277,14 +277,14 @@ impl Writer {
             }
             Kind::Vote | Kind::Committed | Kind::Checkpoint | Kind::CheckpointWithoutFloors => {}
         }
-        self.put(operation.kind, group, &operation.body);
+        self.append_record(operation.kind, group, &operation.body);
         Ok(())
     }
 
-    fn put(&mut self, kind: Kind, group: u32, body: &[u8]) {
+    fn append_record(&mut self, kind: Kind, group: u32, body: &[u8]) {
         self.number += 1;
         let salt = self.active.header.salt;
-        record::lay_out(
+        record::encode(
             &mut self.batch,
             salt,
             self.number,
@@ -295,20 +295,20 @@ impl Writer {
     }
 
     /// Updates the group state that the next checkpoint must contain.
-    fn hold(&mut self, operation: &Operation) {
+    fn update_group_state(&mut self, operation: &Operation) {
         let body = || Bytes::copy_from_slice(&operation.body);
         if operation.kind == Kind::Forget {
-            match checkpoint::decode_remains(&operation.body).flatten() {
-                Some(remains) => self.held.insert(operation.group, remains),
-                None => self.held.remove(&operation.group),
+            match checkpoint::decode_forget(&operation.body).flatten() {
+                Some(retained) => self.groups.insert(operation.group, retained),
+                None => self.groups.remove(&operation.group),
             };
             return;
         }
-        let held = self.held.entry(operation.group).or_default();
+        let state = self.groups.entry(operation.group).or_default();
         match operation.kind {
-            Kind::Vote => held.vote = Some(body()),
-            Kind::Committed => held.committed = Some(body()),
-            Kind::PurgeTo => held.advance_purged(record::decode_purge(&operation.body)),
+            Kind::Vote => state.vote = Some(body()),
+            Kind::Committed => state.committed = Some(body()),
+            Kind::PurgeTo => state.advance_purged(record::decode_purge(&operation.body)),
             Kind::Entries
             | Kind::TruncateAfter
             | Kind::Checkpoint
@@ -320,13 +320,13 @@ impl Writer {
     /// Writes the encoded batch, and syncs it if `sync` is set.
     fn flush(&mut self, sync: bool) -> io::Result<()> {
         if !self.batch.is_empty() {
-            let laid_out = self.batch.len();
+            let encoded_bytes = self.batch.len();
             self.fill_page();
             self.write_batch()?;
-            self.offset += laid_out as u64;
-            metrics::counter!("grid_wal_bytes_total").increment(laid_out as u64);
+            self.offset += encoded_bytes as u64;
+            metrics::counter!("grid_wal_bytes_total").increment(encoded_bytes as u64);
             self.batch.clear();
-            self.note_space();
+            self.publish_space_left();
         }
         if !sync || self.synced >= self.number {
             if sync {
@@ -374,7 +374,7 @@ impl Writer {
         }
     }
 
-    fn note_space(&self) {
+    fn publish_space_left(&self) {
         let left = self.active.bytes.saturating_sub(self.offset);
         self.shared.room.set_left_in_segment(left);
     }
@@ -388,7 +388,7 @@ fn sync_segment(segment: &Segment) -> io::Result<()> {
     segment.file.sync_data()
 }
 
-fn check(failure: Option<&str>) -> io::Result<()> {
+fn check_not_failed(failure: Option<&str>) -> io::Result<()> {
     match failure {
         None => Ok(()),
         Some(failure) => Err(io::Error::other(format!(

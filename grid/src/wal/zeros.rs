@@ -15,9 +15,6 @@ pub(super) fn spare_path(directory: &Path, number: u64) -> PathBuf {
 }
 
 /// Removes the spare and freed files of an earlier run.
-///
-/// # Errors
-/// Any I/O error from the file system.
 pub(super) fn remove_left_over(directory: &Path) -> io::Result<()> {
     for entry in fs::read_dir(directory)? {
         let path = entry?.path();

@@ -4,7 +4,7 @@ use grid::{Decision, GridError, Halt, Read, Remedy};
 use grid_config::NodeSettings;
 use grid_core::{Cursor, PartitionId};
 
-use crate::support::{Cluster, Command, P0, request, set_panics, soon, until};
+use crate::support::{Cluster, Command, P0, far_deadline, request, set_panics, until};
 
 const SKIP: Remedy = Remedy::Skip {
     accept_data_loss: false,
@@ -16,7 +16,7 @@ fn halt_on(cluster: &Cluster, node: u64) -> Option<Halt> {
 
 async fn add(cluster: &Cluster, key: u64, number: u64) -> Result<u64, GridError> {
     let (client, command) = (cluster.client(1), request(key.into(), Command::Add(number)));
-    Ok(client.execute(P0, command, soon()).await?.reply)
+    Ok(client.execute(P0, command, far_deadline()).await?.reply)
 }
 
 /// Adds 1 and then `number`, at which all replicas halt. Returns that entry's index.
@@ -39,7 +39,7 @@ async fn halted_at(number: u64) -> (Cluster, u64) {
 async fn decide(cluster: &Cluster, index: u64, remedy: Remedy) -> Result<Decision, String> {
     let decided = cluster
         .client(1)
-        .resolve_halt(P0, index, remedy, soon())
+        .resolve_halt(P0, index, remedy, far_deadline())
         .await;
     decided
         .expect("answered")
@@ -63,7 +63,7 @@ async fn all_serve(cluster: &Cluster, total: u64) {
     .await;
     let answered = cluster
         .client(1)
-        .query(P0, (), Read::Linearizable, soon())
+        .query(P0, (), Read::Linearizable, far_deadline())
         .await;
     assert_eq!(answered.expect("answered").answer, total);
 }
@@ -74,10 +74,13 @@ async fn a_skip_needs_every_voter_and_holds_for_retries_restarts_and_replays() {
     let (mut cluster, index) = halted_at(FAULTY).await;
     let other = cluster
         .client(2)
-        .execute(PartitionId(1), request(5, Command::Add(5)), soon())
+        .execute(PartitionId(1), request(5, Command::Add(5)), far_deadline())
         .await;
     assert_eq!(other.expect("the other partition works").reply, 5);
-    let stale = cluster.client(1).query(P0, (), Read::Stale, soon()).await;
+    let stale = cluster
+        .client(1)
+        .query(P0, (), Read::Stale, far_deadline())
+        .await;
     assert_eq!(stale.unwrap_err(), GridError::Unavailable);
     assert!(
         decide(&cluster, index + 1, SKIP)

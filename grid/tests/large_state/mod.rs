@@ -3,7 +3,7 @@
 use futures_util::FutureExt;
 use grid_config::NodeSettings;
 
-use crate::support::{Cluster, Command, P0, panics_left, request, set_panics, soon, until};
+use crate::support::{Cluster, Command, P0, far_deadline, panics_left, request, set_panics, until};
 
 const STATE_BYTES: usize = 5 << 20;
 
@@ -18,7 +18,7 @@ async fn a_large_state_takes_a_snapshot_only_after_log_or_work_in_proportion_to_
     let (client, small) = (cluster.client(1), grid_core::PartitionId(1));
     let run = async |partition, key, command| {
         client
-            .execute(partition, request(key, command), soon())
+            .execute(partition, request(key, command), far_deadline())
             .await
             .expect("applied")
             .position
@@ -35,7 +35,10 @@ async fn a_large_state_takes_a_snapshot_only_after_log_or_work_in_proportion_to_
             .collect()
     };
     let grown = run(P0, 0, Command::Grow(STATE_BYTES)).await;
-    client.take_snapshot(1, P0, soon()).await.expect("taken");
+    client
+        .take_snapshot(1, P0, far_deadline())
+        .await
+        .expect("taken");
     // The small partition shows that the node has considered snapshots, and has cleaned up.
     for key in 1..3 {
         run(P0, key, Command::Fill("x".repeat(100_000))).await;
@@ -60,7 +63,7 @@ async fn a_failed_install_stops_no_node_and_is_repeated() {
     let client = cluster.client(1);
     let run = async |key, command| {
         client
-            .execute(P0, request(key, command), soon())
+            .execute(P0, request(key, command), far_deadline())
             .await
             .expect("applied")
             .position
@@ -78,7 +81,10 @@ async fn a_failed_install_stops_no_node_and_is_repeated() {
             cluster.client(node).applied_index(P0) >= Some(index)
         })
         .await;
-        client.take_snapshot(node, P0, soon()).await.expect("taken");
+        client
+            .take_snapshot(node, P0, far_deadline())
+            .await
+            .expect("taken");
         until("the log is purged", || {
             cluster.client(node).status().replicas[0].purged_index >= index
         })

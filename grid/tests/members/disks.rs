@@ -8,8 +8,8 @@ use grid::{Read, StartError};
 use grid_config::NodeSettings;
 use grid_core::PartitionId;
 
-use super::{PARTITIONS, Writer, at_rest, check};
-use crate::support::{Cluster, Command, P0, request, soon, until};
+use super::{PARTITIONS, Writer, check, wait_until_settled};
+use crate::support::{Cluster, Command, P0, far_deadline, request, until};
 
 /// The amount written to one partition's log, in commands of one MiB, so that replicating the log takes a while.
 const FILLING_MIB: u128 = 16;
@@ -34,13 +34,13 @@ async fn a_wiped_founder_of_a_grid_of_one_does_not_elect_itself() {
     // In all entries written before the second node joins, the first node is the only voter.
     for piece in 0..FILLING_MIB {
         let fill = request(piece + 1, Command::Fill("-".repeat(1 << 20)));
-        let filled = first.execute(P0, fill, soon()).await;
+        let filled = first.execute(P0, fill, far_deadline()).await;
         filled.expect("there is room");
     }
     cluster.join(2).await;
     cluster.join(3).await;
     let client = cluster.client(2);
-    let before = at_rest(&client, |map| {
+    let before = wait_until_settled(&client, |map| {
         map.groups.values().all(|group| group.replicas.len() == 3)
     })
     .await;
@@ -50,7 +50,7 @@ async fn a_wiped_founder_of_a_grid_of_one_does_not_elect_itself() {
     cluster.stop(1).await;
     std::fs::remove_dir_all(cluster.directory(1)).expect("wiped");
     cluster.restart(1).await;
-    let map = at_rest(&client, |map| {
+    let map = wait_until_settled(&client, |map| {
         map.nodes[&1].incarnation != before.nodes[&1].incarnation
             && map.groups.values().all(|group| group.replicas.len() == 3)
     })
@@ -102,7 +102,7 @@ async fn with_an_old_disk() -> (Cluster, Vec<u64>) {
 
 /// Starts node 1 with its old disk and expects an error. Returns the number of records that the other nodes know of, and the
 /// path of the file with which an operator accepts their loss.
-async fn refused(cluster: &Cluster) -> (u64, PathBuf) {
+async fn expect_outdated_disk(cluster: &Cluster) -> (u64, PathBuf) {
     match cluster.try_restart::<1>(1).await {
         Err(StartError::OlderDisk {
             node: 1,
@@ -122,13 +122,13 @@ async fn an_old_copy_of_a_disk_does_not_vote_and_nothing_is_lost() {
     let (mut cluster, sums) = with_an_old_disk().await;
     // Nodes 1 and 3 would form a quorum that lacks the last writes.
     cluster.restart(3).await;
-    refused(&cluster).await;
+    expect_outdated_disk(&cluster).await;
 
     cluster.restart(2).await;
     std::fs::remove_dir_all(cluster.directory(1)).expect("emptied");
     cluster.restart(1).await;
     let client = cluster.client(2);
-    let map = at_rest(&client, |map| {
+    let map = wait_until_settled(&client, |map| {
         map.groups
             .values()
             .all(|group| group.epoch > 1 && group.replicas.len() == 3)
@@ -141,12 +141,12 @@ async fn an_old_copy_of_a_disk_does_not_vote_and_nothing_is_lost() {
 async fn an_operator_can_go_on_with_an_old_copy() {
     let (mut cluster, sums) = with_an_old_disk().await;
     cluster.restart(3).await;
-    let (known, forgo) = refused(&cluster).await;
+    let (known, forgo) = expect_outdated_disk(&cluster).await;
     std::fs::write(forgo, known.to_string()).expect("written");
     cluster.restart(1).await;
     let client = cluster.client(1);
     for (partition, sum) in (0..).map(PartitionId).zip(sums) {
-        let read = client.query(partition, (), Read::Linearizable, soon());
+        let read = client.query(partition, (), Read::Linearizable, far_deadline());
         let left = read.await.expect("two of three are a majority").answer;
         assert!(left <= sum, "partition {partition}");
     }
@@ -158,14 +158,14 @@ async fn a_log_that_has_lost_its_manifest_may_have_lost_its_end() {
     cluster.founded().await;
     cluster.stop(1).await;
     let manifest = cluster.directory(1).join("wal").join("manifest");
-    let kept = std::fs::read(&manifest).expect("it has one");
+    let saved = std::fs::read(&manifest).expect("it has one");
     std::fs::remove_file(&manifest).expect("removed");
     let refused = cluster.try_restart::<1>(1).await;
     let Err(StartError::Damaged(what)) = refused else {
         panic!("it starts all the same: {refused:?}");
     };
     assert!(what.contains("manifest"), "{what}");
-    std::fs::write(&manifest, kept).expect("put back");
+    std::fs::write(&manifest, saved).expect("put back");
     cluster.restart(1).await;
 }
 
@@ -174,16 +174,16 @@ async fn a_replica_that_is_behind_the_database_accepts_no_commands() {
     let cluster = Cluster::start(1, 1, NodeSettings::default()).await;
     cluster.founded().await;
     let client = cluster.client(1);
-    let add = |key| client.execute(P0, request(key, Command::Add(1)), soon());
-    add(1).await.expect("it has all there is");
-    let present = client.status().replicas[0].last_log_index;
-    client.note_written(&BTreeMap::from([(P0, present)]));
-    add(2).await.expect("and still has");
+    let add = |key| client.execute(P0, request(key, Command::Add(1)), far_deadline());
+    add(1).await.expect("the replica accepts commands");
+    let last_index = client.status().replicas[0].last_log_index;
+    client.note_written(&BTreeMap::from([(P0, last_index)]));
+    add(2).await.expect("the database is not ahead");
 
-    let written = present + 1_000;
-    client.note_written(&BTreeMap::from([(P0, written)]));
+    let database_index = last_index + 1_000;
+    client.note_written(&BTreeMap::from([(P0, database_index)]));
     until("the replica knows", || {
-        client.status().replicas[0].missing_until == Some(written)
+        client.status().replicas[0].missing_until == Some(database_index)
     })
     .await;
     let short = std::time::Instant::now() + Duration::from_millis(500);

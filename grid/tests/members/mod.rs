@@ -14,12 +14,12 @@ use grid::{
 use grid_config::NodeSettings;
 use grid_core::PartitionId;
 
-use crate::support::{Cluster, Command, Sum, request, soon, until};
+use crate::support::{Cluster, Command, Sum, far_deadline, request, until};
 
 const PARTITIONS: u32 = 4;
 
 /// The polling interval while waiting for the cluster to settle.
-const REST_PAUSE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The delay between a writer's commands. Without it, the writer would starve the replica moves of CPU where syncs are free.
 const WRITE_PAUSE: Duration = Duration::from_millis(10);
 
@@ -45,7 +45,7 @@ impl Writer {
                 for (partition, sum) in (0..).map(PartitionId).zip(&mut sums) {
                     key += 1;
                     client
-                        .execute(partition, request(key, Command::Add(1)), soon())
+                        .execute(partition, request(key, Command::Add(1)), far_deadline())
                         .await
                         .expect("no command fails");
                     *sum += 1;
@@ -75,21 +75,27 @@ impl Writer {
 }
 
 async fn membership(client: &GridClient<Sum>) -> MembershipStatus {
-    client.membership(soon()).await.expect("a majority answers")
+    client
+        .membership(far_deadline())
+        .await
+        .expect("a majority answers")
 }
 
 /// Waits until no move is running or planned, and the cluster map satisfies `wanted`.
-async fn at_rest(client: &GridClient<Sum>, wanted: impl Fn(&ClusterMap) -> bool) -> ClusterMap {
+async fn wait_until_settled(
+    client: &GridClient<Sum>,
+    wanted: impl Fn(&ClusterMap) -> bool,
+) -> ClusterMap {
     let rest = async {
         loop {
             let status = membership(client).await;
             if status.moving.is_none() && status.moves.is_empty() && wanted(&status.map) {
                 return status.map;
             }
-            tokio::time::sleep(REST_PAUSE).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     };
-    match tokio::time::timeout_at(soon().into(), rest).await {
+    match tokio::time::timeout_at(far_deadline().into(), rest).await {
         Ok(map) => map,
         Err(_) => panic!(
             "the grid does not come to rest: {:#?}",
@@ -102,7 +108,7 @@ async fn at_rest(client: &GridClient<Sum>, wanted: impl Fn(&ClusterMap) -> bool)
 async fn check(cluster: &Cluster, client: &GridClient<Sum>, map: &ClusterMap, sums: &[u64]) {
     for (partition, sum) in (0..).map(PartitionId).zip(sums) {
         let read = client
-            .query(partition, (), Read::Linearizable, soon())
+            .query(partition, (), Read::Linearizable, far_deadline())
             .await
             .expect("answered");
         assert_eq!(read.answer, *sum, "partition {partition}");
@@ -112,34 +118,39 @@ async fn check(cluster: &Cluster, client: &GridClient<Sum>, map: &ClusterMap, su
                 held.local_partitions().any(|held| held == partition),
                 "node {node} holds partition {partition}"
             );
-            let behind = held.query(partition, (), Read::AtLeast(read.position), soon());
+            let behind = held.query(partition, (), Read::AtLeast(read.position), far_deadline());
             assert_eq!(behind.await.expect("caught up").answer, *sum);
         }
         // A replica becomes a voter before it has the last entries.
         let agreeing = async {
-            while !agree(&client.digests(partition, soon()).await.expect("known")) {
-                tokio::time::sleep(REST_PAUSE).await;
+            while !agree(
+                &client
+                    .digests(partition, far_deadline())
+                    .await
+                    .expect("known"),
+            ) {
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         };
-        let agreed = tokio::time::timeout_at(soon().into(), agreeing).await;
+        let agreed = tokio::time::timeout_at(far_deadline().into(), agreeing).await;
         assert!(
             agreed.is_ok(),
             "partition {partition}: {:?}",
-            client.digests(partition, soon()).await
+            client.digests(partition, far_deadline()).await
         );
     }
 }
 
 /// Whether all replicas that returned a digest have the same applied index and hash.
 fn agree(digests: &[(u64, Option<ReplicaDigest>)]) -> bool {
-    let present = digests.iter().filter_map(|(_, digest)| digest.as_ref());
-    let states: BTreeSet<_> = present
+    let returned = digests.iter().filter_map(|(_, digest)| digest.as_ref());
+    let states: BTreeSet<_> = returned
         .map(|digest| (digest.applied_index, digest.running_hash.to_string()))
         .collect();
     states.len() == 1
 }
 
-fn order(action: MemberAction) -> MemberChange {
+fn change(action: MemberAction) -> MemberChange {
     MemberChange {
         action,
         dry_run: false,
@@ -155,7 +166,7 @@ async fn a_node_joins_and_another_is_drained_and_removed_under_writes() {
     writer.progress().await;
 
     cluster.join(4).await;
-    let map = at_rest(&client, |map| map.load(4) > 0).await;
+    let map = wait_until_settled(&client, |map| map.load(4) > 0).await;
     let loads: Vec<usize> = (1..=4).map(|node| map.load(node)).collect();
     assert_eq!(loads.iter().sum::<usize>(), 3 * (PARTITIONS as usize + 1));
     assert!(
@@ -169,7 +180,7 @@ async fn a_node_joins_and_another_is_drained_and_removed_under_writes() {
         drain: false,
         fewer_copies: false,
     };
-    let refused = client.change_members(order(early), soon()).await;
+    let refused = client.change_members(change(early), far_deadline()).await;
     let refused = refused.expect("answered");
     assert!(
         matches!(refused, Err(Rejection::HoldsReplicas { node: 2, .. })),
@@ -183,18 +194,18 @@ async fn a_node_joins_and_another_is_drained_and_removed_under_writes() {
         action: drain.clone(),
         dry_run: true,
     };
-    let preview = client.change_members(preview, soon()).await;
+    let preview = client.change_members(preview, far_deadline()).await;
     let preview = preview.expect("answered").expect("possible");
     assert_eq!(preview.moves.len(), map.load(2));
     assert_eq!(membership(&client).await.map, map, "nothing has changed");
     // Send the request to another node, which forwards it.
     let other = cluster.client(3);
-    let planned = other.change_members(order(drain), soon()).await;
+    let planned = other.change_members(change(drain), far_deadline()).await;
     assert_eq!(
         planned.expect("answered").expect("possible").moves,
         preview.moves
     );
-    at_rest(&client, |map| !map.holds_anything(2)).await;
+    wait_until_settled(&client, |map| !map.holds_anything(2)).await;
     until("its replicas are gone", || {
         cluster.client(2).local_partitions().count() == 0
     })
@@ -224,7 +235,7 @@ async fn a_node_joins_and_another_is_drained_and_removed_under_writes() {
         drain: false,
         fewer_copies: false,
     };
-    let removed = client.change_members(order(remove), soon()).await;
+    let removed = client.change_members(change(remove), far_deadline()).await;
     removed.expect("answered").expect("it holds nothing");
     let why = cluster.nodes[&2].failed().await;
     assert!(why.contains("removed"), "{why}");
@@ -242,7 +253,7 @@ async fn a_node_joins_and_another_is_drained_and_removed_under_writes() {
     }
 
     let sums = writer.finish().await;
-    let map = at_rest(&client, |map| map.nodes[&2].state == NodeState::Removed).await;
+    let map = wait_until_settled(&client, |map| map.nodes[&2].state == NodeState::Removed).await;
     check(&cluster, &client, &map, &sums).await;
 }
 
@@ -254,12 +265,12 @@ async fn a_wiped_disk_comes_back_as_a_learner_and_is_rebuilt() {
     let client = cluster.client(2);
     let writer = Writer::start(client.clone(), 1);
     writer.progress().await;
-    let before = at_rest(&client, |_| true).await;
+    let before = wait_until_settled(&client, |_| true).await;
     cluster.stop(1).await;
     std::fs::remove_dir_all(cluster.directory(1)).expect("wiped");
     cluster.restart(1).await;
 
-    let map = at_rest(&client, |map| {
+    let map = wait_until_settled(&client, |map| {
         map.nodes[&1].incarnation != before.nodes[&1].incarnation && map.load(1) > 0
     })
     .await;
@@ -280,7 +291,7 @@ async fn a_wiped_disk_comes_back_as_a_learner_and_is_rebuilt() {
     cluster.stop(1).await;
     std::fs::remove_dir_all(cluster.directory(1).join("wal")).expect("wiped");
     cluster.restart(1).await;
-    let again = at_rest(&client, |now| {
+    let again = wait_until_settled(&client, |now| {
         now.nodes[&1].incarnation != map.nodes[&1].incarnation && now.load(1) > 0
     })
     .await;
@@ -294,7 +305,7 @@ async fn a_source_and_a_target_stop_in_the_middle_of_their_moves() {
     let mut cluster = Cluster::start(4, PARTITIONS, NodeSettings::default()).await;
     cluster.founded().await;
     let client = cluster.client(1);
-    let map = at_rest(&client, |_| true).await;
+    let map = wait_until_settled(&client, |_| true).await;
     let writer = Writer::start(client.clone(), 1);
     writer.progress().await;
 
@@ -303,14 +314,14 @@ async fn a_source_and_a_target_stop_in_the_middle_of_their_moves() {
         node: 3,
         fewer_copies: false,
     };
-    let planned = client.change_members(order(drain), soon()).await;
+    let planned = client.change_members(change(drain), far_deadline()).await;
     let planned = planned.expect("answered").expect("possible");
     assert_eq!(planned.moves.len(), map.load(3));
     let mut maps = client.cluster_map();
     let moving = maps.wait_for(|map| map.as_ref().is_some_and(|map| map.moving().is_some()));
     drop(moving.await.expect("the node runs"));
     cluster.stop(3).await;
-    at_rest(&client, |map| !map.holds_anything(3)).await;
+    wait_until_settled(&client, |map| !map.holds_anything(3)).await;
     writer.progress().await;
 
     // The target: node 5 joins, and stops while it receives its first replica.
@@ -323,10 +334,10 @@ async fn a_source_and_a_target_stop_in_the_middle_of_their_moves() {
     drop(coming.await.expect("the node runs"));
     cluster.stop(5).await;
     // If node 5 was not a voter yet, the move is rolled back after a while. In either case nothing hangs.
-    at_rest(&client, |_| true).await;
+    wait_until_settled(&client, |_| true).await;
     writer.progress().await;
     cluster.restart(5).await;
-    let map = at_rest(&client, |map| map.load(5) >= 3).await;
+    let map = wait_until_settled(&client, |map| map.load(5) >= 3).await;
     assert_eq!(map.load(3), 0);
 
     let sums = writer.finish().await;
@@ -338,10 +349,13 @@ async fn the_meta_leader_stops_in_the_middle_and_another_goes_on() {
     let mut cluster = Cluster::start(4, PARTITIONS, NodeSettings::default()).await;
     cluster.founded().await;
     let client = cluster.client(1);
-    let map = at_rest(&client, |_| true).await;
+    let map = wait_until_settled(&client, |_| true).await;
     // A grid of four nodes has three replicas of the cluster map. The test stops the leader of that group.
     let meta = map.groups[&META].replicas.clone();
-    let leader = client.leader_of_map(soon()).await.expect("it leads");
+    let leader = client
+        .leader_of_map(far_deadline())
+        .await
+        .expect("it leads");
     assert!(meta.contains(&leader));
     let drained = *[2, 3, 4].iter().find(|node| **node != leader).expect("two");
     let survivor = *(1..=4)
@@ -354,14 +368,14 @@ async fn the_meta_leader_stops_in_the_middle_and_another_goes_on() {
         node: drained,
         fewer_copies: true,
     };
-    let planned = client.change_members(order(drain), soon()).await;
+    let planned = client.change_members(change(drain), far_deadline()).await;
     planned.expect("answered").expect("possible");
     let mut maps = client.cluster_map();
     let moving = maps.wait_for(|map| map.as_ref().is_some_and(|map| map.moving().is_some()));
     drop(moving.await.expect("the node runs"));
     cluster.stop(leader).await;
     cluster.restart(leader).await;
-    let map = at_rest(&client, |map| !map.holds_anything(drained)).await;
+    let map = wait_until_settled(&client, |map| !map.holds_anything(drained)).await;
     for group in map.groups.values() {
         assert_eq!(group.replicas.len(), 3);
     }
@@ -372,12 +386,12 @@ async fn a_node_id_in_use_is_not_given_to_another_node() {
     let cluster = Cluster::start(3, 1, NodeSettings::default()).await;
     cluster.founded().await;
     let client = cluster.client(1);
-    at_rest(&client, |_| true).await;
-    let mut second = cluster.second(2).await;
+    wait_until_settled(&client, |_| true).await;
+    let mut second = cluster.start_duplicate(2).await;
     let before = membership(&client).await.map;
     tokio::select! {
         why = second.nodes[&2].failed() => assert!(why.contains("running already"), "{why}"),
-        () = tokio::time::sleep_until(soon().into()) => panic!("the second node was not rejected in time"),
+        () = tokio::time::sleep_until(far_deadline().into()) => panic!("the second node was not rejected in time"),
     }
     second.stop(2).await;
     assert_eq!(membership(&client).await.map, before);

@@ -3,7 +3,7 @@
 use grid::{MemberAction, MemberChange};
 use grid_config::NodeSettings;
 
-use crate::support::{Cluster, P0, soon, until};
+use crate::support::{Cluster, P0, far_deadline, until};
 
 fn set_replicas(replicas: u32) -> MemberChange {
     MemberChange {
@@ -18,7 +18,10 @@ async fn the_replica_count_is_not_changed_while_older_builds_may_hold_the_map() 
     cluster.founded().await;
     cluster.stop(1).await;
     let newer = cluster.try_restart::<2>(1).await.expect("the node starts");
-    let changed = newer.client().change_members(set_replicas(1), soon()).await;
+    let changed = newer
+        .client()
+        .change_members(set_replicas(1), far_deadline())
+        .await;
     let rejection = changed.expect("answered").expect_err("two nodes are older");
     assert_eq!(rejection.code(), "upgrade_unfinished");
     newer.shutdown().await;
@@ -30,7 +33,7 @@ async fn a_follower_in_contact_with_its_leader_reports_the_lost_quorum() {
     cluster.founded().await;
     let changed = cluster
         .client(1)
-        .change_members(set_replicas(5), soon())
+        .change_members(set_replicas(5), far_deadline())
         .await;
     changed.expect("answered").expect("five nodes");
     let replica = |node| cluster.client(node).status().replicas.into_iter().next();

@@ -288,7 +288,7 @@ impl Cluster {
     }
 
     /// Starts a second node with an ID that is already in use, in its own directory.
-    pub(crate) async fn second(&self, node: u64) -> Self {
+    pub(crate) async fn start_duplicate(&self, node: u64) -> Self {
         let mut other = Self {
             directory: tempfile::tempdir().expect("temporary directory"),
             first: self.first.clone(),
@@ -337,12 +337,12 @@ pub(crate) async fn until(expectation: &str, condition: impl Fn() -> bool) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    let waited = tokio::time::timeout_at(soon().into(), wait).await;
+    let waited = tokio::time::timeout_at(far_deadline().into(), wait).await;
     assert!(waited.is_ok(), "{expectation}");
 }
 
 /// A deadline far beyond what any test takes when it passes.
-pub(crate) fn soon() -> Instant {
+pub(crate) fn far_deadline() -> Instant {
     Instant::now() + Duration::from_secs(90)
 }
 

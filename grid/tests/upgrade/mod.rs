@@ -4,11 +4,11 @@
 use grid::{GridClient, GridNode, Rejection, StartError};
 use grid_config::NodeSettings;
 
-use crate::support::{Cluster, Command, P0, Sum, request, soon, until};
+use crate::support::{Cluster, Command, P0, Sum, far_deadline, request, until};
 
 /// Adds a number and returns the sum.
 async fn add<const BUILD: u16>(client: &GridClient<Sum<BUILD>>, key: u128, number: u64) -> u64 {
-    let added = client.execute(P0, request(key, Command::Add(number)), soon());
+    let added = client.execute(P0, request(key, Command::Add(number)), far_deadline());
     added.await.expect("the command is executed").reply
 }
 
@@ -34,19 +34,22 @@ async fn agree<const ONE: u16, const OTHER: u16>(
 }
 
 /// Waits until the client's cluster map shows that all of `nodes` support feature level 2.
-async fn know_newer<const BUILD: u16>(client: &GridClient<Sum<BUILD>>, nodes: &[u64]) {
+async fn wait_for_level_2_support<const BUILD: u16>(
+    client: &GridClient<Sum<BUILD>>,
+    nodes: &[u64],
+) {
     let mut map = client.cluster_map();
     let known = map.wait_for(|map| {
         map.as_ref()
             .is_some_and(|map| nodes.iter().all(|node| map.nodes[node].rules == 2))
     });
-    tokio::time::timeout_at(soon().into(), known)
+    tokio::time::timeout_at(far_deadline().into(), known)
         .await
-        .expect("they say so")
+        .expect("the nodes announce their level in time")
         .expect("the node runs");
 }
 
-async fn newer(cluster: &Cluster, node: u64) -> GridNode<Sum<2>> {
+async fn restart_upgraded(cluster: &Cluster, node: u64) -> GridNode<Sum<2>> {
     cluster
         .try_restart::<2>(node)
         .await
@@ -61,16 +64,16 @@ async fn builds_are_mixed_until_the_upgrade_is_finished_and_each_node_can_go_bac
 
     // Two of three nodes run the newer build. They lead, at the feature level that all nodes support.
     cluster.stop(1).await;
-    let first = newer(&cluster, 1).await;
+    let first = restart_upgraded(&cluster, 1).await;
     assert_eq!(add(&first.client(), 2, 1).await, 2);
     cluster.stop(2).await;
-    let second = newer(&cluster, 2).await;
+    let second = restart_upgraded(&cluster, 2).await;
     cluster.stop(3).await;
     assert_eq!(add(&second.client(), 3, 5).await, 7);
     cluster.restart(3).await;
     agree(&cluster.client(3), &first.client()).await;
-    know_newer(&second.client(), &[1, 2]).await;
-    let early = second.client().raise_feature_level(soon()).await;
+    wait_for_level_2_support(&second.client(), &[1, 2]).await;
+    let early = second.client().raise_feature_level(far_deadline()).await;
     let rejection = early.expect("answered").expect_err("node 3 is older");
     let older = Rejection::OlderNodes {
         rules: 2,
@@ -83,17 +86,17 @@ async fn builds_are_mixed_until_the_upgrade_is_finished_and_each_node_can_go_bac
     cluster.restart(1).await;
     second.shutdown().await;
     assert_eq!(add(&cluster.client(1), 4, 1).await, 8);
-    let second = newer(&cluster, 2).await;
+    let second = restart_upgraded(&cluster, 2).await;
     agree(&cluster.client(1), &second.client()).await;
 
     // All nodes run the newer build. The grid keeps the old feature level until it is raised explicitly.
     cluster.stop(1).await;
-    let first = newer(&cluster, 1).await;
+    let first = restart_upgraded(&cluster, 1).await;
     cluster.stop(3).await;
-    let third = newer(&cluster, 3).await;
-    know_newer(&first.client(), &[1, 2, 3]).await;
+    let third = restart_upgraded(&cluster, 3).await;
+    wait_for_level_2_support(&first.client(), &[1, 2, 3]).await;
     assert_eq!(add(&third.client(), 5, 1).await, 9);
-    let followed = third.client().raise_feature_level(soon()).await;
+    let followed = third.client().raise_feature_level(far_deadline()).await;
     assert_eq!(followed.expect("answered"), Ok(2));
     for node in [&first, &second, &third] {
         let client = node.client();
@@ -118,7 +121,7 @@ async fn builds_are_mixed_until_the_upgrade_is_finished_and_each_node_can_go_bac
         )
     };
     assert!(refused.as_ref().is_some_and(is_older), "{refused:?}");
-    let third = newer(&cluster, 3).await;
+    let third = restart_upgraded(&cluster, 3).await;
     assert_eq!(add(&first.client(), 7, 1).await, 21);
     agree(&third.client(), &first.client()).await;
 }

@@ -2,7 +2,7 @@
 
 use super::hysteresis::{Hysteresis, Periods};
 use super::load::GridLoad;
-use super::pins::need_for;
+use super::pins::why_needed;
 use super::policy::{Policy, ScaleTarget};
 use super::settings::{ScalingSettings, ms};
 use super::status::Assessment;
@@ -33,14 +33,14 @@ pub(super) struct Autoscaler {
     gateways: Hysteresis,
 }
 
-fn count(amount: u64, capacity: u32) -> u32 {
+fn processes_for(amount: u64, capacity: u32) -> u32 {
     u32::try_from(amount.div_ceil(capacity.max(1).into())).unwrap_or(u32::MAX)
 }
 
 /// The processes that `amount` needs, with a margin if that is fewer than `current`.
-fn count_from(current: u32, amount: u64, capacity: u32) -> u32 {
-    let padded = count(amount.saturating_mul(100) / SHRINK_FILL_PERCENT, capacity);
-    count(amount, capacity).max(padded.min(current))
+fn processes_with_margin(current: u32, amount: u64, capacity: u32) -> u32 {
+    let padded = processes_for(amount.saturating_mul(100) / SHRINK_FILL_PERCENT, capacity);
+    processes_for(amount, capacity).max(padded.min(current))
 }
 
 fn largest(needs: impl IntoIterator<Item = Need>) -> Need {
@@ -53,46 +53,46 @@ fn largest(needs: impl IntoIterator<Item = Need>) -> Need {
 
 impl Autoscaler {
     /// Returns the next target. While the autoscaler is off, that is only advice, and starts from the grid's current size.
-    pub(super) fn assess(&mut self, policy: &Policy, seen: Observation<'_>) -> Assessment {
+    pub(super) fn assess(&mut self, policy: &Policy, observed: Observation<'_>) -> Assessment {
         let settings = &policy.scaling;
         let periods = Periods {
             rise_ms: ms(settings.grow_after_s),
             fall_ms: ms(settings.shrink_after_s),
         };
         let current = policy.target.unwrap_or(ScaleTarget {
-            nodes: seen.map.eligible().len() as u32,
-            gateways: seen.load.gateways,
+            nodes: observed.map.eligible().len() as u32,
+            gateways: observed.load.gateways,
         });
-        let nodes_min = settings.nodes_min.max(seen.map.replicas);
+        let nodes_min = settings.nodes_min.max(observed.map.replicas);
         let nodes = Dimension {
             name: "nodes",
             current: current.nodes,
             bounds: (nodes_min, settings.nodes_max.max(nodes_min)),
-            planned: planned_nodes(policy, seen),
+            planned: planned_nodes(policy, observed),
             measured: largest([
-                measured_nodes(settings, current.nodes, seen),
-                nodes_for_memory(current.nodes, seen),
+                measured_nodes(settings, current.nodes, observed),
+                nodes_for_memory(current.nodes, observed),
             ]),
         };
         let (users, connections) = (
-            seen.load.sum(|load| load.expected_users),
-            seen.load.connections,
+            observed.load.sum(|load| load.expected_users),
+            observed.load.connections,
         );
         let gateways = Dimension {
             name: "gateways",
             current: current.gateways,
             bounds: (settings.gateways_min, settings.gateways_max),
             planned: Need(
-                count(users, settings.gateway_connections),
+                processes_for(users, settings.gateway_connections),
                 format!("{users} users are expected"),
             ),
             measured: Need(
-                count_from(current.gateways, connections, settings.gateway_connections),
+                processes_with_margin(current.gateways, connections, settings.gateway_connections),
                 format!("{connections} clients are connected"),
             ),
         };
-        let (nodes, nodes_reason) = nodes.decide(&mut self.nodes, seen, periods);
-        let (gateways, gateways_reason) = gateways.decide(&mut self.gateways, seen, periods);
+        let (nodes, nodes_reason) = nodes.decide(&mut self.nodes, observed, periods);
+        let (gateways, gateways_reason) = gateways.decide(&mut self.gateways, observed, periods);
         let mut assessment = Assessment {
             wanted: ScaleTarget { nodes, gateways },
             nodes_reason,
@@ -100,7 +100,7 @@ impl Autoscaler {
             ..Assessment::default()
         };
         if settings.enabled {
-            match next_removal(policy, nodes, seen) {
+            match next_removal(policy, nodes, observed) {
                 Ok(node) => assessment.drains = node,
                 Err(waiting) => assessment.waiting = Some(waiting),
             }
@@ -124,26 +124,26 @@ impl Dimension {
     fn decide(
         self,
         hysteresis: &mut Hysteresis,
-        seen: Observation<'_>,
+        observed: Observation<'_>,
         periods: Periods,
     ) -> (u32, String) {
-        let (least, most) = self.bounds;
-        let current = self.current.max(self.planned.0).clamp(least, most);
-        let floor = Need(least, "this is the minimum".to_owned());
+        let (min, max) = self.bounds;
+        let current = self.current.max(self.planned.0).clamp(min, max);
+        let floor = Need(min, "this is the minimum".to_owned());
         let Need(need, mut reason) = largest([floor, self.planned, self.measured]);
-        if need > most {
+        if need > max {
             reason = format!(
-                "{reason}, which needs {need} {}, and the maximum is {most}",
+                "{reason}, which needs {need} {}, and the maximum is {max}",
                 self.name
             );
         }
-        let mut need = need.min(most);
-        if need < current && !seen.load.is_complete() {
+        let mut need = need.min(max);
+        if need < current && !observed.load.is_complete() {
             need = current;
             "load reports are missing, so the load is unknown".clone_into(&mut reason);
         }
-        let next = hysteresis.follow(current, need, seen.now_ms, periods);
-        if let Some(left_ms) = hysteresis.falls_in_ms(seen.now_ms, periods) {
+        let next = hysteresis.follow(current, need, observed.now_ms, periods);
+        if let Some(left_ms) = hysteresis.falls_in_ms(observed.now_ms, periods) {
             let left_s = left_ms.div_ceil(1_000);
             reason =
                 format!("{need} would do ({reason}); shrinks in {left_s} s if the load stays low");
@@ -157,22 +157,22 @@ impl Dimension {
 }
 
 /// The nodes that the schedule needs. Traffic that has already arrived for a peak is not counted twice.
-fn planned_nodes(policy: &Policy, seen: Observation<'_>) -> Need {
+fn planned_nodes(policy: &Policy, observed: Observation<'_>) -> Need {
     let settings = &policy.scaling;
     let dedicated = policy.pins().count() as u32;
     let isolated = Need(
         if dedicated == 0 {
             0
         } else {
-            seen.map.replicas * (1 + dedicated)
+            observed.map.replicas * (1 + dedicated)
         },
         format!(
             "each hot dedicated sale needs {} nodes of its own ({dedicated} now)",
-            seen.map.replicas
+            observed.map.replicas
         ),
     );
-    let expected = settings.commands_of(seen.load.sum(|load| load.expected_users));
-    let Some(peak) = seen.load.peaks().into_iter().find(|peak| peak.is_hot) else {
+    let expected = settings.commands_of(observed.load.sum(|load| load.expected_users));
+    let Some(peak) = observed.load.peaks().into_iter().find(|peak| peak.is_hot) else {
         return isolated;
     };
     let reason = format!(
@@ -180,21 +180,24 @@ fn planned_nodes(policy: &Policy, seen: Observation<'_>) -> Need {
         peak.kind, peak.entity, peak.users
     );
     largest([
-        Need(count(expected, settings.node_commands_per_s), reason),
+        Need(
+            processes_for(expected, settings.node_commands_per_s),
+            reason,
+        ),
         isolated,
     ])
 }
 
 /// The nodes that the measured load needs, together with the peaks that have not arrived yet.
-fn measured_nodes(settings: &ScalingSettings, current: u32, seen: Observation<'_>) -> Need {
-    let load = seen.load;
+fn measured_nodes(settings: &ScalingSettings, current: u32, observed: Observation<'_>) -> Need {
+    let load = observed.load;
     let arrived = load.sum(|load| load.commands_per_s);
     let rate = load.sum(|load| {
         load.commands_per_s
             .max(settings.commands_of(load.expected_users))
     });
     let by_rate = Need(
-        count_from(current, rate, settings.node_commands_per_s),
+        processes_with_margin(current, rate, settings.node_commands_per_s),
         match rate - arrived {
             0 => format!("{arrived} commands/s arrive"),
             more => format!("{arrived} commands/s arrive, and {more} more are expected"),
@@ -204,18 +207,22 @@ fn measured_nodes(settings: &ScalingSettings, current: u32, seen: Observation<'_
         load.sum(|load| load.rejections_per_s),
         load.queue_delay_ms(),
     );
-    let strain = match rejections {
+    let overload_reason = match rejections {
         0 if delay_ms <= settings.queue_delay_ms.into() => return by_rate,
         0 => format!("commands wait {delay_ms} ms for their leader"),
         _ => format!("{rejections} commands/s are rejected as overloaded"),
     };
     // Another node is added only once the previous one has taken its share.
-    let has_settled = seen.map.eligible().len() as u32 >= current && seen.map.moving().is_none();
-    largest([by_rate, Need(current + u32::from(has_settled), strain)])
+    let has_settled =
+        observed.map.eligible().len() as u32 >= current && observed.map.moving().is_none();
+    largest([
+        by_rate,
+        Need(current + u32::from(has_settled), overload_reason),
+    ])
 }
 
-fn nodes_for_memory(current: u32, seen: Observation<'_>) -> Need {
-    let (capacity, replicas) = (&seen.conditions.capacity, seen.map.replicas);
+fn nodes_for_memory(current: u32, observed: Observation<'_>) -> Need {
+    let (capacity, replicas) = (&observed.conditions.capacity, observed.map.replicas);
     let padded = capacity.nodes_needed(replicas, SHRINK_FILL_PERCENT);
     Need(
         capacity
@@ -232,9 +239,9 @@ fn nodes_for_memory(current: u32, seen: Observation<'_>) -> Need {
 fn next_removal(
     policy: &Policy,
     target: u32,
-    seen: Observation<'_>,
+    observed: Observation<'_>,
 ) -> Result<Option<NodeId>, String> {
-    let (map, eligible) = (seen.map, seen.map.eligible());
+    let (map, eligible) = (observed.map, observed.map.eligible());
     if let Some((node, entry)) = map.members().find(|(_, entry)| !entry.is_eligible()) {
         return Err(match entry.state {
             NodeState::Draining if entry.remove_when_empty => {
@@ -256,16 +263,16 @@ fn next_removal(
     let Some(&node) = eligible.last().filter(|_| size > target) else {
         return Ok(None);
     };
-    let problems = seen.conditions.describe();
+    let problems = observed.conditions.describe();
     let obstacle = if !problems.is_empty() {
         problems.as_str()
-    } else if !seen.load.is_complete() {
+    } else if !observed.load.is_complete() {
         "load reports are missing"
     } else if policy.is_frozen {
         "a peak is starting"
     } else if map.moving().is_some() {
         "a replica is being moved"
-    } else if let Some(need) = need_for(map, &policy.leaders, &eligible, node) {
+    } else if let Some(need) = why_needed(map, &policy.leaders, &eligible, node) {
         need
     } else {
         return Ok(Some(node));

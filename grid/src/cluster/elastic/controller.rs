@@ -41,24 +41,24 @@ impl Controller {
     pub(super) fn step(
         &mut self,
         policy: &Policy,
-        seen: Observation<'_>,
+        observed: Observation<'_>,
         now: Timestamp,
     ) -> (Policy, Assessment) {
         let mut next = policy.clone();
-        self.weigh(&mut next, seen);
-        follow_reservations(&mut next, seen, now);
-        next.is_frozen = is_frozen(&next, seen.load);
-        let assessment = self.autoscaler.assess(&next, seen);
+        self.update_weights(&mut next, observed);
+        update_reservations(&mut next, observed, now);
+        next.is_frozen = is_frozen(&next, observed.load);
+        let assessment = self.autoscaler.assess(&next, observed);
         next.target = next.scaling.enabled.then_some(assessment.wanted);
         if let Some(target) = next.target.filter(|target| Some(*target) != policy.target) {
             let has_same_nodes = policy
                 .target
                 .is_some_and(|before| before.nodes == target.nodes);
-            let of_gateways = assessment
+            let gateways_reason = assessment
                 .gateways_reason
                 .as_ref()
                 .filter(|_| has_same_nodes);
-            let reason = of_gateways.unwrap_or(&assessment.nodes_reason).clone();
+            let reason = gateways_reason.unwrap_or(&assessment.nodes_reason).clone();
             if next.history.len() >= HISTORY_MAX {
                 next.history.pop_front();
             }
@@ -71,18 +71,18 @@ impl Controller {
         (next, assessment)
     }
 
-    fn weigh(&mut self, policy: &mut Policy, seen: Observation<'_>) {
+    fn update_weights(&mut self, policy: &mut Policy, observed: Observation<'_>) {
         let periods = Periods {
             rise_ms: WEIGHT_RISE_FACTOR * ms(policy.scaling.grow_after_s),
             fall_ms: ms(policy.scaling.shrink_after_s),
         };
         self.weights
-            .retain(|partition, _| seen.load.partitions.contains_key(partition));
-        for (partition, load) in &seen.load.partitions {
+            .retain(|partition, _| observed.load.partitions.contains_key(partition));
+        for (partition, load) in &observed.load.partitions {
             let units = (load.commands_per_s / weight_unit(policy)).saturating_add(1);
             let need = 1 << units.min(WEIGHT_MAX.into()).ilog2();
             let hysteresis = self.weights.entry(*partition).or_default();
-            match hysteresis.follow(policy.weight(*partition), need, seen.now_ms, periods) {
+            match hysteresis.follow(policy.weight(*partition), need, observed.now_ms, periods) {
                 1 => policy.weights.remove(partition),
                 weight => policy.weights.insert(*partition, weight),
             };
@@ -109,7 +109,7 @@ fn is_frozen(policy: &Policy, load: &GridLoad) -> bool {
 }
 
 /// Pins hot sales, unpins postponed ones, and releases those that are over.
-fn follow_reservations(policy: &mut Policy, seen: Observation<'_>, now: Timestamp) {
+fn update_reservations(policy: &mut Policy, observed: Observation<'_>, now: Timestamp) {
     let quiet_below = weight_unit(policy);
     let Policy {
         reservations,
@@ -118,17 +118,17 @@ fn follow_reservations(policy: &mut Policy, seen: Observation<'_>, now: Timestam
         ..
     } = policy;
     // One more minute covers a creation that was in flight at the release.
-    reservations.retain(|known| {
-        known
+    reservations.retain(|existing| {
+        existing
             .released_at
             .is_none_or(|at| now <= at + LIFETIME_MS + 60_000)
     });
-    let mut pinner = Pinner::new(seen.map, leaders, &seen.conditions.down);
+    let mut pinner = Pinner::new(observed.map, leaders, &observed.conditions.down);
     for reservation in reservations
         .iter_mut()
-        .filter(|known| known.released_at.is_none())
+        .filter(|existing| existing.released_at.is_none())
     {
-        let load = seen.load.partitions.get(&reservation.partition);
+        let load = observed.load.partitions.get(&reservation.partition);
         let phase = load
             .and_then(|load| load.dedicated)
             .filter(|(entity, _)| *entity == reservation.entity);
@@ -165,19 +165,19 @@ pub(super) fn reserve(
     now: Timestamp,
 ) -> Result<Uuid, Rejection> {
     let most = layout.partitions() / 2;
-    if let Some(place) = policy
+    if let Some(index) = policy
         .reservations
         .iter()
-        .position(|known| known.token == token)
+        .position(|existing| existing.token == token)
     {
-        let is_free = !policy.is_reserved(policy.reservations[place].partition)
+        let is_free = !policy.is_reserved(policy.reservations[index].partition)
             && (policy.active().count() as u32) < most;
-        let known = &mut policy.reservations[place];
+        let existing = &mut policy.reservations[index];
         // The first attempt may have failed, and its reservation expired.
         if is_free {
-            (known.made_at, known.released_at) = (now, None);
+            (existing.made_at, existing.released_at) = (now, None);
         }
-        return Ok(known.entity);
+        return Ok(existing.entity);
     }
     let has_room =
         (policy.active().count() as u32) < most && policy.reservations.len() < RESERVATIONS_MAX;

@@ -10,7 +10,7 @@ use super::controller::Controller;
 use super::policy::{Policy, StoredPolicy};
 use crate::cluster::admin::{MemberAction, prepare};
 use crate::cluster::map::ClusterMap;
-use crate::cluster::meta::{MetaReply, execute_here, learn_policy, present};
+use crate::cluster::meta::{MetaReply, execute_locally, learn_policy, read_map};
 use crate::cluster::plan::Conditions;
 use crate::cluster::reconciler::{reported_conditions, surveyed_conditions};
 use crate::cluster::space::MapCommand;
@@ -27,7 +27,7 @@ pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
     let mut controller = Controller::default();
     while platform::sleep_unless_stopped(PERIOD, &stop).await {
         if stop
-            .run_until_cancelled(turn(&components, &mut controller))
+            .run_until_cancelled(run_once(&components, &mut controller))
             .await
             .flatten()
             .is_none()
@@ -48,14 +48,14 @@ pub(super) async fn read_as_leader(components: &Components) -> Option<(ClusterMa
     meta.group.await_linearizable().await.ok()?;
     learn_policy(components, &meta);
     // Every change of the policy begins here, so none can get ahead of the policy that a restore has brought.
-    if components.present_policy().serial == 0
-        && components.is_elastic()
+    if components.current_policy().serial == 0
+        && components.has_elastic_services()
         && let Some(restored) = planted_policy(components.storage.directory.path())
         && !commit(components, restored).await
     {
         return None;
     }
-    Some((present(&meta)?, components.present_policy()))
+    Some((read_map(&meta)?, components.current_policy()))
 }
 
 /// Commits a policy that was derived from the one with the same serial. Fails if another change came first, or if this node no
@@ -78,12 +78,12 @@ pub(super) async fn commit(components: &Components, mut policy: Policy) -> bool 
 }
 
 async fn execute(components: &Components, command: &MapCommand) -> bool {
-    let reply = execute_here(components, command, monotonic_now() + COMMIT_WAIT).await;
+    let reply = execute_locally(components, command, monotonic_now() + COMMIT_WAIT).await;
     matches!(reply, MetaReply::Decided(Ok(_)))
 }
 
-async fn turn(components: &Components, controller: &mut Controller) -> Option<()> {
-    if !components.is_elastic() {
+async fn run_once(components: &Components, controller: &mut Controller) -> Option<()> {
+    if !components.has_elastic_services() {
         return None;
     }
     let (map, policy) = read_as_leader(components).await?;
@@ -100,15 +100,15 @@ async fn turn(components: &Components, controller: &mut Controller) -> Option<()
         true => surveyed_conditions(components, &map).await,
         false => reported_conditions(components, &map),
     };
-    let seen = Observation {
+    let observed = Observation {
         map: &map,
         load: &load,
         conditions: &conditions,
         now_ms: whole_ms(platform::since(components.started)),
     };
-    let (mut next, assessment) = controller.step(&policy, seen, now);
+    let (mut next, assessment) = controller.step(&policy, observed, now);
     next.halted = components.local_state.loads.lock().halted();
-    let drains = assessment.drains;
+    let node_to_drain = assessment.drains;
     *components.local_state.assessment.lock() = Some((next.scaling, assessment));
     if next != *policy {
         if next.target != policy.target
@@ -123,7 +123,7 @@ async fn turn(components: &Components, controller: &mut Controller) -> Option<()
             );
         }
         commit(components, next).await;
-    } else if let Some(node) = drains {
+    } else if let Some(node) = node_to_drain {
         drain(components, &map, &conditions, node).await;
     }
     Some(())

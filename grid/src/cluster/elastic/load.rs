@@ -15,7 +15,7 @@ use crate::memory::MemoryStatus;
 use crate::node_id::NodeId;
 
 /// An older report counts as missing.
-const FRESH: Duration = Duration::from_secs(4);
+const REPORT_AGE_MAX: Duration = Duration::from_secs(4);
 /// The most processes whose reports are kept: the nodes and the gateways. Further ones are ignored.
 const PROCESSES_MAX: usize = 512;
 /// The peaks that are listed for operators, for each partition and for the grid. The sums cover all peaks.
@@ -126,10 +126,10 @@ impl PartitionLoad {
             self.opening_users += demand.users;
         }
         let key = (phase == Phase::Hot, demand.users);
-        let place = self
+        let index = self
             .peaks
             .partition_point(|peak| (peak.is_hot, peak.users) >= key);
-        if place < PARTITION_PEAKS_MAX && demand.users > 0 {
+        if index < PARTITION_PEAKS_MAX && demand.users > 0 {
             let peak = Peak {
                 entity: demand.entity,
                 kind: demand.kind.to_owned(),
@@ -137,7 +137,7 @@ impl PartitionLoad {
                 users: demand.users,
                 is_hot: phase == Phase::Hot,
             };
-            self.peaks.insert(place, peak);
+            self.peaks.insert(index, peak);
             self.peaks.truncate(PARTITION_PEAKS_MAX);
         }
     }
@@ -273,5 +273,5 @@ impl LoadTable {
 }
 
 fn is_fresh(at: Instant, now: Instant) -> bool {
-    now.saturating_duration_since(at) < FRESH
+    now.saturating_duration_since(at) < REPORT_AGE_MAX
 }

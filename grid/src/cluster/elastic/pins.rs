@@ -19,7 +19,7 @@ fn zone_count(map: &ClusterMap, nodes: &BTreeSet<NodeId>) -> usize {
 }
 
 /// The reason why the partitions on `nodes` cannot do without `node`, or `None` if they can.
-pub(super) fn need_for(
+pub(super) fn why_needed(
     map: &ClusterMap,
     leaders: &LeaderPreferences,
     nodes: &BTreeSet<NodeId>,
@@ -112,7 +112,7 @@ impl<'a> Pinner<'a> {
                 .filter(|other| !zone(other).is_empty() && zone(other) == zone(&node));
             let has_room = nodes.len() < replicas && neighbours.count() < per_zone_max;
             if has_room
-                && need_for(self.map, self.leaders, &self.shared, node).is_none()
+                && why_needed(self.map, self.leaders, &self.shared, node).is_none()
                 && self.leaves_a_leader(node)
             {
                 self.shared.remove(&node);

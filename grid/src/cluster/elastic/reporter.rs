@@ -38,14 +38,14 @@ pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
 /// The report of a standalone gateway, which a node completes with its partitions.
 pub(crate) fn report_of(grid_view: &GridView) -> LoadReport {
     LoadReport {
-        serial: grid_view.present_policy().serial,
+        serial: grid_view.current_policy().serial,
         connections: grid_view.connections.load(Ordering::Relaxed),
         ..LoadReport::default()
     }
 }
 
 fn measure(components: &Components, elapsed_ms: u64, report: &mut LoadReport) {
-    let policy = components.present_policy();
+    let policy = components.current_policy();
     let now = components.opener.clock.now();
     report.memory = Some(components.opener.memory.status());
     for (partition, member) in components.held.replicas() {
@@ -75,7 +75,7 @@ fn measure(components: &Components, elapsed_ms: u64, report: &mut LoadReport) {
 
 /// Without a reachable meta leader, any node will do: it still has a policy to offer.
 pub(crate) async fn send(grid_view: &GridView, report: &LoadReport) {
-    if !grid_view.is_elastic() {
+    if !grid_view.has_elastic_services() {
         return;
     }
     let reachable = grid_view.reachable();
@@ -108,7 +108,7 @@ pub(crate) fn serve(components: &Components, from: u64, payload: &[u8], reply: R
     let Ok(report) = serde_json::from_slice::<LoadReport>(payload) else {
         return;
     };
-    let policy = components.present_policy();
+    let policy = components.current_policy();
     let newer: Option<&Policy> = (policy.serial > report.serial).then_some(&policy);
     record(components, from, report);
     if let Ok(bytes) = serde_json::to_vec(&newer) {

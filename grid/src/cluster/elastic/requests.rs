@@ -36,7 +36,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 /// Timeout for the nodes' status reports.
 const STATUS_WAIT: Duration = Duration::from_secs(1);
 /// Every process fetches the policy once a second, so this long after a reservation no gateway places a sale in its partition.
-const SPREAD_WAIT: Duration = Duration::from_millis(1_500);
+const PROPAGATION_WAIT: Duration = Duration::from_millis(1_500);
 /// Builds of this feature level and later follow decisions about halts, also before the upgrade is finished.
 const HALTS_LEVEL: u16 = 25;
 
@@ -147,9 +147,10 @@ async fn try_answer(
             let found = policy
                 .reservations
                 .iter_mut()
-                .find(|known| known.entity == *entity);
-            let released = found.map(|known| {
-                (known.released_at, known.pin) = (known.released_at.or(Some(now)), None)
+                .find(|reservation| reservation.entity == *entity);
+            let released = found.map(|reservation| {
+                (reservation.released_at, reservation.pin) =
+                    (reservation.released_at.or(Some(now)), None)
             });
             Some(Response::Released(released.is_some()))
         }
@@ -192,13 +193,13 @@ async fn try_answer(
 async fn decide_halt(
     components: &Arc<Components>,
     policy: &mut Policy,
-    order: (PartitionId, u64, Remedy),
+    request: (PartitionId, u64, Remedy),
 ) -> Result<Response, Rejection> {
     let client = NodeClient::new(Arc::clone(components));
     let reports = client
         .cluster_status(monotonic_now() + 2 * STATUS_WAIT)
         .await;
-    let decided = decide(policy, order, &reports, crate::platform::wall_now());
+    let decided = decide(policy, request, &reports, crate::platform::wall_now());
     decided
         .map(Response::Decided)
         .map_err(|mistake| Rejection::Policy { mistake })
@@ -273,13 +274,17 @@ async fn placement(
 
 /// The result of a request about the policy. The outer error means that no meta leader answered in time; every request is safe to
 /// retry.
-type Decided<T> = Result<Result<T, Rejection>, GridError>;
+type PolicyResult<T> = Result<Result<T, Rejection>, GridError>;
 
 impl Router {
     #[async_recursion]
-    async fn ask_about_policy(&self, request: Request, deadline: Instant) -> Decided<Response> {
+    async fn send_policy_request(
+        &self,
+        request: Request,
+        deadline: Instant,
+    ) -> PolicyResult<Response> {
         let grid_view = &self.grid_view;
-        if !grid_view.is_elastic() {
+        if !grid_view.has_elastic_services() {
             let (followed, needed) = (self.feature_level(), grid_view.elastic_level);
             return Ok(Err(Rejection::UpgradeUnfinished { followed, needed }));
         }
@@ -320,7 +325,7 @@ impl Router {
     /// This process's copy of the placement policy, which is at most about a second old.
     #[must_use]
     pub fn policy(&self) -> Arc<Policy> {
-        self.grid_view.present_policy()
+        self.grid_view.current_policy()
     }
 
     /// Sets the number of client connections that this process reports to the autoscaler.
@@ -336,16 +341,16 @@ impl Router {
     /// # Errors
     /// [`GridError::Unavailable`]; retry with the same token. The inner error is the grid's rejection.
     #[async_recursion]
-    pub async fn reserve_partition(&self, token: Uuid, deadline: Instant) -> Decided<Uuid> {
+    pub async fn reserve_partition(&self, token: Uuid, deadline: Instant) -> PolicyResult<Uuid> {
         let entity = match self
-            .ask_about_policy(Request::Reserve { token }, deadline)
+            .send_policy_request(Request::Reserve { token }, deadline)
             .await?
         {
             Ok(Response::Reserved(entity)) => entity,
             Ok(_) => return Err(GridError::Unavailable),
             Err(rejection) => return Ok(Err(rejection)),
         };
-        tokio::time::sleep(SPREAD_WAIT.min(remaining(deadline))).await;
+        tokio::time::sleep(PROPAGATION_WAIT.min(remaining(deadline))).await;
         Ok(Ok(entity))
     }
 }
@@ -362,8 +367,8 @@ impl NodeClient {
         index: u64,
         remedy: Remedy,
         deadline: Instant,
-    ) -> Decided<Decision> {
-        self.known(partition)?;
+    ) -> PolicyResult<Decision> {
+        self.check_partition(partition)?;
         let map = self.grid_view.present_map().ok_or(GridError::Unavailable)?;
         let rules = self.components.kind.feature_level().min(HALTS_LEVEL);
         let nodes: Vec<_> = map
@@ -375,7 +380,7 @@ impl NodeClient {
             return Ok(Err(Rejection::OlderNodes { rules, nodes }));
         }
         match self
-            .ask_about_policy(Request::Decide(partition, index, remedy), deadline)
+            .send_policy_request(Request::Decide(partition, index, remedy), deadline)
             .await?
         {
             Ok(Response::Decided(decision)) => Ok(Ok(decision)),
@@ -389,9 +394,9 @@ impl NodeClient {
     /// # Errors
     /// As for [`Self::scale`].
     #[async_recursion]
-    pub async fn release_partition(&self, entity: Uuid, deadline: Instant) -> Decided<bool> {
+    pub async fn release_partition(&self, entity: Uuid, deadline: Instant) -> PolicyResult<bool> {
         let response = self
-            .ask_about_policy(Request::Release { entity }, deadline)
+            .send_policy_request(Request::Release { entity }, deadline)
             .await?;
         Ok(response.map(|response| matches!(response, Response::Released(true))))
     }
@@ -405,9 +410,9 @@ impl NodeClient {
         &self,
         settings: Option<ScalingSettings>,
         deadline: Instant,
-    ) -> Decided<ScaleStatus> {
+    ) -> PolicyResult<ScaleStatus> {
         let request = settings.map_or(Request::Scale, Request::SetScaling);
-        match self.ask_about_policy(request, deadline).await? {
+        match self.send_policy_request(request, deadline).await? {
             Ok(Response::Scale(status)) => Ok(Ok(*status)),
             Ok(_) => Err(GridError::Unavailable),
             Err(rejection) => Ok(Err(rejection)),
@@ -424,9 +429,9 @@ impl NodeClient {
         leaders: Option<LeaderPreferences>,
         dry_run: bool,
         deadline: Instant,
-    ) -> Decided<PlacementStatus> {
+    ) -> PolicyResult<PlacementStatus> {
         match self
-            .ask_about_policy(Request::Placement { leaders, dry_run }, deadline)
+            .send_policy_request(Request::Placement { leaders, dry_run }, deadline)
             .await?
         {
             Ok(Response::Placement(status)) => Ok(Ok(*status)),

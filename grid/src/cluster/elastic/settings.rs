@@ -92,11 +92,11 @@ impl ScalingSettings {
                 PERIOD_S_MAX,
             ),
         ];
-        let (name, value, least, most) = bounds
+        let (name, value, min, max) = bounds
             .into_iter()
-            .find(|(_, value, least, most)| !(least..=most).contains(&value))?;
+            .find(|(_, value, min, max)| !(min..=max).contains(&value))?;
         Some(format!(
-            "`{name}` must be between {least} and {most}, not {value}"
+            "`{name}` must be between {min} and {max}, not {value}"
         ))
     }
 

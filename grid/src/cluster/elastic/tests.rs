@@ -37,7 +37,7 @@ struct Model {
     /// The zones that new nodes get in turn.
     zones: Vec<&'static str>,
     has_driver: bool,
-    is_silent: bool,
+    lacks_reports: bool,
     rejections: u64,
     down: BTreeSet<NodeId>,
     assessment: Assessment,
@@ -71,7 +71,7 @@ impl Model {
             leaders: BTreeMap::new(),
             zones: zones.to_vec(),
             has_driver: true,
-            is_silent: false,
+            lacks_reports: false,
             rejections: 0,
             down: BTreeSet::new(),
             assessment: Assessment::default(),
@@ -99,7 +99,7 @@ impl Model {
         Timestamp::from_millis(self.now_s * 1_000)
     }
 
-    fn spread(&mut self, rate: u64) {
+    fn set_total_rate(&mut self, rate: u64) {
         self.rates = (0..PARTITIONS)
             .map(|partition| (partition, rate / u64::from(PARTITIONS)))
             .collect();
@@ -127,7 +127,7 @@ impl Model {
     }
 
     fn load(&self) -> GridLoad {
-        let of = |partition: PartitionId| {
+        let load_of = |partition: PartitionId| {
             let mut load = PartitionLoad::new(partition, &self.policy);
             load.commands_per_s = self.rates.get(&partition.0).copied().unwrap_or(0);
             load.rejections_per_s = self.rejections;
@@ -143,10 +143,10 @@ impl Model {
         GridLoad {
             partitions: layout()
                 .iter()
-                .filter(|_| !self.is_silent)
-                .map(of)
+                .filter(|_| !self.lacks_reports)
+                .map(load_of)
                 .collect(),
-            silent_partitions: if self.is_silent { PARTITIONS } else { 0 },
+            silent_partitions: if self.lacks_reports { PARTITIONS } else { 0 },
             ..GridLoad::default()
         }
     }
@@ -163,16 +163,18 @@ impl Model {
         for _ in 0..seconds {
             self.now_s += 1;
             let (map, load, conditions) = (self.map(), self.load(), self.conditions());
-            let seen = Observation {
+            let observed = Observation {
                 map: &map,
                 load: &load,
                 conditions: &conditions,
                 now_ms: self.now_s * 1_000,
             };
-            (self.policy, self.assessment) =
-                self.controller
-                    .step(&self.policy, seen, Timestamp::from_millis(seen.now_ms));
-            self.drive(&map, load);
+            (self.policy, self.assessment) = self.controller.step(
+                &self.policy,
+                observed,
+                Timestamp::from_millis(observed.now_ms),
+            );
+            self.run_driver(&map, load);
             self.changes += settle_all(
                 &mut self.space,
                 &Conditions {
@@ -186,11 +188,11 @@ impl Model {
                     .apply_command(MapCommand::Remove { node })
                     .expect("empty");
             }
-            self.lead();
+            self.transfer_leaders();
         }
     }
 
-    fn drive(&mut self, map: &ClusterMap, load: GridLoad) {
+    fn run_driver(&mut self, map: &ClusterMap, load: GridLoad) {
         if let Some(node) = self.assessment.drains {
             let action = MemberAction::Remove {
                 node,
@@ -249,7 +251,7 @@ impl Model {
         }
     }
 
-    fn lead(&mut self) {
+    fn transfer_leaders(&mut self) {
         let view = self.view();
         self.leaders = view
             .led
@@ -327,7 +329,7 @@ fn flapping_load_changes_the_grid_once() {
     let mut model = Model::autoscaled(&[""; 3]);
     let flap = |model: &mut Model| {
         for rate in [5_500, 100] {
-            model.spread(rate);
+            model.set_total_rate(rate);
             model.run(25);
         }
     };
@@ -395,12 +397,12 @@ fn an_on_sale_that_is_brought_forward_grows_the_grid_at_once() {
 #[test]
 fn missing_reports_a_new_controller_and_a_dead_node_each_stop_the_grid_from_shrinking() {
     let mut model = Model::autoscaled(&[""; 3]);
-    model.spread(5_000);
+    model.set_total_rate(5_000);
     model.run(10);
-    model.spread(0);
-    model.is_silent = true;
+    model.set_total_rate(0);
+    model.lacks_reports = true;
     model.run(200);
-    model.is_silent = false;
+    model.lacks_reports = false;
     model.run(50);
     model.controller = Controller::default();
     model.run(50);

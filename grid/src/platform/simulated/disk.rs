@@ -41,7 +41,7 @@ pub enum CrashLoss {
 /// One file's bytes.
 #[derive(Debug, Default)]
 pub(super) struct Inode {
-    pub(super) present: Vec<u8>,
+    pub(super) current: Vec<u8>,
     durable: Vec<u8>,
     pending: Vec<Pending>,
 }
@@ -63,13 +63,13 @@ fn put(bytes: &mut Vec<u8>, offset: u64, part: &[u8]) {
 
 impl Inode {
     pub(super) fn write(&mut self, offset: u64, bytes: &[u8]) {
-        put(&mut self.present, offset, bytes);
+        put(&mut self.current, offset, bytes);
         let bytes = bytes.to_vec();
         self.pending.push(Pending::Write { offset, bytes });
     }
 
     pub(super) fn set_length(&mut self, length: u64) {
-        self.present.resize(length as usize, 0);
+        self.current.resize(length as usize, 0);
         self.pending.push(Pending::Length(length));
     }
 
@@ -104,7 +104,7 @@ impl Inode {
                 }
             }
         }
-        self.present.clone_from(&self.durable);
+        self.current.clone_from(&self.durable);
     }
 }
 
@@ -133,7 +133,7 @@ pub(super) struct Disk {
 fn apply(names: &mut BTreeMap<PathBuf, u64>, change: NameChange) {
     match change {
         NameChange::Set(path, inode) => {
-            names.retain(|_, present| *present != inode);
+            names.retain(|_, current| *current != inode);
             names.insert(path, inode);
         }
         NameChange::Remove(path) => {
@@ -155,7 +155,7 @@ impl Disk {
         let copy = |(number, inode): (&u64, &Arc<Mutex<Inode>>)| {
             let durable = inode.lock().durable.clone();
             let inode = Inode {
-                present: durable.clone(),
+                current: durable.clone(),
                 durable,
                 pending: Vec::new(),
             };
@@ -270,8 +270,8 @@ impl Disk {
         for change in std::mem::take(&mut self.pending_names) {
             apply(&mut self.durable_names, change);
         }
-        let (present, durable) = (&self.names, &self.durable_names);
-        let named: BTreeSet<u64> = present.values().chain(durable.values()).copied().collect();
+        let (current, durable) = (&self.names, &self.durable_names);
+        let named: BTreeSet<u64> = current.values().chain(durable.values()).copied().collect();
         self.inodes.retain(|inode, _| named.contains(inode));
     }
 
@@ -280,12 +280,12 @@ impl Disk {
         self.is_on = false;
         self.generation += 1;
         let pending = std::mem::take(&mut self.pending_names);
-        let kept = match loss {
+        let surviving = match loss {
             CrashLoss::All => 0,
             CrashLoss::Some => draw() as usize % (pending.len() + 1),
             CrashLoss::Nothing => pending.len(),
         };
-        for change in pending.into_iter().take(kept) {
+        for change in pending.into_iter().take(surviving) {
             apply(&mut self.durable_names, change);
         }
         self.names = self.durable_names.clone();
@@ -335,8 +335,8 @@ impl Disk {
         let at = used[draw() as usize % used.len()];
         let flipped = inode.durable[at] ^ (1 << (draw() % 8));
         inode.durable[at] = flipped;
-        if let Some(present) = inode.present.get_mut(at) {
-            *present = flipped;
+        if let Some(current) = inode.current.get_mut(at) {
+            *current = flipped;
         }
         Some((path.clone(), at as u64))
     }
@@ -358,7 +358,7 @@ mod tests {
     fn bytes(disk: &Disk, path: &Path) -> Option<Vec<u8>> {
         disk.find(path)
             .ok()
-            .map(|inode| inode.lock().present.clone())
+            .map(|inode| inode.lock().current.clone())
     }
 
     #[test]
@@ -382,12 +382,12 @@ mod tests {
     #[test]
     fn an_unsynced_directory_entry_may_be_lost() {
         let mut disk = disk();
-        let (part, whole) = (Path::new("/node-1/a.part"), Path::new("/node-1/a"));
+        let (part, renamed) = (Path::new("/node-1/a.part"), Path::new("/node-1/a"));
         disk.create(part).expect("on").lock().sync();
         disk.sync_names();
-        disk.rename(part, whole).expect("it exists");
+        disk.rename(part, renamed).expect("it exists");
         disk.crash(CrashLoss::All, || 0);
         disk.is_on = true;
-        assert!(bytes(&disk, part).is_some() && bytes(&disk, whole).is_none());
+        assert!(bytes(&disk, part).is_some() && bytes(&disk, renamed).is_none());
     }
 }

@@ -23,7 +23,7 @@ pub(crate) struct File {
     target: Target,
     path: PathBuf,
     /// The offset of the next `Read` or `Write`.
-    place: u64,
+    position: u64,
 }
 
 #[derive(Debug)]
@@ -66,27 +66,27 @@ impl OpenOptions {
         let path = path.as_ref();
         let disk = world::disk_of(path)?;
         let (target, generation) = {
-            let mut held = disk.lock();
-            let target = if held.is_directory(path) {
-                held.check_on()?;
+            let mut locked = disk.lock();
+            let target = if locked.is_directory(path) {
+                locked.check_on()?;
                 Target::Directory
             } else {
-                match held.find(path) {
+                match locked.find(path) {
                     Ok(inode) => Target::File(inode),
                     Err(error) if self.create && error.kind() == io::ErrorKind::NotFound => {
-                        Target::File(held.create(path)?)
+                        Target::File(locked.create(path)?)
                     }
                     Err(error) => return Err(error),
                 }
             };
-            (target, held.generation)
+            (target, locked.generation)
         };
         let file = File {
             disk,
             generation,
             target,
             path: path.to_owned(),
-            place: 0,
+            position: 0,
         };
         if self.truncate {
             file.set_len(0)?;
@@ -114,14 +114,14 @@ impl File {
     }
 
     pub(crate) fn metadata(&self) -> io::Result<Metadata> {
-        let length = self.inode()?.lock().present.len() as u64;
+        let length = self.inode()?.lock().current.len() as u64;
         Ok(Metadata { length })
     }
 
     pub(crate) fn set_len(&self, length: u64) -> io::Result<()> {
         let inode = self.inode()?;
         let mut inode = inode.lock();
-        if length > inode.present.len() as u64 {
+        if length > inode.current.len() as u64 {
             self.disk.lock().check_room()?;
         }
         inode.set_length(length);
@@ -169,7 +169,7 @@ impl File {
     fn read_at_most(&self, bytes: &mut [u8], offset: u64) -> io::Result<usize> {
         let inode = self.inode()?;
         let inode = inode.lock();
-        let rest = inode.present.get(offset as usize..).unwrap_or_default();
+        let rest = inode.current.get(offset as usize..).unwrap_or_default();
         let read = rest.len().min(bytes.len());
         bytes[..read].copy_from_slice(&rest[..read]);
         Ok(read)
@@ -183,7 +183,7 @@ impl File {
             if disk.faults.fail_writes {
                 return Err(io::Error::other("injected write error"));
             }
-            if offset as usize + bytes.len() > inode.present.len() {
+            if offset as usize + bytes.len() > inode.current.len() {
                 disk.check_room()?;
             }
         }
@@ -195,16 +195,16 @@ impl File {
 
 impl io::Read for File {
     fn read(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
-        let read = self.read_at_most(bytes, self.place)?;
-        self.place += read as u64;
+        let read = self.read_at_most(bytes, self.position)?;
+        self.position += read as u64;
         Ok(read)
     }
 }
 
 impl io::Write for File {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.write_at(bytes, self.place)?;
-        self.place += bytes.len() as u64;
+        self.write_at(bytes, self.position)?;
+        self.position += bytes.len() as u64;
         Ok(bytes.len())
     }
 

@@ -28,7 +28,7 @@ pub use world::{
 
 pub(crate) use file::{AsyncFile, fs};
 pub(super) use runtime::free;
-pub(crate) use runtime::{SimulatedRuntime as Runtime, blocking, in_background, rest};
+pub(crate) use runtime::{SimulatedRuntime as Runtime, blocking, in_background, sleep_blocking};
 pub(crate) use socket::net;
 pub(crate) use world::segment_bytes;
 pub(crate) use world::{

@@ -63,4 +63,4 @@ pub(in crate::platform) fn free<T>(value: T) {
 }
 
 /// Does nothing: with only one thread, no other work could run during the sleep.
-pub(crate) fn rest(_duration: Duration) {}
+pub(crate) fn sleep_blocking(_duration: Duration) {}

@@ -7,17 +7,11 @@ pub struct Listener(turmoil::net::TcpListener);
 
 impl Listener {
     /// The address that the socket listens on.
-    ///
-    /// # Errors
-    /// Any error from the simulated network.
     pub fn local_addr(&self) -> io::Result<std::net::SocketAddr> {
         self.0.local_addr()
     }
 
     /// Binds a port of the current host.
-    ///
-    /// # Errors
-    /// The port is already in use.
     pub async fn bind(port: u16) -> io::Result<Self> {
         turmoil::net::TcpListener::bind(("0.0.0.0", port))
             .await

@@ -61,7 +61,7 @@ pub(crate) struct BacklogBounds {
 pub(crate) enum BacklogDecision {
     Now,
     After(Duration),
-    Refused { retry_after_ms: u64 },
+    Rejected { retry_after_ms: u64 },
 }
 
 /// One node's backlog size and throttle.
@@ -100,7 +100,7 @@ impl Backlog {
     }
 
     /// Decides whether and when a command may enter its partition's queue.
-    pub(crate) fn pass(
+    pub(crate) fn admit(
         &self,
         class: CommandClass,
         body_bytes: usize,
@@ -110,22 +110,22 @@ impl Backlog {
         if allowed == UNLIMITED || class == CommandClass::Draining {
             return BacklogDecision::Now;
         }
-        let refused = |wait: Duration| BacklogDecision::Refused {
+        let rejected = |wait: Duration| BacklogDecision::Rejected {
             retry_after_ms: platform::whole_ms(wait).clamp(RETRY_AFTER_MS_MIN, RETRY_AFTER_MS_MAX),
         };
         if allowed == 0 {
-            return refused(Duration::from_millis(RETRY_AFTER_MS_MAX));
+            return rejected(Duration::from_millis(RETRY_AFTER_MS_MAX));
         }
         let cost = body_bytes as u64 + COMMAND_OVERHEAD_BYTES;
         let mut next_at = self.next_at.lock();
         let at = next_at.map_or(now, |at| at.max(now));
         let wait = at.saturating_duration_since(now);
         if wait > DELAY_MAX {
-            return refused(wait);
+            return rejected(wait);
         }
         let is_delayed = !wait.is_zero();
         if is_delayed && self.delayed.load(Ordering::Relaxed) >= DELAYED_MAX {
-            return refused(DELAY_MAX);
+            return rejected(DELAY_MAX);
         }
         *next_at = Some(at + Duration::from_secs_f64(cost as f64 / allowed as f64));
         if is_delayed {
@@ -144,7 +144,7 @@ impl Backlog {
 
     /// Updates the allowed rate from a measurement. `bytes` is the backlog, and `drained_per_s` is the drain rate of the
     /// partitions that this node leads. The node leads `led` of its `held` partitions.
-    fn measured(&self, bytes: u64, drained_per_s: u64, led: u64, held: u64) {
+    fn update(&self, bytes: u64, drained_per_s: u64, led: u64, held: u64) {
         self.bytes.store(bytes, Ordering::Relaxed);
         let before = self.drained_per_s.load(Ordering::Relaxed);
         let drained = before - before / SMOOTHING + drained_per_s / SMOOTHING;
@@ -223,23 +223,23 @@ mod tests {
     fn a_slowed_command_waits_its_turn_and_one_that_would_wait_long_is_refused() {
         let backlog = backlog();
         let now = Instant::now();
-        let pass = |class| backlog.pass(class, 36, now);
-        assert_eq!(pass(CommandClass::New), BacklogDecision::Now);
+        let admit = |class| backlog.admit(class, 36, now);
+        assert_eq!(admit(CommandClass::New), BacklogDecision::Now);
         // Ten commands a second.
         backlog.allowed_per_s.store(1_000, Ordering::Relaxed);
-        assert_eq!(pass(CommandClass::New), BacklogDecision::Now);
+        assert_eq!(admit(CommandClass::New), BacklogDecision::Now);
         for turn in 1..=5 {
             let wait = Duration::from_millis(100 * turn);
-            assert_eq!(pass(CommandClass::New), BacklogDecision::After(wait));
+            assert_eq!(admit(CommandClass::New), BacklogDecision::After(wait));
         }
-        let refused = BacklogDecision::Refused {
+        let rejected = BacklogDecision::Rejected {
             retry_after_ms: 600,
         };
-        assert_eq!(pass(CommandClass::New), refused);
-        assert_eq!(pass(CommandClass::Draining), BacklogDecision::Now);
+        assert_eq!(admit(CommandClass::New), rejected);
+        assert_eq!(admit(CommandClass::Draining), BacklogDecision::Now);
         let later = now + Duration::from_secs(1);
         assert_eq!(
-            backlog.pass(CommandClass::New, 36, later),
+            backlog.admit(CommandClass::New, 36, later),
             BacklogDecision::Now
         );
     }
@@ -247,21 +247,21 @@ mod tests {
     #[test]
     fn at_the_hard_bound_only_draining_commands_are_admitted() {
         let backlog = backlog();
-        backlog.measured(MAX, 0, 1, 1);
+        backlog.update(MAX, 0, 1, 1);
         assert_eq!(backlog.status().state, BacklogState::Refusing);
         let now = Instant::now();
-        let refused = BacklogDecision::Refused {
+        let rejected = BacklogDecision::Rejected {
             retry_after_ms: RETRY_AFTER_MS_MAX,
         };
-        assert_eq!(backlog.pass(CommandClass::New, 1, now), refused);
+        assert_eq!(backlog.admit(CommandClass::New, 1, now), rejected);
         assert_eq!(
-            backlog.pass(CommandClass::Draining, 1, now),
+            backlog.admit(CommandClass::Draining, 1, now),
             BacklogDecision::Now
         );
-        backlog.measured(SOFT, 80_000, 1, 1);
+        backlog.update(SOFT, 80_000, 1, 1);
         assert_eq!(backlog.status().state, BacklogState::Slowed);
         assert_eq!(backlog.status().drained_bytes_per_s, 20_000);
-        backlog.measured(0, 0, 1, 1);
+        backlog.update(0, 0, 1, 1);
         assert_eq!(backlog.status().state, BacklogState::Open);
     }
 
@@ -271,17 +271,17 @@ mod tests {
         backlog.allowed_per_s.store(1_000, Ordering::Relaxed);
         let now = Instant::now();
         assert_eq!(
-            backlog.pass(CommandClass::New, 36, now),
+            backlog.admit(CommandClass::New, 36, now),
             BacklogDecision::Now
         );
         let waiting: Vec<DelayGuard> = (0..DELAYED_MAX).map(|_| backlog.delayed()).collect();
-        let refused = backlog.pass(CommandClass::New, 36, now);
+        let rejected = backlog.admit(CommandClass::New, 36, now);
         assert!(
-            matches!(refused, BacklogDecision::Refused { .. }),
-            "{refused:?}"
+            matches!(rejected, BacklogDecision::Rejected { .. }),
+            "{rejected:?}"
         );
         drop(waiting);
-        let passed = backlog.pass(CommandClass::New, 36, now);
+        let passed = backlog.admit(CommandClass::New, 36, now);
         assert!(matches!(passed, BacklogDecision::After(_)), "{passed:?}");
     }
 }

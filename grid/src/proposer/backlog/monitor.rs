@@ -24,9 +24,9 @@ pub(crate) async fn run(backlog: Arc<Backlog>, held: Arc<ReplicaTable>, stop: Ca
         let now = platform::monotonic_now();
         let elapsed = now.saturating_duration_since(checked_at);
         checked_at = now;
-        let (mut bytes, mut drained, mut led, mut all) = (0, 0.0, 0, 0);
+        let (mut bytes, mut drained, mut led_count, mut replica_count) = (0, 0.0, 0, 0);
         for (partition, member) in held.replicas() {
-            all += 1;
+            replica_count += 1;
             let (applied, pumped) = member
                 .replica
                 .read(|state| (state.applied_index(), state.pumped_index()));
@@ -36,17 +36,17 @@ pub(crate) async fn run(backlog: Arc<Backlog>, held: Arc<ReplicaTable>, stop: Ca
                 _ => member.wal.bytes_after(partition.0, pumped),
             };
             bytes += waiting;
-            let moved = pumped_before
+            let pumped_entries = pumped_before
                 .insert(partition, pumped)
                 .map_or(0, |before| pumped.saturating_sub(before));
             if member.leadership.borrow().is_local {
-                led += 1;
+                led_count += 1;
                 // Assume that the drained entries had the same average size as those still waiting.
-                drained += moved as f64 * waiting as f64 / entries.max(1) as f64;
+                drained += pumped_entries as f64 * waiting as f64 / entries.max(1) as f64;
             }
         }
         let drained_per_s = drained / elapsed.as_secs_f64().max(1e-3);
-        backlog.measured(bytes, drained_per_s as u64, led, all);
+        backlog.update(bytes, drained_per_s as u64, led_count, replica_count);
         let status = backlog.status();
         if status.state != before {
             tracing::warn!(

@@ -11,7 +11,7 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::error::OperationError;
-use crate::feed::{FeedSource, Reader, ReplayPace, ReplaySlots};
+use crate::feed::{FeedSource, Reader, ReplayPriority, ReplaySlots};
 use crate::health::status::{PostStatus, ReplicaRole, ReplicaStatus};
 use crate::leadership::Leadership;
 use crate::proposer::Submission;
@@ -66,13 +66,13 @@ impl Member {
     }
 
     /// Reads this replica's changes.
-    pub(crate) fn feed(&self, from: Option<Cursor>, pace: ReplayPace) -> Reader {
+    pub(crate) fn feed(&self, from: Option<Cursor>, priority: ReplayPriority) -> Reader {
         let source = FeedSource {
             replica: Arc::clone(&self.replica),
             group: self.group.clone(),
             snapshots: self.snapshots.clone(),
             replays: self.replays.clone(),
-            pace,
+            priority,
         };
         Reader::local(source, from)
     }

@@ -46,12 +46,17 @@ impl Member {
                 age_ms,
             });
         }
-        let mut before = None;
+        let mut previous_part = None;
         let mut first_index = None;
         loop {
             let (part, index) = self
                 .replica
-                .read_loaded(|state| (state.answer(query, before.take()), state.applied_index()))
+                .read_loaded(|state| {
+                    (
+                        state.answer(query, previous_part.take()),
+                        state.applied_index(),
+                    )
+                })
                 .ok_or(QueryReply::NotYet)?;
             let index = *first_index.get_or_insert(index);
             // `None` means a query of another space, which a space's client never sends.
@@ -66,7 +71,7 @@ impl Member {
             if remaining(deadline).is_zero() {
                 return Err(QueryReply::NotYet);
             }
-            before = Some(part);
+            previous_part = Some(part);
             tokio::task::yield_now().await;
         }
     }
@@ -78,9 +83,9 @@ impl Member {
         deadline: Instant,
     ) -> Result<AnyValue, QueryReply> {
         let computing = async {
-            let turn = self.replica.slow_queries().acquire_owned().await.ok()?;
+            let permit = self.replica.slow_queries().acquire_owned().await.ok()?;
             // The computation holds its permit until it ends, even if the caller has gone.
-            let (answer, _turn) = platform::blocking(move || (slow(), turn)).await.ok()?;
+            let (answer, _permit) = platform::blocking(move || (slow(), permit)).await.ok()?;
             Some(answer)
         };
         let computed = tokio::time::timeout_at(deadline.into(), computing).await;

@@ -13,7 +13,7 @@ use crate::platform::monotonic_now;
 use crate::proposer::admission::{Admission, CommandClass};
 use crate::proposer::backlog::BacklogDecision;
 use crate::proposer::command::EncodedCommand;
-use crate::proposer::{CommitCallback, Decision, Submission, overloaded};
+use crate::proposer::{CommitCallback, ProposalResult, Submission, overloaded};
 use crate::raft::ProposalError;
 use crate::service::wire::{BatchAck, ErasedOutcome};
 use crate::trace::{self, SpanContext};
@@ -30,18 +30,18 @@ pub(crate) type CommitReceiver = oneshot::Receiver<Result<(), ProposalError>>;
 pub(crate) type OutcomeReceiver = oneshot::Receiver<Result<ErasedOutcome, ProposalError>>;
 
 impl Member {
-    /// Puts a command into the proposer's queue. `decided` is called once, immediately if the command is rejected on arrival. It
+    /// Puts a command into the proposer's queue. `on_result` is called once, immediately if the command is rejected on arrival. It
     /// is never called if the group stops first.
     fn submit(
         &self,
         command: EncodedCommand,
         (now, deadline): (Instant, Instant),
-        decided: impl FnOnce(Decision<'_>) + Send + 'static,
+        on_result: impl FnOnce(ProposalResult<'_>) + Send + 'static,
     ) {
         let class = command.class;
         let delay = match self.admit(class, command.body.len(), now) {
             Ok(delay) => delay,
-            Err(error) => return decided(Err(error)),
+            Err(error) => return on_result(Err(error)),
         };
         let submission = Submission::Command {
             key: command.key,
@@ -49,16 +49,16 @@ impl Member {
             body: command.body,
             deadline,
             queued: now + delay,
-            decided: Box::new(decided),
+            on_result: Box::new(on_result),
         };
         if delay.is_zero() {
             return enqueue(&self.admission, &self.submissions, class, submission);
         }
         let (admission, submissions) = (Arc::clone(&self.admission), self.submissions.clone());
-        let turn = self.backlog.delayed();
+        let delay_guard = self.backlog.delayed();
         tokio::spawn(async move {
             tokio::time::sleep(delay).await;
-            drop(turn);
+            drop(delay_guard);
             enqueue(&admission, &submissions, class, submission);
         });
     }
@@ -68,10 +68,10 @@ impl Member {
         &self,
         (command, parent): (EncodedCommand, Option<SpanContext>),
         (now, deadline): (Instant, Instant),
-        decided: impl FnOnce(Decision<'_>) + Send + 'static,
+        on_result: impl FnOnce(ProposalResult<'_>) + Send + 'static,
     ) {
         let Some(parent) = parent.filter(|_| trace::is_enabled()) else {
-            return self.submit(command, (now, deadline), decided);
+            return self.submit(command, (now, deadline), on_result);
         };
         let replica = Arc::clone(&self.replica);
         self.submit(command, (now, deadline), move |decision| {
@@ -82,7 +82,7 @@ impl Member {
             replica
                 .apply_times
                 .emit_stages(parent, replica.partition(), now, entry);
-            decided(decision);
+            on_result(decision);
         });
     }
 
@@ -103,9 +103,12 @@ impl Member {
 
     /// Puts the pump's checkpoint into the proposer's queue. `None` if the queue is full.
     pub(crate) fn submit_pumped(&self, index: u64) -> Option<CommitReceiver> {
-        let (decided, awaited) = awaited();
-        let submission = Submission::Pumped { index, decided };
-        self.submissions.try_send(submission).ok().map(|()| awaited)
+        let (on_result, receiver) = commit_channel();
+        let submission = Submission::Pumped { index, on_result };
+        self.submissions
+            .try_send(submission)
+            .ok()
+            .map(|()| receiver)
     }
 
     /// Puts a delivery, such as a message batch or a receipt, into the proposer's queue.
@@ -121,15 +124,15 @@ impl Member {
             Delivery::Parcel(batch) => batch.bytes(),
             Delivery::Receipt(_) | Delivery::Errand(_) | Delivery::Settle { .. } => 0,
         };
-        let (decided, awaited) = awaited();
+        let (on_result, receiver) = commit_channel();
         let submission = Submission::Delivery {
             delivery,
             bytes,
-            decided,
+            on_result,
         };
         let submitted = self.submissions.try_send(submission);
         submitted.map_err(|_| overloaded("queue", OVERLOAD_RETRY_AFTER_MS))?;
-        Ok(awaited)
+        Ok(receiver)
     }
 
     /// Checks whether a command may be queued on this replica, and returns its backpressure delay.
@@ -140,10 +143,10 @@ impl Member {
         now: Instant,
     ) -> Result<Duration, ProposalError> {
         self.may_propose()?;
-        match self.backlog.pass(class, bytes, now) {
+        match self.backlog.admit(class, bytes, now) {
             BacklogDecision::Now => Ok(Duration::ZERO),
             BacklogDecision::After(delay) => Ok(delay),
-            BacklogDecision::Refused { retry_after_ms } => {
+            BacklogDecision::Rejected { retry_after_ms } => {
                 Err(overloaded("backlog", retry_after_ms))
             }
         }
@@ -160,9 +163,9 @@ impl Member {
         self.submit_traced(
             (command, trace::current()),
             (now, deadline),
-            move |decided| {
+            move |result| {
                 // The caller may have stopped waiting. The decision is final regardless.
-                let _ = sender.send(ErasedOutcome::of(decided));
+                let _ = sender.send(ErasedOutcome::of(result));
             },
         );
         decision
@@ -176,7 +179,7 @@ impl Member {
     ) -> Result<ErasedOutcome, ProposalError> {
         let decision = self.begin(command, monotonic_now(), deadline);
         match tokio::time::timeout_at(deadline.into(), decision).await {
-            Ok(Ok(decided)) => decided,
+            Ok(Ok(result)) => result,
             // The group stopped while the command was pending, or the deadline passed.
             Ok(Err(_)) | Err(_) => Err(ProposalError::Unknown),
         }
@@ -191,9 +194,9 @@ impl Member {
     ) -> Result<BatchAck, ProposalError> {
         let from = batch.from;
         let latest = batch.letters.iter().map(|sent| sent.at).max();
-        clock.reach(latest.unwrap_or_default()).await;
-        let awaited = self.submit_delivery(Delivery::Parcel(batch))?;
-        awaited.await.map_err(|_| ProposalError::Unknown)??;
+        clock.sleep_until(latest.unwrap_or_default()).await;
+        let receiver = self.submit_delivery(Delivery::Parcel(batch))?;
+        receiver.await.map_err(|_| ProposalError::Unknown)??;
         let ack = self.replica.read_loaded(|state| {
             let taken = state.post().messages().taken(from);
             BatchAck {
@@ -206,10 +209,10 @@ impl Member {
     }
 }
 
-fn awaited() -> (CommitCallback, CommitReceiver) {
-    let (sender, awaited) = oneshot::channel();
+fn commit_channel() -> (CommitCallback, CommitReceiver) {
+    let (sender, receiver) = oneshot::channel();
     // The caller may have stopped waiting. A committed entry takes effect regardless.
-    (Box::new(|noted| _ = sender.send(noted)), awaited)
+    (Box::new(|result| _ = sender.send(result)), receiver)
 }
 
 /// Queues a command if admission control and the channel accept it, and rejects it otherwise.
@@ -223,18 +226,18 @@ fn enqueue(
         return;
     };
     let bytes = body.len();
-    let refused = match admission.admit(class, bytes, *queued) {
-        Err(refused) => Some((
+    let rejected = match admission.admit(class, bytes, *queued) {
+        Err(rejected) => Some((
             submission,
-            overloaded(refused.reason, refused.retry_after_ms),
+            overloaded(rejected.reason, rejected.retry_after_ms),
         )),
-        Ok(()) => submissions.try_send(submission).err().map(|refused| {
-            admission.withdrawn(bytes);
+        Ok(()) => submissions.try_send(submission).err().map(|rejected| {
+            admission.withdraw(bytes);
             let error = overloaded("queue", OVERLOAD_RETRY_AFTER_MS);
-            (refused.into_inner(), error)
+            (rejected.into_inner(), error)
         }),
     };
-    if let Some((Submission::Command { decided, .. }, error)) = refused {
-        decided(Err(error));
+    if let Some((Submission::Command { on_result, .. }, error)) = rejected {
+        on_result(Err(error));
     }
 }

@@ -35,7 +35,7 @@ async fn frames_that_break_the_protocol_end_their_connection_only() {
         frame
     };
     for bad in [u32::MAX.to_le_bytes().to_vec(), reply_to_nothing] {
-        let mut socket = introduced(&one.address).await;
+        let mut socket = dial_with_handshake(&one.address).await;
         socket.write_all(&bad).await.expect("the node listens");
         closed_by_peer(socket).await;
     }
@@ -45,16 +45,16 @@ async fn frames_that_break_the_protocol_end_their_connection_only() {
             two.connected(1).await;
         }
     };
-    let reached = tokio::time::timeout(LONG, reaches).await;
+    let reached = tokio::time::timeout(LONG_TIMEOUT, reaches).await;
     assert!(reached.is_ok(), "node 2 reaches node 1 again");
 }
 
 // On a single thread, a connection is registered before its client sees the response, so the second one is always the newer.
 #[tokio::test]
 async fn a_newer_connection_replaces_an_older_one() {
-    let (_one, address, _two) = alone();
-    let older = introduced(&address).await;
-    let _newer = introduced(&address).await;
+    let (_one, address, _two) = single_node();
+    let older = dial_with_handshake(&address).await;
+    let _newer = dial_with_handshake(&address).await;
     closed_by_peer(older).await;
 }
 
@@ -71,7 +71,7 @@ async fn a_restarted_peer_is_found_again() {
         let transport = one.transport.clone();
         let request = async move {
             transport
-                .request(2, Lane::Control, PARK, Bytes::new(), LONG)
+                .request(2, Lane::Control, HOLD, Bytes::new(), LONG_TIMEOUT)
                 .await
         };
         tokio::spawn(request)
@@ -106,7 +106,7 @@ async fn a_restarted_peer_is_found_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_queue_rejects_frames_and_waiting_senders_resume_when_it_drains() {
-    let (one, _address, two) = alone();
+    let (one, _address, two) = single_node();
     two.set_nonblocking(true).expect("it is a socket");
     let two = tokio::net::TcpListener::from_std(two).expect("the node listens");
     let mut peers = Vec::new();
@@ -142,31 +142,31 @@ async fn a_full_queue_rejects_frames_and_waiting_senders_resume_when_it_drains()
 
 #[tokio::test]
 async fn a_peer_that_stops_reading_or_falls_silent_is_disconnected() {
-    let impatient = WriteTimeouts {
+    let short_stall = WriteTimeouts {
         write_stall: Duration::from_millis(20),
         ping_after: Duration::from_millis(5),
-        silence: LONG,
-        probe_streams: LONG,
+        silence: LONG_TIMEOUT,
+        probe_streams: LONG_TIMEOUT,
     };
     let connection = Connection::new(2, Lane::Control, CancellationToken::new());
     let (near, _far) = tokio::io::duplex(16);
     let (_sender, _receiver) = connection
         .open_stream(ECHO, Bytes::from(vec![0; 1024]))
         .expect("there is room");
-    let end = write_frames(&connection, near, impatient).await;
+    let end = write_frames(&connection, near, short_stall).await;
     assert!(matches!(end, WriteEnd::Stalled), "{end}");
 
-    let suspicious = WriteTimeouts {
-        write_stall: LONG,
+    let short_silence = WriteTimeouts {
+        write_stall: LONG_TIMEOUT,
         silence: Duration::from_millis(20),
-        ..impatient
+        ..short_stall
     };
     let connection = Connection::new(2, Lane::Control, CancellationToken::new());
     let (near, mut far) = tokio::io::duplex(1024 * 1024);
     let (_sender, _receiver) = connection
         .open_stream(ECHO, Bytes::new())
         .expect("there is room");
-    let end = write_frames(&connection, near, suspicious).await;
+    let end = write_frames(&connection, near, short_silence).await;
     assert!(matches!(end, WriteEnd::Silent), "{end}");
     let mut wire = Vec::new();
     far.read_to_end(&mut wire).await.expect("memory");
@@ -177,7 +177,7 @@ async fn a_peer_that_stops_reading_or_falls_silent_is_disconnected() {
 #[tokio::test]
 async fn a_stream_that_only_listens_notices_that_its_peer_is_gone() {
     let timeouts = WriteTimeouts {
-        write_stall: LONG,
+        write_stall: LONG_TIMEOUT,
         ping_after: Duration::from_millis(5),
         silence: Duration::from_millis(20),
         probe_streams: Duration::from_millis(10),

@@ -4,11 +4,11 @@ use super::tls::{Authority, Files};
 use super::*;
 
 /// An ID in the range that gateways use.
-const OUTSIDE: u64 = (1 << 63) | 5;
+const GATEWAY_ID: u64 = (1 << 63) | 5;
 
 /// A gateway that knows only the address of node 1.
 fn gateway(address: &str, grid_id: u128, security: Security) -> Transport {
-    as_role(Role::Gateway, OUTSIDE, address, grid_id, security)
+    as_role(Role::Gateway, GATEWAY_ID, address, grid_id, security)
 }
 
 fn as_role(
@@ -35,13 +35,13 @@ fn as_role(
         security,
         handler: Arc::new(TestHandler { requests, streams }),
     })
-    .expect("there is nothing to go wrong")
+    .expect("the transport starts")
 }
 
 async fn call(transport: &Transport, service: u8) -> Result<Bytes, TransportError> {
     let request = Bytes::from_static(b"?");
     transport
-        .request(1, Lane::Control, service, request, LONG)
+        .request(1, Lane::Control, service, request, LONG_TIMEOUT)
         .await
 }
 
@@ -65,10 +65,10 @@ fn forbidden(node: &Node) -> u64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_gateway_may_use_only_the_gateway_services() {
-    let (mut one, address, _two) = alone();
+    let (mut one, address, _two) = single_node();
     let visitor = gateway(&address, WHICHEVER_GRID, plain());
     let seen = visitor
-        .visit(&address, ECHO, Bytes::from_static(b"?"), LONG)
+        .visit(&address, ECHO, Bytes::from_static(b"?"), LONG_TIMEOUT)
         .await;
     assert_eq!(seen.expect("answered"), Bytes::from_static(b"?"));
 
@@ -76,7 +76,7 @@ async fn a_gateway_may_use_only_the_gateway_services() {
     connected(&known).await;
     assert_eq!(call(&known, ECHO).await, Ok(Bytes::from_static(b"?")));
     assert_eq!(forbidden(&one), 0);
-    let refused = call(&known, PARK).await;
+    let refused = call(&known, HOLD).await;
     assert_eq!(refused, Err(TransportError::Rejected { peer: 1 }));
     assert!(
         one.requests.try_recv().is_err(),
@@ -89,7 +89,7 @@ async fn a_gateway_may_use_only_the_gateway_services() {
     sender.send(Bytes::from_static(b"!")).await.expect("open");
     let echoed = receiver.recv().await;
     assert_eq!(echoed, Some(Ok(Bytes::from_static(b"!"))));
-    let (_sender, mut receiver) = open(PARK).expect("connected");
+    let (_sender, mut receiver) = open(HOLD).expect("connected");
     assert_eq!(receiver.recv().await, None, "closed at once");
     assert!(one.streams.try_recv().is_err(), "the handler never sees it");
     assert_eq!(forbidden(&one), 2);
@@ -106,9 +106,9 @@ async fn a_foreign_gateway_is_rejected_and_a_gateway_with_a_nodes_id_replaces_no
         rejection.is_some_and(|rejection| rejection.reason == RejectionReason::GridId)
     })
     .await;
-    let posing = as_role(Role::Gateway, 2, &one.address, GRID, plain());
-    connected(&posing).await;
-    let refused = call(&posing, PANIC).await;
+    let impostor = as_role(Role::Gateway, 2, &one.address, GRID, plain());
+    connected(&impostor).await;
+    let refused = call(&impostor, PANIC).await;
     assert_eq!(refused, Err(TransportError::Rejected { peer: 1 }));
     let response = two.call(1, ECHO, &Bytes::from_static(b"still here")).await;
     assert_eq!(response, Ok(Bytes::from_static(b"still here")));
@@ -132,12 +132,12 @@ async fn a_certificate_makes_a_gateway_or_a_node_and_never_both() {
     // A gateway's certificate is not valid for a node.
     let loopback = "127.0.0.1:1".parse().expect("an address");
     assert!(of_gateway.security().check_start(2, loopback).is_err());
-    let posing = as_role(Role::Member, 2, &address, GRID, of_gateway.security());
+    let impostor = as_role(Role::Member, 2, &address, GRID, of_gateway.security());
     // A node's certificate is not valid for a gateway either: that gateway was never authorised.
     let of_node = Files::of(&authority, 2);
     assert!(of_node.security().check_gateway().is_err());
     let misused = gateway(&address, GRID, of_node.security());
-    for refused in [&posing, &misused] {
+    for refused in [&impostor, &misused] {
         until("the gateway receives the reason", || {
             let rejection = refused.rejection(1);
             rejection.is_some_and(|rejection| rejection.reason == RejectionReason::Certificate)

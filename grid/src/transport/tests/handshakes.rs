@@ -31,7 +31,7 @@ async fn incompatible_nodes_report_the_reason() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_acceptor_names_the_reason_of_its_refusal() {
-    let (_one, address, _two) = alone();
+    let (_one, address, _two) = single_node();
     let cases = [
         (PROTOCOL_VERSION + 1, hello(), RejectionReason::Version),
         (
@@ -62,29 +62,29 @@ async fn an_acceptor_names_the_reason_of_its_refusal() {
         assert_eq!(read_rejection(&mut socket).await, Some(reason));
         closed_by_peer(socket).await;
     }
-    let connected = introduced(&address).await;
+    let connected = dial_with_handshake(&address).await;
     drop(connected);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn garbage_and_half_handshakes_are_dropped_and_the_listener_lives() {
-    let (_one, address, _two) = alone();
+    let (_one, address, _two) = single_node();
     let mut web = dial(&address).await;
     web.write_all(b"GET / HTTP/1.1\r\n\r\n")
         .await
         .expect("sent");
     closed_by_peer(web).await;
-    let whole = hello_message(PROTOCOL_VERSION, &hello());
+    let message = hello_message(PROTOCOL_VERSION, &hello());
     let mut lingering = Vec::new();
-    for cut in [0, 5, 10, whole.len() - 1] {
+    for cut in [0, 5, 10, message.len() - 1] {
         let mut leaves = dial(&address).await;
-        leaves.write_all(&whole[..cut]).await.expect("sent");
+        leaves.write_all(&message[..cut]).await.expect("sent");
         drop(leaves);
         let mut stays = dial(&address).await;
-        stays.write_all(&whole[..cut]).await.expect("sent");
+        stays.write_all(&message[..cut]).await.expect("sent");
         lingering.push(stays);
     }
-    drop(introduced(&address).await);
+    drop(dial_with_handshake(&address).await);
     for socket in lingering {
         closed_by_peer(socket).await;
     }

@@ -80,19 +80,19 @@ async fn a_peer_is_found_at_any_of_its_addresses() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_guest_may_use_only_the_guest_services() {
-    let (one, address, _two) = alone();
+    let (one, address, _two) = single_node();
     let (listener, own_address) = listen();
     // Node 9 is not a member, and does not know the ID of the node that it dials.
     let guest = start(9, GRID, "f", listener, &BTreeMap::from([(9, own_address)]));
     let response = guest
         .transport
-        .visit(&address, VISITED, Bytes::from_static(b"?"), LONG)
+        .visit(&address, GUEST_ECHO, Bytes::from_static(b"?"), LONG_TIMEOUT)
         .await;
     assert_eq!(response.expect("answered"), Bytes::from_static(b"9?"));
     // A guest gets no reply from a service for members.
     let refused = guest
         .transport
-        .visit(&address, ECHO, Bytes::new(), LONG)
+        .visit(&address, ECHO, Bytes::new(), LONG_TIMEOUT)
         .await;
     assert!(
         matches!(refused, Err(VisitError::Unreachable { .. })),
@@ -108,7 +108,7 @@ async fn a_guest_may_use_only_the_guest_services() {
     );
     let refused = stranger
         .transport
-        .visit(&address, VISITED, Bytes::new(), LONG)
+        .visit(&address, GUEST_ECHO, Bytes::new(), LONG_TIMEOUT)
         .await;
     match refused {
         Err(VisitError::Refused(rejection)) => {
@@ -118,12 +118,12 @@ async fn a_guest_may_use_only_the_guest_services() {
     }
     // A member may not use the wildcard node ID that guests use.
     let mut socket = dial(&address).await;
-    let unsure = Hello {
+    let wildcard = Hello {
         to: ANY_NODE,
         ..hello()
     };
     socket
-        .write_all(&hello_message(PROTOCOL_VERSION, &unsure))
+        .write_all(&hello_message(PROTOCOL_VERSION, &wildcard))
         .await
         .expect("the node listens");
     assert_eq!(

@@ -31,15 +31,15 @@ mod tls;
 
 const GRID: u128 = 0xfeed;
 const ECHO: u8 = 0;
-const PARK: u8 = 1;
+const HOLD: u8 = 1;
 const DROP: u8 = 2;
 const PANIC: u8 = 3;
 /// The service that guests may use.
-const VISITED: u8 = 4;
+const GUEST_ECHO: u8 = 4;
 /// More than any test leaves pending.
 const PENDING_MAX: usize = 4096;
 /// A timeout long enough never to cause a spurious failure.
-const LONG: Duration = Duration::from_secs(60);
+const LONG_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Echoes, holds, drops or panics, depending on the service number.
 struct TestHandler {
@@ -51,7 +51,7 @@ impl Handler for TestHandler {
     fn on_request(&self, _from: u64, service: u8, payload: Bytes, reply: Replier) {
         match service {
             ECHO => reply.send(payload),
-            PARK => drop(self.requests.try_send((payload, reply))),
+            HOLD => drop(self.requests.try_send((payload, reply))),
             PANIC => panic!("a handler with a defect"),
             _ => drop(reply),
         }
@@ -66,7 +66,7 @@ impl Handler for TestHandler {
     }
 
     fn on_visit(&self, from: u64, service: u8, payload: Bytes, reply: Replier) {
-        if service == VISITED {
+        if service == GUEST_ECHO {
             let mut answer = from.to_string().into_bytes();
             answer.extend_from_slice(&payload);
             reply.send(answer.into());
@@ -89,7 +89,7 @@ impl Handler for TestHandler {
                     }
                 }
             })),
-            PARK => drop(self.streams.try_send((header, sender, receiver))),
+            HOLD => drop(self.streams.try_send((header, sender, receiver))),
             _ => {}
         }
     }
@@ -182,7 +182,7 @@ async fn until(expectation: &str, condition: impl Fn() -> bool) {
         }
     };
     assert!(
-        tokio::time::timeout(LONG, wait).await.is_ok(),
+        tokio::time::timeout(LONG_TIMEOUT, wait).await.is_ok(),
         "{expectation}"
     );
 }
@@ -203,7 +203,7 @@ impl Node {
 
     async fn call(&self, peer: u64, service: u8, payload: &Bytes) -> Result<Bytes, TransportError> {
         self.transport
-            .request(peer, Lane::Control, service, payload.clone(), LONG)
+            .request(peer, Lane::Control, service, payload.clone(), LONG_TIMEOUT)
             .await
     }
 }
@@ -220,7 +220,7 @@ async fn pair() -> (Node, Node) {
 }
 
 /// Starts node 1. The test itself acts as its peer, node 2.
-fn alone() -> (Node, String, TcpListener) {
+fn single_node() -> (Node, String, TcpListener) {
     let (one, one_address) = listen();
     let (two, two_address) = listen();
     let members = BTreeMap::from([(1, one_address.clone()), (2, two_address)]);
@@ -243,7 +243,7 @@ async fn dial(address: &str) -> TcpStream {
     TcpStream::connect(address).await.expect("the node listens")
 }
 
-async fn introduced(address: &str) -> TcpStream {
+async fn dial_with_handshake(address: &str) -> TcpStream {
     let mut socket = dial(address).await;
     introduce(&mut socket, &hello())
         .await
@@ -254,7 +254,7 @@ async fn introduced(address: &str) -> TcpStream {
 /// Reads until the other side closes.
 async fn closed_by_peer(mut socket: TcpStream) {
     let mut rest = Vec::new();
-    let read = tokio::time::timeout(LONG, socket.read_to_end(&mut rest)).await;
+    let read = tokio::time::timeout(LONG_TIMEOUT, socket.read_to_end(&mut rest)).await;
     // A reset counts as a close, just like EOF.
     assert!(read.is_ok(), "the peer closes the connection");
 }

@@ -18,7 +18,7 @@ async fn a_thousand_requests_in_flight_get_their_own_replies() {
         pending.spawn(async move {
             let payload = Bytes::from(number.to_le_bytes().to_vec());
             let reply = transport
-                .request(2, Lane::Control, PARK, payload.clone(), LONG)
+                .request(2, Lane::Control, HOLD, payload.clone(), LONG_TIMEOUT)
                 .await;
             assert_eq!(reply, Ok(payload));
         });
@@ -46,7 +46,7 @@ async fn the_largest_payload_passes_and_a_larger_one_is_refused() {
     let largest = Bytes::from(vec![7; PAYLOAD_BYTES_MAX]);
     let echoed = one
         .transport
-        .request(2, Lane::Bulk, ECHO, largest.clone(), LONG)
+        .request(2, Lane::Bulk, ECHO, largest.clone(), LONG_TIMEOUT)
         .await;
     assert!(echoed == Ok(largest), "the same bytes come back");
     let larger = Bytes::from(vec![7; PAYLOAD_BYTES_MAX + 1]);
@@ -55,7 +55,7 @@ async fn the_largest_payload_passes_and_a_larger_one_is_refused() {
     assert_eq!(one.call(2, ECHO, &larger).await, refused);
     let (sender, _receiver) = one
         .transport
-        .open_stream(2, Lane::Bulk, PARK, Bytes::new())
+        .open_stream(2, Lane::Bulk, HOLD, Bytes::new())
         .expect("connected");
     assert_eq!(
         sender.try_send(larger),
@@ -69,11 +69,11 @@ async fn a_cancelled_request_leaves_no_state_behind() {
     let short = Duration::from_millis(5);
     let timed_out = one
         .transport
-        .request(2, Lane::Control, PARK, Bytes::new(), short)
+        .request(2, Lane::Control, HOLD, Bytes::new(), short)
         .await;
     assert_eq!(timed_out, Err(TransportError::Timeout { peer: 2 }));
     let payload = Bytes::new();
-    let dropped = one.call(2, PARK, &payload);
+    let dropped = one.call(2, HOLD, &payload);
     assert!(tokio::time::timeout(short, dropped).await.is_err());
     let connection = one.lane(2, Lane::Control).expect("still connected");
     assert_eq!(connection.open_counts(), (0, 0));
@@ -91,7 +91,7 @@ async fn a_dropped_replier_fails_the_request() {
     let rejected = Err(TransportError::Rejected { peer: 2 });
     assert_eq!(one.call(2, DROP, &Bytes::new()).await, rejected);
     let payload = Bytes::new();
-    let pending = one.call(2, PARK, &payload);
+    let pending = one.call(2, HOLD, &payload);
     let too_large = async {
         let (_, reply) = two.requests.recv().await.expect("it arrives");
         reply.send(Bytes::from(vec![0; PAYLOAD_BYTES_MAX + 1]));
@@ -122,7 +122,7 @@ fn an_error_states_whether_to_retry_and_whether_the_request_may_have_been_sent()
         TransportError::Disconnected { peer },
         TransportError::Rejected { peer },
     ];
-    let hopeless = [
+    let permanent = [
         TransportError::UnknownPeer { peer },
         TransportError::TooLarge { bytes: 1 },
         TransportError::ShutDown,
@@ -138,7 +138,7 @@ fn an_error_states_whether_to_retry_and_whether_the_request_may_have_been_sent()
             .all(|error| error.is_retryable() && error.may_have_been_sent())
     );
     assert!(
-        hopeless
+        permanent
             .iter()
             .all(|error| !error.is_retryable() && !error.may_have_been_sent())
     );

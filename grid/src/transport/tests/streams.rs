@@ -43,7 +43,7 @@ async fn either_handle_closes_the_stream_for_all_four() {
     for close_by_sender in [true, false] {
         let (near_sender, mut near_receiver) = one
             .transport
-            .open_stream(2, Lane::Bulk, PARK, Bytes::from_static(b"header"))
+            .open_stream(2, Lane::Bulk, HOLD, Bytes::from_static(b"header"))
             .expect("connected");
         let (header, far_sender, mut far_receiver) = two.streams.recv().await.expect("it arrives");
         assert_eq!(&header[..], b"header");
@@ -75,7 +75,7 @@ async fn a_lost_connection_ends_its_streams_with_an_error() {
     let (one, mut two) = pair().await;
     let (sender, mut receiver) = one
         .transport
-        .open_stream(2, Lane::Bulk, PARK, Bytes::new())
+        .open_stream(2, Lane::Bulk, HOLD, Bytes::new())
         .expect("connected");
     let (_, far_sender, mut far_receiver) = two.streams.recv().await.expect("it arrives");
     far_sender
@@ -97,7 +97,7 @@ async fn an_overflow_resets_that_stream_only() {
     let (one, mut two) = pair().await;
     let (slow_sender, mut slow_receiver) = one
         .transport
-        .open_stream(2, Lane::Control, PARK, Bytes::new())
+        .open_stream(2, Lane::Control, HOLD, Bytes::new())
         .expect("connected");
     let (_, _far_sender, mut far_receiver) = two.streams.recv().await.expect("it arrives");
     let (sender, mut receiver) = one
@@ -145,7 +145,7 @@ async fn slow_work_keeps_a_snapshot_transfer_alive() {
     let (one, mut two) = pair().await;
     let (_sender, mut receiver) = one
         .transport
-        .open_stream(2, Lane::Bulk, PARK, Bytes::new())
+        .open_stream(2, Lane::Bulk, HOLD, Bytes::new())
         .expect("connected");
     let (_, far_sender, _far_receiver) = two.streams.recv().await.expect("it arrives");
     let (short, long) = (Duration::from_millis(1), Duration::from_secs(60));

@@ -113,10 +113,6 @@ impl Files {
     }
 }
 
-fn plaintext() -> Security {
-    Security::open(&NodeSettings::default()).expect("nothing to read")
-}
-
 fn pair_of(one: Security, two: Security) -> (Node, Node) {
     let (listener_one, one_address) = listen();
     let (listener_two, two_address) = listen();
@@ -210,7 +206,7 @@ async fn a_node_with_anothers_certificate_is_refused_on_both_sides() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_plaintext_node_and_a_tls_node_both_report_the_mismatch() {
     let authority = Authority::new();
-    let (one, two) = pair_of(Files::of(&authority, 1).security(), plaintext());
+    let (one, two) = pair_of(Files::of(&authority, 1).security(), plain());
     both_refuse(&one, &two, RejectionReason::Plaintext).await;
 }
 
@@ -254,7 +250,7 @@ async fn a_client_without_a_certificate_receives_a_tls_alert() {
 async fn garbage_is_dropped_and_counted_with_and_without_tls() {
     let authority = Authority::new();
     let (one, two) = connected_pair(&authority).await;
-    let (plain, address, _other) = alone();
+    let (plain, address, _other) = single_node();
     let mut junk = vec![0x16];
     junk.extend((0..5_000_u32).map(|number| (number.wrapping_mul(2_654_435_761) >> 24) as u8));
     let web = b"GET / HTTP/1.1\r\n\r\n".to_vec();
@@ -308,8 +304,8 @@ async fn a_node_that_its_peers_would_refuse_does_not_start() {
     let expired = reason(&files.security(), 1, loopback).expect_err("expired");
     assert!(expired.contains("expired"), "{expired}");
 
-    assert_eq!(reason(&plaintext(), 1, loopback), Ok(()));
-    let open = reason(&plaintext(), 1, anywhere).expect_err("plain text");
+    assert_eq!(reason(&plain(), 1, loopback), Ok(()));
+    let open = reason(&plain(), 1, anywhere).expect_err("plain text");
     assert!(open.contains("tls_allow_plaintext"), "{open}");
     let allowed = Security::open(&NodeSettings {
         tls_allow_plaintext: true,

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::super::record::{Kind, lay_out};
+use super::super::record::{Kind, encode};
 use super::super::segment::{FORMAT, HEADER_BYTES, Header};
 use super::super::{Recovered, TornTail, Wal, WalError};
 use super::*;
@@ -37,8 +37,8 @@ fn a_batch_torn_at_any_byte_loses_only_unsynced_records() {
     append(&wal, 1, entries(1..4, 20));
     wal.close();
     drop(wal);
-    let laid_out = records(directory.path(), 1);
-    let &(number, offset, span) = laid_out.last().expect("records");
+    let stored_records = records(directory.path(), 1);
+    let &(number, offset, span) = stored_records.last().expect("records");
     let start = offset + span;
     let path = segment_path(directory.path(), 1);
     let mut bytes = fs::read(&path).expect("a segment");
@@ -47,7 +47,7 @@ fn a_batch_torn_at_any_byte_loses_only_unsynced_records() {
         .expect("a header");
     let mut batch = Vec::new();
     let body = |range| record::encode_entries(&entries(range, 30));
-    lay_out(
+    encode(
         &mut batch,
         header.salt,
         number + 1,
@@ -55,7 +55,7 @@ fn a_batch_torn_at_any_byte_loses_only_unsynced_records() {
         (Kind::Entries, 1),
         &body(4..6),
     );
-    lay_out(
+    encode(
         &mut batch,
         header.salt,
         number + 2,
@@ -63,7 +63,7 @@ fn a_batch_torn_at_any_byte_loses_only_unsynced_records() {
         (Kind::Vote, 1),
         b"new",
     );
-    lay_out(
+    encode(
         &mut batch,
         header.salt,
         number + 3,
@@ -82,15 +82,15 @@ fn a_batch_torn_at_any_byte_loses_only_unsynced_records() {
                 start + torn_at..start + batch.len()
             };
             torn[lost].fill(0);
-            let is_whole = torn == bytes;
+            let is_intact = torn == bytes;
             let copy = tempfile::tempdir().expect("a directory");
             fs::write(segment_path(copy.path(), 1), &torn).expect("written");
             let (wal, recovered) = open(copy.path());
             let found = read_all(&wal, 1, 1);
             assert!((3..=6).contains(&found.len()), "{torn_at}: {}", found.len());
             assert_eq!(found[..3], entries(1..4, 20)[..]);
-            assert_eq!(found.len() == 6, is_whole);
-            let is_torn = torn[start..].iter().any(|byte| *byte != 0) && !is_whole;
+            assert_eq!(found.len() == 6, is_intact);
+            let is_torn = torn[start..].iter().any(|byte| *byte != 0) && !is_intact;
             if let Some(tail) = &recovered.torn_tail {
                 assert!(is_torn && tail.offset >= start as u64);
             } else if is_torn {
@@ -111,8 +111,8 @@ fn a_batch_torn_at_any_byte_loses_only_unsynced_records() {
 #[test]
 fn a_flipped_bit_in_any_byte_of_an_earlier_record_is_damage() {
     let directory = filled(1);
-    let laid_out = records(directory.path(), 1);
-    let (_, offset, span) = laid_out[laid_out.len() - 2];
+    let stored_records = records(directory.path(), 1);
+    let (_, offset, span) = stored_records[stored_records.len() - 2];
     for at in offset..offset + span {
         let copy = copy(directory.path());
         patch(copy.path(), 1, |bytes| bytes[at] ^= 1 << (at % 8));
@@ -230,8 +230,8 @@ fn foreign_newer_and_open_logs_are_refused() {
 #[test]
 fn stale_records_of_a_used_segment_never_validate() {
     let directory = filled(1);
-    let laid_out = records(directory.path(), 1);
-    let (_, offset, span) = laid_out[laid_out.len() - 1];
+    let stored_records = records(directory.path(), 1);
+    let (_, offset, span) = stored_records[stored_records.len() - 1];
     // The same bytes with another salt, as if the file had been reused without zeroing.
     patch(directory.path(), 1, |bytes| {
         let path = segment_path(Path::new(""), 1);

@@ -159,7 +159,7 @@ fn a_log_without_room_refuses_then_waits_and_goes_on_by_itself() {
     let directory = tempfile::tempdir().expect("a directory");
     let (wal, obstacle) = short_of_room(directory.path());
     let next = fill(&wal);
-    assert!(!wal.writable() && !wal.takes_entries());
+    assert!(!wal.writable() && !wal.accepts_entries());
     // A caller that writes anyway has to wait. No data is lost, and the log does not fail.
     let (done, result) = completion();
     wal.append(1, entries(next..next + 1, 1_500), done);
@@ -173,7 +173,7 @@ fn a_log_without_room_refuses_then_waits_and_goes_on_by_itself() {
         .expect("answered")
         .expect("appended");
     voted.recv().expect("answered").expect("voted");
-    wait_until("room", || wal.writable() && wal.takes_entries());
+    wait_until("room", || wal.writable() && wal.accepts_entries());
     drop(wal);
     let (wal, recovered) = open(directory.path());
     assert_eq!(read_all(&wal, 1, 1).len() as u64, next);
@@ -244,22 +244,22 @@ fn scrubbing_finds_a_flipped_bit_in_any_record_and_a_lost_or_truncated_file() {
     assert_eq!(damaged(&wal), [0; 0]);
     for segment in [1, 2, 3] {
         let path = segment_path(directory.path(), segment);
-        let sound = fs::read(&path).expect("a segment");
+        let intact = fs::read(&path).expect("a segment");
         for (_, offset, span) in records(directory.path(), segment) {
-            let mut bytes = sound.clone();
+            let mut bytes = intact.clone();
             bytes[offset + span / 2] ^= 1;
             fs::write(&path, &bytes).expect("written");
             assert_eq!(damaged(&wal), [segment]);
         }
-        let mut header = sound.clone();
+        let mut header = intact.clone();
         header[20] ^= 1;
         fs::write(&path, &header).expect("written");
         assert_eq!(damaged(&wal), [segment]);
-        fs::write(&path, &sound[..100]).expect("written");
+        fs::write(&path, &intact[..100]).expect("written");
         assert_eq!(damaged(&wal), [segment]);
         fs::remove_file(&path).expect("removed");
         assert_eq!(damaged(&wal), [segment]);
-        fs::write(&path, &sound).expect("written");
+        fs::write(&path, &intact).expect("written");
         assert_eq!(damaged(&wal), [0; 0]);
     }
 }
@@ -287,14 +287,14 @@ fn records_longer_than_the_read_buffer_are_read_whole() {
 fn a_damaged_segment_is_freed_once_no_group_pins_it() {
     let directory = with_a_group_in_the_first_segment();
     let (wal, _) = open(directory.path());
-    assert!(wal.must_unpin(usize::MAX).is_empty());
+    assert!(wal.groups_to_unpin(usize::MAX).is_empty());
     wal.mark_corrupt(2);
-    assert_eq!(wal.must_unpin(usize::MAX), [1, 9]);
+    assert_eq!(wal.groups_to_unpin(usize::MAX), [1, 9]);
     let last = last_index(&wal);
     purge(&wal, 9, 3);
     purge(&wal, 1, last);
     vote(&wal, 1, b"vote");
-    assert!(wal.must_unpin(usize::MAX).is_empty());
+    assert!(wal.groups_to_unpin(usize::MAX).is_empty());
     assert!(!wal.has_segment(1) && !wal.has_segment(2) && wal.has_segment(3));
 
     // Marking the active segment corrupt forces a rotation, so that it can be freed too.

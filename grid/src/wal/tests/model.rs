@@ -55,12 +55,15 @@ fn step() -> impl Strategy<Value = Step> {
 #[derive(Debug, Default)]
 struct Group {
     entries: BTreeMap<u64, WalEntry>,
-    held: RecoveredGroup,
+    recovered: RecoveredGroup,
 }
 
 impl Group {
     fn purged(&self) -> u64 {
-        self.held.purged.as_ref().map_or(0, |(index, _)| *index)
+        self.recovered
+            .purged
+            .as_ref()
+            .map_or(0, |(index, _)| *index)
     }
 
     fn last(&self) -> u64 {
@@ -91,7 +94,7 @@ impl Run {
         }
     }
 
-    fn settle(&mut self) {
+    fn await_callbacks(&mut self) {
         for result in self.waiting.drain(..) {
             result.recv().expect("answered").expect("done");
         }
@@ -99,9 +102,9 @@ impl Run {
 
     fn purge(&mut self, group: u32, index: u64) {
         let meta = Bytes::copy_from_slice(&index.to_le_bytes());
-        let held = self.groups.entry(group).or_default();
-        held.entries.retain(|present, _| *present > index);
-        held.held.purged = Some((index, meta.clone()));
+        let model = self.groups.entry(group).or_default();
+        model.entries.retain(|entry_index, _| *entry_index > index);
+        model.recovered.purged = Some((index, meta.clone()));
         let (done, result) = completion();
         self.wal
             .as_ref()
@@ -118,18 +121,19 @@ impl Run {
                 count,
                 payload_bytes,
             } => {
-                let held = self.groups.entry(group).or_default();
-                let first = held.last() + 1;
+                let model = self.groups.entry(group).or_default();
+                let first = model.last() + 1;
                 let new = entries(first..first + count, payload_bytes);
-                held.entries
+                model
+                    .entries
                     .extend(new.iter().map(|entry| (entry.index, entry.clone())));
                 self.wal.as_ref().expect("open").append(group, new, done);
                 self.waiting.push(result);
             }
             Step::Truncate { group, back } => {
-                let held = self.groups.entry(group).or_default();
-                let last = held.last().saturating_sub(back).max(held.purged());
-                held.entries.retain(|present, _| *present <= last);
+                let model = self.groups.entry(group).or_default();
+                let last = model.last().saturating_sub(back).max(model.purged());
+                model.entries.retain(|entry_index, _| *entry_index <= last);
                 let last = (last > 0).then_some(last);
                 self.wal
                     .as_ref()
@@ -138,9 +142,9 @@ impl Run {
                 self.waiting.push(result);
             }
             Step::Purge { group, part } => {
-                let held = self.groups.entry(group).or_default();
-                let index = held.purged() + (held.last() - held.purged()) * part / 4;
-                if index > held.purged() {
+                let model = self.groups.entry(group).or_default();
+                let index = model.purged() + (model.last() - model.purged()) * part / 4;
+                if index > model.purged() {
                     self.purge(group, index);
                 }
             }
@@ -150,7 +154,7 @@ impl Run {
             }
             Step::Vote { group, vote } => {
                 let vote = Bytes::copy_from_slice(&[vote]);
-                self.groups.entry(group).or_default().held.vote = Some(vote.clone());
+                self.groups.entry(group).or_default().recovered.vote = Some(vote.clone());
                 self.wal
                     .as_ref()
                     .expect("open")
@@ -159,7 +163,7 @@ impl Run {
             }
             Step::Committed { group, committed } => {
                 let committed = Bytes::copy_from_slice(&[committed]);
-                self.groups.entry(group).or_default().held.committed = Some(committed.clone());
+                self.groups.entry(group).or_default().recovered.committed = Some(committed.clone());
                 self.wal
                     .as_ref()
                     .expect("open")
@@ -172,13 +176,13 @@ impl Run {
 
     fn reopen(&mut self) {
         drop(self.wal.take());
-        self.settle();
+        self.await_callbacks();
         let (wal, recovered) = open(self.directory.path());
         self.wal = Some(wal);
         assert_eq!(recovered.torn_tail, None);
         for (group, model) in &self.groups {
             let found = recovered.groups.get(group).cloned().unwrap_or_default();
-            assert_eq!(found, model.held, "group {group}");
+            assert_eq!(found, model.recovered, "group {group}");
         }
     }
 
@@ -205,7 +209,7 @@ impl Run {
 
     /// Simulates a crash by opening a copy of the running log. Every acknowledged operation must be in the copy.
     fn crash(&mut self) {
-        self.settle();
+        self.await_callbacks();
         let copy = copy(self.directory.path());
         let (wal, recovered) = open(copy.path());
         for (group, model) in &self.groups {
@@ -218,8 +222,8 @@ impl Run {
             let vote = recovered
                 .groups
                 .get(group)
-                .and_then(|held| held.vote.clone());
-            assert_eq!(vote, model.held.vote);
+                .and_then(|state| state.vote.clone());
+            assert_eq!(vote, model.recovered.vote);
         }
     }
 }
@@ -233,7 +237,7 @@ proptest! {
         for step in steps {
             run.apply(&step);
         }
-        run.settle();
+        run.await_callbacks();
         // Wait for one more operation, so that no segment is being freed while the copy is taken.
         run.apply(&Step::Vote { group: 0, vote: 0 });
         run.crash();

@@ -79,22 +79,22 @@ fn a_forgotten_group_is_gone_and_may_begin_anew() {
     append(&wal, 2, entries(1..2, 10));
     append(&wal, 1, entries(1..200, 100));
     purge(&wal, 1, 150);
-    let remains = RecoveredGroup {
+    let retained = RecoveredGroup {
         vote: Some(Bytes::from_static(b"one")),
         floor: Some(Bytes::from_static(b"199")),
         ..RecoveredGroup::default()
     };
-    wait(|done| wal.forget(1, &remains, done)).expect("forgotten");
+    wait(|done| wal.forget(1, &retained, done)).expect("forgotten");
     assert_eq!(wal.last_entry(1).expect("readable"), None);
     drop(wal);
     let (wal, recovered) = open(directory.path());
-    assert_eq!(recovered.groups[&1], remains);
+    assert_eq!(recovered.groups[&1], retained);
     assert_eq!(read_all(&wal, 2, 1), entries(1..2, 10));
     // The group returns as a learner that receives the log from the beginning.
     append(&wal, 1, entries(1..5, 10));
     drop(wal);
     let (wal, recovered) = open(directory.path());
-    assert_eq!(recovered.groups[&1], remains);
+    assert_eq!(recovered.groups[&1], retained);
     assert_eq!(read_all(&wal, 1, 1), entries(1..5, 10));
     // The segment with the forget record gets freed, and checkpoints carry the floor forward.
     for index in 2..200 {
@@ -107,7 +107,7 @@ fn a_forgotten_group_is_gone_and_may_begin_anew() {
     let (wal, recovered) = open(directory.path());
     assert!(wal.stats().segments < 10, "{:?}", wal.stats());
     assert_eq!(recovered.groups[&1].vote.as_deref(), Some(&b"two"[..]));
-    assert_eq!(recovered.groups[&1].floor, remains.floor);
+    assert_eq!(recovered.groups[&1].floor, retained.floor);
 }
 
 #[test]

@@ -14,8 +14,12 @@ use crate::wal::shared::Shared;
 
 impl Writer {
     /// Rotates the active segment if a rotation was requested.
-    pub(super) fn seal_if_wanted(&mut self) -> io::Result<()> {
-        if self.shared.seal_wanted.swap(false, Ordering::Relaxed) {
+    pub(super) fn rotate_if_requested(&mut self) -> io::Result<()> {
+        if self
+            .shared
+            .rotation_requested
+            .swap(false, Ordering::Relaxed)
+        {
             return self.rotate(0);
         }
         Ok(())
@@ -24,7 +28,7 @@ impl Writer {
     pub(super) fn rotate(&mut self, span: u64) -> io::Result<()> {
         // Sync even if batches are not synced: only the last segment may have a torn tail.
         self.flush(true)?;
-        let checkpoint = checkpoint::encode(&self.held);
+        let checkpoint = checkpoint::encode(&self.groups);
         let needed = HEADER_BYTES + record::span(checkpoint.len()) as u64 + span;
         if needed > self.options.segment_bytes {
             return Err(io::Error::other("a record is larger than a segment"));
@@ -40,8 +44,8 @@ impl Writer {
         self.active = open_next(&self.options, &self.shared, &spare, next, self.number + 1)?;
         self.manifest.set_newest(next, self.active.bytes)?;
         self.offset = HEADER_BYTES;
-        self.note_space();
-        self.put(Kind::Checkpoint, 0, &checkpoint);
+        self.publish_space_left();
+        self.append_record(Kind::Checkpoint, 0, &checkpoint);
         Ok(())
     }
 
