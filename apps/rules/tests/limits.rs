@@ -260,7 +260,7 @@ fn a_truncated_or_padded_slot_is_rejected_and_a_flipped_bit_never_panics() {
                 "{len}"
             );
         }
-        // Whatever a flipped bit makes of it: an error or another state, never a panic.
+        // A flipped bit may give an error or another state, but never a panic.
         for place in 0..bytes.len() {
             for bit in 0..8 {
                 let mut flipped = bytes.clone();
@@ -294,15 +294,15 @@ fn a_slot_with_a_bid_by_an_unknown_bidder_is_not_restored() {
     let mut places = bytes.windows(16);
     let bid_at = places.position(|place| place == bid_id.0.as_bytes());
     // Its bidder's number follows.
-    let bidder = &mut bytes[bid_at.expect("written") + 16];
+    let bidder = &mut bytes[bid_at.expect("the bid is encoded") + 16];
     assert_eq!(std::mem::replace(bidder, 7), 1);
     let rejected = Unit::default().restore_slot(slot, &bytes);
     let rejected = rejected.expect_err("no bidder has that number").to_string();
-    let seen = format!("auction {auction_id}: bid {bid_id} is by bidder 7 of 1");
-    assert!(rejected.ends_with(&seen), "{rejected}");
+    let expected = format!("auction {auction_id}: bid {bid_id} is by bidder 7 of 1");
+    assert!(rejected.ends_with(&expected), "{rejected}");
 }
 
-/// Auctions of which each hundredth is of glass, and their ids in order.
+/// Creates auctions, every hundredth with "Glass" in its title, and returns their sorted IDs.
 fn many_auctions(count: u128) -> (Driver, Vec<AuctionId>) {
     let mut driver = Driver::default();
     let mut ids = Vec::new();
@@ -355,9 +355,13 @@ fn each_part_of_a_query_is_bounded_and_the_list_is_complete() {
         answer,
         looked_upto,
     } = driver.unit.query_part(&all, None);
-    let begun = listed(&answer);
-    assert!(begun.len() < 500, "{} rows in one part", begun.len());
-    assert_eq!(looked_upto, begun.last().map(|id| id.0.as_u128()));
+    let first_rows = listed(&answer);
+    assert!(
+        first_rows.len() < 500,
+        "{} rows in one part",
+        first_rows.len()
+    );
+    assert_eq!(looked_upto, first_rows.last().map(|id| id.0.as_u128()));
 
     // The state changes between two parts. Rows that were already read stay as they were.
     let (late, command) = create_auction(0xffff, 1_000_000);

@@ -1,13 +1,13 @@
-//! What older builds wrote still means the same to this one: the same bytes, replies, changes and state.
+//! Replays an auction log of an older build, and expects the same bytes, replies, changes and state.
 //!
-//! The hashes below were recorded with the build before estimates came, which knew rules up to 2. They must
+//! The hashes below were recorded with the build before estimates were added, at feature level 2. They must
 //! never change: a log lives longer than a build.
 
 use std::fmt::Write as _;
 
 use app_rules::auctions::auction::{
-    Actor, Change as Told, Command as Auction, IncrementStep, ItemChoice, NewAuction, NewItem,
-    SoftClose, WithdrawalPolicy,
+    Actor, Change as AuctionChange, Command as AuctionCommand, IncrementStep, ItemChoice,
+    NewAuction, NewItem, SoftClose, WithdrawalPolicy,
 };
 use app_rules::{AuctionId, BidId, Change, Command, Currency, ItemId, Unit, UserId};
 use grid_core::{
@@ -17,7 +17,7 @@ use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
 const HOST: UserId = UserId(Uuid::from_u128(1));
-/// The rules that those entries were stamped with.
+/// The feature level of the recorded entries.
 const OLD_LEVEL: u16 = 2;
 
 fn new_item(number: u128) -> NewItem {
@@ -30,7 +30,7 @@ fn new_item(number: u128) -> NewItem {
     }
 }
 
-/// Everything that the terms of an auction could say then.
+/// Auction terms that use every field of that build.
 fn terms(item: ItemChoice, item_id: u128, withdrawal: WithdrawalPolicy) -> NewAuction {
     let is_new = matches!(item, ItemChoice::New(_));
     NewAuction {
@@ -65,16 +65,16 @@ fn history() -> Vec<Command> {
         WithdrawalPolicy::Forbidden,
     );
     let ids = [first.auction_id, second.auction_id];
-    let create = |auction| Auction::CreateAuction {
+    let create = |auction| AuctionCommand::CreateAuction {
         host: HOST,
         auction: Box::new(auction),
     };
-    let bid = |auction_id, bidder, amount| Auction::PlaceBid {
+    let bid = |auction_id, bidder, amount| AuctionCommand::PlaceBid {
         auction_id,
         bidder: UserId(Uuid::from_u128(bidder)),
         amount,
     };
-    let create_item = |number| Auction::CreateItem {
+    let create_item = |number| AuctionCommand::CreateItem {
         owner: HOST,
         item: Box::new(new_item(number)),
     };
@@ -85,7 +85,7 @@ fn history() -> Vec<Command> {
         bid(ids[0], 101, 5_000),
         bid(ids[1], 102, 9_000),
         bid(ids[1], 101, 9_500),
-        Auction::WithdrawBid {
+        AuctionCommand::WithdrawBid {
             auction_id: ids[0],
             bid_id: BidId(Uuid::from_u128(1)),
             by: Actor::new(HOST, true),
@@ -109,9 +109,9 @@ fn logs_from_before_the_estimates_give_the_same_state() {
     let mut state: PartitionState<Unit> = PartitionState::new(PartitionId(0));
     let mut log = Sha256::new();
     let mut changes = Sha256::new();
-    let mut told = [0; 4];
+    let mut counts = [0; 4];
     for (index, command) in (1..).zip(history()) {
-        let body = codec::encode(&command).expect("plain");
+        let body = codec::encode(&command).expect("encodes");
         let mut entry = Entry::tick(Timestamp::from_millis(1_000 + index * 1_100), index.into());
         entry.rules = OLD_LEVEL;
         entry.commands.push(CommandRecord {
@@ -119,22 +119,22 @@ fn logs_from_before_the_estimates_give_the_same_state() {
             fingerprint: 0,
             body: &body,
         });
-        let bytes = entry.encode().expect("plain");
+        let bytes = entry.encode().expect("encodes");
         log.update(&bytes);
         let applied = state.apply(index, &bytes).expect("well-formed");
         for change in &applied.batch.changes {
-            changes.update(codec::encode(change).expect("plain"));
+            changes.update(codec::encode(change).expect("encodes"));
             let kind = match change {
-                Change::Auction(Told::AuctionCreated { .. }) => 0,
-                Change::Auction(Told::BidPlaced { .. }) => 1,
-                Change::Auction(Told::AuctionExtended { .. }) => 2,
-                Change::Auction(Told::AuctionEnded { .. }) => 3,
+                Change::Auction(AuctionChange::AuctionCreated { .. }) => 0,
+                Change::Auction(AuctionChange::BidPlaced { .. }) => 1,
+                Change::Auction(AuctionChange::AuctionExtended { .. }) => 2,
+                Change::Auction(AuctionChange::AuctionEnded { .. }) => 3,
                 _ => continue,
             };
-            told[kind] += 1;
+            counts[kind] += 1;
         }
     }
-    assert_eq!(told, [2, 3, 1, 2], "made, bids, extended, ended");
+    assert_eq!(counts, [2, 3, 1, 2], "created, bids, extended, ended");
     let found = [
         hex(&log.finalize()[..8]),
         hex(&changes.finalize()[..8]),

@@ -1,6 +1,6 @@
-//! Sales and waiting rooms mean what they meant to the first released build: the same bytes of log, changes and slots.
+//! On-sales and waiting rooms produce the same log, changes and slots as in the first released build.
 //!
-//! The hashes below were recorded with that build, which knew rules up to 4. They must never change: what it stored is
+//! The hashes below were recorded with that build, at feature level 4. They must never change: what it stored is
 //! opened by every later one.
 
 use std::fmt::Write as _;
@@ -17,26 +17,26 @@ use uuid::Uuid;
 
 const EVENT: EventId = EventId(Uuid::from_u128(0xe));
 const HOST: UserId = UserId(Uuid::from_u128(0xff));
-/// The rules that those entries were stamped with.
+/// The feature level of the recorded entries.
 const OLD_LEVEL: u16 = 4;
 
-/// A partition, and hashes of what it was given and has told.
-struct Old {
+/// A partition, with hashes of its log and of its replies and changes.
+struct Replay {
     state: PartitionState<Unit>,
     index: u64,
     now_ms: u64,
     log: Sha256,
-    told: Sha256,
+    outputs: Sha256,
     changes: usize,
 }
 
-impl Old {
-    /// Carries a command out; nothing, for time that passes.
+impl Replay {
+    /// Applies a command, or a tick for `None`.
     fn step(&mut self, after_ms: u64, command: Option<Command>) -> Option<Reply> {
         self.index += 1;
         self.now_ms += after_ms;
         let now = Timestamp::from_millis(self.now_ms);
-        let body = command.map(|command| codec::encode(&command).expect("plain"));
+        let body = command.map(|command| codec::encode(&command).expect("encodes"));
         let mut entry = Entry::tick(now, self.index.into());
         entry.rules = OLD_LEVEL;
         entry
@@ -46,11 +46,11 @@ impl Old {
                 fingerprint: 0,
                 body,
             }));
-        let bytes = entry.encode().expect("plain");
+        let bytes = entry.encode().expect("encodes");
         self.log.update(&bytes);
         let applied = self.state.apply(self.index, &bytes).expect("well-formed");
         for change in &applied.batch.changes {
-            self.told.update(codec::encode(change).expect("plain"));
+            self.outputs.update(codec::encode(change).expect("encodes"));
             self.changes += 1;
         }
         applied
@@ -58,14 +58,14 @@ impl Old {
             .into_iter()
             .find_map(|outcome| match outcome {
                 Outcome::Reply { reply, .. } => {
-                    self.told.update(codec::encode(&reply).expect("plain"));
+                    self.outputs.update(codec::encode(&reply).expect("encodes"));
                     Some(reply)
                 }
                 _ => None,
             })
     }
 
-    fn sale(&mut self, command: box_office::Command) -> Option<HoldId> {
+    fn box_office(&mut self, command: box_office::Command) -> Option<HoldId> {
         match self.step(10, Some(Command::BoxOffice(command))) {
             Some(Reply::BoxOffice(Ok(box_office::Reply::Held { hold_id, .. }))) => Some(hold_id),
             _ => None,
@@ -113,17 +113,17 @@ fn hex(bytes: &[u8]) -> String {
 
 #[test]
 fn sales_and_waiting_rooms_of_the_first_release_are_the_same_bytes() {
-    let mut old = Old {
+    let mut replay = Replay {
         state: PartitionState::new(PartitionId(0)),
         index: 0,
         now_ms: 1_000,
         log: Sha256::new(),
-        told: Sha256::new(),
+        outputs: Sha256::new(),
         changes: 0,
     };
     let (host, event_id) = (HOST, EVENT);
     let event = Box::new(event());
-    old.sale(box_office::Command::CreateEvent { host, event });
+    replay.box_office(box_office::Command::CreateEvent { host, event });
     let by = Actor::new(HOST, false);
     let room = NewRoom {
         event_id,
@@ -135,19 +135,19 @@ fn sales_and_waiting_rooms_of_the_first_release_are_the_same_bytes() {
         secret: SecretChoice::Kept([5; 32]),
         salt: [6; 32],
     };
-    old.room(waiting_room::Command::Create {
+    replay.room(waiting_room::Command::Create {
         by,
         room: Box::new(room),
     });
     let people = [1, 2, 3, 4].map(|number| UserId(Uuid::from_u128(number)));
     for user in people {
-        old.room(waiting_room::Command::Join { event_id, user });
+        replay.room(waiting_room::Command::Join { event_id, user });
     }
     let user = people[3];
-    old.room(waiting_room::Command::Leave { event_id, user });
-    // The sale begins, the room opens, and whoever waits is let in.
+    replay.room(waiting_room::Command::Leave { event_id, user });
+    // The on-sale starts, the room opens, and the waiting users are admitted.
     for _ in 0..8 {
-        old.step(500, None);
+        replay.step(500, None);
     }
     let hold = |buyer, quantity| box_office::Command::HoldBestAvailable {
         event_id,
@@ -156,35 +156,35 @@ fn sales_and_waiting_rooms_of_the_first_release_are_the_same_bytes() {
         quantity,
     };
     let [anna, ben, clara, _] = people;
-    let bought = old.sale(hold(anna, 2)).expect("held");
-    old.sale(box_office::Command::Confirm {
+    let bought = replay.box_office(hold(anna, 2)).expect("held");
+    replay.box_office(box_office::Command::Confirm {
         event_id,
         hold_id: bought,
         buyer: anna,
         payment_reference: "card-4711".to_owned(),
     });
-    let released = old.sale(hold(ben, 3)).expect("held");
-    old.sale(box_office::Command::Release {
+    let released = replay.box_office(hold(ben, 3)).expect("held");
+    replay.box_office(box_office::Command::Release {
         event_id,
         hold_id: released,
         buyer: ben,
     });
     let seats = vec!["Floor-B-Ü".to_owned()];
-    old.sale(box_office::Command::HoldSeats {
+    replay.box_office(box_office::Command::HoldSeats {
         event_id,
         buyer: clara,
         seats,
     });
-    old.sale(hold(people[3], 1));
-    // A hold runs out, another one stays.
-    old.step(6_000, None);
-    old.sale(hold(ben, 1)).expect("held");
+    replay.box_office(hold(people[3], 1));
+    // One hold expires, and a new one stays open.
+    replay.step(6_000, None);
+    replay.box_office(hold(ben, 1)).expect("held");
     let found = [
-        old.changes.to_string(),
-        hex(&old.log.finalize()[..8]),
-        hex(&old.told.finalize()[..8]),
-        old.state.hash().to_string(),
-        old.state.view().digest().expect("encodes").to_string(),
+        replay.changes.to_string(),
+        hex(&replay.log.finalize()[..8]),
+        hex(&replay.outputs.finalize()[..8]),
+        replay.state.hash().to_string(),
+        replay.state.view().digest().expect("encodes").to_string(),
     ];
     let recorded = [
         "18",
@@ -193,5 +193,5 @@ fn sales_and_waiting_rooms_of_the_first_release_are_the_same_bytes() {
         "8d2adaf7c5fcd73ea1b6100bd20d0704bfdd1120c09e80e1e2db7d454f78f6d8",
         "519d96f66ff1e9acf98cd536a5a791562689c11cd003feb3d811673edbe0fe18",
     ];
-    assert_eq!(found, recorded, "changes, log, what was told, hash, digest");
+    assert_eq!(found, recorded, "changes, log, outputs, hash, digest");
 }

@@ -27,10 +27,10 @@ use proptest::test_runner::{
     FailurePersistence, FileFailurePersistence, RngAlgorithm, TestRng, TestRunner,
 };
 
-/// Histories a property, unless `PROPTEST_CASES` says otherwise; a few seconds in a debug build.
+/// Histories per property, unless `PROPTEST_CASES` says otherwise; a few seconds in a debug build.
 const CASES: u32 = 100;
 
-/// The texts of invalid terms are for people; the model does not repeat them.
+/// Blanks validation messages, which the model does not reproduce.
 fn without_text(reply: Reply) -> Reply {
     match reply {
         Reply::Auction(Err(auction::Rejection::Invalid(_))) => {
@@ -62,11 +62,11 @@ fn encode_entry(index: u64, now: Timestamp, commands: &[Command]) -> Result<Vec<
 
 fn restore(state: &PartitionState<Unit>) -> PartitionState<Unit> {
     let mut restore: Restore<Unit> = Restore::default();
-    let written = state.view().write_sections(|section| {
+    let encoded = state.view().write_sections(|section| {
         restore.section(section).expect("sections of a view");
         Ok::<(), CodecError>(())
     });
-    written.expect("the state can be encoded");
+    encoded.expect("the state can be encoded");
     restore.finish().expect("all sections were taken")
 }
 
@@ -107,8 +107,8 @@ fn check_history(
         let bytes = encode_entry(index, now, &commands).expect("commands can be encoded");
         let applied = state.apply(index, &bytes).expect("a well-formed entry");
         let (expected, changes) = model.apply(index, now, u128::from(index), &commands);
-        let given: Vec<_> = replies(&applied).into_iter().map(without_text).collect();
-        prop_assert_eq!(&given, &expected, "replies to {:?}", commands);
+        let actual: Vec<_> = replies(&applied).into_iter().map(without_text).collect();
+        prop_assert_eq!(&actual, &expected, "replies to {:?}", commands);
         prop_assert_eq!(
             &applied.batch.changes,
             &changes,
@@ -131,8 +131,8 @@ fn check_history(
         if log.len() == snapshot_at {
             copy = Some(restore(&state));
         }
-        minted.note(&changes);
-        outputs.0.extend(given);
+        minted.record(&changes);
+        outputs.0.extend(actual);
         outputs.1.extend(changes);
         log.push(bytes);
     }
@@ -150,7 +150,7 @@ fn check_history(
     Ok(outputs)
 }
 
-/// Answers that lean on rebuilt indexes.
+/// The results of the queries that depend on rebuilt indexes.
 fn all_answers(state: &PartitionState<Unit>) -> Vec<app_rules::Answer> {
     let mut queries = vec![
         app_rules::Query::Auction(auction::Query::Totals),
@@ -237,7 +237,7 @@ fn variant(output: &impl std::fmt::Debug) -> String {
 }
 
 /// Agreement proves nothing about what never happens: the histories reach every kind of reply,
-/// refusal and change, but for those that only a script can reach.
+/// rejection and change, except those that only a script can reach.
 #[test]
 fn histories_reach_every_rule() {
     let mut seen = BTreeSet::new();

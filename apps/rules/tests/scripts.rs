@@ -1,4 +1,4 @@
-//! Runs the rule scripts: one rule a file, every reply and every change spelled out.
+//! Runs the rule scripts: one rule per file, every reply and every change spelled out.
 //!
 //! Each command becomes one encoded log entry of a [`PartitionState`], stamped with the script's
 //! clock and with entropy fixed by the index, so that ids are the same on every run. After every
@@ -22,13 +22,13 @@ struct Runner {
     state: PartitionState<Unit>,
     now: Timestamp,
     names: Names,
-    rules: u16,
+    level: u16,
 }
 
 impl Runner {
     fn new() -> Self {
         Self {
-            rules: Unit::RULES,
+            level: Unit::RULES,
             state: PartitionState::new(PartitionId(0)),
             now: Timestamp::ZERO,
             names: Names::default(),
@@ -42,7 +42,7 @@ impl Runner {
         let index = self.state.applied_index() + 1;
         let body = command.map(codec::encode).transpose()?;
         let mut entry = Entry::tick(self.now, u128::from(index));
-        entry.rules = self.rules;
+        entry.rules = self.level;
         entry
             .commands
             .extend(body.as_deref().map(|body| CommandRecord {
@@ -98,8 +98,8 @@ impl goldenscript::Runner for Runner {
                 self.now = now;
                 Ok(String::new())
             }
-            Request::Rules(rules) => {
-                self.rules = rules;
+            Request::FeatureLevel(level) => {
+                self.level = level;
                 Ok(String::new())
             }
             Request::Tick(now) => {

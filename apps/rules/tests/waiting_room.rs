@@ -56,55 +56,58 @@ fn user(number: u8) -> UserId {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fate {
+enum Status {
     Waiting,
     Left,
     Admitted(u64),
-    Over,
+    PassEnded,
 }
 
 /// The room as a list.
 #[derive(Default)]
-struct Naive {
+struct Model {
     /// In the order of joining.
-    entries: Vec<(UserId, Fate)>,
+    entries: Vec<(UserId, Status)>,
     /// Numbers in the order of admission, once open.
-    line: Option<Vec<usize>>,
+    queue: Option<Vec<usize>>,
 }
 
-impl Naive {
+impl Model {
     fn newest(&self, user: UserId) -> Option<usize> {
         self.entries.iter().rposition(|entry| entry.0 == user)
     }
 
-    fn fate(&self, user: UserId) -> Option<Fate> {
+    fn status(&self, user: UserId) -> Option<Status> {
         self.newest(user).map(|number| self.entries[number].1)
     }
 
     fn join(&mut self, user: UserId) {
-        if matches!(self.fate(user), Some(Fate::Waiting | Fate::Admitted(_))) {
+        if matches!(
+            self.status(user),
+            Some(Status::Waiting | Status::Admitted(_))
+        ) {
             return;
         }
-        self.entries.push((user, Fate::Waiting));
-        if let Some(line) = &mut self.line {
-            line.push(self.entries.len() - 1);
+        self.entries.push((user, Status::Waiting));
+        if let Some(queue) = &mut self.queue {
+            queue.push(self.entries.len() - 1);
         }
     }
 
     fn ahead(&self, user: UserId) -> Option<u32> {
         let number = self.newest(user)?;
-        let before = self.line.as_ref()?.iter().take_while(|at| **at != number);
-        let waits = |at: &&usize| self.entries[**at].1 == Fate::Waiting;
-        (self.entries[number].1 == Fate::Waiting).then(|| before.filter(waits).count() as u32)
+        let before = self.queue.as_ref()?.iter().take_while(|at| **at != number);
+        let waits = |at: &&usize| self.entries[**at].1 == Status::Waiting;
+        (self.entries[number].1 == Status::Waiting).then(|| before.filter(waits).count() as u32)
     }
 
     /// Follows an automatic admission: exactly the first waiting entries are admitted.
     fn admit(&mut self, passes: u32, until_ms: u64) {
-        let line = self.line.clone().unwrap_or_default();
+        let queue = self.queue.clone().unwrap_or_default();
         let mut left = passes;
-        for number in line {
-            if left > 0 && self.entries[number].1 == Fate::Waiting {
-                self.entries[number].1 = Fate::Admitted(until_ms);
+        for number in queue {
+            if left > 0 && self.entries[number].1 == Status::Waiting {
+                self.entries[number].1 = Status::Admitted(until_ms);
                 left -= 1;
             }
         }
@@ -112,7 +115,7 @@ impl Naive {
     }
 
     fn open_passes(&self) -> u32 {
-        let open = |entry: &&(UserId, Fate)| matches!(entry.1, Fate::Admitted(_));
+        let open = |entry: &&(UserId, Status)| matches!(entry.1, Status::Admitted(_));
         self.entries.iter().filter(open).count() as u32
     }
 }
@@ -120,7 +123,7 @@ impl Naive {
 struct Driver {
     state: PartitionState<Unit>,
     now_ms: u64,
-    naive: Naive,
+    model: Model,
     sold: u32,
     last_batch_ms: Option<u64>,
 }
@@ -130,7 +133,7 @@ impl Driver {
         let mut driver = Self {
             state: PartitionState::new(PartitionId(0)),
             now_ms: 0,
-            naive: Naive::default(),
+            model: Model::default(),
             sold: 0,
             last_batch_ms: None,
         };
@@ -174,10 +177,10 @@ impl Driver {
         driver
     }
 
-    /// Applies an entry and lets the model follow what the room says it did by itself.
+    /// Applies an entry, and updates the model from the room's change events.
     fn apply(&mut self, command: Option<Command>) -> Option<app_rules::Reply> {
         let index = self.state.applied_index() + 1;
-        let body = command.map(|command| codec::encode(&command).expect("plain"));
+        let body = command.map(|command| codec::encode(&command).expect("encodes"));
         let mut entry = Entry::tick(Timestamp::from_millis(self.now_ms), u128::from(index));
         entry.rules = Unit::RULES;
         entry
@@ -189,11 +192,11 @@ impl Driver {
             }));
         let applied = self
             .state
-            .apply(index, &entry.encode().expect("plain"))
+            .apply(index, &entry.encode().expect("encodes"))
             .expect("well-formed");
         for change in &applied.batch.changes {
             if let Change::WaitingRoom(change) = change {
-                self.follow(change);
+                self.update_model(change);
             }
         }
         applied
@@ -206,14 +209,14 @@ impl Driver {
             })
     }
 
-    fn follow(&mut self, change: &waiting_room::Change) {
-        use waiting_room::Change as C;
+    fn update_model(&mut self, change: &waiting_room::Change) {
+        use waiting_room::Change as RoomChange;
         match change {
-            C::Opened { secret, seed, .. } => {
+            RoomChange::Opened { secret, seed, .. } => {
                 assert_eq!(*secret, SECRET);
                 self.draw(seed);
             }
-            C::Admitted {
+            RoomChange::Admitted {
                 passes, expires_at, ..
             } => {
                 let at_ms = expires_at.as_millis() - PASS_MS;
@@ -223,16 +226,16 @@ impl Driver {
                         .is_none_or(|last| at_ms >= last + ADMISSION_INTERVAL_MS)
                 );
                 self.last_batch_ms = Some(at_ms);
-                self.naive.admit(*passes, expires_at.as_millis());
+                self.model.admit(*passes, expires_at.as_millis());
                 // 150 % of what is unsold, two seats a pass, rounded up.
-                let most = ((SEATS - self.sold) * 150).div_ceil(200);
-                assert!(self.naive.open_passes() <= most, "{most} for the seats");
+                let limit = ((SEATS - self.sold) * 150).div_ceil(200);
+                assert!(self.model.open_passes() <= limit, "over {limit} passes");
             }
-            C::PassesExpired { numbers, .. } => {
+            RoomChange::PassesExpired { numbers, .. } => {
                 for number in numbers {
-                    let fate = &mut self.naive.entries[*number as usize].1;
-                    assert!(matches!(fate, Fate::Admitted(until) if *until <= self.now_ms));
-                    *fate = Fate::Over;
+                    let status = &mut self.model.entries[*number as usize].1;
+                    assert!(matches!(status, Status::Admitted(until) if *until <= self.now_ms));
+                    *status = Status::PassEnded;
                 }
             }
             _ => {}
@@ -241,11 +244,11 @@ impl Driver {
 
     /// Computes the order from the published list and seed, as an outside auditor would.
     fn draw(&mut self, seed: &lottery::Digest) {
-        let mut scored: Vec<_> = (0..self.naive.entries.len())
+        let mut scored: Vec<_> = (0..self.model.entries.len())
             .map(|number| (lottery::score(seed, number as u32), number))
             .collect();
         scored.sort_unstable();
-        self.naive.line = Some(scored.into_iter().map(|(_, number)| number).collect());
+        self.model.queue = Some(scored.into_iter().map(|(_, number)| number).collect());
     }
 
     fn room(&mut self, command: waiting_room::Command) -> Result<Reply, Rejection> {
@@ -282,7 +285,7 @@ impl Driver {
     }
 
     fn buy(&mut self, buyer: UserId) {
-        let fate = self.naive.fate(buyer);
+        let status = self.model.status(buyer);
         let hold = box_office::Command::HoldBestAvailable {
             event_id: EVENT,
             buyer,
@@ -294,10 +297,10 @@ impl Driver {
             panic!("a reply of the box office: {reply:?}");
         };
         // The entry may have ended passes; the model has followed.
-        let is_admitted = matches!(fate, Some(Fate::Admitted(until)) if self.now_ms < until);
+        let is_admitted = matches!(status, Some(Status::Admitted(until)) if self.now_ms < until);
         let is_rejected = matches!(reply, Err(box_office::Rejection::WaitingRoomRequired));
-        let is_opened_now = matches!(self.naive.fate(buyer), Some(Fate::Admitted(_)));
-        assert_eq!(is_rejected, !(is_admitted || is_opened_now), "{fate:?}");
+        let is_opened_now = matches!(self.model.status(buyer), Some(Status::Admitted(_)));
+        assert_eq!(is_rejected, !(is_admitted || is_opened_now), "{status:?}");
         if let Ok(box_office::Reply::Held { hold_id, .. }) = reply {
             let confirm = box_office::Command::Confirm {
                 event_id: EVENT,
@@ -305,8 +308,8 @@ impl Driver {
                 buyer,
                 payment_reference: "paid".to_owned(),
             };
-            let number = self.naive.newest(buyer).expect("admitted");
-            self.naive.entries[number].1 = Fate::Over;
+            let number = self.model.newest(buyer).expect("admitted");
+            self.model.entries[number].1 = Status::PassEnded;
             self.sold += 1;
             self.apply(Some(Command::BoxOffice(confirm)));
         }
@@ -317,12 +320,12 @@ impl Driver {
         match *step {
             Step::Join(number) => {
                 let user = user(number);
-                // What was due happens before the command.
+                // Fire due deadlines before the command.
                 self.apply(None);
                 match self.room(waiting_room::Command::Join { event_id, user }) {
-                    Ok(Reply::Joined(_)) => self.naive.join(user),
+                    Ok(Reply::Joined(_)) => self.model.join(user),
                     Err(Rejection::RoomFull { .. }) => {
-                        assert_eq!(self.naive.entries.len(), ENTRIES as usize);
+                        assert_eq!(self.model.entries.len(), ENTRIES as usize);
                     }
                     Err(Rejection::SoldOut) => assert_eq!(self.sold, SEATS),
                     other => panic!("not a reply to a join: {other:?}"),
@@ -331,17 +334,17 @@ impl Driver {
             Step::Leave(number) => {
                 let user = user(number);
                 self.apply(None);
-                let place = self.naive.newest(user);
-                let fate = self.naive.fate(user);
+                let place = self.model.newest(user);
+                let status = self.model.status(user);
                 let left = self.room(waiting_room::Command::Leave { event_id, user });
-                match (place, fate) {
-                    (Some(place), Some(Fate::Waiting)) => {
+                match (place, status) {
+                    (Some(place), Some(Status::Waiting)) => {
                         assert_eq!(left, Ok(Reply::Left));
-                        self.naive.entries[place].1 = Fate::Left;
+                        self.model.entries[place].1 = Status::Left;
                     }
-                    (Some(place), Some(Fate::Admitted(_))) => {
+                    (Some(place), Some(Status::Admitted(_))) => {
                         assert_eq!(left, Ok(Reply::Left));
-                        self.naive.entries[place].1 = Fate::Over;
+                        self.model.entries[place].1 = Status::PassEnded;
                     }
                     _ => assert_eq!(left, Err(Rejection::NotInRoom)),
                 }
@@ -374,26 +377,26 @@ impl Driver {
     fn check(&self) -> Result<(), TestCaseError> {
         prop_assert_eq!(self.state.check_invariants(), Ok(()));
         let marker = self.marker();
-        prop_assert_eq!(marker.room.entries as usize, self.naive.entries.len());
-        prop_assert_eq!(marker.room.passes_open, self.naive.open_passes());
+        prop_assert_eq!(marker.room.entries as usize, self.model.entries.len());
+        prop_assert_eq!(marker.room.passes_open, self.model.open_passes());
         for number in 0..16 {
             let user = user(number);
             let place = self.place(user);
             prop_assert_eq!(
                 place.as_ref().map(|place| place.number as usize),
-                self.naive.newest(user)
+                self.model.newest(user)
             );
             let Some(place) = place else {
                 continue;
             };
-            prop_assert_eq!(place.ahead, self.naive.ahead(user));
-            let fate = match place.standing {
-                EntryStatus::Waiting => Fate::Waiting,
-                EntryStatus::Left => Fate::Left,
-                EntryStatus::Admitted { expires_at } => Fate::Admitted(expires_at.as_millis()),
-                _ => Fate::Over,
+            prop_assert_eq!(place.ahead, self.model.ahead(user));
+            let status = match place.standing {
+                EntryStatus::Waiting => Status::Waiting,
+                EntryStatus::Left => Status::Left,
+                EntryStatus::Admitted { expires_at } => Status::Admitted(expires_at.as_millis()),
+                _ => Status::PassEnded,
             };
-            prop_assert_eq!(Some(fate), self.naive.fate(user));
+            prop_assert_eq!(Some(status), self.model.status(user));
             if let (Some(rank), Some(ahead)) = (place.rank, place.ahead) {
                 prop_assert!(
                     marker.ahead(rank) >= ahead,
@@ -411,11 +414,11 @@ fn host() -> Actor {
 
 fn restored(state: &PartitionState<Unit>) -> PartitionState<Unit> {
     let mut restore: Restore<Unit> = Restore::default();
-    let written = state.view().write_sections(|section| {
+    let encoded = state.view().write_sections(|section| {
         restore.section(section).expect("sections of a view");
         Ok::<(), CodecError>(())
     });
-    written.expect("the state can be encoded");
+    encoded.expect("the state can be encoded");
     restore.finish().expect("all sections were taken")
 }
 
@@ -432,7 +435,7 @@ proptest! {
         let copy = restored(&driver.state);
         prop_assert_eq!(copy.check_invariants(), Ok(()));
         prop_assert_eq!(copy.next_deadline(), driver.state.next_deadline());
-        let digest = |state: &PartitionState<Unit>| state.view().digest().expect("plain");
+        let digest = |state: &PartitionState<Unit>| state.view().digest().expect("encodes");
         prop_assert_eq!(digest(&copy), digest(&driver.state));
     }
 }
@@ -458,7 +461,7 @@ fn verify(room: &RoomView, rows: &[OrderRow]) -> bool {
 }
 
 #[test]
-fn a_stranger_can_check_the_order_and_finds_any_change() {
+fn an_auditor_can_verify_the_lottery_and_detects_tampering() {
     let mut driver = Driver::new();
     for number in 0..16 {
         driver.step(&Step::Join(number));
@@ -485,7 +488,7 @@ fn a_stranger_can_check_the_order_and_finds_any_change() {
     assert!(!verify(&now, &swapped), "two ranks are swapped");
     let mut renamed = rows.clone();
     renamed[5].pseudonym[0] ^= 1;
-    assert!(!verify(&now, &renamed), "an entry is another's");
+    assert!(!verify(&now, &renamed), "a pseudonym is altered");
     assert!(!verify(&now, &rows[..15]), "an entry is missing");
     let mut other = now.clone();
     other.entropy.as_mut().expect("sealed")[0] ^= 1;

@@ -57,9 +57,6 @@ pub enum Inquiry {
 
 impl Inquiry {
     /// Encodes the value for the wire.
-    ///
-    /// # Errors
-    /// The value cannot be serialised, which is a bug in its type.
     #[inline(never)]
     pub fn encode(&self) -> Result<Vec<u8>, CodecError> {
         codec::encode(self)
@@ -206,9 +203,6 @@ pub enum Finding {
 
 impl Finding {
     /// Encodes the value for the wire.
-    ///
-    /// # Errors
-    /// The value cannot be serialised, which is a bug in its type.
     #[inline(never)]
     pub fn encode(&self) -> Result<Vec<u8>, CodecError> {
         codec::encode(self)
@@ -243,9 +237,6 @@ pub struct Holding {
 
 impl Holding {
     /// Encodes the value for storage in SQL, with field names.
-    ///
-    /// # Errors
-    /// The value cannot be serialised, which is a bug in its type.
     #[inline(never)]
     pub fn encode(self) -> Result<Vec<u8>, CodecError> {
         codec::encode(&Named(self))
@@ -273,9 +264,6 @@ pub enum Listed {
 
 impl Listed {
     /// Encodes the value for storage in SQL, with field names.
-    ///
-    /// # Errors
-    /// The value cannot be serialised, which is a bug in its type.
     #[inline(never)]
     pub fn encode(self) -> Result<Vec<u8>, CodecError> {
         codec::encode(&Named(self))

@@ -75,7 +75,7 @@ impl Unpacked {
     /// A pack's summary for lists, and each user's part of it.
     ///
     /// # Errors
-    /// See [`Self::new`].
+    /// A newer build wrote the pack.
     pub fn describe(entity: Uuid, bytes: &[u8]) -> Result<PackSummary, CodecError> {
         let pack = Pack::decode(bytes)?;
         let (mut people, expires_at) = (people_in(&pack), pack.expires_at());
@@ -142,12 +142,12 @@ impl Unpacked {
     pub fn check_rejected(
         mut self,
         command: Command,
-        rules: u16,
+        level: u16,
         now: Timestamp,
     ) -> Option<(Reply, Self)> {
-        let is_idle = self.is_idle(&command);
+        let is_no_op = self.is_no_op(&command);
         let mut changes = Vec::new();
-        let mut context = ApplyContext::new(rules, now, PartitionId(0), 1, 0, &mut changes);
+        let mut context = ApplyContext::new(level, now, PartitionId(0), 1, 0, &mut changes);
         let reply = self.unit.apply(&mut context, command);
         let is_rejected = matches!(
             reply,
@@ -156,11 +156,11 @@ impl Unpacked {
                 | Reply::WaitingRoom(Err(_))
                 | Reply::Domain(Named(Err(_)))
         );
-        ((is_rejected || is_idle) && changes.is_empty()).then_some((reply, self))
+        ((is_rejected || is_no_op) && changes.is_empty()).then_some((reply, self))
     }
 
     /// Any user may stop watching a lot that they never watched, which must not reload its sale.
-    fn is_idle(&self, command: &Command) -> bool {
+    fn is_no_op(&self, command: &Command) -> bool {
         let Command::Domain(Named(domains::Issued { by, command })) = command else {
             return false;
         };
@@ -178,9 +178,9 @@ impl Unpacked {
 
 /// The users of a pack, with all of their holdings except bids and tickets.
 fn people_in(pack: &Pack) -> BTreeMap<UserId, Holding> {
-    let nothing_yet = |person| (person, Holding::default());
+    let empty_holding = |person| (person, Holding::default());
     let (sale, orders) = match pack {
-        Pack::Auction(auction) => return auction.bidders().map(nothing_yet).collect(),
+        Pack::Auction(auction) => return auction.bidders().map(empty_holding).collect(),
         Pack::Event { sale, orders, .. } => (sale, orders),
         Pack::Sale(sale) => {
             let holding = |own| Holding {
@@ -200,7 +200,7 @@ fn people_in(pack: &Pack) -> BTreeMap<UserId, Holding> {
             return people;
         }
     };
-    let mut people: BTreeMap<UserId, Holding> = sale.holders().map(nothing_yet).collect();
+    let mut people: BTreeMap<UserId, Holding> = sale.holders().map(empty_holding).collect();
     for order in orders.iter().flat_map(order::Packed::orders) {
         let holding = people.entry(order.buyer).or_default();
         holding.orders.insert(0, order.seen_by_buyer());

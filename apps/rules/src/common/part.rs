@@ -1,8 +1,8 @@
 //! Splits a list query into parts. Writers wait while a query reads the state, so a long list or a sparse search takes several reads.
 
-/// Entities that one look reads, at about a microsecond each ...
+/// The most entities that one part reads, at about a microsecond each.
 const READS_MAX: usize = 256;
-/// ... and keys that it passes by, at some ten nanoseconds each.
+/// The most keys that one part visits, at about ten nanoseconds each.
 const KEYS_MAX: usize = 16_384;
 
 /// Reads entities into `rows` until there are `limit` rows or this part's work is used up. `keys` marks the entities that are worth
@@ -14,15 +14,15 @@ pub(crate) fn read_part<K: Copy, T>(
     mut read: impl FnMut(K, &mut Vec<T>),
 ) -> Option<K> {
     let mut reads = 0;
-    for (passed, (key, is_worth_it)) in (1..).zip(keys) {
+    for (visited, (key, is_candidate)) in (1..).zip(keys) {
         if rows.len() >= limit {
             break;
         }
-        if is_worth_it {
+        if is_candidate {
             read(key, rows);
             reads += 1;
         }
-        if rows.len() < limit && (reads >= READS_MAX || passed >= KEYS_MAX) {
+        if rows.len() < limit && (reads >= READS_MAX || visited >= KEYS_MAX) {
             return Some(key);
         }
     }
@@ -34,7 +34,7 @@ pub(crate) fn read_part<K: Copy, T>(
 mod tests {
     use super::*;
 
-    /// The rows of a whole list, and how many looks it took.
+    /// The rows of a whole list, and how many parts it took.
     fn read(
         count: usize,
         limit: usize,

@@ -36,12 +36,12 @@ const RUN_CHARS_MAX: usize = 3;
 /// Up to this many results are sorted by key. With more, scanning all keys in order fills a page sooner.
 const SORTED_MAX: usize = 2_048;
 
-/// Something that an entity is found by.
+/// A search term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mark {
-    /// An entity has one of [`STATES_MAX`] at a time.
+    /// The entity's state, below [`STATES_MAX`].
     State(u8),
-    /// By its hash.
+    /// The hash of a word, or of a run of characters.
     Shared(u64),
 }
 
@@ -81,14 +81,13 @@ impl Mark {
     }
 }
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct SignatureFile<K> {
     /// Every entity's number.
     numbers: BTreeMap<K, u32>,
     /// By number.
     keys: Vec<K>,
-    /// By number, 64 a word. One ends with its last bit that was ever set.
+    /// One bitmap per signature bit, indexed by entity number. Missing words at the end count as zero.
     slices: Vec<Vec<u64>>,
 }
 
@@ -155,12 +154,11 @@ impl<K: Copy + Ord> SignatureFile<K> {
         word.is_some_and(|word| word >> (number % 64) & 1 == 1)
     }
 
-    /// Puts an entity into another state.
     pub(crate) fn change_state(&mut self, key: K, state: u8) {
         self.replace(key, SHARED_BITS..self.slices.len(), [Mark::State(state)]);
     }
 
-    /// Has an entity be found by other marks than before; its state stays.
+    /// Replaces an entity's marks, and keeps its state.
     pub(crate) fn change_marks(&mut self, key: K, marks: impl IntoIterator<Item = Mark>) {
         self.replace(key, 0..SHARED_BITS, marks);
     }
@@ -177,12 +175,11 @@ impl<K: Copy + Ord> SignatureFile<K> {
         }
     }
 
-    /// How many entities there are.
     pub(crate) fn len(&self) -> usize {
         self.keys.len()
     }
 
-    /// The keys after `after`, ascending, each with whether its entity may have all these marks. Where few may, the
+    /// The keys after `after`, ascending, each with whether its entity may have all these marks. If only few match, the
     /// others are left out.
     pub(crate) fn search(
         &self,
@@ -197,10 +194,10 @@ impl<K: Copy + Ord> SignatureFile<K> {
         if marks.is_empty() {
             return Box::new(rest.map(|(key, _)| (*key, true)));
         }
-        let found = self.found(marks);
+        let found = self.candidates(marks);
         let count: usize = found.iter().map(|word| word.count_ones() as usize).sum();
         if count <= SORTED_MAX {
-            let keys = numbers(&found).filter_map(|number| self.keys.get(number));
+            let keys = set_bits(&found).filter_map(|number| self.keys.get(number));
             let is_next = |key: &&K| after.is_none_or(|after| **key > after);
             let mut keys: Vec<K> = keys.filter(is_next).copied().collect();
             keys.sort_unstable();
@@ -213,8 +210,8 @@ impl<K: Copy + Ord> SignatureFile<K> {
         }))
     }
 
-    /// The entities that have a bit in every slice of these marks, of which there is one at least.
-    fn found(&self, marks: &[Mark]) -> Vec<u64> {
+    /// A bitmap of the entities that have a bit in every slice of `marks`, which must not be empty.
+    fn candidates(&self, marks: &[Mark]) -> Vec<u64> {
         let slices: BTreeSet<usize> = marks.iter().flat_map(|mark| mark.slices()).collect();
         let mut found = vec![u64::MAX; self.keys.len().div_ceil(64)];
         for slice in slices
@@ -241,8 +238,8 @@ impl<K: Copy + Ord> SignatureFile<K> {
     }
 }
 
-/// The places of the bits that are set.
-fn numbers(words: &[u64]) -> impl Iterator<Item = usize> {
+/// The positions of the bits that are set.
+fn set_bits(words: &[u64]) -> impl Iterator<Item = usize> {
     words.iter().enumerate().flat_map(|(place, word)| {
         let rest = iter::successors(Some(*word), |word| Some(word & word.wrapping_sub(1)));
         let rest = rest.take_while(|word| *word != 0);
@@ -255,16 +252,16 @@ mod tests {
     use super::*;
 
     /// Titles by key; keys descend, so that their order is not that of the numbers.
-    fn file(titles: &[String]) -> SignatureFile<usize> {
-        let mut file = SignatureFile::default();
+    fn index(titles: &[String]) -> SignatureFile<usize> {
+        let mut index = SignatureFile::default();
         for (place, title) in titles.iter().enumerate() {
-            file.add(titles.len() - place, Mark::of_text(title));
+            index.add(titles.len() - place, Mark::of_text(title));
         }
-        file
+        index
     }
 
-    fn keys(file: &SignatureFile<usize>, text: &str, after: Option<usize>) -> Vec<usize> {
-        let found = file.search(&Mark::of_part(text), after);
+    fn keys(index: &SignatureFile<usize>, text: &str, after: Option<usize>) -> Vec<usize> {
+        let found = index.search(&Mark::of_part(text), after);
         found
             .filter(|(_, fits)| *fits)
             .map(|(key, _)| key)
@@ -276,7 +273,7 @@ mod tests {
         let titles: Vec<String> = (0..3_000)
             .map(|number| format!("Lot {number}: Große VASE"))
             .collect();
-        let file = file(&titles);
+        let index = index(&titles);
         for part in [
             "l",
             "t 1",
@@ -292,46 +289,51 @@ mod tests {
         ] {
             let folded = fold(part);
             let fits = |title: &String| fold(title).contains(&folded);
-            let wanted: BTreeSet<usize> = titles
+            let expected: BTreeSet<usize> = titles
                 .iter()
                 .enumerate()
                 .filter(|(_, title)| fits(title))
                 .map(|(place, _)| titles.len() - place)
                 .collect();
-            let found = keys(&file, part, None);
+            let found = keys(&index, part, None);
             assert!(found.is_sorted(), "{part}");
             let found: BTreeSet<usize> = found.into_iter().collect();
-            assert!(wanted.is_subset(&found), "{part}");
-            assert!(found.len() <= wanted.len() + 100, "{part}: {}", found.len());
+            assert!(expected.is_subset(&found), "{part}");
+            assert!(
+                found.len() <= expected.len() + 100,
+                "{part}: {}",
+                found.len()
+            );
         }
-        let all = keys(&file, "lot", None);
-        assert_eq!(keys(&file, "lot", Some(all[9])), all[10..]);
-        let few = keys(&file, "lot 299", None);
-        assert_eq!(keys(&file, "lot 299", Some(few[3])), few[4..]);
+        let all = keys(&index, "lot", None);
+        assert_eq!(keys(&index, "lot", Some(all[9])), all[10..]);
+        let few = keys(&index, "lot 299", None);
+        assert_eq!(keys(&index, "lot 299", Some(few[3])), few[4..]);
     }
 
     #[test]
-    fn an_entity_takes_no_more_memory_the_longer_its_texts_are() {
+    fn memory_per_entity_does_not_grow_with_its_texts() {
         let titles: Vec<String> = (0..5_000)
             .map(|number| format!("{number} of a long title {}", number * 7_919).repeat(8))
             .collect();
-        let file = file(&titles);
-        let slices = file.slices.iter().map(|slice| slice.capacity() * 8);
+        let index = index(&titles);
+        let slices = index.slices.iter().map(|slice| slice.capacity() * 8);
         let bytes = slices.sum::<usize>() / titles.len();
         assert!(bytes <= 2 * (SHARED_BITS + STATES_MAX) / 8, "{bytes}");
     }
 
     #[test]
     fn an_entity_is_found_by_the_state_that_it_is_in() {
-        let mut file = SignatureFile::default();
+        let mut index = SignatureFile::default();
         for key in 0..200 {
-            file.add(key, [Mark::State(0), Mark::word("glass")]);
+            index.add(key, [Mark::State(0), Mark::word("glass")]);
         }
-        file.change_state(130, 2);
-        file.change_state(131, 3);
-        file.change_state(131, 2);
-        let found =
-            |marks: &[Mark]| -> Vec<i32> { file.search(marks, None).map(|(key, _)| key).collect() };
+        index.change_state(130, 2);
+        index.change_state(131, 3);
+        index.change_state(131, 2);
+        let found = |marks: &[Mark]| -> Vec<i32> {
+            index.search(marks, None).map(|(key, _)| key).collect()
+        };
         assert_eq!(found(&[Mark::State(2), Mark::word("glass")]), [130, 131]);
         assert_eq!(found(&[Mark::State(0)]).len(), 198);
         assert!(found(&[Mark::State(3)]).is_empty());

@@ -19,18 +19,18 @@ const TAX_ID_BYTES_MAX: usize = 40;
 #[derive(Debug)]
 pub(crate) struct InvalidField(pub(crate) String);
 
-pub(crate) fn require(holds: bool, field: &str, rule: &str) -> Result<(), InvalidField> {
-    match holds {
+pub(crate) fn require(is_valid: bool, field: &str, rule: &str) -> Result<(), InvalidField> {
+    match is_valid {
         true => Ok(()),
         false => Err(InvalidField(format!("{field}: {rule}"))),
     }
 }
 
-pub(crate) fn at_most(field: &str, count: usize, most: usize) -> Result<(), InvalidField> {
-    require(count <= most, field, &format!("at most {most}"))
+pub(crate) fn at_most(field: &str, count: usize, limit: usize) -> Result<(), InvalidField> {
+    require(count <= limit, field, &format!("at most {limit}"))
 }
 
-/// Texts longer than a line may have line breaks.
+/// Checks an optional text. It may have line breaks if `bytes_max` exceeds [`LINE_BYTES_MAX`].
 pub(crate) fn text(
     field: &str,
     text: Option<&String>,
@@ -45,10 +45,11 @@ pub(crate) fn text(
         field,
         &format!("at most {bytes_max} bytes"),
     )?;
-    let is_break = |message| bytes_max > LINE_BYTES_MAX && matches!(message, '\n' | '\r' | '\t');
+    let is_break =
+        |character| bytes_max > LINE_BYTES_MAX && matches!(character, '\n' | '\r' | '\t');
     let is_plain = text
         .chars()
-        .all(|message| !message.is_control() || is_break(message));
+        .all(|character| !character.is_control() || is_break(character));
     require(is_plain, field, "without control characters")
 }
 

@@ -13,7 +13,7 @@ use crate::messages::Context;
 use crate::ticketing::on_sale::Sales;
 use crate::ticketing::show::{ShowSpace, set_event_host};
 
-/// See the module.
+/// Transfers entities between hosts. It has no state.
 #[derive(Debug, Default)]
 pub struct HostSpace;
 

@@ -15,14 +15,13 @@ use crate::domain::message::{self, JobKind};
 use crate::ids::UserId;
 use crate::money::Money;
 
-/// An outbox job for a payment provider.
+/// An outbox job for a payment provider. `payment_id` is the grid's ID of the payment, and `reference` is the provider's.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the shared fields are documented above")]
 pub enum Task {
     /// Opens a payment page.
     Open {
-        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// The amount to charge.
         money: Money,
         /// The description that the payer sees.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -45,9 +44,7 @@ pub enum Task {
     },
     /// Polls a payment until its result is final.
     Watch {
-        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// The provider's ID of the payment.
         reference: String,
         /// When to close the payment if it is unpaid.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -57,28 +54,15 @@ pub enum Task {
         is_promised: bool,
     },
     /// Closes a payment page at once, and reports the payment's status.
-    Close {
-        /// The grid's ID of the payment.
-        payment_id: Uuid,
-        /// The provider's ID of the payment.
-        reference: String,
-    },
+    Close { payment_id: Uuid, reference: String },
     /// Reports a payment's current status, final or not.
-    Look {
-        /// The grid's ID of the payment.
-        payment_id: Uuid,
-        /// The provider's ID of the payment.
-        reference: String,
-    },
+    Look { payment_id: Uuid, reference: String },
     /// Refunds all or part of a payment.
     Refund {
-        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// The provider's ID of the payment.
         reference: String,
         /// The idempotency key, valid as long as the provider keeps the payment.
         refund_id: Uuid,
-        /// The amount to refund.
         money: Money,
         /// The earliest time to retry, after the operator's balance at the provider was too low.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -92,25 +76,16 @@ pub enum Task {
     },
     /// Polls a refund that is pending at a bank, which may take days.
     Follow {
-        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// The provider's ID of the payment.
         reference: String,
         /// The grid's ID of the refund.
         refund_id: Uuid,
     },
     /// Reports all refunds and disputes of a payment, including those made outside the grid.
-    Review {
-        /// The grid's ID of the payment.
-        payment_id: Uuid,
-        /// The provider's ID of the payment.
-        reference: String,
-    },
+    Review { payment_id: Uuid, reference: String },
     /// Issues the final receipt for a prepaid service, once it is delivered.
     Receipt {
-        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// The provider's ID of the payment.
         reference: String,
         /// The payer.
         buyer: UserId,
@@ -120,26 +95,14 @@ pub enum Task {
         items: Vec<Item>,
     },
     /// Captures a card hold in full. Any result but [`TaskResult::Paid`] means that the hold has ended.
-    Capture {
-        /// The grid's ID of the payment.
-        payment_id: Uuid,
-        /// The provider's ID of the payment.
-        reference: String,
-    },
+    Capture { payment_id: Uuid, reference: String },
     /// Releases a card hold: [`TaskResult::Lapsed`], or [`TaskResult::Paid`] if it was captured meanwhile.
-    Release {
-        /// The grid's ID of the payment.
-        payment_id: Uuid,
-        /// The provider's ID of the payment.
-        reference: String,
-    },
+    Release { payment_id: Uuid, reference: String },
     /// Pays money out to a user.
     PayOut {
-        /// The grid's ID of the payment.
         payment_id: Uuid,
         /// The recipient.
         user: UserId,
-        /// The amount to pay out.
         money: Money,
     },
 }

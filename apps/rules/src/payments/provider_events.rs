@@ -14,9 +14,9 @@ use crate::ticketing::box_office;
 use crate::ticketing::order::{self, OrderCommand, RefreshOrder};
 use crate::unit::{Command, Reply};
 
-/// The commands that have the provider asked about a payment of an entity: the next is for when one finds [`EventOutcome::Unknown`].
+/// The commands that refresh a payment from its provider. Try them in order while the outcome is [`EventOutcome::Unknown`].
 #[must_use]
-pub fn commands((entity, payment_id): (Uuid, Uuid), rules: u16) -> Vec<Command> {
+pub fn commands((entity, payment_id): (Uuid, Uuid), level: u16) -> Vec<Command> {
     let of_order = domains::Command::Tickets(OrderCommand::LookAgain(RefreshOrder {
         event_id: EventId(entity),
         order_id: HoldId(payment_id),
@@ -29,22 +29,22 @@ pub fn commands((entity, payment_id): (Uuid, Uuid), rules: u16) -> Vec<Command> 
         is_manager: true,
         ..Actor::NOBODY
     };
-    let known = [of_order]
+    let candidates = [of_order]
         .into_iter()
-        .chain((rules >= LEVEL_SALEROOM).then_some(of_sale));
-    known
+        .chain((level >= LEVEL_SALEROOM).then_some(of_sale));
+    candidates
         .map(|command| Command::Domain(Named(domains::Issued { by, command })))
         .collect()
 }
 
-/// The result of a provider event.
+/// The result of handling a provider webhook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EventOutcome {
-    /// The event was passed to its entity, if there is one.
+    /// The webhook was passed to its entity, if there is one.
     Taken,
-    /// It is to be given again later.
+    /// The partition is overloaded: retry later.
     Busy,
-    /// The entity is no event.
+    /// No ticketed event has this ID: try the next command.
     Unknown,
 }
 

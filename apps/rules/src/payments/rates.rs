@@ -25,21 +25,21 @@ const MARGIN_MAX: u32 = 5_000;
 /// How far in the future the date of rates may be, in ms. Eastern time zones are a day ahead, and some banks publish tomorrow's rates.
 pub const AHEAD_MS_MAX: u64 = 2 * 86_400_000;
 
-/// The table, in the partition that has it.
+/// The exchange rates. Empty in every partition but the one that owns [`RATES_ID`].
 #[derive(Debug, Default)]
 pub struct RatesSpace {
     slots: SlotMap<Named<Option<Rates>>>,
 }
 
 fn is_date(text: &str) -> bool {
-    let is_digit = |place: usize, byte: u8| match place {
+    let fits_format = |place: usize, byte: u8| match place {
         4 | 7 => byte == b'-',
         _ => byte.is_ascii_digit(),
     };
     text.len() == 10
         && (0..)
             .zip(text.bytes())
-            .all(|(place, byte)| is_digit(place, byte))
+            .all(|(place, byte)| fits_format(place, byte))
 }
 
 /// Whether a date is at most [`AHEAD_MS_MAX`] ahead; `None` if the date does not exist.
@@ -49,16 +49,13 @@ fn is_past_or_near(date: &str, now: Timestamp) -> Option<bool> {
 }
 
 impl RatesSpace {
-    /// The present rates, if there are any.
+    /// The current rates, if there are any.
     #[must_use]
     pub fn rates(&self) -> Option<&Rates> {
         self.slots.get(Slot::of(RATES_ID))?.0.as_ref()
     }
 
-    /// Replaces the rates.
-    ///
-    /// # Errors
-    /// A rejection, which changes nothing.
+    /// Replaces the rates. A rejection changes nothing.
     pub fn set(
         &mut self,
         context: Context,
@@ -70,8 +67,8 @@ impl RatesSpace {
             return Err(invalid("date: a day such as 2026-12-18"));
         }
         let now = context.now();
-        let is_by_calendar = context.feature_level() >= LEVEL_MONEY;
-        if is_by_calendar {
+        let checks_calendar = context.feature_level() >= LEVEL_MONEY;
+        if checks_calendar {
             match is_past_or_near(&command.date, now) {
                 Some(true) => {}
                 Some(false) if command.anyway => {}
@@ -100,12 +97,13 @@ impl RatesSpace {
             )));
         }
         // Rates with a future or invalid date were a mistake, and must not block their correction.
-        let counts =
-            |present: &&Rates| !is_by_calendar || is_past_or_near(&present.date, now) == Some(true);
-        let present = self.rates().filter(counts);
-        if let Some(present) = present.filter(|present| present.date > command.date) {
+        let has_valid_date = |current: &&Rates| {
+            !checks_calendar || is_past_or_near(&current.date, now) == Some(true)
+        };
+        let current = self.rates().filter(has_valid_date);
+        if let Some(current) = current.filter(|current| current.date > command.date) {
             return Err(Rejection::OlderRates {
-                present: present.date.clone(),
+                present: current.date.clone(),
             });
         }
         let rates = Rates {

@@ -11,13 +11,14 @@ impl Sales {
     pub(crate) fn visit_demand(&self, orders: &OrderSpace, visit: &mut dyn FnMut(Demand)) {
         for event_id in self.box_office.event_ids() {
             let status = self.box_office.on_sale_status(event_id);
-            let Some((status, (_, file))) = status.zip(self.box_office.file(event_id)) else {
+            let Some((status, (_, settings))) = status.zip(self.box_office.settings(event_id))
+            else {
                 continue;
             };
             if orders.is_cancelled(event_id) {
                 continue;
             }
-            let has_date = !file.is_draft && file.opening != Opening::Awaited;
+            let has_date = !settings.is_draft && settings.opening != Opening::Awaited;
             let mut demand = Demand {
                 entity: event_id.0,
                 kind: "on-sale",

@@ -12,6 +12,7 @@ use crate::ticketing::box_office::{
 use crate::ticketing::show::messages::{Change, Show, ShowEdited};
 use crate::ticketing::waiting_room::WaitingRoomSpace;
 
+/// A partition's ticket on-sales. Auction sales are in `saleroom`.
 #[derive(Debug, Default)]
 pub(crate) struct Sales {
     pub(crate) box_office: BoxOfficeSpace,
@@ -19,10 +20,7 @@ pub(crate) struct Sales {
 }
 
 impl Sales {
-    /// Applies a box office command. Holding seats of an event with a waiting room needs a pass.
-    ///
-    /// # Errors
-    /// A rejection, which changes nothing.
+    /// Applies a box office command. Holding seats of an event with a waiting room needs a pass. A rejection changes nothing.
     pub(crate) fn apply(&mut self, context: Context, command: Command) -> Result<Reply, Rejection> {
         let bought = match &command {
             Command::HoldSeats {
@@ -58,10 +56,10 @@ impl Sales {
         let reply = self.box_office.apply(context, command)?;
         if let Some((event_id, by)) = draft
             && context.feature_level() >= LEVEL_REPAIRS
-            && let Some(file) = self.box_office.file_mut(event_id)
+            && let Some(settings) = self.box_office.settings_mut(event_id)
         {
-            file.has_initial_record = true;
-            let terms = file.terms(event_id);
+            settings.has_initial_record = true;
+            let terms = settings.terms(event_id);
             context.emit(Change::Edited(Box::new(ShowEdited { by, terms })));
         }
         if let Some((event_id, buyer)) = bought
@@ -123,7 +121,8 @@ impl Sales {
 
     /// Updates the waiting room after the number of unsold seats has changed.
     pub(crate) fn update_waiting_room(&mut self, event_id: EventId) {
-        self.waiting_rooms.seats_left(&self.box_office, event_id);
+        self.waiting_rooms
+            .refresh_admission(&self.box_office, event_id);
     }
 
     /// Publishes an edited event to the log, to subscribers and to its waiting room.
@@ -134,7 +133,7 @@ impl Sales {
         by: UserId,
     ) -> Option<Show> {
         self.update_waiting_room(event_id);
-        let terms = self.box_office.file(event_id)?.1.terms(event_id);
+        let terms = self.box_office.settings(event_id)?.1.terms(event_id);
         let show = self.box_office.show(event_id)?;
         context.emit(Change::Edited(Box::new(ShowEdited { by, terms })));
         context.emit(Change::Changed(Box::new(show.clone())));

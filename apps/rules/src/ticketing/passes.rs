@@ -23,7 +23,7 @@ pub use messages::*;
 pub const PASSES_MAX: usize = 200;
 /// The longest push token, in bytes.
 pub const PUSH_BYTES_MAX: usize = 200;
-/// The number of devices after which an answer takes no further slot.
+/// A page of devices ends with the slot that brings it to this size.
 const DEVICES_LISTED_MAX: usize = 1_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,9 +65,9 @@ impl PassSpace {
             Command::Drop { ticket_id, .. } => {
                 if let Some(stored) = devices.get_mut(&device) {
                     let Named(stored) = Arc::make_mut(stored);
-                    let is_left =
+                    let is_retained =
                         |pass: &SavedPass| ticket_id.is_some_and(|id| id != pass.ticket_id);
-                    stored.passes.retain(is_left);
+                    stored.passes.retain(is_retained);
                     if stored.passes.is_empty() {
                         devices.remove(&device);
                     }
@@ -87,7 +87,7 @@ impl PassSpace {
             Query::OfEvent { event_id, first } => {
                 let mut devices = Vec::new();
                 let slots = self.slots.iter();
-                for (slot, held) in slots.filter(|(slot, _)| slot.number() >= first) {
+                for (slot, slot_devices) in slots.filter(|(slot, _)| slot.number() >= first) {
                     if devices.len() >= DEVICES_LISTED_MAX {
                         let next = Some(slot.number());
                         return Answer::Devices { devices, next };
@@ -95,7 +95,9 @@ impl PassSpace {
                     let has_event_pass = |device: &Device| {
                         device.passes.iter().any(|pass| pass.event_id == event_id)
                     };
-                    let matching = held.iter().filter(|(_, stored)| has_event_pass(&stored.0));
+                    let matching = slot_devices
+                        .iter()
+                        .filter(|(_, stored)| has_event_pass(&stored.0));
                     devices.extend(matching.map(|(id, stored)| (*id, stored.0.push.clone())));
                 }
                 let next = None;

@@ -10,14 +10,14 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use uuid::Uuid;
 
-/// Entries of one history.
+/// The most log entries in one history.
 pub(crate) const ENTRIES_MAX: usize = 60;
 
 /// A command before the ids that the grid mints are known.
 #[derive(Clone, Debug)]
 pub(crate) enum Draft {
     Known(Box<Command>),
-    /// Bid about the least amount that the auction last announced.
+    /// Bid close to the minimum that the auction last announced.
     BidNear {
         auction_id: AuctionId,
         bidder: UserId,
@@ -67,7 +67,7 @@ fn item(number: u128) -> ItemId {
     ItemId(Uuid::from_u128(0x200 + number))
 }
 
-/// Several auctions an item, all in its slot; from number 4 on in no item's slot.
+/// The ID of one of an item's auctions. From `number` 4 on, it is invalid: outside the item's slot.
 fn auction(item_number: u128, number: u128) -> AuctionId {
     if number >= 4 {
         return AuctionId(Uuid::from_u128(0x400 + number));
@@ -83,7 +83,7 @@ fn users() -> impl Strategy<Value = UserId> {
     (0u128..5).prop_map(user)
 }
 
-fn who() -> impl Strategy<Value = Caller> {
+fn callers() -> impl Strategy<Value = Caller> {
     prop_oneof![4 => Just(Caller::ItsOwner), 1 => users().prop_map(Caller::User)]
 }
 
@@ -198,7 +198,7 @@ pub(crate) fn auction_drafts() -> impl Strategy<Value = Draft> {
                 above_minimum,
             }
         ),
-        3 => (any::<usize>(), who()).prop_map(|(bid, by)| Draft::Withdraw { bid, by }),
+        3 => (any::<usize>(), callers()).prop_map(|(bid, by)| Draft::Withdraw { bid, by }),
     ]
 }
 
@@ -262,10 +262,10 @@ pub(crate) fn box_office_drafts() -> impl Strategy<Value = Draft> {
                 }
             )
         ),
-        4 => (any::<usize>(), who(), 0usize..130).prop_map(|(hold, by, reference_len)| {
+        4 => (any::<usize>(), callers(), 0usize..130).prop_map(|(hold, by, reference_len)| {
             Draft::Confirm { hold, by, reference_len }
         }),
-        4 => (any::<usize>(), who()).prop_map(|(hold, by)| Draft::Release { hold, by }),
+        4 => (any::<usize>(), callers()).prop_map(|(hold, by)| Draft::Release { hold, by }),
         4 => (any::<usize>(), vec(labels(), 0..3)).prop_map(|(hold, seats)| {
             Draft::ConfirmPaid { hold, seats }
         }),
@@ -290,7 +290,7 @@ pub(crate) struct Minted {
 }
 
 impl Minted {
-    pub(crate) fn note(&mut self, changes: &[Change]) {
+    pub(crate) fn record(&mut self, changes: &[Change]) {
         for change in changes {
             match change {
                 Change::Auction(auction::Change::BidPlaced {
@@ -322,7 +322,7 @@ impl Minted {
     }
 
     pub(crate) fn command(&self, draft: &Draft) -> Option<Command> {
-        let choose = |who: Caller, owner: UserId| match who {
+        let choose = |caller: Caller, owner: UserId| match caller {
             Caller::ItsOwner => owner,
             Caller::User(user) => user,
         };

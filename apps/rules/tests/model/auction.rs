@@ -52,7 +52,7 @@ impl Auction {
         }
     }
 
-    /// The highest standing bid; of equal ones the earliest.
+    /// The highest bid that is not withdrawn; the earliest wins a tie.
     fn leader(&self) -> Option<&Bid> {
         let mut leader: Option<&Bid> = None;
         for bid in self.bids.iter().filter(|bid| !bid.withdrawn) {
@@ -420,8 +420,8 @@ impl Auctions {
                 status: auction.status,
             });
         }
-        let mut standing = auction.bids.iter_mut().filter(|bid| !bid.withdrawn);
-        let bid = standing.find(|bid| bid.bid_id == bid_id);
+        let mut live = auction.bids.iter_mut().filter(|bid| !bid.withdrawn);
+        let bid = live.find(|bid| bid.bid_id == bid_id);
         let bid = bid.ok_or(Rejection::BidNotFound)?;
         if bid.bidder != by.user {
             return Err(Rejection::Forbidden);

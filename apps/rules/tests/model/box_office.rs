@@ -1,4 +1,4 @@
-//! The box-office rules over plain lists: one entry a seat, one a hold.
+//! The box-office rules over plain lists: one entry per seat and per hold.
 
 use app_rules::ticketing::box_office::{
     Change, Command, NewEvent, PAYMENT_REFERENCE_BYTES_MAX, Rejection, ReleaseReason, Reply,
@@ -79,7 +79,7 @@ impl Event {
         self.seats[seat].owner.is_none()
     }
 
-    fn has(&self, buyer: UserId) -> u32 {
+    fn seat_count(&self, buyer: UserId) -> u32 {
         let seats = self.seats.iter();
         seats.filter(|seat| seat.owner == Some(buyer)).count() as u32
     }
@@ -108,7 +108,7 @@ impl Event {
     }
 
     fn check_limit(&self, buyer: UserId, quantity: usize) -> Result<(), Rejection> {
-        let (limit, has) = (self.terms.max_seats_per_buyer, self.has(buyer));
+        let (limit, has) = (self.terms.max_seats_per_buyer, self.seat_count(buyer));
         if has as usize + quantity > limit as usize {
             return Err(Rejection::TooManySeats { limit, has });
         }
@@ -154,12 +154,13 @@ impl Event {
                 })
             };
             let before = (1..)
-                .take_while(|far| free_in_row(first.checked_sub(*far)))
+                .take_while(|distance| free_in_row(first.checked_sub(*distance)))
                 .count();
             let after = (end..).take_while(|seat| free_in_row(Some(*seat))).count();
             let run = before + quantity + after;
-            let left = |is_so: fn(usize) -> bool| i8::from(is_so(before)) + i8::from(is_so(after));
-            let added = |is_so: fn(usize) -> bool| left(is_so) - i8::from(is_so(run));
+            let left =
+                |counts: fn(usize) -> bool| i8::from(counts(before)) + i8::from(counts(after));
+            let added = |counts: fn(usize) -> bool| left(counts) - i8::from(counts(run));
             let gaps = (
                 left(|gap| gap == 1),
                 run.is_multiple_of(quantity) && !before.is_multiple_of(quantity),

@@ -1,7 +1,7 @@
-//! The rules once more, as plainly as they can be written: lists, linear scans, no indexes and no
+//! A naive reference model of auctions and the box office: lists, linear scans, no indexes and no
 //! counters. The property tests compare every reply and every change of the unit with these.
 //!
-//! Ids are drawn from the same entropy in the same order, so that outputs are equal as they are.
+//! Ids are drawn from the same entropy in the same order, so that outputs can be compared directly.
 
 mod auction;
 mod box_office;

@@ -1,7 +1,7 @@
-//! The words of the rule scripts: reads a script's command into a grid command, and shortens what
-//! comes back by giving ids the names that the script uses.
+//! The parser of the golden scripts. It turns a line into a grid command or query, and replaces the IDs
+//! in the output with the script's names.
 //!
-//! Written ids are names (`alice`, `lamp`); ids that the grid mints are named by kind in the order of
+//! A script refers to IDs by name (`alice`, `lamp`); ids that the grid mints are named by kind in the order of
 //! their appearance (`bid1`, `hold1`, `ticket1`).
 
 mod rooms;
@@ -18,12 +18,12 @@ use goldenscript::ArgumentConsumer;
 use grid_core::{Slot, Timestamp};
 use uuid::Uuid;
 
-/// What a line of a script asks for.
+/// A parsed line of a script.
 pub(crate) enum Request {
     /// Later entries carry this time; nothing is applied yet.
     Clock(Timestamp),
-    /// Later entries follow these rules.
-    Rules(u16),
+    /// Later entries have this feature level.
+    FeatureLevel(u16),
     /// A tick at this time.
     Tick(Timestamp),
     Command(Box<Command>),
@@ -73,7 +73,7 @@ impl Names {
         while let Some(open) = rest.find('(') {
             let before = &rest[..open];
             let word_at = before
-                .rfind(|message: char| !message.is_alphanumeric())
+                .rfind(|character: char| !character.is_alphanumeric())
                 .map_or(0, |at| at + 1);
             let word = &before[word_at..];
             let inner = rest[open + 1..].split(')').next().unwrap_or("");
@@ -140,7 +140,6 @@ impl<'a> Arguments<'a> {
     }
 }
 
-/// Reads one line.
 pub(crate) fn read_request(
     command: &goldenscript::Command,
     now: Timestamp,
@@ -153,22 +152,22 @@ pub(crate) fn read_request(
         "at" => Request::Tick(time(args.next("time")?)?),
         "clock" => Request::Clock(time(args.next("time")?)?),
         "deadline" => Request::Deadline,
-        "rules" => Request::Rules(args.next("rules")?.parse()?),
+        "rules" => Request::FeatureLevel(args.next("rules")?.parse()?),
         "room" | "join" | "leave" | "open" | "pause" | "resume" | "rate" => {
-            let read = rooms::read_command(&command.name, args, names)?;
-            Request::Command(Box::new(Command::WaitingRoom(read)))
+            let parsed = rooms::read_command(&command.name, args, names)?;
+            Request::Command(Box::new(Command::WaitingRoom(parsed)))
         }
         "place" | "marker" | "order" => {
             let query = rooms::read_query(&command.name, args, names)?;
             Request::Query(Query::WaitingRoom(query))
         }
         "item" | "auction" | "start" | "close" | "cancel" | "bid" | "withdraw" => {
-            let read = read_auction_command(&command.name, args, now, names)?;
-            Request::Command(Box::new(Command::Auction(read)))
+            let parsed = read_auction_command(&command.name, args, now, names)?;
+            Request::Command(Box::new(Command::Auction(parsed)))
         }
         "event" | "hold" | "best" | "confirm" | "paid" | "release" => {
-            let read = read_box_office_command(&command.name, args, names)?;
-            Request::Command(Box::new(Command::BoxOffice(read)))
+            let parsed = read_box_office_command(&command.name, args, names)?;
+            Request::Command(Box::new(Command::BoxOffice(parsed)))
         }
         name => match read_auction_query(name, args, names)? {
             Some(query) => Request::Query(Query::Auction(query)),
@@ -414,7 +413,7 @@ fn read_box_office_command(
     })
 }
 
-/// Sections as `NAME:PRICE:ROW*COUNT,ROW*LABEL|LABEL`, one an argument.
+/// Sections as `NAME:PRICE:ROW*COUNT,ROW*LABEL|LABEL`, one per argument.
 fn read_sections(texts: &[&str]) -> Result<Vec<Section>, Box<dyn Error>> {
     let mut sections = Vec::new();
     for text in texts {

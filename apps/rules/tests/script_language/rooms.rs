@@ -1,4 +1,4 @@
-//! The words about waiting rooms. A secret is a number, repeated.
+//! Parses the script lines for waiting rooms. A secret is given as one byte, which is repeated.
 
 use std::error::Error;
 

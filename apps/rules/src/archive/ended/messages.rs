@@ -91,8 +91,9 @@ pub struct Away {
     pub digest: Digest,
 }
 
-/// The commands that pumps send.
+/// The commands that pumps send. `entity` is a pack's ID.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "plain names")]
 pub enum Command {
     /// Evicts an entity, unless it has changed since it was packed.
     Leave(Away),
@@ -107,11 +108,8 @@ pub enum Command {
         /// At most [`PIECE_BYTES_MAX`].
         piece: ByteBuf,
     },
-    /// Has every replica begin to encode a large entity in the background, before it leaves. Changes nothing.
-    Prepare {
-        /// The pack's ID.
-        entity: Uuid,
-    },
+    /// Starts encoding a large entity in the background on every replica, ahead of its eviction. Changes nothing.
+    Prepare { entity: Uuid },
 }
 
 impl message::Command for Command {
@@ -201,12 +199,12 @@ impl message::Rejection for Rejection {
     }
 }
 
-/// The queries that pumps and admin routes send.
+/// The queries that pumps and admin routes send. `entity` is a pack's ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "plain names")]
 pub enum Query {
     /// A page of a partition's ended entities.
     Ended {
-        /// The kind to list.
         kind: Kind,
         /// The latest end to include.
         by: Moment,
@@ -214,31 +212,18 @@ pub enum Query {
         first: u16,
     },
     /// Encodes an entity that can be evicted.
-    Pack {
-        /// The pack's ID.
-        entity: Uuid,
-        /// The current time.
-        now: Moment,
-    },
+    Pack { entity: Uuid, now: Moment },
     /// Like `Pack`, for an entity of any size. Since feature level 16.
     PackPart {
-        /// The pack's ID.
         entity: Uuid,
-        /// The current time.
         now: Moment,
         /// Where in the pack the part begins.
         offset: u64,
     },
-    /// Waits until this replica has decoded a large pack that has been brought whole. Since feature level 16.
-    Decoded {
-        /// The pack's ID.
-        entity: Uuid,
-    },
+    /// Waits until this replica has decoded a large pack that is fully uploaded. Since feature level 16.
+    Decoded { entity: Uuid },
     /// The version of a pack that the grid needs. Since feature level 23.
-    Current {
-        /// The pack's ID.
-        entity: Uuid,
-    },
+    Current { entity: Uuid },
 }
 
 impl message::Query for Query {
@@ -280,7 +265,7 @@ pub enum Answer {
         /// At most [`PART_BYTES_MAX`].
         bytes: ByteBuf,
     },
-    /// An empty piece now brings the entity back without delay.
+    /// An empty piece now reloads the entity without delay.
     Decoded,
     /// More requests of an archived block have been closed: reload this pack, and ask again.
     Outdated(Away),

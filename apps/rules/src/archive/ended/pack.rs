@@ -238,12 +238,12 @@ impl Pack {
     }
 
     /// The logical size, in bytes.
-    pub(super) fn bytes(&self, seen: SpacesRef<'_>, entity: Uuid) -> u64 {
+    pub(super) fn bytes(&self, view: SpacesRef<'_>, entity: Uuid) -> u64 {
         let domains: [&dyn Domain; 4] = [
-            seen.auctions,
-            &seen.sales.box_office,
-            &seen.sales.waiting_rooms,
-            seen.orders,
+            view.auctions,
+            &view.sales.box_office,
+            &view.sales.waiting_rooms,
+            view.orders,
         ];
         let part = |domain: &dyn Domain| domain.bytes_of(Slot::of(entity), entity);
         match self {

@@ -13,7 +13,7 @@ use crate::ids::UserId;
 
 /// An entity that is about to be evicted.
 #[derive(Debug)]
-pub(super) struct Departure {
+pub(super) struct Eviction {
     pub(super) pack: Pack,
     bytes_max: usize,
     summary: OnceLock<Result<(Digest, Vec<UserId>), Rejection>>,
@@ -21,7 +21,7 @@ pub(super) struct Departure {
     served: Mutex<Option<Vec<u8>>>,
 }
 
-impl Departure {
+impl Eviction {
     pub(super) const fn new(pack: Pack, bytes_max: usize) -> Self {
         Self {
             pack,
@@ -48,16 +48,16 @@ impl Departure {
     pub(super) fn part(&self, offset: u64) -> Result<Answer, Rejection> {
         let (digest, _) = *self.summary()?;
         let mut served = self.served.lock().unwrap_or_else(PoisonError::into_inner);
-        let whole = served
+        let encoded = served
             .take()
             .map_or_else(|| self.pack.encode(LARGE_PACK_BYTES_MAX), Ok)?;
-        let rest = whole.get(offset as usize..).unwrap_or_default();
+        let rest = encoded.get(offset as usize..).unwrap_or_default();
         let (length, bytes) = (
-            whole.len() as u64,
+            encoded.len() as u64,
             rest[..rest.len().min(PART_BYTES_MAX)].to_vec(),
         );
         if rest.len() > PART_BYTES_MAX {
-            *served = Some(whole);
+            *served = Some(encoded);
         }
         Ok(Answer::PackPart {
             digest,
@@ -69,14 +69,14 @@ impl Departure {
 
 /// A pack whose pieces have all been uploaded.
 #[derive(Debug)]
-pub(super) struct Arrival {
+pub(super) struct Reload {
     pub(super) bytes: Arc<ByteBuf>,
     digest: Digest,
     /// Holds `None` if the bytes are not the pack, and after the pack was taken.
     decoded: OnceLock<Mutex<Option<IndexedPack>>>,
 }
 
-impl Arrival {
+impl Reload {
     /// `digest` is the one that the entity was archived with.
     pub(super) const fn new(bytes: Arc<ByteBuf>, digest: Digest) -> Self {
         Self {

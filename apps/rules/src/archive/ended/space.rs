@@ -12,7 +12,7 @@ use super::messages::{
     Query, Rejection,
 };
 use super::pack::{self, IndexedPack, Pack, Spaces, SpacesRef};
-use super::preparation::{Arrival, Departure};
+use super::preparation::{Eviction, Reload};
 use super::state::{EndedSlot, Round, Tombstone, Unfinished, Waiting};
 use super::tombstones::{EndedView, Tombstones};
 use crate::archive::pack_id;
@@ -36,14 +36,14 @@ use crate::ticketing::show::model::KEEP_YEARS_DEFAULT;
 /// A page of ended entities ends with the slot that brings it to this size.
 const ENDED_LISTED_MIN: usize = 256;
 /// The buyers in one batch of cross-partition messages, and the pause between batches, in ms.
-const BUYERS_AT_A_TIME: usize = 128;
+const BUYERS_PER_BATCH: usize = 128;
 const PAUSE_MS: u64 = 100;
 /// An entity or a pack of more bytes is encoded and decoded in the background.
 const SMALL_BYTES_MAX: u64 = 1 << 20;
 
 /// Eviction and reloading share this limit, so that every pack can be reloaded.
-const fn pack_bytes_max(rules: u16) -> usize {
-    if rules >= LEVEL_BUDGETS {
+const fn pack_bytes_max(level: u16) -> usize {
+    if level >= LEVEL_BUDGETS {
         LARGE_PACK_BYTES_MAX
     } else {
         PACK_BYTES_MAX
@@ -53,12 +53,12 @@ const fn pack_bytes_max(rules: u16) -> usize {
 /// Packs an entity. Below feature level 23, sales and requests are not found, as in the builds of that time.
 fn pack_at_level(context: Context, spaces: &Spaces<'_>, entity: Uuid) -> Result<Pack, Rejection> {
     let (saleroom, desks);
-    let mut seen = spaces.read();
+    let mut view = spaces.read();
     if context.feature_level() < LEVEL_LEAN {
         (saleroom, desks) = Default::default();
-        (seen.saleroom, seen.desks) = (&saleroom, &desks);
+        (view.saleroom, view.desks) = (&saleroom, &desks);
     }
-    Pack::of(seen, entity, context.now())
+    Pack::of(view, entity, context.now())
 }
 
 /// Evicting or reloading requests sends a cross-partition message for each.
@@ -80,8 +80,8 @@ pub struct EndedSpace {
     /// The queued input of an entity that was just reloaded; empty between commands.
     released: Vec<Waiting>,
     /// The background work for the latest large eviction, and for the latest large reload.
-    departure: Option<Arc<Departure>>,
-    arrival: Option<Arc<Arrival>>,
+    eviction: Option<Arc<Eviction>>,
+    reload: Option<Arc<Reload>>,
 }
 
 scheduled_by!(EndedSpace.due);
@@ -104,21 +104,21 @@ impl EndedSpace {
     /// The pack with this ID, if its entity is archived.
     #[must_use]
     pub fn away(&self, entity: Uuid) -> Option<Away> {
-        let remains = self.tombstones.get(entity)?;
-        remains.is_away.then(|| remains.away())
+        let tombstone = self.tombstones.get(entity)?;
+        tombstone.is_away.then(|| tombstone.away())
     }
 
     /// The pack that holds an archived item.
     pub(crate) fn away_item(&self, item_id: ItemId) -> Option<Away> {
         let mut all = self.tombstones.in_slot(Slot::of(item_id.0));
-        let with_it = all.find(|remains| remains.item == Some(item_id));
-        with_it.map(Tombstone::away)
+        let found = all.find(|tombstone| tombstone.item == Some(item_id));
+        found.map(Tombstone::away)
     }
 
     /// The pack of an archived sale, or of the archived invoice of the single auction with this ID.
     pub(crate) fn away_sale(&self, sale_id: Uuid) -> Option<Away> {
         let all = self.tombstones.in_slot(Slot::of(sale_id));
-        let mut sales = all.filter(|remains| remains.is_away && remains.kind == Kind::Sale);
+        let mut sales = all.filter(|tombstone| tombstone.is_away && tombstone.kind == Kind::Sale);
         let found = sales
             .find(|sale| sale.entity == sale_id || pack_id::is_of_invoice(sale.entity, sale_id));
         found.map(Tombstone::away)
@@ -139,9 +139,9 @@ impl EndedSpace {
     /// invoices, so each returns when an invoice of today would expire.
     pub(crate) fn plan_invoice_erasures(&mut self, now: Timestamp) {
         let at = Moment(now).end_of_year(KEEP_YEARS_DEFAULT);
-        let all = self.tombstones.iter().map(|(_, remains)| remains);
-        let events = all.filter(|remains| remains.kind == Kind::Event && remains.is_away);
-        for entity in Vec::from_iter(events.map(|remains| remains.entity)) {
+        let all = self.tombstones.iter().map(|(_, tombstone)| tombstone);
+        let events = all.filter(|tombstone| tombstone.kind == Kind::Event && tombstone.is_away);
+        for entity in Vec::from_iter(events.map(|tombstone| tombstone.entity)) {
             self.add_expiry(at.0, entity);
         }
     }
@@ -155,13 +155,13 @@ impl EndedSpace {
     pub(crate) fn returned_in(&self, slot: Slot) -> impl Iterator<Item = EventId> {
         self.tombstones
             .in_slot(slot)
-            .filter(|remains| remains.kind == Kind::Event && !remains.is_away)
-            .map(|remains| EventId(remains.entity))
+            .filter(|tombstone| tombstone.kind == Kind::Event && !tombstone.is_away)
+            .map(|tombstone| EventId(tombstone.entity))
     }
 
     /// Queues input for an archived entity.
     pub(crate) fn queue_input(&mut self, entity: Uuid, waiting: Waiting) {
-        self.change(entity, |unfinished| unfinished.waiting.push(waiting));
+        self.update_pending(entity, |unfinished| unfinished.waiting.push(waiting));
     }
 
     /// Takes the queued input of the entity that the last command reloaded.
@@ -170,7 +170,7 @@ impl EndedSpace {
     }
 
     /// Changes an entity's pending work, and updates the indexes.
-    fn change<T>(&mut self, entity: Uuid, change: impl FnOnce(&mut Unfinished) -> T) -> T {
+    fn update_pending<T>(&mut self, entity: Uuid, change: impl FnOnce(&mut Unfinished) -> T) -> T {
         let unfinished = remove_and_free(&mut self.slot_mut(entity).unfinished, &entity);
         let mut unfinished = unfinished.unwrap_or_default();
         if let Some((at, _)) = unfinished.round {
@@ -178,7 +178,7 @@ impl EndedSpace {
         }
         self.wanted.remove(&entity);
         let changed = change(&mut unfinished);
-        self.note(entity, &unfinished);
+        self.index_pending(entity, &unfinished);
         if !unfinished.is_empty() {
             self.slot_mut(entity).unfinished.insert(entity, unfinished);
         }
@@ -186,7 +186,7 @@ impl EndedSpace {
         changed
     }
 
-    fn note(&mut self, entity: Uuid, unfinished: &Unfinished) {
+    fn index_pending(&mut self, entity: Uuid, unfinished: &Unfinished) {
         if let Some((at, _)) = unfinished.round {
             self.due.insert((at, entity));
         }
@@ -228,10 +228,10 @@ impl EndedSpace {
             Command::Leave(pack) => self.evict(context, spaces, pack),
             Command::Prepare { entity } => {
                 let pack = pack_at_level(context, spaces, entity)?;
-                if self.departure_of(&pack).is_none() {
-                    let departure = Arc::new(Departure::new(pack, LARGE_PACK_BYTES_MAX));
-                    self.departure = Some(Arc::clone(&departure));
-                    context.prepare(move || _ = departure.summary());
+                if self.eviction_of(&pack).is_none() {
+                    let eviction = Arc::new(Eviction::new(pack, LARGE_PACK_BYTES_MAX));
+                    self.eviction = Some(Arc::clone(&eviction));
+                    context.prepare(move || _ = eviction.summary());
                 }
                 Ok(Done::Preparing)
             }
@@ -244,10 +244,10 @@ impl EndedSpace {
         }
     }
 
-    fn departure_of(&self, pack: &Pack) -> Option<&Arc<Departure>> {
-        self.departure
+    fn eviction_of(&self, pack: &Pack) -> Option<&Arc<Eviction>> {
+        self.eviction
             .as_ref()
-            .filter(|departure| departure.pack.is_same(pack))
+            .filter(|eviction| eviction.pack.is_same(pack))
     }
 
     fn evict(
@@ -264,39 +264,39 @@ impl EndedSpace {
         let pack = pack_at_level(context, spaces, entity)?;
         check_room(context, pack.kind())?;
         let prepared = self
-            .departure
-            .take_if(|departure| departure.pack.is_same(&pack));
+            .eviction
+            .take_if(|eviction| eviction.pack.is_same(&pack));
         let bytes_max = pack_bytes_max(context.feature_level());
-        let departure = prepared
+        let eviction = prepared
             .clone()
-            .unwrap_or_else(|| Arc::new(Departure::new(pack.clone(), bytes_max)));
-        let (current, buyers) = departure.summary()?.clone();
+            .unwrap_or_else(|| Arc::new(Eviction::new(pack.clone(), bytes_max)));
+        let (current, buyers) = eviction.summary()?.clone();
         if current != digest {
             return Err(Rejection::Changed);
         }
-        drop(departure);
+        drop(eviction);
         if let Some(prepared) = prepared {
-            // The departure holds the last reference to the entity, and freeing a large entity is slow.
+            // The eviction holds the last reference to the entity, and freeing a large entity is slow.
             context.prepare(|| drop(prepared));
         }
         let round = (!buyers.is_empty()).then_some((now, Round::Leaving(buyers)));
-        self.change(entity, |unfinished| unfinished.round = round);
+        self.update_pending(entity, |unfinished| unfinished.round = round);
         if let Pack::Requests(requests) = &pack {
             requests.recall_copies(context);
         }
         if let Some(at) = pack.expires_at() {
             self.add_expiry(at, entity);
         }
-        let remains = Tombstone {
+        let tombstone = Tombstone {
             entity,
             kind: pack.kind(),
             digest,
             is_away: true,
             item: pack.take_out(spaces, expected),
         };
-        self.tombstones.put(remains);
+        self.tombstones.put(tombstone);
         self.free_if_idle(Slot::of(entity));
-        context.emit(remains.record());
+        context.emit(tombstone.record());
         Ok(Done::Left)
     }
 
@@ -309,54 +309,55 @@ impl EndedSpace {
     ) -> Result<Done, Rejection> {
         let entity = pack.entity;
         let known = self.tombstones.get(entity);
-        let mut remains = *known.ok_or(Rejection::NotFound)?;
-        if !remains.is_away {
+        let mut tombstone = *known.ok_or(Rejection::NotFound)?;
+        if !tombstone.is_away {
             return Ok(Done::Back);
         }
-        if remains.digest != pack.digest {
+        if tombstone.digest != pack.digest {
             return Err(Rejection::Changed);
         }
         if length > pack_bytes_max(context.feature_level()) as u64 || piece.len() > PIECE_BYTES_MAX
         {
             return Err(Rejection::TooLarge);
         }
-        check_room(context, remains.kind)?;
-        // The last piece of a large pack only begins its decoding, and an empty piece after it brings the entity back.
-        let waits = context.feature_level() >= LEVEL_BUDGETS
+        check_room(context, tombstone.kind)?;
+        // The last piece of a large pack only begins its decoding, and an empty piece after it reloads the entity.
+        let defers_decoding = context.feature_level() >= LEVEL_BUDGETS
             && length > SMALL_BYTES_MAX
             && !piece.is_empty();
-        let (bytes, is_next_piece) = self.change(entity, |Unfinished { brought, .. }| {
-            // Two pumps may bring the same pack at a time.
-            let is_next_piece = offset == brought.len() as u64 && !piece.is_empty();
-            if is_next_piece {
-                Arc::make_mut(brought).extend_from_slice(piece);
-            }
-            match waits || (brought.len() as u64) < length {
-                true => (Arc::clone(brought), is_next_piece),
-                false => (std::mem::take(brought), is_next_piece),
-            }
-        });
+        let (bytes, is_next_piece) =
+            self.update_pending(entity, |Unfinished { brought, .. }| {
+                // Two pumps may upload the same pack concurrently.
+                let is_next_piece = offset == brought.len() as u64 && !piece.is_empty();
+                if is_next_piece {
+                    Arc::make_mut(brought).extend_from_slice(piece);
+                }
+                match defers_decoding || (brought.len() as u64) < length {
+                    true => (Arc::clone(brought), is_next_piece),
+                    false => (std::mem::take(brought), is_next_piece),
+                }
+            });
         let offset = bytes.len() as u64;
-        if waits && is_next_piece && offset >= length {
-            let arrival = Arc::new(Arrival::new(bytes, pack.digest));
-            self.arrival = Some(Arc::clone(&arrival));
-            context.prepare(move || arrival.decode());
+        if defers_decoding && is_next_piece && offset >= length {
+            let reload = Arc::new(Reload::new(bytes, pack.digest));
+            self.reload = Some(Arc::clone(&reload));
+            context.prepare(move || reload.decode());
             return Ok(Done::Coming { offset });
         }
-        if waits || offset < length {
+        if defers_decoding || offset < length {
             return Ok(Done::Coming { offset });
         }
         let prepared = self
-            .arrival
-            .take_if(|arrival| Arc::ptr_eq(&arrival.bytes, &bytes));
-        let arrival = prepared.unwrap_or_else(|| Arc::new(Arrival::new(bytes, pack.digest)));
-        let unpacked = arrival.take()?;
+            .reload
+            .take_if(|reload| Arc::ptr_eq(&reload.bytes, &bytes));
+        let reload = prepared.unwrap_or_else(|| Arc::new(Reload::new(bytes, pack.digest)));
+        let unpacked = reload.take()?;
         if let IndexedPack::Requests(requests) = &unpacked {
             requests.return_copies(context);
         }
         let item = unpacked.put_back(spaces, entity);
-        remains.is_away = false;
-        self.tombstones.put(remains);
+        tombstone.is_away = false;
+        self.tombstones.put(tombstone);
         let neighbours = self.tombstones.in_slot(Slot::of(entity)).copied();
         for other in Vec::from_iter(neighbours.filter(|other| other.item == item)) {
             self.tombstones.put(Tombstone {
@@ -369,18 +370,18 @@ impl EndedSpace {
             let expiry = slot.expiries.remove(place);
             self.expiries.remove(&expiry);
         }
-        let is_event = remains.kind == Kind::Event;
+        let is_event = tombstone.kind == Kind::Event;
         if is_event {
             spaces.orders.note_returned(EventId(entity));
             let events = &mut spaces.sales.box_office;
             events.plan_invoice_erasure(context, EventId(entity));
         }
         let round = is_event.then_some((context.now(), Round::Returning(0)));
-        self.released = self.change(entity, |unfinished| {
+        self.released = self.update_pending(entity, |unfinished| {
             unfinished.round = round;
             std::mem::take(&mut unfinished.waiting)
         });
-        context.emit(remains.record());
+        context.emit(tombstone.record());
         Ok(Done::Back)
     }
 
@@ -390,16 +391,16 @@ impl EndedSpace {
             return;
         };
         let (event_id, next_at) = (EventId(entity), context.now() + PAUSE_MS);
-        self.change(entity, |unfinished| {
+        self.update_pending(entity, |unfinished| {
             let rest = match unfinished.round.take().map(|(_, round)| round) {
                 round if !context.may_request() => round,
                 Some(Round::Leaving(mut buyers)) => {
-                    let few = buyers.split_off(buyers.len().saturating_sub(BUYERS_AT_A_TIME));
-                    OrderSpace::recall_copies(context, event_id, &few);
+                    let batch = buyers.split_off(buyers.len().saturating_sub(BUYERS_PER_BATCH));
+                    OrderSpace::recall_copies(context, event_id, &batch);
                     (!buyers.is_empty()).then_some(Round::Leaving(buyers))
                 }
                 Some(Round::Returning(first)) => orders
-                    .return_copies(context, event_id, first, BUYERS_AT_A_TIME)
+                    .return_copies(context, event_id, first, BUYERS_PER_BATCH)
                     .map(Round::Returning),
                 None => None,
             };
@@ -416,7 +417,7 @@ impl EndedSpace {
         saleroom: &SaleroomSpace,
         desks: &DeskSpace,
     ) -> Answer {
-        let seen = SpacesRef {
+        let view = SpacesRef {
             auctions,
             sales,
             orders,
@@ -427,16 +428,16 @@ impl EndedSpace {
             Query::Ended { kind, by, first } => {
                 let mut entities = Vec::new();
                 let mut slots = (first..SLOT_COUNT).filter_map(Slot::new);
-                let enough = slots.find(|slot| {
-                    entities.extend(pack::ended(seen, *slot, (kind, by.0)));
+                let last_slot = slots.find(|slot| {
+                    entities.extend(pack::ended(view, *slot, (kind, by.0)));
                     entities.len() >= ENDED_LISTED_MIN
                 });
-                let next = enough.map(|slot| slot.number() + 1);
+                let next = last_slot.map(|slot| slot.number() + 1);
                 Answer::Ended { entities, next }
             }
             Query::Current { entity } => Answer::Current(self.away(entity).map(|pack| pack.digest)),
             Query::Pack { .. } | Query::PackPart { .. } | Query::Decoded { .. } => self
-                .slow_answer(query, seen)
+                .slow_answer(query, view)
                 .map_or(Answer::Decoded, |answer| answer()),
         }
     }
@@ -445,7 +446,7 @@ impl EndedSpace {
     pub(crate) fn slow_answer(
         &self,
         query: &Query,
-        seen: SpacesRef<'_>,
+        view: SpacesRef<'_>,
     ) -> Option<SlowAnswer<Answer>> {
         let (entity, now, offset) = match *query {
             Query::Ended { .. } | Query::Current { .. } => return None,
@@ -456,14 +457,14 @@ impl EndedSpace {
                 offset,
             } => (entity, now, Some(offset)),
             Query::Decoded { .. } => {
-                let arrival = self.arrival.clone()?;
+                let reload = self.reload.clone()?;
                 return Some(Box::new(move || {
-                    arrival.decode();
+                    reload.decode();
                     Answer::Decoded
                 }));
             }
         };
-        let pack = match (Pack::of(seen, entity, now.0), self.away(entity)) {
+        let pack = match (Pack::of(view, entity, now.0), self.away(entity)) {
             (Ok(Pack::Requests(_)), Some(away)) => {
                 return Some(Box::new(move || Answer::Outdated(away)));
             }
@@ -471,17 +472,17 @@ impl EndedSpace {
             (Err(rejection), None) => return Some(Box::new(move || Answer::Stays(rejection))),
             (Ok(pack), None) => pack,
         };
-        let bytes = pack.bytes(seen, entity);
+        let bytes = pack.bytes(view, entity);
         let Some(offset) = offset.filter(|_| bytes > SMALL_BYTES_MAX) else {
-            let whole = |bytes: Vec<u8>| Answer::Pack(bytes.into());
+            let to_answer = |bytes: Vec<u8>| Answer::Pack(bytes.into());
             return Some(Box::new(move || {
                 pack.encode(PACK_BYTES_MAX)
-                    .map_or_else(Answer::Stays, whole)
+                    .map_or_else(Answer::Stays, to_answer)
             }));
         };
-        let departure = self.departure_of(&pack).cloned();
-        Some(Box::new(move || match departure {
-            Some(departure) => departure.part(offset).unwrap_or_else(Answer::Stays),
+        let eviction = self.eviction_of(&pack).cloned();
+        Some(Box::new(move || match eviction {
+            Some(eviction) => eviction.part(offset).unwrap_or_else(Answer::Stays),
             None => Answer::NotPrepared,
         }))
     }
@@ -490,19 +491,19 @@ impl EndedSpace {
     ///
     /// # Errors
     /// The first entity that is in both places, or in neither.
-    pub(crate) fn check_invariants_with(&self, seen: SpacesRef<'_>) -> Result<(), String> {
-        for (_, remains) in self.tombstones.iter() {
-            let is_evicted = match remains.kind {
-                Kind::Requests => seen.desks.has_archived(remains.away()),
+    pub(crate) fn check_invariants_with(&self, view: SpacesRef<'_>) -> Result<(), String> {
+        for (_, tombstone) in self.tombstones.iter() {
+            let is_evicted = match tombstone.kind {
+                Kind::Requests => view.desks.has_archived(tombstone.away()),
                 _ => matches!(
-                    Pack::of(seen, remains.entity, Timestamp::ZERO),
+                    Pack::of(view, tombstone.entity, Timestamp::ZERO),
                     Err(Rejection::NotFound)
                 ),
             };
-            if is_evicted != remains.is_away {
+            if is_evicted != tombstone.is_away {
                 return Err(format!(
                     "{:?} contradicts the state in memory",
-                    remains.record()
+                    tombstone.record()
                 ));
             }
         }
@@ -510,8 +511,8 @@ impl EndedSpace {
     }
 
     pub(crate) fn records(&self, slot: Slot, page: &mut RecordPage<Record>) {
-        for remains in self.tombstones.in_slot(slot) {
-            page.add(|| Record::Archived(remains.record()));
+        for tombstone in self.tombstones.in_slot(slot) {
+            page.add(|| Record::Archived(tombstone.record()));
         }
     }
 }
@@ -528,12 +529,12 @@ impl Domain for EndedSpace {
         let rest = restore_slot(&mut self.slots, slot, bytes)?;
         let unfinished = std::mem::take(&mut self.slots.get_mut(slot).0.unfinished);
         for (entity, unfinished) in &unfinished {
-            self.note(*entity, unfinished);
+            self.index_pending(*entity, unfinished);
         }
         self.slots.get_mut(slot).0.unfinished = unfinished;
         self.expiries.extend(&self.slots.get_mut(slot).0.expiries);
-        for remains in std::mem::take(&mut self.slots.get_mut(slot).0.remains) {
-            self.tombstones.put(remains);
+        for tombstone in std::mem::take(&mut self.slots.get_mut(slot).0.remains) {
+            self.tombstones.put(tombstone);
         }
         self.free_if_idle(slot);
         Ok(rest)
@@ -552,7 +553,7 @@ impl Domain for EndedSpace {
         for (_, Named(slot)) in self.slots.iter() {
             recounted.expiries.extend(&slot.expiries);
             for (entity, unfinished) in &slot.unfinished {
-                recounted.note(*entity, unfinished);
+                recounted.index_pending(*entity, unfinished);
             }
         }
         match (&recounted.due, &recounted.wanted, &recounted.expiries)

@@ -15,7 +15,7 @@ use crate::ids::{ItemId, UserId};
 /// In memory, `remains` is empty: see [`super::tombstones`].
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct EndedSlot {
-    /// Sorted by entity.
+    /// The tombstones, sorted by entity.
     pub(super) remains: Vec<Tombstone>,
     /// Only the entities that have pending work.
     pub(super) unfinished: BTreeMap<Uuid, Unfinished>,
@@ -57,7 +57,7 @@ impl Tombstone {
 /// The pending work of an entity that was evicted or reloaded.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Unfinished {
-    /// The pieces of its pack so far.
+    /// The bytes of its pack that are uploaded so far.
     pub(super) brought: Arc<ByteBuf>,
     /// In order of arrival. Each sender has a bounded number in flight.
     pub(super) waiting: Vec<Waiting>,
@@ -83,6 +83,7 @@ pub(super) enum Round {
 /// Input that arrived while its entity was archived.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Waiting {
+    /// A cross-partition message.
     Letter(PartitionMessage),
     /// An outbox job with its result.
     Errand(OutboxJob, Option<ByteBuf>),

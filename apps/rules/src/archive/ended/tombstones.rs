@@ -24,7 +24,7 @@ fn array_of(slot: Slot) -> usize {
 }
 
 fn search(array: &[(Slot, Tombstone)], key: (Slot, Uuid)) -> Result<usize, usize> {
-    array.binary_search_by_key(&key, |(slot, remains)| (*slot, remains.entity))
+    array.binary_search_by_key(&key, |(slot, tombstone)| (*slot, tombstone.entity))
 }
 
 impl Tombstones {
@@ -41,7 +41,7 @@ impl Tombstones {
     pub(super) fn in_slot(&self, slot: Slot) -> impl Iterator<Item = &Tombstone> {
         let array = self.array(slot);
         let from_first = array[array.partition_point(|(other, _)| *other < slot)..].iter();
-        from_first.map_while(move |(other, remains)| (*other == slot).then_some(remains))
+        from_first.map_while(move |(other, tombstone)| (*other == slot).then_some(tombstone))
     }
 
     pub(super) fn has_any(&self, slot: Slot) -> bool {
@@ -53,19 +53,19 @@ impl Tombstones {
     }
 
     /// Adds an entity's tombstone, or replaces it.
-    pub(super) fn put(&mut self, remains: Tombstone) {
-        let slot = Slot::of(remains.entity);
+    pub(super) fn put(&mut self, tombstone: Tombstone) {
+        let slot = Slot::of(tombstone.entity);
         if self.0.len() <= array_of(slot) {
             self.0.resize(array_of(slot) + 1, Arc::default());
         }
         let array = Arc::make_mut(&mut self.0[array_of(slot)]);
-        match search(array, (slot, remains.entity)) {
-            Ok(place) => array[place].1 = remains,
+        match search(array, (slot, tombstone.entity)) {
+            Ok(place) => array[place].1 = tombstone,
             Err(place) => {
                 if array.len() == array.capacity() {
                     array.reserve_exact(array.len() / 8 + 1);
                 }
-                array.insert(place, (slot, remains));
+                array.insert(place, (slot, tombstone));
             }
         }
     }
@@ -129,18 +129,20 @@ mod tests {
         let listed = (0..).map_while(Slot::new).flat_map(|slot| {
             tombstones
                 .in_slot(slot)
-                .map(move |remains| ((slot, remains.entity), remains.is_away))
+                .map(move |tombstone| ((slot, tombstone.entity), tombstone.is_away))
         });
         assert!(listed.eq(model.clone()));
         for ((_, entity), is_away) in model {
             assert_eq!(
-                tombstones.get(entity).map(|remains| remains.is_away),
+                tombstones.get(entity).map(|tombstone| tombstone.is_away),
                 Some(is_away)
             );
         }
         assert!(tombstones.get(Uuid::max()).is_none());
         assert_eq!(
-            view.iter().filter(|(_, remains)| remains.is_away).count(),
+            view.iter()
+                .filter(|(_, tombstone)| tombstone.is_away)
+                .count(),
             100
         );
     }

@@ -141,10 +141,10 @@ rejections! {
     /// A field has an invalid value.
     #[error("{0}")]
     Invalid(String) => shared "bad_request",
-    /// There are newer ones.
+    /// The current rates have a later date.
     #[error("there are newer rates, of {present}")]
     OlderRates {
-        /// The day of those.
+        /// The date of the current rates.
         present: String,
     } => "older_rates",
 }
@@ -182,13 +182,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_worth_is_exact_decimal_text() {
+    fn a_rate_round_trips_as_exact_decimal_text() {
         for text in ["1.0843", "1", "17234.5", "0.00000001", "100000000"] {
             let worth = Worth::read(text).expect("a number");
             assert_eq!(worth.to_string(), text);
         }
         assert_eq!(Worth::read("1.50"), Worth::read("1.5"));
-        for wrong in [
+        for invalid in [
             "",
             ".5",
             "0",
@@ -199,7 +199,7 @@ mod tests {
             "100000001",
             "N/A",
         ] {
-            assert_eq!(Worth::read(wrong), None, "{wrong}");
+            assert_eq!(Worth::read(invalid), None, "{invalid}");
         }
     }
 }

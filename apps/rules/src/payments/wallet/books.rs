@@ -82,7 +82,7 @@ impl Account {
     }
 }
 
-/// Sums of accounts. Those of people are together.
+/// Balances by currency and account. The personal accounts of all users are summed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Books(pub BTreeMap<(Currency, Account), i128>);
 
@@ -100,7 +100,7 @@ impl Books {
     }
 
     /// # Errors
-    /// The first currency whose accounts are together not zero.
+    /// The first currency whose accounts do not sum to zero.
     pub fn check(&self) -> Result<(), String> {
         let mut sums: BTreeMap<Currency, i128> = BTreeMap::new();
         for ((currency, _), sum) in &self.0 {

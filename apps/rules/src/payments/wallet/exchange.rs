@@ -32,12 +32,12 @@ impl Rate {
             return None;
         }
         let unit = |currency: Currency| 10_u128.pow(currency.minor_digits());
-        let given = u128::try_from(sell.minor).ok()?;
+        let sold = u128::try_from(sell.minor).ok()?;
         // At most 10^15 · 10^16 · 10^4 · 10^3, within 128 bits.
-        let worth =
-            given * u128::from(self.buy) * u128::from(MARGIN_WHOLE - self.margin) * unit(buy);
-        let one = u128::from(self.sell) * u128::from(MARGIN_WHOLE) * unit(sell.currency);
-        let minor = i64::try_from(worth / one).ok()?;
+        let numerator =
+            sold * u128::from(self.buy) * u128::from(MARGIN_WHOLE - self.margin) * unit(buy);
+        let denominator = u128::from(self.sell) * u128::from(MARGIN_WHOLE) * unit(sell.currency);
+        let minor = i64::try_from(numerator / denominator).ok()?;
         (1..=AMOUNT_MINOR_MAX).contains(&minor).then_some(Money {
             minor,
             currency: buy,
@@ -63,8 +63,8 @@ mod tests {
             margin,
         };
         let buy = Currency::from_code(buy).expect("known");
-        let got = rate.exchange(money(sell, "EUR"), buy)?;
-        Some(got.to_string())
+        let bought = rate.exchange(money(sell, "EUR"), buy)?;
+        Some(bought.to_string())
     }
 
     #[test]
@@ -96,24 +96,24 @@ mod tests {
     fn exchanging_there_and_back_never_gains_money() {
         let dollar = Currency::from_code("USD").expect("known");
         for cents in 1..2_000 {
-            let given = Money {
+            let sold = Money {
                 minor: cents,
                 ..money("1", "EUR")
             };
-            let there = Rate {
+            let forward = Rate {
                 sell: RATE_SCALE,
                 buy: 108_430_000,
                 margin: 0,
             };
             let back = Rate {
-                sell: there.buy,
-                buy: there.sell,
+                sell: forward.buy,
+                buy: forward.sell,
                 margin: 0,
             };
-            let Some(dollars) = there.exchange(given, dollar) else {
+            let Some(dollars) = forward.exchange(sold, dollar) else {
                 continue;
             };
-            let euros = back.exchange(dollars, given.currency);
+            let euros = back.exchange(dollars, sold.currency);
             assert!(euros.is_none_or(|euros| euros.minor <= cents), "{cents}");
         }
     }

@@ -10,10 +10,7 @@ use crate::messages::{Context, write};
 use crate::money::Money;
 
 impl WalletSpace {
-    /// Sets money aside for a gift.
-    ///
-    /// # Errors
-    /// A rejection, which changes nothing.
+    /// Sets money aside for a gift. A rejection changes nothing.
     pub(crate) fn hold_gift(
         &mut self,
         context: Context,
@@ -23,7 +20,7 @@ impl WalletSpace {
     ) -> Result<(), Rejection> {
         check_amount("money", money)?;
         self.check_funds(from, money)?;
-        self.person(from).offered.insert(gift_id, money);
+        self.person_mut(from).offered.insert(gift_id, money);
         let accounts = (Account::Available, Account::Held);
         let booking = Booking::new(Movement::GiftHeld, gift_id, money, accounts);
         self.book(context, from, booking);
@@ -60,6 +57,6 @@ impl WalletSpace {
 
     fn take_offered(&mut self, from: UserId, gift_id: Uuid) -> Option<Money> {
         self.find_person(from)?;
-        self.person(from).offered.remove(&gift_id)
+        self.person_mut(from).offered.remove(&gift_id)
     }
 }

@@ -17,11 +17,11 @@ use crate::money::{Currency, Money, code};
 pub const NOTE_BYTES_MAX: usize = 140;
 /// The number of recent movements that a wallet lists. SQL has all of them.
 pub const ENTRIES_LISTED_MAX: usize = 10;
-/// For how long a quote holds, in ms.
+/// How long a quote is valid, in ms.
 pub const QUOTE_MS: u64 = 300_000;
-/// The most quotes of a person at a time. A further one takes the place of the oldest that no open payment relies on.
+/// The most quotes per user. A new one evicts the oldest that no open payment relies on.
 pub const QUOTES_MAX: usize = 8;
-/// The most payments of a person that are under way.
+/// The most open payments per user.
 pub const PAYMENTS_OPEN_MAX: usize = 8;
 /// The limit including ended payments that the provider has not yet reported as final.
 pub const PAYMENTS_KEPT_MAX: usize = 64;
@@ -84,7 +84,7 @@ pub struct Quote {
     /// The code of the currency that is wanted.
     #[serde(with = "code")]
     pub buy: Currency,
-    /// Today's, which the gateway fills in.
+    /// The current rate, which the gateway fills in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rate: Option<Rate>,
 }
@@ -226,7 +226,7 @@ rejections! {
     /// Only managers move other people's money.
     #[error("only managers send what is another's")]
     Forbidden {} => shared "forbidden",
-    /// Less is available than was ordered.
+    /// The available balance is too low.
     #[error("there is not enough money in the wallet")]
     InsufficientFunds {
         /// The available balance.
@@ -241,7 +241,7 @@ rejections! {
     /// The payment has ended, does not exist, or belongs to another user.
     #[error("you have no such payment under way")]
     NotFound {} => shared "not_found",
-    /// Too much is on its way; nothing was done.
+    /// Too many payments, outbox jobs or cross-partition messages are pending. Nothing was changed.
     #[error("too much is under way just now: try again in a moment")]
     Busy {} => shared "overloaded",
 }
@@ -389,7 +389,7 @@ impl message::Record for Holding {
 /// A query about a user's wallets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Query {
-    /// All of them.
+    /// The user's wallets in all currencies.
     Wallets {
         /// The wallets' owner.
         user: UserId,
@@ -456,52 +456,28 @@ pub struct Entry {
 
 /// A cross-partition message to a wallet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "plain names")]
 pub enum Notice {
-    /// Money for the addressee.
+    /// Credits a transfer to its recipient.
     Credit {
-        /// See [`Posted`].
         movement_id: Uuid,
-        /// The transferred amount.
         money: Money,
         /// The sender's note.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         note: Option<String>,
     },
-    /// The answer where that cannot be received.
-    Returned {
-        /// See [`Posted`].
-        movement_id: Uuid,
-        /// The returned amount.
-        money: Money,
-    },
-    /// An event wants money set aside for an order.
-    Reserve {
-        /// The order that the money is for.
-        order_id: HoldId,
-        /// The amount to hold.
-        money: Money,
-    },
+    /// Returns a transfer that the recipient's wallet had no room for.
+    Returned { movement_id: Uuid, money: Money },
+    /// Holds money for a ticket order.
+    Reserve { order_id: HoldId, money: Money },
     /// The tickets are sold, so the held money goes to the operator.
-    Take {
-        /// For which order.
-        order_id: HoldId,
-        /// The amount to take.
-        money: Money,
-    },
+    Take { order_id: HoldId, money: Money },
     /// The money that was set aside is not needed.
-    Release {
-        /// For which order.
-        order_id: HoldId,
-        /// The amount to release.
-        money: Money,
-    },
-    /// Money for tickets goes back.
+    Release { order_id: HoldId, money: Money },
+    /// Refunds tickets into the wallet.
     PayBack {
-        /// For which order.
         order_id: HoldId,
-        /// The refund's ID.
         refund_id: Uuid,
-        /// The refunded amount.
         money: Money,
     },
 }
@@ -533,7 +509,7 @@ pub enum SaleMoney {
         note: String,
         may_use_deposit: bool,
     },
-    /// Money of the sale's for the addressee.
+    /// Pays proceeds or a refund from the sale's escrow into the wallet.
     Pay {
         movement: Movement,
         money: Money,

@@ -39,17 +39,17 @@ impl WalletSpace {
         if let Some(quote_id) = quote_id.filter(|_| context.feature_level() >= LEVEL_TERMS) {
             self.valid_quote(context, by, quote_id)?;
         }
-        let payment = self.begin(context, by, money, PaymentStage::Opening)?;
-        let is_followed = context.feature_level() >= LEVEL_MONEY;
+        let payment = self.new_payment(context, by, money, PaymentStage::Opening)?;
+        let tracks_payments = context.feature_level() >= LEVEL_MONEY;
         let task = Task::Open {
             payment_id: payment.payment_id,
             money,
             what: None,
-            until: is_followed.then(|| context.now() + PAYING_IN_MS),
+            until: tracks_payments.then(|| context.now() + PAYING_IN_MS),
             buyer: None,
             items: Vec::new(),
             // No seats depend on a top-up, so slow payment methods are fine.
-            may_take_days: is_followed,
+            may_take_days: tracks_payments,
             is_hold: false,
         };
         Ok(self.store_and_enqueue(context, by, (payment, quote_id), task))
@@ -64,7 +64,7 @@ impl WalletSpace {
         let Withdraw { money } = command;
         check_amount("money", money)?;
         self.check_funds(by, money)?;
-        let payment = self.begin(context, by, money, PaymentStage::PayingOut)?;
+        let payment = self.new_payment(context, by, money, PaymentStage::PayingOut)?;
         let accounts = (Account::Available, Account::Held);
         let held = Booking::new(
             Movement::WithdrawalHeld,
@@ -82,7 +82,7 @@ impl WalletSpace {
     }
 
     /// Creates a payment, if the user's limits allow another.
-    fn begin(
+    fn new_payment(
         &self,
         context: Context,
         by: UserId,
@@ -93,7 +93,7 @@ impl WalletSpace {
             .find_person(by)
             .map(|person| person.payments.as_slice());
         let payments = payments.unwrap_or_default();
-        if payments.iter().filter(|stored| stored.counts()).count() >= PAYMENTS_OPEN_MAX {
+        if payments.iter().filter(|stored| stored.is_active()).count() >= PAYMENTS_OPEN_MAX {
             return Err(Rejection::TooManyPayments {});
         }
         if payments.len() >= PAYMENTS_KEPT_MAX || !context.may_open_job() {
@@ -121,7 +121,7 @@ impl WalletSpace {
             quote_id,
             reference: None,
         };
-        self.person(by).payments.push(stored);
+        self.person_mut(by).payments.push(stored);
         enqueue_job(context, by, task);
         emit_payment(context, by, payment.clone());
         Done::Payment(payment)
@@ -134,12 +134,14 @@ impl WalletSpace {
         by: UserId,
         payment_id: Uuid,
     ) -> Result<Done, Rejection> {
-        let place = self.place(by, payment_id).ok_or(Rejection::NotFound {})?;
-        let stored = &mut self.person(by).payments[place];
+        let index = self
+            .payment_index(by, payment_id)
+            .ok_or(Rejection::NotFound {})?;
+        let stored = &mut self.person_mut(by).payments[index];
         if stored.payment.stage == PaymentStage::PayingOut {
             return Err(invalid("payment_id: money is being paid out by it"));
         }
-        if stored.counts() {
+        if stored.is_active() {
             if !context.may_open_job() {
                 return Err(Rejection::Busy {});
             }
@@ -153,11 +155,11 @@ impl WalletSpace {
             emit_payment(context, by, payment);
         }
         Ok(Done::Payment(
-            self.person(by).payments[place].payment.clone(),
+            self.person_mut(by).payments[index].payment.clone(),
         ))
     }
 
-    fn place(&self, user: UserId, payment_id: Uuid) -> Option<usize> {
+    fn payment_index(&self, user: UserId, payment_id: Uuid) -> Option<usize> {
         let has_id = |stored: &StoredPayment| stored.payment.payment_id == payment_id;
         self.find_person(user)?.payments.iter().position(has_id)
     }
@@ -171,14 +173,14 @@ impl WalletSpace {
         result: Option<&TaskResult>,
     ) {
         let user = UserId(job.entity);
-        let Some(place) = self.place(user, task.payment_id()) else {
+        let Some(index) = self.payment_index(user, task.payment_id()) else {
             return;
         };
         if let (Task::Open { until, .. }, Some(TaskResult::Opened { reference, url, .. })) =
             (task, result)
         {
             let page = (reference.clone(), url.clone());
-            return self.opened(context, (user, place), page, *until);
+            return self.on_page_opened(context, (user, index), page, *until);
         }
         if context.feature_level() >= LEVEL_MONEY {
             match (task, result) {
@@ -187,30 +189,30 @@ impl WalletSpace {
                 (Task::Close { .. }, _) => return,
                 (Task::Watch { reference, .. }, Some(TaskResult::Promised)) => {
                     let detail = PaymentDetail::Promised;
-                    return self.keep_polling(context, (user, place), reference, detail);
+                    return self.keep_polling(context, (user, index), reference, detail);
                 }
                 (Task::Watch { reference, .. }, Some(TaskResult::Left | TaskResult::NotYet)) => {
                     let detail = PaymentDetail::Left;
-                    return self.keep_polling(context, (user, place), reference, detail);
+                    return self.keep_polling(context, (user, index), reference, detail);
                 }
                 _ => {}
             }
         }
-        self.end(context, (user, place), task, result);
+        self.book_result(context, (user, index), task, result);
     }
 
     /// Publishes the URL of the payment page, and starts polling.
-    fn opened(
+    fn on_page_opened(
         &mut self,
         context: Context,
-        (user, place): (UserId, usize),
+        (user, index): (UserId, usize),
         (reference, url): (String, String),
         until: Option<Timestamp>,
     ) {
-        let stored = &mut self.person(user).payments[place];
-        let is_wanted = stored.counts();
+        let stored = &mut self.person_mut(user).payments[index];
+        let is_active = stored.is_active();
         stored.payment.stage = PaymentStage::Open;
-        stored.payment.url = Some(url).filter(|_| is_wanted);
+        stored.payment.url = Some(url).filter(|_| is_active);
         if context.feature_level() >= LEVEL_MONEY {
             stored.reference = Some(reference.clone());
         }
@@ -223,7 +225,7 @@ impl WalletSpace {
             is_promised: false,
         };
         enqueue_job(context, user, watch);
-        if !is_wanted {
+        if !is_active {
             close(context, user, payment_id, reference);
         }
         emit_payment(context, user, payment);
@@ -233,11 +235,11 @@ impl WalletSpace {
     fn keep_polling(
         &mut self,
         context: Context,
-        (user, place): (UserId, usize),
+        (user, index): (UserId, usize),
         reference: &str,
         detail: PaymentDetail,
     ) {
-        let payment = &mut self.person(user).payments[place].payment;
+        let payment = &mut self.person_mut(user).payments[index].payment;
         if detail == PaymentDetail::Promised || payment.detail.is_none() {
             payment.detail = Some(detail);
         }
@@ -254,10 +256,10 @@ impl WalletSpace {
     }
 
     /// Books the result of a finished payment.
-    fn end(
+    fn book_result(
         &mut self,
         context: Context,
-        (user, place): (UserId, usize),
+        (user, index): (UserId, usize),
         task: &Task,
         result: Option<&TaskResult>,
     ) {
@@ -265,7 +267,7 @@ impl WalletSpace {
             mut payment,
             quote_id,
             ..
-        } = self.person(user).payments.remove(place);
+        } = self.person_mut(user).payments.remove(index);
         let is_paid = result == Some(&TaskResult::Paid);
         payment.url = None;
         payment.detail = None;

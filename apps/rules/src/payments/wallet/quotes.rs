@@ -36,7 +36,7 @@ impl WalletSpace {
             expires_at: (context.now() + QUOTE_MS).into(),
         };
         let now = context.now().into();
-        let quotes = &mut self.person(by).quotes;
+        let quotes = &mut self.person_mut(by).quotes;
         let stays = |stored: &StoredQuote| Some(stored.quoted.quote_id) != evicted;
         quotes.retain(|stored| stored.quoted.expires_at > now && stays(stored));
         quotes.push(StoredQuote {
@@ -52,22 +52,24 @@ impl WalletSpace {
             return Ok(None);
         };
         let now = context.now().into();
-        let holding = || {
+        let unexpired = || {
             person
                 .quotes
                 .iter()
                 .filter(|stored| stored.quoted.expires_at > now)
         };
-        if holding().count() < QUOTES_MAX {
+        if unexpired().count() < QUOTES_MAX {
             return Ok(None);
         }
-        let is_free = |quote_id: &Uuid| {
+        let is_unused = |quote_id: &Uuid| {
             let relies =
-                |stored: &StoredPayment| stored.counts() && stored.quote_id == Some(*quote_id);
+                |stored: &StoredPayment| stored.is_active() && stored.quote_id == Some(*quote_id);
             context.feature_level() < LEVEL_MONEY || !person.payments.iter().any(relies)
         };
-        let free = holding().map(|stored| stored.quoted.quote_id).find(is_free);
-        free.map(Some).ok_or_else(|| {
+        let unused = unexpired()
+            .map(|stored| stored.quoted.quote_id)
+            .find(is_unused);
+        unused.map(Some).ok_or_else(|| {
             invalid(
                 "sell: your open payments rely on all the quotes that you may have: end one of them, or ask again in \
                  five minutes",
@@ -83,12 +85,12 @@ impl WalletSpace {
         quote_id: Uuid,
     ) -> Result<usize, Rejection> {
         let now = context.now().into();
-        let holds = |stored: &StoredQuote| {
+        let is_valid = |stored: &StoredQuote| {
             stored.quoted.quote_id == quote_id && stored.quoted.expires_at > now
         };
         let quotes = self.find_person(by).map(|person| person.quotes.as_slice());
-        let place = quotes.and_then(|quotes| quotes.iter().position(holds));
-        place.ok_or(Rejection::QuoteEnded {})
+        let index = quotes.and_then(|quotes| quotes.iter().position(is_valid));
+        index.ok_or(Rejection::QuoteEnded {})
     }
 
     /// Exchanges money at a quote, and consumes the quote.
@@ -98,15 +100,15 @@ impl WalletSpace {
         by: UserId,
         quote_id: Uuid,
     ) -> Result<Done, Rejection> {
-        let place = self.valid_quote(context, by, quote_id)?;
-        let StoredQuote { quoted, rate } = self.person(by).quotes[place].clone();
+        let index = self.valid_quote(context, by, quote_id)?;
+        let StoredQuote { quoted, rate } = self.person_mut(by).quotes[index].clone();
         self.check_funds(by, quoted.sell)?;
         if !self.has_room(by, quoted.buy) {
             return Err(invalid("quote_id: the wallet cannot hold that much"));
         }
-        self.person(by).quotes.remove(place);
-        let out = (Account::Available, Account::Position);
-        let back = (Account::Position, Account::Available);
+        self.person_mut(by).quotes.remove(index);
+        let debit = (Account::Available, Account::Position);
+        let credit = (Account::Position, Account::Available);
         let mut book = |money, accounts| {
             let booking = Booking {
                 rate: Some(rate),
@@ -116,7 +118,7 @@ impl WalletSpace {
         };
         Ok(Done::Moved(Moved {
             movement_id: quote_id,
-            wallets: vec![book(quoted.sell, out), book(quoted.buy, back)],
+            wallets: vec![book(quoted.sell, debit), book(quoted.buy, credit)],
         }))
     }
 }

@@ -32,15 +32,21 @@ impl WalletSpace {
                 let held = self
                     .find_person(user)
                     .map_or(0, |person| person.deposits.len());
-                let is_there = held < DEPOSITS_MAX
+                let is_covered = held < DEPOSITS_MAX
                     && self.deposit(message).is_none()
                     && self.check_funds(user, money).is_ok();
-                if is_there {
-                    self.person(user).deposits.insert(message.from, money);
-                    let how = (Movement::DepositHeld, Available, Held);
-                    self.book_for(context, message, how, money, None);
+                if is_covered {
+                    self.person_mut(user).deposits.insert(message.from, money);
+                    let posting = (Movement::DepositHeld, Available, Held);
+                    self.book_for(context, message, posting, money, None);
                 }
-                answer(context, message, Notice::DepositHeld { is_there });
+                answer(
+                    context,
+                    message,
+                    Notice::DepositHeld {
+                        is_there: is_covered,
+                    },
+                );
             }
             SaleMoney::EndDeposit { take } => self.end_deposit(context, message, take),
             SaleMoney::Collect {
@@ -50,17 +56,17 @@ impl WalletSpace {
                 may_use_deposit,
             } => {
                 let deposit = self.deposit(message).filter(|_| may_use_deposit);
-                let beyond = money.with(money.minor - deposit.map_or(0, |held| held.minor));
-                let is_there = self.check_funds(user, beyond).is_ok();
-                let used_deposit = is_there && deposit.is_some();
+                let remainder = money.with(money.minor - deposit.map_or(0, |held| held.minor));
+                let is_covered = self.check_funds(user, remainder).is_ok();
+                let used_deposit = is_covered && deposit.is_some();
                 if used_deposit {
                     self.end_deposit(context, message, 0);
                 }
-                if is_there {
-                    let how = (Movement::InvoicePaid, Available, Escrow);
-                    self.book_for(context, message, how, money, Some(note));
+                if is_covered {
+                    let posting = (Movement::InvoicePaid, Available, Escrow);
+                    self.book_for(context, message, posting, money, Some(note));
                 }
-                let money = Some(money).filter(|_| is_there);
+                let money = Some(money).filter(|_| is_covered);
                 answer(
                     context,
                     message,
@@ -88,18 +94,24 @@ impl WalletSpace {
                 }
             }
             SaleMoney::Recover { money, note } => {
-                let there = self
+                let covered = self
                     .balance(user, money.currency)
                     .available
                     .minor
                     .min(money.minor);
-                for (from, minor) in [(Available, there), (Owed, money.minor - there)] {
-                    let how = (Movement::ProceedsReversed, from, Escrow);
-                    self.book_for(context, message, how, money.with(minor), Some(note.clone()));
+                for (from, minor) in [(Available, covered), (Owed, money.minor - covered)] {
+                    let posting = (Movement::ProceedsReversed, from, Escrow);
+                    self.book_for(
+                        context,
+                        message,
+                        posting,
+                        money.with(minor),
+                        Some(note.clone()),
+                    );
                 }
-                if there < money.minor && context.feature_level() >= LEVEL_CONSIGNMENT {
-                    let wallet = self.person(user).wallets.entry(money.currency);
-                    wallet.or_default().owed += money.minor - there;
+                if covered < money.minor && context.feature_level() >= LEVEL_CONSIGNMENT {
+                    let wallet = self.person_mut(user).wallets.entry(money.currency);
+                    wallet.or_default().owed += money.minor - covered;
                 }
             }
             SaleMoney::Book {
@@ -115,12 +127,12 @@ impl WalletSpace {
     }
 
     fn set_off_debt(&mut self, context: Context, message: &PartitionMessage, proceeds: Money) {
-        let wallets = &mut self.person(UserId(message.to)).wallets;
+        let wallets = &mut self.person_mut(UserId(message.to)).wallets;
         if let Some(wallet) = wallets.get_mut(&proceeds.currency) {
             let repaid = wallet.owed.min(proceeds.minor);
             wallet.owed -= repaid;
-            let how = (Movement::DebtSetOff, Available, Owed);
-            self.book_for(context, message, how, proceeds.with(repaid), None);
+            let posting = (Movement::DebtSetOff, Available, Owed);
+            self.book_for(context, message, posting, proceeds.with(repaid), None);
         }
     }
 
@@ -133,7 +145,7 @@ impl WalletSpace {
         let Some(held) = self.deposit(message) else {
             return;
         };
-        self.person(UserId(message.to))
+        self.person_mut(UserId(message.to))
             .deposits
             .remove(&message.from);
         let take = take.clamp(0, held.minor);

@@ -69,10 +69,7 @@ pub(super) fn check_amount(field: &str, money: Money) -> Result<(), Rejection> {
 }
 
 impl WalletSpace {
-    /// Applies a user's command.
-    ///
-    /// # Errors
-    /// A rejection, which changes nothing.
+    /// Applies a command. A rejection changes nothing.
     pub(crate) fn apply(
         &mut self,
         context: Context,
@@ -177,12 +174,12 @@ impl WalletSpace {
             }
             Notice::Reserve { order_id, money } => self.reserve(context, message, order_id, money),
             Notice::Take { order_id, money } => {
-                let goes = (Movement::TicketsBought, Account::Sales);
-                self.settle(context, user, (order_id, money), goes);
+                let destination = (Movement::TicketsBought, Account::Sales);
+                self.settle(context, user, (order_id, money), destination);
             }
             Notice::Release { order_id, money } => {
-                let goes = (Movement::TicketsReleased, Account::Available);
-                self.settle(context, user, (order_id, money), goes);
+                let destination = (Movement::TicketsReleased, Account::Available);
+                self.settle(context, user, (order_id, money), destination);
             }
             Notice::PayBack {
                 order_id,
@@ -245,7 +242,7 @@ impl WalletSpace {
     }
 
     /// Creates the user's state if it is missing.
-    pub(super) fn person(&mut self, user: UserId) -> &mut Person {
+    pub(super) fn person_mut(&mut self, user: UserId) -> &mut Person {
         let slot = self.slots.get_mut(Slot::of(user.0));
         &mut Arc::make_mut(slot.people.entry(user).or_default()).0
     }
@@ -343,8 +340,8 @@ impl Domain for WalletSpace {
 
     fn check_invariants(&self) -> Result<(), String> {
         self.slots.iter().try_for_each(|(slot, state)| {
-            let place = |problem| format!("slot {slot}: {problem}");
-            state.check_invariants().map_err(place)
+            let with_slot = |problem| format!("slot {slot}: {problem}");
+            state.check_invariants().map_err(with_slot)
         })
     }
 }

@@ -44,7 +44,7 @@ pub(super) struct Person {
     pub(super) deposits: BTreeMap<Uuid, Money>,
 }
 
-/// Money that an event has had set aside.
+/// Money held for a ticket order.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Reserved {
     pub(super) order_id: HoldId,
@@ -64,7 +64,7 @@ pub(super) struct Wallet {
     pub(super) owed: i64,
 }
 
-/// A movement, in some seventy bytes.
+/// A recent movement, about 70 bytes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct StoredEntry {
     pub(super) movement_id: Uuid,
@@ -86,7 +86,7 @@ pub(super) struct StoredQuote {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct StoredPayment {
     pub(super) payment: Payment,
-    /// For the exchange that follows it.
+    /// The quote at which the money is exchanged once it is paid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) quote_id: Option<Uuid>,
     /// The provider's ID of the payment, once its page is open.
@@ -95,15 +95,15 @@ pub(super) struct StoredPayment {
 }
 
 impl StoredPayment {
-    /// Whether it is one of those of which there may be only a few.
-    pub(super) fn counts(&self) -> bool {
+    /// Whether the payment counts towards the limit of open payments.
+    pub(super) fn is_active(&self) -> bool {
         self.payment.detail.is_none()
     }
 }
 
 impl Person {
     /// The sum of all holds in a currency.
-    fn set_aside(&self, currency: Currency) -> i64 {
+    fn held_total(&self, currency: Currency) -> i64 {
         let paid_out = self.payments.iter().map(|stored| &stored.payment);
         let paid_out = paid_out.filter(|payment| payment.stage == PaymentStage::PayingOut);
         let all = paid_out.map(|payment| payment.money);
@@ -152,7 +152,7 @@ impl Wallet {
 }
 
 impl WalletSlot {
-    /// Everything that is booked here.
+    /// The balances of all accounts in this slot.
     pub(super) fn books(&self) -> Books {
         let mut books = Books(self.house.clone());
         for Named(person) in self.people.values().map(|person| &**person) {
@@ -164,18 +164,20 @@ impl WalletSlot {
         books
     }
 
-    /// # Errors
-    /// The first rule that does not hold.
     pub(super) fn check_invariants(&self) -> Result<(), String> {
         self.books().check()?;
         for (user, person) in &self.people {
             let Named(person) = &**person;
-            let below = |wallet: &Wallet| wallet.available < 0 || wallet.held < 0;
-            if let Some((currency, _)) = person.wallets.iter().find(|(_, wallet)| below(wallet)) {
+            let is_negative = |wallet: &Wallet| wallet.available < 0 || wallet.held < 0;
+            if let Some((currency, _)) = person
+                .wallets
+                .iter()
+                .find(|(_, wallet)| is_negative(wallet))
+            {
                 return Err(format!("{user} has a negative balance in {currency}"));
             }
-            let is_off = |currency, held| person.set_aside(currency) != held;
-            if let Some((currency, _)) = person.wallets.iter().find(|(c, w)| is_off(**c, w.held)) {
+            let differs = |currency, held| person.held_total(currency) != held;
+            if let Some((currency, _)) = person.wallets.iter().find(|(c, w)| differs(**c, w.held)) {
                 return Err(format!(
                     "{user} has a held balance that differs from their reservations in {currency}"
                 ));

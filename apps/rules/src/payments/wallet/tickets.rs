@@ -34,12 +34,12 @@ impl WalletSpace {
         let reserved = self
             .find_person(user)
             .map_or(0, |person| person.reserved.len());
-        let is_there = reserved < ORDERS_RESERVED_MAX
+        let is_covered = reserved < ORDERS_RESERVED_MAX
             && check_amount("money", money).is_ok()
             && self.check_funds(user, money).is_ok();
-        if is_there {
+        if is_covered {
             let reserved = Reserved { order_id, money };
-            self.person(user).reserved.push(reserved);
+            self.person_mut(user).reserved.push(reserved);
             let accounts = (Account::Available, Account::Held);
             let booking = Booking::new(Movement::TicketsHeld, order_id.0, money, accounts);
             self.book(context, user, booking);
@@ -47,7 +47,10 @@ impl WalletSpace {
         answer(
             context,
             message,
-            WalletNotice::Reserved { order_id, is_there },
+            WalletNotice::Reserved {
+                order_id,
+                is_there: is_covered,
+            },
         );
     }
 
@@ -69,24 +72,24 @@ impl WalletSpace {
 
     /// Removes up to `money` from an order's hold, and returns the removed amount.
     fn take_reserved(&mut self, user: UserId, order_id: HoldId, money: Money) -> i64 {
-        let is_for_it =
-            |one: &Reserved| one.order_id == order_id && one.money.currency == money.currency;
+        let is_for_order =
+            |hold: &Reserved| hold.order_id == order_id && hold.money.currency == money.currency;
         let known = self.find_person(user);
-        if !known.is_some_and(|person| person.reserved.iter().any(is_for_it)) {
+        if !known.is_some_and(|person| person.reserved.iter().any(is_for_order)) {
             return 0;
         }
-        let reserved = &mut self.person(user).reserved;
+        let reserved = &mut self.person_mut(user).reserved;
         let mut left = money.minor.max(0);
-        for one in reserved.iter_mut().filter(|one| is_for_it(one)) {
-            let part = left.min(one.money.minor);
-            one.money.minor -= part;
+        for hold in reserved.iter_mut().filter(|hold| is_for_order(hold)) {
+            let part = left.min(hold.money.minor);
+            hold.money.minor -= part;
             left -= part;
         }
-        reserved.retain(|one| one.money.minor > 0);
+        reserved.retain(|hold| hold.money.minor > 0);
         money.minor.max(0) - left
     }
 
-    /// Takes money for tickets back into the wallet, if it has room.
+    /// Credits a ticket refund to the wallet, if it has room.
     pub(super) fn pay_back(
         &mut self,
         context: Context,

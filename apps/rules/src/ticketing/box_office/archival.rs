@@ -42,11 +42,12 @@ impl Packed {
 
     /// Whether any seat is on hold, or a removed seat is still occupied.
     pub(crate) fn has_holds(&self) -> bool {
-        let is_leaving = |(seat, place): (u32, HallSeat<'_>)| {
+        let is_removed_but_occupied = |(seat, place): (u32, HallSeat<'_>)| {
             place.seat_use() == SeatUse::TakenOut && self.0.is_occupied(seat)
         };
         self.0.holds.len() > 0
-            || self.0.file().hall_version > 0 && (0..).zip(self.0.terms.hall()).any(is_leaving)
+            || self.0.settings().hall_version > 0
+                && (0..).zip(self.0.terms.hall()).any(is_removed_but_occupied)
     }
 
     /// The ticket holders, once per sale.

@@ -10,7 +10,7 @@
 //! 3. A party that agrees to sit apart, and has no placement, is split: the largest piece that has a placement first.
 //!
 //! A party is never sent further back to save a lone seat. Sections and rows that cannot seat the party are skipped by
-//! their counters, and the rest of the search has a work budget: see [`Effort`].
+//! their counters, and the rest of the search has a work budget: see [`SearchBudget`].
 
 use std::ops::{Range, RangeInclusive};
 
@@ -19,24 +19,24 @@ use smallvec::SmallVec;
 
 use super::free_runs::LENGTHS;
 use super::index::EventIndex;
-use super::layout::{ACCESSIBLE, Block, COMPANION, POOR_VIEW, RowPlace, SeatSummary};
+use super::layout::{ACCESSIBLE, Block, COMPANION, POOR_VIEW, RowLayout, SeatSummary};
 use super::messages::{RowKind, SeatIndex};
 use super::seat::Seat;
 use crate::feature_level::{LEVEL_BUDGETS, LEVEL_TERMS};
 
-/// After so many steps the search takes the first row that has a placement, and splits a party into pieces of at most
+/// After this many steps the search takes the first row that has a placement, and splits a party into pieces of at most
 /// [`LENGTHS`], for which the counters are exact.
 const THOROUGH_STEPS_MAX: u64 = 100_000;
-/// After so many steps it gives up. That is enough to look at every seat of the largest hall once.
+/// After this many steps it gives up. That is enough to look at every seat of the largest hall once.
 const STEPS_MAX: u64 = 300_000;
 /// A skipped row or section is one step and a seat is one. Beginning to look at a row's seats costs this many.
 const ROW_STEPS: u64 = 8;
 /// A search that is beyond [`THOROUGH_STEPS_MAX`] still looks at so many seats of a row before it takes the best so far.
-const HURRIED_SEATS_MIN: u32 = 200;
+const LOW_BUDGET_SEATS_MIN: u32 = 200;
 /// The best position in a run is at most this many candidates from the most central one. A test compares with all positions.
 const CANDIDATES_EACH_SIDE: u32 = 3;
 
-/// Some seats, ascending.
+/// Seat indexes, ascending.
 pub(super) type Seats = SmallVec<[SeatIndex; 4]>;
 
 #[derive(Clone, Debug)]
@@ -47,36 +47,38 @@ pub(super) struct Party {
     /// List prices, in minor units.
     pub(super) prices: Option<RangeInclusive<i64>>,
     pub(super) may_stand: bool,
-    pub(super) may_part: bool,
+    pub(super) may_split: bool,
 }
 
-/// The work of one command's searches.
+/// Counts the search steps of one command against their limits.
 #[derive(Debug)]
-pub(crate) struct Effort {
+pub(crate) struct SearchBudget {
     pub(crate) steps: u64,
     /// The feature level, which decides whether the budget applies and whether rows are packed.
-    pub(super) rules: u16,
+    pub(super) level: u16,
 }
 
-impl Effort {
-    pub(crate) const fn at_level(rules: u16) -> Self {
-        Self { steps: 0, rules }
+impl SearchBudget {
+    pub(crate) const fn at_level(level: u16) -> Self {
+        Self { steps: 0, level }
     }
 
-    const fn is_hurried(&self) -> bool {
-        self.rules >= LEVEL_BUDGETS && self.steps > THOROUGH_STEPS_MAX
+    const fn is_low(&self) -> bool {
+        self.level >= LEVEL_BUDGETS && self.steps > THOROUGH_STEPS_MAX
     }
 
     /// How many seats of the next row are compared before the best placement so far is taken.
     fn seats_to_compare(&self) -> u32 {
-        match self.rules >= LEVEL_BUDGETS {
-            true => (THOROUGH_STEPS_MAX.saturating_sub(self.steps) as u32).max(HURRIED_SEATS_MIN),
+        match self.level >= LEVEL_BUDGETS {
+            true => {
+                (THOROUGH_STEPS_MAX.saturating_sub(self.steps) as u32).max(LOW_BUDGET_SEATS_MIN)
+            }
             false => u32::MAX,
         }
     }
 
     pub(super) const fn is_exhausted(&self) -> bool {
-        self.rules >= LEVEL_BUDGETS && self.steps > STEPS_MAX
+        self.level >= LEVEL_BUDGETS && self.steps > STEPS_MAX
     }
 }
 
@@ -85,7 +87,7 @@ pub(super) fn choose(
     index: &EventIndex,
     seats: &CowVec<Seat>,
     party: &Party,
-    effort: &mut Effort,
+    budget: &mut SearchBudget,
 ) -> Option<Seats> {
     let mut chosen = Seats::new();
     let (mut size, mut wheelchairs) = (party.size, party.wheelchairs);
@@ -113,7 +115,7 @@ pub(super) fn choose(
                     excluded_marks,
                     chosen: &chosen,
                     progress,
-                    effort,
+                    budget,
                 };
                 search.best()
             });
@@ -132,12 +134,12 @@ pub(super) fn choose(
                 };
                 wheelchairs = 0;
             }
-            None if party.may_part && !effort.is_exhausted() => {
+            None if party.may_split && !budget.is_exhausted() => {
                 size = (size - 1).min(passes[0].longest.max(passes[1].longest));
                 if size < wheelchairs.max(1) {
                     return None;
                 }
-                if effort.is_hurried() {
+                if budget.is_low() {
                     size = size.min(LENGTHS.max(wheelchairs));
                 }
             }
@@ -170,13 +172,13 @@ struct Search<'a> {
     wheelchairs: u32,
     /// Seats with one of these marks count as taken.
     excluded_marks: u8,
-    /// So do the seats of the party's earlier pieces, ascending.
+    /// The seats already chosen for a split party, ascending. They count as taken.
     chosen: &'a [SeatIndex],
     progress: &'a mut Progress,
-    effort: &'a mut Effort,
+    budget: &'a mut SearchBudget,
 }
 
-/// The least placement is the best.
+/// Ordered so that the best placement is the smallest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Placement {
     gaps: Gaps,
@@ -247,7 +249,7 @@ impl<'a> Search<'a> {
         let first = loop {
             let block = blocks
                 .get(self.progress.block)
-                .filter(|_| !self.effort.is_exhausted())?;
+                .filter(|_| !self.budget.is_exhausted())?;
             if let Some(placement) = self.in_block(block) {
                 break placement.first;
             }
@@ -264,16 +266,16 @@ impl<'a> Search<'a> {
 
     /// The largest piece that some seats could take if they were all free.
     fn capacity(&self, seats: &SeatSummary) -> u32 {
-        let is_priced = |prices: &RangeInclusive<i64>| {
+        let overlaps_prices = |prices: &RangeInclusive<i64>| {
             *prices.start() <= seats.price_max && seats.price_min <= *prices.end()
         };
         let suits = (self.wheelchairs == 0 || seats.has_accessible)
             && (self.excluded_marks & POOR_VIEW == 0 || seats.has_good_view)
-            && self.party.prices.as_ref().is_none_or(is_priced);
+            && self.party.prices.as_ref().is_none_or(overlaps_prices);
         if suits { seats.longest } else { 0 }
     }
 
-    /// Whether a row or section that takes at most `capacity` seats side by side is worth a look.
+    /// Whether a row or section that takes at most `capacity` seats side by side needs to be searched.
     fn may_fit(&mut self, capacity: u32) -> bool {
         if capacity < self.size {
             self.progress.longest = self.progress.longest.max(capacity);
@@ -316,7 +318,7 @@ impl<'a> Search<'a> {
     }
 
     fn in_block(&mut self, block: &Block) -> Option<Placement> {
-        self.effort.steps += block.parts.len() as u64;
+        self.budget.steps += block.parts.len() as u64;
         if !block.parts.iter().any(|part| self.part_may_fit(*part)) {
             return None;
         }
@@ -327,11 +329,11 @@ impl<'a> Search<'a> {
             .map(|row| *row as usize)
         {
             let row = &rows[row_number];
-            let is_done = |(rank, _)| rank != row.rank || self.effort.is_hurried();
-            if best.is_some_and(is_done) || self.effort.is_exhausted() {
+            let is_done = |(rank, _)| rank != row.rank || self.budget.is_low();
+            if best.is_some_and(is_done) || self.budget.is_exhausted() {
                 break;
             }
-            self.effort.steps += 1;
+            self.budget.steps += 1;
             if self.row_may_fit(row_number) {
                 let found = self.in_row(row_number, row).map(|found| (row.rank, found));
                 best = best.into_iter().chain(found).min();
@@ -341,29 +343,29 @@ impl<'a> Search<'a> {
         best.map(|(_, placement)| placement)
     }
 
-    fn in_row(&mut self, row_number: usize, row: &RowPlace) -> Option<Placement> {
-        self.effort.steps += ROW_STEPS;
+    fn in_row(&mut self, row_number: usize, row: &RowLayout) -> Option<Placement> {
+        self.budget.steps += ROW_STEPS;
         let free: Seats = match row.kind {
             RowKind::Seats => return self.among_seats(row_number, row),
             RowKind::Standing if self.party.may_stand && self.wheelchairs == 0 => {
-                self.effort.steps += u64::from(self.party.size);
+                self.budget.steps += u64::from(self.party.size);
                 self.standing_in(row_number).collect()
             }
             RowKind::Standing => return None,
             RowKind::Table => {
-                self.effort.steps += row.seats.len() as u64;
+                self.budget.steps += row.seats.len() as u64;
                 self.free_in(row).collect()
             }
         };
         let chosen = self.chosen_in(row);
-        let is_theirs = self.may_fit(free.len() as u32)
+        let fits_party = self.may_fit(free.len() as u32)
             && free.len() == self.size as usize
             && free
                 .iter()
                 .all(|seat| self.suits(row_number, *seat, chosen))
             && (self.wheelchairs == 0
                 || self.wheelchair_places(free.iter().copied()) == self.wheelchairs);
-        is_theirs.then(|| Placement {
+        fits_party.then(|| Placement {
             gaps: Gaps::default(),
             off_centre: 0,
             first: free[0],
@@ -371,24 +373,24 @@ impl<'a> Search<'a> {
     }
 
     /// Finds the row's runs of suitable free seats, which end at taken seats and at aisles.
-    fn among_seats(&mut self, row_number: usize, row: &RowPlace) -> Option<Placement> {
-        let enough = row
+    fn among_seats(&mut self, row_number: usize, row: &RowLayout) -> Option<Placement> {
+        let scan_end = row
             .seats
             .start
-            .saturating_add(self.effort.seats_to_compare());
-        self.effort.steps += row.seats.len() as u64;
-        if self.effort.is_exhausted() {
+            .saturating_add(self.budget.seats_to_compare());
+        self.budget.steps += row.seats.len() as u64;
+        if self.budget.is_exhausted() {
             return None;
         }
-        let (chosen, mut aisles) = (self.chosen_in(row), &row.cuts[..]);
+        let (chosen, mut aisles) = (self.chosen_in(row), &row.aisles[..]);
         let (mut best, mut run_start) = (None::<Placement>, row.seats.start);
         for (seat, state) in row
             .seats
             .clone()
             .zip(self.seats.iter_from(row.seats.start as usize))
         {
-            if seat >= enough && best.is_some() {
-                self.effort.steps -= u64::from(row.seats.end - seat);
+            if seat >= scan_end && best.is_some() {
+                self.budget.steps -= u64::from(row.seats.end - seat);
                 return best;
             }
             if let [aisle, rest @ ..] = aisles
@@ -407,7 +409,7 @@ impl<'a> Search<'a> {
     }
 
     #[inline]
-    fn in_run(&mut self, row: &RowPlace, run: Range<SeatIndex>, best: &mut Option<Placement>) {
+    fn in_run(&mut self, row: &RowLayout, run: Range<SeatIndex>, best: &mut Option<Placement>) {
         let length = run.end - run.start;
         self.progress.longest = self.progress.longest.max(length);
         if length < self.size {
@@ -415,7 +417,7 @@ impl<'a> Search<'a> {
         }
         let (size, last) = (self.size, run.end - self.size);
         let middle = row.seats.start + row.seats.end;
-        let is_packed = self.effort.rules >= LEVEL_TERMS;
+        let is_packed = self.budget.level >= LEVEL_TERMS;
         let mut consider = |first: SeatIndex| {
             let placement = Placement {
                 gaps: Gaps::left_by(size, (first - run.start, last - first), is_packed),
@@ -431,7 +433,7 @@ impl<'a> Search<'a> {
             return candidates(size, length, central - run.start, is_packed)
                 .for_each(|before| consider(run.start + before));
         }
-        self.effort.steps += u64::from(length);
+        self.budget.steps += u64::from(length);
         let mut places = self.wheelchair_places(run.start..run.start + size - 1);
         for first in run.start..=last {
             places += self.wheelchair_places([first + size - 1]);
@@ -442,12 +444,12 @@ impl<'a> Search<'a> {
         }
     }
 
-    fn chosen_in(&self, row: &RowPlace) -> &'a [SeatIndex] {
+    fn chosen_in(&self, row: &RowLayout) -> &'a [SeatIndex] {
         let place_of = |bound| self.chosen.partition_point(|seat| *seat < bound);
         &self.chosen[place_of(row.seats.start)..place_of(row.seats.end)]
     }
 
-    /// Whether a free seat is one for the party. `chosen` has the party's seats in the same row.
+    /// Whether a free seat meets the party's requirements. `chosen` has the party's seats in the same row.
     #[inline]
     fn suits(&self, row_number: usize, seat: SeatIndex, chosen: &[SeatIndex]) -> bool {
         let layout = &self.index.layout;
@@ -475,7 +477,7 @@ impl<'a> Search<'a> {
             .take(self.size as usize)
     }
 
-    fn free_in(&self, row: &RowPlace) -> impl Iterator<Item = SeatIndex> {
+    fn free_in(&self, row: &RowLayout) -> impl Iterator<Item = SeatIndex> {
         let seats = row
             .seats
             .clone()

@@ -9,12 +9,11 @@ use smallvec::SmallVec;
 
 use crate::ids::UserId;
 
-/// The buyers of an event.
 #[derive(Debug, Default)]
 pub(super) struct Buyers {
     buyers: ShardedMap<UserId, Buyer>,
     /// By hold number: the hold's position in its buyer's list. Stale for unused numbers.
-    place_of_hold: Vec<u32>,
+    hold_positions: Vec<u32>,
 }
 
 #[derive(Debug, Default)]
@@ -44,17 +43,16 @@ impl Buyers {
         buyer.map_or(&[], |buyer| buyer.sales.as_slice())
     }
 
-    /// Records a new hold.
     pub(super) fn add_hold(&mut self, buyer: UserId, hold: u32, seats: u32) {
         let entry = self.buyers.get_or_insert_with(buyer, Buyer::default);
         entry.seats += seats;
-        let place = entry.holds.len() as u32;
+        let position = entry.holds.len() as u32;
         entry.holds.push(hold);
         let number = hold as usize;
-        if number >= self.place_of_hold.len() {
-            self.place_of_hold.resize(number + 1, 0);
+        if number >= self.hold_positions.len() {
+            self.hold_positions.resize(number + 1, 0);
         }
-        self.place_of_hold[number] = place;
+        self.hold_positions[number] = position;
     }
 
     /// Removes a hold, and subtracts `seats` from the buyer's count.
@@ -63,13 +61,13 @@ impl Buyers {
             return;
         };
         entry.seats = entry.seats.saturating_sub(seats);
-        let place = self.place_of_hold.get(hold as usize).copied();
-        if let Some(place) = place.map(|place| place as usize)
-            && entry.holds.get(place) == Some(&hold)
+        let position = self.hold_positions.get(hold as usize).copied();
+        if let Some(position) = position.map(|position| position as usize)
+            && entry.holds.get(position) == Some(&hold)
         {
-            entry.holds.swap_remove(place);
-            if let Some(moved) = entry.holds.get(place) {
-                self.place_of_hold[*moved as usize] = place as u32;
+            entry.holds.swap_remove(position);
+            if let Some(moved) = entry.holds.get(position) {
+                self.hold_positions[*moved as usize] = position as u32;
             }
         }
         if entry.seats == 0 && entry.holds.is_empty() && entry.sales.is_empty() {
@@ -85,14 +83,14 @@ impl Buyers {
     }
 
     /// Subtracts the `seats` of ended tickets from the buyer's count.
-    pub(super) fn take_back(&mut self, buyer: UserId, seats: u32) {
+    pub(super) fn subtract_seats(&mut self, buyer: UserId, seats: u32) {
         if let Some(entry) = self.buyers.get_mut(&buyer) {
             entry.seats = entry.seats.saturating_sub(seats);
         }
     }
 
     /// The most seats that one buyer has.
-    pub(super) fn most_seats(&self) -> u32 {
+    pub(super) fn largest_seat_count(&self) -> u32 {
         let seats = self.buyers.iter().map(|(_, buyer)| buyer.seats);
         seats.max().unwrap_or(0)
     }
@@ -106,10 +104,10 @@ impl Buyers {
         };
         self.buyers.len() == other.buyers.len()
             && self.buyers.iter().all(|(user, buyer)| {
-                other.buyers.get(user).is_some_and(|twin| {
-                    buyer.seats == twin.seats
-                        && sorted(&buyer.holds) == sorted(&twin.holds)
-                        && buyer.sales == twin.sales
+                other.buyers.get(user).is_some_and(|counterpart| {
+                    buyer.seats == counterpart.seats
+                        && sorted(&buyer.holds) == sorted(&counterpart.holds)
+                        && buyer.sales == counterpart.sales
                 })
             })
     }

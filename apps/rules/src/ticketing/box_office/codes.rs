@@ -6,15 +6,15 @@ use grid_core::Timestamp;
 
 use super::index::EventIndex;
 use super::messages::Rejection;
-use super::sizes::file_bytes;
+use super::sizes::settings_bytes;
 use super::space::{BoxOfficeSpace, EventWriter};
 use super::state::Event;
 use crate::feature_level::LEVEL_TERMS;
 use crate::fold_code;
 use crate::ids::EventId;
 use crate::messages::Context;
-use crate::ticketing::show::file::ShowFile;
 use crate::ticketing::show::model::PriceCode;
+use crate::ticketing::show::settings::ShowSettings;
 use crate::ticketing::show::shared_codes::{
     CODE_TRANSFERS_MAX, CodeOwner, CodeSeats, TransferCodeSeats,
 };
@@ -30,17 +30,17 @@ fn matching<'a, T>(
     mut candidates: impl Iterator<Item = (&'a str, T)> + Clone,
     level: u16,
 ) -> Option<T> {
-    let spelt = PriceCode::spelt(typed);
-    let exact = candidates.clone().find(|(code, _)| *code == spelt);
+    let canonical = PriceCode::spelt(typed);
+    let exact = candidates.clone().find(|(code, _)| *code == canonical);
     let folded = || {
         let may_fold = level >= LEVEL_TERMS && typed.len() <= TYPED_BYTES_MAX;
-        let folded = may_fold.then(|| fold_code(&spelt))?;
+        let folded = may_fold.then(|| fold_code(&canonical))?;
         candidates.find(|(code, _)| fold_code(code) == folded)
     };
     exact.or_else(folded).map(|(_, found)| found)
 }
 
-impl ShowFile {
+impl ShowSettings {
     /// The number of a typed code. A shared code keeps it after it was deleted, so that its unused seats can still be moved.
     fn code_number(&self, typed: &str) -> Option<u16> {
         let current = self.codes.iter().map(|code| code.code.as_str());
@@ -55,13 +55,13 @@ impl ShowFile {
     /// How many more seats a code allows on this date, given its `seats_max` and the seats `used` here.
     pub(super) fn code_seats_left(&self, number: u16, seats_max: Option<u32>, used: u32) -> u32 {
         let shared = self.shared_codes.get(&number);
-        let own = match shared.and_then(|shared| shared.owner) {
+        let limit = match shared.and_then(|shared| shared.owner) {
             Some(_) => Some(0),
             None => seats_max,
         };
-        own.map_or(u32::MAX, |own| {
+        limit.map_or(u32::MAX, |limit| {
             let balance = shared.map_or(0, |shared| shared.balance());
-            let left = i128::from(own) + balance - i128::from(used);
+            let left = i128::from(limit) + balance - i128::from(used);
             left.clamp(0, u32::MAX.into()) as u32
         })
     }
@@ -77,7 +77,7 @@ impl Event {
         let Some(typed) = typed.filter(|typed| !typed.trim().is_empty()) else {
             return Ok(None);
         };
-        let codes = self.file().codes.iter();
+        let codes = self.settings().codes.iter();
         let code = matching(typed, codes.map(|code| (code.code.as_str(), code)), level);
         let code = code.filter(|code| code.until.is_none_or(|until| now < until.0));
         code.map(Some).ok_or(Rejection::CodeUnknown)
@@ -85,9 +85,9 @@ impl Event {
 
     /// The work of matching a typed code, in steps. Without an exact match, every code is folded.
     pub(super) fn code_steps(&self, typed: Option<&str>, level: u16) -> u64 {
-        let codes = &self.file().codes;
-        let spelt = typed.filter(|_| level >= LEVEL_TERMS).map(PriceCode::spelt);
-        match spelt.is_some_and(|spelt| codes.iter().all(|code| code.code != spelt)) {
+        let codes = &self.settings().codes;
+        let canonical = typed.filter(|_| level >= LEVEL_TERMS).map(PriceCode::spelt);
+        match canonical.is_some_and(|typed| codes.iter().all(|code| code.code != typed)) {
             true => codes.iter().map(|code| code.code.len() as u64).sum(),
             false => 0,
         }
@@ -99,14 +99,14 @@ impl Event {
         index: &EventIndex,
         numbers: impl Iterator<Item = u16>,
     ) -> Result<(), Rejection> {
-        let mut wanted: BTreeMap<u16, u32> = BTreeMap::new();
+        let mut seats_by_code: BTreeMap<u16, u32> = BTreeMap::new();
         for number in numbers.filter(|number| *number > 0) {
-            *wanted.entry(number).or_default() += 1;
+            *seats_by_code.entry(number).or_default() += 1;
         }
-        for (number, seats) in wanted {
+        for (number, seats) in seats_by_code {
             // A deleted code has no limit left to exceed.
             let left = self
-                .file()
+                .settings()
                 .code_of(number)
                 .map(|_| self.code_seats(index, number).left);
             if let Some(left) = left.filter(|left| *left < seats) {
@@ -117,12 +117,18 @@ impl Event {
     }
 
     fn code_seats(&self, index: &EventIndex, number: u16) -> CodeSeats {
-        let file = self.file();
-        let seats_max = file.code_of(number).map_or(Some(0), |code| code.seats_max);
+        let settings = self.settings();
+        let seats_max = settings
+            .code_of(number)
+            .map_or(Some(0), |code| code.seats_max);
         let used = index.code_uses.get(&number).copied().unwrap_or(0);
         CodeSeats {
-            left: file.code_seats_left(number, seats_max, used),
-            shared: file.shared_codes.get(&number).cloned().unwrap_or_default(),
+            left: settings.code_seats_left(number, seats_max, used),
+            shared: settings
+                .shared_codes
+                .get(&number)
+                .cloned()
+                .unwrap_or_default(),
         }
     }
 }
@@ -134,7 +140,7 @@ impl BoxOfficeSpace {
         };
         let used = |(number, seats): (&u16, &u32)| {
             Some(CodeUse {
-                code: event.file().name_of(*number)?,
+                code: event.settings().name_of(*number)?,
                 seats: *seats,
             })
         };
@@ -142,11 +148,11 @@ impl BoxOfficeSpace {
     }
 
     pub(crate) fn shared_code_uses(&self, event_id: EventId) -> Vec<SharedCodeUse> {
-        let files = self.file(event_id).into_iter();
-        let uses = files.flat_map(|(_, file)| {
-            file.shared_codes.iter().filter_map(|(number, shared)| {
+        let found = self.settings(event_id).into_iter();
+        let uses = found.flat_map(|(_, settings)| {
+            settings.shared_codes.iter().filter_map(|(number, shared)| {
                 Some(SharedCodeUse {
-                    code: file.name_of(*number)?,
+                    code: settings.name_of(*number)?,
                     limit_at: shared.owner.map(|owner| owner.event_id),
                     lent: u32::try_from(-shared.balance()).unwrap_or(0),
                 })
@@ -155,8 +161,6 @@ impl BoxOfficeSpace {
         uses.collect()
     }
 
-    /// # Errors
-    /// The event or the code does not exist.
     pub(crate) fn code_seats(
         &self,
         event_id: EventId,
@@ -164,7 +168,7 @@ impl BoxOfficeSpace {
     ) -> Result<CodeSeats, Rejection> {
         let (event, index) = self.event(event_id).ok_or(Rejection::EventNotFound)?;
         let number = event
-            .file()
+            .settings()
             .code_number(typed)
             .ok_or(Rejection::CodeUnknown)?;
         Ok(event.code_seats(index, number))
@@ -177,12 +181,12 @@ impl BoxOfficeSpace {
         owners: &[(String, CodeOwner)],
     ) -> Option<()> {
         let EventWriter { event, index, .. } = self.writer(event_id)?;
-        let file = event.file_mut();
+        let settings = event.settings_mut();
         for (code, owner) in owners {
-            let number = file.number_of(code);
-            file.shared_codes.entry(number).or_default().owner = Some(*owner);
+            let number = settings.number_of(code);
+            settings.shared_codes.entry(number).or_default().owner = Some(*owner);
         }
-        index.sizes.file = file_bytes(file);
+        index.sizes.settings = settings_bytes(settings);
         Some(())
     }
 
@@ -197,14 +201,14 @@ impl BoxOfficeSpace {
     ) -> Result<CodeSeats, Rejection> {
         let writer = self.writer(transfer.event_id);
         let EventWriter { event, index, .. } = writer.ok_or(Rejection::EventNotFound)?;
-        context.spend(index.sizes.file);
-        let file = event.file();
-        let number = file
+        context.spend(index.sizes.settings);
+        let settings = event.settings();
+        let number = settings
             .code_number(&transfer.code)
             .ok_or(Rejection::CodeUnknown)?;
-        let known = file.shared_codes.get(&number);
+        let known = settings.shared_codes.get(&number);
         let is_new = known.is_none_or(|shared| !shared.transfers.contains_key(&transfer.other));
-        let all = file
+        let all = settings
             .shared_codes
             .values()
             .map(|shared| shared.transfers.len());
@@ -212,7 +216,7 @@ impl BoxOfficeSpace {
             return Err(Rejection::CodeUsedUp { left: 0 });
         }
         let record = |event: &mut Event, received: u64, given: u32| {
-            let shared = event.file_mut().shared_codes.entry(number).or_default();
+            let shared = event.settings_mut().shared_codes.entry(number).or_default();
             let totals = shared.transfers.entry(transfer.other).or_default();
             totals.received = totals.received.max(received);
             totals.given = totals.given.saturating_add(given.into());
@@ -220,7 +224,7 @@ impl BoxOfficeSpace {
         record(event, transfer.received, 0);
         let given = event.code_seats(index, number).left.min(transfer.give);
         record(event, 0, given);
-        index.sizes.file = file_bytes(event.file());
+        index.sizes.settings = settings_bytes(event.settings());
         Ok(event.code_seats(index, number))
     }
 }

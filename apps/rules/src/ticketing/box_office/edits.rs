@@ -1,4 +1,4 @@
-//! Edits of an event that is on sale: its terms, its file and its hall.
+//! Edits of an event that is on sale: its terms, its settings and its hall.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use super::hall_work::{CapturedHall, EditedHall, HallEditWork, HallWork};
 use super::layout::Layout;
 use super::messages::{Change, NewEvent, Rejection, SeatIndex, SeatUse};
 use super::seat::{Occupancy, Seat};
-use super::sizes::{SEAT_STEPS, file_bytes};
+use super::sizes::{SEAT_STEPS, settings_bytes};
 use super::space::{BoxOfficeSpace, EventWriter};
 use super::state::Event;
 use super::terms::{check_hall_bytes, check_tables, check_terms};
@@ -17,7 +17,7 @@ use crate::feature_level::LEVEL_BUDGETS;
 use crate::ids::EventId;
 use crate::messages::Context;
 use crate::ticketing::show::commands::HallEdit;
-use crate::ticketing::show::file::ShowFile;
+use crate::ticketing::show::settings::ShowSettings;
 use crate::ticketing::show::views::HallEffect;
 
 /// An edited hall that is not in force yet.
@@ -30,36 +30,36 @@ pub(crate) struct HallDraft {
 }
 
 impl BoxOfficeSpace {
-    /// An event's terms and file.
-    pub(crate) fn file(&self, event_id: EventId) -> Option<(&NewEvent, &ShowFile)> {
+    /// An event's terms and settings.
+    pub(crate) fn settings(&self, event_id: EventId) -> Option<(&NewEvent, &ShowSettings)> {
         self.event(event_id)
-            .map(|(event, _)| (&*event.terms, event.file()))
+            .map(|(event, _)| (&*event.terms, event.settings()))
     }
 
-    /// Replaces an event's terms, which come without their hall, and its file.
+    /// Replaces an event's terms, which come without their hall, and its settings.
     ///
     /// # Errors
     /// The terms are invalid; nothing was done.
-    pub(crate) fn set_file(
+    pub(crate) fn set_settings(
         &mut self,
         context: Context,
         terms: NewEvent,
-        file: ShowFile,
+        settings: ShowSettings,
     ) -> Result<(), Rejection> {
         let event_id = terms.event_id;
         let EventWriter { event, index, .. } =
             self.writer(event_id).ok_or(Rejection::EventNotFound)?;
-        let is_other = event.terms.without_hall() != terms;
-        if is_other {
+        let terms_changed = event.terms.without_hall() != terms;
+        if terms_changed {
             check_terms(&terms)?;
             check_tables(&event.terms.sections, terms.max_seats_per_buyer)?;
         }
-        if file.has_reductions() {
-            event.fix_prices(&index.layout);
+        if settings.has_reductions() {
+            event.pin_prices(&index.layout);
         }
-        index.sizes.file = file_bytes(&file);
-        *event.file_mut() = file;
-        if is_other {
+        index.sizes.settings = settings_bytes(&settings);
+        *event.settings_mut() = settings;
+        if terms_changed {
             let stored_terms = Arc::make_mut(&mut event.terms);
             let sections = std::mem::take(&mut stored_terms.sections);
             *stored_terms = NewEvent { sections, ..terms };
@@ -70,17 +70,14 @@ impl BoxOfficeSpace {
         Ok(())
     }
 
-    /// An event's file, for changes that affect no price and no seat. An event from before feature level 15 has none until it is edited.
-    pub(crate) fn file_mut(&mut self, event_id: EventId) -> Option<&mut ShowFile> {
+    /// An event's settings, for changes that affect no price or seat. An event from before feature level 15 has none until it is edited.
+    pub(crate) fn settings_mut(&mut self, event_id: EventId) -> Option<&mut ShowSettings> {
         let event = self.writer(event_id)?.event;
-        event.head.extras.is_some().then(|| event.file_mut())
+        event.head.extras.is_some().then(|| event.settings_mut())
     }
 
     /// Works out an edit of a hall without changing the event.
-    ///
-    /// # Errors
-    /// The edit is invalid.
-    pub(crate) fn try_hall(
+    pub(crate) fn plan_hall_edit(
         &mut self,
         context: Context,
         event_id: EventId,
@@ -97,7 +94,7 @@ impl BoxOfficeSpace {
         event.hall_draft(before, (edit, work.result?), context.feature_level())
     }
 
-    /// The same for a dry run, which is computed later from the event as it is now.
+    /// Like [`Self::plan_hall_edit`] for a dry run, which is computed later from the event as it is now.
     pub(crate) fn preview_hall(
         &self,
         event_id: EventId,
@@ -122,7 +119,7 @@ impl BoxOfficeSpace {
         })
     }
 
-    /// Gives an event the hall that [`Self::try_hall`] has made. Buyers keep their seats and their prices.
+    /// Gives an event the hall that [`Self::plan_hall_edit`] has made. Buyers keep their seats and their prices.
     pub(crate) fn set_hall(&mut self, context: Context, draft: HallDraft) {
         let HallDraft {
             terms,
@@ -134,7 +131,7 @@ impl BoxOfficeSpace {
             return;
         };
         let old = &index.layout;
-        let (mut priced, mut changed_uses) = (Vec::new(), Vec::new());
+        let (mut repriced, mut changed_uses) = (Vec::new(), Vec::new());
         let old_prices = old.all_prices();
         for (seat, price) in (0..).zip(new.all_prices().iter()) {
             let is_new = seat >= old.seats();
@@ -142,7 +139,7 @@ impl BoxOfficeSpace {
                 event.seats.push(Seat::FREE);
             }
             if old_prices.get(seat as usize) != Some(price) {
-                priced.push(seat);
+                repriced.push(seat);
             }
             let seat_use = new.use_of(seat);
             if seat_use != old.use_of(seat) && !event.is_occupied(seat) {
@@ -151,20 +148,20 @@ impl BoxOfficeSpace {
                     *state = if seat_use == SeatUse::OnSale {
                         Seat::FREE
                     } else {
-                        Seat::KEPT
+                        Seat::OFF_SALE
                     };
                 }
             }
         }
-        event.fix_prices(old);
-        event.fix_prices(&new);
+        event.pin_prices(old);
+        event.pin_prices(&new);
         let replaced = std::mem::replace(&mut event.terms, Arc::new(terms));
         // Freeing a large hall takes long too.
         context.prepare(|| drop(replaced));
-        event.file_mut().hall_version += 1;
+        event.settings_mut().hall_version += 1;
         index.set_layout(event, new);
         index.sizes.hall = bytes;
-        event.emit_terms(context, priced.into());
+        event.emit_terms(context, repriced.into());
         event.emit_off_sale_seats(context, &changed_uses);
     }
 }
@@ -175,7 +172,7 @@ impl Event {
         &self,
         (old, old_bytes): (&Layout, u64),
         (edit, edited): (&HallEdit, EditedHall),
-        rules: u16,
+        level: u16,
     ) -> Result<HallDraft, Rejection> {
         let EditedHall {
             terms,
@@ -185,13 +182,13 @@ impl Event {
         } = edited;
         // Taking seats out or repricing them must work in a hall at its limit, and adds a bounded amount.
         if edit.replace.is_some() || !edit.add.is_empty() {
-            check_hall_bytes(bytes, old_bytes, rules)?;
+            check_hall_bytes(bytes, old_bytes, level)?;
         }
         let (old_prices, prices) = (old.all_prices(), new.all_prices());
-        let mut effect = HallEffect::nothing(self.money(0), self.file().version);
+        let mut effect = HallEffect::empty(self.money(0), self.settings().version);
         effect.is_changed = is_changed;
         effect.added = new.seats() - old.seats();
-        let (mut people, mut least) = (BTreeSet::new(), i64::MAX);
+        let (mut people, mut lowest_price) = (BTreeSet::new(), i64::MAX);
         for seat in 0..old.seats() {
             effect.repriced += u32::from(old_prices[seat as usize] != prices[seat as usize]);
             let seat_use = new.use_of(seat);
@@ -214,18 +211,18 @@ impl Event {
                 Some(Occupancy::Sold(number)) => {
                     effect.tickets += 1;
                     effect.paid.minor = effect.paid.minor.saturating_add(self.price(old, seat));
-                    least = least.min(prices[seat as usize]);
+                    lowest_price = lowest_price.min(prices[seat as usize]);
                     people.extend(self.sales.get(number as usize).map(|sale| sale.buyer));
                 }
                 _ => {}
             }
         }
-        let is_equal = |seat: &SeatIndex| {
+        let is_equivalent = |seat: &SeatIndex| {
             new.use_of(*seat) == SeatUse::OnSale
                 && !self.is_occupied(*seat)
-                && prices[*seat as usize] >= least
+                && prices[*seat as usize] >= lowest_price
         };
-        effect.equal_free = (0..new.seats()).filter(is_equal).count() as u32;
+        effect.equal_free = (0..new.seats()).filter(is_equivalent).count() as u32;
         effect.people = people.len() as u32;
         Ok(HallDraft {
             terms,
@@ -238,7 +235,7 @@ impl Event {
     fn emit_terms(&self, context: Context, seats: Box<[SeatIndex]>) {
         context.emit(Change::EventEdited {
             event: Arc::clone(&self.terms),
-            hall_version: self.file().hall_version,
+            hall_version: self.settings().hall_version,
             seats,
         });
     }

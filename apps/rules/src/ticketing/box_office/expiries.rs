@@ -87,10 +87,10 @@ mod tests {
             steps in prop::collection::vec((any::<bool>(), 0..3_u64, 0..2_u128, 0..4_u32), 0..100),
         ) {
             let (mut expiries, mut model) = (Expiries::default(), BTreeSet::new());
-            for (adds, at, event, hold) in steps {
+            for (is_insert, at, event, hold) in steps {
                 let [event, hold] = [event, 1 << (42 * hold)].map(Uuid::from_u128);
                 let expiry = (Timestamp::from_millis(at), EventId(event), HoldId(hold));
-                if adds {
+                if is_insert {
                     expiries.insert(expiry);
                     model.insert(expiry);
                 } else {

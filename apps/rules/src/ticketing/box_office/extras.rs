@@ -14,7 +14,7 @@ use super::messages::SeatIndex;
 use crate::common::named::{from_bytes, is_default, to_bytes};
 use crate::ids::UserId;
 use crate::moment::Moment;
-use crate::ticketing::show::file::{IssuedInvoice, ShowFile};
+use crate::ticketing::show::settings::{IssuedInvoice, ShowSettings};
 
 /// An event's first field, stored as bytes: the 16 bytes of the host's ID, which is all that older events have, followed by
 /// the extras, encoded by field name.
@@ -28,8 +28,9 @@ pub(super) struct Head {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Extras {
+    /// The event's settings, under their stored name.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub(super) file: Arc<ShowFile>,
+    pub(super) file: Arc<ShowSettings>,
     /// The price of each seat's latest hold. Empty as long as only the list prices have ever applied.
     #[serde(default, skip_serializing_if = "CowVec::is_empty")]
     pub(super) agreed: CowVec<AgreedPrice>,
@@ -39,7 +40,7 @@ pub(super) struct Extras {
     /// How many of the oldest invoices have lost their recipients.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) erased_invoices: usize,
-    /// When the next ones do. Since [`crate::LEVEL_REPAIRS`].
+    /// When the next recipients are erased. Since [`crate::LEVEL_REPAIRS`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) erase_at: Option<Moment>,
     /// The buyers of the tickets that were transferred since [`crate::LEVEL_TERMS`], by seat. At most one entry per sold seat.

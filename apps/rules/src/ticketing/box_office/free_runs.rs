@@ -17,7 +17,7 @@ pub(super) const LENGTHS: u32 = 16;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct FreeRuns {
     /// Bit `length - 1` is set when `by_length[length - 1]` is not 0.
-    present: u16,
+    length_bits: u16,
     /// Indexed by length minus one.
     by_length: [u32; LENGTHS as usize],
 }
@@ -27,25 +27,25 @@ const _: () = assert!(LENGTHS == u16::BITS);
 impl FreeRuns {
     /// Counts a run. A length of 0 is ignored.
     pub(super) fn add(&mut self, length: u32) {
-        if let Some(place) = place(length) {
-            self.by_length[place] += 1;
-            self.present |= 1 << place;
+        if let Some(bucket) = bucket(length) {
+            self.by_length[bucket] += 1;
+            self.length_bits |= 1 << bucket;
         }
     }
 
     /// Removes a counted run.
     pub(super) fn remove(&mut self, length: u32) {
-        if let Some(place) = place(length) {
-            self.by_length[place] -= 1;
-            if self.by_length[place] == 0 {
-                self.present &= !(1 << place);
+        if let Some(bucket) = bucket(length) {
+            self.by_length[bucket] -= 1;
+            if self.by_length[bucket] == 0 {
+                self.length_bits &= !(1 << bucket);
             }
         }
     }
 
     /// An upper bound of the longest run: exact below [`LENGTHS`].
     pub(super) const fn longest(&self) -> u32 {
-        match LENGTHS - self.present.leading_zeros() {
+        match LENGTHS - self.length_bits.leading_zeros() {
             LENGTHS => u32::MAX,
             length => length,
         }
@@ -53,31 +53,31 @@ impl FreeRuns {
 
     /// Whether a run may be long enough for a party, judging by the counters.
     pub(super) fn may_seat(&self, quantity: u32) -> bool {
-        self.present >> (quantity.clamp(1, LENGTHS) - 1) != 0
+        self.length_bits >> (quantity.clamp(1, LENGTHS) - 1) != 0
     }
 
     /// Whether a run may take a party without leaving a single seat beside it: one that it fills, or one
     /// that is longer by two or more.
     pub(super) fn may_seat_without_orphan(&self, quantity: u32) -> bool {
         let fills = quantity.clamp(1, LENGTHS) - 1;
-        let is_filled = self.present >> fills & 1 == 1;
+        let is_filled = self.length_bits >> fills & 1 == 1;
         is_filled || self.may_seat(quantity.saturating_add(2))
     }
 }
 
-fn place(length: u32) -> Option<usize> {
+fn bucket(length: u32) -> Option<usize> {
     Some(length.min(LENGTHS).checked_sub(1)? as usize)
 }
 
 /// How many free seats lie directly before and after a seat in its row, [`LENGTHS`] at most each.
-pub(super) fn beside(
+pub(super) fn free_neighbours(
     is_free: impl Fn(SeatIndex) -> bool,
     row: &std::ops::Range<SeatIndex>,
     seat: SeatIndex,
 ) -> (u32, u32) {
-    let most = LENGTHS as usize;
-    let before = (row.start..seat).rev().take(most);
-    let after = (seat + 1..row.end).take(most);
+    let limit = LENGTHS as usize;
+    let before = (row.start..seat).rev().take(limit);
+    let after = (seat + 1..row.end).take(limit);
     (
         before.take_while(|seat| is_free(*seat)).count() as u32,
         after.take_while(|seat| is_free(*seat)).count() as u32,
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn a_length_is_there_until_its_last_run_is_gone() {
+    fn a_length_counts_until_its_last_run_is_removed() {
         let mut runs = FreeRuns::default();
         runs.add(2);
         runs.add(2);
@@ -127,9 +127,9 @@ mod tests {
     fn neighbours_are_counted_up_to_a_taken_seat_the_rows_end_and_the_bound() {
         let row = 10..60;
         let free_but = |taken: SeatIndex| move |seat| seat != taken;
-        assert_eq!(beside(free_but(10), &row, 13), (2, LENGTHS));
-        assert_eq!(beside(free_but(57), &row, 55), (LENGTHS, 1));
-        assert_eq!(beside(free_but(0), &row, 59), (LENGTHS, 0));
-        assert_eq!(beside(free_but(0), &row, 10), (0, LENGTHS));
+        assert_eq!(free_neighbours(free_but(10), &row, 13), (2, LENGTHS));
+        assert_eq!(free_neighbours(free_but(57), &row, 55), (LENGTHS, 1));
+        assert_eq!(free_neighbours(free_but(0), &row, 59), (LENGTHS, 0));
+        assert_eq!(free_neighbours(free_but(0), &row, 10), (0, LENGTHS));
     }
 }

@@ -10,7 +10,7 @@ use super::state::Event;
 use super::terms::{check_hall, check_terms};
 use crate::ticketing::show::commands::HallEdit;
 
-/// The result of that work for one command.
+/// The precomputed hall for one command.
 #[derive(Debug)]
 pub(crate) enum HallWork {
     Creation(Result<NewHall, Rejection>),
@@ -26,8 +26,6 @@ pub(crate) struct NewHall {
 }
 
 impl NewHall {
-    /// # Errors
-    /// The event or its hall is invalid.
     pub(crate) fn of(terms: &NewEvent) -> Result<Self, Rejection> {
         check_terms(terms)?;
         let names = check_hall(&terms.sections, terms.max_seats_per_buyer)?;

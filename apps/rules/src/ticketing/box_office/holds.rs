@@ -3,10 +3,10 @@
 use grid_core::Timestamp;
 use smallvec::SmallVec;
 
-use super::best_available::{self, Effort, Party, Seats};
+use super::best_available::{self, Party, SearchBudget, Seats};
+use super::best_available_legacy;
 use super::extras::AgreedPrice;
-use super::first_ladder;
-use super::index::{Counters, EventIndex, SeatMove};
+use super::index::{Counters, EventIndex, SeatTransition};
 use super::messages::{
     Change, HoldView, Rejection, RowKind, SEATS_PER_REQUEST_MAX, SeatIndex, SeatRequest, SeatUse,
 };
@@ -37,20 +37,20 @@ impl BoxOfficeSpace {
         seat_request: &SeatRequest,
     ) -> Result<HoldView, Rejection> {
         let (event, index) = self.event(event_id).ok_or(Rejection::EventNotFound)?;
-        let mut effort = Effort::at_level(context.feature_level());
+        let mut budget = SearchBudget::at_level(context.feature_level());
         let seats = event.find(
             index,
-            (context.now(), &mut effort),
+            (context.now(), &mut budget),
             Requester::Buyer(buyer),
             seat_request,
         );
         let level = context.feature_level();
-        context.spend(effort.steps + event.code_steps(seat_request.code.as_deref(), level));
+        context.spend(budget.steps + event.code_steps(seat_request.code.as_deref(), level));
         let seats = seats?;
         if seat_request.code.is_none() {
             let full = |seat: &SeatIndex| event.full_price(&index.layout, *seat, context.now());
-            event.check_shown(seat_request, || seats.iter().map(full).sum())?;
-            return self.hold(context, event_id, buyer, seats, Pricing::Usual);
+            event.check_shown_total(seat_request, || seats.iter().map(full).sum())?;
+            return self.hold(context, event_id, buyer, seats, Pricing::Public);
         }
         let agreed = event.offer(index, (context.now(), level), &seats, (seat_request, &[]))?;
         self.hold(context, event_id, buyer, seats, Pricing::Agreed(&agreed))
@@ -75,18 +75,18 @@ impl BoxOfficeSpace {
         event.free_off_sale(context, index, &seats);
         for (place, seat) in seats.iter().enumerate() {
             match pricing {
-                Pricing::Usual if event.has_fixed_prices() => {
+                Pricing::Public if event.has_pinned_prices() => {
                     let full = event.full_price(&index.layout, *seat, context.now());
-                    event.agree(*seat, AgreedPrice::at(full));
+                    event.set_agreed_price(*seat, AgreedPrice::at(full));
                 }
-                Pricing::Agreed(agreed) => event.agree(*seat, agreed[place]),
-                Pricing::Usual | Pricing::AsBefore => {}
+                Pricing::Agreed(agreed) => event.set_agreed_price(*seat, agreed[place]),
+                Pricing::Public | Pricing::Previous => {}
             }
             if let Some(state) = event.seats.get_mut(*seat as usize) {
                 *state = Seat::held(number);
             }
             let row_number = index.layout.row_of(*seat);
-            index.count(event, row_number, *seat, SeatMove::FreeToHeld);
+            index.count(event, row_number, *seat, SeatTransition::FreeToHeld);
             labels.push(index.layout.label_in(&event.terms, row_number, *seat));
             total += event.price_in(&index.layout, row_number, *seat);
         }
@@ -157,11 +157,11 @@ impl Event {
     pub(super) fn find(
         &self,
         index: &EventIndex,
-        (now, effort): (Timestamp, &mut Effort),
+        (now, budget): (Timestamp, &mut SearchBudget),
         requester: Requester,
         seat_request: &SeatRequest,
     ) -> Result<Seats, Rejection> {
-        if self.file().is_draft {
+        if self.settings().is_draft {
             return Err(Rejection::NotPublished);
         }
         match seat_request.quantity {
@@ -171,7 +171,7 @@ impl Event {
             Some(_) => return Err(Rejection::Invalid("seats: not with a quantity".to_owned())),
             None => check_quantity("seats", seat_request.seats.len())?,
         }
-        let code = self.code(seat_request.code.as_deref(), (now, effort.rules))?;
+        let code = self.code(seat_request.code.as_deref(), (now, budget.level))?;
         if requester != Requester::Organiser {
             self.check_on_sale(now, code.is_some_and(|code| code.early))?;
         }
@@ -207,9 +207,9 @@ impl Event {
             ));
         }
         check_limit(size)?;
-        let chosen = if effort.rules < LEVEL_HALLS {
+        let chosen = if budget.level < LEVEL_HALLS {
             let parts = section.map_or(0..index.parts.len() as u32, |part| part..part + 1);
-            first_ladder::choose(index, &self.seats, parts, size).map(Iterator::collect)
+            best_available_legacy::choose(index, &self.seats, parts, size).map(Iterator::collect)
         } else {
             let party = Party {
                 size,
@@ -217,12 +217,12 @@ impl Event {
                 section,
                 prices: seat_request.price.map(|price| price.minor..=price.minor),
                 may_stand: true,
-                may_part: seat_request.apart,
+                may_split: seat_request.apart,
             };
-            best_available::choose(index, &self.seats, &party, effort)
+            best_available::choose(index, &self.seats, &party, budget)
         };
         chosen.ok_or_else(|| {
-            if effort.is_exhausted() {
+            if budget.is_exhausted() {
                 let advice = "quantity: the search for the best seats is too long in this hall; name a section, or choose seats";
                 return Rejection::Invalid(advice.to_owned());
             }
@@ -248,14 +248,14 @@ impl Event {
             .iter()
             .map(|seat| (*seat, self.full_price(&index.layout, *seat, now)));
         let code = self.code(seat_request.code.as_deref(), (now, level))?;
-        let agreed = self.reduced(index, &full.collect::<Vec<_>>(), groups, code)?;
-        self.check_shown(seat_request, || {
+        let agreed = self.apply_discounts(index, &full.collect::<Vec<_>>(), groups, code)?;
+        self.check_shown_total(seat_request, || {
             agreed.iter().map(|agreed| agreed.price).sum()
         })?;
         Ok(agreed)
     }
 
-    fn check_shown(
+    fn check_shown_total(
         &self,
         seat_request: &SeatRequest,
         total: impl FnOnce() -> i64,
@@ -266,12 +266,12 @@ impl Event {
         }
     }
 
-    fn check_on_sale(&self, now: Timestamp, is_early: bool) -> Result<(), Rejection> {
+    fn check_on_sale(&self, now: Timestamp, has_presale_code: bool) -> Result<(), Rejection> {
         let on_sale_at = self.terms.on_sale_at;
         if let Some(off_sale_at) = self.off_sale_at().filter(|at| *at <= now) {
             return Err(Rejection::OffSale { off_sale_at });
         }
-        if self.is_before_on_sale(now) && !is_early {
+        if self.is_before_on_sale(now) && !has_presale_code {
             return Err(Rejection::OnSaleClosed { on_sale_at });
         }
         Ok(())
@@ -304,14 +304,14 @@ impl Event {
         requester: Requester,
         seats: &[SeatIndex],
     ) -> Result<(), Rejection> {
-        let is_theirs = |seat: SeatIndex| match self.occupancy(seat) {
+        let is_available = |seat: SeatIndex| match self.occupancy(seat) {
             Some(Occupancy::Free) => true,
-            Some(Occupancy::Kept) => {
+            Some(Occupancy::OffSale) => {
                 requester == Requester::Organiser && index.layout.use_of(seat) == SeatUse::HeldBack
             }
             _ => false,
         };
-        let taken = seats.iter().filter(|seat| !is_theirs(**seat));
+        let taken = seats.iter().filter(|seat| !is_available(**seat));
         let taken: Vec<_> = taken
             .map(|seat| index.layout.label(&self.terms, *seat))
             .collect();

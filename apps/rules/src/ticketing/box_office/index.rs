@@ -7,7 +7,7 @@ use std::sync::Arc;
 use grid_core::ShardedMap;
 
 use super::buyers::Buyers;
-use super::free_runs::{FreeRuns, beside};
+use super::free_runs::{FreeRuns, free_neighbours};
 use super::layout::Layout;
 use super::messages::{RowKind, SeatIndex, SeatUse};
 use super::seat::Occupancy;
@@ -46,22 +46,21 @@ pub(super) struct Counters {
     pub(super) free: u32,
     pub(super) held: u32,
     /// The held seats that will not be on sale when they are released.
-    pub(super) held_aside: u32,
+    pub(super) held_off_sale: u32,
     pub(super) sold: u32,
-    pub(super) kept: u32,
+    pub(super) off_sale: u32,
     /// The sum of the sold seats' prices, in minor units.
     pub(super) takings: i128,
 }
 
-/// A change of a seat's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum SeatMove {
+pub(super) enum SeatTransition {
     FreeToHeld,
     HeldToFree,
     HeldToSold,
     SoldToFree,
-    FreeToKept,
-    KeptToFree,
+    FreeToOffSale,
+    OffSaleToFree,
 }
 
 impl EventIndex {
@@ -138,10 +137,10 @@ impl EventIndex {
                         run += 1;
                         continue;
                     }
-                    (Occupancy::Kept, _) => counters.kept += 1,
+                    (Occupancy::OffSale, _) => counters.off_sale += 1,
                     (Occupancy::Held(_), _) => {
                         counters.held += 1;
-                        counters.held_aside +=
+                        counters.held_off_sale +=
                             u32::from(self.layout.use_of(seat) != SeatUse::OnSale);
                     }
                     (Occupancy::Sold(_), _) => {
@@ -170,7 +169,6 @@ impl EventIndex {
         Counters::sum(parts.map(|part| &self.parts[*part as usize]))
     }
 
-    /// Records an open hold.
     pub(super) fn add_hold(&mut self, number: u32, hold: &Hold) {
         self.holds.insert(hold.hold_id, number);
         let seats = hold.seats.len() as u32;
@@ -191,44 +189,46 @@ impl EventIndex {
         event: &Event,
         row_number: usize,
         seat: SeatIndex,
-        seat_move: SeatMove,
+        transition: SeatTransition,
     ) {
-        use SeatMove::{FreeToHeld, FreeToKept, HeldToFree, HeldToSold, KeptToFree, SoldToFree};
+        use SeatTransition::{
+            FreeToHeld, FreeToOffSale, HeldToFree, HeldToSold, OffSaleToFree, SoldToFree,
+        };
 
         let Some(row) = self.layout.rows.get(row_number) else {
             return;
         };
         let counters = &mut self.parts[row.part as usize];
-        let is_aside = u32::from(self.layout.use_of(seat) != SeatUse::OnSale);
+        let is_off_sale = u32::from(self.layout.use_of(seat) != SeatUse::OnSale);
         let price = || i128::from(event.price_in(&self.layout, row_number, seat));
-        match seat_move {
+        match transition {
             FreeToHeld => {
                 counters.held += 1;
-                counters.held_aside += is_aside;
+                counters.held_off_sale += is_off_sale;
             }
             HeldToFree | HeldToSold => {
                 counters.held -= 1;
-                counters.held_aside -= is_aside;
+                counters.held_off_sale -= is_off_sale;
             }
             SoldToFree => {
                 counters.sold -= 1;
                 counters.takings -= price();
             }
-            FreeToKept => counters.kept += 1,
-            KeptToFree => counters.kept -= 1,
+            FreeToOffSale => counters.off_sale += 1,
+            OffSaleToFree => counters.off_sale -= 1,
         }
-        if seat_move == HeldToSold {
+        if transition == HeldToSold {
             counters.sold += 1;
             counters.takings += price();
             return;
         }
-        let is_taken = matches!(seat_move, FreeToHeld | FreeToKept);
+        let is_taken = matches!(transition, FreeToHeld | FreeToOffSale);
         counters.free = if is_taken {
             counters.free - 1
         } else {
             counters.free + 1
         };
-        if !matches!(seat_move, FreeToKept | KeptToFree) {
+        if !matches!(transition, FreeToOffSale | OffSaleToFree) {
             count_code(&mut self.code_uses, event.code_of(seat), is_taken);
         }
         if row.kind == RowKind::Standing {
@@ -246,20 +246,20 @@ impl EventIndex {
                 .get(seat as usize)
                 .is_some_and(|seat| seat.is_free())
         };
-        let (before, after) = beside(is_free, &row.stretch_of(seat), seat);
-        let whole = before + 1 + after;
+        let (before, after) = free_neighbours(is_free, &row.stretch_of(seat), seat);
+        let joined_run = before + 1 + after;
         for runs in [
             &mut self.row_runs[row_number],
             &mut self.part_runs[row.part as usize],
         ] {
             if is_taken {
-                runs.remove(whole);
+                runs.remove(joined_run);
                 runs.add(before);
                 runs.add(after);
             } else {
                 runs.remove(before);
                 runs.remove(after);
-                runs.add(whole);
+                runs.add(joined_run);
             }
         }
     }
@@ -270,9 +270,9 @@ impl Counters {
         parts.into_iter().fold(Self::default(), |sum, part| Self {
             free: sum.free + part.free,
             held: sum.held + part.held,
-            held_aside: sum.held_aside + part.held_aside,
+            held_off_sale: sum.held_off_sale + part.held_off_sale,
             sold: sum.sold + part.sold,
-            kept: sum.kept + part.kept,
+            off_sale: sum.off_sale + part.off_sale,
             takings: sum.takings + part.takings,
         })
     }
@@ -284,12 +284,12 @@ impl Counters {
 }
 
 /// Increments or decrements a code's usage count.
-pub(super) fn count_code(uses: &mut BTreeMap<u16, u32>, code: u16, is_more: bool) {
+pub(super) fn count_code(uses: &mut BTreeMap<u16, u32>, code: u16, is_increment: bool) {
     if code == 0 {
         return;
     }
     let used = uses.entry(code).or_default();
-    *used = if is_more {
+    *used = if is_increment {
         *used + 1
     } else {
         used.saturating_sub(1)

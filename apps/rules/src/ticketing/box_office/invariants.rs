@@ -16,38 +16,35 @@ use crate::common::signatures::SignatureFile;
 
 impl BoxOfficeSpace {
     /// Checks every invariant of the box office.
-    ///
-    /// # Errors
-    /// A description of the first violated invariant.
     pub(super) fn check(&self) -> Result<(), String> {
         let mut listed = SignatureFile::default();
         let mut expiries = Expiries::default();
         let mut invoice_erasures = Deadlines::default();
         for (slot, state) in self.slots.iter() {
             for (event_id, event) in state {
-                let wrong = |problem: String| format!("event {event_id}: {problem}");
+                let violation = |problem: String| format!("event {event_id}: {problem}");
                 if Slot::of(event_id.0) != slot {
-                    return Err(wrong(format!("is in slot {slot}, not its own")));
+                    return Err(violation(format!("is in slot {slot}, not its own")));
                 }
                 listed.add(*event_id, event.terms.marks());
                 invoice_erasures.extend(event.invoice_erasure_at().map(|at| (at, *event_id)));
                 for (_, hold) in event.holds.iter() {
                     expiries.insert((hold.expires_at, *event_id, hold.hold_id));
                 }
-                event.check().map_err(wrong)?;
+                event.check().map_err(violation)?;
                 let Some(index) = self.indexes.get(event_id) else {
-                    return Err(wrong("has no index".to_owned()));
+                    return Err(violation("has no index".to_owned()));
                 };
                 let recounted = EventIndex::new(event);
-                index.check_equals(&recounted).map_err(wrong)?;
-                event.check_off_sale(&recounted).map_err(wrong)?;
+                index.check_equals(&recounted).map_err(violation)?;
+                event.check_off_sale(&recounted).map_err(violation)?;
                 let limit = event.terms.max_seats_per_buyer;
                 // An edit may have lowered the limit, and counter sales are exempt from it.
-                if event.file().version == 0
+                if event.settings().version == 0
                     && !event.has_counter_sales()
-                    && recounted.buyers.most_seats() > limit
+                    && recounted.buyers.largest_seat_count() > limit
                 {
-                    return Err(wrong("a buyer is over the limit".to_owned()));
+                    return Err(violation("a buyer is over the limit".to_owned()));
                 }
             }
         }
@@ -71,10 +68,10 @@ impl Event {
             .any(|sale| *sale.payment_reference == *AT_COUNTER)
     }
 
-    /// Checks that the kept seats are exactly the unoccupied seats that are not on sale.
+    /// Checks that the seats in the state `OFF_SALE` are exactly the unoccupied seats that are not on sale.
     fn check_off_sale(&self, index: &EventIndex) -> Result<(), String> {
         let is_wrong = |(seat, state): &(u32, &Seat)| match index.layout.use_of(*seat) {
-            SeatUse::OnSale => **state == Seat::KEPT,
+            SeatUse::OnSale => **state == Seat::OFF_SALE,
             SeatUse::HeldBack | SeatUse::TakenOut => state.is_free(),
         };
         match (0..).zip(self.seats.iter()).find(is_wrong) {

@@ -13,11 +13,11 @@ use crate::ids::EventId;
 use crate::messages::Context;
 use crate::moment::Moment;
 use crate::payments::billing::Party;
-use crate::ticketing::show::file::IssuedInvoice;
 use crate::ticketing::show::model::KEEP_YEARS_DEFAULT;
+use crate::ticketing::show::settings::IssuedInvoice;
 
 /// The most invoices that one firing of the deadline erases. The deadline stays due for the rest.
-const ERASED_AT_A_TIME: usize = 256;
+const ERASURE_BATCH_MAX: usize = 256;
 /// The work of erasing one recipient, in steps.
 const ERASURE_STEPS: u64 = 100;
 
@@ -120,7 +120,7 @@ impl BoxOfficeSpace {
             return;
         };
         let extras = event.extras_mut();
-        for _ in 0..ERASED_AT_A_TIME {
+        for _ in 0..ERASURE_BATCH_MAX {
             let is_due = |end: Moment| end.0 <= context.now();
             let is_due = extras.next_retention_end().is_some_and(is_due);
             let next = is_due.then(|| extras.invoices.get_mut(extras.erased_invoices));

@@ -23,10 +23,10 @@ const TAKEN_OUT: u8 = 16;
 #[derive(Debug, Default)]
 pub(super) struct Layout {
     /// The event's sections. Seats that were added to a section later are a part of their own.
-    pub(super) parts: Vec<PartPlace>,
-    /// One for each name.
-    pub(super) sections: Vec<SectionPlace>,
-    pub(super) rows: Vec<RowPlace>,
+    pub(super) parts: Vec<PartLayout>,
+    /// One per distinct section name.
+    pub(super) sections: Vec<SectionLayout>,
+    pub(super) rows: Vec<RowLayout>,
     /// The best first.
     pub(super) blocks: Vec<Block>,
     /// The prices of the seats that are not taken out, ascending.
@@ -43,7 +43,7 @@ pub(super) struct Layout {
 
 /// A section, or a later addition to one.
 #[derive(Debug)]
-pub(super) struct PartPlace {
+pub(super) struct PartLayout {
     pub(super) section: u32,
     price: i64,
     /// Its rows in [`Layout::rows`].
@@ -55,7 +55,7 @@ pub(super) struct PartPlace {
 }
 
 #[derive(Debug)]
-pub(super) struct SectionPlace {
+pub(super) struct SectionLayout {
     pub(super) parts: SmallVec<[u32; 1]>,
     pub(super) rank: u32,
     pub(super) block: u32,
@@ -65,18 +65,18 @@ pub(super) struct SectionPlace {
 #[derive(Debug, Default)]
 pub(super) struct Block {
     pub(super) parts: SmallVec<[u32; 1]>,
-    /// By their ranks.
+    /// Sorted by rank.
     pub(super) rows: Vec<u32>,
 }
 
 #[derive(Debug)]
-pub(super) struct RowPlace {
+pub(super) struct RowLayout {
     pub(super) part: u32,
     pub(super) seats: Range<SeatIndex>,
     pub(super) kind: RowKind,
     pub(super) rank: u32,
     /// The seats that follow an aisle, ascending.
-    pub(super) cuts: Vec<SeatIndex>,
+    pub(super) aisles: Vec<SeatIndex>,
     pub(super) summary: SeatSummary,
 }
 
@@ -92,7 +92,7 @@ pub(super) struct SeatSummary {
 }
 
 impl SeatSummary {
-    fn of(row: &RowPlace, plan: Option<&RowPlan>, section_price: i64) -> Self {
+    fn of(row: &RowLayout, plan: Option<&RowPlan>, section_price: i64) -> Self {
         let stretches = row.stretches().map(|stretch| stretch.len());
         let longest = match row.kind {
             RowKind::Seats => stretches.max().unwrap_or(0),
@@ -121,20 +121,20 @@ impl SeatSummary {
     }
 }
 
-impl RowPlace {
+impl RowLayout {
     /// The seats between the same two aisles as this one.
     pub(super) fn stretch_of(&self, seat: SeatIndex) -> Range<SeatIndex> {
-        let after = self.cuts.partition_point(|cut| *cut <= seat);
+        let after = self.aisles.partition_point(|aisle| *aisle <= seat);
         let start = after
             .checked_sub(1)
-            .map_or(self.seats.start, |cut| self.cuts[cut]);
-        start..self.cuts.get(after).copied().unwrap_or(self.seats.end)
+            .map_or(self.seats.start, |aisle| self.aisles[aisle]);
+        start..self.aisles.get(after).copied().unwrap_or(self.seats.end)
     }
 
     /// Its seats from aisle to aisle.
     pub(super) fn stretches(&self) -> impl Iterator<Item = Range<SeatIndex>> {
-        let starts = std::iter::once(&self.seats.start).chain(&self.cuts);
-        let ends = self.cuts.iter().chain([&self.seats.end]);
+        let starts = std::iter::once(&self.seats.start).chain(&self.aisles);
+        let ends = self.aisles.iter().chain([&self.seats.end]);
         starts.zip(ends).map(|(start, end)| *start..*end)
     }
 }
@@ -159,7 +159,7 @@ impl Layout {
             if section as usize == layout.sections.len() {
                 let first = terms.rows.first();
                 let rank = first.and_then(|row| row.seats.plan()?.section_rank);
-                layout.sections.push(SectionPlace {
+                layout.sections.push(SectionLayout {
                     parts: SmallVec::new(),
                     rank: rank.unwrap_or(section + 1),
                     block: 0,
@@ -177,7 +177,7 @@ impl Layout {
                 let rank = row.seats.plan().and_then(|plan| plan.rank).or(inherited);
                 layout.add_row((part, terms.price), row, rank.unwrap_or(*name_count));
             }
-            layout.parts.push(PartPlace {
+            layout.parts.push(PartLayout {
                 section,
                 price: terms.price,
                 rows: first_row as u32..layout.rows.len() as u32,
@@ -193,7 +193,7 @@ impl Layout {
             });
         }
         layout.rank_sections();
-        layout.note_plans(sections);
+        layout.index_plans(sections);
         layout
     }
 
@@ -201,14 +201,14 @@ impl Layout {
         let first = self.seats;
         self.seats += row.seats.count() as u32;
         let plan = row.seats.plan();
-        let cuts = plan.into_iter().flat_map(|plan| &plan.aisles_after);
-        let cuts = cuts.map(|place| first + place + 1);
-        let mut place = RowPlace {
+        let aisles = plan.into_iter().flat_map(|plan| &plan.aisles_after);
+        let aisles = aisles.map(|place| first + place + 1);
+        let mut place = RowLayout {
             part,
             seats: first..self.seats,
             kind: plan.map(|plan| plan.kind).unwrap_or_default(),
             rank,
-            cuts: cuts.filter(|cut| *cut < self.seats).collect(),
+            aisles: aisles.filter(|aisle| *aisle < self.seats).collect(),
 
             summary: SeatSummary::default(),
         };
@@ -240,7 +240,7 @@ impl Layout {
         }
     }
 
-    fn note_plans(&mut self, sections: &[Section]) {
+    fn index_plans(&mut self, sections: &[Section]) {
         let rows = sections.iter().flat_map(|section| &section.rows);
         if rows.clone().all(|row| row.seats.plan().is_none()) {
             let prices: BTreeSet<i64> = self.parts.iter().map(|part| part.price).collect();
@@ -262,9 +262,9 @@ impl Layout {
             set_marks(plan, &mut self.marks[first..]);
         }
         let seats = self.prices.iter().zip(&self.marks);
-        let present = seats.filter(|(_, marks)| **marks & TAKEN_OUT == 0);
+        let remaining = seats.filter(|(_, marks)| **marks & TAKEN_OUT == 0);
         let (mut prices, mut last) = (BTreeSet::new(), None);
-        for (price, _) in present {
+        for (price, _) in remaining {
             if last.replace(price) != Some(price) {
                 prices.insert(*price);
             }
@@ -292,7 +292,7 @@ impl Layout {
         self.rows[seat.row as usize].seats.start + seat.place
     }
 
-    pub(super) fn section_of(&self, row: &RowPlace) -> &SectionPlace {
+    pub(super) fn section_of(&self, row: &RowLayout) -> &SectionLayout {
         &self.sections[self.parts[row.part as usize].section as usize]
     }
 
@@ -329,7 +329,7 @@ impl Layout {
         own.or_else(of_section).unwrap_or(0)
     }
 
-    /// See [`ACCESSIBLE`].
+    /// A seat's flags, such as [`ACCESSIBLE`].
     pub(super) fn marks(&self, seat: SeatIndex) -> u8 {
         self.marks.get(seat as usize).copied().unwrap_or(0)
     }

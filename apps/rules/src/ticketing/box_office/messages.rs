@@ -130,6 +130,7 @@ pub enum Command {
     Hold {
         event_id: EventId,
         buyer: UserId,
+        /// The seat request.
         wish: Box<SeatRequest>,
     },
     /// Creates an event that is not listed and sells nothing until it is published; since [`crate::LEVEL_TERMS`].

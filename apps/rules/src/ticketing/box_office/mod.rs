@@ -25,13 +25,13 @@ pub(crate) mod messages;
 
 mod archival;
 mod best_available;
+mod best_available_legacy;
 mod buyers;
 mod codes;
 mod draft;
 mod edits;
 mod expiries;
 mod extras;
-mod first_ladder;
 mod free_runs;
 mod hall_work;
 mod holds;
@@ -68,6 +68,6 @@ pub use space::{BoxOfficeSpace, OnSaleStatus};
 pub use state::EXPIRED_HOLDS_KEPT;
 pub use totals::SaleTotals;
 
-pub(crate) use best_available::Effort;
+pub(crate) use best_available::SearchBudget;
 pub(crate) use organiser::{Occupant, Offer};
-pub(crate) use returns::{SaleOfPayment, ValidTicket};
+pub(crate) use returns::{PaidSale, ValidTicket};

@@ -1,16 +1,16 @@
 //! Seats that the organiser keeps off sale: held back or removed.
 //!
-//! The hall plan marks these seats. One that is held or sold stays with its buyer, and is kept once it
+//! The hall plan marks these seats. One that is held or sold stays with its buyer, and goes off sale once it
 //! becomes free.
 
-use super::index::{EventIndex, SeatMove};
+use super::index::{EventIndex, SeatTransition};
 use super::messages::{Change, SeatIndex, SeatUse};
 use super::seat::{Occupancy, Seat};
 use super::state::Event;
 use crate::messages::Context;
 
 impl Event {
-    /// Marks as kept those of `seats` that are free and not on sale.
+    /// Takes off sale those of `seats` that are free and that the plan holds back or removes.
     pub(super) fn mark_off_sale(
         &mut self,
         context: Context,
@@ -21,14 +21,14 @@ impl Event {
         for seat in seats {
             let seat_use = index.layout.use_of(seat);
             if seat_use != SeatUse::OnSale && self.occupancy(seat) == Some(Occupancy::Free) {
-                self.set_seat_state(index, seat, (Seat::KEPT, SeatMove::FreeToKept));
+                self.set_seat_state(index, seat, (Seat::OFF_SALE, SeatTransition::FreeToOffSale));
                 off_sale.push((seat, seat_use));
             }
         }
         self.emit_off_sale_seats(context, &off_sale);
     }
 
-    /// Frees those of `seats` that are kept, for a hold that follows immediately.
+    /// Frees those of `seats` that are off sale, for a hold that follows immediately.
     pub(super) fn free_off_sale(
         &mut self,
         context: Context,
@@ -38,9 +38,9 @@ impl Event {
         let mut freed = Vec::new();
         for seat in seats {
             if index.layout.use_of(*seat) != SeatUse::OnSale
-                && self.occupancy(*seat) == Some(Occupancy::Kept)
+                && self.occupancy(*seat) == Some(Occupancy::OffSale)
             {
-                self.set_seat_state(index, *seat, (Seat::FREE, SeatMove::KeptToFree));
+                self.set_seat_state(index, *seat, (Seat::FREE, SeatTransition::OffSaleToFree));
                 freed.push((*seat, SeatUse::OnSale));
             }
         }
@@ -52,11 +52,11 @@ impl Event {
         &mut self,
         index: &mut EventIndex,
         seat: SeatIndex,
-        (to, seat_move): (Seat, SeatMove),
+        (to, transition): (Seat, SeatTransition),
     ) {
         if let Some(state) = self.seats.get_mut(seat as usize) {
             *state = to;
-            index.count(self, index.layout.row_of(seat), seat, seat_move);
+            index.count(self, index.layout.row_of(seat), seat, transition);
         }
     }
 
@@ -65,7 +65,7 @@ impl Event {
             return;
         }
         for seat_use in [SeatUse::OnSale, SeatUse::HeldBack, SeatUse::TakenOut] {
-            let matching = seats.iter().filter(|(_, own)| *own == seat_use);
+            let matching = seats.iter().filter(|(_, other)| *other == seat_use);
             let seats: Box<[SeatIndex]> = matching.map(|(seat, _)| *seat).collect();
             if !seats.is_empty() {
                 let event_id = self.terms.event_id;

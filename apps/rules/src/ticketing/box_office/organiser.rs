@@ -2,7 +2,7 @@
 
 use grid_core::Timestamp;
 
-use super::best_available::{self, Effort, Party, Seats};
+use super::best_available::{self, Party, SearchBudget, Seats};
 use super::extras::AgreedPrice;
 use super::holds::{Requester, find_seats};
 use super::layout::{ACCESSIBLE, POOR_VIEW};
@@ -46,14 +46,14 @@ impl BoxOfficeSpace {
     /// Quotes seats for a counter sale.
     pub(crate) fn offer(
         &self,
-        (now, effort): (Timestamp, &mut Effort),
+        (now, budget): (Timestamp, &mut SearchBudget),
         event_id: EventId,
         seat_request: &SeatRequest,
         groups: &[SeatGroup],
     ) -> Result<Offer, Rejection> {
         let (event, index) = self.event(event_id).ok_or(Rejection::EventNotFound)?;
-        let seats = event.find(index, (now, effort), Requester::Organiser, seat_request)?;
-        let agreed = event.offer(index, (now, effort.rules), &seats, (seat_request, groups))?;
+        let seats = event.find(index, (now, budget), Requester::Organiser, seat_request)?;
+        let agreed = event.offer(index, (now, budget.level), &seats, (seat_request, groups))?;
         let prices = seats
             .iter()
             .zip(&agreed)
@@ -118,10 +118,10 @@ impl BoxOfficeSpace {
     pub(crate) fn group_of(&self, event_id: EventId, label: &str) -> Option<String> {
         let (event, index) = self
             .event(event_id)
-            .filter(|(event, _)| event.has_fixed_prices())?;
+            .filter(|(event, _)| event.has_pinned_prices())?;
         let seat = index.layout.seat(&event.terms, label)?;
         event
-            .file()
+            .settings()
             .name_of(event.agreed(&index.layout, seat).group)
     }
 
@@ -140,16 +140,16 @@ impl BoxOfficeSpace {
             .iter()
             .map(|seat| event.agreed(&index.layout, *seat))
             .collect();
-        let own = before
+        let current_code = before
             .first()
-            .and_then(|agreed| event.file().name_of(agreed.code));
+            .and_then(|agreed| event.settings().name_of(agreed.code));
         let code = match typed {
             Some(_) => event.code(typed, (now, level))?,
             None => event
-                .file()
+                .settings()
                 .codes
                 .iter()
-                .find(|code| Some(&code.code) == own.as_ref()),
+                .find(|code| Some(&code.code) == current_code.as_ref()),
         };
         if level >= LEVEL_TERMS
             && event.is_before_on_sale(now)
@@ -157,7 +157,7 @@ impl BoxOfficeSpace {
         {
             let mut current = before
                 .iter()
-                .filter_map(|agreed| event.file().code_of(agreed.code));
+                .filter_map(|agreed| event.settings().code_of(agreed.code));
             if current.any(|code| code.early) {
                 return Err(Rejection::PresaleCodeNeeded);
             }
@@ -168,7 +168,7 @@ impl BoxOfficeSpace {
             .zip(&before)
             .map(|(seat, agreed)| (*seat, agreed.full))
             .collect();
-        let after = event.reduced(index, &full, groups, code)?;
+        let after = event.apply_discounts(index, &full, groups, code)?;
         Ok((after != before).then_some(NewPrices(after)))
     }
 
@@ -198,9 +198,9 @@ impl BoxOfficeSpace {
         first: SeatIndex,
     ) -> Option<(SeatIndex, Occupant)> {
         let (event, index) = self.event(event_id)?;
-        let is_out = |seat: SeatIndex| index.layout.use_of(seat) == SeatUse::TakenOut;
-        let seat =
-            (first..index.layout.seats()).find(|seat| is_out(*seat) && event.is_occupied(*seat))?;
+        let is_removed = |seat: SeatIndex| index.layout.use_of(seat) == SeatUse::TakenOut;
+        let seat = (first..index.layout.seats())
+            .find(|seat| is_removed(*seat) && event.is_occupied(*seat))?;
         let occupant = match event.occupancy(seat)? {
             Occupancy::Held(number) => {
                 let hold = event.holds.get(number)?;
@@ -212,7 +212,7 @@ impl BoxOfficeSpace {
                     .get(number as usize)?
                     .tickets
                     .iter()
-                    .filter(|ticket| is_out(ticket.seat));
+                    .filter(|ticket| is_removed(ticket.seat));
                 let valid = tickets.filter_map(|ticket| {
                     self.ticket(
                         event_id,
@@ -222,7 +222,7 @@ impl BoxOfficeSpace {
                 });
                 Occupant::Tickets(valid.collect())
             }
-            Occupancy::Free | Occupancy::Kept => return None,
+            Occupancy::Free | Occupancy::OffSale => return None,
         };
         Some((seat, occupant))
     }
@@ -238,7 +238,7 @@ impl BoxOfficeSpace {
 
     /// Finds adjacent free seats that are no worse than those of some tickets: at the same price if possible, otherwise dearer.
     /// Seated tickets never become standing places, and wheelchair places are replaced by wheelchair places.
-    pub(crate) fn equal_seats(
+    pub(crate) fn equivalent_seats(
         &self,
         event_id: EventId,
         tickets: &[ValidTicket],
@@ -250,7 +250,7 @@ impl BoxOfficeSpace {
             .map(|valid| layout.seat(&event.terms, &valid.ticket.seat));
         let seats: Vec<SeatIndex> = seats.collect::<Option<_>>()?;
         let price = seats.iter().map(|seat| layout.price(*seat)).max()?;
-        let chosen = [price, i64::MAX].into_iter().find_map(|most| {
+        let chosen = [price, i64::MAX].into_iter().find_map(|price_max| {
             let party = Party {
                 size: seats.len() as u32,
                 wheelchairs: seats
@@ -258,20 +258,21 @@ impl BoxOfficeSpace {
                     .filter(|seat| layout.marks(**seat) & ACCESSIBLE != 0)
                     .count() as u32,
                 section: None,
-                prices: Some(price..=most),
+                prices: Some(price..=price_max),
                 may_stand: seats
                     .iter()
                     .all(|seat| layout.rows[layout.row_of(*seat)].kind == RowKind::Standing),
-                may_part: false,
+                may_split: false,
             };
             // Without a budget, since giving up would end tickets that could be moved.
-            let mut effort = Effort::at_level(LEVEL_HALLS);
-            best_available::choose(index, &event.seats, &party, &mut effort)
+            let mut budget = SearchBudget::at_level(LEVEL_HALLS);
+            best_available::choose(index, &event.seats, &party, &mut budget)
         })?;
-        let is_worse = |marks: u8| marks & POOR_VIEW != 0;
-        let were_all_worse = seats.iter().all(|seat| is_worse(layout.marks(*seat)));
-        let is_equal = were_all_worse || !chosen.iter().any(|seat| is_worse(layout.marks(*seat)));
-        is_equal.then(|| {
+        let has_poor_view = |marks: u8| marks & POOR_VIEW != 0;
+        let all_had_poor_view = seats.iter().all(|seat| has_poor_view(layout.marks(*seat)));
+        let is_equivalent =
+            all_had_poor_view || !chosen.iter().any(|seat| has_poor_view(layout.marks(*seat)));
+        is_equivalent.then(|| {
             chosen
                 .iter()
                 .map(|seat| layout.label(&event.terms, *seat))
@@ -296,14 +297,16 @@ impl BoxOfficeSpace {
         let first = old.first().filter(|_| old.len() == seats.len());
         let first = first.ok_or_else(|| Rejection::Invalid("to: one seat a ticket".to_owned()))?;
         event.check_free(index, Requester::Organiser, &seats)?;
-        let had = old
+        let old_seats = old
             .iter()
             .filter_map(|valid| index.layout.seat(&event.terms, &valid.ticket.seat));
-        let original_buyers = had.clone().map(|seat| event.original_buyer(seat));
+        let original_buyers = old_seats.clone().map(|seat| event.original_buyer(seat));
         let original_buyers: Vec<_> = seats.iter().copied().zip(original_buyers).collect();
-        let agreed: Vec<_> = had.map(|seat| event.agreed(&index.layout, seat)).collect();
+        let agreed: Vec<_> = old_seats
+            .map(|seat| event.agreed(&index.layout, seat))
+            .collect();
         if let Some(EventWriter { event, index, .. }) = self.writer(event_id) {
-            event.fix_prices(&index.layout);
+            event.pin_prices(&index.layout);
         }
         let ids: Vec<_> = old.iter().map(|valid| valid.ticket.ticket_id).collect();
         self.end_tickets(context, (event_id, first.hold_id), &ids, TicketEnd::Moved);

@@ -119,7 +119,7 @@ pub struct HallSeat<'a> {
     pub section: &'a Section,
     /// Its row.
     pub row: &'a Row,
-    /// Which of the row's, from 0.
+    /// The seat's position in the row, from 0.
     pub place: u32,
 }
 
@@ -131,7 +131,7 @@ impl HallSeat<'_> {
         format!("{}-{}-{seat}", self.section.name, self.row.name)
     }
 
-    /// Its price in the list, in minor units.
+    /// The list price, in minor units.
     #[must_use]
     pub fn price(&self) -> i64 {
         let own = self

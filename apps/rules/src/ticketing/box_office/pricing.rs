@@ -11,51 +11,51 @@ use super::layout::Layout;
 use super::messages::{Rejection, SeatIndex};
 use super::state::Event;
 use crate::money::Money;
-use crate::ticketing::show::file::ShowFile;
 use crate::ticketing::show::model::{PriceCode, SeatGroup, SeatPrice};
 use crate::ticketing::show::schedule::Opening;
+use crate::ticketing::show::settings::ShowSettings;
 
 /// The payment reference of tickets sold at the counter.
 pub(crate) const AT_COUNTER: &str = "at the counter";
 
-static NO_FILE: LazyLock<ShowFile> = LazyLock::new(ShowFile::default);
+static DEFAULT_SETTINGS: LazyLock<ShowSettings> = LazyLock::new(ShowSettings::default);
 
 /// How a new hold is priced.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Pricing<'a> {
     /// The current public price.
-    Usual,
+    Public,
     /// The price of the seats' previous hold or ticket.
-    AsBefore,
+    Previous,
     /// These prices, one per seat.
     Agreed(&'a [AgreedPrice]),
 }
 
 impl Event {
-    pub(super) fn file(&self) -> &ShowFile {
+    pub(super) fn settings(&self) -> &ShowSettings {
         self.head
             .extras
             .as_ref()
-            .map_or(&NO_FILE, |extras| &extras.file)
+            .map_or(&DEFAULT_SETTINGS, |extras| &extras.file)
     }
 
     pub(super) fn extras_mut(&mut self) -> &mut Extras {
         self.head.extras.get_or_insert_default()
     }
 
-    pub(super) fn file_mut(&mut self) -> &mut ShowFile {
+    pub(super) fn settings_mut(&mut self) -> &mut ShowSettings {
         Arc::make_mut(&mut self.extras_mut().file)
     }
 
     /// When the on-sale ends. Events created before this setting existed have no end until they are edited.
     pub(super) fn off_sale_at(&self) -> Option<Timestamp> {
-        let file = &self.head.extras.as_ref()?.file;
-        Some(file.on_sale_end(self.terms.starts_at))
+        let settings = &self.head.extras.as_ref()?.file;
+        Some(settings.on_sale_end(self.terms.starts_at))
     }
 
     /// Whether the general on-sale has not started yet, so that only presale codes can hold seats.
     pub(super) fn is_before_on_sale(&self, now: Timestamp) -> bool {
-        now < self.terms.on_sale_at || self.file().opening == Opening::Awaited
+        now < self.terms.on_sale_at || self.settings().opening == Opening::Awaited
     }
 
     pub(super) fn money(&self, minor: i64) -> Money {
@@ -91,7 +91,7 @@ impl Event {
     }
 
     /// Starts storing a price per seat, so that held and sold seats keep their price when the price list changes.
-    pub(super) fn fix_prices(&mut self, layout: &Layout) {
+    pub(super) fn pin_prices(&mut self, layout: &Layout) {
         let agreed = &mut self.extras_mut().agreed;
         let known = agreed.len();
         if known < layout.seats() as usize {
@@ -101,41 +101,41 @@ impl Event {
         }
     }
 
-    pub(super) fn has_fixed_prices(&self) -> bool {
+    pub(super) fn has_pinned_prices(&self) -> bool {
         self.recorded_price(0).is_some()
     }
 
-    pub(super) fn agree(&mut self, seat: SeatIndex, agreed: AgreedPrice) {
+    pub(super) fn set_agreed_price(&mut self, seat: SeatIndex, agreed: AgreedPrice) {
         let extras = self.head.extras.as_mut();
-        if let Some(noted) = extras.and_then(|extras| extras.agreed.get_mut(seat as usize)) {
-            *noted = agreed;
+        if let Some(stored) = extras.and_then(|extras| extras.agreed.get_mut(seat as usize)) {
+            *stored = agreed;
         }
     }
 
-    /// Like `agree`, for a held or sold seat: also updates the usage counts of codes.
+    /// Like `set_agreed_price`, for a held or sold seat: also updates the usage counts of codes.
     pub(super) fn reprice(&mut self, index: &mut EventIndex, seat: SeatIndex, agreed: AgreedPrice) {
         count_code(&mut index.code_uses, self.code_of(seat), false);
-        self.agree(seat, agreed);
+        self.set_agreed_price(seat, agreed);
         count_code(&mut index.code_uses, self.code_of(seat), true);
     }
 
     /// A seat's public price at a given time, before group and code discounts.
     pub(super) fn full_price(&self, layout: &Layout, seat: SeatIndex, now: Timestamp) -> i64 {
         let listed = self.money(layout.price(seat));
-        let mut phases = self.file().phases.iter();
+        let mut phases = self.settings().phases.iter();
         let phase = phases.find(|phase| now < phase.until.0);
         phase.map_or(listed, |phase| phase.off.from(listed)).minor
     }
 
     /// Applies group and code discounts to these full prices.
-    pub(super) fn reduced(
+    pub(super) fn apply_discounts(
         &self,
         index: &EventIndex,
         seats: &[(SeatIndex, i64)],
         groups: &[SeatGroup],
         code: Option<&PriceCode>,
     ) -> Result<Vec<AgreedPrice>, Rejection> {
-        let file = self.file();
+        let settings = self.settings();
         let mut all: Vec<AgreedPrice> = seats
             .iter()
             .map(|(_, full)| AgreedPrice::at(*full))
@@ -145,36 +145,42 @@ impl Event {
         }
         // An event may have 10,000 names, so each group's is looked up once.
         let mut numbers = BTreeMap::new();
-        for wanted in groups {
-            let group = file.groups.iter().find(|group| group.name == wanted.group);
+        for choice in groups {
+            let group = settings
+                .groups
+                .iter()
+                .find(|group| group.name == choice.group);
             let group = group
                 .ok_or_else(|| Rejection::Invalid("groups.group: one of the event's".to_owned()))?;
-            let named = wanted
+            let named = choice
                 .seat
                 .as_ref()
                 .map(|label| index.layout.seat(&self.terms, label));
-            let is_meant =
+            let is_target =
                 |(seat, _): &(SeatIndex, i64)| named.is_none_or(|named| named == Some(*seat));
             let mut open = seats.iter().zip(&mut all);
             let (_, agreed) = open
-                .find(|(seat, agreed)| agreed.group == 0 && is_meant(seat))
+                .find(|(seat, agreed)| agreed.group == 0 && is_target(seat))
                 .ok_or_else(|| {
                     Rejection::Invalid("groups.seat: one of these seats, once".to_owned())
                 })?;
             agreed.price = group.off.from(self.money(agreed.full)).minor;
             agreed.group = *numbers
                 .entry(&group.name)
-                .or_insert_with(|| file.number_of(&group.name));
+                .or_insert_with(|| settings.number_of(&group.name));
         }
         let Some(code) = code else {
             return Ok(all);
         };
-        let number = file.number_of(&code.code);
+        let number = settings.number_of(&code.code);
         let is_counted = |seat: SeatIndex| self.is_occupied(seat) && self.code_of(seat) == number;
-        let own = seats.iter().filter(|(seat, _)| is_counted(*seat)).count() as u32;
-        let used = index.code_uses.get(&number).map_or(0, |used| used - own);
-        let left = file.code_seats_left(number, code.seats_max, used);
-        if seats.len() as u32 > left && seats.len() as u32 > own {
+        let already_counted = seats.iter().filter(|(seat, _)| is_counted(*seat)).count() as u32;
+        let used = index
+            .code_uses
+            .get(&number)
+            .map_or(0, |used| used - already_counted);
+        let left = settings.code_seats_left(number, code.seats_max, used);
+        if seats.len() as u32 > left && seats.len() as u32 > already_counted {
             return Err(Rejection::CodeUsedUp { left });
         }
         for agreed in &mut all {
@@ -195,8 +201,8 @@ impl Event {
             seat: layout.label(&self.terms, seat),
             full: self.money(agreed.full),
             price: self.money(agreed.price),
-            group: self.file().name_of(agreed.group),
-            code: self.file().name_of(agreed.code),
+            group: self.settings().name_of(agreed.group),
+            code: self.settings().name_of(agreed.code),
         }
     }
 

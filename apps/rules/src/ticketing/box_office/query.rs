@@ -4,7 +4,7 @@ use grid_core::Part;
 use uuid::Uuid;
 
 use super::index::EventIndex;
-use super::layout::SectionPlace;
+use super::layout::SectionLayout;
 use super::messages::{
     Answer, EventView, HoldRow, HoldState, HoldView, NewEvent, OwnTicketView, Query, SaleView,
     SeatIndex, SeatStates, SectionCount, SoldSeat, TicketRow, TicketView,
@@ -56,7 +56,7 @@ impl BoxOfficeSpace {
             }
             Query::Hall { event_id, known } => {
                 Answer::Hall(self.event(*event_id).map(|(event, _)| {
-                    let version = event.file().hall_version;
+                    let version = event.settings().hall_version;
                     (
                         version,
                         (*known != Some(version)).then(|| (*event.terms).clone()),
@@ -123,7 +123,7 @@ impl BoxOfficeSpace {
             .search(&marks, event_after(looked_upto).or(after));
         let last = read_part(ids, limit, &mut rows, |event_id, rows| {
             let event = self.event(event_id);
-            let event = event.filter(|(event, _)| with_drafts || !event.file().is_draft);
+            let event = event.filter(|(event, _)| with_drafts || !event.settings().is_draft);
             let event = event.filter(|(event, _)| fits(&event.terms));
             rows.extend(event.map(|(event, index)| event_view(event, index)));
         });
@@ -213,15 +213,15 @@ fn event_view(event: &Event, index: &EventIndex) -> EventView {
 }
 
 fn section_counts(event: &Event, index: &EventIndex) -> Vec<SectionCount> {
-    let count = |(number, section): (u32, &SectionPlace)| {
+    let count = |(number, section): (u32, &SectionLayout)| {
         let terms = event.terms.sections.get(*section.parts.first()? as usize)?;
         let counters = index.section(number);
         Some(SectionCount {
             name: terms.name.clone(),
             price: terms.price,
-            total: counters.free + counters.held + counters.kept + counters.sold,
+            total: counters.free + counters.held + counters.off_sale + counters.sold,
             available: counters.free,
-            held: counters.held + counters.kept,
+            held: counters.held + counters.off_sale,
             sold: counters.sold,
         })
     };
@@ -258,7 +258,7 @@ fn seat_states(event: &Event, index: &EventIndex, section: Option<&str>) -> Opti
         states: states
             .map(|seat| match seat.occupancy() {
                 Occupancy::Free => b'a',
-                Occupancy::Held(_) | Occupancy::Kept => b'h',
+                Occupancy::Held(_) | Occupancy::OffSale => b'h',
                 Occupancy::Sold(_) => b's',
             })
             .collect(),
@@ -363,7 +363,7 @@ fn hold_rows(
         _ => None,
     });
     let row = |seat_index, occupancy| match occupancy {
-        Occupancy::Free | Occupancy::Kept => None,
+        Occupancy::Free | Occupancy::OffSale => None,
         Occupancy::Held(number) => {
             let hold = event.holds.get(number)?;
             (hold.seats.first() == Some(&seat_index)).then(|| HoldRow {

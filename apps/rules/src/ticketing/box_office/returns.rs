@@ -7,7 +7,7 @@ use grid_core::Timestamp;
 use smallvec::SmallVec;
 
 use super::holds::check_quantity;
-use super::index::SeatMove;
+use super::index::SeatTransition;
 use super::messages::{
     Change, HoldView, NAME_BYTES_MAX, Rejection, ReleaseReason, SeatIndex, SoldSeat, TicketEnd,
     TicketView,
@@ -25,7 +25,6 @@ use crate::messages::Context;
 /// The payment reference of a transferred ticket.
 const TRANSFERRED: &str = "passed on";
 
-/// A valid ticket.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ValidTicket {
     pub(crate) hold_id: HoldId,
@@ -39,7 +38,7 @@ pub(crate) type SoldHold = (HoldId, UserId, Vec<TicketId>);
 
 /// A confirmed hold with its payment reference, and its valid tickets with their seats.
 #[derive(Clone, Debug)]
-pub(crate) struct SaleOfPayment {
+pub(crate) struct PaidSale {
     pub(crate) hold_id: HoldId,
     pub(crate) buyer: UserId,
     pub(crate) payment_reference: String,
@@ -48,13 +47,13 @@ pub(crate) struct SaleOfPayment {
 
 impl BoxOfficeSpace {
     /// All confirmed holds of an event that have valid tickets.
-    pub(crate) fn sales_of_payments(&self, event_id: EventId) -> Vec<SaleOfPayment> {
+    pub(crate) fn paid_sales(&self, event_id: EventId) -> Vec<PaidSale> {
         let Some((event, index)) = self.event(event_id) else {
             return Vec::new();
         };
         let sales = event.sales.iter().filter(|sale| !sale.tickets.is_empty());
         let label = |seat| index.layout.label(&event.terms, seat);
-        let view = |sale: &Sale| SaleOfPayment {
+        let view = |sale: &Sale| PaidSale {
             hold_id: sale.hold_id,
             buyer: sale.buyer,
             payment_reference: sale.payment_reference.to_string(),
@@ -67,13 +66,11 @@ impl BoxOfficeSpace {
         sales.map(view).collect()
     }
 
-    /// The event's name.
     pub(crate) fn name_of(&self, event_id: EventId) -> Option<String> {
         let (event, _) = self.event(event_id)?;
         Some(event.terms.name.clone())
     }
 
-    /// The event's start time.
     pub(crate) fn starts_at(&self, event_id: EventId) -> Option<Timestamp> {
         let (event, _) = self.event(event_id)?;
         Some(event.terms.starts_at)
@@ -152,7 +149,7 @@ impl BoxOfficeSpace {
 
     /// Merges several of a buyer's holds into one, dropping the seats in `without`. The returned view has the earliest expiry of
     /// the merged holds; the stored hold starts with a full hold time.
-    pub(crate) fn join_holds(
+    pub(crate) fn merge_holds(
         &mut self,
         context: Context,
         event_id: EventId,
@@ -175,10 +172,11 @@ impl BoxOfficeSpace {
         if seats.windows(2).any(|pair| pair[0] == pair[1]) {
             return Err(Rejection::Invalid("with: each hold once".to_owned()));
         }
-        let is_left = |seat: &SeatIndex| without.contains(&index.layout.label(&event.terms, *seat));
+        let is_dropped =
+            |seat: &SeatIndex| without.contains(&index.layout.label(&event.terms, *seat));
         if !without.is_empty() {
             let all = seats.clone();
-            seats.retain(|seat| !is_left(seat));
+            seats.retain(|seat| !is_dropped(seat));
             event.check_tables(index, &seats, |seat| all.contains(&seat))?;
         }
         check_quantity("seats", seats.len())?;
@@ -186,7 +184,7 @@ impl BoxOfficeSpace {
             let writer = self.writer(event_id).ok_or(Rejection::EventNotFound)?;
             writer.return_seats(context, event_id, number, ReleaseReason::Released);
         }
-        let joined = self.hold(context, event_id, buyer, seats, Pricing::AsBefore)?;
+        let joined = self.hold(context, event_id, buyer, seats, Pricing::Previous)?;
         Ok(HoldView {
             expires_at: expires_at.unwrap_or(joined.expires_at),
             ..joined
@@ -259,7 +257,7 @@ impl BoxOfficeSpace {
         &mut self,
         context: Context,
         (event_id, hold_id): (EventId, HoldId),
-        which: &[TicketId],
+        ticket_ids: &[TicketId],
         end: TicketEnd,
     ) -> Vec<TicketId> {
         let Some(EventWriter { event, index, .. }) = self.writer(event_id) else {
@@ -272,7 +270,7 @@ impl BoxOfficeSpace {
         let buyer = sale.buyer;
         let mut ended: SmallVec<[SoldSeat; 4]> = SmallVec::new();
         sale.tickets.retain(|ticket| {
-            let ends = which.contains(&ticket.ticket_id);
+            let ends = ticket_ids.contains(&ticket.ticket_id);
             if ends {
                 ended.push(SoldSeat {
                     ticket_id: ticket.ticket_id,
@@ -288,10 +286,10 @@ impl BoxOfficeSpace {
         }
         for ticket in &mut ended {
             ticket.price = event.price(&index.layout, ticket.seat);
-            event.set_seat_state(index, ticket.seat, (Seat::FREE, SeatMove::SoldToFree));
+            event.set_seat_state(index, ticket.seat, (Seat::FREE, SeatTransition::SoldToFree));
             event.clear_original_buyer(index, ticket.seat);
         }
-        index.buyers.take_back(buyer, ended.len() as u32);
+        index.buyers.subtract_seats(buyer, ended.len() as u32);
         let ids = ended.iter().map(|ticket| ticket.ticket_id).collect();
         context.emit(Change::TicketsEnded {
             event_id,
@@ -328,7 +326,7 @@ impl BoxOfficeSpace {
             true => TRANSFERRED.to_owned(),
             false => valid.payment_reference.clone(),
         };
-        let seats = (SmallVec::from_slice(&[seat]), Pricing::AsBefore);
+        let seats = (SmallVec::from_slice(&[seat]), Pricing::Previous);
         let (held, mut tickets) = self.sell(context, (event_id, to), seats, reference)?;
         if context.feature_level() >= LEVEL_TERMS
             && original_buyer != to

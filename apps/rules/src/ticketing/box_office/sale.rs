@@ -6,9 +6,9 @@
 
 use grid_core::Timestamp;
 
-use super::best_available::Effort;
+use super::best_available::SearchBudget;
 use super::holds::{Requester, check_quantity, find_seats};
-use super::index::{EventIndex, SeatMove};
+use super::index::{EventIndex, SeatTransition};
 use super::messages::{
     Change, HoldView, PAYMENT_REFERENCE_BYTES_MAX, Rejection, ReleaseReason, Reply, SeatIndex,
     SeatRequest, SoldSeat, TicketView,
@@ -86,7 +86,7 @@ impl BoxOfficeSpace {
             index,
             (
                 context.now(),
-                &mut Effort::at_level(context.feature_level()),
+                &mut SearchBudget::at_level(context.feature_level()),
             ),
             Requester::Buyer(buyer),
             &seat_request,
@@ -146,7 +146,7 @@ impl BoxOfficeSpace {
             if let Some(state) = event.seats.get_mut(seat as usize) {
                 *state = Seat::sold(sale_number);
             }
-            index.count(event, row_number, seat, SeatMove::HeldToSold);
+            index.count(event, row_number, seat, SeatTransition::HeldToSold);
             sale.tickets.push(SoldTicket { ticket_id, seat });
             sold.push(SoldSeat {
                 ticket_id,
@@ -211,7 +211,7 @@ impl Event {
     pub(super) fn sale_at(&self, seat: SeatIndex) -> Option<&Sale> {
         match self.seats.get(seat as usize)?.occupancy() {
             Occupancy::Sold(number) => self.sales.get(number as usize),
-            Occupancy::Free | Occupancy::Held(_) | Occupancy::Kept => None,
+            Occupancy::Free | Occupancy::Held(_) | Occupancy::OffSale => None,
         }
     }
 }
@@ -236,7 +236,7 @@ impl EventWriter<'_> {
         self.index.remove_hold(number, &hold);
         for seat in &hold.seats {
             self.event
-                .set_seat_state(self.index, *seat, (Seat::FREE, SeatMove::HeldToFree));
+                .set_seat_state(self.index, *seat, (Seat::FREE, SeatTransition::HeldToFree));
         }
         if reason == ReleaseReason::Expired {
             let forgotten = self.event.expired.remember(hold.hold_id, hold.buyer);

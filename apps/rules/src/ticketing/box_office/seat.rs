@@ -16,8 +16,8 @@ pub(super) enum Occupancy {
     Held(u32),
     /// Sold in the sale with this number in the event's list.
     Sold(u32),
-    /// Kept by the organiser: the hall plan marks it as not on sale.
-    Kept,
+    /// Unoccupied, and held back or removed by the hall plan.
+    OffSale,
 }
 
 const NUMBER_BITS: u32 = 30;
@@ -25,12 +25,12 @@ const NUMBER_MASK: u32 = (1 << NUMBER_BITS) - 1;
 const HELD: u32 = 1 << NUMBER_BITS;
 const SOLD: u32 = 2 << NUMBER_BITS;
 
-// Numbers of holds are used again, and no hall sells each of its seats five thousand times.
+// Thirty bits suffice: hold numbers are reused, and the largest hall can sell each seat 5,000 times.
 const _: () = assert!(SEATS_MAX <= NUMBER_MASK as usize);
 
 impl Seat {
     pub(super) const FREE: Self = Self(0);
-    pub(super) const KEPT: Self = Self(3 << NUMBER_BITS);
+    pub(super) const OFF_SALE: Self = Self(3 << NUMBER_BITS);
 
     pub(super) const fn held(hold: u32) -> Self {
         Self(HELD | (hold & NUMBER_MASK))
@@ -50,7 +50,7 @@ impl Seat {
             0 => Occupancy::Free,
             1 => Occupancy::Held(number),
             2 => Occupancy::Sold(number),
-            _ => Occupancy::Kept,
+            _ => Occupancy::OffSale,
         }
     }
 }
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seat_keeps_its_number_at_both_ends() {
+    fn the_smallest_and_largest_numbers_round_trip() {
         for number in [0, 1, NUMBER_MASK] {
             assert_eq!(Seat::held(number).occupancy(), Occupancy::Held(number));
             assert_eq!(Seat::sold(number).occupancy(), Occupancy::Sold(number));

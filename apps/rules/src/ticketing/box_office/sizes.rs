@@ -4,7 +4,7 @@ use super::index::EventIndex;
 use super::messages::{NewEvent, Row, RowPlan, RowSeats};
 use super::state::{Event, Sale};
 use crate::common::weight::{times, weigh};
-use crate::ticketing::show::file::ShowFile;
+use crate::ticketing::show::settings::ShowSettings;
 
 /// The largest logical size of a hall, in bytes. The work of an edit and its change event grow with it.
 pub const HALL_BYTES_MAX: u64 = 32 << 20;
@@ -26,7 +26,7 @@ const ACTIVITY_BYTES: u64 = 64;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct EventSizes {
     pub(super) hall: u64,
-    pub(super) file: u64,
+    pub(super) settings: u64,
     /// Sales and invoices, which are never removed.
     pub(super) history: u64,
 }
@@ -40,7 +40,7 @@ impl EventSizes {
             .flat_map(|extras| extras.invoices.iter());
         Self {
             hall: event.terms.hall_bytes(),
-            file: file_bytes(event.file()),
+            settings: settings_bytes(event.settings()),
             history: event
                 .sales
                 .iter()
@@ -52,10 +52,15 @@ impl EventSizes {
 }
 
 /// The fields that edits and transfers of a code's seats change.
-pub(super) fn file_bytes(file: &ShowFile) -> u64 {
-    let prices = (&file.phases, &file.groups, &file.codes, &file.names);
-    let shared_codes: u64 = file.shared_codes.values().map(weigh).sum();
-    weigh(&(&file.about, prices, &file.billing, &file.staff)) + shared_codes
+pub(super) fn settings_bytes(settings: &ShowSettings) -> u64 {
+    let prices = (
+        &settings.phases,
+        &settings.groups,
+        &settings.codes,
+        &settings.names,
+    );
+    let shared_codes: u64 = settings.shared_codes.values().map(weigh).sum();
+    weigh(&(&settings.about, prices, &settings.billing, &settings.staff)) + shared_codes
 }
 
 impl Sale {
@@ -68,11 +73,11 @@ impl Event {
     pub(super) fn bytes(&self, index: &EventIndex) -> u64 {
         let EventSizes {
             hall,
-            file,
+            settings,
             history,
         } = index.sizes;
         let holds = self.holds.len() as usize + index.expired.len();
-        hall + file
+        hall + settings
             + history
             + weigh(&self.terms.texts())
             + times(self.seats.len(), SEAT_BYTES)
@@ -81,7 +86,7 @@ impl Event {
                 self.original_buyers().map_or(0, |all| all.len()),
                 TRANSFER_BYTES,
             )
-            + times(self.file().deeds.len(), ACTIVITY_BYTES)
+            + times(self.settings().deeds.len(), ACTIVITY_BYTES)
     }
 }
 

@@ -61,18 +61,15 @@ pub(super) struct EventWriter<'a> {
 scheduled_by!(BoxOfficeSpace.expiries);
 
 impl BoxOfficeSpace {
-    /// Applies one command.
-    ///
-    /// # Errors
-    /// A rejection, which changes nothing.
+    /// Applies one command. A rejection changes nothing.
     pub fn apply(&mut self, context: Context, command: Command) -> Result<Reply, Rejection> {
         match command {
             Command::CreateEvent { host, event } => self.create_event(context, host, *event),
             Command::CreateDraft { host, event } => {
                 let event_id = event.event_id;
                 let created = self.create_event(context, host, *event)?;
-                if let Some(file) = self.file_mut(event_id) {
-                    file.is_draft = true;
+                if let Some(settings) = self.settings_mut(event_id) {
+                    settings.is_draft = true;
                 }
                 Ok(created)
             }
@@ -209,7 +206,7 @@ impl BoxOfficeSpace {
             host: event.head.host,
             on_sale_at: event.terms.on_sale_at,
             seats_per_buyer: event.terms.max_seats_per_buyer,
-            unsold: counters.free + counters.held - counters.held_aside,
+            unsold: counters.free + counters.held - counters.held_off_sale,
         })
     }
 
@@ -306,7 +303,7 @@ impl Event {
         let free = self
             .seats
             .iter()
-            .filter(|seat| [Seat::FREE, Seat::KEPT].contains(seat))
+            .filter(|seat| [Seat::FREE, Seat::OFF_SALE].contains(seat))
             .count();
         self.seats.len() == laid_out && held + sold + free == laid_out
     }

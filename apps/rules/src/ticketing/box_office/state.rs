@@ -34,7 +34,6 @@ pub(super) struct Event {
     pub(super) expired: ExpiredHolds,
 }
 
-/// A buyer's hold.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Hold {
     pub(super) hold_id: HoldId,

@@ -18,11 +18,8 @@ fn invalid(field: &str, rule: impl std::fmt::Display) -> Rejection {
 }
 
 /// Checks that a hall which grows stays within [`HALL_BYTES_MAX`].
-///
-/// # Errors
-/// [`Rejection::Invalid`].
-pub(super) fn check_hall_bytes(bytes: u64, bytes_before: u64, rules: u16) -> Result<(), Rejection> {
-    if rules >= LEVEL_BUDGETS && bytes > HALL_BYTES_MAX.max(bytes_before) {
+pub(super) fn check_hall_bytes(bytes: u64, bytes_before: u64, level: u16) -> Result<(), Rejection> {
+    if level >= LEVEL_BUDGETS && bytes > HALL_BYTES_MAX.max(bytes_before) {
         let rule = format!(
             "the hall would have {bytes} bytes, and may have {HALL_BYTES_MAX}; simplify outlines and labels"
         );
@@ -32,9 +29,6 @@ pub(super) fn check_hall_bytes(bytes: u64, bytes_before: u64, rules: u16) -> Res
 }
 
 /// Checks everything but the hall.
-///
-/// # Errors
-/// [`Rejection::Invalid`].
 pub(super) fn check_terms(event: &NewEvent) -> Result<(), Rejection> {
     if event.name.trim().is_empty() {
         return Err(invalid("name", "must not be empty"));
@@ -58,9 +52,6 @@ pub(super) fn check_terms(event: &NewEvent) -> Result<(), Rejection> {
 }
 
 /// Checks a hall, and returns the index of its names.
-///
-/// # Errors
-/// [`Rejection::Invalid`].
 pub(super) fn check_hall(
     sections: &[Section],
     max_seats_per_buyer: u32,
@@ -77,10 +68,7 @@ pub(super) fn check_hall(
     Ok(Arc::new(names))
 }
 
-/// The same for a hall whose sections, rows and seats are still those of `names`.
-///
-/// # Errors
-/// [`Rejection::Invalid`].
+/// Like [`check_hall`], for a hall whose sections, rows and seats are still those of `names`.
 pub(super) fn check_edited_hall(
     sections: &[Section],
     names: &Names,
@@ -89,8 +77,8 @@ pub(super) fn check_edited_hall(
     let (mut seen, mut first_row) = (BTreeSet::new(), 0);
     for section in sections {
         let first = section.rows.first().and_then(|row| row.seats.plan());
-        let is_again = !seen.insert(section.name.as_str());
-        if is_again && !first.is_some_and(|plan| plan.is_added) {
+        let is_repeat = !seen.insert(section.name.as_str());
+        if is_repeat && !first.is_some_and(|plan| plan.is_added) {
             return Err(invalid("sections.name", "unique in the event"));
         }
         check_section(section, first_row, &names.repeats)?;
@@ -122,23 +110,20 @@ fn plans(sections: &[Section]) -> impl Iterator<Item = &RowPlan> {
 }
 
 /// Checks that a buyer with this limit can have each of the hall's tables.
-///
-/// # Errors
-/// [`Rejection::Invalid`].
 pub(super) fn check_tables(
     sections: &[Section],
     max_seats_per_buyer: u32,
 ) -> Result<(), Rejection> {
     let tables = plans(sections).filter(|plan| plan.kind == RowKind::Table);
-    let most = max_seats_per_buyer.min(SEATS_PER_REQUEST_MAX as u32);
+    let limit = max_seats_per_buyer.min(SEATS_PER_REQUEST_MAX as u32);
     match tables
         .map(|plan| plan.count)
         .max()
-        .filter(|seats| *seats > most)
+        .filter(|seats| *seats > limit)
     {
         Some(seats) => Err(invalid(
             "max_seats_per_buyer",
-            format!("a table of {seats} is sold whole, and a buyer gets {most} seats at a time"),
+            format!("a table of {seats} is sold whole, and a buyer gets {limit} seats at a time"),
         )),
         None => Ok(()),
     }
@@ -199,9 +184,9 @@ fn check_plan(plan: &RowPlan) -> Result<(), Rejection> {
         return Err(invalid("rows", "only the row's own seats are marked"));
     }
     let mut prices = plan.prices.values();
-    let is_alike =
+    let has_uniform_price =
         plan.prices.len() == plan.count as usize && prices.clone().min() == prices.clone().max();
-    let is_marked = match is_alike {
+    let is_marked = match has_uniform_price {
         true => marks.iter().any(|places| !places.is_empty()),
         false => marked.next().is_some(),
     };

@@ -11,9 +11,9 @@ use super::space::BoxOfficeSpace;
 use super::state::Event;
 use crate::ids::{Actor, EventId, UserId};
 use crate::money::Money;
-use crate::ticketing::show::file::ShowFile;
 use crate::ticketing::show::model::{Right, Rights};
 use crate::ticketing::show::schedule::Opening;
+use crate::ticketing::show::settings::ShowSettings;
 use crate::ticketing::show::views::{
     GroupFigures, PhasePrices, SectionFigures, Show, ShowCard, ShowLine, ShowTerms,
 };
@@ -34,7 +34,7 @@ impl BoxOfficeSpace {
         self.event(event_id).map(|(event, _)| event.rights(by))
     }
 
-    pub(crate) fn may(&self, event_id: EventId, by: Actor, right: Right) -> bool {
+    pub(crate) fn has_right(&self, event_id: EventId, by: Actor, right: Right) -> bool {
         self.rights(event_id, by)
             .is_some_and(|rights| rights.contains(&right))
     }
@@ -42,12 +42,12 @@ impl BoxOfficeSpace {
     /// An event's visibility rule: a draft exists only for callers with rights in it.
     pub(crate) fn is_visible(&self, event_id: EventId, by: Actor) -> bool {
         self.event(event_id)
-            .is_some_and(|(event, _)| !event.file().is_draft || !event.rights(by).is_empty())
+            .is_some_and(|(event, _)| !event.settings().is_draft || !event.rights(by).is_empty())
     }
 
     pub(crate) fn show(&self, event_id: EventId) -> Option<Show> {
         let (event, index) = self.event(event_id)?;
-        let (terms, file) = (&event.terms, event.file());
+        let (terms, settings) = (&event.terms, event.settings());
         let prices: Vec<_> = index
             .layout
             .price_list
@@ -56,8 +56,8 @@ impl BoxOfficeSpace {
             .collect();
         Some(Show {
             event_id,
-            version: file.version,
-            hall_version: file.hall_version,
+            version: settings.version,
+            hall_version: settings.hall_version,
             name: terms.name.clone(),
             artist: terms.artist.clone(),
             venue: terms.venue.clone(),
@@ -66,16 +66,16 @@ impl BoxOfficeSpace {
             off_sale_at: event.off_sale_at().map(Into::into),
             max_seats_per_buyer: terms.max_seats_per_buyer,
             hold_seconds: terms.hold_ms / 1_000,
-            about: file.about.clone(),
+            about: settings.about.clone(),
             phases: event.phase_prices(&prices),
             prices,
-            groups: file.groups.clone(),
-            takes_codes: !file.codes.is_empty(),
-            billing: file.billing.clone(),
-            fee: file.share.fee,
-            draft: file.is_draft,
-            opens_by_hand: file.opening == Opening::Awaited,
-            closed_by_hand: file.closed_at.is_some(),
+            groups: settings.groups.clone(),
+            takes_codes: !settings.codes.is_empty(),
+            billing: settings.billing.clone(),
+            fee: settings.share.fee,
+            draft: settings.is_draft,
+            opens_by_hand: settings.opening == Opening::Awaited,
+            closed_by_hand: settings.closed_at.is_some(),
         })
     }
 
@@ -89,14 +89,14 @@ impl BoxOfficeSpace {
     pub(crate) fn lines(
         &self,
         by: Actor,
-        fits: impl Fn(&NewEvent, &ShowFile, &Rights) -> bool,
+        fits: impl Fn(&NewEvent, &ShowSettings, &Rights) -> bool,
     ) -> Vec<ShowLine> {
         let line = |(event_id, event): (&EventId, &Event)| {
             let (terms, may) = (&event.terms, event.rights(by));
             let index = self
                 .indexes
                 .get(event_id)
-                .filter(|_| fits(terms, event.file(), &may))?;
+                .filter(|_| fits(terms, event.settings(), &may))?;
             let counters = Counters::sum(&index.parts);
             Some(ShowLine {
                 event_id: *event_id,
@@ -126,9 +126,10 @@ impl BoxOfficeSpace {
     /// The terms of those events of a slot that have a record.
     pub(crate) fn terms_in(&self, slot: Slot) -> impl Iterator<Item = ShowTerms> {
         let events = self.slots.get(slot).into_iter().flatten();
-        let edited =
-            events.filter(|(_, event)| event.file().version > 0 || event.file().has_initial_record);
-        edited.map(|(event_id, event)| event.file().terms(*event_id))
+        let edited = events.filter(|(_, event)| {
+            event.settings().version > 0 || event.settings().has_initial_record
+        });
+        edited.map(|(event_id, event)| event.settings().terms(*event_id))
     }
 
     /// Whether any seat is held, or was ever sold.
@@ -154,7 +155,7 @@ impl BoxOfficeSpace {
                 .flat_map(|part| layout.parts[*part as usize].seats.clone())
             {
                 match event.occupancy(seat) {
-                    Some(Occupancy::Kept) => {
+                    Some(Occupancy::OffSale) => {
                         held_back += u32::from(layout.use_of(seat) == SeatUse::HeldBack)
                     }
                     Some(Occupancy::Sold(_)) => {
@@ -177,14 +178,14 @@ impl BoxOfficeSpace {
                 held: counters.held,
                 sold: counters.sold,
                 held_back,
-                taken_out: counters.kept - held_back,
+                taken_out: counters.off_sale - held_back,
                 takings: event.money(counters.takings()),
             });
         }
         let groups = groups
             .into_iter()
             .map(|(group, (tickets, takings))| GroupFigures {
-                group: event.file().name_of(group),
+                group: event.settings().name_of(group),
                 tickets,
                 takings: event.money(takings),
             });
@@ -203,7 +204,7 @@ impl Event {
             return Rights::new();
         }
         let member = self
-            .file()
+            .settings()
             .staff
             .iter()
             .find(|member| member.user == by.user);
@@ -211,7 +212,7 @@ impl Event {
     }
 
     fn phase_prices(&self, listed: &[Money]) -> Vec<PhasePrices> {
-        let phases = self.file().phases.iter();
+        let phases = self.settings().phases.iter();
         phases
             .map(|phase| PhasePrices {
                 name: phase.name.clone(),
@@ -222,15 +223,15 @@ impl Event {
     }
 
     fn card(&self, index: &EventIndex) -> ShowCard {
-        let (file, prices) = (self.file(), &index.layout.price_list);
+        let (settings, prices) = (self.settings(), &index.layout.price_list);
         ShowCard {
-            version: file.version,
-            hall_version: file.hall_version,
-            picture: file.about.pictures.first().cloned(),
-            doors_at: file.about.doors_at,
-            least_age: file.about.least_age,
-            artist_id: file.about.artist_id,
-            series_id: file.about.series_id,
+            version: settings.version,
+            hall_version: settings.hall_version,
+            picture: settings.about.pictures.first().cloned(),
+            doors_at: settings.about.doors_at,
+            least_age: settings.about.least_age,
+            artist_id: settings.about.artist_id,
+            series_id: settings.about.series_id,
             off_sale_at: self.off_sale_at().map(Into::into),
             price_from: prices.first().map(|price| self.money(*price)),
             price_to: prices.last().map(|price| self.money(*price)),
@@ -241,10 +242,10 @@ impl Event {
                     .map(|price| self.money(*price))
                     .collect::<Vec<_>>(),
             ),
-            not_for_sale: Counters::sum(&index.parts).kept,
-            draft: file.is_draft,
-            opens_by_hand: file.opening == Opening::Awaited,
-            closed_by_hand: file.closed_at.is_some(),
+            not_for_sale: Counters::sum(&index.parts).off_sale,
+            draft: settings.is_draft,
+            opens_by_hand: settings.opening == Opening::Awaited,
+            closed_by_hand: settings.closed_at.is_some(),
         }
     }
 }

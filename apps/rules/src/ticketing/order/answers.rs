@@ -21,9 +21,9 @@ const SEAT_KINDS_MAX: usize = 1_000;
 
 impl OrderSpace {
     /// The event's details that the box office does not store.
-    pub(crate) fn about(&self, events: &BoxOfficeSpace, event_id: EventId) -> EventAbout {
+    pub(crate) fn about(&self, box_office: &BoxOfficeSpace, event_id: EventId) -> EventAbout {
         EventAbout {
-            show: events.card(event_id).map(Box::new),
+            show: box_office.card(event_id).map(Box::new),
             event_id,
             is_cancelled: self.is_cancelled(event_id),
             time_zone: self.rules(event_id).time_zone,
@@ -32,40 +32,40 @@ impl OrderSpace {
 
     #[must_use]
     pub(crate) fn query(&self, query: &Query, sales: &Sales) -> Answer {
-        let (all_sales, sales) = (sales, &sales.box_office);
+        let box_office = &sales.box_office;
         match query {
             Query::CounterPreview { order, now, by } => {
-                Answer::CounterPreview(self.preview_counter_sale(all_sales, (*by, now.0), order))
+                Answer::CounterPreview(self.preview_counter_sale(sales, (*by, now.0), order))
             }
             Query::ReturnTerms { query, holder } => {
                 let ticket = (query.event_id, query.ticket_id);
-                Answer::ReturnTerms(self.return_terms(sales, ticket, *holder))
+                Answer::ReturnTerms(self.return_terms(box_office, ticket, *holder))
             }
             Query::SeatKinds { event_id, seats } => {
-                let kind = |seat: &String| sales.kind_of(*event_id, seat).unwrap_or_default();
+                let kind = |seat: &String| box_office.kind_of(*event_id, seat).unwrap_or_default();
                 Answer::SeatKinds(seats.iter().take(SEAT_KINDS_MAX).map(kind).collect())
             }
             Query::Own { user } => Answer::Own(self.own(*user)),
             Query::Rules { event_id } => Answer::Rules(self.rules(*event_id)),
             Query::Cancelled { among } => {
-                let ended = among.iter().copied();
-                Answer::Cancelled(ended.filter(|event| self.is_cancelled(*event)).collect())
+                let ids = among.iter().copied();
+                Answer::Cancelled(ids.filter(|event| self.is_cancelled(*event)).collect())
             }
             Query::OfEvent { asked: request, by } => {
-                let may = |right| sales.may(request.event_id, *by, right);
+                let may = |right| box_office.has_right(request.event_id, *by, right);
                 if !by.is_manager && !may(Right::Orders) && !may(Right::Refunds) {
                     return Answer::Forbidden {};
                 }
                 let mut page = self.of_event(*request);
                 let orders = page.orders.into_iter();
-                let seen = orders.map(|order| order.seen_by_host());
-                page.orders = seen.collect();
+                let redacted = orders.map(|order| order.seen_by_host());
+                page.orders = redacted.collect();
                 Answer::OfEvent(page)
             }
             Query::About { among } => Answer::About(
                 among
                     .iter()
-                    .map(|event_id| self.about(sales, *event_id))
+                    .map(|event_id| self.about(box_office, *event_id))
                     .collect(),
             ),
             Query::Ticket {
@@ -73,12 +73,12 @@ impl OrderSpace {
                 seat,
                 ticket_id,
             } => {
-                let valid = sales.ticket(*event_id, seat, *ticket_id);
+                let valid = box_office.ticket(*event_id, seat, *ticket_id);
                 Answer::Ticket(valid.map(|valid| TicketHolder {
                     holder: valid.buyer,
                     price: valid.ticket.price,
-                    group: sales.group_of(*event_id, seat),
-                    kind: sales.kind_of(*event_id, seat).unwrap_or_default(),
+                    group: box_office.group_of(*event_id, seat),
+                    kind: box_office.kind_of(*event_id, seat).unwrap_or_default(),
                 }))
             }
         }

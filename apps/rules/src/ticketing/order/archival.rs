@@ -114,7 +114,7 @@ impl OrderSpace {
     }
 
     pub(super) fn drop_copies(&mut self, buyer: UserId, event_id: EventId) {
-        let orders = &mut self.person(buyer).orders;
+        let orders = &mut self.person_mut(buyer).orders;
         orders.retain(|Named(order)| order.event_id != event_id);
         orders.shrink_to_fit();
         if orders.is_empty() {

@@ -10,7 +10,7 @@ use super::messages::{
     Checkout, ChoosePrices, Done, HoldPrices, LeaveSeats, PAYING_MS, Rejection, SeatsLeft,
 };
 use super::model::{Order, Stage};
-use super::space::{OrderSpace, follows_money, invalid};
+use super::space::{OrderSpace, check_capacity, invalid, tracks_payments};
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::Context;
 use crate::money::Money;
@@ -35,35 +35,36 @@ impl OrderSpace {
         context: Context,
         sales: &mut Sales,
         buyer: UserId,
-        wanted: &Checkout,
+        command: &Checkout,
     ) -> Result<Done, Rejection> {
         let Checkout {
             event_id, hold_id, ..
-        } = *wanted;
-        let follows = follows_money(context);
-        let known = self.order(event_id, hold_id);
-        let known = known.filter(|(_, order)| order.buyer == buyer);
-        let known = known.map(|(number, order)| (number, order.clone()));
-        if let Some((number, order)) = &known
-            && (wanted.with.is_empty() || !follows)
-            && !(follows && has_page_for_another_amount(order, wanted.from_wallet))
+        } = *command;
+        let is_tracked = tracks_payments(context);
+        let existing = self.order(event_id, hold_id);
+        let existing = existing.filter(|(_, order)| order.buyer == buyer);
+        let existing = existing.map(|(number, order)| (number, order.clone()));
+        if let Some((number, order)) = &existing
+            && (command.with.is_empty() || !is_tracked)
+            && !(is_tracked && has_page_for_another_amount(order, command.from_wallet))
         {
-            return match follows && may_be_tried_again(order, context.now()) {
-                true => {
-                    self.try_again(context, sales, (*number, order.clone()), wanted.from_wallet)
-                }
+            return match is_tracked && may_retry_payment(order, context.now()) {
+                true => self.retry_payment(
+                    context,
+                    sales,
+                    (*number, order.clone()),
+                    command.from_wallet,
+                ),
                 false => Ok(Done::Order(Box::new(order.clone()))),
             };
         }
         if self.is_cancelled(event_id) {
             return Err(Rejection::EventCancelled {});
         }
-        if !context.may_open_job() || !context.may_request() {
-            return Err(Rejection::Busy {});
-        }
-        let all = [&[hold_id], &wanted.with[..]].concat();
-        if !follows
-            && wanted
+        check_capacity(context)?;
+        let all = [&[hold_id], &command.with[..]].concat();
+        if !is_tracked
+            && command
                 .with
                 .iter()
                 .any(|other| self.order(event_id, *other).is_some())
@@ -71,18 +72,18 @@ impl OrderSpace {
             return Err(invalid("with: holds that nobody is paying for"));
         }
         let basket = self.basket(context, sales, (event_id, buyer), &all)?;
-        check_wallet_part(basket.total, wanted.from_wallet)?;
-        let hold = match wanted.with.is_empty() && basket.replaced.is_empty() {
+        check_wallet_part(basket.total, command.from_wallet)?;
+        let hold = match command.with.is_empty() && basket.replaced.is_empty() {
             true => sales
                 .box_office
                 .open_hold(event_id, hold_id, buyer, context.now())?,
             false => sales
                 .box_office
-                .join_holds(context, event_id, &all, buyer, &[])?,
+                .merge_holds(context, event_id, &all, buyer, &[])?,
         };
         // A basket is extended once, however often it changes.
-        let longer = hold.expires_at + PAYING_MS;
-        let until = basket.until.map_or(longer, |until| until.min(longer));
+        let extended = hold.expires_at + PAYING_MS;
+        let until = basket.until.map_or(extended, |until| until.min(extended));
         let order = self.new_order(context, buyer, &hold);
         for number in basket.replaced {
             self.replace(context, (event_id, number), Some(order.order_id));
@@ -90,10 +91,10 @@ impl OrderSpace {
         let number = self.add(&order);
         let order = Order {
             pay_until: Some(until.into()),
-            from_wallet: wanted.from_wallet,
+            from_wallet: command.from_wallet,
             ..order
         };
-        self.begin_paying(context, sales, (number, order))
+        self.start_payment(context, sales, (number, order))
     }
 
     pub(super) fn new_order(&self, context: Context, buyer: UserId, hold: &HoldView) -> Order {
@@ -154,7 +155,7 @@ impl OrderSpace {
     }
 
     /// Opens another page for an order whose payment was declined.
-    fn try_again(
+    fn retry_payment(
         &mut self,
         context: Context,
         sales: &mut Sales,
@@ -165,9 +166,7 @@ impl OrderSpace {
         if self.is_cancelled(event_id) {
             return Err(Rejection::EventCancelled {});
         }
-        if !context.may_open_job() || !context.may_request() {
-            return Err(Rejection::Busy {});
-        }
+        check_capacity(context)?;
         check_wallet_part(order.total, from_wallet)?;
         let now = context.now();
         sales
@@ -179,7 +178,7 @@ impl OrderSpace {
             from_wallet,
             ..order
         };
-        self.begin_paying(context, sales, (number, order))
+        self.start_payment(context, sales, (number, order))
     }
 
     /// Releases some seats of a hold. The others keep their expiry.
@@ -199,9 +198,7 @@ impl OrderSpace {
         if seats.is_empty() || !seats.iter().all(|seat| hold.seats.contains(seat)) {
             return Err(invalid("seats: some of those that the hold has"));
         }
-        if !context.may_open_job() || !context.may_request() {
-            return Err(Rejection::Busy {});
-        }
+        check_capacity(context)?;
         let rest = match hold.seats.iter().all(|seat| seats.contains(seat)) {
             true => {
                 let number = self.order(event_id, hold_id).map(|(number, _)| number);
@@ -242,7 +239,7 @@ impl OrderSpace {
         let joined =
             sales
                 .box_office
-                .join_holds(context, event_id, &[hold.hold_id], buyer, without)?;
+                .merge_holds(context, event_id, &[hold.hold_id], buyer, without)?;
         sales
             .box_office
             .extend_hold(context, event_id, joined.hold_id, until);
@@ -261,22 +258,20 @@ impl OrderSpace {
         context: Context,
         sales: &mut Sales,
         buyer: UserId,
-        wanted: &ChoosePrices,
+        command: &ChoosePrices,
     ) -> Result<Done, Rejection> {
-        let (event_id, now) = (wanted.event_id, context.now());
+        let (event_id, now) = (command.event_id, context.now());
         let mut hold = sales
             .box_office
-            .open_hold(event_id, wanted.hold_id, buyer, now)?;
-        let chosen = (&wanted.groups[..], wanted.code.as_deref());
+            .open_hold(event_id, command.hold_id, buyer, now)?;
+        let chosen = (&command.groups[..], command.code.as_deref());
         if let Some(prices) = sales.box_office.quote_prices(
             (event_id, hold.hold_id),
             (buyer, now, context.feature_level()),
             chosen,
         )? {
             if self.order(event_id, hold.hold_id).is_some() {
-                if !context.may_open_job() || !context.may_request() {
-                    return Err(Rejection::Busy {});
-                }
+                check_capacity(context)?;
                 hold = self.move_to_new_hold(context, sales, (buyer, &hold), &[])?;
             }
             sales
@@ -309,7 +304,7 @@ impl OrderSpace {
         context: Context,
         (event_id, hold_id): (EventId, HoldId),
     ) {
-        if !follows_money(context) {
+        if !tracks_payments(context) {
             return;
         }
         let Some((number, order)) = self.order(event_id, hold_id) else {
@@ -333,7 +328,7 @@ impl OrderSpace {
             };
             enqueue_job(context, order.event_id, close);
         }
-        self.end_paying(context, &mut order, Stage::Lapsed);
+        self.end_payment(context, &mut order, Stage::Lapsed);
         self.store(context, number, &order);
     }
 }
@@ -365,7 +360,7 @@ fn has_page_for_another_amount(order: &Order, from_wallet: Option<Money>) -> boo
     matches!(order.stage, Stage::Opening | Stage::Open) && order.from_wallet != from_wallet
 }
 
-fn may_be_tried_again(order: &Order, now: Timestamp) -> bool {
+fn may_retry_payment(order: &Order, now: Timestamp) -> bool {
     let is_in_time = order.pay_until.is_some_and(|until| now < until.0);
     order.stage == Stage::Declined && is_in_time
 }

@@ -3,7 +3,7 @@
 use super::event_moves::update_passes;
 use super::messages::{CancelEvent, Done, EventNotification, REASON_BYTES_MAX, Rejection};
 use super::model::{Cancelled, Stage};
-use super::space::{OrderSpace, check_text, follows_money};
+use super::space::{OrderSpace, check_text, tracks_payments};
 use crate::ids::{EventId, HoldId, TicketId};
 use crate::messages::Context;
 use crate::ticketing::box_office::TicketEnd;
@@ -41,7 +41,7 @@ impl OrderSpace {
         if tickets.is_empty() {
             return;
         }
-        let order = match follows_money(context) {
+        let order = match tracks_payments(context) {
             true => tickets
                 .iter()
                 .find_map(|ticket| self.order_of(event_id, *ticket)),
@@ -53,7 +53,7 @@ impl OrderSpace {
                 let matching = order.tickets.iter();
                 let matching = matching.filter(|ticket| tickets.contains(&ticket.ticket_id));
                 let matching: Vec<_> = matching.cloned().collect();
-                self.end(
+                self.end_and_refund(
                     context,
                     sales,
                     (order, number),

@@ -60,7 +60,7 @@ impl message::ChangeEvent for Change {
             Self::OwnChanged(changed) => {
                 ChangeKind::personal("own_order_changed", changed.order.buyer)
             }
-            Self::TicketCame(came) => ChangeKind::personal("ticket_came", came.user),
+            Self::TicketCame(received) => ChangeKind::personal("ticket_came", received.user),
             Self::LetIn(check_in) => ChangeKind::logged("let_in", check_in.event_id.0),
             Self::LetInUndone(check_in) => ChangeKind::logged("let_in_undone", check_in.event_id.0),
             Self::TermsReplaced(terms) => ChangeKind::logged("terms_replaced", terms.event_id.0),

@@ -8,7 +8,7 @@ use grid_core::{PartitionMessage, Timestamp};
 
 use super::messages::{ANSWER_MS, Done, RefreshOrder, Rejection, WalletNotice};
 use super::model::{Order, OrderTicket, Stage};
-use super::space::{OrderSpace, follows_money, keeps_terms};
+use super::space::{OrderSpace, keeps_terms, tracks_payments};
 use super::state::requery_marker;
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::{self, Context};
@@ -31,7 +31,7 @@ fn provider_query(context: Context, order: &Order) -> Option<Task> {
     };
     match order.stage {
         Stage::Open => Some(status_query),
-        _ if !follows_money(context) => None,
+        _ if !tracks_payments(context) => None,
         Stage::Paid | Stage::TooLate => Some(Task::Review {
             payment_id,
             reference,
@@ -42,7 +42,7 @@ fn provider_query(context: Context, order: &Order) -> Option<Task> {
 
 impl OrderSpace {
     /// Starts the payment of an order: first from the buyer's wallet, then at the payment provider.
-    pub(super) fn begin_paying(
+    pub(super) fn start_payment(
         &mut self,
         context: Context,
         sales: &mut Sales,
@@ -50,14 +50,14 @@ impl OrderSpace {
     ) -> Result<Done, Rejection> {
         let (event_id, order_id) = (order.event_id, order.order_id);
         if order.total.minor == 0 {
-            let nothing = "free of charge";
-            let tickets = sales.take_payment(context, (event_id, order_id), nothing, (&[], 0))?;
-            order.tickets = sales.own_tickets(context, event_id, tickets, order.total);
+            let reference = "free of charge";
+            let tickets = sales.take_payment(context, (event_id, order_id), reference, (&[], 0))?;
+            order.tickets = sales.order_tickets(context, event_id, tickets, order.total);
             order.stage = Stage::Paid;
             order.pay_until = None;
         } else {
             let until = order.pay_until.map(|until| until.0).unwrap_or_default();
-            let held_until = match follows_money(context) {
+            let held_until = match tracks_payments(context) {
                 true => until + ANSWER_MS,
                 false => until,
             };
@@ -80,25 +80,32 @@ impl OrderSpace {
     fn open_page(&self, context: Context, sales: &Sales, order: &Order) {
         let event_id = order.event_id;
         let until = order.pay_until.map(|until| until.0);
-        let follows = follows_money(context);
+        let is_tracked = tracks_payments(context);
         let open = Task::Open {
             payment_id: order.order_id.0,
             money: order.at_provider(),
             what: sales.box_office.name_of(event_id),
             until,
-            buyer: follows.then_some(order.buyer),
-            items: match follows {
+            buyer: is_tracked.then_some(order.buyer),
+            items: match is_tracked {
                 true => sales.items(event_id, &order.seats, order.total),
                 false => Vec::new(),
             },
-            may_take_days: self.bank_until(context.now(), sales, event_id).is_some(),
+            may_take_days: self
+                .slow_payment_deadline(context.now(), sales, event_id)
+                .is_some(),
             is_hold: false,
         };
         enqueue_job(context, event_id, open);
     }
 
     /// Until when seats would stay reserved for a slow payment method, if the event allows one now.
-    fn bank_until(&self, now: Timestamp, sales: &Sales, event_id: EventId) -> Option<Timestamp> {
+    fn slow_payment_deadline(
+        &self,
+        now: Timestamp,
+        sales: &Sales,
+        event_id: EventId,
+    ) -> Option<Timestamp> {
         let days = self.event(event_id)?.rules.0.bank_days?;
         let until = now + u64::from(days) * DAY_MS;
         let starts_at = sales.box_office.starts_at(event_id)?;
@@ -109,11 +116,11 @@ impl OrderSpace {
     pub(super) fn refresh_order(
         &mut self,
         context: Context,
-        (by, runs_event): (UserId, bool),
+        (by, is_staff): (UserId, bool),
         RefreshOrder { event_id, order_id }: RefreshOrder,
     ) -> Result<Done, Rejection> {
         let known = self.order(event_id, order_id);
-        let known = known.filter(|(_, order)| order.buyer == by || runs_event);
+        let known = known.filter(|(_, order)| order.buyer == by || is_staff);
         let (_, order) = known.ok_or(Rejection::NotFound {})?;
         let order = order.clone();
         let Some(task) = provider_query(context, &order) else {
@@ -125,7 +132,7 @@ impl OrderSpace {
         let queried = &mut self.event_mut(event_id).looked_at;
         if queried.insert(order_id) {
             enqueue_job(context, event_id, task);
-        } else if follows_money(context) {
+        } else if tracks_payments(context) {
             // The response to the running query may predate the change that prompted this one.
             queried.insert(requery_marker(order_id));
         }
@@ -182,8 +189,8 @@ impl OrderSpace {
                 self.finish_refund(context, (number, order), (*refund_id, false), result);
             }
             Task::Review { .. } => {
-                if let Some(TaskResult::Reviewed(gone)) = result {
-                    self.review(context, sales, (number, order), gone);
+                if let Some(TaskResult::Reviewed(reversals)) = result {
+                    self.review(context, sales, (number, order), reversals);
                 }
             }
             Task::Receipt { .. }
@@ -191,7 +198,7 @@ impl OrderSpace {
             | Task::Capture { .. }
             | Task::Release { .. } => {}
             Task::Open { .. } | Task::Watch { .. } | Task::Look { .. } | Task::Close { .. } => {
-                let after = match follows_money(context) {
+                let after = match tracks_payments(context) {
                     true => self.on_payment_result(context, sales, order.clone(), (task, result)),
                     false => {
                         self.on_payment_result_legacy(context, sales, order.clone(), (task, result))
@@ -220,7 +227,7 @@ impl OrderSpace {
             self.on_page_result(context, sales, &mut order, result);
             return order;
         };
-        let is_present = order.payment_reference.as_ref() == Some(reference);
+        let is_current = order.payment_reference.as_ref() == Some(reference);
         let is_watch = matches!(task, Task::Watch { .. });
         let watch = |until, is_promised| Task::Watch {
             payment_id,
@@ -230,20 +237,20 @@ impl OrderSpace {
         };
         match result {
             Some(TaskResult::Paid) => match order.stage {
-                Stage::Paid | Stage::TooLate if is_present => {}
-                _ if is_present => self.fulfil_or_refund(context, sales, &mut order),
+                Stage::Paid | Stage::TooLate if is_current => {}
+                _ if is_current => self.fulfil_or_refund(context, sales, &mut order),
                 _ => self.refund_duplicate(context, &mut order, reference),
             },
             Some(TaskResult::Left) if is_watch => {
-                if is_present && order.stage.is_open() {
+                if is_current && order.stage.is_open() {
                     sales.expire(context, (event_id, order.order_id));
-                    self.end_paying(context, &mut order, Stage::Lapsed);
+                    self.end_payment(context, &mut order, Stage::Lapsed);
                 }
                 enqueue_job(context, event_id, watch(None, true));
             }
             Some(TaskResult::Promised) => {
-                let until = self.bank_until(context.now(), sales, event_id);
-                if let Some(until) = until.filter(|_| is_present && order.stage == Stage::Open) {
+                let until = self.slow_payment_deadline(context.now(), sales, event_id);
+                if let Some(until) = until.filter(|_| is_current && order.stage == Stage::Open) {
                     order.stage = Stage::Promised;
                     order.url = None;
                     order.pay_until = Some(until.into());
@@ -257,14 +264,14 @@ impl OrderSpace {
                     enqueue_job(context, event_id, watch(until, true));
                 }
             }
-            Some(TaskResult::Lapsed) if is_present && order.stage.is_open() => {
+            Some(TaskResult::Lapsed) if is_current && order.stage.is_open() => {
                 self.free_seats(context, sales, &mut order, Stage::Lapsed);
             }
-            Some(TaskResult::Declined) if is_present && order.stage == Stage::Open => {
+            Some(TaskResult::Declined) if is_current && order.stage == Stage::Open => {
                 self.decline(context, sales, &mut order);
             }
             Some(TaskResult::Declined) | None
-                if is_present && order.stage.is_open() && is_watch =>
+                if is_current && order.stage.is_open() && is_watch =>
             {
                 self.free_seats(context, sales, &mut order, Stage::Declined);
             }
@@ -396,7 +403,7 @@ impl OrderSpace {
         sales
             .box_office
             .extend_hold(context, event_id, order_id, until.0);
-        self.end_paying(context, order, Stage::Declined);
+        self.end_payment(context, order, Stage::Declined);
         order.pay_until = Some(until);
     }
 
@@ -412,11 +419,11 @@ impl OrderSpace {
         let _ = sales
             .box_office
             .release(context, order.event_id, order.order_id, order.buyer);
-        self.end_paying(context, order, stage);
+        self.end_payment(context, order, stage);
     }
 
     /// Removes the payment page and deadline, and releases the wallet's reservation.
-    pub(super) fn end_paying(&self, context: Context, order: &mut Order, stage: Stage) {
+    pub(super) fn end_payment(&self, context: Context, order: &mut Order, stage: Stage) {
         let order_id = order.order_id;
         if let Some(money) = order.from_wallet.filter(|_| order.stage.is_open()) {
             send_to_wallet(context, order, wallet::Notice::Release { order_id, money });
@@ -435,9 +442,10 @@ impl OrderSpace {
             None => String::new(),
         });
         // An order that has ended no longer has its wallet reservation.
-        let is_whole = order.from_wallet.is_none() || order.stage.is_open();
-        let is_wanted = !self.is_cancelled(event_id) && order.replaced_by.is_none() && is_whole;
-        let sold = is_wanted.then(|| {
+        let is_fully_funded = order.from_wallet.is_none() || order.stage.is_open();
+        let may_fulfil =
+            !self.is_cancelled(event_id) && order.replaced_by.is_none() && is_fully_funded;
+        let sold = may_fulfil.then(|| {
             sales.take_payment(
                 context,
                 (event_id, order_id),
@@ -449,7 +457,7 @@ impl OrderSpace {
             order.stage = Stage::Paid;
             order.url = None;
             order.pay_until = None;
-            order.tickets = sales.own_tickets(context, event_id, tickets, order.total);
+            order.tickets = sales.order_tickets(context, event_id, tickets, order.total);
             self.notify_of_missed_move(context, order);
             if let Some(money) = order.from_wallet {
                 send_to_wallet(context, order, wallet::Notice::Take { order_id, money });
@@ -461,9 +469,9 @@ impl OrderSpace {
         }
         let paid = order.at_provider();
         match paid.minor {
-            0 => self.end_paying(context, order, Stage::Lapsed),
+            0 => self.end_payment(context, order, Stage::Lapsed),
             _ => {
-                self.end_paying(context, order, Stage::TooLate);
+                self.end_payment(context, order, Stage::TooLate);
                 self.refund_amount(context, order, (paid, Vec::new()), false);
             }
         }
@@ -472,7 +480,7 @@ impl OrderSpace {
 
 impl Sales {
     /// Converts the box office's tickets for an order.
-    pub(super) fn own_tickets(
+    pub(super) fn order_tickets(
         &self,
         context: Context,
         event_id: EventId,
@@ -481,7 +489,7 @@ impl Sales {
     ) -> Vec<OrderTicket> {
         let is_table = |seat: &str| self.box_office.kind_of(event_id, seat) == Some(RowKind::Table);
         let marks_tables = keeps_terms(context);
-        let own = |ticket: TicketView| OrderTicket {
+        let convert = |ticket: TicketView| OrderTicket {
             is_at_table: marks_tables && is_table(&ticket.seat),
             group: self.box_office.group_of(event_id, &ticket.seat),
             ticket_id: ticket.ticket_id,
@@ -493,7 +501,7 @@ impl Sales {
             moved_from: None,
             refunded: None,
         };
-        tickets.into_iter().map(own).collect()
+        tickets.into_iter().map(convert).collect()
     }
 
     /// One receipt line per seat.
@@ -515,7 +523,7 @@ pub(super) fn enqueue_job(context: Context, event_id: EventId, task: Task) {
     messages::enqueue_job(context, event_id.0, &messages::Task::Order(task));
 }
 
-/// Writes to the wallet of an order's buyer.
+/// Sends a cross-partition message to the wallet of an order's buyer.
 pub(super) fn send_to_wallet(context: Context, order: &Order, notice: wallet::Notice) {
     messages::write(context, (order.event_id.0, order.buyer.0), notice);
 }

@@ -10,7 +10,7 @@ use crate::feature_level::LEVEL_TERMS;
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 use crate::money::Money;
-use crate::ticketing::box_office::{self, Effort, Offer};
+use crate::ticketing::box_office::{self, Offer, SearchBudget};
 use crate::ticketing::on_sale::Sales;
 use crate::ticketing::show::model::Right;
 use crate::ticketing::show::views::PaidBy;
@@ -20,18 +20,19 @@ impl OrderSpace {
     fn price_at_counter(
         &self,
         sales: &Sales,
-        when: (Timestamp, &mut Effort),
-        wanted: &CounterOrder,
+        when: (Timestamp, &mut SearchBudget),
+        command: &CounterOrder,
     ) -> Result<(Offer, Money), Rejection> {
-        if self.is_cancelled(wanted.event_id) {
+        if self.is_cancelled(command.event_id) {
             return Err(Rejection::EventCancelled {});
         }
-        if wanted.way == PaidBy::Online || wanted.buyer.0.is_nil() {
+        if command.way == PaidBy::Online || command.buyer.0.is_nil() {
             return Err(invalid("way: cash or terminal, from somebody"));
         }
-        let offer = sales
-            .box_office
-            .offer(when, wanted.event_id, &wanted.wish, &wanted.groups)?;
+        let offer =
+            sales
+                .box_office
+                .offer(when, command.event_id, &command.wish, &command.groups)?;
         let prices = offer.prices.iter().map(|seat| seat.price);
         let total = prices.reduce(|sum, price| sum.with(sum.minor + price.minor));
         Ok((offer, total.ok_or_else(|| invalid("seats: at least one"))?))
@@ -42,15 +43,15 @@ impl OrderSpace {
         &self,
         sales: &Sales,
         (by, now): (Actor, Timestamp),
-        wanted: &CounterOrder,
+        command: &CounterOrder,
     ) -> Result<CounterSale, Rejection> {
-        let rights = sales.box_office.rights(wanted.event_id, by);
+        let rights = sales.box_office.rights(command.event_id, by);
         let rights = rights.ok_or(box_office::Rejection::EventNotFound)?;
         if !rights.contains(&Right::Counter) {
             return Err(Rejection::Forbidden {});
         }
-        let mut effort = Effort::at_level(LEVEL_TERMS);
-        let (offer, total) = self.price_at_counter(sales, (now, &mut effort), wanted)?;
+        let mut budget = SearchBudget::at_level(LEVEL_TERMS);
+        let (offer, total) = self.price_at_counter(sales, (now, &mut budget), command)?;
         Ok(CounterSale {
             seats: offer.prices,
             total,
@@ -63,20 +64,20 @@ impl OrderSpace {
         context: Context,
         sales: &mut Sales,
         by: UserId,
-        wanted: &CounterOrder,
+        command: &CounterOrder,
     ) -> Result<Done, Rejection> {
         let CounterOrder {
             event_id,
             buyer,
             way,
             ..
-        } = *wanted;
-        let mut effort = Effort::at_level(context.feature_level());
-        let priced = self.price_at_counter(sales, (context.now(), &mut effort), wanted);
-        context.spend(effort.steps);
+        } = *command;
+        let mut budget = SearchBudget::at_level(context.feature_level());
+        let priced = self.price_at_counter(sales, (context.now(), &mut budget), command);
+        context.spend(budget.steps);
         let (offer, total) = priced?;
         let seats = offer.prices.clone();
-        if wanted.dry_run {
+        if command.dry_run {
             return Ok(Done::Counter(CounterSale {
                 seats,
                 total,
@@ -92,7 +93,7 @@ impl OrderSpace {
         sales.update_waiting_room(event_id);
         let order = Order {
             stage: Stage::Paid,
-            tickets: sales.own_tickets(context, event_id, tickets, total),
+            tickets: sales.order_tickets(context, event_id, tickets, total),
             counter: Some(AtCounter { by, way }),
             ..self.new_order(context, buyer, &hold)
         };

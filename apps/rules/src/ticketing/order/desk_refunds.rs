@@ -71,18 +71,18 @@ impl RequestRefund {
     /// Whether the refund is sent or at the buyer's bank, so that the staff have nothing left to do.
     #[must_use]
     pub fn is_on_its_way(&self) -> bool {
-        rank(self.stage, self.detail) <= ON_ITS_WAY
+        rank(self.stage, self.detail) <= SETTLED_RANK_MAX
     }
 }
 
 /// The highest [`rank`] of a refund that needs no further action.
-const ON_ITS_WAY: u8 = 1;
+const SETTLED_RANK_MAX: u8 = 1;
 
 /// Ranks a refund by the attention that it needs.
 pub(super) const fn rank(stage: RefundStage, detail: Option<RefundDetail>) -> u8 {
     match (stage, detail) {
         (RefundStage::Sent, _) => 0,
-        (RefundStage::UnderWay, Some(RefundDetail::WithBank)) => ON_ITS_WAY,
+        (RefundStage::UnderWay, Some(RefundDetail::WithBank)) => SETTLED_RANK_MAX,
         (RefundStage::UnderWay, _) => 2,
         (RefundStage::Failed, _) => 3,
     }

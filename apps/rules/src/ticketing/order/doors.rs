@@ -5,7 +5,7 @@ use grid_core::ShardedMap;
 use super::messages::{
     Admission, Change, CheckIn, CheckedIn, DOOR_BYTES_MAX, Done, Rejection, UndoCheckIn,
 };
-use super::space::{OrderSpace, check_text, follows_money, invalid, keeps_terms};
+use super::space::{OrderSpace, check_text, invalid, keeps_terms, tracks_payments};
 use super::state::admission_bytes;
 use crate::common::named::Named;
 use crate::feature_level::LEVEL_TICKETS;
@@ -93,7 +93,7 @@ impl OrderSpace {
             admission: admission.clone(),
         };
         context.emit(Change::LetIn(check_in));
-        self.note_admission(context, (event_id, Some(valid.hold_id)), &admission);
+        self.update_order_check_in(context, (event_id, Some(valid.hold_id)), &admission);
         Ok(Done::Admission(admission))
     }
 
@@ -133,7 +133,7 @@ impl OrderSpace {
     pub(super) fn undo_check_in(
         &mut self,
         context: Context,
-        (by, runs_event): (UserId, bool),
+        (by, is_staff): (UserId, bool),
         UndoCheckIn {
             event_id,
             ticket_id,
@@ -141,7 +141,7 @@ impl OrderSpace {
     ) -> Result<Done, Rejection> {
         let check_in = self.admission(event_id, ticket_id);
         let check_in = check_in.ok_or(Rejection::NotLetIn {})?;
-        if !runs_event && check_in.by != Some(by) {
+        if !is_staff && check_in.by != Some(by) {
             return Err(Rejection::Forbidden {});
         }
         let index = self.indexes.get_mut(&event_id);
@@ -160,18 +160,18 @@ impl OrderSpace {
             admission: admission.clone(),
         };
         context.emit(Change::LetInUndone(undone));
-        self.note_admission(context, (event_id, None), &admission);
+        self.update_order_check_in(context, (event_id, None), &admission);
         Ok(Done::Admission(admission))
     }
 
     /// Records a check-in in the ticket's order, if it has one. Older feature levels find the order by the ticket's hold.
-    fn note_admission(
+    fn update_order_check_in(
         &mut self,
         context: Context,
         (event_id, hold_id): (EventId, Option<HoldId>),
         admission: &Admission,
     ) {
-        let order = match hold_id.filter(|_| !follows_money(context)) {
+        let order = match hold_id.filter(|_| !tracks_payments(context)) {
             Some(hold_id) => self.order(event_id, hold_id),
             None => self.order_of(event_id, admission.ticket_id),
         };

@@ -49,7 +49,7 @@ impl OrderSpace {
         if self.is_cancelled(event_id) {
             return Err(Rejection::EventCancelled {});
         }
-        let current = sales.box_office.file(event_id).map(|(terms, _)| terms);
+        let current = sales.box_office.settings(event_id).map(|(terms, _)| terms);
         let is_same = current.is_some_and(|terms| {
             terms.starts_at == starts_at.0
                 && venue.as_ref().is_none_or(|venue| *venue == terms.venue)
@@ -78,8 +78,8 @@ impl OrderSpace {
             true => ActivityKind::Edited,
             false => ActivityKind::Moved,
         };
-        if let Some(file) = sales.box_office.file_mut(event_id) {
-            file.note(ActivityEntry::new(now, by, activity, 0));
+        if let Some(settings) = sales.box_office.settings_mut(event_id) {
+            settings.log_activity(ActivityEntry::new(now, by, activity, 0));
             sales.emit_edit(context, event_id, by);
         }
         update_passes(context, event_id);

@@ -11,7 +11,7 @@ use crate::ids::EventId;
 use crate::money::Money;
 use crate::payments::billing::{part, within};
 use crate::ticketing::box_office::NewEvent;
-use crate::ticketing::show::file::ShowFile;
+use crate::ticketing::show::settings::ShowSettings;
 use crate::ticketing::show::views::{
     EventFigures, FiguresOverTime, GroupFigures, HostSettlement, PaidBy, SectionFigures,
     SpanFigures, WayFigures,
@@ -62,7 +62,7 @@ impl OrderSpace {
     /// `report_host_settlements` rounds in the same way.
     fn settlement(
         &self,
-        (event_id, file): (EventId, &ShowFile),
+        (event_id, settings): (EventId, &ShowSettings),
         paid: &[&Order],
         takings: Money,
     ) -> HostSettlement {
@@ -71,7 +71,7 @@ impl OrderSpace {
         let (mut tax, mut fees, mut commission) = (0, 0, 0);
         for orders in paid.chunk_by(|one, next| one.terms_version == next.terms_version) {
             let past = self.past_terms(event_id, orders[0].terms_version);
-            let (rate, share) = past.map_or((file.billing.tax, file.share), |terms| {
+            let (rate, share) = past.map_or((settings.billing.tax, settings.share), |terms| {
                 (terms.tax, terms.share)
             });
             let net = total(orders) - refunded(orders);
@@ -97,7 +97,7 @@ impl OrderSpace {
     pub(crate) fn figures(
         &self,
         terms: &NewEvent,
-        file: &ShowFile,
+        settings: &ShowSettings,
         (sections, groups): (Vec<SectionFigures>, Vec<GroupFigures>),
     ) -> EventFigures {
         let event_id = terms.event_id;
@@ -106,7 +106,7 @@ impl OrderSpace {
             currency: terms.currency,
         };
         let paid: Vec<&Order> = self
-            .all_of(event_id)
+            .event_orders(event_id)
             .filter(|order| order.stage == Stage::Paid)
             .collect();
         let way = |way| {
@@ -138,7 +138,7 @@ impl OrderSpace {
             .flat_map(EventState::valid_admissions);
         let doors: Vec<_> = admissions.map(|(_, one)| (one.at.0, 1, None)).collect();
         let newest = self
-            .all_of(event_id)
+            .event_orders(event_id)
             .next_back()
             .map(|order| order.ordered_at.0)
             .unwrap_or_default();
@@ -154,11 +154,11 @@ impl OrderSpace {
                 .get(&event_id)
                 .map_or(0, |index| index.open.len() as u32),
             needing_somebody: self
-                .all_of(event_id)
+                .event_orders(event_id)
                 .filter(|order| order.needs_attention(newest))
                 .count() as u32,
             settlement: self.settlement(
-                (event_id, file),
+                (event_id, settings),
                 &paid,
                 money(sum(sections.iter().map(|section| section.takings.minor))),
             ),

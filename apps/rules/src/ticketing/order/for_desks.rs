@@ -15,13 +15,13 @@ fn refund_status(order: &Order, request: ForRequest) -> Option<RequestRefund> {
     let refunds = order.refunds.iter();
     let parts = refunds.filter(|refund| refund.request == Some(request));
     let minor = parts.clone().map(|refund| refund.money.minor).sum();
-    let last = parts.max_by_key(|refund| rank(refund.stage, refund.detail))?;
+    let most_urgent = parts.max_by_key(|refund| rank(refund.stage, refund.detail))?;
     Some(RequestRefund {
         event_id: order.event_id,
         order_id: order.order_id,
         money: order.total.with(minor),
-        stage: last.stage,
-        detail: last.detail,
+        stage: most_urgent.stage,
+        detail: most_urgent.detail,
     })
 }
 
@@ -70,21 +70,21 @@ impl OrderSpace {
                 "the client of this request did not buy this order".to_owned(),
             ));
         }
-        let (order_id, nothing) = (order.order_id, order.total.with(0));
-        let wanted = ReturnTickets {
+        let (order_id, zero) = (order.order_id, order.total.with(0));
+        let command = ReturnTickets {
             event_id,
             order_id,
             tickets: request.tickets,
             to_wallet: request.to_wallet,
         };
         let by = (request.by, true);
-        self.return_tickets(context, sales, by, (&wanted, Some(request.request)))?;
+        self.return_tickets(context, sales, by, (&command, Some(request.request)))?;
         let order = self.order(event_id, order_id);
         let refund = order.and_then(|(_, order)| refund_status(order, request.request));
         Ok(refund.unwrap_or(RequestRefund {
             event_id,
             order_id,
-            money: nothing,
+            money: zero,
             stage: RefundStage::Sent,
             detail: None,
         }))
@@ -99,9 +99,9 @@ impl OrderSpace {
             }
         }
         for request in requests {
-            let now = refund_status(order, request);
-            let was = before.and_then(|before| refund_status(before, request));
-            let Some(refund) = now.filter(|_| now != was) else {
+            let current = refund_status(order, request);
+            let previous = before.and_then(|before| refund_status(before, request));
+            let Some(refund) = current.filter(|_| current != previous) else {
                 continue;
             };
             let update = DeskRefundUpdate {

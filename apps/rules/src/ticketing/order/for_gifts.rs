@@ -18,14 +18,14 @@ impl OrderSpace {
         request: HandOver,
         sales: &mut Sales,
     ) {
-        let wanted = TransferTicket {
+        let command = TransferTicket {
             event_id: request.ticket.event_id,
             ticket_id: request.ticket.ticket_id,
             seat: request.ticket.seat,
             to: request.to,
         };
         let owner = (UserId(message.from), false);
-        let state = match self.transfer_ticket(context, sales, owner, (&wanted, true)) {
+        let state = match self.transfer_ticket(context, sales, owner, (&command, true)) {
             Ok(_) => GiftState::Accepted,
             Err(Rejection::Busy {}) => GiftState::Offered,
             Err(_) => GiftState::Failed,

@@ -13,7 +13,7 @@ use crate::money::Money;
 use crate::ticketing::box_office::SEATS_PER_REQUEST_MAX;
 
 /// A notification about some seats. It names the order only to the order's buyer.
-pub(super) fn about_seats(
+pub(super) fn seats_mail(
     kind: MailKind,
     (event_id, order_id): (EventId, Option<HoldId>),
     seats: Vec<String>,
@@ -62,14 +62,14 @@ impl HolderNotices {
         }
         // The text for a payer differs from that for the recipient of a transfer.
         let text_of = |mail: &Mail| (mail.kind, mail.order_id.is_some());
-        let known = self.0.iter_mut().find(|(user, known)| {
-            (*user, text_of(&known.mail)) == (holder, text_of(&mail))
-                && known.tickets.len() + tickets.len() <= SEATS_PER_REQUEST_MAX
+        let pending = self.0.iter_mut().find(|(user, pending)| {
+            (*user, text_of(&pending.mail)) == (holder, text_of(&mail))
+                && pending.tickets.len() + tickets.len() <= SEATS_PER_REQUEST_MAX
         });
-        match known {
-            Some((_, known)) => {
-                known.mail.seats.extend(mail.seats);
-                known.tickets.extend(tickets);
+        match pending {
+            Some((_, pending)) => {
+                pending.mail.seats.extend(mail.seats);
+                pending.tickets.extend(tickets);
             }
             None => self.0.push((holder, HolderNotice { mail, tickets })),
         }
@@ -88,7 +88,7 @@ pub(super) fn ended(tickets: impl IntoIterator<Item = TicketId>) -> Vec<TicketUp
 }
 
 /// The notification for a holder whose tickets the user `by` ended. `None` stands for a bank or the payment provider.
-pub(super) fn kind_of_end(by: Option<UserId>, holder: UserId) -> MailKind {
+pub(super) fn end_mail_kind(by: Option<UserId>, holder: UserId) -> MailKind {
     match by == Some(holder) {
         true => MailKind::TicketsReturned,
         false => MailKind::TicketsCancelled,
@@ -103,7 +103,7 @@ pub(super) fn notify_of_end(
     by: Option<UserId>,
     refund: Option<Money>,
 ) {
-    // These holders were notified when the payment went.
+    // These holders were notified when the payment was reversed.
     if order.is_unpaid() {
         return;
     }
@@ -120,7 +120,7 @@ pub(super) fn notify_of_end(
         let seats = held.iter().map(|ticket| ticket.seat.clone()).collect();
         let mail = Mail {
             money: refund.filter(|_| is_payer),
-            ..about_seats(kind_of_end(by, holder), about, seats)
+            ..seats_mail(end_mail_kind(by, holder), about, seats)
         };
         let updates = ended(held.iter().map(|ticket| ticket.ticket_id));
         notify_holder(context, (order.event_id, holder), mail, updates);

@@ -9,7 +9,7 @@ use super::model::{Order, OrderTicket, PassedTo, Stage};
 use super::space::OrderSpace;
 use crate::ids::EventId;
 use crate::messages::Context;
-use crate::ticketing::box_office::{SaleOfPayment, TicketEnd};
+use crate::ticketing::box_office::{PaidSale, TicketEnd};
 use crate::ticketing::on_sale::Sales;
 
 impl OrderSpace {
@@ -34,12 +34,12 @@ impl OrderSpace {
         if paid.is_empty() {
             return;
         }
-        for sale in sales.box_office.sales_of_payments(event_id) {
+        for sale in sales.box_office.paid_sales(event_id) {
             let Some((_, order)) = paid.get_mut(&sale.payment_reference) else {
                 continue;
             };
             for number in 0..sale.tickets.len() {
-                if !note_holder(order, &sale, number) {
+                if !record_holder(order, &sale, number) {
                     let returned_ids = [sale.tickets[number].0];
                     let sold = (event_id, sale.hold_id);
                     sales.end_tickets(context, sold, &returned_ids, TicketEnd::Returned);
@@ -47,16 +47,16 @@ impl OrderSpace {
             }
         }
         for (number, order) in paid.into_values() {
-            let is_gone = |ticket: &&OrderTicket| {
+            let has_ended = |ticket: &&OrderTicket| {
                 let valid = sales
                     .box_office
                     .ticket(event_id, &ticket.seat, ticket.ticket_id);
                 valid.is_none()
             };
-            let gone: Vec<OrderTicket> = order.tickets.iter().filter(is_gone).cloned().collect();
-            if !gone.is_empty() {
+            let ended: Vec<OrderTicket> = order.tickets.iter().filter(has_ended).cloned().collect();
+            if !ended.is_empty() {
                 let end = ((100, TicketEnd::Cancelled), false);
-                self.end(context, sales, (order, number), &gone, end);
+                self.end_and_refund(context, sales, (order, number), &ended, end);
             } else if self.by_number(event_id, number) != Some(&order) {
                 self.store(context, number, &order);
             }
@@ -65,7 +65,7 @@ impl OrderSpace {
 }
 
 /// Records the current holder of a valid ticket in the order that paid for it. Returns false if the order no longer has its seat.
-fn note_holder(order: &mut Order, sale: &SaleOfPayment, number: usize) -> bool {
+fn record_holder(order: &mut Order, sale: &PaidSale, number: usize) -> bool {
     let (ticket_id, seat) = &sale.tickets[number];
     let mut tickets = order.tickets.iter_mut();
     let Some(ticket) = tickets.find(|ticket| ticket.seat == *seat) else {

@@ -10,7 +10,7 @@ use crate::payments::payment::DisputeState;
 type RefundMails = std::collections::BTreeMap<MailKind, (Vec<String>, Money)>;
 
 /// The emails for an order's change from `before`.
-pub(super) fn about(before: Option<&Order>, order: &Order) -> Vec<Mail> {
+pub(super) fn for_order_change(before: Option<&Order>, order: &Order) -> Vec<Mail> {
     let mail = |kind, seats, money| Mail {
         event_id: Some(order.event_id),
         order_id: Some(order.order_id),
@@ -77,14 +77,14 @@ fn of_refunds(before: &[Refund], refunds: &[Refund]) -> RefundMails {
 fn of_refund(before: Option<&Refund>, refund: &Refund) -> Option<MailKind> {
     use RefundDetail::{ByHand, CameBack, Disputed, ToWallet, WithBank};
     use RefundStage::{Failed, Sent, UnderWay};
-    let was = before.map(|before| (before.stage, before.detail));
-    let was_with_bank = was == Some((UnderWay, Some(WithBank)));
+    let previous = before.map(|before| (before.stage, before.detail));
+    let was_with_bank = previous == Some((UnderWay, Some(WithBank)));
     match (refund.stage, refund.detail) {
-        (Failed, Some(CameBack)) if was != Some((Failed, Some(CameBack))) => {
+        (Failed, Some(CameBack)) if previous != Some((Failed, Some(CameBack))) => {
             Some(MailKind::MoneyCameBack)
         }
         (UnderWay, Some(WithBank)) if !was_with_bank => Some(MailKind::MoneyBack),
-        (Sent, _) if was.is_some_and(|(stage, _)| stage == Sent) => None,
+        (Sent, _) if previous.is_some_and(|(stage, _)| stage == Sent) => None,
         // The buyer already has this money.
         (Sent, Some(ByHand | Disputed)) => None,
         (Sent, Some(ToWallet)) => Some(MailKind::MoneyInWallet),
@@ -109,10 +109,10 @@ fn of_disputes(before: &[Dispute], disputes: &[Dispute]) -> Option<(MailKind, Mo
 }
 
 /// The email to the recipient of a transfer.
-pub(super) fn about_ticket(came: &TicketCame) -> Mail {
+pub(super) fn for_received_ticket(received: &TicketCame) -> Mail {
     Mail {
-        event_id: Some(came.event_id),
-        seats: vec![came.seat.clone()],
+        event_id: Some(received.event_id),
+        seats: vec![received.seat.clone()],
         ..Mail::of(MailKind::TicketCame)
     }
 }
@@ -168,7 +168,7 @@ mod tests {
         assert_eq!(
             mails_for(&slowly),
             [MailKind::MoneyBack, MailKind::MoneyArrived],
-            "on its way, then there"
+            "one email when it is sent, one when it arrives"
         );
         let returned = [begun, sent, came_back, came_back, (Sent, Some(ByHand))];
         assert_eq!(

@@ -431,11 +431,11 @@ impl message::Command for OrderCommand {
             Self::Reschedule(request) if request.shift.doors_and_end.is_some() => LEVEL_REPAIRS,
             Self::RefundOrder(_) | Self::Reschedule(_) => LEVEL_TERMS,
             Self::UndoLetIn(_) | Self::SetTimeZone(_) => LEVEL_TICKETS,
-            Self::Move(order) if order.time_zone.is_some() => LEVEL_TICKETS,
+            Self::Move(request) if request.time_zone.is_some() => LEVEL_TICKETS,
             Self::SettleRefund(request) if request.is_reversal => LEVEL_REPAIRS,
             Self::Leave(_) | Self::SettleRefund(_) | Self::SetPayments(_) => LEVEL_MONEY,
-            Self::Checkout(order) if order.from_wallet.is_some() => LEVEL_MONEY,
-            Self::GiveBack(order) if order.to_wallet => LEVEL_MONEY,
+            Self::Checkout(request) if request.from_wallet.is_some() => LEVEL_MONEY,
+            Self::GiveBack(request) if request.to_wallet => LEVEL_MONEY,
             _ => LEVEL_ORDERS,
         }
     }

@@ -4,7 +4,7 @@
 
 use super::messages::{Done, PARTIAL_REFUNDS_MAX, RefundOrder, Rejection};
 use super::model::{Order, OrderTicket, Stage};
-use super::space::{OrderSpace, invalid};
+use super::space::{OrderSpace, check_capacity, invalid};
 use crate::ids::{Actor, TicketId};
 use crate::messages::Context;
 use crate::ticketing::on_sale::Sales;
@@ -16,13 +16,13 @@ impl OrderSpace {
         context: Context,
         sales: &Sales,
         by: Actor,
-        wanted: &RefundOrder,
+        command: &RefundOrder,
     ) -> Result<Done, Rejection> {
-        let known = self.order(wanted.event_id, wanted.order_id);
+        let known = self.order(command.event_id, command.order_id);
         let paid = known.filter(|(_, order)| order.stage == Stage::Paid);
         let (number, order) = paid.ok_or(Rejection::NotFound {})?;
         // Otherwise a member of the staff could make their own tickets free.
-        if order.buyer == by.user && !sales.box_office.may(wanted.event_id, by, Right::Own) {
+        if order.buyer == by.user && !sales.box_office.has_right(command.event_id, by, Right::Own) {
             return Err(Rejection::Forbidden {});
         }
         if order.is_disputed() {
@@ -35,13 +35,11 @@ impl OrderSpace {
             )));
         }
         let mut order = order.clone();
-        deduct(&mut order, wanted)?;
-        if !context.may_open_job() || !context.may_request() {
-            return Err(Rejection::Busy {});
-        }
-        let known = order.refunds.len();
-        self.refund_amount(context, &mut order, (wanted.money, Vec::new()), false);
-        for refund in &mut order.refunds[known..] {
+        deduct(&mut order, command)?;
+        check_capacity(context)?;
+        let first_new = order.refunds.len();
+        self.refund_amount(context, &mut order, (command.money, Vec::new()), false);
+        for refund in &mut order.refunds[first_new..] {
             refund.is_partial = true;
         }
         self.store(context, number, &order);
@@ -51,8 +49,8 @@ impl OrderSpace {
 
 /// Deducts a refund from the named tickets. Without names, it first comes out of the money that earlier returns did not refund, and
 /// then off all tickets.
-fn deduct(order: &mut Order, wanted: &RefundOrder) -> Result<(), Rejection> {
-    let (money, named) = (wanted.money, wanted.tickets.as_deref());
+fn deduct(order: &mut Order, command: &RefundOrder) -> Result<(), Rejection> {
+    let (money, named) = (command.money, command.tickets.as_deref());
     let is_known = |id: &TicketId| order.tickets.iter().any(|ticket| ticket.ticket_id == *id);
     if named.is_some_and(<[TicketId]>::is_empty) {
         return Err(invalid("tickets: at least one"));
@@ -70,20 +68,21 @@ fn deduct(order: &mut Order, wanted: &RefundOrder) -> Result<(), Rejection> {
         |ticket: &&mut OrderTicket| named.is_none_or(|ids| ids.contains(&ticket.ticket_id));
     let mut tickets: Vec<_> = order.tickets.iter_mut().filter(is_named).collect();
     let worth: i64 = tickets.iter().map(|ticket| ticket.worth().minor).sum();
-    let most = unrefunded.min(retained + worth);
-    if money.currency != currency || !(1..=most).contains(&money.minor) {
-        let most = currency.format_amount(most);
+    let refundable = unrefunded.min(retained + worth);
+    if money.currency != currency || !(1..=refundable).contains(&money.minor) {
+        let refundable = currency.format_amount(refundable);
         return Err(invalid(format!(
-            "money: above zero, and at most the {most} {currency} that are not refunded yet"
+            "money: above zero, and at most the {refundable} {currency} that are not refunded yet"
         )));
     }
     // In proportion to the tickets' worth. The last ticket takes the rounding.
     let (mut rest, mut rest_worth) = ((money.minor - retained).max(0), worth);
     for ticket in &mut tickets {
-        let own = ticket.worth().minor;
-        let share = (i128::from(rest) * i128::from(own)).checked_div(i128::from(rest_worth));
+        let ticket_worth = ticket.worth().minor;
+        let share =
+            (i128::from(rest) * i128::from(ticket_worth)).checked_div(i128::from(rest_worth));
         let share = share.map_or(0, |share| share as i64);
-        (rest, rest_worth) = (rest - share, rest_worth - own);
+        (rest, rest_worth) = (rest - share, rest_worth - ticket_worth);
         if share > 0 {
             let before = ticket.refunded.map_or(0, |money| money.minor);
             ticket.refunded = Some(money.with(before + share));

@@ -17,22 +17,14 @@ use crate::ticketing::show::views::ShowCard;
 
 /// A query about orders.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "plain names")]
 pub enum Query {
     /// A user's orders.
-    Own {
-        /// The buyer.
-        user: UserId,
-    },
+    Own { user: UserId },
     /// An event's sales policy and status.
-    Rules {
-        /// The ID of the event.
-        event_id: EventId,
-    },
-    /// The cancelled events among some.
-    Cancelled {
-        /// The events to check.
-        among: Vec<EventId>,
-    },
+    Rules { event_id: EventId },
+    /// Which of these events are cancelled.
+    Cancelled { among: Vec<EventId> },
     /// An event's orders, for its staff.
     OfEvent {
         /// The filter and page.
@@ -42,22 +34,16 @@ pub enum Query {
         by: Actor,
     },
     /// The details of some events that the box office does not store.
-    About {
-        /// The events to describe.
-        among: Vec<EventId>,
-    },
+    About { among: Vec<EventId> },
     /// A ticket's holder.
     Ticket {
-        /// The ID of the event.
         event_id: EventId,
         /// The seat's label.
         seat: String,
-        /// The ID of the ticket.
         ticket_id: TicketId,
     },
     /// The dry run of a counter sale. Since feature level 16.
     CounterPreview {
-        /// The sale.
         order: Box<CounterOrder>,
         /// The time, which decides price phases and codes.
         now: Moment,
@@ -74,7 +60,6 @@ pub enum Query {
     },
     /// The kind of row that each seat is in. Since feature level 19.
     SeatKinds {
-        /// The ID of the event.
         event_id: EventId,
         /// The seats' labels. Only the first 1,000 are answered.
         seats: Vec<String>,
@@ -247,9 +232,9 @@ impl message::Query for Query {
         }
     }
 
-    fn set_caller(&mut self, asker: Actor) {
+    fn set_caller(&mut self, caller: Actor) {
         if let Self::OfEvent { by, .. } | Self::CounterPreview { by, .. } = self {
-            *by = asker;
+            *by = caller;
         }
     }
 }

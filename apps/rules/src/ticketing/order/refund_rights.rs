@@ -44,7 +44,7 @@ impl OrderSpace {
     /// all are refunded in full, so that a party need not split up.
     pub(super) fn refund_percent(
         &self,
-        events: &BoxOfficeSpace,
+        box_office: &BoxOfficeSpace,
         (order, chosen): (&Order, &[OrderTicket]),
         now: Timestamp,
     ) -> Result<u8, Rejection> {
@@ -52,11 +52,11 @@ impl OrderSpace {
         if self.is_cancelled(order.event_id) {
             return Ok(100);
         }
-        let starts_at = events.starts_at(order.event_id).unwrap_or_default();
+        let starts_at = box_office.starts_at(order.event_id).unwrap_or_default();
         let percent = match chosen.iter().any(|ticket| ticket.moved_from.is_some()) {
             true => Some(100),
             false => {
-                let mut deadlines = self.deadlines_of(events, order).into_iter();
+                let mut deadlines = self.deadlines_of(box_office, order).into_iter();
                 let open = deadlines.find(|deadline| now <= deadline.until.0);
                 open.map(|deadline| deadline.percent)
             }
@@ -69,7 +69,7 @@ impl OrderSpace {
     /// The return terms of the tickets that `holder` has in the order of `ticket_id`. `None` unless they hold that ticket.
     pub(super) fn return_terms(
         &self,
-        events: &BoxOfficeSpace,
+        box_office: &BoxOfficeSpace,
         (event_id, ticket_id): (EventId, TicketId),
         holder: UserId,
     ) -> Option<ReturnTerms> {
@@ -78,8 +78,8 @@ impl OrderSpace {
         let held = tickets.filter(|ticket| ticket.holder(order.buyer) == holder);
         let named = held.clone().find(|ticket| ticket.ticket_id == ticket_id)?;
         let is_payer = holder == order.buyer;
-        let deadlines = self.deadlines_of(events, order);
-        let until = events.starts_at(event_id)?.into();
+        let deadlines = self.deadlines_of(box_office, order);
+        let until = box_office.starts_at(event_id)?.into();
         let percent = 100;
         let in_full = [Deadline { until, percent }];
         let unrefunded = (order.total.minor - order.gone_back()).max(0);
@@ -101,7 +101,9 @@ impl OrderSpace {
             HeldTicket {
                 ticket_id: ticket.ticket_id,
                 seat: ticket.seat.clone(),
-                kind: events.kind_of(event_id, &ticket.seat).unwrap_or_default(),
+                kind: box_office
+                    .kind_of(event_id, &ticket.seat)
+                    .unwrap_or_default(),
                 group: ticket.group.clone(),
                 let_in: admission.map(|admission| admission.at),
                 moved_from: ticket.moved_from.clone(),

@@ -17,7 +17,7 @@ use super::checkout::{enqueue_job, send_to_wallet};
 use super::holders::notify_of_end;
 use super::messages::{Done, Rejection, SettleRefund};
 use super::model::{Dispute, Order, Refund, RefundDetail, RefundStage};
-use super::space::{OrderSpace, follows_money, invalid};
+use super::space::{OrderSpace, check_capacity, invalid, tracks_payments};
 use crate::feature_level::LEVEL_ACCESS;
 use crate::ids::{EventId, HoldId};
 use crate::messages::Context;
@@ -86,7 +86,7 @@ impl OrderSpace {
             let detail = detail.or(waits.then_some(RefundDetail::Disputed));
             let refund = new_refund(context, (money.with(minor), seats.clone()), detail);
             if !waits {
-                self.order_refund(context, order, &refund, None);
+                self.send_refund(context, order, &refund, None);
             }
             order.refunds.push(refund);
         }
@@ -107,11 +107,11 @@ impl OrderSpace {
             payment_reference: Some(reference.to_owned()),
             ..new_refund(context, (order.at_provider(), Vec::new()), None)
         };
-        self.order_refund(context, order, &refund, None);
+        self.send_refund(context, order, &refund, None);
         order.refunds.push(refund);
     }
 
-    fn order_refund(
+    fn send_refund(
         &mut self,
         context: Context,
         order: &Order,
@@ -138,8 +138,8 @@ impl OrderSpace {
             refund_id,
             money,
             not_before,
-            buyer: follows_money(context).then_some(order.buyer),
-            items: match follows_money(context) {
+            buyer: tracks_payments(context).then_some(order.buyer),
+            items: match tracks_payments(context) {
                 true => vec![item_of(order, refund)],
                 false => Vec::new(),
             },
@@ -161,10 +161,10 @@ impl OrderSpace {
             event.refunds_under_way = event.refunds_under_way.saturating_sub(1);
         }
         let mut refunds = order.refunds.iter();
-        let Some(place) = refunds.position(|refund| refund.refund_id == refund_id) else {
+        let Some(index) = refunds.position(|refund| refund.refund_id == refund_id) else {
             return;
         };
-        let refund = &mut order.refunds[place];
+        let refund = &mut order.refunds[index];
         let before = refund.clone();
         let now = context.now();
         let was_with_bank = refund.detail == Some(RefundDetail::WithBank);
@@ -182,13 +182,13 @@ impl OrderSpace {
             _ => (RefundStage::Failed, to_wallet),
         };
         settle_by_chargebacks(context, &mut order);
-        let refund = order.refunds[place].clone();
+        let refund = order.refunds[index].clone();
         let reference = refund.payment_reference.clone();
         let reference = reference.or_else(|| order.payment_reference.clone());
         let payment_id = order.order_id.0;
         match (refund.stage, refund.detail, reference) {
             (RefundStage::UnderWay, Some(RefundDetail::NoFunds), _) => {
-                self.order_refund(context, &order, &refund, Some(now + NO_FUNDS_MS));
+                self.send_refund(context, &order, &refund, Some(now + NO_FUNDS_MS));
             }
             (RefundStage::UnderWay, _, Some(reference)) => {
                 let follow = Task::Follow {
@@ -199,7 +199,7 @@ impl OrderSpace {
                 enqueue_job(context, event_id, follow);
             }
             // Staff may have issued the refund in the provider's dashboard.
-            (RefundStage::Failed, None, Some(reference)) if follows_money(context) => {
+            (RefundStage::Failed, None, Some(reference)) if tracks_payments(context) => {
                 let review = Task::Review {
                     payment_id,
                     reference,
@@ -209,7 +209,7 @@ impl OrderSpace {
             _ => {}
         }
         // Refunds that wait for funds are retried hourly; an unchanged one emits no change event.
-        if refund != before || !follows_money(context) {
+        if refund != before || !tracks_payments(context) {
             self.store(context, number, &order);
         }
     }
@@ -224,12 +224,10 @@ impl OrderSpace {
         let (number, order) = self
             .order(event_id, order_id)
             .ok_or(Rejection::NotFound {})?;
-        if !context.may_open_job() || !context.may_request() {
-            return Err(Rejection::Busy {});
-        }
+        check_capacity(context)?;
         let mut order = order.clone();
-        for place in 0..order.refunds.len() {
-            let refund = &mut order.refunds[place];
+        for index in 0..order.refunds.len() {
+            let refund = &mut order.refunds[index];
             // A refund made outside the grid must be retried where it was made.
             let is_own = refund.provider_reference.is_none()
                 && refund.detail != Some(RefundDetail::AtCounter);
@@ -240,7 +238,7 @@ impl OrderSpace {
                     .detail
                     .filter(|detail| *detail == RefundDetail::ToWallet);
                 let refund = refund.clone();
-                self.order_refund(context, &order, &refund, None);
+                self.send_refund(context, &order, &refund, None);
             }
         }
         self.store(context, number, &order);
@@ -251,19 +249,19 @@ impl OrderSpace {
     pub(super) fn settle_refund(
         &mut self,
         context: Context,
-        wanted: SettleRefund,
+        command: SettleRefund,
     ) -> Result<Done, Rejection> {
-        let known = self.order(wanted.event_id, wanted.order_id);
+        let known = self.order(command.event_id, command.order_id);
         let (number, order) = known.ok_or(Rejection::NotFound {})?;
         if !context.may_request() {
             return Err(Rejection::Busy {});
         }
         let mut order = order.clone();
         let mut refunds = order.refunds.iter_mut();
-        let refund = refunds.find(|refund| refund.refund_id == wanted.refund_id);
+        let refund = refunds.find(|refund| refund.refund_id == command.refund_id);
         let refund = refund.ok_or(Rejection::NotFound {})?;
         let is_settled = refund.detail == Some(RefundDetail::ByHand);
-        (refund.stage, refund.detail) = match (wanted.is_reversal, is_settled) {
+        (refund.stage, refund.detail) = match (command.is_reversal, is_settled) {
             (false, true) => return Ok(Done::Order(Box::new(order))),
             (false, false) if refund.stage == RefundStage::Failed => {
                 (RefundStage::Sent, Some(RefundDetail::ByHand))
@@ -295,14 +293,14 @@ impl OrderSpace {
         context: Context,
         sales: &mut Sales,
         (number, order): (u32, Order),
-        gone: &Gone,
+        reversals: &Gone,
     ) {
         let mut after = order.clone();
-        for sent in &gone.refunds {
-            self.note_refund(context, &mut after, sent);
+        for sent in &reversals.refunds {
+            self.apply_reported_refund(context, &mut after, sent);
         }
-        for dispute in &gone.disputes {
-            self.note_dispute(context, &mut after, dispute);
+        for dispute in &reversals.disputes {
+            self.apply_reported_dispute(context, &mut after, dispute);
         }
         settle_by_chargebacks(context, &mut after);
         if after == order {
@@ -315,25 +313,25 @@ impl OrderSpace {
             let tickets = after.tickets.clone();
             notify_of_end(context, (&order, &tickets), None, None);
             let end = (0, TicketEnd::Returned);
-            self.end(context, sales, (after, number), &tickets, (end, false));
+            self.end_and_refund(context, sales, (after, number), &tickets, (end, false));
             return;
         }
         self.store(context, number, &after);
     }
 
-    fn note_refund(&mut self, context: Context, order: &mut Order, sent: &SentBack) {
+    fn apply_reported_refund(&mut self, context: Context, order: &mut Order, sent: &SentBack) {
         let is_own = |refund: &&mut Refund| {
             refund.provider_reference.is_none() && sent.refund_id == Some(refund.refund_id)
         };
         if let Some(refund) = order.refunds.iter_mut().find(is_own) {
-            return follow(refund, sent.state);
+            return update_status(refund, sent.state);
         }
         let reference = Some(&sent.reference);
         let mut rest = sent.money.minor;
         let known = order.refunds.iter_mut();
         for refund in known.filter(|refund| refund.provider_reference.as_ref() == reference) {
             rest -= refund.money.minor;
-            follow(refund, sent.state);
+            update_status(refund, sent.state);
         }
         if sent.state == SentBackState::Failed {
             return;
@@ -358,7 +356,7 @@ impl OrderSpace {
         record_external_refund(context, order, external, &sent.reference);
     }
 
-    fn note_dispute(&mut self, context: Context, order: &mut Order, reported: &Disputed) {
+    fn apply_reported_dispute(&mut self, context: Context, order: &mut Order, reported: &Disputed) {
         let mut known = order.disputes.iter_mut();
         match known.find(|known| known.reference == reported.reference) {
             Some(known) if known.state == reported.state => return,
@@ -375,8 +373,8 @@ impl OrderSpace {
         }
         let is_lost = reported.state == DisputeState::Lost;
         let mut rest = reported.money.minor;
-        for place in 0..order.refunds.len() {
-            let refund = &mut order.refunds[place];
+        for index in 0..order.refunds.len() {
+            let refund = &mut order.refunds[index];
             let waits = refund.stage == RefundStage::UnderWay;
             if !waits || refund.detail != Some(RefundDetail::Disputed) {
                 continue;
@@ -387,7 +385,7 @@ impl OrderSpace {
             } else {
                 refund.detail = None;
                 let refund = refund.clone();
-                self.order_refund(context, order, &refund, None);
+                self.send_refund(context, order, &refund, None);
             }
         }
         if is_lost {
@@ -427,17 +425,17 @@ fn settle_by_chargebacks(context: Context, order: &mut Order) -> i64 {
 }
 
 /// Updates a refund from its state at the provider.
-fn follow(refund: &mut Refund, state: SentBackState) {
+fn update_status(refund: &mut Refund, state: SentBackState) {
     let is_with_bank = refund.detail == Some(RefundDetail::WithBank);
-    let is_elsewhere = refund.provider_reference.is_some();
-    let made = is_elsewhere.then_some(RefundDetail::Elsewhere);
+    let is_external = refund.provider_reference.is_some();
+    let detail = is_external.then_some(RefundDetail::Elsewhere);
     (refund.stage, refund.detail) = match (refund.stage, state) {
         _ if refund.detail == Some(RefundDetail::ByHand) => return,
         (RefundStage::Failed, SentBackState::Failed) => return,
         // A refund that is being retried gets its own result.
         (RefundStage::UnderWay, SentBackState::Failed) if !is_with_bank => return,
         (_, SentBackState::Failed) => (RefundStage::Failed, Some(RefundDetail::CameBack)),
-        (_, SentBackState::Sent) => (RefundStage::Sent, made),
+        (_, SentBackState::Sent) => (RefundStage::Sent, detail),
         (_, SentBackState::WithBank) => (RefundStage::UnderWay, Some(RefundDetail::WithBank)),
     };
 }
@@ -454,16 +452,9 @@ fn record_external_refund(
         return;
     }
     order.refunds.push(Refund {
-        refund_id: context.mint_id(),
-        money: order.total.with(minor),
-        since: context.now().into(),
         stage,
-        seats: Vec::new(),
-        detail: Some(detail),
-        payment_reference: None,
         provider_reference: Some(reference.to_owned()),
-        request: None,
-        is_partial: false,
+        ..new_refund(context, (order.total.with(minor), Vec::new()), Some(detail))
     });
 }
 
@@ -484,8 +475,8 @@ pub(super) fn left_at_provider(order: &Order) -> i64 {
     let own = order.refunds.iter();
     let own = own.filter(|refund| refund.payment_reference.is_none());
     let own = own.filter(|refund| refund.detail != Some(RefundDetail::ToWallet));
-    let back: i64 = own.map(|refund| refund.money.minor).sum();
-    (order.at_provider().minor - back).max(0)
+    let refunded: i64 = own.map(|refund| refund.money.minor).sum();
+    (order.at_provider().minor - refunded).max(0)
 }
 
 impl Order {
@@ -498,7 +489,7 @@ impl Order {
             (RefundStage::Sent, _) | (_, Some(RefundDetail::WithBank)) => false,
             (RefundStage::UnderWay, _) => newest.millis_since(refund.since.0) > LATE_MS,
         };
-        let is_short = self.worth() > self.total.minor - self.gone_back();
-        self.is_disputed() || self.refunds.iter().any(is_stuck) || is_short
+        let is_underpaid = self.worth() > self.total.minor - self.gone_back();
+        self.is_disputed() || self.refunds.iter().any(is_stuck) || is_underpaid
     }
 }

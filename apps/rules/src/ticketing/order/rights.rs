@@ -1,40 +1,43 @@
 //! The staff right that each order command needs, and the entry that it adds to the event's activity log.
 
-use super::messages::OrderCommand as Order;
+use super::messages::OrderCommand;
 use crate::ticketing::show::model::{ActivityKind, Right};
 
 /// The right to run a command on any user's behalf, and whether users may run it for themselves without that right.
-pub(super) const fn right_for(command: &Order) -> (Right, bool) {
+pub(super) const fn right_for(command: &OrderCommand) -> (Right, bool) {
     match command {
-        Order::Checkout(_) | Order::Leave(_) | Order::ChoosePrices(_) | Order::PassOn(_) => {
-            (Right::Own, true)
-        }
-        Order::GiveBack(_) | Order::LookAgain(_) => (Right::Refunds, true),
-        Order::UndoLetIn(_) => (Right::Orders, true),
-        Order::LetIn(_) => (Right::Doors, false),
-        Order::Cancel(_) => (Right::Own, false),
-        Order::SetReturns(_)
-        | Order::Move(_)
-        | Order::Reschedule(_)
-        | Order::SetPayments(_)
-        | Order::SetTimeZone(_) => (Right::Edit, false),
-        Order::RetryRefunds(_) | Order::SettleRefund(_) | Order::RefundOrder(_) => {
-            (Right::Refunds, false)
-        }
-        Order::SellAtCounter(_) => (Right::Counter, false),
-        Order::MoveTicket(_) | Order::SendTickets(_) => (Right::Orders, false),
+        OrderCommand::Checkout(_)
+        | OrderCommand::Leave(_)
+        | OrderCommand::ChoosePrices(_)
+        | OrderCommand::PassOn(_) => (Right::Own, true),
+        OrderCommand::GiveBack(_) | OrderCommand::LookAgain(_) => (Right::Refunds, true),
+        OrderCommand::UndoLetIn(_) => (Right::Orders, true),
+        OrderCommand::LetIn(_) => (Right::Doors, false),
+        OrderCommand::Cancel(_) => (Right::Own, false),
+        OrderCommand::SetReturns(_)
+        | OrderCommand::Move(_)
+        | OrderCommand::Reschedule(_)
+        | OrderCommand::SetPayments(_)
+        | OrderCommand::SetTimeZone(_) => (Right::Edit, false),
+        OrderCommand::RetryRefunds(_)
+        | OrderCommand::SettleRefund(_)
+        | OrderCommand::RefundOrder(_) => (Right::Refunds, false),
+        OrderCommand::SellAtCounter(_) => (Right::Counter, false),
+        OrderCommand::MoveTicket(_) | OrderCommand::SendTickets(_) => (Right::Orders, false),
     }
 }
 
-pub(super) const fn activity_of(command: &Order) -> Option<ActivityKind> {
+pub(super) const fn activity_of(command: &OrderCommand) -> Option<ActivityKind> {
     match command {
-        Order::GiveBack(_) => Some(ActivityKind::TicketsTakenBack),
-        Order::Cancel(_) => Some(ActivityKind::Cancelled),
-        Order::SettleRefund(request) if request.is_reversal => Some(ActivityKind::RefundReopened),
-        Order::SettleRefund(_) => Some(ActivityKind::RefundSettled),
-        Order::MoveTicket(_) => Some(ActivityKind::TicketsMoved),
-        Order::SendTickets(_) => Some(ActivityKind::TicketsSent),
-        Order::RefundOrder(_) => Some(ActivityKind::PartRefunded),
+        OrderCommand::GiveBack(_) => Some(ActivityKind::TicketsTakenBack),
+        OrderCommand::Cancel(_) => Some(ActivityKind::Cancelled),
+        OrderCommand::SettleRefund(request) if request.is_reversal => {
+            Some(ActivityKind::RefundReopened)
+        }
+        OrderCommand::SettleRefund(_) => Some(ActivityKind::RefundSettled),
+        OrderCommand::MoveTicket(_) => Some(ActivityKind::TicketsMoved),
+        OrderCommand::SendTickets(_) => Some(ActivityKind::TicketsSent),
+        OrderCommand::RefundOrder(_) => Some(ActivityKind::PartRefunded),
         _ => None,
     }
 }

@@ -7,7 +7,7 @@ use super::checkout::enqueue_job;
 use super::messages::{EventChanged, EventNotification, Notice};
 use super::model::{Order, OrderTicket};
 use super::refunds::left_at_provider;
-use super::space::{OrderSpace, follows_money, keeps_terms};
+use super::space::{OrderSpace, keeps_terms, tracks_payments};
 use super::state::Round;
 use crate::common::deadlines::scheduled_by;
 use crate::common::named::Named;
@@ -19,7 +19,7 @@ use crate::ticketing::on_sale::Sales;
 
 /// Confirmed holds per batch. With the pause, that is 160 a second: more than payment providers accept, and little load for the
 /// partition.
-pub(super) const SALES_AT_A_TIME: usize = 16;
+pub(super) const SALES_PER_BATCH: usize = 16;
 /// The pause between batches, in ms.
 pub(crate) const PAUSE_MS: u64 = 100;
 /// A round pauses while this many refunds of the event are pending at the provider.
@@ -58,7 +58,9 @@ impl OrderSpace {
         let Some(Named(round)) = self.event_mut(event_id).round.take() else {
             return;
         };
-        if round.news == EventNotification::Begun && self.is_early(sales, event_id, context.now()) {
+        if round.news == EventNotification::Begun
+            && self.is_before_start(sales, event_id, context.now())
+        {
             // The event was postponed.
             return self.schedule_receipts(sales, event_id);
         }
@@ -70,11 +72,12 @@ impl OrderSpace {
             false => Some(round.next_sale),
             true => {
                 let from = round.next_sale;
-                let (few, next) = sales.box_office.sales_from(event_id, from, SALES_AT_A_TIME);
-                let few = few.into_iter();
-                for (hold_id, buyer, tickets) in few.filter(|(_, _, tickets)| !tickets.is_empty()) {
+                let (batch, next) = sales.box_office.sales_from(event_id, from, SALES_PER_BATCH);
+                let batch = batch.into_iter();
+                for (hold_id, buyer, tickets) in batch.filter(|(_, _, tickets)| !tickets.is_empty())
+                {
                     let sale = (hold_id, buyer);
-                    self.visit(context, sales, (event_id, round), sale, &tickets);
+                    self.process_sale(context, sales, (event_id, round), sale, &tickets);
                 }
                 next
             }
@@ -93,10 +96,10 @@ impl OrderSpace {
 
     /// Whether there is room for more refunds and notifications.
     pub(super) fn has_room(&self, context: Context, event_id: EventId) -> bool {
-        let under_way = self
+        let pending = self
             .event(event_id)
             .map_or(0, |event| event.refunds_under_way);
-        under_way < REFUNDS_UNDER_WAY_MAX && context.may_open_job() && context.may_request()
+        pending < REFUNDS_UNDER_WAY_MAX && context.may_open_job() && context.may_request()
     }
 
     fn schedule_round(&mut self, event_id: EventId, at: Timestamp, round: Round) {
@@ -109,9 +112,9 @@ impl OrderSpace {
         let open = self
             .indexes
             .get(&event_id)
-            .filter(|_| follows_money(context));
+            .filter(|_| tracks_payments(context));
         let open = open.into_iter().flat_map(|index| index.open.iter());
-        let open: Vec<u32> = open.take(SALES_AT_A_TIME).copied().collect();
+        let open: Vec<u32> = open.take(SALES_PER_BATCH).copied().collect();
         for number in &open {
             let Some(order) = self.by_number(event_id, *number).cloned() else {
                 continue;
@@ -125,7 +128,7 @@ impl OrderSpace {
         !open.is_empty()
     }
 
-    fn is_early(&self, sales: &Sales, event_id: EventId, now: Timestamp) -> bool {
+    fn is_before_start(&self, sales: &Sales, event_id: EventId, now: Timestamp) -> bool {
         let starts_at = sales.box_office.starts_at(event_id);
         starts_at.is_some_and(|starts_at| now < starts_at)
     }
@@ -134,12 +137,12 @@ impl OrderSpace {
     pub(super) fn schedule_receipts(&mut self, sales: &Sales, event_id: EventId) {
         let index = self.indexes.get(&event_id);
         let is_due = index.is_some_and(|index| index.receipts_due > 0);
-        let is_free = self
+        let is_idle = self
             .event(event_id)
             .is_some_and(|event| event.round.is_none());
         if let Some(at) = sales.box_office.starts_at(event_id)
             && is_due
-            && is_free
+            && is_idle
         {
             self.begin_round(event_id, at, EventNotification::Begun, None);
         }
@@ -187,7 +190,7 @@ impl OrderSpace {
         }
     }
 
-    fn visit(
+    fn process_sale(
         &mut self,
         context: Context,
         sales: &mut Sales,
@@ -217,8 +220,9 @@ impl OrderSpace {
         };
         let mut at = since.unwrap_or_default();
         // Recipients drop a second notification with the same time.
-        let is_moved_then = rules.moved.is_some_and(|moved| moved.at == at);
-        if notification == EventNotification::Cancelled && is_moved_then && keeps_terms(context) {
+        let has_time_of_move = rules.moved.is_some_and(|moved| moved.at == at);
+        if notification == EventNotification::Cancelled && has_time_of_move && keeps_terms(context)
+        {
             at = (at.0 + 1).into();
         }
         let changed = EventChanged {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::holders::{about_seats, notify};
+use super::holders::{notify, seats_mail};
 use super::messages::{Done, Rejection, SendTickets};
 use super::model::{Order, Stage};
 use super::space::OrderSpace;
@@ -45,7 +45,10 @@ fn normalise_label(label: &str) -> String {
 
 impl OrderSpace {
     /// An event's orders, the oldest first.
-    pub(super) fn all_of(&self, event_id: EventId) -> impl DoubleEndedIterator<Item = &Order> {
+    pub(super) fn event_orders(
+        &self,
+        event_id: EventId,
+    ) -> impl DoubleEndedIterator<Item = &Order> {
         let orders = self
             .event(event_id)
             .into_iter()
@@ -59,7 +62,10 @@ impl OrderSpace {
 
     /// All buyers and ticket holders of an event, sorted.
     pub(crate) fn people(&self, event_id: EventId) -> Vec<UserId> {
-        let people: BTreeSet<_> = self.all_of(event_id).flat_map(Order::people).collect();
+        let people: BTreeSet<_> = self
+            .event_orders(event_id)
+            .flat_map(Order::people)
+            .collect();
         people.into_iter().collect()
     }
 
@@ -71,15 +77,15 @@ impl OrderSpace {
         (text, people, customers): (&str, &BTreeSet<UserId>, &BTreeSet<UserId>),
         (sees_all, before): (bool, Option<HoldId>),
     ) -> Vec<Order> {
-        let (words, number) = (normalise_label(text), crate::fold(text));
-        let may_be_number = number.len() >= 4
-            && number
+        let (words, id_prefix) = (normalise_label(text), crate::fold(text));
+        let may_be_id = id_prefix.len() >= 4
+            && id_prefix
                 .bytes()
                 .all(|byte| byte.is_ascii_hexdigit() || byte == b'-');
         let fits = |order: &&Order| {
             order.people().any(|person| people.contains(&person))
                 || order.customers().any(|user| customers.contains(&user))
-                || may_be_number && order.order_id.to_string().starts_with(&number)
+                || may_be_id && order.order_id.to_string().starts_with(&id_prefix)
                 || order
                     .seats
                     .iter()
@@ -91,11 +97,13 @@ impl OrderSpace {
             .map_or(0, |((number, _), event)| {
                 event.orders.len() - number as usize
             });
-        let seen =
-            self.all_of(event_id).rev().skip(newer).filter(|order| {
-                order.replaced_by.is_none() && (sees_all || order.counter.is_some())
-            });
-        seen.filter(fits)
+        let visible = self
+            .event_orders(event_id)
+            .rev()
+            .skip(newer)
+            .filter(|order| order.replaced_by.is_none() && (sees_all || order.counter.is_some()));
+        visible
+            .filter(fits)
             .take(ORDERS_FOUND_MAX)
             .map(|order| order.clone().seen_by_host())
             .collect()
@@ -119,13 +127,13 @@ impl OrderSpace {
         if !context.may_request() {
             return Err(Rejection::Busy {});
         }
-        let mail = about_seats(MailKind::TicketsAgain, (event_id, Some(order_id)), seats);
+        let mail = seats_mail(MailKind::TicketsAgain, (event_id, Some(order_id)), seats);
         notify(context, (event_id, order.buyer), mail);
         Ok(Done::Order(Box::new(order.clone())))
     }
 
     /// Records the number of an order's current invoice.
-    pub(crate) fn note_invoice(
+    pub(crate) fn record_invoice(
         &mut self,
         context: Context,
         (event_id, order_id): (EventId, HoldId),

@@ -1,8 +1,8 @@
 //! Handles ticket holders whose seats the organiser has taken away: they get other seats or a refund, and a notification.
 
-use super::holders::{HolderNotices, about_seats, ended, notify};
+use super::holders::{HolderNotices, ended, notify, seats_mail};
 use super::messages::{CheckIn, Done, MoveTicket, Rejection, TicketTransferred, UndoCheckIn};
-use super::rounds::SALES_AT_A_TIME;
+use super::rounds::SALES_PER_BATCH;
 use super::space::OrderSpace;
 use crate::accounts::gift::messages::{GivenTicket, TicketUpdate};
 use crate::accounts::person::messages::MailKind;
@@ -34,7 +34,7 @@ impl OrderSpace {
         (event_id, mut next): (EventId, SeatIndex),
         (buyers, notices): (Displaced, &mut HolderNotices),
     ) -> Option<SeatIndex> {
-        for _ in 0..SALES_AT_A_TIME {
+        for _ in 0..SALES_PER_BATCH {
             // The round of a cancelled event ends everything by itself.
             let (seat, occupant) = sales
                 .box_office
@@ -47,15 +47,15 @@ impl OrderSpace {
                 Occupant::Hold(buyer, hold) => {
                     sales.box_office.end_hold(context, event_id, hold.hold_id);
                     self.hold_was_released(context, (event_id, hold.hold_id));
-                    let mail = about_seats(MailKind::HoldTakenOut, (event_id, None), hold.seats);
+                    let mail = seats_mail(MailKind::HoldTakenOut, (event_id, None), hold.seats);
                     notify(context, (event_id, buyer), mail);
                 }
                 Occupant::Tickets(old) => {
-                    let equal = sales
+                    let equivalent = sales
                         .box_office
-                        .equal_seats(event_id, &old)
+                        .equivalent_seats(event_id, &old)
                         .filter(|_| buyers == Displaced::Move);
-                    let moved = equal.and_then(|to| {
+                    let moved = equivalent.and_then(|to| {
                         self.reseat(context, sales, (event_id, true), (&old, &to), notices)
                             .ok()
                     });
@@ -89,7 +89,7 @@ impl OrderSpace {
             (&ids, TicketEnd::TakenOut),
         );
         let seats = old.iter().map(|valid| valid.ticket.seat.clone()).collect();
-        let mail = about_seats(MailKind::SeatsTakenOut, (event_id, order_id), seats);
+        let mail = seats_mail(MailKind::SeatsTakenOut, (event_id, order_id), seats);
         notices.add(context, (event_id, first.buyer), mail, ended(ids));
     }
 
@@ -103,12 +103,12 @@ impl OrderSpace {
         &mut self,
         context: Context,
         sales: &mut Sales,
-        wanted: &MoveTicket,
+        command: &MoveTicket,
     ) -> Result<Done, Rejection> {
-        let event_id = wanted.event_id;
+        let event_id = command.event_id;
         let valid = sales
             .box_office
-            .ticket(event_id, &wanted.seat, wanted.ticket_id);
+            .ticket(event_id, &command.seat, command.ticket_id);
         let valid = valid.ok_or(Rejection::TicketEnded {})?;
         if self.is_cancelled(event_id) {
             return Err(Rejection::EventCancelled {});
@@ -116,13 +116,13 @@ impl OrderSpace {
         if !context.may_request() {
             return Err(Rejection::Busy {});
         }
-        let which = (
+        let seat_change = (
             std::slice::from_ref(&valid),
-            std::slice::from_ref(&wanted.to),
+            std::slice::from_ref(&command.to),
         );
         let mut notices = HolderNotices::default();
         let ticket = self
-            .reseat(context, sales, (event_id, false), which, &mut notices)?
+            .reseat(context, sales, (event_id, false), seat_change, &mut notices)?
             .pop();
         notices.send(context, event_id);
         let TicketView {
@@ -172,10 +172,10 @@ impl OrderSpace {
             self.store(context, number, &order);
         }
         for (old, new) in pairs() {
-            self.carry_admission(context, sales, event_id, (old.ticket_id, new));
+            self.move_check_in(context, sales, event_id, (old.ticket_id, new));
         }
         let seats = new.iter().map(|ticket| ticket.seat.clone()).collect();
-        let mail = about_seats(MailKind::SeatsMoved, (event_id, order_id), seats);
+        let mail = seats_mail(MailKind::SeatsMoved, (event_id, order_id), seats);
         let updates = pairs().map(|(old, new)| TicketUpdate {
             old: old.ticket_id,
             new: Some(GivenTicket {
@@ -189,7 +189,7 @@ impl OrderSpace {
     }
 
     /// Moves a check-in to the new ticket, so that it cannot be used again and counts once.
-    fn carry_admission(
+    fn move_check_in(
         &mut self,
         context: Context,
         sales: &Sales,
@@ -200,7 +200,7 @@ impl OrderSpace {
             return;
         };
         let by = first.by.unwrap_or(UserId(event_id.0));
-        let again = CheckIn {
+        let check_in = CheckIn {
             event_id,
             code: None,
             ticket_id: Some(new.ticket_id),
@@ -209,7 +209,7 @@ impl OrderSpace {
             at: Some(first.at),
         };
         // This fails only if the payment is disputed, and doors then reject the new ticket anyway.
-        if self.check_in(context, sales, by, again).is_ok() {
+        if self.check_in(context, sales, by, check_in).is_ok() {
             let _ = self.undo_check_in(
                 context,
                 (by, true),

@@ -51,12 +51,19 @@ pub(super) fn return_copy(context: Context, order: &Order) {
 }
 
 /// Whether late payments, refunds and disputes are tracked. Older feature levels behave as they did.
-pub(super) fn follows_money(context: &ApplyContext<'_, crate::Change>) -> bool {
+pub(super) fn tracks_payments(context: &ApplyContext<'_, crate::Change>) -> bool {
     context.feature_level() >= LEVEL_MONEY
 }
 
+/// Whether orders keep the terms of their checkout: see [`super::terms`].
 pub(super) fn keeps_terms(context: &ApplyContext<'_, crate::Change>) -> bool {
     context.feature_level() >= LEVEL_TERMS
+}
+
+/// Rejects a command while the outbox or the queue of cross-partition messages is full.
+pub(super) fn check_capacity(context: Context) -> Result<(), Rejection> {
+    let has_room = context.may_open_job() && context.may_request();
+    has_room.then_some(()).ok_or(Rejection::Busy {})
 }
 
 impl From<InvalidField> for Rejection {
@@ -83,10 +90,7 @@ pub(super) fn check_text(
 }
 
 impl OrderSpace {
-    /// Applies a command.
-    ///
-    /// # Errors
-    /// A rejection, which changes nothing.
+    /// Applies a command. A rejection changes nothing.
     pub(crate) fn apply(
         &mut self,
         context: Context,
@@ -97,22 +101,22 @@ impl OrderSpace {
         let event_id = command.event_id();
         let rights = sales.box_office.rights(event_id, by);
         let rights = rights.ok_or(crate::ticketing::box_office::Rejection::EventNotFound)?;
-        let (right, is_for_all) = right_for(&command);
-        let runs_event = rights.contains(&right);
-        if !is_for_all && !runs_event {
+        let (right, is_self_service) = right_for(&command);
+        let is_staff = rights.contains(&right);
+        if !is_self_service && !is_staff {
             return Err(Rejection::Forbidden {});
         }
         let kind =
-            activity_of(&command).filter(|_| runs_event && context.feature_level() >= LEVEL_HALLS);
-        let done = self.execute(context, sales, (by, runs_event), command)?;
+            activity_of(&command).filter(|_| is_staff && context.feature_level() >= LEVEL_HALLS);
+        let done = self.execute(context, sales, (by, is_staff), command)?;
         let seats = match &done {
-            Done::GivenBack(given) => given.seats.len() as u32,
+            Done::GivenBack(returned) => returned.seats.len() as u32,
             _ => 0,
         };
         if let Some(kind) = kind
-            && let Some(file) = sales.box_office.file_mut(event_id)
+            && let Some(settings) = sales.box_office.settings_mut(event_id)
         {
-            file.note(ActivityEntry::new(context.now(), by.user, kind, seats));
+            settings.log_activity(ActivityEntry::new(context.now(), by.user, kind, seats));
         }
         // A reply shows the staff no more than a query does.
         Ok(match done {
@@ -129,42 +133,42 @@ impl OrderSpace {
         &mut self,
         context: Context,
         sales: &mut Sales,
-        (actor, runs_event): (Actor, bool),
+        (actor, is_staff): (Actor, bool),
         command: OrderCommand,
     ) -> Result<Done, Rejection> {
         let (event_id, by) = (command.event_id(), actor.user);
         match command {
-            OrderCommand::Checkout(order) => self.check_out(context, sales, by, &order),
-            OrderCommand::GiveBack(order) => {
-                self.return_tickets(context, sales, (by, runs_event), (&order, None))
+            OrderCommand::Checkout(args) => self.check_out(context, sales, by, &args),
+            OrderCommand::GiveBack(args) => {
+                self.return_tickets(context, sales, (by, is_staff), (&args, None))
             }
-            OrderCommand::PassOn(order) => {
-                self.transfer_ticket(context, sales, (by, runs_event), (&order, false))
+            OrderCommand::PassOn(args) => {
+                self.transfer_ticket(context, sales, (by, is_staff), (&args, false))
             }
-            OrderCommand::LetIn(order) => self.check_in(context, sales, by, order),
-            OrderCommand::UndoLetIn(order) => self.undo_check_in(context, (by, runs_event), order),
-            OrderCommand::SetReturns(order) => self.set_returns(context, sales, order),
-            OrderCommand::Cancel(order) => self.cancel(context, order),
-            OrderCommand::Move(order) => self.move_event(context, sales, (by, None), order),
+            OrderCommand::LetIn(args) => self.check_in(context, sales, by, args),
+            OrderCommand::UndoLetIn(args) => self.undo_check_in(context, (by, is_staff), args),
+            OrderCommand::SetReturns(args) => self.set_returns(context, sales, args),
+            OrderCommand::Cancel(args) => self.cancel(context, args),
+            OrderCommand::Move(args) => self.move_event(context, sales, (by, None), args),
             OrderCommand::Reschedule(Reschedule { moved, shift }) => {
                 self.move_event(context, sales, (by, Some(&shift)), moved)
             }
-            OrderCommand::RetryRefunds(order) => {
-                self.retry_refunds(context, order.event_id, order.order_id)
+            OrderCommand::RetryRefunds(args) => {
+                self.retry_refunds(context, args.event_id, args.order_id)
             }
-            OrderCommand::LookAgain(order) => self.refresh_order(context, (by, runs_event), order),
-            OrderCommand::Leave(order) => self.leave_seats(context, sales, by, order),
-            OrderCommand::SettleRefund(order) => self.settle_refund(context, order),
-            OrderCommand::SetPayments(order) => self.set_payments(context, order),
-            OrderCommand::ChoosePrices(order) => self.choose_prices(context, sales, by, &order),
-            OrderCommand::SellAtCounter(order) => self.sell_at_counter(context, sales, by, &order),
-            OrderCommand::MoveTicket(order) => self.move_ticket(context, sales, &order),
-            OrderCommand::SendTickets(order) => self.send_tickets(context, order),
-            OrderCommand::RefundOrder(order) => self.refund_part(context, sales, actor, &order),
-            OrderCommand::SetTimeZone(order) => {
-                check_text("time_zone", order.time_zone.as_ref(), ZONE_BYTES_MAX)?;
+            OrderCommand::LookAgain(args) => self.refresh_order(context, (by, is_staff), args),
+            OrderCommand::Leave(args) => self.leave_seats(context, sales, by, args),
+            OrderCommand::SettleRefund(args) => self.settle_refund(context, args),
+            OrderCommand::SetPayments(args) => self.set_payments(context, args),
+            OrderCommand::ChoosePrices(args) => self.choose_prices(context, sales, by, &args),
+            OrderCommand::SellAtCounter(args) => self.sell_at_counter(context, sales, by, &args),
+            OrderCommand::MoveTicket(args) => self.move_ticket(context, sales, &args),
+            OrderCommand::SendTickets(args) => self.send_tickets(context, args),
+            OrderCommand::RefundOrder(args) => self.refund_part(context, sales, actor, &args),
+            OrderCommand::SetTimeZone(args) => {
+                check_text("time_zone", args.time_zone.as_ref(), ZONE_BYTES_MAX)?;
                 let before = self.terms_before(&sales.box_office, event_id)?;
-                self.event_mut(event_id).rules.0.time_zone = order.time_zone;
+                self.event_mut(event_id).rules.0.time_zone = args.time_zone;
                 self.keep_terms(context, &sales.box_office, before);
                 Ok(self.emit_rules(context, event_id))
             }
@@ -183,8 +187,8 @@ impl OrderSpace {
         let to = UserId(message.to);
         match notice {
             Notice::Changed(order) => {
-                let before = self.person(to).store(Arc::clone(&order));
-                for mail in mails::about(before.as_deref(), &order) {
+                let before = self.person_mut(to).store(Arc::clone(&order));
+                for mail in mails::for_order_change(before.as_deref(), &order) {
                     people.notify(context, to, mail);
                 }
                 let changed = OrderChanged { order };
@@ -194,10 +198,10 @@ impl OrderSpace {
                 self.drop_copies(to, event_id);
                 people.drop_ticket_names(context, to, event_id);
             }
-            Notice::Returned(order) => self.person(to).insert_if_absent(order),
-            Notice::TicketCame(came) => {
-                people.notify(context, to, mails::about_ticket(&came));
-                context.emit(Change::TicketCame(came));
+            Notice::Returned(order) => self.person_mut(to).insert_if_absent(order),
+            Notice::TicketCame(received) => {
+                people.notify(context, to, mails::for_received_ticket(&received));
+                context.emit(Change::TicketCame(received));
             }
             Notice::Holder(notice) => {
                 gifts.follow_tickets(context, to, &notice.tickets);
@@ -314,14 +318,15 @@ impl OrderSpace {
             order: Arc::clone(order),
         };
         context.emit(Change::Changed(changed));
-        let seen = if context.feature_level() >= LEVEL_TICKETS {
-            let seen = order.seen_by_buyer();
+        let buyers_view = if context.feature_level() >= LEVEL_TICKETS {
+            let buyers_view = order.seen_by_buyer();
             // The buyer may not see this change.
-            let is_same = |before: &Order| *before != **order && before.seen_by_buyer() == seen;
+            let is_same =
+                |before: &Order| *before != **order && before.seen_by_buyer() == buyers_view;
             if before.is_some_and(is_same) {
                 return;
             }
-            Arc::new(seen)
+            Arc::new(buyers_view)
         } else {
             Arc::clone(order)
         };
@@ -329,7 +334,7 @@ impl OrderSpace {
             // Without the old copy, the buyer would get all earlier emails again.
             return_copy(context, before);
         }
-        let notice = Notice::Changed(seen);
+        let notice = Notice::Changed(buyers_view);
         write(context, (order.event_id.0, order.buyer.0), notice);
     }
 
@@ -345,7 +350,7 @@ impl OrderSpace {
         slot.events.get(&event_id).map(|event| &**event)
     }
 
-    pub(super) fn person(&mut self, user: UserId) -> &mut PersonState {
+    pub(super) fn person_mut(&mut self, user: UserId) -> &mut PersonState {
         let slot = self.slots.get_mut(Slot::of(user.0));
         Arc::make_mut(slot.people.entry(user).or_default())
     }
@@ -419,20 +424,17 @@ impl OrderSpace {
     }
 
     /// Checks the orders against their indexes and the box office's tickets.
-    ///
-    /// # Errors
-    /// The first violated invariant.
     pub(crate) fn check_invariants_with(&self, box_office: &BoxOfficeSpace) -> Result<(), String> {
         let mut due = Deadlines::default();
         for (_, slot) in self.slots.iter() {
             for (event_id, event) in &slot.events {
-                let wrong = |problem: &str| format!("orders of event {event_id}: {problem}");
+                let violation = |problem: &str| format!("orders of event {event_id}: {problem}");
                 if self.indexes.get(event_id) != Some(&EventIndex::new(event)) {
-                    return Err(wrong("the index differs from a recount"));
+                    return Err(violation("the index differs from a recount"));
                 }
                 due.extend(event.round.iter().map(|Named(one)| (one.at, *event_id)));
                 for Named(order) in event.orders.iter() {
-                    check(box_office, order).map_err(|problem| wrong(&problem))?;
+                    check(box_office, order).map_err(|problem| violation(&problem))?;
                 }
             }
         }
@@ -494,22 +496,22 @@ impl Domain for OrderSpace {
 }
 
 fn check(box_office: &BoxOfficeSpace, order: &Order) -> Result<(), String> {
-    let wrong = |problem: &str| Err(format!("{} {problem}", order.order_id));
+    let violation = |problem: &str| Err(format!("{} {problem}", order.order_id));
     for ticket in &order.tickets {
         let valid = box_office.ticket(order.event_id, &ticket.seat, ticket.ticket_id);
         if valid.is_none_or(|valid| valid.buyer != ticket.holder(order.buyer)) {
-            return wrong("has an invalid ticket");
+            return violation("has an invalid ticket");
         }
         if ticket.worth().minor < 0 {
-            return wrong("has a ticket with partial refunds above its price");
+            return violation("has a ticket with partial refunds above its price");
         }
     }
-    let back = order.gone_back();
-    if back > order.total.minor {
-        return wrong("has refunds above the amount paid");
+    let refunded = order.gone_back();
+    if refunded > order.total.minor {
+        return violation("has refunds above the amount paid");
     }
-    if back > 0 && !order.has_payment() {
-        return wrong("has a refund but no payment");
+    if refunded > 0 && !order.has_payment() {
+        return violation("has a refund but no payment");
     }
     Ok(())
 }

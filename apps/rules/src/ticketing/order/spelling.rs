@@ -1,4 +1,4 @@
-//! Tells a corrected spelling of a venue from another venue.
+//! Distinguishes a corrected spelling of a venue from another venue.
 
 /// Shorter words, such as the `A` of `Hall A`, are too easily another name.
 const TYPO_LETTERS_MIN: usize = 4;

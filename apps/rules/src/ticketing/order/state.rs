@@ -32,7 +32,7 @@ pub(super) struct EventState {
     /// Refunds that are with a payment provider.
     pub(super) refunds_under_way: u32,
     /// Orders with a running unscheduled query to the provider. Each has at most one, however many webhooks arrive. Its
-    /// [`requery_marker`] marker means that another webhook arrived meanwhile.
+    /// [`requery_marker`] means that another webhook arrived meanwhile.
     pub(super) looked_at: BTreeSet<HoldId>,
 }
 
@@ -113,7 +113,7 @@ impl PersonState {
         let orders = &mut self.orders;
         if orders
             .iter()
-            .any(|known| known.0.order_id == order.order_id)
+            .any(|stored| stored.0.order_id == order.order_id)
         {
             return;
         }
@@ -121,16 +121,18 @@ impl PersonState {
         if orders.len() >= ORDERS_LISTED_MAX {
             orders.pop_front();
         }
-        let place = orders.partition_point(|known| known.0.ordered_at <= order.ordered_at);
+        let place = orders.partition_point(|stored| stored.0.ordered_at <= order.ordered_at);
         orders.insert(place, Named(order));
     }
 
     /// Stores an order's new state, and returns the previous one.
     pub(super) fn store(&mut self, order: Arc<Order>) -> Option<Arc<Order>> {
-        let known = self.orders.iter_mut();
-        let known = known.rev().find(|known| known.0.order_id == order.order_id);
-        match known {
-            Some(known) => Some(std::mem::replace(&mut known.0, order)),
+        let stored = self.orders.iter_mut();
+        let stored = stored
+            .rev()
+            .find(|stored| stored.0.order_id == order.order_id);
+        match stored {
+            Some(stored) => Some(std::mem::replace(&mut stored.0, order)),
             None => {
                 if self.orders.len() >= ORDERS_LISTED_MAX {
                     self.orders.pop_front();
@@ -152,7 +154,7 @@ pub(super) struct EventIndex {
     pub(super) admitted: ShardedMap<TicketId, u32>,
     /// Orders that can still be paid.
     pub(super) open: BTreeSet<u32>,
-    /// How many paid orders want a second receipt when the event takes place.
+    /// How many paid orders need a second receipt when the event takes place.
     pub(super) receipts_due: u32,
     /// The logical size of the orders, check-ins and past terms.
     pub(super) bytes: u64,
@@ -186,7 +188,7 @@ impl EventIndex {
             self.open.insert(number);
         }
         self.bytes += weigh(order);
-        self.receipts_due += u32::from(wants_receipt(order));
+        self.receipts_due += u32::from(needs_receipt(order));
     }
 
     /// Removes an order's old state, before its new state is added.
@@ -199,7 +201,7 @@ impl EventIndex {
         }
         self.open.remove(&number);
         self.bytes -= weigh(order);
-        self.receipts_due -= u32::from(wants_receipt(order));
+        self.receipts_due -= u32::from(needs_receipt(order));
     }
 }
 
@@ -210,7 +212,7 @@ pub(super) fn admission_bytes(admission: &Admission) -> u64 {
     FIXED_BYTES + weigh(&(&admission.seat, &admission.door, &admission.group))
 }
 
-fn wants_receipt(order: &Order) -> bool {
+fn needs_receipt(order: &Order) -> bool {
     order.receipt_due && order.stage == Stage::Paid
 }
 

@@ -82,7 +82,7 @@ impl OrderSpace {
     }
 
     fn current_terms(&self, events: &BoxOfficeSpace, event_id: EventId) -> Option<Terms> {
-        let (event, file) = events.file(event_id)?;
+        let (event, settings) = events.settings(event_id)?;
         let rules = self.rules(event_id);
         let deadlines = rules.returns.iter().map(|step| Deadline {
             until: (event.starts_at - u64::from(step.hours_before) * HOUR_MS).into(),
@@ -95,8 +95,8 @@ impl OrderSpace {
                 starts_at: event.starts_at.into(),
                 time_zone: rules.time_zone.clone(),
             },
-            tax: file.billing.tax,
-            share: file.share,
+            tax: settings.billing.tax,
+            share: settings.share,
             deadlines: best_deadlines(deadlines.collect()),
             lacks_record: false,
         })
@@ -130,7 +130,7 @@ impl OrderSpace {
     }
 
     fn has_order_at_current_terms(&self, event_id: EventId) -> bool {
-        let newest = self.all_of(event_id).next_back();
+        let newest = self.event_orders(event_id).next_back();
         newest.is_some_and(|order| order.terms_version == self.terms_version(event_id))
     }
 
@@ -157,12 +157,14 @@ impl OrderSpace {
         events: &BoxOfficeSpace,
         edit: &EditEvent,
     ) -> Result<TermsBefore, InvalidField> {
-        let changes_terms = events.file(edit.event_id).is_some_and(|(event, file)| {
-            let tax = edit.billing.as_ref().map(|billing| billing.tax);
-            edit.name.as_ref().is_some_and(|name| *name != event.name)
-                || tax.is_some_and(|tax| tax != file.billing.tax)
-                || edit.share.is_some_and(|share| share != file.share)
-        });
+        let changes_terms = events
+            .settings(edit.event_id)
+            .is_some_and(|(event, settings)| {
+                let tax = edit.billing.as_ref().map(|billing| billing.tax);
+                edit.name.as_ref().is_some_and(|name| *name != event.name)
+                    || tax.is_some_and(|tax| tax != settings.billing.tax)
+                    || edit.share.is_some_and(|share| share != settings.share)
+            });
         match changes_terms {
             true => self.terms_before(events, edit.event_id),
             false => Ok(TermsBefore(edit.event_id, None)),
@@ -199,7 +201,7 @@ impl OrderSpace {
 
     /// Stores replaced terms. If no order was made under them, only their deadlines matter, and join those of the last version.
     fn retire_terms(&mut self, context: Context, event_id: EventId, mut terms: Terms) {
-        if context.feature_level() < LEVEL_TERMS || self.all_of(event_id).next().is_none() {
+        if context.feature_level() < LEVEL_TERMS || self.event_orders(event_id).next().is_none() {
             return;
         }
         let now = context.now();

@@ -1,9 +1,9 @@
 //! Transfers of tickets to other users. The order stays its buyer's, and records each ticket's current holder.
 
-use super::holders::{about_seats, ended, notify_holder};
+use super::holders::{ended, notify_holder, seats_mail};
 use super::messages::{Done, Notice, Rejection, TicketCame, TicketTransferred, TransferTicket};
 use super::model::{GivenTicket, PassedTo};
-use super::space::{OrderSpace, follows_money, invalid};
+use super::space::{OrderSpace, invalid, tracks_payments};
 use crate::accounts::person::MailKind;
 use crate::feature_level::{LEVEL_ACCESS, LEVEL_TICKETS};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
@@ -16,18 +16,18 @@ impl OrderSpace {
         &mut self,
         context: Context,
         sales: &mut Sales,
-        (by, runs_event): (UserId, bool),
-        (wanted, is_accepted): (&TransferTicket, bool),
+        (by, is_staff): (UserId, bool),
+        (command, is_accepted): (&TransferTicket, bool),
     ) -> Result<Done, Rejection> {
         let TransferTicket {
             event_id,
             ticket_id,
             seat,
             to,
-        } = wanted;
+        } = command;
         let (event_id, to) = (*event_id, *to);
         let valid = sales.box_office.ticket(event_id, seat, *ticket_id);
-        let valid = valid.filter(|valid| valid.buyer == by || runs_event);
+        let valid = valid.filter(|valid| valid.buyer == by || is_staff);
         let valid = valid.ok_or(Rejection::TicketEnded {})?;
         if to.0.is_nil() || to == valid.buyer {
             return Err(invalid("to: somebody else"));
@@ -51,19 +51,19 @@ impl OrderSpace {
             is_accepted: is_accepted && context.feature_level() >= LEVEL_ACCESS,
         };
         let new = (ticket.ticket_id, passed_to);
-        self.follow(context, (event_id, *ticket_id), valid.hold_id, new);
-        let came = TicketCame {
+        self.record_transfer(context, (event_id, *ticket_id), valid.hold_id, new);
+        let received = TicketCame {
             user: to,
             from: valid.buyer,
             event_id,
             ticket_id: ticket.ticket_id,
             seat: ticket.seat.clone(),
         };
-        write(context, (event_id.0, to.0), Notice::TicketCame(came));
+        write(context, (event_id.0, to.0), Notice::TicketCame(received));
         // The sender of a gift is notified by the gift itself.
         if !is_accepted {
             let seats = vec![ticket.seat.clone()];
-            let mail = about_seats(MailKind::TicketTransferred, (event_id, None), seats);
+            let mail = seats_mail(MailKind::TicketTransferred, (event_id, None), seats);
             notify_holder(context, (event_id, valid.buyer), mail, ended([*ticket_id]));
         }
         Ok(Done::PassedOn(TicketTransferred {
@@ -74,14 +74,14 @@ impl OrderSpace {
     }
 
     /// Records a ticket's new holder in its order. Tickets of external shops have none.
-    fn follow(
+    fn record_transfer(
         &mut self,
         context: Context,
         (event_id, old): (EventId, TicketId),
         old_hold: HoldId,
         (new, passed_to): (TicketId, PassedTo),
     ) {
-        let order = match follows_money(context) {
+        let order = match tracks_payments(context) {
             true => self.order_of(event_id, old),
             false => self.order(event_id, old_hold),
         };
@@ -93,7 +93,7 @@ impl OrderSpace {
         let Some(ticket) = tickets.find(|ticket| ticket.ticket_id == old) else {
             return;
         };
-        let is_buyers = ticket
+        let is_held_by_buyer = ticket
             .passed_to
             .is_none_or(|holder| holder.user == order.buyer);
         // This is also set when the ticket returns to the buyer, because the box office has it under another hold.
@@ -106,7 +106,7 @@ impl OrderSpace {
             };
             match passed_to.user == order.buyer {
                 true => ticket.given = None,
-                false if is_buyers => ticket.given = Some(given),
+                false if is_held_by_buyer => ticket.given = Some(given),
                 false => {}
             }
         }

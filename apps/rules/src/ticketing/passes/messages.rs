@@ -16,21 +16,19 @@ pub struct SavedPass {
     pub seat: String,
 }
 
-/// A change to a device's registrations.
+/// A change to a device's registrations. `device` is the hash of its identifier.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "plain names")]
 pub enum Command {
     /// Registers a device for updates of a pass.
     Keep {
-        /// The hash of the device's identifier.
         device: Uuid,
         /// The device's push token.
         push: String,
-        /// The pass to register.
         pass: SavedPass,
     },
     /// Unregisters a device from updates.
     Drop {
-        /// The hash of the device's identifier.
         device: Uuid,
         /// The pass's ticket; `None` removes all passes of an unreachable device.
         ticket_id: Option<TicketId>,
@@ -70,15 +68,12 @@ pub struct PassesSaved {
 
 /// A query about registered passes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "plain names")]
 pub enum Query {
     /// The passes of a device.
-    OfDevice {
-        /// The hash of the device's identifier.
-        device: Uuid,
-    },
+    OfDevice { device: Uuid },
     /// One page of the partition's devices that have a pass for an event.
     OfEvent {
-        /// The event of the passes.
         event_id: EventId,
         /// The slot at which the page starts.
         first: u16,

@@ -1,10 +1,10 @@
 //! Answers queries about events, according to the caller's rights.
 
-use super::edits::{check_right, no_event};
-use super::file::ShowFile;
+use super::edits::{check_right, event_not_found};
 use super::messages::{
     Answer, EventFigures, EventOffice, Rejection, Right, Rights, Show, ShowLine, ShowsQuery,
 };
+use super::settings::ShowSettings;
 use crate::ids::{Actor, EventId};
 use crate::ticketing::box_office::{BoxOfficeSpace, NewEvent};
 use crate::ticketing::order::OrderSpace;
@@ -17,7 +17,7 @@ pub(super) fn show(
 ) -> Result<Show, Rejection> {
     let show = events.show(event_id);
     show.filter(|_| events.is_visible(event_id, by))
-        .ok_or_else(no_event)
+        .ok_or_else(event_not_found)
 }
 
 pub(super) fn office(
@@ -25,25 +25,29 @@ pub(super) fn office(
     (event_id, by): (EventId, Actor),
     is_clearing: bool,
 ) -> Result<Answer, Rejection> {
-    let may = events.rights(event_id, by).ok_or_else(no_event)?;
+    let may = events.rights(event_id, by).ok_or_else(event_not_found)?;
     if may.is_empty() {
         return Err(Rejection::Forbidden {});
     }
-    let file = events
-        .file(event_id)
-        .map(|(_, file)| file)
+    let settings = events
+        .settings(event_id)
+        .map(|(_, settings)| settings)
         .filter(|_| may.contains(&Right::Edit));
     Ok(Answer::Office(Box::new(EventOffice {
-        show: events.show(event_id).ok_or_else(no_event)?,
-        terms: file.map(|file| file.terms(event_id)),
-        codes: file.map(|file| file.codes.clone()).unwrap_or_default(),
-        code_uses: file.map(|_| events.code_uses(event_id)).unwrap_or_default(),
-        shared_codes: file
+        show: events.show(event_id).ok_or_else(event_not_found)?,
+        terms: settings.map(|settings| settings.terms(event_id)),
+        codes: settings
+            .map(|settings| settings.codes.clone())
+            .unwrap_or_default(),
+        code_uses: settings
+            .map(|_| events.code_uses(event_id))
+            .unwrap_or_default(),
+        shared_codes: settings
             .map(|_| events.shared_code_uses(event_id))
             .unwrap_or_default(),
-        deeds: file
+        deeds: settings
             .into_iter()
-            .flat_map(|file| file.deeds.iter().rev().cloned())
+            .flat_map(|settings| settings.deeds.iter().rev().cloned())
             .collect(),
         may,
         is_clearing,
@@ -57,9 +61,9 @@ pub(super) fn figures(
     by: Actor,
 ) -> Result<EventFigures, Rejection> {
     check_right(events, event_id, by, Right::Figures)?;
-    let (terms, file) = events.file(event_id).ok_or_else(no_event)?;
-    let seats = events.seat_figures(event_id).ok_or_else(no_event)?;
-    Ok(orders.figures(terms, file, seats))
+    let (terms, settings) = events.settings(event_id).ok_or_else(event_not_found)?;
+    let seats = events.seat_figures(event_id).ok_or_else(event_not_found)?;
+    Ok(orders.figures(terms, settings, seats))
 }
 
 pub(super) fn lines(
@@ -68,19 +72,19 @@ pub(super) fn lines(
     by: Actor,
 ) -> Vec<ShowLine> {
     let lists_drafts = request.mine || request.series_id.is_some();
-    let fits = |terms: &NewEvent, file: &ShowFile, may: &Rights| {
+    let fits = |terms: &NewEvent, settings: &ShowSettings, may: &Rights| {
         request
             .artist_id
-            .is_none_or(|id| file.about.artist_id == Some(id))
+            .is_none_or(|id| settings.about.artist_id == Some(id))
             && request
                 .series_id
-                .is_none_or(|id| file.about.series_id == Some(id))
+                .is_none_or(|id| settings.about.series_id == Some(id))
             && request.from.is_none_or(|from| from.0 <= terms.starts_at)
             && request
                 .before
                 .is_none_or(|before| terms.starts_at < before.0)
             && (!request.mine || !may.is_empty())
-            && (!file.is_draft || lists_drafts && !may.is_empty())
+            && (!settings.is_draft || lists_drafts && !may.is_empty())
     };
     let mut lines = events.lines(by, fits);
     lines.sort_by_key(|line| (request.place_of(line.starts_at), line.event_id));

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::file::ShowFile;
 use super::model::{AboutArtist, AboutEvent, Reduction, Right};
+use super::settings::ShowSettings;
 use crate::common::validation::{
     InvalidField, LINE_BYTES_MAX, NOTE_BYTES_MAX, TEXT_BYTES_MAX, at_most, party, pictures,
     require, text,
@@ -26,10 +26,10 @@ const WORKS_MAX: usize = 100;
 const KEEP_YEARS_MAX: usize = 30;
 
 fn amount(field: &str, money: Option<Money>, currency: Currency) -> Result<(), InvalidField> {
-    let is_right =
+    let is_valid =
         |money: Money| money.currency == currency && (0..=AMOUNT_MINOR_MAX).contains(&money.minor);
     require(
-        money.is_none_or(is_right),
+        money.is_none_or(is_valid),
         field,
         &format!("in {currency}, as the event is, and not negative"),
     )
@@ -95,32 +95,38 @@ pub(super) fn about(about: &AboutEvent, terms: &NewEvent) -> Result<(), InvalidF
 }
 
 /// Checks the lengths of the lists, before they are sorted or indexed.
-pub(super) fn counts(file: &ShowFile) -> Result<(), InvalidField> {
-    at_most("phases", file.phases.len(), PHASES_MAX)?;
-    at_most("groups", file.groups.len(), GROUPS_MAX)?;
-    at_most("codes", file.codes.len(), CODES_MAX)?;
-    at_most("staff", file.staff.len(), STAFF_MAX)
+pub(super) fn counts(settings: &ShowSettings) -> Result<(), InvalidField> {
+    at_most("phases", settings.phases.len(), PHASES_MAX)?;
+    at_most("groups", settings.groups.len(), GROUPS_MAX)?;
+    at_most("codes", settings.codes.len(), CODES_MAX)?;
+    at_most("staff", settings.staff.len(), STAFF_MAX)
 }
 
-pub(super) fn file(file: &ShowFile, currency: Currency) -> Result<(), InvalidField> {
+pub(super) fn settings(settings: &ShowSettings, currency: Currency) -> Result<(), InvalidField> {
     at_most(
         "codes, with all that there were",
-        file.names.len(),
+        settings.names.len(),
         NAMES_MAX,
     )?;
-    require_unique("phases.until", file.phases.iter().map(|phase| phase.until))?;
-    for phase in &file.phases {
+    require_unique(
+        "phases.until",
+        settings.phases.iter().map(|phase| phase.until),
+    )?;
+    for phase in &settings.phases {
         text("phases.name", Some(&phase.name), NAME_BYTES_MAX)?;
         reduction("phases", phase.off, currency)?;
     }
-    require_unique("groups.name", file.groups.iter().map(|group| &group.name))?;
-    for group in &file.groups {
+    require_unique(
+        "groups.name",
+        settings.groups.iter().map(|group| &group.name),
+    )?;
+    for group in &settings.groups {
         text("groups.name", Some(&group.name), NAME_BYTES_MAX)?;
         text("groups.proof", group.proof.as_ref(), LINE_BYTES_MAX)?;
         reduction("groups", group.off, currency)?;
     }
-    require_unique("codes.code", file.codes.iter().map(|code| &code.code))?;
-    for code in &file.codes {
+    require_unique("codes.code", settings.codes.iter().map(|code| &code.code))?;
+    for code in &settings.codes {
         text("codes.code", Some(&code.code), NAME_BYTES_MAX)?;
         require(
             code.code.chars().count() >= CODE_LETTERS_MIN,
@@ -129,15 +135,19 @@ pub(super) fn file(file: &ShowFile, currency: Currency) -> Result<(), InvalidFie
         )?;
         reduction("codes", code.off, currency)?;
     }
-    file.billing
+    settings
+        .billing
         .issuer
         .iter()
         .try_for_each(|issuer| party("billing.issuer", issuer))?;
-    let keep_years = file.billing.keep_years.unwrap_or_default();
+    let keep_years = settings.billing.keep_years.unwrap_or_default();
     at_most("billing.keep_years", keep_years as usize, KEEP_YEARS_MAX)?;
-    amount("share.fee", file.share.fee, currency)?;
-    require_unique("staff.user", file.staff.iter().map(|member| member.user))?;
-    for member in &file.staff {
+    amount("share.fee", settings.share.fee, currency)?;
+    require_unique(
+        "staff.user",
+        settings.staff.iter().map(|member| member.user),
+    )?;
+    for member in &settings.staff {
         require(!member.user.0.is_nil(), "staff.user", "somebody")?;
         require(
             !member.may.is_empty() && !member.may.contains(&Right::Own),
@@ -148,33 +158,33 @@ pub(super) fn file(file: &ShowFile, currency: Currency) -> Result<(), InvalidFie
     Ok(())
 }
 
-/// Checks edited codes, after [`file`] has bounded their length. Codes that the event had `before` may look alike.
-pub(super) fn codes(file: &ShowFile, before: &ShowFile) -> Result<(), InvalidField> {
+/// Checks edited codes, after [`settings`] has bounded their length. Codes that the event had `before` may look alike.
+pub(super) fn codes(settings: &ShowSettings, before: &ShowSettings) -> Result<(), InvalidField> {
     let known: BTreeSet<&String> = before.codes.iter().map(|code| &code.code).collect();
     let mut seen = BTreeMap::new();
-    for code in file.codes.iter().map(|code| &code.code) {
+    for code in settings.codes.iter().map(|code| &code.code) {
         let folded = fold_code(code);
         require(
             known.contains(code) || folded.chars().count() >= CODE_LETTERS_MIN,
             "codes.code",
             &format!("at least {CODE_LETTERS_MIN} visible letters"),
         )?;
-        if let Some(twin) = seen.insert(folded, code) {
-            let rule = format!("{twin} and {code} count as the same code; remove one");
+        if let Some(duplicate) = seen.insert(folded, code) {
+            let rule = format!("{duplicate} and {code} count as the same code; remove one");
             require(
-                known.contains(twin) && known.contains(code),
+                known.contains(duplicate) && known.contains(code),
                 "codes.code",
                 &rule,
             )?;
         }
     }
-    let limits: BTreeMap<&str, _> = file
+    let limits: BTreeMap<&str, _> = settings
         .codes
         .iter()
         .map(|code| (&*code.code, code.seats_max))
         .collect();
-    for (number, shared) in &file.shared_codes {
-        if let Some((name, owner)) = file.name(*number).zip(shared.owner)
+    for (number, shared) in &settings.shared_codes {
+        if let Some((name, owner)) = settings.name(*number).zip(shared.owner)
             && limits
                 .get(name)
                 .is_some_and(|limit| *limit != Some(owner.seats_max))

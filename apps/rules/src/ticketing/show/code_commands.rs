@@ -1,7 +1,7 @@
 //! The gateway's commands that share a code between the dates of a show. `shared_codes.rs` explains the protocol.
 
 use super::commands::EditEvent;
-use super::edits::{edit_event, no_event};
+use super::edits::{edit_event, event_not_found};
 use super::messages::Rejection;
 use super::model::PriceCode;
 use super::shared_codes::{CodeOwner, CodeSeats, CopyCodes, TransferCodeSeats};
@@ -38,7 +38,7 @@ pub(super) fn copy_codes(
     sales
         .box_office
         .set_code_owners(event_id, &owners)
-        .ok_or_else(no_event)?;
+        .ok_or_else(event_not_found)?;
     Ok(show)
 }
 

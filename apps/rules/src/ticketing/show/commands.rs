@@ -247,7 +247,7 @@ impl message::Command for Command {
             | Self::CopyCodes(CopyCodes { event_id, .. })
             | Self::TransferCodeSeats(TransferCodeSeats { event_id, .. })
             | Self::Invoice(InvoiceOrder { event_id, .. }) => event_id.0,
-            Self::KeepArtist(kept) => kept.artist_id,
+            Self::KeepArtist(artist) => artist.artist_id,
         }
     }
 
@@ -269,7 +269,7 @@ impl message::Command for Command {
         match self {
             Self::EditHall(EditHall { edit, .. }) => edit.replace.is_some() || !edit.add.is_empty(),
             Self::KeepArtist(_) | Self::Invoice(_) => true,
-            // It replaces bounded fields, and it is how a sale is closed.
+            // An edit only replaces bounded fields, and closing an on-sale must always work.
             Self::Edit(_) => false,
             // They are bounded by counts, and a full date must not keep a code's seats from the other dates.
             Self::CopyCodes(_) | Self::TransferCodeSeats(_) => false,

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use grid_core::{SlowAnswer, Timestamp};
 
 use super::checks;
-use super::file::ShowFile;
 use super::messages::{
     ActivityEntry, ActivityKind, EditEvent, EditHall, HallEffect, PriceCode, Rejection, Right,
     SaleStep, Show,
 };
 use super::schedule::Opening;
+use super::settings::ShowSettings;
 use crate::common::validation::{LINE_BYTES_MAX, at_most, require, text};
 use crate::feature_level::LEVEL_TERMS;
 use crate::fold_code;
@@ -23,7 +23,7 @@ use crate::ticketing::order::OrderSpace;
 /// The maximum number of changes in one hall edit.
 const CHANGES_MAX: usize = 5_000;
 
-pub(super) fn no_event() -> Rejection {
+pub(super) fn event_not_found() -> Rejection {
     box_office::Rejection::EventNotFound.into()
 }
 
@@ -33,15 +33,15 @@ pub(super) fn check_right(
     by: Actor,
     right: Right,
 ) -> Result<(), Rejection> {
-    let rights = events.rights(event_id, by).ok_or_else(no_event)?;
+    let rights = events.rights(event_id, by).ok_or_else(event_not_found)?;
     rights
         .contains(&right)
         .then_some(())
         .ok_or(Rejection::Forbidden {})
 }
 
-pub(super) fn check_version(seen: Option<u32>, version: u32) -> Result<(), Rejection> {
-    match seen.is_none_or(|seen| seen == version) {
+pub(super) fn check_version(expected: Option<u32>, version: u32) -> Result<(), Rejection> {
+    match expected.is_none_or(|expected| expected == version) {
         true => Ok(()),
         false => Err(Rejection::EditedMeanwhile { version }),
     }
@@ -55,35 +55,35 @@ pub(super) fn edit_event(
 ) -> Result<Show, Rejection> {
     let (events, event_id, now) = (&mut sales.box_office, edit.event_id, context.now());
     check_right(events, event_id, by, Right::Edit)?;
-    let (old_terms, old) = events.file(event_id).ok_or_else(no_event)?;
+    let (old_terms, old) = events.settings(event_id).ok_or_else(event_not_found)?;
     let old_terms = old_terms.without_hall();
-    let (seen, step) = (edit.version, edit.sale);
+    let (expected, step) = (edit.version, edit.sale);
     let level = context.feature_level();
     let mut old = old.clone();
     if level >= LEVEL_TERMS {
-        old.recover_states(&old_terms);
+        old.infer_legacy_states(&old_terms);
     }
-    let (terms, mut file) = edited((old_terms.clone(), old.clone()), edit, (now, level))?;
+    let (terms, mut settings) = edited((old_terms.clone(), old.clone()), edit, (now, level))?;
     // An edit that changes nothing overwrites nothing, so its version is not checked.
-    if terms == old_terms && file == old {
-        return events.show(event_id).ok_or_else(no_event);
+    if terms == old_terms && settings == old {
+        return events.show(event_id).ok_or_else(event_not_found);
     }
-    check_version(seen, old.version)?;
-    if file.staff != old.staff {
+    check_version(expected, old.version)?;
+    if settings.staff != old.staff {
         check_right(events, event_id, by, Right::Own)?;
     }
-    if file.share != old.share && !by.is_manager {
+    if settings.share != old.share && !by.is_manager {
         return Err(Rejection::Forbidden {});
     }
-    if file.about != old.about {
-        checks::about(&file.about, &terms)?;
+    if settings.about != old.about {
+        checks::about(&settings.about, &terms)?;
     }
-    checks::file(&file, terms.currency)?;
-    if level >= LEVEL_TERMS && file.codes != old.codes {
-        checks::codes(&file, &old)?;
+    checks::settings(&settings, terms.currency)?;
+    if level >= LEVEL_TERMS && settings.codes != old.codes {
+        checks::codes(&settings, &old)?;
     }
     require(
-        file.is_draft <= old.is_draft || !events.has_buyers(event_id),
+        settings.is_draft <= old.is_draft || !events.has_buyers(event_id),
         "draft",
         "the event has buyers; close the on-sale or cancel the event instead",
     )?;
@@ -101,26 +101,26 @@ pub(super) fn edit_event(
     let kind = match step {
         Some(SaleStep::Open) => ActivityKind::SaleOpened,
         Some(SaleStep::Close) => ActivityKind::SaleClosed,
-        _ if old.is_draft && !file.is_draft => ActivityKind::Published,
-        _ if file.is_draft && !old.is_draft => ActivityKind::Unpublished,
-        _ if file.staff != old.staff => ActivityKind::StaffSet,
-        _ if (&file.phases, &file.groups, &file.codes)
+        _ if old.is_draft && !settings.is_draft => ActivityKind::Published,
+        _ if settings.is_draft && !old.is_draft => ActivityKind::Unpublished,
+        _ if settings.staff != old.staff => ActivityKind::StaffSet,
+        _ if (&settings.phases, &settings.groups, &settings.codes)
             != (&old.phases, &old.groups, &old.codes) =>
         {
             ActivityKind::PricesSet
         }
         _ => ActivityKind::Edited,
     };
-    file.version += 1;
-    file.note(ActivityEntry::new(now, by.user, kind, 0));
-    let has_new_retention = file.billing.keep_years != old.billing.keep_years;
-    events.set_file(context, terms, file)?;
+    settings.version += 1;
+    settings.log_activity(ActivityEntry::new(now, by.user, kind, 0));
+    let has_new_retention = settings.billing.keep_years != old.billing.keep_years;
+    events.set_settings(context, terms, settings)?;
     if has_new_retention {
         events.replan_invoice_erasure(context, event_id);
     }
     sales
         .emit_edit(context, event_id, by.user)
-        .ok_or_else(no_event)
+        .ok_or_else(event_not_found)
 }
 
 impl EditEvent {
@@ -130,28 +130,28 @@ impl EditEvent {
     /// The rejection that the grid would return for its fields.
     pub fn check_first(&self, terms: &NewEvent, level: u16) -> Result<(), Rejection> {
         let bare = terms.without_hall();
-        let (terms, file) = edited(
-            (bare, ShowFile::default()),
+        let (terms, settings) = edited(
+            (bare, ShowSettings::default()),
             self.clone(),
             (Timestamp::ZERO, level),
         )?;
-        checks::about(&file.about, &terms)?;
-        checks::file(&file, terms.currency)?;
+        checks::about(&settings.about, &terms)?;
+        checks::settings(&settings, terms.currency)?;
         if level >= LEVEL_TERMS {
-            checks::codes(&file, &ShowFile::default())?;
+            checks::codes(&settings, &ShowSettings::default())?;
         }
         Ok(())
     }
 }
 
 fn edited(
-    (mut terms, mut file): (NewEvent, ShowFile),
+    (mut terms, mut settings): (NewEvent, ShowSettings),
     edit: EditEvent,
     (now, level): (Timestamp, u16),
-) -> Result<(NewEvent, ShowFile), Rejection> {
+) -> Result<(NewEvent, ShowSettings), Rejection> {
     match level >= LEVEL_TERMS {
-        true => set_on_sale((&mut terms, &mut file), &edit, now)?,
-        false => set_on_sale_times((&mut terms, &mut file), &edit, now)?,
+        true => set_on_sale((&mut terms, &mut settings), &edit, now)?,
+        false => set_on_sale_legacy((&mut terms, &mut settings), &edit, now)?,
     }
     set(&mut terms.name, edit.name);
     set(&mut terms.artist, edit.artist);
@@ -160,31 +160,31 @@ fn edited(
         &mut terms.hold_ms,
         edit.hold_seconds.map(|seconds| u64::from(seconds) * 1_000),
     );
-    set(&mut file.is_draft, edit.draft);
-    set(&mut file.about, edit.about);
-    set(&mut file.phases, edit.phases);
-    set(&mut file.groups, edit.groups);
-    set(&mut file.codes, edit.codes);
+    set(&mut settings.is_draft, edit.draft);
+    set(&mut settings.about, edit.about);
+    set(&mut settings.phases, edit.phases);
+    set(&mut settings.groups, edit.groups);
+    set(&mut settings.codes, edit.codes);
     // Clients that do not know the retention period must not reset it.
-    let keep_years = file.billing.keep_years;
-    set(&mut file.billing, edit.billing);
-    file.billing.keep_years = file.billing.keep_years.or(keep_years);
-    set(&mut file.share, edit.share);
-    set(&mut file.staff, edit.staff);
-    checks::counts(&file)?;
-    file.phases.sort_by_key(|phase| phase.until);
-    for code in &mut file.codes {
+    let keep_years = settings.billing.keep_years;
+    set(&mut settings.billing, edit.billing);
+    settings.billing.keep_years = settings.billing.keep_years.or(keep_years);
+    set(&mut settings.share, edit.share);
+    set(&mut settings.staff, edit.staff);
+    checks::counts(&settings)?;
+    settings.phases.sort_by_key(|phase| phase.until);
+    for code in &mut settings.codes {
         code.code = PriceCode::spelt(&code.code);
     }
     if level >= LEVEL_TERMS {
-        keep_uses_of_respelt_codes(&mut file);
+        keep_uses_of_respelt_codes(&mut settings);
     }
-    let groups = file.groups.iter().map(|group| &group.name);
-    let mut known: BTreeSet<&String> = file.names.iter().collect();
-    let names = groups.chain(file.codes.iter().map(|code| &code.code));
+    let groups = settings.groups.iter().map(|group| &group.name);
+    let mut known: BTreeSet<&String> = settings.names.iter().collect();
+    let names = groups.chain(settings.codes.iter().map(|code| &code.code));
     let new: Vec<String> = names.filter(|name| known.insert(name)).cloned().collect();
-    file.names.extend(new);
-    Ok((terms, file))
+    settings.names.extend(new);
+    Ok((terms, settings))
 }
 
 fn set<T>(field: &mut T, value: Option<T>) {
@@ -194,18 +194,18 @@ fn set<T>(field: &mut T, value: Option<T>) {
 }
 
 /// Seats refer to a code by the number of its name. A new spelling of an earlier code takes over that number, and so its uses.
-fn keep_uses_of_respelt_codes(file: &mut ShowFile) {
-    let codes = file.codes.iter().map(|code| &code.code);
-    let known: BTreeSet<&String> = file.names.iter().collect();
+fn keep_uses_of_respelt_codes(settings: &mut ShowSettings) {
+    let codes = settings.codes.iter().map(|code| &code.code);
+    let known: BTreeSet<&String> = settings.names.iter().collect();
     let new = codes.clone().filter(|code| !known.contains(code));
     let mut new: BTreeMap<String, &String> = new.map(|code| (fold_code(code), code)).collect();
     if new.is_empty() {
         return;
     }
     let in_use: BTreeSet<&String> = codes
-        .chain(file.groups.iter().map(|group| &group.name))
+        .chain(settings.groups.iter().map(|group| &group.name))
         .collect();
-    for name in &mut file.names {
+    for name in &mut settings.names {
         if !in_use.contains(name)
             && *name == PriceCode::spelt(name)
             && let Some(code) = new.remove(&fold_code(name))
@@ -218,7 +218,7 @@ fn keep_uses_of_respelt_codes(file: &mut ShowFile) {
 /// Applies an edit's start, end and state of the on-sale. A time that equals the reported one changes nothing, so that clients
 /// can send back the values they read.
 fn set_on_sale(
-    (terms, file): (&mut NewEvent, &mut ShowFile),
+    (terms, settings): (&mut NewEvent, &mut ShowSettings),
     edit: &EditEvent,
     now: Timestamp,
 ) -> Result<(), Rejection> {
@@ -232,43 +232,43 @@ fn set_on_sale(
     let start = edit.on_sale_at.filter(|at| at.0 != terms.on_sale_at);
     let end = edit
         .off_sale_at
-        .filter(|at| Some(*at) != file.explicit_end());
+        .filter(|at| Some(*at) != settings.explicit_end());
     if end.is_some() {
-        (file.off_sale_at, file.closed_at) = (end, None);
+        (settings.off_sale_at, settings.closed_at) = (end, None);
     }
     match edit.sale {
         Some(SaleStep::Open) => {
-            file.closed_at = None;
-            file.off_sale_at = file.off_sale_at.filter(|at| now < at.0);
-            check_not_over(terms, file, now)?;
-            if now < terms.on_sale_at || file.opening == Opening::Awaited {
-                (terms.on_sale_at, file.opening) = (now, Opening::Opened);
+            settings.closed_at = None;
+            settings.off_sale_at = settings.off_sale_at.filter(|at| now < at.0);
+            check_not_over(terms, settings, now)?;
+            if now < terms.on_sale_at || settings.opening == Opening::Awaited {
+                (terms.on_sale_at, settings.opening) = (now, Opening::Opened);
             }
         }
-        Some(SaleStep::Close) => file.closed_at = file.closed_at.or(Some(now.into())),
-        Some(SaleStep::UsualEnd) => (file.off_sale_at, file.closed_at) = (None, None),
+        Some(SaleStep::Close) => settings.closed_at = settings.closed_at.or(Some(now.into())),
+        Some(SaleStep::UsualEnd) => (settings.off_sale_at, settings.closed_at) = (None, None),
         Some(SaleStep::ByHand) => {
-            (terms.on_sale_at, file.opening) = (placeholder, Opening::Awaited);
-            file.closed_at = None;
+            (terms.on_sale_at, settings.opening) = (placeholder, Opening::Awaited);
+            settings.closed_at = None;
         }
         None => {}
     }
     if let Some(start) = start {
         terms.on_sale_at = start.0;
-        file.opening = match start.0 == placeholder {
+        settings.opening = match start.0 == placeholder {
             true => Opening::Awaited,
             false => Opening::Scheduled,
         };
     }
     // A start after the usual end only looked like an opening by hand because the on-sale had no later end yet.
     if end.is_some_and(|end| terms.on_sale_at < end.0)
-        && file.opening == Opening::Awaited
+        && settings.opening == Opening::Awaited
         && terms.on_sale_at != placeholder
     {
-        file.opening = Opening::Scheduled;
+        settings.opening = Opening::Scheduled;
     }
-    let is_ordered = terms.on_sale_at == placeholder && file.opening == Opening::Awaited
-        || file
+    let is_ordered = terms.on_sale_at == placeholder && settings.opening == Opening::Awaited
+        || settings
             .explicit_end()
             .is_none_or(|end| terms.on_sale_at < end.0);
     Ok(require(
@@ -279,8 +279,8 @@ fn set_on_sale(
 }
 
 /// [`set_on_sale`] before feature level 19, when opening and closing only set times.
-fn set_on_sale_times(
-    (terms, file): (&mut NewEvent, &mut ShowFile),
+fn set_on_sale_legacy(
+    (terms, settings): (&mut NewEvent, &mut ShowSettings),
     edit: &EditEvent,
     now: Timestamp,
 ) -> Result<(), Rejection> {
@@ -291,19 +291,21 @@ fn set_on_sale_times(
         "not with on_sale_at or off_sale_at",
     )?;
     set(&mut terms.on_sale_at, edit.on_sale_at.map(|at| at.0));
-    set(&mut file.off_sale_at, edit.off_sale_at.map(Some));
-    let is_closed = file.off_sale_at.is_some_and(|at| at.0 <= now);
+    set(&mut settings.off_sale_at, edit.off_sale_at.map(Some));
+    let is_closed = settings.off_sale_at.is_some_and(|at| at.0 <= now);
     match edit.sale {
         Some(SaleStep::Open) => {
-            file.off_sale_at = file.off_sale_at.filter(|_| !is_closed);
-            check_not_over(terms, file, now)?;
+            settings.off_sale_at = settings.off_sale_at.filter(|_| !is_closed);
+            check_not_over(terms, settings, now)?;
             terms.on_sale_at = terms.on_sale_at.min(now);
         }
-        Some(SaleStep::Close) if !is_closed => file.off_sale_at = Some(now.into()),
-        Some(SaleStep::UsualEnd) => file.off_sale_at = None,
+        Some(SaleStep::Close) if !is_closed => settings.off_sale_at = Some(now.into()),
+        Some(SaleStep::UsualEnd) => settings.off_sale_at = None,
         Some(SaleStep::Close | SaleStep::ByHand) | None => {}
     }
-    let is_ordered = file.off_sale_at.is_none_or(|at| terms.on_sale_at < at.0);
+    let is_ordered = settings
+        .off_sale_at
+        .is_none_or(|at| terms.on_sale_at < at.0);
     Ok(require(
         !has_times || is_ordered,
         "off_sale_at",
@@ -311,9 +313,13 @@ fn set_on_sale_times(
     )?)
 }
 
-fn check_not_over(terms: &NewEvent, file: &ShowFile, now: Timestamp) -> Result<(), Rejection> {
+fn check_not_over(
+    terms: &NewEvent,
+    settings: &ShowSettings,
+    now: Timestamp,
+) -> Result<(), Rejection> {
     Ok(require(
-        now < file.on_sale_end(terms.starts_at),
+        now < settings.on_sale_end(terms.starts_at),
         "sale",
         "the event is over; give it an off_sale_at to sell on",
     )?)
@@ -323,26 +329,30 @@ fn check_not_over(terms: &NewEvent, file: &ShowFile, now: Timestamp) -> Result<(
 fn check_hall_edit(
     (events, orders): (&BoxOfficeSpace, &OrderSpace),
     by: Actor,
-    wanted: &EditHall,
+    command: &EditHall,
 ) -> Result<(), Rejection> {
-    let event_id = wanted.event_id;
+    let event_id = command.event_id;
     check_right(events, event_id, by, Right::Edit)?;
     if orders.is_cancelled(event_id) {
         return Err(box_office::Rejection::EventCancelled.into());
     }
-    let (terms, _) = events.file(event_id).ok_or_else(no_event)?;
-    at_most("changes", wanted.edit.changes.len(), CHANGES_MAX)?;
+    let (terms, _) = events.settings(event_id).ok_or_else(event_not_found)?;
+    at_most("changes", command.edit.changes.len(), CHANGES_MAX)?;
     checks::prices(
-        wanted.edit.changes.iter().map(|change| change.price),
+        command.edit.changes.iter().map(|change| change.price),
         terms.currency,
     )?;
-    Ok(text("note", wanted.note.as_ref(), LINE_BYTES_MAX)?)
+    Ok(text("note", command.note.as_ref(), LINE_BYTES_MAX)?)
 }
 
 /// The checks of a hall's edit that depend on its effect, which has the event's current version.
-fn check_effect(effect: &HallEffect, seen: Option<u32>, may_refund: bool) -> Result<(), Rejection> {
+fn check_effect(
+    effect: &HallEffect,
+    expected: Option<u32>,
+    may_refund: bool,
+) -> Result<(), Rejection> {
     if effect.is_changed {
-        check_version(seen, effect.version)?;
+        check_version(expected, effect.version)?;
     }
     match effect.tickets == 0 || may_refund {
         true => Ok(()),
@@ -354,19 +364,19 @@ fn check_effect(effect: &HallEffect, seen: Option<u32>, may_refund: bool) -> Res
 pub(super) fn preview_hall(
     (events, orders): (&BoxOfficeSpace, &OrderSpace),
     by: Actor,
-    wanted: &EditHall,
+    command: &EditHall,
 ) -> Result<SlowAnswer<Result<HallEffect, Rejection>>, Rejection> {
-    check_hall_edit((events, orders), by, wanted)?;
-    let (seen, may_refund) = (
-        wanted.version,
-        events.may(wanted.event_id, by, Right::Refunds),
+    check_hall_edit((events, orders), by, command)?;
+    let (expected, may_refund) = (
+        command.version,
+        events.has_right(command.event_id, by, Right::Refunds),
     );
     let preview = events
-        .preview_hall(wanted.event_id, wanted.edit.clone())
-        .ok_or_else(no_event)?;
+        .preview_hall(command.event_id, command.edit.clone())
+        .ok_or_else(event_not_found)?;
     Ok(Box::new(move || {
         let effect = preview()?;
-        check_effect(&effect, seen, may_refund).map(|()| effect)
+        check_effect(&effect, expected, may_refund).map(|()| effect)
     }))
 }
 
@@ -375,21 +385,24 @@ pub(super) fn edit_hall(
     context: Context,
     (sales, orders): (&mut Sales, &OrderSpace),
     (by, is_blocked): (Actor, bool),
-    wanted: &EditHall,
+    command: &EditHall,
 ) -> Result<HallEffect, Rejection> {
-    let (events, event_id) = (&mut sales.box_office, wanted.event_id);
-    check_hall_edit((events, orders), by, wanted)?;
-    let draft = events.try_hall(context, event_id, &wanted.edit)?;
+    let (events, event_id) = (&mut sales.box_office, command.event_id);
+    check_hall_edit((events, orders), by, command)?;
+    let draft = events.plan_hall_edit(context, event_id, &command.edit)?;
     let mut effect = draft.effect.clone();
     check_effect(
         &effect,
-        wanted.version,
-        events.may(event_id, by, Right::Refunds),
+        command.version,
+        events.has_right(event_id, by, Right::Refunds),
     )?;
-    if wanted.dry_run || !effect.is_changed {
+    if command.dry_run || !effect.is_changed {
         return Ok(effect);
     }
-    if wanted.tickets_max.is_some_and(|most| effect.tickets > most) {
+    if command
+        .tickets_max
+        .is_some_and(|limit| effect.tickets > limit)
+    {
         return Err(Rejection::MoreConcerned {
             tickets: effect.tickets,
         });
@@ -410,12 +423,12 @@ pub(super) fn edit_hall(
         .filter(|(_, seats)| *seats > 0)
         .collect();
     entries.extend(entries.is_empty().then_some((ActivityKind::HallEdited, 0)));
-    if let Some(file) = events.file_mut(event_id) {
-        file.version += 1;
-        effect.version = file.version;
+    if let Some(settings) = events.settings_mut(event_id) {
+        settings.version += 1;
+        effect.version = settings.version;
         for (kind, seats) in entries {
-            file.note(ActivityEntry {
-                note: wanted.note.clone(),
+            settings.log_activity(ActivityEntry {
+                note: command.note.clone(),
                 ..ActivityEntry::new(context.now(), by.user, kind, seats)
             });
         }

@@ -19,19 +19,19 @@ pub(crate) fn set_event_host(
     if previous == host {
         return Ok(previous);
     }
-    let (terms, file) = events.file(event_id).ok_or(Rejection::NotFound {})?;
-    if file.staff.iter().any(|member| member.user == previous) {
-        let (terms, mut file) = (terms.without_hall(), file.clone());
-        file.staff.retain(|member| member.user != previous);
-        file.version += 1;
-        file.note(ActivityEntry::new(
+    let (terms, settings) = events.settings(event_id).ok_or(Rejection::NotFound {})?;
+    if settings.staff.iter().any(|member| member.user == previous) {
+        let (terms, mut settings) = (terms.without_hall(), settings.clone());
+        settings.staff.retain(|member| member.user != previous);
+        settings.version += 1;
+        settings.log_activity(ActivityEntry::new(
             context.now(),
             by,
             ActivityKind::StaffSet,
             0,
         ));
         // With unchanged terms, only a missing event is rejected.
-        let set = events.set_file(context, terms, file);
+        let set = events.set_settings(context, terms, settings);
         set.map_err(|_| Rejection::NotFound {})?;
         sales.emit_edit(context, event_id, by);
     }

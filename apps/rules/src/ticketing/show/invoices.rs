@@ -1,12 +1,12 @@
 //! Invoices of orders. An invoice is issued on request and never changes: each later refund is a credit note, and a correction is a
 //! credit note for the rest, followed by a new invoice.
 
-use super::edits::no_event;
-use super::file::IssuedInvoice;
+use super::edits::event_not_found;
 use super::messages::{
     ActivityEntry, ActivityKind, InvoiceOrder, Rejection, ReplacedInvoice, Right, TicketCreditNote,
     TicketInvoice, TicketInvoiceLine,
 };
+use super::settings::IssuedInvoice;
 use crate::accounts::person::messages::{Mail, MailKind, Notice};
 use crate::common::validation::{party, require};
 use crate::feature_level::{LEVEL_REPAIRS, LEVEL_TERMS};
@@ -32,13 +32,13 @@ fn paid_order<'a>(
     (event_id, order_id): (EventId, HoldId),
     by: Actor,
 ) -> Result<&'a Order, Rejection> {
-    let rights = events.rights(event_id, by).ok_or_else(no_event)?;
-    let may = |order: &&Order| {
+    let rights = events.rights(event_id, by).ok_or_else(event_not_found)?;
+    let is_permitted = |order: &&Order| {
         order.buyer == by.user
             || rights.contains(&Right::Orders)
             || order.counter.is_some() && rights.contains(&Right::Counter)
     };
-    let order = orders.order_by_id(event_id, order_id).filter(may);
+    let order = orders.order_by_id(event_id, order_id).filter(is_permitted);
     order
         .filter(|order| order.stage == Stage::Paid)
         .ok_or_else(|| not_found("paid order"))
@@ -59,31 +59,36 @@ pub(super) fn issue(
     context: Context,
     (events, orders): (&mut BoxOfficeSpace, &mut OrderSpace),
     by: Actor,
-    wanted: InvoiceOrder,
+    command: InvoiceOrder,
 ) -> Result<TicketInvoice, Rejection> {
-    let which @ (event_id, order_id) = (wanted.event_id, wanted.order_id);
+    let ids @ (event_id, order_id) = (command.event_id, command.order_id);
     let keeps_terms = context.feature_level() >= LEVEL_TERMS;
-    let order = paid_order((events, orders), which, by)?;
-    let issuer = &events.file(event_id).ok_or_else(no_event)?.1.billing.issuer;
+    let order = paid_order((events, orders), ids, by)?;
+    let issuer = &events
+        .settings(event_id)
+        .ok_or_else(event_not_found)?
+        .1
+        .billing
+        .issuer;
     let current = invoices_of(events, order).next();
     let needs_invoice = current.is_none_or(|(_, current)| {
         // A buyer who repeats the request gets the same invoice, even after an edit of the issuer.
         let has_new_issuer = issuer.as_ref().is_some_and(|new| *new != current.issuer)
-            && events.may(event_id, by, Right::Orders);
-        keeps_terms && (wanted.to != current.to || has_new_issuer)
+            && events.has_right(event_id, by, Right::Orders);
+        keeps_terms && (command.to != current.to || has_new_issuer)
     });
     if needs_invoice {
-        party("to", &wanted.to)?;
+        party("to", &command.to)?;
         let has_room = invoices_of(events, order).count() < INVOICES_MAX;
         let rule = "the invoice was corrected too often; ask its issuer for a correction on paper";
         require(has_room, "to", rule)?;
         let replaced = current.map(|(_, replaced)| replaced);
         let issuer = issuer.as_ref().or(replaced.map(|old| &old.issuer));
-        let terms = orders.terms_of(events, order).ok_or_else(no_event)?;
+        let terms = orders.terms_of(events, order).ok_or_else(event_not_found)?;
         let invoice = IssuedInvoice {
             issued_at: context.now().into(),
             issuer: issuer.cloned().ok_or(Rejection::NoInvoices {})?,
-            to: wanted.to,
+            to: command.to,
             tax: replaced.map_or(terms.tax, |old| old.tax),
             lines: lines(order),
             refunds_before: order.refunds.len() as u32,
@@ -95,12 +100,12 @@ pub(super) fn issue(
         let (buyer, is_correction) = (order.buyer, replaced.is_some());
         let number = events
             .add_invoice(context, event_id, invoice)
-            .ok_or_else(no_event)?;
-        orders.note_invoice(context, which, number);
+            .ok_or_else(event_not_found)?;
+        orders.record_invoice(context, ids, number);
         if is_correction && by.user != buyer {
             let kind = ActivityKind::InvoiceCorrected;
-            if let Some(file) = events.file_mut(event_id) {
-                file.note(ActivityEntry::new(context.now(), by.user, kind, 0));
+            if let Some(settings) = events.settings_mut(event_id) {
+                settings.log_activity(ActivityEntry::new(context.now(), by.user, kind, 0));
             }
             let mail = Mail {
                 event_id: Some(event_id),
@@ -110,7 +115,7 @@ pub(super) fn issue(
             write(context, (event_id.0, buyer.0), Notice::Tell(mail));
         }
     }
-    let mut invoice = current_invoice((events, orders), which, by)?;
+    let mut invoice = current_invoice((events, orders), ids, by)?;
     // Replies go into the state hash, and older builds do not have this field.
     invoice.event = invoice.event.filter(|_| keeps_terms);
     // The reply is stored for retries, where no erasure reaches it. The gateway adds the recipients again.

@@ -5,7 +5,7 @@
 //!     └─ occupied seats taken out ──► in batches: the hold ends │ equivalent seats │ a refund ──► an email each
 //! ```
 //!
-//! An event's settings (`ShowFile`) are stored with its seats in the box office, which needs the prices for every hold, and are
+//! An event's settings (`ShowSettings`) are stored with its seats in the box office, which needs the prices for every hold, and are
 //! archived with them. This space holds only artists, and the progress of clearing seats that were taken out.
 //! `rescheduling.rs` moves deadlines with an event's date, and `shared_codes.rs` counts a code's seats across the dates of a show.
 //!
@@ -19,7 +19,6 @@ mod checks;
 mod code_commands;
 pub(crate) mod commands;
 mod edits;
-pub(crate) mod file;
 mod host;
 mod invoice_documents;
 mod invoices;
@@ -28,6 +27,7 @@ pub(crate) mod model;
 mod queries;
 mod rescheduling;
 pub(crate) mod schedule;
+pub(crate) mod settings;
 pub(crate) mod shared_codes;
 mod space;
 pub(crate) mod views;

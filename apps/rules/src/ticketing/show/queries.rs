@@ -207,7 +207,7 @@ impl message::Query for Query {
         }
     }
 
-    fn set_caller(&mut self, asker: Actor) {
-        self.by = asker;
+    fn set_caller(&mut self, caller: Actor) {
+        self.by = caller;
     }
 }

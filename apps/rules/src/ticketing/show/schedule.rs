@@ -116,10 +116,10 @@ impl Schedule {
     #[must_use]
     pub fn on_sale_after_move(&self, shift: &DateShift, to: Timestamp, now: Timestamp) -> Moment {
         let shifted = shift.of(self.on_sale_at);
-        let is_ahead = now < self.on_sale_at.0.min(shifted.0);
+        let is_in_future = now < self.on_sale_at.0.min(shifted.0);
         match self.opening {
             Opening::Awaited => Opening::placeholder(to).into(),
-            Opening::Scheduled if is_ahead && self.room_opens_at.is_none() => shifted,
+            Opening::Scheduled if is_in_future && self.room_opens_at.is_none() => shifted,
             Opening::Scheduled | Opening::Opened => self.on_sale_at,
         }
     }
@@ -152,11 +152,11 @@ impl Schedule {
         let end = self.off_sale_at.map_or(to, |at| shift.of(at).0.min(to));
         let is_too_late = |opens: Moment| now < opens.0 && end <= opens.0;
         let on_sale_at = self.on_sale_after_move(shift, to, now);
-        let is_left_behind = self.opening == Opening::Scheduled && on_sale_at == self.on_sale_at;
+        let keeps_old_start = self.opening == Opening::Scheduled && on_sale_at == self.on_sale_at;
         // An on-sale may be planned to start during an event of several days.
-        let is_planned_so = self.starts_at <= self.on_sale_at && self.starts_at.0 < to;
+        let starts_during_event = self.starts_at <= self.on_sale_at && self.starts_at.0 < to;
         require(
-            !is_left_behind || is_planned_so || !is_too_late(on_sale_at),
+            !keeps_old_start || starts_during_event || !is_too_late(on_sale_at),
             "starts_at",
             "the on-sale would start too late for this date; change on_sale_at first",
         )?;

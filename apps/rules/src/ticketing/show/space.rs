@@ -4,7 +4,9 @@ use grid_core::{CodecError, Slot, SlowAnswer, Timestamp};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::edits::{check_right, check_version, edit_event, edit_hall, no_event, preview_hall};
+use super::edits::{
+    check_right, check_version, edit_event, edit_hall, event_not_found, preview_hall,
+};
 use super::messages::{
     Answer, Artist, ArtistsQuery, Change, Command, Displaced, Done, EditHall, KeepArtist,
     LINES_MAX, Query, QueryKind, Rejection, Right, Schedule,
@@ -71,10 +73,7 @@ pub struct ShowSpace {
 scheduled_by!(ShowSpace.entities.due);
 
 impl ShowSpace {
-    /// Applies a command.
-    ///
-    /// # Errors
-    /// A rejection, which changes nothing.
+    /// Applies a command. A rejection changes nothing.
     pub(crate) fn apply(
         &mut self,
         context: Context,
@@ -118,12 +117,12 @@ impl ShowSpace {
             Command::TransferCodeSeats(transfer) => Done::CodeSeats(
                 code_commands::transfer_code_seats(context, sales, by, &transfer)?,
             ),
-            Command::KeepArtist(wanted) => Done::Artist(self.save_artist(context, by, wanted)?),
-            Command::Invoice(wanted) => Done::Invoice(Box::new(invoices::issue(
+            Command::KeepArtist(request) => Done::Artist(self.save_artist(context, by, request)?),
+            Command::Invoice(request) => Done::Invoice(Box::new(invoices::issue(
                 context,
                 (&mut sales.box_office, orders),
                 by,
-                wanted,
+                request,
             )?)),
         })
     }
@@ -150,20 +149,20 @@ impl ShowSpace {
         }: KeepArtist,
     ) -> Result<Box<Artist>, Rejection> {
         checks::artist(&about)?;
-        let known = self.artist(artist_id);
-        if let Some(known) = known {
-            if known.owner != by.user && !by.is_manager {
+        let stored = self.artist(artist_id);
+        if let Some(stored) = stored {
+            if stored.owner != by.user && !by.is_manager {
                 return Err(Rejection::Forbidden {});
             }
-            if known.about == about {
-                return Ok(Box::new(known.clone()));
+            if stored.about == about {
+                return Ok(Box::new(stored.clone()));
             }
-            check_version(version, known.version)?;
+            check_version(version, stored.version)?;
         }
         let artist = Box::new(Artist {
             artist_id,
-            owner: known.map_or(by.user, |known| known.owner),
-            version: known.map_or(1, |known| known.version + 1),
+            owner: stored.map_or(by.user, |stored| stored.owner),
+            version: stored.map_or(1, |stored| stored.version + 1),
             about,
         });
         self.entities
@@ -179,13 +178,13 @@ impl ShowSpace {
         artist_id: Uuid,
         owner: UserId,
     ) -> Result<UserId, host::Rejection> {
-        let known = self.artist(artist_id).ok_or(host::Rejection::NotFound {})?;
-        let previous = known.owner;
+        let stored = self.artist(artist_id).ok_or(host::Rejection::NotFound {})?;
+        let previous = stored.owner;
         if previous != owner {
             let artist = Box::new(Artist {
                 owner,
-                version: known.version + 1,
-                ..known.clone()
+                version: stored.version + 1,
+                ..stored.clone()
             });
             self.entities
                 .put(artist_key(artist_id), StoredEntity::Artist(artist.clone()));
@@ -225,7 +224,6 @@ impl ShowSpace {
         }
     }
 
-    /// Answers a query.
     pub(crate) fn query(&self, query: &Query, sales: &Sales, orders: &OrderSpace) -> Answer {
         self.answer(query, sales, orders)
             .unwrap_or_else(Answer::Refused)
@@ -253,8 +251,8 @@ impl ShowSpace {
         sales: &Sales,
         orders: &OrderSpace,
     ) -> Result<Answer, Rejection> {
-        let (events, (wanted, by)) = (&sales.box_office, query.parts());
-        Ok(match wanted {
+        let (events, (kind, by)) = (&sales.box_office, query.parts());
+        Ok(match kind {
             QueryKind::Show(request) => {
                 Answer::Show(Box::new(answers::show(events, request.event_id, by)?))
             }
@@ -286,7 +284,7 @@ impl ShowSpace {
                 check_right(events, *event_id, by, Right::Edit)?;
                 Answer::Schedule(Box::new(Schedule {
                     time_zone: orders.rules(*event_id).time_zone,
-                    ..sales.schedule(*event_id).ok_or_else(no_event)?
+                    ..sales.schedule(*event_id).ok_or_else(event_not_found)?
                 }))
             }
             QueryKind::CodeSeats { event_id, code } => {
@@ -309,8 +307,8 @@ impl ShowSpace {
                 Answer::HoldPrices(sales.hold_prices(hold))
             }
             QueryKind::Buyers { event_id } => {
-                let may = events.may(*event_id, by, Right::Orders);
-                Answer::Buyers(if may {
+                let is_permitted = events.has_right(*event_id, by, Right::Orders);
+                Answer::Buyers(if is_permitted {
                     orders.people(*event_id)
                 } else {
                     Vec::new()
@@ -325,13 +323,13 @@ impl ShowSpace {
             } => {
                 let sees_all = [Right::Orders, Right::Refunds]
                     .iter()
-                    .any(|right| events.may(*event_id, by, *right));
+                    .any(|right| events.has_right(*event_id, by, *right));
                 if !sees_all {
                     check_right(events, *event_id, by, Right::Counter)?;
                 }
                 Answer::Orders(
                     orders.find(*event_id, (text, people, customers), (sees_all, *before)),
-                    events.may(*event_id, by, Right::Orders),
+                    events.has_right(*event_id, by, Right::Orders),
                 )
             }
         })

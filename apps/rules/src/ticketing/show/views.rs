@@ -273,7 +273,7 @@ pub struct HallEffect {
 }
 
 impl HallEffect {
-    pub(crate) const fn nothing(paid: Money, version: u32) -> Self {
+    pub(crate) const fn empty(paid: Money, version: u32) -> Self {
         Self {
             version,
             is_changed: false,

@@ -5,7 +5,7 @@ use grid_core::{CowVec, Timestamp};
 use super::lottery::{self, Secret};
 use super::messages::{ADMISSION_INTERVAL_MS, BATCH_MAX, Change, Phase, Rejection, Reply};
 use super::space::{RoomWriter, WaitingRoomSpace, check_rate};
-use super::state::{Batch, CREDIT_OF_ONE, Room, Stage};
+use super::state::{Batch, CREDIT_PER_PASS, Room, Stage};
 use crate::feature_level::LEVEL_PACED_ADMISSION;
 use crate::ids::{EventId, UserId};
 use crate::messages::Context;
@@ -35,7 +35,7 @@ impl WaitingRoomSpace {
             (Phase::Open, _) => return Err(Rejection::AlreadyOpen),
             (Phase::Gathering, Some(_)) => return Err(Rejection::NotSealed),
             (Phase::Gathering, None) => writer.seal(context, event_id),
-            // The leader that drew the entropy of this entry had the secret before its eyes.
+            // The leader could see the secret when it drew this log entry's entropy.
             (Phase::Sealed, Some(_)) if lottery.sealed_index == context.index() => {
                 return Err(Rejection::NotSealed);
             }
@@ -48,7 +48,7 @@ impl WaitingRoomSpace {
                 return Err(Rejection::Invalid(missing));
             }
         }
-        Ok(writer.room.changed())
+        Ok(writer.room.status_reply())
     }
 
     pub(super) fn set_paused(
@@ -65,13 +65,13 @@ impl WaitingRoomSpace {
             context.emit(if is_paused {
                 Change::Paused { event_id, by }
             } else {
-                // Nothing is saved up in a pause.
+                // No admission credit accumulates during a pause.
                 room.credit = 0;
                 room.credited_at = context.now();
                 Change::Resumed { event_id, by }
             });
         }
-        Ok(room.changed())
+        Ok(room.status_reply())
     }
 
     pub(super) fn set_rate(
@@ -94,10 +94,10 @@ impl WaitingRoomSpace {
                 rate_per_minute,
             });
         }
-        Ok(room.changed())
+        Ok(room.status_reply())
     }
 
-    /// Does one thing that is due.
+    /// Runs the room's next due action: sealing, expiring a batch, or admitting one.
     pub(super) fn step(&mut self, context: Context, sale: &OnSaleStatus, event_id: EventId) {
         let Some(mut writer) = self.writer(event_id) else {
             return;
@@ -119,7 +119,7 @@ impl WaitingRoomSpace {
 }
 
 impl RoomWriter<'_> {
-    /// Closes the list of the early ones, and draws for them where the secret is known.
+    /// Closes the list of the early entries, and runs the lottery if the secret is known.
     fn seal(&mut self, context: Context, event_id: EventId) {
         let lottery = &mut self.room.lottery;
         let entropy = context.draw().to_be_bytes();
@@ -139,7 +139,7 @@ impl RoomWriter<'_> {
         }
     }
 
-    /// Draws the order of the early ones.
+    /// Draws the order of the early entries.
     fn open(&mut self, context: Context, event_id: EventId, secret: Secret) {
         let lottery = &mut self.room.lottery;
         let Some(entropy) = lottery.entropy else {
@@ -184,37 +184,37 @@ impl RoomWriter<'_> {
         }
     }
 
-    /// Gives passes to those who are next, as many as rate and seats allow.
+    /// Admits the next waiting users, as many as the rate and the unsold seats allow.
     fn admit(&mut self, context: Context, sale: &OnSaleStatus, event_id: EventId) {
         let room = &mut *self.room;
         let now = context.now();
         let credit = room.credit_at(now);
         let passes = room
-            .places(self.index.waiting, sale)
+            .available_passes(self.index.waiting, sale)
             .min(room.batch_max(context.feature_level()))
-            .min(u32::try_from(credit / CREDIT_OF_ONE).unwrap_or(u32::MAX));
+            .min(u32::try_from(credit / CREDIT_PER_PASS).unwrap_or(u32::MAX));
         if room.phase != Phase::Open || room.is_paused || passes == 0 {
             return;
         }
-        room.credit = credit - u64::from(passes) * CREDIT_OF_ONE;
+        room.credit = credit - u64::from(passes) * CREDIT_PER_PASS;
         room.credited_at = now;
         let first_rank = room.next_rank;
-        let mut given = 0;
-        while given < passes && (room.next_rank as usize) < room.entries.len() {
+        let mut issued = 0;
+        while issued < passes && (room.next_rank as usize) < room.entries.len() {
             let number = room.number_of(room.next_rank);
             if room.entry(number).map(|entry| entry.stage) == Some(Stage::Waiting) {
                 room.set_stage(number, Stage::Admitted);
-                given += 1;
+                issued += 1;
             }
             room.next_rank += 1;
         }
-        self.index.waiting -= given;
-        room.passes_open += given;
-        room.counts.admitted += given;
+        self.index.waiting -= issued;
+        room.passes_open += issued;
+        room.counts.admitted += issued;
         let batch = Batch {
             first_rank,
             end_rank: room.next_rank,
-            passes: given,
+            passes: issued,
             expires_at: now + room.pass_ms,
         };
         room.batches.push(batch);
@@ -222,21 +222,21 @@ impl RoomWriter<'_> {
             event_id,
             first_rank,
             end_rank: batch.end_rank,
-            passes: given,
+            passes: issued,
             expires_at: batch.expires_at,
         });
     }
 }
 
 impl Room {
-    fn changed(&self) -> Reply {
+    fn status_reply(&self) -> Reply {
         Reply::Changed {
             phase: self.phase,
             is_paused: self.is_paused,
         }
     }
 
-    /// When the oldest passes end that have not ended yet.
+    /// When the oldest unexpired batch expires.
     fn next_expiry(&self) -> Option<Timestamp> {
         let batch = self.batches.get(self.batches_expired as usize)?;
         Some(batch.expires_at)
@@ -244,30 +244,33 @@ impl Room {
 
     /// The largest batch. Saved credit is spent over several batches: a second's worth of buyers would all request their seats at once,
     /// and queue behind each other.
-    fn batch_max(&self, rules: u16) -> u32 {
-        if rules < LEVEL_PACED_ADMISSION {
+    fn batch_max(&self, level: u16) -> u32 {
+        if level < LEVEL_PACED_ADMISSION {
             return BATCH_MAX;
         }
         let rate = u64::from(self.rate_per_minute);
         let usual = rate * ADMISSION_INTERVAL_MS * (100 + CATCH_UP_PERCENT) / 100;
-        let batch = usual.div_ceil(CREDIT_OF_ONE);
+        let batch = usual.div_ceil(CREDIT_PER_PASS);
         u32::try_from(batch).map_or(BATCH_MAX, |batch| batch.clamp(1, BATCH_MAX))
     }
 
     /// How many users could get passes if only the unsold seats limited them.
-    fn places(&self, waiting: u32, sale: &OnSaleStatus) -> u32 {
+    fn available_passes(&self, waiting: u32, sale: &OnSaleStatus) -> u32 {
         self.passes_open_max(sale.unsold, sale.seats_per_buyer)
             .saturating_sub(self.passes_open)
             .min(waiting)
     }
 
-    /// When the room is to do something by itself.
+    /// The room's next deadline.
     pub(super) fn next_due(&self, waiting: u32, sale: &OnSaleStatus) -> Option<Timestamp> {
         let admission = || {
-            if self.phase != Phase::Open || self.is_paused || self.places(waiting, sale) == 0 {
+            if self.phase != Phase::Open
+                || self.is_paused
+                || self.available_passes(waiting, sale) == 0
+            {
                 return None;
             }
-            let missing = CREDIT_OF_ONE.saturating_sub(self.credit);
+            let missing = CREDIT_PER_PASS.saturating_sub(self.credit);
             let wait_ms = missing.div_ceil(u64::from(self.rate_per_minute.max(1)));
             let last = self.batches.last();
             let last_at = last.map(|batch| batch.expires_at.as_millis() - self.pass_ms);

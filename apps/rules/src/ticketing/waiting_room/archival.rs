@@ -51,15 +51,15 @@ impl WaitingRoomSpace {
     /// Restores a room. Its event must have been restored first.
     pub(crate) fn put_back(
         &mut self,
-        sales: &BoxOfficeSpace,
+        box_office: &BoxOfficeSpace,
         event_id: EventId,
         Indexed(index, room): Indexed,
     ) {
         self.indexes.insert(event_id, index);
         let slot = self.slots.get_mut(Slot::of(event_id.0));
         slot.insert(event_id, room);
-        if let Some(sale) = sales.on_sale_status(event_id) {
-            self.arm(event_id, &sale);
+        if let Some(sale) = box_office.on_sale_status(event_id) {
+            self.update_deadline(event_id, &sale);
         }
     }
 }

@@ -1,26 +1,23 @@
 //! Counts the entries that have left, by rank, in a Fenwick tree. Recording one and counting a range cost O(log n).
 
-/// The ranks that have left.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct GoneRanks {
-    /// The sum at `i` is that of the `lowest bit of i+1` ranks that end at rank `i`.
+pub(super) struct DepartedRanks {
+    /// `sums[i]` counts the departures among the `lowest_bit(i + 1)` ranks that end at rank `i`.
     sums: Vec<u32>,
 }
 
-/// The lowest bit that is set.
 fn lowest_bit(number: usize) -> usize {
     number & number.wrapping_neg()
 }
 
-impl GoneRanks {
-    /// So many ranks, of which none has left.
-    pub(super) fn none_of(ranks: usize) -> Self {
+impl DepartedRanks {
+    pub(super) fn with_len(ranks: usize) -> Self {
         Self {
             sums: vec![0; ranks],
         }
     }
 
-    /// Adds a rank at the end, of an entry that is there.
+    /// Appends the rank of a new waiting entry.
     pub(super) fn push(&mut self) {
         let number = self.sums.len() + 1;
         let mut sum = 0;
@@ -59,7 +56,7 @@ mod tests {
 
     #[test]
     fn ranges_are_counted_as_a_list_would() {
-        let mut tree = GoneRanks::default();
+        let mut tree = DepartedRanks::default();
         let mut list: Vec<bool> = Vec::new();
         for step in 0u32..600 {
             tree.push();
@@ -72,12 +69,16 @@ mod tests {
                 }
             }
             let rank = (step * 5) % (step + 2);
-            let plain = list
+            let expected = list
                 .iter()
                 .take(rank as usize)
-                .filter(|gone| **gone)
+                .filter(|has_left| **has_left)
                 .count();
-            assert_eq!(tree.before(rank), plain as u32, "step {step}, rank {rank}");
+            assert_eq!(
+                tree.before(rank),
+                expected as u32,
+                "step {step}, rank {rank}"
+            );
         }
     }
 }

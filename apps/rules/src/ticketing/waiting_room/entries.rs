@@ -12,7 +12,7 @@ use crate::messages::Context;
 use crate::ticketing::box_office::{BoxOfficeSpace, OnSaleStatus};
 
 impl WaitingRoomSpace {
-    /// A place at the end, or the one that the user has.
+    /// Adds the user to the end of the queue, or returns their current place.
     pub(super) fn join(
         &mut self,
         context: Context,
@@ -46,7 +46,7 @@ impl WaitingRoomSpace {
         index.numbers.insert(user, number);
         index.waiting += 1;
         if room.phase == Phase::Open {
-            index.gone.push();
+            index.departed.push();
         }
         context.emit(Change::Joined {
             event_id,
@@ -63,7 +63,7 @@ impl WaitingRoomSpace {
         entry.is_some_and(|entry| matches!(entry.stage, Stage::Waiting | Stage::Admitted))
     }
 
-    /// Gives a place or a pass back.
+    /// Removes a waiting user from the queue, or ends an admitted user's pass.
     pub(super) fn leave(
         &mut self,
         context: Context,
@@ -80,7 +80,7 @@ impl WaitingRoomSpace {
                 if room.phase == Phase::Open
                     && let Some(rank) = index.rank_of(room, number)
                 {
-                    index.gone.leave(rank);
+                    index.departed.leave(rank);
                 }
                 context.emit(Change::Left {
                     event_id,
@@ -96,11 +96,11 @@ impl WaitingRoomSpace {
         Ok(Reply::Left)
     }
 
-    /// Notes that a buyer has bought: their pass, if they have one, has served.
+    /// Ends a buyer's pass, if they have one, after their purchase.
     pub fn bought(
         &mut self,
         context: Context,
-        sales: &BoxOfficeSpace,
+        box_office: &BoxOfficeSpace,
         event_id: EventId,
         buyer: UserId,
     ) {
@@ -112,13 +112,13 @@ impl WaitingRoomSpace {
         {
             room.end_pass(context, event_id, number, buyer, PassEnd::Bought);
         }
-        self.seats_left(sales, event_id);
+        self.refresh_admission(box_office, event_id);
     }
 
-    /// Looks again at how many people the seats suffice for.
-    pub(crate) fn seats_left(&mut self, sales: &BoxOfficeSpace, event_id: EventId) {
-        if let Some(sale) = sales.on_sale_status(event_id) {
-            self.arm(event_id, &sale);
+    /// Reschedules admission after the number of unsold seats has changed.
+    pub(crate) fn refresh_admission(&mut self, box_office: &BoxOfficeSpace, event_id: EventId) {
+        if let Some(sale) = box_office.on_sale_status(event_id) {
+            self.update_deadline(event_id, &sale);
         }
     }
 }
@@ -153,7 +153,7 @@ impl Room {
     }
 
     /// Until when a user's pass lasts; `None` without an open one.
-    pub(super) fn pass_of(&self, index: &RoomIndex, user: UserId) -> Option<Timestamp> {
+    pub(super) fn pass_expiry(&self, index: &RoomIndex, user: UserId) -> Option<Timestamp> {
         let number = *index.numbers.get(&user)?;
         match self.entry(number)?.stage {
             Stage::Admitted => {

@@ -3,12 +3,11 @@
 
 use grid_core::{ShardedMap, Timestamp};
 
-use super::departures::GoneRanks;
+use super::departures::DepartedRanks;
 use super::messages::Phase;
 use super::state::{Room, Stage};
 use crate::ids::UserId;
 
-/// One room's look-ups.
 #[derive(Debug, Default)]
 pub(super) struct RoomIndex {
     /// The number of each user's newest entry.
@@ -16,14 +15,14 @@ pub(super) struct RoomIndex {
     /// By number: the rank of an early entry. Filled when the room opens.
     pub(super) ranks: Vec<u32>,
     /// Filled when the room opens.
-    pub(super) gone: GoneRanks,
+    pub(super) departed: DepartedRanks,
     pub(super) waiting: u32,
-    /// When the room is to do something by itself, as the space's deadlines have it.
+    /// The room's entry in the space's deadlines.
     pub(super) due: Option<Timestamp>,
 }
 
 impl RoomIndex {
-    /// The index of a room in any state, `due` aside.
+    /// Builds the index of a room. The caller sets `due`.
     pub(super) fn new(room: &Room) -> Self {
         let mut index = Self::default();
         for (number, entry) in (0..).zip(room.entries.iter()) {
@@ -44,11 +43,11 @@ impl RoomIndex {
                 *of_number = rank;
             }
         }
-        self.gone = GoneRanks::none_of(room.entries.len());
+        self.departed = DepartedRanks::with_len(room.entries.len());
         for (number, entry) in (0..).zip(room.entries.iter()) {
             if entry.stage == Stage::Left {
                 let rank = self.ranks.get(number as usize).copied();
-                self.gone.leave(rank.unwrap_or(number));
+                self.departed.leave(rank.unwrap_or(number));
             }
         }
     }

@@ -14,33 +14,32 @@ use crate::ids::EventId;
 use crate::ticketing::box_office::BoxOfficeSpace;
 
 impl WaitingRoomSpace {
-    /// Checks every invariant of the waiting rooms, beside the sales.
-    ///
-    /// # Errors
-    /// The first broken invariant, in words.
-    pub(crate) fn check_invariants_with(&self, sales: &BoxOfficeSpace) -> Result<(), String> {
+    /// Checks every invariant of the waiting rooms against the box office.
+    pub(crate) fn check_invariants_with(&self, box_office: &BoxOfficeSpace) -> Result<(), String> {
         let mut deadlines = Deadlines::default();
         let mut rooms = 0;
         for (slot, state) in self.slots.iter() {
             for (event_id, room) in state {
-                let wrong = |problem: String| format!("room of {event_id}: {problem}");
+                let violation = |problem: String| format!("room of {event_id}: {problem}");
                 if Slot::of(event_id.0) != slot {
-                    return Err(wrong(format!("is in slot {slot}, not its own")));
+                    return Err(violation(format!("is in slot {slot}, not its own")));
                 }
                 rooms += 1;
-                room.check().map_err(wrong)?;
-                room.check_lottery(*event_id).map_err(wrong)?;
-                let sale = sales
+                room.check().map_err(violation)?;
+                room.check_lottery(*event_id).map_err(violation)?;
+                let sale = box_office
                     .on_sale_status(*event_id)
-                    .ok_or_else(|| wrong("has no event".to_owned()))?;
+                    .ok_or_else(|| violation("has no event".to_owned()))?;
                 let index = self
                     .indexes
                     .get(event_id)
-                    .ok_or_else(|| wrong("has no index".to_owned()))?;
-                index.check_equals(&RoomIndex::new(room)).map_err(wrong)?;
+                    .ok_or_else(|| violation("has no index".to_owned()))?;
+                index
+                    .check_equals(&RoomIndex::new(room))
+                    .map_err(violation)?;
                 let due = room.next_due(index.waiting, &sale);
                 if due != index.due {
-                    return Err(wrong(format!("is due at {:?}, not {due:?}", index.due)));
+                    return Err(violation(format!("is due at {:?}, not {due:?}", index.due)));
                 }
                 deadlines.extend(due.map(|at| (at, *event_id)));
             }
@@ -182,7 +181,7 @@ impl RoomIndex {
         let parts = [
             ("numbers", self.numbers == recounted.numbers),
             ("ranks", self.ranks == recounted.ranks),
-            ("gone", self.gone == recounted.gone),
+            ("gone", self.departed == recounted.departed),
             ("waiting", self.waiting == recounted.waiting),
         ];
         match parts.iter().find(|(_, equal)| !equal) {

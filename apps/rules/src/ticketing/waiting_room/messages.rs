@@ -14,9 +14,9 @@ pub const RATE_PER_MINUTE_MAX: u32 = 240_000;
 pub const PASS_MS_MIN: u64 = 1_000;
 /// The longest time that a pass may last: a day.
 pub const PASS_MS_MAX: u64 = 86_400_000;
-/// Passes for the unsold seats, in percent: at least as many as there are seats for...
+/// The lowest [`NewRoom::oversubscription_percent`].
 pub const OVERSUBSCRIPTION_PERCENT_MIN: u32 = 100;
-/// ... and at most ten times as many.
+/// The highest [`NewRoom::oversubscription_percent`].
 pub const OVERSUBSCRIPTION_PERCENT_MAX: u32 = 1_000;
 /// Admissions are at least this far apart, in ms: one batch for all that fell due in between.
 pub const ADMISSION_INTERVAL_MS: u64 = 250;
@@ -44,14 +44,14 @@ pub enum SecretChoice {
 #[expect(missing_docs, reason = "plain names")]
 pub struct NewRoom {
     pub event_id: EventId,
-    /// When the early ones are drawn and admission begins [default: when the sale does].
+    /// When the early entries are drawn and admission begins (by default, at the start of the on-sale).
     pub opens_at: Option<Timestamp>,
     pub rate_per_minute: u32,
     /// How long a pass lasts.
     pub pass_ms: u64,
     /// The limit of open passes, in percent of the passes that the unsold seats can serve.
     pub oversubscription_percent: u32,
-    /// Entries beyond it are refused.
+    /// Further joins are rejected.
     pub entries_max: u32,
     pub secret: SecretChoice,
     /// Random and never published, so that pseudonyms cannot be linked to users.
@@ -71,12 +71,12 @@ pub enum Command {
         event_id: EventId,
         user: UserId,
     },
-    /// Gives the place or the pass back.
+    /// Gives up the user's place in the queue, or their pass.
     Leave {
         event_id: EventId,
         user: UserId,
     },
-    /// Seals the list of the early ones now, if that has not happened. A withheld secret is given in a second
+    /// Seals the list of the early entries now, if that has not happened. A withheld secret is given in a second
     /// command, when the list is sealed.
     Open {
         event_id: EventId,
@@ -105,7 +105,7 @@ pub enum Reply {
     Created {
         commitment: Digest,
     },
-    /// Also for who was there already.
+    /// Also returned to a user who had already joined.
     Joined(PlaceView),
     Left,
     Changed {
@@ -114,7 +114,7 @@ pub enum Reply {
     },
 }
 
-/// Why nothing was done. Each maps to one stable code of the client protocol.
+/// Why a command was rejected. Each maps to one stable code of the client protocol.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the messages document the variants")]
 pub enum Rejection {
@@ -139,7 +139,7 @@ pub enum Rejection {
     NotSealed,
     #[error("the secret is not the one that was committed to")]
     WrongSecret,
-    /// Terms that make no sense; the text names the field.
+    /// A setting is invalid; the text names the field.
     #[error("{0}")]
     Invalid(String),
     /// The event is archived. Returned by the unit from [`crate::LEVEL_ENDED`] on.
@@ -152,7 +152,7 @@ pub enum Rejection {
 pub enum Phase {
     /// Users who join now take part in the lottery.
     Gathering,
-    /// The list of the early ones is closed; the host's secret is awaited.
+    /// The list of the early entries is closed; the host's secret is awaited.
     Sealed,
     /// The order is known, people are admitted.
     Open,
@@ -193,7 +193,7 @@ pub enum Change {
         secret: Secret,
         seed: Digest,
     },
-    /// The ranks from `first_rank` up to and without `end_rank` got passes, those that had left aside.
+    /// The entries with ranks in `first_rank..end_rank` got passes, unless they had left.
     Admitted {
         event_id: EventId,
         first_rank: u32,
@@ -201,12 +201,12 @@ pub enum Change {
         passes: u32,
         expires_at: Timestamp,
     },
-    /// Passes that were open to their end.
+    /// Passes expired unused.
     PassesExpired {
         event_id: EventId,
         numbers: Box<[u32]>,
     },
-    /// A pass that ended before its time.
+    /// A pass that ended before its expiry.
     PassEnded {
         event_id: EventId,
         user: UserId,
@@ -228,7 +228,7 @@ pub enum Change {
     },
 }
 
-/// Why a pass ended before its time.
+/// Why a pass ended before its expiry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "plain names")]
 pub enum PassEnd {
@@ -296,7 +296,7 @@ pub struct Marker {
 }
 
 impl Marker {
-    /// How many are before this rank. Those who left within the rank's own chunk are counted as still there,
+    /// The number of users ahead of this rank. Users who left within the rank's own chunk are counted as waiting,
     /// so that a position never grows.
     #[must_use]
     pub fn ahead(&self, rank: u32) -> u32 {
@@ -335,7 +335,7 @@ pub struct RoomView {
     pub counts: Counts,
     /// Passes given in the last minute, once the first is a minute old.
     pub admitted_last_minute: Option<u32>,
-    /// Published before the first joins.
+    /// Published before the first user joins.
     pub commitment: Digest,
     /// The digest of the early entries; final once the list is sealed.
     pub list_digest: Digest,
@@ -353,10 +353,10 @@ impl RoomView {
         if self.phase != Phase::Open || self.is_paused || ahead >= self.unsold {
             return None;
         }
-        let seen = self.admitted_last_minute.unwrap_or(self.rate_per_minute);
-        let a_minute = u64::from(self.rate_per_minute.min(seen));
+        let observed = self.admitted_last_minute.unwrap_or(self.rate_per_minute);
+        let per_minute = u64::from(self.rate_per_minute.min(observed));
         let turns = (u64::from(ahead) + 1) * 60;
-        (a_minute > 0).then(|| turns.div_ceil(a_minute))
+        (per_minute > 0).then(|| turns.div_ceil(per_minute))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Answers from the present state.
+//! Serves waiting room queries from the current state.
 
 use grid_core::Demand;
 
@@ -36,17 +36,17 @@ impl WaitingRoomSpace {
 
     /// Answers a query, using the current state of the on-sale.
     #[must_use]
-    pub fn query(&self, sales: &BoxOfficeSpace, query: &Query) -> Answer {
+    pub fn query(&self, box_office: &BoxOfficeSpace, query: &Query) -> Answer {
         let found = |event_id: &EventId| {
             let (room, index) = self.room(*event_id)?;
-            Some((room, index, sales.on_sale_status(*event_id)?))
+            Some((room, index, box_office.on_sale_status(*event_id)?))
         };
         match query {
             Query::Marker { event_id } => {
                 Answer::Marker(found(event_id).map(|(room, index, sale)| {
                     Box::new(Marker {
                         room: room.view(index, *event_id, &sale),
-                        gone: room.gone_by_chunk(index),
+                        gone: room.departures_by_chunk(index),
                     })
                 }))
             }
@@ -93,7 +93,7 @@ impl Room {
             passes_open: self.passes_open,
             passes_open_max: self.passes_open_max(sale.unsold, sale.seats_per_buyer),
             counts: self.counts,
-            admitted_last_minute: self.pace(),
+            admitted_last_minute: self.admitted_last_minute(),
             commitment: self.lottery.commitment,
             list_digest: self.lottery.list_digest,
             entropy: self.lottery.entropy,
@@ -104,15 +104,14 @@ impl Room {
         }
     }
 
-    /// How many got passes in the minute before the newest batch, that one included; `None` while there is not
-    /// a minute to look back to.
-    fn pace(&self) -> Option<u32> {
+    /// The passes issued in the minute up to and including the newest batch; `None` during the first minute of admission.
+    fn admitted_last_minute(&self) -> Option<u32> {
         let newest = self.batches.last()?.expires_at.as_millis();
         let first = self.batches.get(0)?.expires_at.as_millis();
         let begin = newest
             .checked_sub(PACE_MS)
             .filter(|begin| first <= *begin)?;
-        // Batches are apart by an interval at least, so this looks at a few hundred.
+        // Batches are at least `ADMISSION_INTERVAL_MS` apart, so the sum has a few hundred terms.
         let (mut low, mut high) = (0, self.batches.len());
         while low < high {
             let middle = low.midpoint(high);
@@ -125,14 +124,14 @@ impl Room {
         Some(self.batches.iter_from(low).map(|batch| batch.passes).sum())
     }
 
-    fn gone_by_chunk(&self, index: &RoomIndex) -> Vec<u32> {
+    fn departures_by_chunk(&self, index: &RoomIndex) -> Vec<u32> {
         let entries = self.entries.len() as u32;
         let first_chunk = self.next_rank / GONE_CHUNK_RANKS;
         (first_chunk..entries.div_ceil(GONE_CHUNK_RANKS))
             .map(|chunk| {
                 let start = (chunk * GONE_CHUNK_RANKS).max(self.next_rank);
                 let end = (chunk + 1) * GONE_CHUNK_RANKS;
-                index.gone.before(end) - index.gone.before(start)
+                index.departed.before(end) - index.departed.before(start)
             })
             .collect()
     }
@@ -160,7 +159,7 @@ impl Room {
             },
         };
         let ahead = rank.filter(|_| stage == Stage::Waiting).map(|rank| {
-            let gone = index.gone.before(rank) - index.gone.before(self.next_rank);
+            let gone = index.departed.before(rank) - index.departed.before(self.next_rank);
             rank.saturating_sub(self.next_rank).saturating_sub(gone)
         });
         PlaceView {

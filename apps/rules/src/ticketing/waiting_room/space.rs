@@ -43,18 +43,15 @@ pub(super) struct RoomWriter<'a> {
 scheduled_by!(WaitingRoomSpace.deadlines);
 
 impl WaitingRoomSpace {
-    /// Applies one command, given the current state of the box office.
-    ///
-    /// # Errors
-    /// A rejection, which changes nothing.
+    /// Applies one command, given the current state of the box office. A rejection changes nothing.
     pub fn apply(
         &mut self,
         context: Context,
-        sales: &BoxOfficeSpace,
+        box_office: &BoxOfficeSpace,
         command: Command,
     ) -> Result<Reply, Rejection> {
         let event_id = command.event_id();
-        let sale = sales
+        let sale = box_office
             .on_sale_status(event_id)
             .ok_or(Rejection::EventNotFound)?;
         let reply = match command {
@@ -62,7 +59,7 @@ impl WaitingRoomSpace {
             // The command carries no roles, so a manager needs rights in the draft too.
             Command::Join { user, .. }
                 if context.feature_level() >= LEVEL_REPAIRS
-                    && !sales.is_visible(event_id, Actor::new(user, false)) =>
+                    && !box_office.is_visible(event_id, Actor::new(user, false)) =>
             {
                 Err(Rejection::EventNotFound)
             }
@@ -89,7 +86,7 @@ impl WaitingRoomSpace {
                 self.set_rate(context, event_id, by.user, rate_per_minute)
             }
         };
-        self.arm(event_id, &sale);
+        self.update_deadline(event_id, &sale);
         reply
     }
 
@@ -190,7 +187,7 @@ impl WaitingRoomSpace {
         }
         match self.room(event_id) {
             Some((room, index)) => room
-                .pass_of(index, buyer)
+                .pass_expiry(index, buyer)
                 .is_some_and(|expires_at| now < expires_at),
             None => true,
         }
@@ -201,14 +198,14 @@ impl WaitingRoomSpace {
     }
 
     /// Fires the earliest deadline.
-    pub(crate) fn fire_next(&mut self, context: Context, sales: &BoxOfficeSpace) {
+    pub(crate) fn fire_next(&mut self, context: Context, box_office: &BoxOfficeSpace) {
         let Some(&(at, event_id)) = self.deadlines.first() else {
             return;
         };
-        match sales.on_sale_status(event_id) {
+        match box_office.on_sale_status(event_id) {
             Some(sale) => {
                 self.step(context, &sale, event_id);
-                self.arm(event_id, &sale);
+                self.update_deadline(event_id, &sale);
             }
             // Not expected: a room does not outlive its event.
             None => {
@@ -218,7 +215,7 @@ impl WaitingRoomSpace {
     }
 
     /// Recomputes the room's next deadline from its state and that of the on-sale.
-    pub(super) fn arm(&mut self, event_id: EventId, sale: &OnSaleStatus) {
+    pub(super) fn update_deadline(&mut self, event_id: EventId, sale: &OnSaleStatus) {
         let due = match self.room(event_id) {
             Some((room, index)) => room.next_due(index.waiting, sale),
             None => return,
@@ -243,7 +240,7 @@ impl WaitingRoomSpace {
     /// When there is a room without an event; the space must then be dropped.
     pub(crate) fn arm_slot(
         &mut self,
-        sales: &BoxOfficeSpace,
+        box_office: &BoxOfficeSpace,
         slot: Slot,
     ) -> Result<(), CodecError> {
         let rooms = self
@@ -253,10 +250,10 @@ impl WaitingRoomSpace {
             .flat_map(|rooms| rooms.keys());
         let events: Vec<EventId> = rooms.copied().collect();
         for event_id in events {
-            let sale = sales.on_sale_status(event_id).ok_or_else(|| {
+            let sale = box_office.on_sale_status(event_id).ok_or_else(|| {
                 CodecError::Decode(format!("there is a room for {event_id}, and no such event"))
             })?;
-            self.arm(event_id, &sale);
+            self.update_deadline(event_id, &sale);
         }
         Ok(())
     }
@@ -286,9 +283,9 @@ impl Domain for WaitingRoomSpace {
             return Ok(rest);
         }
         for (event_id, room) in &rooms {
-            let wrong =
+            let violation =
                 |problem: String| CodecError::Decode(format!("room of {event_id}: {problem}"));
-            room.check().map_err(wrong)?;
+            room.check().map_err(violation)?;
             self.indexes.insert(*event_id, RoomIndex::new(room));
         }
         *self.slots.get_mut(slot) = rooms;

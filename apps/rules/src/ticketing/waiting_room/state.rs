@@ -11,13 +11,12 @@ use crate::common::slots::Entities;
 use crate::ids::{EventId, UserId};
 
 /// The credit that one admission costs. Each ms adds the room's rate per minute to its credit.
-pub(super) const CREDIT_OF_ONE: u64 = 60_000;
+pub(super) const CREDIT_PER_PASS: u64 = 60_000;
 /// The longest period for which credit accumulates, in ms. A room catches up after a leader change, but not after a pause.
 pub(super) const CREDIT_MS_MAX: u64 = 1_000;
 
 pub(super) type RoomSlot = Entities<EventId, Room>;
 
-/// A waiting room.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Room {
     pub(super) opens_at: Timestamp,
@@ -52,7 +51,7 @@ pub(super) struct Lottery {
     pub(super) salt: Secret,
     /// The digest of the early entries.
     pub(super) list_digest: Digest,
-    /// How many came before the list was sealed; 0 until then.
+    /// How many entries joined before the list was sealed; 0 until then.
     pub(super) early: u32,
     pub(super) entropy: Option<Entropy>,
     /// The log entry that sealed the list; 0 until then.
@@ -83,7 +82,7 @@ pub(super) enum Stage {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Batch {
     pub(super) first_rank: u32,
-    /// The first that is not of it.
+    /// Exclusive.
     pub(super) end_rank: u32,
     pub(super) passes: u32,
     pub(super) expires_at: Timestamp,
@@ -127,17 +126,17 @@ impl Room {
         u32::try_from(passes).unwrap_or(u32::MAX)
     }
 
-    /// The credit at some time, and how much it may be.
+    /// The admission credit at `now`, capped by [`CREDIT_MS_MAX`].
     pub(super) fn credit_at(&self, now: Timestamp) -> u64 {
         let elapsed_ms = now.as_millis().saturating_sub(self.credited_at.as_millis());
         let rate = u64::from(self.rate_per_minute);
-        let most = CREDIT_OF_ONE.max(rate * CREDIT_MS_MAX);
-        let earned = elapsed_ms.min(most / rate.max(1) + 1) * rate;
-        self.credit.saturating_add(earned).min(most)
+        let cap = CREDIT_PER_PASS.max(rate * CREDIT_MS_MAX);
+        let earned = elapsed_ms.min(cap / rate.max(1) + 1) * rate;
+        self.credit.saturating_add(earned).min(cap)
     }
 }
 
-/// The room for writing; a shared one is copied first. `None` never makes a slot.
+/// The room for writing; a shared one is copied first. A miss never creates a slot.
 pub(super) fn room_mut(slots: &mut SlotMap<RoomSlot>, event_id: EventId) -> Option<&mut Room> {
     let slot = Slot::of(event_id.0);
     slots.get(slot)?;

@@ -13,17 +13,17 @@ use uuid::Uuid;
 
 use crate::test_grid::{TestGrid, euro, money, restored, user};
 
-/// An event that is in none of the house's partitions.
+/// A stub event outside the test grid, which sends cross-partition messages to wallets.
 pub(crate) struct Event {
-    taken: BTreeMap<PartitionId, Mark>,
+    cursors: BTreeMap<PartitionId, Mark>,
 }
 
 impl Event {
     pub(crate) const ID: Uuid = Uuid::from_u128(0xe1);
 
     pub(crate) fn new() -> Self {
-        let taken = BTreeMap::new();
-        Self { taken }
+        let cursors = BTreeMap::new();
+        Self { cursors }
     }
 
     /// Sends a cross-partition message to a user, and returns the reply.
@@ -34,7 +34,7 @@ impl Event {
         body: Vec<u8>,
     ) -> Option<WalletNotice> {
         let partition = grid.layout.partition_of(to.0);
-        let after = self.taken.entry(partition).or_default();
+        let after = self.cursors.entry(partition).or_default();
         let message = PartitionMessage {
             from: Self::ID,
             to: to.0,
@@ -57,13 +57,13 @@ impl Event {
         answer_after(grid, partition, before)
     }
 
-    fn write(
+    fn send(
         &mut self,
         grid: &mut TestGrid,
         to: UserId,
         notice: wallet::Notice,
     ) -> Option<WalletNotice> {
-        let body = rmp_serde::to_vec_named(&Notice::Wallet(notice)).expect("plain");
+        let body = rmp_serde::to_vec_named(&Notice::Wallet(notice)).expect("encodes");
         self.write_bytes(grid, to, body)
     }
 }
@@ -145,7 +145,7 @@ proptest! {
                 Step::Reserve(who, number, minor) => {
                     let (order_id, money) = (order(number), money(minor));
                     let notice = wallet::Notice::Reserve { order_id, money };
-                    let answer = event.write(&mut grid, user(who), notice);
+                    let answer = event.send(&mut grid, user(who), notice);
                     let available = model.available.entry(who).or_default();
                     let is_there = minor > 0 && minor <= *available;
                     if is_there {
@@ -157,21 +157,21 @@ proptest! {
                 Step::Take(who, number, minor) => {
                     let (order_id, money) = (order(number), money(minor));
                     let notice = wallet::Notice::Take { order_id, money };
-                    prop_assert_eq!(event.write(&mut grid, user(who), notice), None);
+                    prop_assert_eq!(event.send(&mut grid, user(who), notice), None);
                     model.sales += model.settle(who, number, minor);
                 }
                 Step::Release(who, number, minor) => {
                     let (order_id, money) = (order(number), money(minor));
                     let notice = wallet::Notice::Release { order_id, money };
-                    prop_assert_eq!(event.write(&mut grid, user(who), notice), None);
-                    let back = model.settle(who, number, minor);
-                    *model.available.entry(who).or_default() += back;
+                    prop_assert_eq!(event.send(&mut grid, user(who), notice), None);
+                    let released = model.settle(who, number, minor);
+                    *model.available.entry(who).or_default() += released;
                 }
                 Step::PayBack(who, number, minor) => {
                     let (order_id, refund_id) = (order(number), Uuid::from_u128(9));
                     let money = money(minor);
                     let notice = wallet::Notice::PayBack { order_id, refund_id, money };
-                    let answer = event.write(&mut grid, user(who), notice);
+                    let answer = event.send(&mut grid, user(who), notice);
                     let is_taken = minor > 0;
                     if is_taken {
                         *model.available.entry(who).or_default() += minor;
@@ -187,7 +187,7 @@ proptest! {
                 }
             }
             let books = grid.books();
-            books.check().expect("zero");
+            books.check().expect("the ledger sums to zero");
             let sales = books.0.get(&(euro(), Account::Sales)).copied().unwrap_or(0);
             prop_assert_eq!(sales, i128::from(model.sales));
             for (who, available) in &model.available {
@@ -212,8 +212,8 @@ fn a_full_wallet_rejects_a_refund() {
         refund_id,
         is_taken: false,
     };
-    assert_eq!(event.write(&mut grid, user(1), notice), Some(expected));
-    grid.books().check().expect("zero");
+    assert_eq!(event.send(&mut grid, user(1), notice), Some(expected));
+    grid.books().check().expect("the ledger sums to zero");
 }
 
 /// A reservation shows as a held balance. Only the purchase changes the wallet's total.
@@ -223,7 +223,7 @@ fn a_wallet_posts_the_reservation_and_the_purchase_of_tickets() {
     let ann = user(1);
     grid.pay_in(ann, 5_000);
     let (order_id, money) = (order(1), money(3_000));
-    event.write(&mut grid, ann, wallet::Notice::Reserve { order_id, money });
+    event.send(&mut grid, ann, wallet::Notice::Reserve { order_id, money });
     let balance = |grid: &mut TestGrid| -> (Money, Money) {
         let partition = grid.layout.partition_of(ann.0);
         let wallets = &grid.state(partition).space().domains().wallets;
@@ -233,7 +233,7 @@ fn a_wallet_posts_the_reservation_and_the_purchase_of_tickets() {
         (balance.available, balance.held)
     };
     assert_eq!(balance(&mut grid), (money.with(2_000), money));
-    event.write(&mut grid, ann, wallet::Notice::Take { order_id, money });
+    event.send(&mut grid, ann, wallet::Notice::Take { order_id, money });
     assert_eq!(balance(&mut grid), (money.with(2_000), money.with(0)));
     let postings = grid.postings.concat();
     let movements: Vec<_> = postings

@@ -12,17 +12,17 @@ use uuid::Uuid;
 use crate::test_grid::{TestGrid, money, restored, user};
 
 fn top_up(grid: &mut TestGrid, by: UserId, quote_id: Option<Uuid>) -> Result<Payment, Rejection> {
-    let order = TopUp {
+    let command = TopUp {
         money: money(2_000),
         quote_id,
     };
-    match grid.wallet(by, wallet::Command::TopUp(order))? {
+    match grid.wallet(by, wallet::Command::TopUp(command))? {
         wallet::Done::Payment(payment) => Ok(payment),
         other => panic!("{other:?}"),
     }
 }
 
-fn end(grid: &mut TestGrid, by: UserId, payment: &Payment) -> Result<Payment, Rejection> {
+fn end_payment(grid: &mut TestGrid, by: UserId, payment: &Payment) -> Result<Payment, Rejection> {
     let payment_id = payment.payment_id;
     match grid.wallet(by, wallet::Command::EndPayment(EndPayment { payment_id }))? {
         wallet::Done::Payment(payment) => Ok(payment),
@@ -31,10 +31,10 @@ fn end(grid: &mut TestGrid, by: UserId, payment: &Payment) -> Result<Payment, Re
 }
 
 /// A user's open payment jobs, oldest first.
-fn tasks(grid: &mut TestGrid, of: UserId) -> Vec<(u64, payment::Task)> {
-    let partition = grid.layout.partition_of(of.0);
+fn tasks(grid: &mut TestGrid, owner: UserId) -> Vec<(u64, payment::Task)> {
+    let partition = grid.layout.partition_of(owner.0);
     let jobs = grid.state(partition).post().outbox();
-    let own = jobs.iter().filter(|job| job.entity == of.0);
+    let own = jobs.iter().filter(|job| job.entity == owner.0);
     own.map(|job| match rmp_serde::from_slice(&job.body) {
         Ok(Task::Wallet(task)) => (job.number, task),
         other => panic!("{other:?}"),
@@ -43,9 +43,9 @@ fn tasks(grid: &mut TestGrid, of: UserId) -> Vec<(u64, payment::Task)> {
 }
 
 /// Finishes a user's newest payment job with this result.
-fn finish_newest_job(grid: &mut TestGrid, of: UserId, result: &TaskResult) {
-    let (number, _) = tasks(grid, of).pop().expect("one is open");
-    let partition = grid.layout.partition_of(of.0);
+fn finish_newest_job(grid: &mut TestGrid, owner: UserId, result: &TaskResult) {
+    let (number, _) = tasks(grid, owner).pop().expect("a pending job");
+    let partition = grid.layout.partition_of(owner.0);
     grid.provide_number(partition, number, result);
 }
 
@@ -57,10 +57,10 @@ fn opened() -> TaskResult {
     }
 }
 
-fn payments(grid: &mut TestGrid, of: UserId) -> Vec<Payment> {
-    let partition = grid.layout.partition_of(of.0);
+fn payments(grid: &mut TestGrid, owner: UserId) -> Vec<Payment> {
+    let partition = grid.layout.partition_of(owner.0);
     let wallets = &grid.state(partition).space().domains().wallets;
-    let wallet::Answer::Wallets(all) = wallets.query(&wallet::Query::Wallets { user: of });
+    let wallet::Answer::Wallets(all) = wallets.query(&wallet::Query::Wallets { user: owner });
     all.payments
 }
 
@@ -68,22 +68,25 @@ fn payments(grid: &mut TestGrid, of: UserId) -> Vec<Payment> {
 fn ending_an_open_payment_makes_room_for_another_and_late_money_is_booked_once() {
     let mut grid = TestGrid::new();
     let ann = user(1);
-    let first = top_up(&mut grid, ann, None).expect("begun");
+    let first = top_up(&mut grid, ann, None).expect("started");
     finish_newest_job(&mut grid, ann, &opened());
     for _ in 1..PAYMENTS_OPEN_MAX {
-        top_up(&mut grid, ann, None).expect("begun");
+        top_up(&mut grid, ann, None).expect("started");
     }
     let full = Rejection::Wallet(wallet::Rejection::TooManyPayments {});
     assert_eq!(top_up(&mut grid, ann, None), Err(full));
 
-    let not_hers = Rejection::Wallet(wallet::Rejection::NotFound {});
-    assert_eq!(end(&mut grid, user(2), &first), Err(not_hers.clone()));
-    let ended = end(&mut grid, ann, &first).expect("hers");
+    let not_found = Rejection::Wallet(wallet::Rejection::NotFound {});
+    assert_eq!(
+        end_payment(&mut grid, user(2), &first),
+        Err(not_found.clone())
+    );
+    let ended = end_payment(&mut grid, ann, &first).expect("ended by its owner");
     assert_eq!(
         (ended.detail, ended.url.as_deref()),
         (Some(PaymentDetail::Ended), None)
     );
-    assert_eq!(end(&mut grid, ann, &first), Ok(ended), "twice is once");
+    assert_eq!(end_payment(&mut grid, ann, &first), Ok(ended), "idempotent");
     top_up(&mut grid, ann, None).expect("there is room again");
 
     let closes = |task: &payment::Task| matches!(task, payment::Task::Close { .. });
@@ -96,11 +99,15 @@ fn ending_an_open_payment_makes_room_for_another_and_late_money_is_booked_once()
     assert_eq!(
         grid.available(ann, "EUR"),
         2_000,
-        "she had paid in that moment"
+        "paid just before the page closed"
     );
     grid.provide(ann, &TaskResult::Paid);
-    assert_eq!(grid.available(ann, "EUR"), 2_000, "and once");
-    assert_eq!(end(&mut grid, ann, &first), Err(not_hers), "it is over");
+    assert_eq!(grid.available(ann, "EUR"), 2_000, "credited only once");
+    assert_eq!(
+        end_payment(&mut grid, ann, &first),
+        Err(not_found),
+        "it is over"
+    );
     grid.check();
 }
 
@@ -108,19 +115,19 @@ fn ending_an_open_payment_makes_room_for_another_and_late_money_is_booked_once()
 fn a_payment_that_was_ended_before_it_had_a_page_is_closed_then() {
     let mut grid = TestGrid::new();
     let ann = user(1);
-    let payment = top_up(&mut grid, ann, None).expect("begun");
-    end(&mut grid, ann, &payment).expect("hers");
+    let payment = top_up(&mut grid, ann, None).expect("started");
+    end_payment(&mut grid, ann, &payment).expect("ended by its owner");
     finish_newest_job(&mut grid, ann, &opened());
-    let request: Vec<_> = tasks(&mut grid, ann)
+    let pending: Vec<_> = tasks(&mut grid, ann)
         .into_iter()
         .map(|(_, task)| task)
         .collect();
     assert!(
         matches!(
-            request[..],
+            pending[..],
             [payment::Task::Watch { .. }, payment::Task::Close { .. }]
         ),
-        "{request:?}"
+        "{pending:?}"
     );
     assert_eq!(payments(&mut grid, ann)[0].url, None);
     finish_newest_job(&mut grid, ann, &TaskResult::Left);
@@ -133,7 +140,7 @@ fn a_payment_that_was_ended_before_it_had_a_page_is_closed_then() {
 fn pages_are_open_for_an_hour_and_late_money_is_booked() {
     let mut grid = TestGrid::new();
     let ann = user(1);
-    top_up(&mut grid, ann, None).expect("begun");
+    top_up(&mut grid, ann, None).expect("started");
     let until_ms = grid.now + PAYING_IN_MS;
     let until = |task: &payment::Task| match task {
         payment::Task::Open { until, .. } | payment::Task::Watch { until, .. } => {
@@ -141,7 +148,7 @@ fn pages_are_open_for_an_hour_and_late_money_is_booked() {
         }
         other => panic!("{other:?}"),
     };
-    let newest_task = |grid: &mut TestGrid| tasks(grid, ann).pop().expect("one is open").1;
+    let newest_task = |grid: &mut TestGrid| tasks(grid, ann).pop().expect("a pending job").1;
     assert_eq!(until(&newest_task(&mut grid)), Some(until_ms));
     finish_newest_job(&mut grid, ann, &opened());
     assert_eq!(until(&newest_task(&mut grid)), Some(until_ms));
@@ -149,7 +156,7 @@ fn pages_are_open_for_an_hour_and_late_money_is_booked() {
     assert_eq!(
         until(&newest_task(&mut grid)),
         None,
-        "it is watched all the same"
+        "polling continues without a deadline"
     );
     assert_eq!(
         payments(&mut grid, ann)[0].detail,
@@ -179,13 +186,13 @@ fn ended_payments_that_await_the_provider_are_limited_too() {
     let mut grid = TestGrid::new();
     let ann = user(1);
     for _ in 0..PAYMENTS_KEPT_MAX {
-        let payment = top_up(&mut grid, ann, None).expect("begun");
-        end(&mut grid, ann, &payment).expect("hers");
+        let payment = top_up(&mut grid, ann, None).expect("started");
+        end_payment(&mut grid, ann, &payment).expect("ended by its owner");
     }
     let busy = Rejection::Wallet(wallet::Rejection::Busy {});
     assert_eq!(top_up(&mut grid, ann, None), Err(busy));
     grid.provide(ann, &TaskResult::Declined);
-    top_up(&mut grid, ann, None).expect("one is over");
+    top_up(&mut grid, ann, None).expect("a slot is free again");
 }
 
 #[test]
@@ -194,7 +201,7 @@ fn a_quote_that_a_payment_relies_on_stays() {
     let ann = user(1);
     let one = 100_000_000;
     let quote = |grid: &mut TestGrid| -> Result<Uuid, Rejection> {
-        let order = Quote {
+        let command = Quote {
             sell: money(2_000),
             buy: Currency::from_code("USD").expect("known"),
             rate: Some(Rate {
@@ -203,13 +210,13 @@ fn a_quote_that_a_payment_relies_on_stays() {
                 margin: 0,
             }),
         };
-        match grid.wallet(ann, wallet::Command::Quote(order))? {
+        match grid.wallet(ann, wallet::Command::Quote(command))? {
             wallet::Done::Quoted(quoted) => Ok(quoted.quote_id),
             other => panic!("{other:?}"),
         }
     };
     let first = quote(&mut grid).expect("quoted");
-    top_up(&mut grid, ann, Some(first)).expect("begun");
+    top_up(&mut grid, ann, Some(first)).expect("started");
     for _ in 0..QUOTES_MAX {
         quote(&mut grid).expect("an unused one makes room");
     }
@@ -220,11 +227,11 @@ fn a_quote_that_a_payment_relies_on_stays() {
     let mut last = None;
     for _ in 0..QUOTES_MAX {
         let quote_id = quote(&mut grid).expect("quoted");
-        last = Some(top_up(&mut grid, ann, Some(quote_id)).expect("begun"));
+        last = Some(top_up(&mut grid, ann, Some(quote_id)).expect("started"));
     }
     let rejected = quote(&mut grid).expect_err("payments rely on all of them");
     assert!(rejected.to_string().contains("end one"), "{rejected}");
-    end(&mut grid, ann, &last.expect("begun")).expect("hers");
+    end_payment(&mut grid, ann, &last.expect("started")).expect("ended by its owner");
     quote(&mut grid).expect("there is room again");
 }
 
@@ -245,7 +252,7 @@ fn an_older_feature_level_keeps_its_form_of_the_payment_job() {
     let mut grid = TestGrid::new();
     grid.rules = LEVEL_ORDERS;
     let ann = user(1);
-    let payment = top_up(&mut grid, ann, None).expect("begun");
+    let payment = top_up(&mut grid, ann, None).expect("started");
     let (_, task) = tasks(&mut grid, ann).remove(0);
     let before = payment::Task::Open {
         payment_id: payment.payment_id,

@@ -27,9 +27,9 @@ const GRID: u128 = 77;
 enum Step {
     PayIn(u128, i64),
     Transfer(u128, u128, i64),
-    Bring(u32, u32, usize),
+    Deliver(u32, u32, usize),
     Acknowledge(u32, u32),
-    /// A snapshot takes the state's place.
+    /// Restores a partition from a snapshot.
     Restart(u32),
 }
 
@@ -41,7 +41,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         6 => (people(), people(), 0..5_000_i64)
             .prop_map(|(from, to, minor)| Step::Transfer(from, to, minor)),
         4 => (partition(), partition(), 0..4_usize)
-            .prop_map(|(from, to, limit)| Step::Bring(from, to, limit)),
+            .prop_map(|(from, to, limit)| Step::Deliver(from, to, limit)),
         3 => (partition(), partition()).prop_map(|(by, to)| Step::Acknowledge(by, to)),
         1 => partition().prop_map(Step::Restart),
     ];
@@ -68,7 +68,7 @@ proptest! {
                         *owned.entry(to).or_default() += minor;
                     }
                 }
-                Step::Bring(from, to, limit) => {
+                Step::Deliver(from, to, limit) => {
                     grid.bring(PartitionId(from), PartitionId(to), limit);
                 }
                 Step::Acknowledge(by, to) => grid.acknowledge(PartitionId(by), PartitionId(to)),
@@ -93,10 +93,11 @@ fn a_transfer_needs_funds_a_positive_amount_and_another_user() {
     let (ann, ben) = (user(1), user(2));
     grid.pay_in(ann, 500);
     let available = money(500);
-    let poor = Rejection::Wallet(wallet::Rejection::InsufficientFunds { balance: available });
-    assert_eq!(grid.transfer(ann, ben, 501), Err(poor));
+    let insufficient =
+        Rejection::Wallet(wallet::Rejection::InsufficientFunds { balance: available });
+    assert_eq!(grid.transfer(ann, ben, 501), Err(insufficient));
     for (to, minor) in [(ann, 1), (UserId(Uuid::nil()), 1), (ben, 0), (ben, -5)] {
-        let rejected = grid.transfer(ann, to, minor).expect_err("senseless");
+        let rejected = grid.transfer(ann, to, minor).expect_err("invalid");
         assert!(
             matches!(rejected, Rejection::Wallet(wallet::Rejection::Invalid(_))),
             "{rejected}"
@@ -110,21 +111,21 @@ fn only_managers_transfer_from_another_users_wallet() {
     let mut grid = TestGrid::new();
     let (ann, ben) = (user(1), user(2));
     grid.pay_in(ann, 500);
-    let order = Transfer {
+    let command = Transfer {
         from: Some(ann),
         to: ben,
         money: money(5),
         note: None,
     };
-    let order = Command::Wallet(wallet::Command::Transfer(order));
-    let rejected = grid.order(ben, order.clone());
+    let command = Command::Wallet(wallet::Command::Transfer(command));
+    let rejected = grid.order(ben, command.clone());
     assert_eq!(
         rejected,
         Err(Rejection::Wallet(wallet::Rejection::Forbidden {}))
     );
     let by = Actor::new(ben, true);
-    let partition = grid.layout.partition_of(order.entity(ben));
-    let command = app_rules::Command::Domain(Named(domains::Issued { by, command: order }));
+    let partition = grid.layout.partition_of(command.entity(ben));
+    let command = app_rules::Command::Domain(Named(domains::Issued { by, command }));
     grid.apply(partition, Some(command), vec![]);
     assert_eq!(grid.available(ann, "EUR"), 495);
 }
@@ -133,19 +134,19 @@ fn only_managers_transfer_from_another_users_wallet() {
 fn a_transfer_to_a_full_wallet_is_returned() {
     let mut grid = TestGrid::new();
     let (rich, ann) = (user(1), user(2));
-    let most = app_rules::money::AMOUNT_MINOR_MAX;
-    grid.pay_in(rich, most);
+    let maximum = app_rules::money::AMOUNT_MINOR_MAX;
+    grid.pay_in(rich, maximum);
     grid.pay_in(ann, 100);
     grid.transfer(ann, rich, 60).expect("sent");
     assert_eq!(grid.available(ann, "EUR"), 40);
     grid.settle();
     grid.check();
     assert_eq!(grid.available(ann, "EUR"), 100);
-    assert_eq!(grid.available(rich, "EUR"), most);
+    assert_eq!(grid.available(rich, "EUR"), maximum);
 }
 
 #[test]
-fn an_exchange_is_as_quoted_once_and_in_time() {
+fn a_quote_is_honoured_once_and_only_before_it_expires() {
     let mut grid = TestGrid::new();
     grid.now = FRIDAY_MS;
     let ann = user(1);
@@ -160,18 +161,18 @@ fn an_exchange_is_as_quoted_once_and_in_time() {
         })
     };
     let Ok(Done::Rates(today)) = grid.order(ann, rates("2026-12-18", "1.10")) else {
-        panic!("they are newer than none");
+        panic!("the first rates are accepted");
     };
     grid.order(ann, rates("2026-12-17", "1.05"))
         .expect_err("yesterday's");
     let dollar = Currency::from_code("USD").expect("known");
     let quote = |grid: &mut TestGrid, minor| {
-        let order = Quote {
+        let command = Quote {
             sell: money(minor),
             buy: dollar,
             rate: today.between(euro(), dollar),
         };
-        match grid.wallet(ann, wallet::Command::Quote(order)) {
+        match grid.wallet(ann, wallet::Command::Quote(command)) {
             Ok(wallet::Done::Quoted(quoted)) => quoted,
             other => panic!("{other:?}"),
         }
@@ -181,7 +182,7 @@ fn an_exchange_is_as_quoted_once_and_in_time() {
     };
     let first = quote(&mut grid, 600);
     assert_eq!(first.buy.to_string(), "6.53 USD");
-    exchange(&mut grid, first.quote_id).expect("it holds");
+    exchange(&mut grid, first.quote_id).expect("a valid quote");
     assert_eq!(
         (grid.available(ann, "EUR"), grid.available(ann, "USD")),
         (400, 653)
@@ -195,19 +196,19 @@ fn an_exchange_is_as_quoted_once_and_in_time() {
     let late = quote(&mut grid, 100);
     grid.now += wallet::QUOTE_MS;
     assert_eq!(exchange(&mut grid, late.quote_id), Err(ended), "late");
-    let dear = quote(&mut grid, 5_000);
-    exchange(&mut grid, dear.quote_id).expect_err("more than there is");
+    let unaffordable = quote(&mut grid, 5_000);
+    exchange(&mut grid, unaffordable.quote_id).expect_err("insufficient funds");
     grid.check();
 }
 
 #[test]
-fn money_is_paid_out_or_comes_back() {
+fn a_withdrawal_is_paid_out_or_returned_to_the_wallet() {
     let mut grid = TestGrid::new();
     let ann = user(1);
     grid.pay_in(ann, 1_000);
     let withdraw = |grid: &mut TestGrid| {
-        let order = Withdraw { money: money(700) };
-        match grid.wallet(ann, wallet::Command::Withdraw(order)) {
+        let command = Withdraw { money: money(700) };
+        match grid.wallet(ann, wallet::Command::Withdraw(command)) {
             Ok(wallet::Done::Payment(payment)) => payment.stage,
             other => panic!("{other:?}"),
         }
@@ -255,9 +256,9 @@ fn each_domain_alone_in_a_slot_is_restored() {
 fn wallet_commands_are_malformed_below_their_feature_level() {
     let mut state: PartitionState<Unit> = PartitionState::new(PartitionId(0));
     let by = Actor::new(user(1), false);
-    let order = Command::Wallet(wallet::Command::Withdraw(Withdraw { money: money(1) }));
-    let command = app_rules::Command::Domain(Named(domains::Issued { by, command: order }));
-    let body = codec::encode(&command).expect("plain");
+    let command = Command::Wallet(wallet::Command::Withdraw(Withdraw { money: money(1) }));
+    let command = app_rules::Command::Domain(Named(domains::Issued { by, command }));
+    let body = codec::encode(&command).expect("encodes");
     for (index, rules) in [(1, LEVEL_DOMAINS - 1), (2, LEVEL_DOMAINS)] {
         let mut entry = Entry::tick(Timestamp::from_millis(index), 0);
         entry.rules = rules;
@@ -266,7 +267,7 @@ fn wallet_commands_are_malformed_below_their_feature_level() {
             fingerprint: 0,
             body: &body,
         });
-        let applied = state.apply(index, &entry.encode().expect("plain"));
+        let applied = state.apply(index, &entry.encode().expect("encodes"));
         let outcome = &applied.expect("well-formed").outcomes[0];
         let is_malformed = matches!(outcome, Outcome::Malformed);
         assert_eq!(is_malformed, rules < LEVEL_DOMAINS);
@@ -278,12 +279,12 @@ fn wallet_commands_are_malformed_below_their_feature_level() {
 fn a_top_up_enqueues_a_job_with_its_amount() {
     let mut grid = TestGrid::new();
     let ann = user(1);
-    let order = TopUp {
+    let command = TopUp {
         money: money(250),
         quote_id: None,
     };
-    grid.wallet(ann, wallet::Command::TopUp(order))
-        .expect("begun");
+    grid.wallet(ann, wallet::Command::TopUp(command))
+        .expect("started");
     let partition = grid.layout.partition_of(ann.0);
     let run_by = Delivery::Errand(JobUpdate::RunBy { grid: GRID });
     grid.apply(partition, None, vec![run_by]);

@@ -36,7 +36,7 @@ impl Theatre {
         self.order::<MoveEvent>(host(), json!({"starts_at": hour(number)}))
     }
 
-    fn shown(&mut self) -> Value {
+    fn public_view(&mut self) -> Value {
         self.query::<ShowQuery>(host(), json!({}))
     }
 
@@ -48,8 +48,8 @@ impl Theatre {
         }
     }
 
-    /// `Ok`, or the name of the rejection.
-    fn sells(&mut self) -> String {
+    /// Tries to hold a seat. Returns `Ok`, or the name of the rejection.
+    fn try_hold(&mut self) -> String {
         let outcome = self.gets(json!({"quantity": 1}));
         match outcome.split(' ').next() {
             Some(name) if !name.starts_with("A-") => name.to_owned(),
@@ -101,9 +101,9 @@ fn every_deadline_takes_the_time_that_the_gateway_computed() {
 
     let mut stale = shift.clone();
     stale.deadlines.remove(&hour(50));
-    let before = hall.shown();
+    let before = hall.public_view();
     assert!(hall.0.order(host(), command(&stale)).is_err());
-    assert_eq!(hall.shown(), before);
+    assert_eq!(hall.public_view(), before);
 
     hall.0.order(host(), command(&shift)).expect("moved");
     hall.restart();
@@ -149,7 +149,7 @@ fn an_on_sale_that_ended_by_itself_resumes_for_the_new_date() {
         hall.wait(101 * HOUR_MS);
         hall.move_to_hour(300).expect("moved");
         assert_eq!(hall.deadlines(), json!(deadlines.map(hour)));
-        assert_eq!(hall.sells(), outcome);
+        assert_eq!(hall.try_hold(), outcome);
     }
 }
 
@@ -159,12 +159,12 @@ fn an_earlier_date_neither_opens_the_on_sale_at_once_nor_leaves_it_behind() {
     hall.edit(json!({"on_sale_at": hour(40)}));
     hall.wait(20 * HOUR_MS);
     hall.move_to_hour(90).expect("the on-sale follows");
-    assert_eq!(hall.shown()["on_sale_at"], json!(hour(30)));
+    assert_eq!(hall.public_view()["on_sale_at"], json!(hour(30)));
     hall.move_to_hour(50).expect("the on-sale stays");
-    assert_eq!(hall.shown()["on_sale_at"], json!(hour(30)));
+    assert_eq!(hall.public_view()["on_sale_at"], json!(hour(30)));
     let rejection = hall.move_to_hour(25).expect_err("before the on-sale");
     assert!(rejection.contains("change on_sale_at first"), "{rejection}");
-    assert_eq!(hall.shown()["starts_at"], json!(hour(50)));
+    assert_eq!(hall.public_view()["starts_at"], json!(hour(50)));
 }
 
 #[test]
@@ -185,21 +185,21 @@ fn an_on_sale_waits_to_be_opened_by_hand_wherever_its_event_moves() {
         hall.move_to_hour(300).expect("later");
         hall.restart();
         hall.wait(299 * HOUR_MS);
-        assert_eq!(hall.shown()["opens_by_hand"], true);
-        assert_eq!(hall.sells(), "OnSaleClosed");
+        assert_eq!(hall.public_view()["opens_by_hand"], true);
+        assert_eq!(hall.try_hold(), "OnSaleClosed");
         assert_eq!(
             hall.edit(json!({"sale": "open"}))["opens_by_hand"],
             Value::Null
         );
         hall.move_to_hour(900).expect("later");
-        assert_eq!(hall.sells(), "Ok");
+        assert_eq!(hall.try_hold(), "Ok");
     }
 
     let mut festival = hall();
     festival.edit(json!({"sale": "by_hand", "off_sale_at": hour(150)}));
     festival.wait(120 * HOUR_MS);
     assert_eq!(
-        festival.sells(),
+        festival.try_hold(),
         "OnSaleClosed",
         "the placeholder has passed"
     );
@@ -215,13 +215,13 @@ fn an_on_sale_that_was_closed_by_hand_stays_closed_and_keeps_its_planned_end() {
         hall.edit(json!({"name": "Gala", "off_sale_at": closed["off_sale_at"]}));
         hall.move_to_hour(300).expect("moved");
         hall.restart();
-        assert_eq!(hall.shown()["closed_by_hand"], true);
-        assert_eq!(hall.sells(), "OffSale");
+        assert_eq!(hall.public_view()["closed_by_hand"], true);
+        assert_eq!(hall.try_hold(), "OffSale");
         assert_eq!(
             hall.edit(json!({"sale": "open"}))["off_sale_at"],
             json!(hour(end))
         );
-        assert_eq!(hall.sells(), "Ok");
+        assert_eq!(hall.try_hold(), "Ok");
     }
 }
 
@@ -246,8 +246,8 @@ fn an_added_date_gets_its_own_start_unless_the_show_is_on_sale() {
     assert_eq!(json!(start(&mut by_hand)), opened);
 }
 
-/// How many events the public list, and the host's own list, have.
-fn listed(hall: &mut Theatre) -> [usize; 3] {
+/// The lengths of the published events, the public shows, and the host's own shows.
+fn list_lengths(hall: &mut Theatre) -> [usize; 3] {
     let query = box_office::Query::PublishedEvents {
         text: None,
         after: None,
@@ -291,8 +291,8 @@ fn a_draft_is_hidden_and_sells_nothing_until_it_is_published() {
     .expect("created");
     hall.edit(json!({"codes": [{"code": "FANS", "early": true}]}));
     hall.restart();
-    assert_eq!(listed(&mut hall), [0, 0, 1]);
-    assert_eq!(hall.shown()["draft"], true);
+    assert_eq!(list_lengths(&mut hall), [0, 0, 1]);
+    assert_eq!(hall.public_view()["draft"], true);
     assert_eq!(hall.query::<ShowQuery>(user(1), json!({})), "EventNotFound");
     assert_eq!(
         hall.gets(json!({"quantity": 1, "code": "FANS"})),
@@ -300,14 +300,14 @@ fn a_draft_is_hidden_and_sells_nothing_until_it_is_published() {
     );
     assert!(
         hall.counter(json!({"quantity": 1}))
-            .is_err_and(|why| why.contains("NotPublished"))
+            .is_err_and(|reason| reason.contains("NotPublished"))
     );
 
     for draft in [false, true, false] {
         hall.edit(json!({"draft": draft}));
-        assert_eq!(listed(&mut hall)[0], usize::from(!draft));
+        assert_eq!(list_lengths(&mut hall)[0], usize::from(!draft));
     }
-    assert_eq!(hall.sells(), "Ok");
+    assert_eq!(hall.try_hold(), "Ok");
     let unpublished = hall.order::<Box<EditEvent>>(host(), json!({"draft": true}));
-    assert!(unpublished.is_err_and(|why| why.contains("has buyers")));
+    assert!(unpublished.is_err_and(|reason| reason.contains("has buyers")));
 }

@@ -52,11 +52,11 @@ enum Step {
 }
 
 fn buy() -> impl Strategy<Value = Step> {
-    (USERS, 1..4_u32, 0..3_u8).prop_map(|(buyer, seats, way)| Step::Buy(buyer, seats, way))
+    (USERS, 1..4_u32, 0..3_u8).prop_map(|(buyer, seats, method)| Step::Buy(buyer, seats, method))
 }
 
 fn steps() -> impl Strategy<Value = Vec<Step>> {
-    let which = || 0..60_usize;
+    let index = || 0..60_usize;
     let step = prop_oneof![
         5 => buy(),
         4 => prop::collection::btree_map(0..120_u32, 0..=100_u8, 0..3).prop_map(Step::Policy),
@@ -65,12 +65,12 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         1 => (10..90_i64).prop_map(Step::Reprice),
         2 => (1..900_u64).prop_map(Step::Move),
         1 => Just(Step::Respell),
-        1 => (which(), 1..=6_u32).prop_map(|(ticket, seat)| Step::Reseat(ticket, seat)),
+        1 => (index(), 1..=6_u32).prop_map(|(ticket, seat)| Step::Reseat(ticket, seat)),
         1 => (1..4_u32, any::<bool>()).prop_map(|(row, reseats)| Step::TakeOut(row, reseats)),
-        4 => (which(), USERS, any::<bool>()).prop_map(|(ticket, to, by_host)| Step::Transfer(ticket, to, by_host)),
-        4 => which().prop_map(Step::Return),
-        1 => which().prop_map(Step::TakeBack),
-        1 => (which(), 1..3_000_i64).prop_map(|(order, minor)| Step::RefundPart(order, minor)),
+        4 => (index(), USERS, any::<bool>()).prop_map(|(ticket, to, by_host)| Step::Transfer(ticket, to, by_host)),
+        4 => index().prop_map(Step::Return),
+        1 => index().prop_map(Step::TakeBack),
+        1 => (index(), 1..3_000_i64).prop_map(|(order, minor)| Step::RefundPart(order, minor)),
         2 => (1..100_u64).prop_map(Step::Wait),
         1 => Just(Step::Restart),
     ];
@@ -80,7 +80,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 
 /// The terms of an order, as the model remembers them.
 #[derive(Clone, Debug)]
-struct Promised {
+struct OrderTerms {
     total: i64,
     name: String,
     starts_ms: u64,
@@ -96,7 +96,7 @@ struct Model {
     starts_ms: u64,
     tax: u8,
     policy: Vec<(u32, u8)>,
-    orders: BTreeMap<HoldId, Promised>,
+    orders: BTreeMap<HoldId, OrderTerms>,
 }
 
 fn issuer() -> Value {
@@ -109,8 +109,8 @@ fn tickets(orders: &[Order]) -> Vec<(&Order, &OrderTicket)> {
         .collect()
 }
 
-fn nth<T: Clone>(all: &[T], which: usize) -> Option<T> {
-    all.get(which % all.len().max(1)).cloned()
+fn nth<T: Clone>(all: &[T], index: usize) -> Option<T> {
+    all.get(index % all.len().max(1)).cloned()
 }
 
 impl Model {
@@ -157,8 +157,8 @@ impl Model {
     }
 
     fn offer_to_all(&mut self, deadlines: &[(u64, u8)]) {
-        for promised in self.orders.values_mut() {
-            promised.deadlines.extend(deadlines);
+        for expected_terms in self.orders.values_mut() {
+            expected_terms.deadlines.extend(deadlines);
         }
     }
 
@@ -204,13 +204,13 @@ impl Model {
     }
 
     /// Buys the best seats, unless the hall, the buyer's limit or the date prevents it.
-    fn buy(&mut self, buyer: UserId, quantity: u32, way: u8) {
+    fn buy(&mut self, buyer: UserId, quantity: u32, method: u8) {
         let (hall, mut seat_request) = (&mut self.hall, json!({"quantity": quantity}));
-        if way == 1 {
-            let sent = json!({"buyer": buyer, "way": "cash", "wish": seat_request});
-            let _ = hall.order::<CounterOrder>(host(), sent);
+        if method == 1 {
+            let fields = json!({"buyer": buyer, "way": "cash", "wish": seat_request});
+            let _ = hall.order::<CounterOrder>(host(), fields);
         } else {
-            seat_request["code"] = json!((way == 2).then_some("GUEST"));
+            seat_request["code"] = json!((method == 2).then_some("GUEST"));
             match hall.hold(buyer, seat_request) {
                 Ok((hold_id, _, 0)) => {
                     let order = hall.order::<Checkout>(buyer, json!({"hold_id": hold_id}));
@@ -221,14 +221,14 @@ impl Model {
             }
         }
         for order in self.stored_orders() {
-            let promised = Promised {
+            let expected_terms = OrderTerms {
                 total: order.total.minor,
                 name: self.name.clone(),
                 starts_ms: self.starts_ms,
                 tax: self.tax,
                 deadlines: self.policy_deadlines(),
             };
-            self.orders.entry(order.order_id).or_insert(promised);
+            self.orders.entry(order.order_id).or_insert(expected_terms);
         }
     }
 
@@ -269,13 +269,13 @@ impl Model {
                 };
                 self.hall.move_to(self.starts_ms, Some(self.venue));
             }
-            Step::Reseat(which, seat) => {
-                if let Some((_, ticket)) = nth(&tickets(orders), which) {
+            Step::Reseat(index, seat) => {
+                if let Some((_, ticket)) = nth(&tickets(orders), index) {
                     let to = format!("A-5-{seat}");
-                    let sent =
+                    let fields =
                         json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat, "to": to});
                     // The seat may be taken.
-                    let _ = self.hall.order::<MoveTicket>(host(), sent);
+                    let _ = self.hall.order::<MoveTicket>(host(), fields);
                 }
             }
             Step::TakeOut(row, reseats) => {
@@ -296,37 +296,37 @@ impl Model {
 
     fn act(&mut self, step: &Step, orders: &[Order]) -> Option<()> {
         match *step {
-            Step::Buy(buyer, seats, way) => self.buy(user(buyer), seats, way),
-            Step::Transfer(which, to, by_host) => {
-                let (order, ticket) = nth(&tickets(orders), which)?;
+            Step::Buy(buyer, seats, method) => self.buy(user(buyer), seats, method),
+            Step::Transfer(index, to, by_host) => {
+                let (order, ticket) = nth(&tickets(orders), index)?;
                 let by = match by_host {
                     true => host(),
                     false => ticket.holder(order.buyer),
                 };
-                let sent =
+                let fields =
                     json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat, "to": user(to)});
                 // The recipient may be the holder, or at their limit.
-                let _ = self.hall.order::<TransferTicket>(by, sent);
+                let _ = self.hall.order::<TransferTicket>(by, fields);
             }
-            Step::Return(which) => {
-                let (order, ticket) = nth(&tickets(orders), which)?;
-                let sent = json!({"order_id": order.order_id, "tickets": [ticket.ticket_id]});
+            Step::Return(index) => {
+                let (order, ticket) = nth(&tickets(orders), index)?;
+                let fields = json!({"order_id": order.order_id, "tickets": [ticket.ticket_id]});
                 let holder = ticket.holder(order.buyer);
-                let returned = self.hall.order::<ReturnTickets>(holder, sent);
+                let returned = self.hall.order::<ReturnTickets>(holder, fields);
                 let expected = self.expected_refund((order, ticket), self.hall.0.now);
                 let expected = expected.map(|minor| json!(money(minor)));
                 assert_eq!(returned.map(|mut done| done["money"].take()).ok(), expected);
             }
-            Step::TakeBack(which) => {
-                let (order, _) = nth(&tickets(orders), which)?;
-                let sent = json!({"order_id": order.order_id});
-                let returned = self.hall.order::<ReturnTickets>(host(), sent);
-                returned.expect("the host may");
+            Step::TakeBack(index) => {
+                let (order, _) = nth(&tickets(orders), index)?;
+                let fields = json!({"order_id": order.order_id});
+                let returned = self.hall.order::<ReturnTickets>(host(), fields);
+                returned.expect("the host is authorised");
             }
-            Step::RefundPart(which, minor) => {
-                let order = nth(orders, which)?;
-                let sent = json!({"order_id": order.order_id, "money": money(minor)});
-                let refunded = self.hall.order::<RefundOrder>(host(), sent);
+            Step::RefundPart(index, minor) => {
+                let order = nth(orders, index)?;
+                let fields = json!({"order_id": order.order_id, "money": money(minor)});
+                let refunded = self.hall.order::<RefundOrder>(host(), fields);
                 let is_covered = minor <= order.total.minor - order.gone_back();
                 assert_eq!(refunded.is_ok(), is_covered, "{refunded:?}");
             }
@@ -375,13 +375,16 @@ impl Model {
     }
 
     fn check_invoices(&mut self) {
-        for (order_id, promised) in self.orders.clone() {
-            let sent = json!({"order_id": order_id, "to": issuer()});
-            let invoice = self.hall.order::<InvoiceOrder>(host(), sent);
+        for (order_id, expected_terms) in self.orders.clone() {
+            let fields = json!({"order_id": order_id, "to": issuer()});
+            let invoice = self.hall.order::<InvoiceOrder>(host(), fields);
             let invoice = invoice.expect("issued");
-            assert_eq!(invoice["event"]["name"], promised.name);
-            assert_eq!(invoice["event"]["starts_at"], json!(at(promised.starts_ms)));
-            assert_eq!(invoice["tax_rate"], promised.tax.to_string());
+            assert_eq!(invoice["event"]["name"], expected_terms.name);
+            assert_eq!(
+                invoice["event"]["starts_at"],
+                json!(at(expected_terms.starts_ms))
+            );
+            assert_eq!(invoice["tax_rate"], expected_terms.tax.to_string());
         }
     }
 }

@@ -19,7 +19,7 @@ fn party(size: u32) -> Value {
 }
 
 #[test]
-fn a_party_sits_between_two_aisles_or_apart_if_it_says_so() {
+fn a_party_is_split_by_an_aisle_only_if_it_allows_that() {
     let mut hall = Theatre::new(vec![section(
         "D",
         30,
@@ -53,7 +53,7 @@ fn a_party_sits_in_front_and_leaves_no_lone_seat_where_an_equal_row_has_room() {
         quantity: 2,
     };
     let held = Theatre::on_grid(before, sections())
-        .expect("plain")
+        .expect("a valid hall")
         .sell(command);
     assert!(
         matches!(held, Ok(box_office::Reply::Held { total: 4_000, .. })),
@@ -141,7 +141,7 @@ fn a_hyphen_is_understood_however_it_is_typed() {
 
 #[test]
 fn invalid_halls_are_rejected() {
-    for (plan, why) in [
+    for (plan, reason) in [
         (json!({"aisles_after": [4]}), "own seats"),
         (json!({"points": [[0, 0]]}), "one for each"),
         (json!({"kind": "standing", "prices": {"1": 5}}), "all alike"),
@@ -153,7 +153,7 @@ fn invalid_halls_are_rejected() {
         )
         .err();
         assert!(
-            matches!(&rejected, Some(Rejection::Invalid(rule)) if rule.contains(why)),
+            matches!(&rejected, Some(Rejection::Invalid(rule)) if rule.contains(reason)),
             "{rejected:?}"
         );
     }
@@ -167,7 +167,7 @@ fn invalid_halls_are_rejected() {
 }
 
 #[test]
-fn a_seat_that_is_held_back_is_the_counters_until_it_is_released() {
+fn a_held_back_seat_is_sold_only_at_the_counter_until_it_is_released() {
     let mut hall = Theatre::new(vec![section(
         "A",
         28,
@@ -177,17 +177,17 @@ fn a_seat_that_is_held_back_is_the_counters_until_it_is_released() {
             json!({"uses": {"1": "held_back", "2": "held_back"}}),
         )],
     )]);
-    assert_eq!(hall.states("A"), "ahh");
+    assert_eq!(hall.seat_states("A"), "ahh");
     assert_eq!(
         hall.gets(json!({"seats": ["A-1-2"]})),
         r#"SeatTaken { seats: ["A-1-2"] }"#
     );
     let sold = hall.counter(json!({"seats": ["A-1-2"]})).expect("sold");
-    assert_eq!(hall.states("A"), "ash");
+    assert_eq!(hall.seat_states("A"), "ash");
     let order_id = &sold["order"]["order_id"];
     hall.order::<ReturnTickets>(host(), json!({"order_id": order_id}))
         .expect("taken back");
-    assert_eq!(hall.states("A"), "ahh", "held back as before");
+    assert_eq!(hall.seat_states("A"), "ahh", "held back as before");
     let order = current_order(
         &mut hall.0,
         serde_json::from_value(order_id.clone()).expect("an id"),
@@ -215,12 +215,12 @@ fn taking_out_a_row_reseats_or_refunds_and_notifies_every_holder() {
         .expect("free");
     let scan = |ticket: &app_rules::ticketing::order::OrderTicket| json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat});
     hall.order::<CheckIn>(host(), scan(&anns.tickets[0]))
-        .expect("in");
+        .expect("checked in");
 
     let edit = json!({"changes": [{"section": "A", "row": "1", "seat_use": "taken_out"}]});
-    let would = hall
+    let preview = hall
         .edit_hall(json!({"edit": edit, "dry_run": true}))
-        .expect("tried");
+        .expect("a dry run");
     let figures = [
         "taken_out",
         "tickets",
@@ -229,9 +229,9 @@ fn taking_out_a_row_reseats_or_refunds_and_notifies_every_holder() {
         "equal_free",
         "paid",
     ]
-    .map(|name| would[name].clone());
+    .map(|name| preview[name].clone());
     assert_eq!(json!(figures), json!([8, 4, 2, 4, 2, euros(200)]));
-    assert_eq!(hall.states("A"), "sssshhaaaa");
+    assert_eq!(hall.seat_states("A"), "sssshhaaaa");
     let more = hall.edit_hall(json!({"edit": edit, "tickets_max": 3}));
     assert!(
         more.expect_err("more tickets than tickets_max")
@@ -242,7 +242,7 @@ fn taking_out_a_row_reseats_or_refunds_and_notifies_every_holder() {
     hall.restart();
     hall.wait(1);
     assert_eq!(
-        [hall.states("A"), hall.states("B")],
+        [hall.seat_states("A"), hall.seat_states("B")],
         ["hhhhhhhhss", "aaaaaaaa"]
     );
 
@@ -257,17 +257,17 @@ fn taking_out_a_row_reseats_or_refunds_and_notifies_every_holder() {
     );
     assert!(
         hall.order::<CheckIn>(host(), scan(&anns.tickets[1]))
-            .expect_err("the old one")
+            .expect_err("the replaced ticket")
             .contains("TicketEnded")
     );
     assert!(
         hall.order::<CheckIn>(host(), scan(&moved.tickets[0]))
-            .expect_err("in already")
+            .expect_err("already checked in")
             .contains("AlreadyLetIn")
     );
-    let back = hall.order::<ReturnTickets>(ann, json!({"order_id": anns.order_id}));
+    let returned = hall.order::<ReturnTickets>(ann, json!({"order_id": anns.order_id}));
     assert_eq!(
-        back.expect("though the event takes nothing back")["money"],
+        returned.expect("refundable without a return policy")["money"],
         euros(50)
     );
 
@@ -292,7 +292,7 @@ fn taking_out_a_row_reseats_or_refunds_and_notifies_every_holder() {
 }
 
 #[test]
-fn another_hall_keeps_the_seats_of_the_same_labels() {
+fn replacing_a_hall_keeps_the_seats_with_the_same_labels() {
     let mut hall = Theatre::new(vec![block("A", 50, &[4, 4]), block("B", 20, &[2])]);
     let order = hall.buy(user(1), &["A-1-1"]);
     let same = hall
@@ -313,7 +313,11 @@ fn another_hall_keeps_the_seats_of_the_same_labels() {
     );
     hall.restart();
     assert_eq!(
-        [hall.states("A"), hall.states("B"), hall.states("Pit")],
+        [
+            hall.seat_states("A"),
+            hall.seat_states("B"),
+            hall.seat_states("Pit")
+        ],
         ["saaahhhhaa", "hh", "aa"]
     );
     assert_eq!(current_order(&mut hall.0, order.order_id), order);

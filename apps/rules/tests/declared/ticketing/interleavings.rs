@@ -19,28 +19,28 @@ use crate::ticketing::orders::{EVENT, HOLD_MS, hold, host, selling, tasks};
 #[derive(Clone, Debug)]
 enum Step {
     Hold(u128, u32),
-    /// With another hold of the same buyer's, or without.
+    /// A hold, and optionally a second one to pay for in the same order.
     CheckOut(usize, Option<usize>),
-    Leave(usize),
+    ReleaseSeat(usize),
     /// The provider's result for one of its jobs.
-    Provide(usize, u8),
-    GiveBack(usize, bool),
-    PassOn(usize, u128),
-    Again(usize),
+    ProviderResult(usize, u8),
+    Return(usize, bool),
+    Transfer(usize, u128),
+    RefreshAndRetry(usize),
     Wait(u64),
     Restart,
 }
 
 fn steps() -> impl Strategy<Value = Vec<Step>> {
-    let which = 0..20_usize;
+    let index = 0..20_usize;
     let step = prop_oneof![
         6 => (0..4_u128, 1..8_u32).prop_map(|(who, seat)| Step::Hold(who, seat)),
-        8 => (which.clone(), prop::option::weighted(0.3, which.clone())).prop_map(|(which, with)| Step::CheckOut(which, with)),
-        1 => which.clone().prop_map(Step::Leave),
-        20 => (which.clone(), 0..12_u8).prop_map(|(which, how)| Step::Provide(which, how)),
-        1 => (which.clone(), any::<bool>()).prop_map(|(which, by_host)| Step::GiveBack(which, by_host)),
-        2 => (which.clone(), 0..6_u128).prop_map(|(which, to)| Step::PassOn(which, to)),
-        2 => which.prop_map(Step::Again),
+        8 => (index.clone(), prop::option::weighted(0.3, index.clone())).prop_map(|(index, with)| Step::CheckOut(index, with)),
+        1 => index.clone().prop_map(Step::ReleaseSeat),
+        20 => (index.clone(), 0..12_u8).prop_map(|(index, dice)| Step::ProviderResult(index, dice)),
+        1 => (index.clone(), any::<bool>()).prop_map(|(index, by_host)| Step::Return(index, by_host)),
+        2 => (index.clone(), 0..6_u128).prop_map(|(index, to)| Step::Transfer(index, to)),
+        2 => index.prop_map(Step::RefreshAndRetry),
         1 => (1..HOLD_MS * 20).prop_map(Step::Wait),
         1 => Just(Step::Restart),
     ];
@@ -50,15 +50,15 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 /// The provider's records. The outcome of a payment or refund is final.
 #[derive(Debug, Default)]
 struct Provider {
-    /// By reference: whose it is, how much, and how it ended.
+    /// By reference: the order's ID, the amount, and the final result.
     payments: BTreeMap<String, (Uuid, i64, Option<TaskResult>)>,
-    sent: BTreeMap<Uuid, (Uuid, i64)>,
+    refunded: BTreeMap<Uuid, (Uuid, i64)>,
 }
 
 impl Provider {
-    fn answer(&mut self, number: u64, task: &Task, how: u8) -> TaskResult {
+    fn answer(&mut self, number: u64, task: &Task, dice: u8) -> TaskResult {
         match task {
-            Task::Open { .. } if how == 0 => TaskResult::Declined,
+            Task::Open { .. } if dice == 0 => TaskResult::Declined,
             Task::Open {
                 payment_id, money, ..
             } => {
@@ -74,17 +74,17 @@ impl Provider {
             Task::Watch {
                 reference, until, ..
             } => {
-                let can_stay = until.is_some();
-                self.payment_status(reference, how, can_stay, true)
+                let may_stay_open = until.is_some();
+                self.payment_status(reference, dice, may_stay_open, true)
             }
-            Task::Close { reference, .. } => self.payment_status(reference, how, true, true),
-            Task::Look { reference, .. } => self.payment_status(reference, how, false, false),
+            Task::Close { reference, .. } => self.payment_status(reference, dice, true, true),
+            Task::Look { reference, .. } => self.payment_status(reference, dice, false, false),
             Task::Refund {
                 payment_id,
                 refund_id,
                 money,
                 ..
-            } => match how {
+            } => match dice {
                 0 => TaskResult::Declined,
                 1 => TaskResult::NoFunds,
                 2 => TaskResult::WithBank,
@@ -99,28 +99,30 @@ impl Provider {
 
     fn send(&mut self, payment_id: Uuid, refund_id: Uuid, minor: i64) -> TaskResult {
         assert!(
-            self.sent.insert(refund_id, (payment_id, minor)).is_none(),
+            self.refunded
+                .insert(refund_id, (payment_id, minor))
+                .is_none(),
             "sent twice"
         );
         TaskResult::Paid
     }
 
-    /// How a payment stands; `can_stay`: its page may be left open, `is_end`: it must have ended otherwise.
+    /// Picks a payment's status by `dice`. Only a poll without `must_end` may report it as still unpaid.
     fn payment_status(
         &mut self,
         reference: &str,
-        how: u8,
-        can_stay: bool,
-        is_end: bool,
+        dice: u8,
+        may_stay_open: bool,
+        must_end: bool,
     ) -> TaskResult {
         let (_, _, end) = self.payments.get_mut(reference).expect("it was opened");
         if let Some(end) = end {
             return end.clone();
         }
-        let ends = match how {
-            0 | 1 if can_stay => return TaskResult::Left,
-            2 if can_stay => return TaskResult::Promised,
-            3 | 4 if !is_end => return TaskResult::NotYet,
+        let ends = match dice {
+            0 | 1 if may_stay_open => return TaskResult::Left,
+            2 if may_stay_open => return TaskResult::Promised,
+            3 | 4 if !must_end => return TaskResult::NotYet,
             5 => TaskResult::Declined,
             6 => TaskResult::Lapsed,
             _ => TaskResult::Paid,
@@ -135,9 +137,9 @@ fn orders(grid: &mut TestGrid) -> Vec<Order> {
     domains.orders.in_slot(Slot::of(EVENT.0)).collect()
 }
 
-/// One of them, if there are any.
-fn nth<T: Clone>(all: &[T], which: usize) -> Option<T> {
-    all.get(which % all.len().max(1)).cloned()
+/// The element at `index` modulo the length; `None` for an empty list.
+fn nth<T: Clone>(all: &[T], index: usize) -> Option<T> {
+    all.get(index % all.len().max(1)).cloned()
 }
 
 proptest! {
@@ -163,41 +165,41 @@ proptest! {
                     let held = hold(&mut grid, user(who), &[seat]);
                     holds.extend(held.map(|hold_id| (user(who), hold_id)));
                 }
-                Step::CheckOut(which, other) => if let Some((buyer, hold_id)) = nth(&holds, which) {
+                Step::CheckOut(index, other) => if let Some((buyer, hold_id)) = nth(&holds, index) {
                     let other = other.and_then(|other| nth(&holds, other));
                     let with = other.map(|(_, hold_id)| hold_id).into_iter().collect();
                     let checkout = Checkout { event_id: EVENT, hold_id, with, from_wallet: None };
-                    // It may have run out.
+                    // The hold may have expired.
                     let _ = grid.order(buyer, checkout.into());
                 },
-                Step::Leave(which) => if let Some((buyer, hold_id)) = nth(&holds, which) {
+                Step::ReleaseSeat(index) => if let Some((buyer, hold_id)) = nth(&holds, index) {
                     let order = known.iter().find(|order| order.order_id == hold_id);
                     let seats = order.map(|order| vec![order.seats[0].clone()]).unwrap_or_default();
                     let _ = grid.order(buyer, LeaveSeats { event_id: EVENT, hold_id, seats }.into());
                 },
-                Step::Provide(which, how) => if let Some((number, task)) = nth(&tasks(&mut grid), which) {
-                    let result = provider.answer(number, &task, how);
+                Step::ProviderResult(index, dice) => if let Some((number, task)) = nth(&tasks(&mut grid), index) {
+                    let result = provider.answer(number, &task, dice);
                     grid.provide_number(partition, number, &result);
                 },
-                Step::GiveBack(which, by_host) => if let Some((buyer, order_id)) = nth(&holds, which) {
+                Step::Return(index, by_host) => if let Some((buyer, order_id)) = nth(&holds, index) {
                     let by = if by_host { host() } else { buyer };
-                    let wanted = ReturnTickets { event_id: EVENT, order_id, tickets: None, to_wallet: false };
-                    let _ = grid.order(by, wanted.into());
+                    let command = ReturnTickets { event_id: EVENT, order_id, tickets: None, to_wallet: false };
+                    let _ = grid.order(by, command.into());
                 },
-                Step::PassOn(which, to) => if let Some((buyer, order_id)) = nth(&holds, which) {
+                Step::Transfer(index, to) => if let Some((buyer, order_id)) = nth(&holds, index) {
                     let order = known.iter().find(|order| order.order_id == order_id);
                     if let Some(ticket) = order.and_then(|order| order.tickets.first()) {
                         let by = Actor::new(buyer, true);
-                        let wanted = TransferTicket {
+                        let command = TransferTicket {
                             event_id: EVENT,
                             ticket_id: ticket.ticket_id,
                             seat: ticket.seat.clone(),
                             to: user(to),
                         };
-                        let _ = grid.order_as(by, wanted.into());
+                        let _ = grid.order_as(by, command.into());
                     }
                 },
-                Step::Again(which) => if let Some((buyer, order_id)) = nth(&holds, which) {
+                Step::RefreshAndRetry(index) => if let Some((buyer, order_id)) = nth(&holds, index) {
                     let event_id = EVENT;
                     let _ = grid.order(buyer, RefreshOrder { event_id, order_id }.into());
                     let _ = grid.order(host(), RetryRefunds { event_id, order_id }.into());
@@ -216,14 +218,14 @@ proptest! {
             let id = order.order_id.0;
             let payments = provider.payments.values();
             let is_paid = |end: &Option<TaskResult>| *end == Some(TaskResult::Paid);
-            let taken: i64 = payments.filter(|(of, _, end)| *of == id && is_paid(end)).map(|(_, minor, _)| minor).sum();
+            let charged: i64 = payments.filter(|(of, _, end)| *of == id && is_paid(end)).map(|(_, minor, _)| minor).sum();
             let seats: i64 = order.tickets.iter().map(|ticket| ticket.price.minor).sum();
-            let back: i64 = order.refunds.iter().map(|refund| refund.money.minor).sum();
-            prop_assert_eq!(taken, seats + back, "{:?}", order);
-            let made = order.refunds.iter().filter(|refund| refund.stage == RefundStage::Sent);
-            let made: i64 = made.map(|refund| refund.money.minor).sum();
-            let sent: i64 = provider.sent.values().filter(|(of, _)| *of == id).map(|(_, minor)| minor).sum();
-            prop_assert_eq!(made, sent, "{:?}", order);
+            let refunds_total: i64 = order.refunds.iter().map(|refund| refund.money.minor).sum();
+            prop_assert_eq!(charged, seats + refunds_total, "{:?}", order);
+            let completed = order.refunds.iter().filter(|refund| refund.stage == RefundStage::Sent);
+            let completed: i64 = completed.map(|refund| refund.money.minor).sum();
+            let refunded: i64 = provider.refunded.values().filter(|(of, _)| *of == id).map(|(_, minor)| minor).sum();
+            prop_assert_eq!(completed, refunded, "{:?}", order);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Limits that a buyer cannot shed: a code's seats, a presale's access, and the seats per buyer.
+//! Limits that a buyer cannot evade: a code's seats, a presale's access, and the seats per buyer.
 
 use app_rules::domains::{self, Done};
 use app_rules::ids::Actor;
@@ -35,8 +35,8 @@ fn a_presale_code_stays_on_its_hold_until_the_general_on_sale() {
         .hold(ann, json!({"quantity": 2, "code": "FANS"}))
         .expect("early");
     let choose = |hall: &mut Theatre, code: Value| {
-        let sent = json!({"hold_id": hold_id, "code": code, "groups": [{"group": "Child"}]});
-        hall.order::<ChoosePrices>(ann, sent).map(drop)
+        let fields = json!({"hold_id": hold_id, "code": code, "groups": [{"group": "Child"}]});
+        hall.order::<ChoosePrices>(ann, fields).map(drop)
     };
     for code in ["", " ", "HALF"] {
         let rejection = "Tickets(Sale(PresaleCodeNeeded))".to_owned();
@@ -204,7 +204,7 @@ impl TwoDates {
         )
     }
 
-    fn record(
+    fn transfer_seats(
         &mut self,
         (event_id, other): (EventId, EventId),
         received: u64,
@@ -235,7 +235,11 @@ fn two_dates_never_sell_more_than_their_shared_code_allows() {
     assert_eq!(dates.hold(added, 1), Err(Rejection::CodeUsedUp { left: 0 }));
     assert_eq!(dates.hold(first, 1), Ok(()));
 
-    let given = dates.record((first, added), 0, 99).shared.with(added).given;
+    let given = dates
+        .transfer_seats((first, added), 0, 99)
+        .shared
+        .with(added)
+        .given;
     assert_eq!(given, 2);
     dates.hall.restart();
     assert_eq!(
@@ -245,7 +249,7 @@ fn two_dates_never_sell_more_than_their_shared_code_allows() {
     );
     for received in [given, given, 1] {
         assert_eq!(
-            dates.record((added, first), received, 0).left,
+            dates.transfer_seats((added, first), received, 0).left,
             2,
             "repeated or late"
         );
@@ -253,11 +257,11 @@ fn two_dates_never_sell_more_than_their_shared_code_allows() {
     assert_eq!(dates.hold(added, 1), Ok(()));
 
     let returned = dates
-        .record((added, first), given, 99)
+        .transfer_seats((added, first), given, 99)
         .shared
         .with(first)
         .given;
-    assert_eq!(dates.record((first, added), returned, 0).left, 1);
+    assert_eq!(dates.transfer_seats((first, added), returned, 0).left, 1);
     assert_eq!(dates.hold(added, 1), Err(Rejection::CodeUsedUp { left: 0 }));
     assert_eq!(dates.hold(first, 2), Err(Rejection::CodeUsedUp { left: 1 }));
 }
@@ -279,7 +283,7 @@ fn a_shared_limit_is_changed_only_on_the_date_that_owns_it() {
     assert!(edit(added, json!([])));
     assert!(
         !edit(added, json!([{"code": "RAFFLÉ"}])),
-        "deleting it sheds nothing"
+        "a recreated code keeps its shared limit"
     );
     assert!(edit(
         added,
@@ -288,20 +292,24 @@ fn a_shared_limit_is_changed_only_on_the_date_that_owns_it() {
     assert!(edit(EVENT, json!([{"code": "RAFFLE", "seats_max": 9}])));
     assert_eq!(dates.hold(added, 1), Err(Rejection::CodeUsedUp { left: 0 }));
     assert_eq!(
-        dates.record((EVENT, added), 0, 99).shared.with(added).given,
+        dates
+            .transfer_seats((EVENT, added), 0, 99)
+            .shared
+            .with(added)
+            .given,
         9
     );
 }
 
 /// Transfers a ticket, and returns the recipient's.
 fn transfer(hall: &mut Theatre, (from, to): (UserId, UserId), ticket: &Value) -> Value {
-    let sent = json!({"ticket_id": ticket["ticket_id"], "seat": ticket["seat"], "to": to});
-    hall.order::<TransferTicket>(from, sent)
+    let fields = json!({"ticket_id": ticket["ticket_id"], "seat": ticket["seat"], "to": to});
+    hall.order::<TransferTicket>(from, fields)
         .expect("transferred")
 }
 
 /// How many seats count towards a user's limit.
-fn counted(hall: &mut Theatre, buyer: UserId) -> u32 {
+fn seats_towards_limit(hall: &mut Theatre, buyer: UserId) -> u32 {
     match hall.hold(buyer, json!({"quantity": 9})) {
         Err(Rejection::TooManySeats { has, .. }) => has,
         other => panic!("{other:?}"),
@@ -314,13 +322,13 @@ fn a_transferred_ticket_counts_for_its_buyer_until_it_ends() {
     let mut hall = hall_at_level(LEVEL_TERMS);
     hall.edit(json!({"max_seats_per_buyer": 2}));
     let order = hall.buy(ann, &["A-1-1", "A-1-2"]);
-    let counts = |hall: &mut Theatre| [ann, bob, cy].map(|user| counted(hall, user));
+    let counts = |hall: &mut Theatre| [ann, bob, cy].map(|user| seats_towards_limit(hall, user));
 
     let ticket = transfer(&mut hall, (ann, bob), &json!(order.tickets[0]));
     assert_eq!(counts(&mut hall), [2, 1, 0]);
     let ticket = transfer(&mut hall, (bob, cy), &ticket);
-    let sent = json!({"ticket_id": ticket["ticket_id"], "seat": ticket["seat"], "to": "A-1-9"});
-    let ticket = hall.order::<MoveTicket>(host(), sent).expect("reseated");
+    let fields = json!({"ticket_id": ticket["ticket_id"], "seat": ticket["seat"], "to": "A-1-9"});
+    let ticket = hall.order::<MoveTicket>(host(), fields).expect("reseated");
     hall.restart();
     assert_eq!(counts(&mut hall), [2, 0, 1]);
 
@@ -331,12 +339,13 @@ fn a_transferred_ticket_counts_for_its_buyer_until_it_ends() {
         "it counts once when it comes back"
     );
     let ticket = transfer(&mut hall, (ann, bob), &ticket);
-    let sent = json!({"order_id": order.order_id, "tickets": [ticket["ticket_id"]]});
-    hall.order::<ReturnTickets>(host(), sent).expect("refunded");
+    let fields = json!({"order_id": order.order_id, "tickets": [ticket["ticket_id"]]});
+    hall.order::<ReturnTickets>(host(), fields)
+        .expect("refunded");
     assert_eq!(counts(&mut hall), [1, 0, 0]);
 
     let mut before = hall_at_level(LEVEL_UNITS);
     let order = before.buy(ann, &["A-1-1"]);
     transfer(&mut before, (ann, bob), &json!(order.tickets[0]));
-    assert_eq!(counted(&mut before, ann), 0);
+    assert_eq!(seats_towards_limit(&mut before, ann), 0);
 }

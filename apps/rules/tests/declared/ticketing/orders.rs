@@ -29,10 +29,10 @@ pub(crate) fn selling(seats: u32) -> TestGrid {
     selling_under(Unit::RULES, seats)
 }
 
-/// The same by older rules.
-pub(crate) fn selling_under(rules: u16, seats: u32) -> TestGrid {
+/// Like [`selling`], at a given feature level.
+pub(crate) fn selling_under(level: u16, seats: u32) -> TestGrid {
     let mut grid = TestGrid::new();
-    grid.rules = rules;
+    grid.rules = level;
     let event = NewEvent {
         event_id: EVENT,
         name: "Concert".to_owned(),
@@ -56,7 +56,7 @@ pub(crate) fn selling_under(rules: u16, seats: u32) -> TestGrid {
         host: host(),
         event: Box::new(event),
     };
-    sell(&mut grid, created).expect("a sensible event");
+    sell(&mut grid, created).expect("a valid event");
     grid
 }
 
@@ -139,7 +139,7 @@ pub(crate) fn current_order(grid: &mut TestGrid, order_id: HoldId) -> Order {
     let orders = &grid.state(partition).space().domains().orders;
     let mut found = orders.in_slot(Slot::of(EVENT.0));
     let found = found.find(|order| order.order_id == order_id);
-    found.expect("it was made")
+    found.expect("the order exists")
 }
 
 pub(crate) fn buy(grid: &mut TestGrid, buyer: UserId, seats: &[u32]) -> Order {
@@ -164,14 +164,14 @@ pub(crate) fn return_tickets(
     by: UserId,
     order: &Order,
 ) -> Result<order::TicketsReturned, order::Rejection> {
-    let wanted = ReturnTickets {
+    let command = ReturnTickets {
         event_id: EVENT,
         order_id: order.order_id,
         tickets: None,
         to_wallet: false,
     };
-    match grid.order(by, wanted.into()) {
-        Ok(Done::Tickets(order::Done::GivenBack(given))) => Ok(given),
+    match grid.order(by, command.into()) {
+        Ok(Done::Tickets(order::Done::GivenBack(returned))) => Ok(returned),
         other => Err(rejection_of(other)),
     }
 }
@@ -188,7 +188,7 @@ fn a_payment_sells_the_seats_in_the_same_entry_and_the_buyer_gets_the_order() {
         (Stage::Opening, 2 * PRICE)
     );
     assert_eq!(order.pay_until, Some(Timestamp::from_millis(until).into()));
-    assert_eq!(check_out(&mut grid, ann, hold_id), order, "again");
+    assert_eq!(check_out(&mut grid, ann, hold_id), order, "idempotent");
     grid.provide_for(EVENT.0, &opened());
     assert_eq!(current_order(&mut grid, hold_id).stage, Stage::Open);
 
@@ -241,12 +241,12 @@ fn several_holds_are_paid_as_one_order() {
 
 #[test]
 fn seats_of_a_failed_payment_are_freed_at_once() {
-    for (result, stage, rules) in [
+    for (result, stage, level) in [
         (TaskResult::Declined, Stage::Declined, LEVEL_ORDERS),
         (TaskResult::Lapsed, Stage::Lapsed, LEVEL_ORDERS),
         (TaskResult::Lapsed, Stage::Lapsed, LEVEL_MONEY),
     ] {
-        let mut grid = selling_under(rules, 2);
+        let mut grid = selling_under(level, 2);
         let hold_id = hold(&mut grid, user(1), &[1]).expect("free");
         check_out(&mut grid, user(1), hold_id);
         grid.provide_for(EVENT.0, &opened());
@@ -260,7 +260,7 @@ fn seats_of_a_failed_payment_are_freed_at_once() {
 fn a_late_payment_buys_the_same_seats_or_is_refunded() {
     let mut grid = selling(2);
     let (ann, ben) = (user(1), user(2));
-    let begun = [ann, ben].map(|buyer| {
+    let order_ids = [ann, ben].map(|buyer| {
         let seat = if buyer == ann { 1 } else { 2 };
         let hold_id = hold(&mut grid, buyer, &[seat]).expect("free");
         check_out(&mut grid, buyer, hold_id);
@@ -269,10 +269,10 @@ fn a_late_payment_buys_the_same_seats_or_is_refunded() {
     grid.provide_for(EVENT.0, &opened());
     grid.provide_for(EVENT.0, &opened());
     grid.now += HOLD_MS + PAYING_MS + ANSWER_MS + 1;
-    let taken = hold(&mut grid, user(3), &[2]).expect("their time is over");
+    let taken = hold(&mut grid, user(3), &[2]).expect("the holds have expired");
     grid.provide_for(EVENT.0, &TaskResult::Paid);
     grid.provide_for(EVENT.0, &TaskResult::Paid);
-    let [late, too_late] = begun.map(|order_id| current_order(&mut grid, order_id));
+    let [late, too_late] = order_ids.map(|order_id| current_order(&mut grid, order_id));
     assert_eq!((late.stage, late.tickets.len()), (Stage::Paid, 1));
     assert_eq!(
         (too_late.stage, too_late.tickets.len()),
@@ -286,19 +286,20 @@ fn a_late_payment_buys_the_same_seats_or_is_refunded() {
     );
 
     grid.provide_for(EVENT.0, &TaskResult::Declined);
-    let stage = |grid: &mut TestGrid| current_order(grid, begun[1]).refunds[0].stage;
+    let stage = |grid: &mut TestGrid| current_order(grid, order_ids[1]).refunds[0].stage;
     assert_eq!(stage(&mut grid), RefundStage::Failed);
     let retry = RetryRefunds {
         event_id: EVENT,
-        order_id: begun[1],
+        order_id: order_ids[1],
     };
     assert_eq!(
         rejection_of(grid.order(ben, retry.into())),
         order::Rejection::Forbidden {}
     );
-    let nothing = payment::Gone::default();
-    grid.provide_for(EVENT.0, &TaskResult::Reviewed(nothing));
-    grid.order(host(), retry.into()).expect("the host may");
+    let no_reversals = payment::Gone::default();
+    grid.provide_for(EVENT.0, &TaskResult::Reviewed(no_reversals));
+    grid.order(host(), retry.into())
+        .expect("the host is authorised");
     grid.provide_for(EVENT.0, &TaskResult::Paid);
     assert_eq!(stage(&mut grid), RefundStage::Sent);
     check_out(&mut grid, user(3), taken);
@@ -323,7 +324,8 @@ fn returns_follow_the_events_policy() {
     };
     let forbidden = rejection_of(grid.order(ann, rules.clone().into()));
     assert_eq!(forbidden, order::Rejection::Forbidden {});
-    grid.order(host(), rules.into()).expect("the host may");
+    grid.order(host(), rules.into())
+        .expect("the host is authorised");
     let stranger = return_tickets(&mut grid, user(2), &order);
     assert_eq!(stranger, Err(order::Rejection::NotFound {}));
 
@@ -339,11 +341,11 @@ fn returns_follow_the_events_policy() {
     assert_eq!(again, order::Rejection::TicketEnded {});
     hold(&mut grid, user(2), &[1]).expect("free again");
     grid.now = STARTS_MS - 11 * 3_600_000;
-    let given = return_tickets(&mut grid, ann, &order).expect("the last hours");
+    let returned = return_tickets(&mut grid, ann, &order).expect("the last hours");
     let shares = current_order(&mut grid, order.order_id).refunds;
     let shares: Vec<i64> = shares.iter().map(|refund| refund.money.minor).collect();
     assert_eq!(shares, [PRICE * 9 / 10, PRICE * 3 / 10]);
-    assert_eq!(given.seats, ["A-1-2"]);
+    assert_eq!(returned.seats, ["A-1-2"]);
 }
 
 #[test]
@@ -351,25 +353,25 @@ fn a_ticket_of_a_sold_out_event_is_transferred_and_checked_in_once() {
     let mut grid = selling(1);
     let (ann, ben, cat) = (user(1), user(2), user(3));
     let order = buy(&mut grid, ann, &[1]);
-    let pass = |grid: &mut TestGrid, by, ticket_id, to| {
-        let wanted = TransferTicket {
+    let transfer = |grid: &mut TestGrid, by, ticket_id, to| {
+        let command = TransferTicket {
             event_id: EVENT,
             ticket_id,
             seat: "A-1-1".to_owned(),
             to,
         };
-        match grid.order(by, wanted.into()) {
-            Ok(Done::Tickets(order::Done::PassedOn(passed))) => Ok(passed.ticket_id),
+        match grid.order(by, command.into()) {
+            Ok(Done::Tickets(order::Done::PassedOn(transferred))) => Ok(transferred.ticket_id),
             other => Err(rejection_of(other)),
         }
     };
     let old = order.tickets[0].ticket_id;
-    let new = pass(&mut grid, ann, old, ben).expect("it is hers");
+    let new = transfer(&mut grid, ann, old, ben).expect("it is hers");
     assert_eq!(
-        pass(&mut grid, ann, old, cat),
+        transfer(&mut grid, ann, old, cat),
         Err(order::Rejection::TicketEnded {})
     );
-    let newest = pass(&mut grid, ben, new, cat).expect("it is his now");
+    let newest = transfer(&mut grid, ben, new, cat).expect("it is his now");
 
     let scan = |grid: &mut TestGrid, ticket_id, door: &str| {
         let scanned = CheckIn {
@@ -389,12 +391,12 @@ fn a_ticket_of_a_sold_out_event_is_transferred_and_checked_in_once() {
         scan(&mut grid, old, "North"),
         Err(order::Rejection::TicketEnded {})
     );
-    let first = scan(&mut grid, newest, "North").expect("a good ticket");
+    let first = scan(&mut grid, newest, "North").expect("a valid ticket");
     let again = scan(&mut grid, newest, "South");
     let checked_in_at = current_order(&mut grid, order.order_id).tickets[0].let_in;
     assert_eq!(checked_in_at, Some(first.at), "its buyer sees it");
     assert_eq!(again, Err(order::Rejection::AlreadyLetIn { first }));
-    let used = pass(&mut grid, cat, newest, ann);
+    let used = transfer(&mut grid, cat, newest, ann);
     assert!(
         matches!(used, Err(order::Rejection::AlreadyLetIn { .. })),
         "{used:?}"
@@ -412,7 +414,8 @@ fn a_cancelled_event_refunds_every_order_once() {
         event_id: EVENT,
         reason: Some("The singer is ill.".to_owned()),
     };
-    grid.order(host(), cancel.into()).expect("the host may");
+    grid.order(host(), cancel.into())
+        .expect("the host is authorised");
     let partition = grid.layout.partition_of(EVENT.0);
     let mut entries = 0;
     while grid.state(partition).next_deadline().is_some() {
@@ -424,12 +427,12 @@ fn a_cancelled_event_refunds_every_order_once() {
                 Change::Domain(Named(domain_change)) if matches!(**domain_change, DomainChange::Tickets(order::Change::Changed(_)))
             )
         });
-        assert!(orders.count() <= 64, "other buyers wait");
+        assert!(orders.count() <= 64, "a large batch delays other buyers");
         entries += 1;
     }
     assert!(entries > 3, "{entries}");
     let refunds = tasks(&mut grid);
-    let paid_back: BTreeMap<Uuid, i64> = refunds
+    let refunded: BTreeMap<Uuid, i64> = refunds
         .into_iter()
         .map(|(_, task)| match task {
             payment::Task::Refund {
@@ -438,8 +441,8 @@ fn a_cancelled_event_refunds_every_order_once() {
             other => panic!("{other:?}"),
         })
         .collect();
-    assert_eq!(paid_back.len(), SEATS as usize);
-    assert!(paid_back.values().all(|minor| *minor == PRICE));
+    assert_eq!(refunded.len(), SEATS as usize);
+    assert!(refunded.values().all(|minor| *minor == PRICE));
     let rejected = hold(&mut grid, user(5_000), &[1]);
     assert_eq!(rejected, Err(box_office::Rejection::EventCancelled));
 }
@@ -457,16 +460,16 @@ fn the_host_returns_an_external_shops_ticket_without_a_refund() {
         payment_reference: "at the counter".to_owned(),
     };
     sell(&mut grid, confirm).expect("on hold");
-    let wanted = ReturnTickets {
+    let command = ReturnTickets {
         event_id: EVENT,
         order_id: hold_id,
         tickets: None,
         to_wallet: false,
     };
-    let hers = rejection_of(grid.order(ann, wanted.clone().into()));
+    let hers = rejection_of(grid.order(ann, command.clone().into()));
     assert_eq!(hers, order::Rejection::NotFound {});
-    match grid.order(host(), wanted.into()) {
-        Ok(Done::Tickets(order::Done::GivenBack(given))) => assert_eq!(given.money, None),
+    match grid.order(host(), command.into()) {
+        Ok(Done::Tickets(order::Done::GivenBack(returned))) => assert_eq!(returned.money, None),
         other => panic!("{other:?}"),
     }
     hold(&mut grid, user(2), &[1]).expect("free again");
@@ -495,11 +498,12 @@ fn a_moved_event_keeps_its_tickets_and_refunds_returns_in_full_for_two_weeks() {
         rejection_of(grid.order(host(), past.into())),
         order::Rejection::Invalid(_)
     ));
-    grid.order(host(), moved.into()).expect("the host may");
+    grid.order(host(), moved.into())
+        .expect("the host is authorised");
 
     return_tickets(&mut grid, ann, &hers).expect("for two weeks");
-    let sent = &current_order(&mut grid, hers.order_id).refunds;
-    assert_eq!(sent[0].money.minor, PRICE);
+    let refunds = &current_order(&mut grid, hers.order_id).refunds;
+    assert_eq!(refunds[0].money.minor, PRICE);
     grid.now += 15 * 24 * 3_600_000;
     let late = return_tickets(&mut grid, ben, &his);
     assert_eq!(late, Err(order::Rejection::ReturnsClosed {}));

@@ -1,4 +1,4 @@
-//! Best available fills rows.
+//! The choice of best available seats leaves few seats unsold.
 
 use app_rules::LEVEL_TERMS;
 use serde_json::json;
@@ -7,7 +7,7 @@ use crate::test_grid::{TestGrid, user};
 use crate::ticketing::theatre::{Theatre, block, row, section};
 
 /// Holds the best seats for a new buyer, and returns the number of their row and of their first seat, both from 1.
-fn seat(hall: &mut Theatre, buyer: u128, size: usize) -> Option<(usize, usize)> {
+fn hold_best(hall: &mut Theatre, buyer: u128, size: usize) -> Option<(usize, usize)> {
     let (_, seats, _) = hall
         .hold(user(100 + buyer), json!({"quantity": size}))
         .ok()?;
@@ -23,11 +23,11 @@ fn parties_of_one_size_fill_every_row_whose_length_is_a_multiple_of_it() {
         hall.0.is_checked = false;
         for buyer in 0..45 {
             assert!(
-                seat(&mut hall, buyer, size as usize).is_some(),
+                hold_best(&mut hall, buyer, size as usize).is_some(),
                 "parties of {size}"
             );
         }
-        assert!(!hall.states("A").contains('a'), "parties of {size}");
+        assert!(!hall.seat_states("A").contains('a'), "parties of {size}");
     }
 }
 
@@ -36,7 +36,7 @@ fn couples_fill_the_stretches_between_aisles_in_rows_of_equal_rank() {
     let plan = json!({"rank": 1, "aisles_after": [5, 13]});
     let rows = ["1", "2"].map(|name| row(name, 24, plan.clone()));
     let mut hall = Theatre::new(vec![section("A", 30, rows.into())]);
-    assert!((0..24).all(|buyer| seat(&mut hall, buyer, 2).is_some()));
+    assert!((0..24).all(|buyer| hold_best(&mut hall, buyer, 2).is_some()));
 }
 
 #[test]
@@ -45,7 +45,7 @@ fn the_first_couple_sits_near_the_middle_and_older_logs_keep_their_choice() {
         let mut grid = TestGrid::new();
         grid.rules = level;
         let mut hall = Theatre::on_grid(grid, vec![block("A", 30, &[20])]).expect("a hall");
-        assert_eq!(seat(&mut hall, 0, 2), Some((1, first)));
+        assert_eq!(hold_best(&mut hall, 0, 2), Some((1, first)));
     }
 }
 
@@ -66,7 +66,7 @@ fn sell_out() -> usize {
         let size = 2 + (random >> 33) as usize % 3;
         let is_full = |row: &&[bool; 100]| row.windows(size).all(|seats| seats.contains(&false));
         front[size] += is_free[front[size]..].iter().take_while(is_full).count();
-        match seat(&mut hall, buyer, size) {
+        match hold_best(&mut hall, buyer, size) {
             Some((row, first)) => {
                 assert_eq!(row - 1, front[size], "party {buyer} of {size}");
                 is_free[row - 1][first - 1..][..size].fill(false);

@@ -45,7 +45,7 @@ fn outcome(
 ) -> (TestGrid, Outcome) {
     let mut grid = selling(6);
     let prepare = announced.map(|announced| {
-        let command = codec::encode(announced).expect("plain").into();
+        let command = codec::encode(announced).expect("encodes").into();
         Command::Prepare(Prepare { event_id, command }.into())
     });
     let (_, changes) = apply(&mut grid, event_id, prepare);
@@ -86,8 +86,8 @@ fn a_prepared_edit_has_the_outcome_of_an_unprepared_one() {
             for announced in &edits {
                 let (mut grid, found) = outcome(EVENT, Some(announced), between, command);
                 assert_eq!(found, expected, "{command:?} after {number}");
-                let is_kept = announced != command && number < 4;
-                assert_eq!(await_preparation(&mut grid, EVENT), is_kept);
+                let is_still_prepared = announced != command && number < 4;
+                assert_eq!(await_preparation(&mut grid, EVENT), is_still_prepared);
             }
         }
     }

@@ -1,6 +1,6 @@
 //! An order's money during and after payment: late payments, changed seats, slow banks, chargebacks and failed refunds.
 
-use app_rules::domains::{Command as Ordered, Done};
+use app_rules::domains::{Command, Done};
 use app_rules::payments::payment::{
     DisputeState, Disputed, Gone, SentBack, SentBackState, Task, TaskResult,
 };
@@ -20,11 +20,11 @@ use crate::ticketing::orders::{
 
 const DAY_MS: u64 = 24 * 3_600_000;
 
-fn execute(grid: &mut TestGrid, by: UserId, command: impl Into<Ordered>) -> Done {
+fn execute(grid: &mut TestGrid, by: UserId, command: impl Into<Command>) -> Done {
     grid.order(by, command.into()).expect("it is allowed")
 }
 
-fn ordered(done: Done) -> Order {
+fn order_of(done: Done) -> Order {
     match done {
         Done::Tickets(order::Done::Order(order)) => *order,
         other => panic!("{other:?}"),
@@ -39,10 +39,10 @@ fn page(reference: &str) -> TaskResult {
     }
 }
 
-/// Answers the oldest task that a condition finds.
-fn answer(grid: &mut TestGrid, which: impl Fn(&Task) -> bool, result: &TaskResult) -> Task {
+/// Finishes the oldest matching provider job with `result`, and returns its task.
+fn finish_job(grid: &mut TestGrid, is_target: impl Fn(&Task) -> bool, result: &TaskResult) -> Task {
     let open = tasks(grid);
-    let found = open.iter().find(|(_, task)| which(task));
+    let found = open.iter().find(|(_, task)| is_target(task));
     let (number, task) = found
         .unwrap_or_else(|| panic!("not among {open:?}"))
         .clone();
@@ -55,8 +55,8 @@ fn is_refund(task: &Task) -> bool {
     matches!(task, Task::Refund { .. })
 }
 
-/// Has every deadline of the event come, as often as there are some.
-fn rounds(grid: &mut TestGrid) {
+/// Ticks for long enough that all of the event's batches run.
+fn run_batches(grid: &mut TestGrid) {
     let partition = grid.layout.partition_of(EVENT.0);
     for _ in 0..50 {
         grid.now += 100;
@@ -68,14 +68,14 @@ fn rounds(grid: &mut TestGrid) {
 fn bought_late(grid: &mut TestGrid, buyer: UserId, seat: u32) -> Order {
     let order_id = hold(grid, buyer, &[seat]).expect("free");
     check_out(grid, buyer, order_id);
-    answer(
+    finish_job(
         grid,
         |task| matches!(task, Task::Open { .. }),
         &page(&format!("late-{seat}")),
     );
     grid.now += HOLD_MS + PAYING_MS + ANSWER_MS + 1;
     let watch = |task: &Task| matches!(task, Task::Watch { .. });
-    answer(grid, watch, &TaskResult::Paid);
+    finish_job(grid, watch, &TaskResult::Paid);
     let order = current_order(grid, order_id);
     assert_eq!((order.stage, order.tickets.len()), (Stage::Paid, 1));
     order
@@ -98,13 +98,13 @@ fn scan(grid: &mut TestGrid, ticket: &order::OrderTicket) -> Result<(), order::R
 
 fn transfer_ticket(grid: &mut TestGrid, order: &Order, to: UserId) {
     let ticket = &order.tickets[0];
-    let wanted = TransferTicket {
+    let command = TransferTicket {
         event_id: EVENT,
         ticket_id: ticket.ticket_id,
         seat: ticket.seat.clone(),
         to,
     };
-    execute(grid, order.buyer, wanted);
+    execute(grid, order.buyer, command);
 }
 
 fn cancel(grid: &mut TestGrid) {
@@ -113,7 +113,7 @@ fn cancel(grid: &mut TestGrid) {
         reason: None,
     };
     execute(grid, host(), cancel);
-    rounds(grid);
+    run_batches(grid);
 }
 
 /// The sum of an order's completed and pending refunds.
@@ -122,29 +122,29 @@ fn refunded_minor(grid: &mut TestGrid, order: &Order) -> i64 {
 }
 
 #[test]
-fn tickets_that_were_paid_for_late_end_when_their_money_goes_back() {
+fn tickets_that_were_paid_for_late_end_when_they_are_refunded() {
     let mut grid = selling(4);
     let (ann, ben, cat) = (user(1), user(2), user(3));
     let returned = bought_late(&mut grid, ann, 1);
-    let passed = bought_late(&mut grid, ben, 2);
-    let kept = bought_late(&mut grid, cat, 3);
+    let transferred = bought_late(&mut grid, ben, 2);
+    let untouched = bought_late(&mut grid, cat, 3);
 
-    return_tickets(&mut grid, host(), &returned).expect("the host may");
+    return_tickets(&mut grid, host(), &returned).expect("the host is authorised");
     let at_door = scan(&mut grid, &returned.tickets[0]);
     assert_eq!(at_door, Err(order::Rejection::TicketEnded {}));
     hold(&mut grid, user(9), &[1]).expect("free again");
-    transfer_ticket(&mut grid, &passed, ann);
-    let now = current_order(&mut grid, passed.order_id);
+    transfer_ticket(&mut grid, &transferred, ann);
+    let now = current_order(&mut grid, transferred.order_id);
     assert_eq!(now.tickets[0].passed_to.map(|to| to.user), Some(ann));
-    scan(&mut grid, &now.tickets[0]).expect("a good ticket");
+    scan(&mut grid, &now.tickets[0]).expect("a valid ticket");
     assert!(
-        current_order(&mut grid, passed.order_id).tickets[0]
+        current_order(&mut grid, transferred.order_id).tickets[0]
             .let_in
             .is_some()
     );
 
     cancel(&mut grid);
-    for order in [returned, passed, kept] {
+    for order in [returned, transferred, untouched] {
         assert_eq!(refunded_minor(&mut grid, &order), PRICE);
         assert_eq!(current_order(&mut grid, order.order_id).tickets, []);
     }
@@ -155,23 +155,23 @@ fn tickets_that_were_paid_for_late_end_when_their_money_goes_back() {
 fn late_payments_from_an_older_feature_level_are_repaired_at_the_upgrade() {
     let mut grid = selling_under(LEVEL_ORDERS, 4);
     let returned = bought_late(&mut grid, user(1), 1);
-    let passed = bought_late(&mut grid, user(2), 2);
-    let kept = bought_late(&mut grid, user(3), 3);
-    // An order has a ticket then that is not good.
+    let transferred = bought_late(&mut grid, user(2), 2);
+    let untouched = bought_late(&mut grid, user(3), 3);
+    // At this level the order keeps an invalid ticket, which the invariant check would report.
     grid.is_checked = false;
-    return_tickets(&mut grid, host(), &returned).expect("the host may");
-    transfer_ticket(&mut grid, &passed, user(4));
-    scan(&mut grid, &returned.tickets[0]).expect("which is wrong");
+    return_tickets(&mut grid, host(), &returned).expect("the host is authorised");
+    transfer_ticket(&mut grid, &transferred, user(4));
+    scan(&mut grid, &returned.tickets[0]).expect("the old level's bug admits it");
 
     grid.rules = LEVEL_MONEY;
     grid.is_checked = true;
-    rounds(&mut grid);
+    run_batches(&mut grid);
     let at_door = scan(&mut grid, &returned.tickets[0]);
     assert_eq!(at_door, Err(order::Rejection::TicketEnded {}));
     assert_eq!(refunded_minor(&mut grid, &returned), PRICE);
-    let now = current_order(&mut grid, passed.order_id);
+    let now = current_order(&mut grid, transferred.order_id);
     assert_eq!(now.tickets[0].passed_to.map(|to| to.user), Some(user(4)));
-    assert_eq!(current_order(&mut grid, kept.order_id), kept);
+    assert_eq!(current_order(&mut grid, untouched.order_id), untouched);
 }
 
 #[test]
@@ -182,7 +182,7 @@ fn an_event_cancelled_at_an_older_feature_level_refunds_late_payers_at_the_upgra
     cancel(&mut grid);
     grid.rules = LEVEL_MONEY;
     grid.is_checked = true;
-    rounds(&mut grid);
+    run_batches(&mut grid);
     assert_eq!(refunded_minor(&mut grid, &late), PRICE);
     assert_eq!(current_order(&mut grid, late.order_id).tickets, []);
 }
@@ -201,7 +201,7 @@ fn a_declined_card_leaves_the_seats_for_another_try() {
 
     let again = check_out(&mut grid, ann, order_id);
     assert_eq!((again.order_id, again.stage), (order_id, Stage::Opening));
-    assert_eq!(again.pay_until, until, "it is no way to keep seats");
+    assert_eq!(again.pay_until, until, "a retry does not extend the hold");
     grid.provide_for(EVENT.0, &page("second"));
     grid.provide_for(EVENT.0, &TaskResult::Paid);
     assert_eq!(current_order(&mut grid, order_id).tickets.len(), 1);
@@ -210,7 +210,7 @@ fn a_declined_card_leaves_the_seats_for_another_try() {
     check_out(&mut grid, user(2), other);
     grid.provide_for(EVENT.0, &TaskResult::Declined);
     grid.now += HOLD_MS + PAYING_MS;
-    hold(&mut grid, user(3), &[2]).expect("his time is over");
+    hold(&mut grid, user(3), &[2]).expect("the hold has expired");
 }
 
 #[test]
@@ -227,37 +227,39 @@ fn a_payment_is_for_the_seats_that_the_buyer_has_chosen_last() {
         check_out(&mut grid, ann, first);
         let second = hold(&mut grid, ann, &[2]).expect("free");
         let pick = |id| if id == hold_id { first } else { second };
-        let both = both(pick(hold_id), pick(with));
+        let joint_checkout = joint_checkout(pick(hold_id), pick(with));
         assert_eq!(
-            ordered(execute(&mut grid, ann, both)).total.minor,
+            order_of(execute(&mut grid, ann, joint_checkout))
+                .total
+                .minor,
             2 * PRICE
         );
     }
-    let order = ordered(execute(&mut grid, ann, both(first, second)));
+    let order = order_of(execute(&mut grid, ann, joint_checkout(first, second)));
     assert_eq!((order.seats.len(), order.total.minor), (2, 2 * PRICE));
-    assert_eq!(order.pay_until, until, "once a basket");
+    assert_eq!(order.pay_until, until, "the deadline is extended only once");
     let before = current_order(&mut grid, first);
     assert_eq!(before.stage, Stage::Lapsed);
     assert_eq!(before.replaced_by, Some(order.order_id));
 
-    // She had paid on the old page in that moment.
-    let close = answer(
+    // The buyer paid on the old page just before it was closed.
+    let close = finish_job(
         &mut grid,
         |task| matches!(task, Task::Close { .. }),
         &TaskResult::Paid,
     );
     assert_eq!(close.payment_id(), first.0);
     assert_eq!(current_order(&mut grid, first).stage, Stage::TooLate);
-    let refund = answer(&mut grid, is_refund, &TaskResult::Paid);
+    let refund = finish_job(&mut grid, is_refund, &TaskResult::Paid);
     assert!(matches!(refund, Task::Refund { money, .. } if money.minor == PRICE));
     let open = |task: &Task| matches!(task, Task::Open { .. });
-    answer(&mut grid, open, &page("two"));
+    finish_job(&mut grid, open, &page("two"));
     let is_new = |task: &Task| matches!(task, Task::Watch { reference, .. } if reference == "two");
-    answer(&mut grid, is_new, &TaskResult::Paid);
+    finish_job(&mut grid, is_new, &TaskResult::Paid);
     assert_eq!(current_order(&mut grid, order.order_id).tickets.len(), 2);
 }
 
-fn both(hold_id: HoldId, with: HoldId) -> Checkout {
+fn joint_checkout(hold_id: HoldId, with: HoldId) -> Checkout {
     Checkout {
         event_id: EVENT,
         hold_id,
@@ -280,22 +282,22 @@ fn changing_the_wallets_part_replaces_the_order_and_closes_its_page() {
         from_wallet,
     };
     let part = Some(money(PRICE / 5));
-    let order = ordered(execute(&mut grid, ann, with(first, part)));
+    let order = order_of(execute(&mut grid, ann, with(first, part)));
     assert_eq!((order.from_wallet, order.seats.len()), (part, 1));
     let before = current_order(&mut grid, first);
     assert_eq!(before.stage, Stage::Lapsed);
     assert_eq!(before.replaced_by, Some(order.order_id));
-    answer(
+    finish_job(
         &mut grid,
         |task| matches!(task, Task::Close { .. }),
         &TaskResult::Lapsed,
     );
-    let again = ordered(execute(&mut grid, ann, with(order.order_id, part)));
-    assert_eq!(again.order_id, order.order_id, "the same once more");
+    let again = order_of(execute(&mut grid, ann, with(order.order_id, part)));
+    assert_eq!(again.order_id, order.order_id, "idempotent");
 }
 
 #[test]
-fn seats_are_left_and_their_page_is_closed_at_once() {
+fn releasing_seats_closes_their_payment_page_at_once() {
     let mut grid = selling(4);
     let ann = user(1);
     let first = hold(&mut grid, ann, &[1, 2, 3]).expect("free");
@@ -319,7 +321,7 @@ fn seats_are_left_and_their_page_is_closed_at_once() {
 
     // The payment page opens after its order has ended.
     grid.provide_for(EVENT.0, &page("one"));
-    let watch = answer(
+    let watch = finish_job(
         &mut grid,
         |task| matches!(task, Task::Watch { .. }),
         &TaskResult::Lapsed,
@@ -332,7 +334,7 @@ fn seats_are_left_and_their_page_is_closed_at_once() {
     assert_eq!(order.total.minor, 2 * PRICE);
     grid.provide_for(EVENT.0, &page("two"));
     execute(&mut grid, ann, leave(rest, &["A-1-1", "A-1-3"]));
-    let close = answer(
+    let close = finish_job(
         &mut grid,
         |task| matches!(task, Task::Close { .. }),
         &TaskResult::Lapsed,
@@ -341,9 +343,9 @@ fn seats_are_left_and_their_page_is_closed_at_once() {
     hold(&mut grid, user(3), &[1, 3]).expect("free again");
 }
 
-fn refund(grid: &mut TestGrid, order: &Order) -> (RefundStage, Option<RefundDetail>) {
+fn refund_status(grid: &mut TestGrid, order: &Order) -> (RefundStage, Option<RefundDetail>) {
     let order = current_order(grid, order.order_id);
-    let refund = order.refunds.last().expect("one");
+    let refund = order.refunds.last().expect("a refund");
     (refund.stage, refund.detail)
 }
 
@@ -351,27 +353,30 @@ fn refund(grid: &mut TestGrid, order: &Order) -> (RefundStage, Option<RefundDeta
 fn a_refund_is_followed_until_the_buyer_has_the_money() {
     let mut grid = selling(2);
     let order = buy(&mut grid, user(1), &[1]);
-    return_tickets(&mut grid, host(), &order).expect("the host may");
-    answer(&mut grid, is_refund, &TaskResult::NoFunds);
+    return_tickets(&mut grid, host(), &order).expect("the host is authorised");
+    finish_job(&mut grid, is_refund, &TaskResult::NoFunds);
     let waits = (RefundStage::UnderWay, Some(RefundDetail::NoFunds));
-    assert_eq!(refund(&mut grid, &order), waits);
+    assert_eq!(refund_status(&mut grid, &order), waits);
     let later = grid.now + 3_000_000;
-    let again = answer(&mut grid, is_refund, &TaskResult::WithBank);
+    let again = finish_job(&mut grid, is_refund, &TaskResult::WithBank);
     assert!(
         matches!(again, Task::Refund { not_before: Some(at), .. } if at.as_millis() > later),
         "{again:?}"
     );
     let with_bank = (RefundStage::UnderWay, Some(RefundDetail::WithBank));
-    assert_eq!(refund(&mut grid, &order), with_bank);
+    assert_eq!(refund_status(&mut grid, &order), with_bank);
     let follow = |task: &Task| matches!(task, Task::Follow { .. });
-    answer(&mut grid, follow, &TaskResult::Declined);
+    finish_job(&mut grid, follow, &TaskResult::Declined);
     let came_back = (RefundStage::Failed, Some(RefundDetail::CameBack));
-    assert_eq!(refund(&mut grid, &order), came_back);
+    assert_eq!(refund_status(&mut grid, &order), came_back);
 
     let (event_id, order_id) = (EVENT, order.order_id);
     execute(&mut grid, host(), RetryRefunds { event_id, order_id });
-    answer(&mut grid, is_refund, &TaskResult::Declined);
-    assert_eq!(refund(&mut grid, &order), (RefundStage::Failed, None));
+    finish_job(&mut grid, is_refund, &TaskResult::Declined);
+    assert_eq!(
+        refund_status(&mut grid, &order),
+        (RefundStage::Failed, None)
+    );
     let refund_id = current_order(&mut grid, order_id).refunds[0].refund_id;
     let settle = SettleRefund {
         event_id,
@@ -379,21 +384,24 @@ fn a_refund_is_followed_until_the_buyer_has_the_money() {
         refund_id,
         is_reversal: false,
     };
-    let hers = grid.order(order.buyer, settle.into());
-    assert_eq!(rejection_of(hers), order::Rejection::Forbidden {});
+    let by_buyer = grid.order(order.buyer, settle.into());
+    assert_eq!(rejection_of(by_buyer), order::Rejection::Forbidden {});
     execute(&mut grid, host(), settle);
     let by_hand = (RefundStage::Sent, Some(RefundDetail::ByHand));
-    assert_eq!(refund(&mut grid, &order), by_hand);
+    assert_eq!(refund_status(&mut grid, &order), by_hand);
 
     let reversal = SettleRefund {
         is_reversal: true,
         ..settle
     };
     execute(&mut grid, host(), reversal);
-    assert_eq!(refund(&mut grid, &order), (RefundStage::Failed, None));
+    assert_eq!(
+        refund_status(&mut grid, &order),
+        (RefundStage::Failed, None)
+    );
     execute(&mut grid, host(), RetryRefunds { event_id, order_id });
-    answer(&mut grid, is_refund, &TaskResult::Paid);
-    assert_eq!(refund(&mut grid, &order), (RefundStage::Sent, None));
+    finish_job(&mut grid, is_refund, &TaskResult::Paid);
+    assert_eq!(refund_status(&mut grid, &order), (RefundStage::Sent, None));
 }
 
 fn is_review(task: &Task) -> bool {
@@ -406,12 +414,12 @@ fn refresh_order(grid: &mut TestGrid, order: &Order) {
 }
 
 /// Has the provider report the refunds and disputes of an order's payment.
-fn review(grid: &mut TestGrid, order: &Order, gone: &Gone) {
+fn review(grid: &mut TestGrid, order: &Order, reversals: &Gone) {
     refresh_order(grid, order);
-    answer(grid, is_review, &TaskResult::Reviewed(gone.clone()));
+    finish_job(grid, is_review, &TaskResult::Reviewed(reversals.clone()));
 }
 
-fn sent_back(minor: i64, state: SentBackState) -> Gone {
+fn provider_refund(minor: i64, state: SentBackState) -> Gone {
     let refund = SentBack {
         reference: "re_1".to_owned(),
         refund_id: None,
@@ -428,7 +436,7 @@ fn sent_back(minor: i64, state: SentBackState) -> Gone {
 fn tickets_refunded_at_the_provider_fail_check_in_and_are_not_refunded_again() {
     let mut grid = selling(4);
     let order = buy(&mut grid, user(1), &[1, 2]);
-    let half = sent_back(PRICE, SentBackState::Sent);
+    let half = provider_refund(PRICE, SentBackState::Sent);
     for _ in 0..2 {
         review(&mut grid, &order, &half);
         let now = current_order(&mut grid, order.order_id);
@@ -437,8 +445,8 @@ fn tickets_refunded_at_the_provider_fail_check_in_and_are_not_refunded_again() {
     // A second provider webhook arrives while the first query is in flight, so the provider is queried again.
     refresh_order(&mut grid, &order);
     review(&mut grid, &order, &half);
-    let all = TaskResult::Reviewed(sent_back(2 * PRICE, SentBackState::Sent));
-    answer(&mut grid, is_review, &all);
+    let all = TaskResult::Reviewed(provider_refund(2 * PRICE, SentBackState::Sent));
+    finish_job(&mut grid, is_review, &all);
     let now = current_order(&mut grid, order.order_id);
     assert_eq!((now.gone_back(), now.tickets.len()), (2 * PRICE, 2));
     assert_eq!(
@@ -451,15 +459,15 @@ fn tickets_refunded_at_the_provider_fail_check_in_and_are_not_refunded_again() {
 }
 
 #[test]
-fn a_refund_that_was_made_at_the_provider_already_counts_as_made() {
+fn a_refund_made_at_the_provider_settles_a_failed_refund() {
     let mut grid = selling(2);
     let order = buy(&mut grid, user(1), &[1]);
-    return_tickets(&mut grid, host(), &order).expect("the host may");
-    answer(&mut grid, is_refund, &TaskResult::Declined);
-    let gone = sent_back(PRICE, SentBackState::Sent);
-    answer(&mut grid, is_review, &TaskResult::Reviewed(gone));
+    return_tickets(&mut grid, host(), &order).expect("the host is authorised");
+    finish_job(&mut grid, is_refund, &TaskResult::Declined);
+    let reversals = provider_refund(PRICE, SentBackState::Sent);
+    finish_job(&mut grid, is_review, &TaskResult::Reviewed(reversals));
     let elsewhere = (RefundStage::Sent, Some(RefundDetail::Elsewhere));
-    assert_eq!(refund(&mut grid, &order), elsewhere);
+    assert_eq!(refund_status(&mut grid, &order), elsewhere);
     assert_eq!(refunded_minor(&mut grid, &order), PRICE);
 }
 
@@ -487,7 +495,7 @@ fn a_disputed_payment_blocks_check_in_until_the_bank_has_decided() {
         assert_eq!(
             early,
             Err(order::Rejection::PaymentDisputed {}),
-            "or it goes back twice"
+            "a refund and a chargeback would pay twice"
         );
         review(&mut grid, &order, &disputed(end));
         assert_eq!(scan(&mut grid, &order.tickets[0]).is_ok(), has_ticket);
@@ -532,11 +540,11 @@ fn a_lost_dispute_settles_a_refund_that_the_provider_rejected() {
             let mut whole_payment = disputed(outcome);
             whole_payment.disputes[0].money = order.total;
             if is_rejected_first {
-                answer(&mut grid, is_refund, &TaskResult::Declined);
-                answer(&mut grid, is_review, &TaskResult::Reviewed(whole_payment));
+                finish_job(&mut grid, is_refund, &TaskResult::Declined);
+                finish_job(&mut grid, is_review, &TaskResult::Reviewed(whole_payment));
             } else {
                 review(&mut grid, &order, &whole_payment);
-                answer(&mut grid, is_refund, &TaskResult::Declined);
+                finish_job(&mut grid, is_refund, &TaskResult::Declined);
             }
             let after = current_order(&mut grid, order.order_id);
             let case = format!("level {rules}, {outcome:?}, rejected first: {is_rejected_first}");
@@ -549,7 +557,7 @@ fn a_lost_dispute_settles_a_refund_that_the_provider_rejected() {
 }
 
 #[test]
-fn seats_wait_for_a_bank_that_takes_days_where_the_host_allows_it() {
+fn seats_stay_held_for_a_slow_payment_if_the_host_allows_it() {
     let watch = |task: &Task| matches!(task, Task::Watch { .. });
     for (bank_days, stage) in [(0, Stage::Open), (3, Stage::Promised), (5, Stage::Open)] {
         let mut grid = selling(2);
@@ -574,12 +582,12 @@ fn seats_wait_for_a_bank_that_takes_days_where_the_host_allows_it() {
             "{bank_days} days, the event in four"
         );
         grid.provide_for(EVENT.0, &page("one"));
-        answer(&mut grid, watch, &TaskResult::Promised);
+        finish_job(&mut grid, watch, &TaskResult::Promised);
         assert_eq!(current_order(&mut grid, order_id).stage, stage);
         grid.now += 2 * DAY_MS;
         let is_free = hold(&mut grid, user(2), &[1]).is_ok();
         assert_eq!(is_free, stage == Stage::Open);
-        answer(&mut grid, watch, &TaskResult::Paid);
+        finish_job(&mut grid, watch, &TaskResult::Paid);
         let ended = current_order(&mut grid, order_id).stage;
         let expected = if is_free { Stage::TooLate } else { Stage::Paid };
         assert_eq!(ended, expected);
@@ -593,8 +601,8 @@ fn seats_wait_for_a_bank_that_takes_days_where_the_host_allows_it() {
     let order_id = hold(&mut grid, user(1), &[1]).expect("free");
     check_out(&mut grid, user(1), order_id);
     grid.provide_for(EVENT.0, &page("one"));
-    answer(&mut grid, watch, &TaskResult::Promised);
-    answer(&mut grid, watch, &TaskResult::Declined);
+    finish_job(&mut grid, watch, &TaskResult::Promised);
+    finish_job(&mut grid, watch, &TaskResult::Declined);
     assert_eq!(current_order(&mut grid, order_id).stage, Stage::Declined);
     hold(&mut grid, user(2), &[1]).expect("the bank said no");
 }
@@ -642,7 +650,7 @@ fn a_cancelled_event_closes_the_pages_that_are_open() {
         let order_id = hold(&mut grid, buyer, &[seat]).expect("free");
         check_out(&mut grid, buyer, order_id);
         let open = |task: &Task| matches!(task, Task::Open { .. });
-        answer(&mut grid, open, &page(&format!("p-{seat}")));
+        finish_job(&mut grid, open, &page(&format!("p-{seat}")));
     }
     cancel(&mut grid);
     let open = tasks(&mut grid);
@@ -663,11 +671,11 @@ fn half_of_an_odd_price_is_rounded_up() {
     assert_eq!(share("5.250", "KWD"), "2.630 KWD");
     assert_eq!(share("12.25", "EUR"), "6.13 EUR");
     assert_eq!(share("125", "JPY"), "63 JPY");
-    let given = ReturnTickets {
+    let command = ReturnTickets {
         event_id: EVENT,
         order_id: HoldId(EVENT.0),
         tickets: None,
         to_wallet: true,
     };
-    assert_eq!(Ordered::from(given).since(), LEVEL_MONEY);
+    assert_eq!(Command::from(command).since(), LEVEL_MONEY);
 }

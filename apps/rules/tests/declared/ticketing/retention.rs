@@ -32,8 +32,9 @@ fn invoiced(level: u16, keep_years: Option<u32>) -> (Theatre, Order) {
 
 impl Theatre {
     fn invoice_to(&mut self, order: &Order, name: &str) -> Value {
-        let wanted = json!({"order_id": order.order_id, "to": party(name)});
-        self.order::<InvoiceOrder>(user(1), wanted).expect("issued");
+        let command = json!({"order_id": order.order_id, "to": party(name)});
+        self.order::<InvoiceOrder>(user(1), command)
+            .expect("issued");
         self.invoice(order)
     }
 
@@ -42,7 +43,7 @@ impl Theatre {
     }
 
     /// Restarts from a snapshot, and applies an entry at this distance from the start of a year.
-    fn go_to(&mut self, year: u32, offset_ms: i64) {
+    fn jump_to_year(&mut self, year: u32, offset_ms: i64) {
         let start: Moment = serde_json::from_value(new_year(year)).expect("a time");
         self.restart();
         self.0.now = start.0.as_millis().saturating_add_signed(offset_ms - 1);
@@ -50,14 +51,14 @@ impl Theatre {
         self.0.apply(partition, None, vec![]);
     }
 
-    fn stores(&self, text: &str) -> bool {
+    fn snapshot_contains(&self, text: &str) -> bool {
         let mut bytes = Vec::new();
         for state in &self.0.partitions {
-            let written = state.view().write_sections(|section| {
+            let encoded = state.view().write_sections(|section| {
                 bytes.extend_from_slice(section);
                 Ok::<(), grid_core::CodecError>(())
             });
-            written.expect("encodes");
+            encoded.expect("encodes");
         }
         String::from_utf8_lossy(&bytes).contains(text)
     }
@@ -67,23 +68,23 @@ impl Theatre {
 fn each_invoice_loses_only_its_recipient_at_the_end_of_its_own_period() {
     let (mut hall, order) = invoiced(LEVEL_REPAIRS, Some(2));
     assert_eq!(hall.invoice(&order)["kept_until"], new_year(1973));
-    hall.go_to(1971, 0);
+    hall.jump_to_year(1971, 0);
     let mut expected = hall.invoice_to(&order, "Moor");
     assert_eq!(expected["kept_until"], new_year(1974));
-    hall.go_to(1973, -1);
+    hall.jump_to_year(1973, -1);
     assert_eq!(hall.invoice(&order), expected);
 
     let erased = json!({"name": "", "address": ""});
-    hall.go_to(1973, 0);
+    hall.jump_to_year(1973, 0);
     expected["replaced"][0]["to"] = erased.clone();
     assert_eq!(hall.invoice(&order), expected);
-    assert!(!hall.stores("Marsh") && hall.stores("Moor"));
+    assert!(!hall.snapshot_contains("Marsh") && hall.snapshot_contains("Moor"));
 
-    hall.go_to(1974, 0);
+    hall.jump_to_year(1974, 0);
     expected["to"] = erased;
     expected.as_object_mut().expect("JSON").remove("kept_until");
     assert_eq!(hall.invoice(&order), expected);
-    assert!(!hall.stores("Moor"));
+    assert!(!hall.snapshot_contains("Moor"));
     assert_eq!(hall.invoice_to(&order, "Fen")["kept_until"], new_year(1977));
 }
 
@@ -91,7 +92,7 @@ fn each_invoice_loses_only_its_recipient_at_the_end_of_its_own_period() {
 fn a_shorter_period_can_be_corrected_until_the_year_ends() {
     let (mut hall, order) = invoiced(LEVEL_REPAIRS, None);
     assert_eq!(hall.invoice(&order)["kept_until"], new_year(1981));
-    hall.go_to(1975, 0);
+    hall.jump_to_year(1975, 0);
     let too_long = hall.order::<Box<EditEvent>>(host(), json!({"billing": {"keep_years": 31}}));
     assert!(too_long.is_err_and(|error| error.contains("billing.keep_years")));
     for (keep_years, end) in [(Some(0), 1976), (Some(8), 1979), (None, 1979)] {
@@ -102,8 +103,8 @@ fn a_shorter_period_can_be_corrected_until_the_year_ends() {
         assert_eq!(invoice["to"], party("Marsh"));
         assert_eq!(invoice["kept_until"], new_year(end));
     }
-    hall.go_to(1979, 0);
-    assert!(!hall.stores("Marsh"));
+    hall.jump_to_year(1979, 0);
+    assert!(!hall.snapshot_contains("Marsh"));
 }
 
 #[test]
@@ -117,15 +118,15 @@ fn an_archived_event_returns_for_the_erasure_whatever_level_stored_it() {
         let (mut hall, order) = invoiced(level, None);
         let has_date = hall.invoice(&order).get("kept_until").is_some();
         assert_eq!(has_date, level == LEVEL_REPAIRS);
-        hall.go_to(1971, 0);
+        hall.jump_to_year(1971, 0);
         let early = is_archived_early.then(|| archive(&mut hall.0, EVENT.0));
         hall.0.rules = LEVEL_REPAIRS;
         hall.wait(1);
         let archived = early.unwrap_or_else(|| archive(&mut hall.0, EVENT.0));
         assert!(String::from_utf8_lossy(&archived.1).contains("Marsh"));
-        hall.go_to(due, -1);
+        hall.jump_to_year(due, -1);
         assert_eq!(to_reload(&hall.0), []);
-        hall.go_to(due, 0);
+        hall.jump_to_year(due, 0);
         assert_eq!(to_reload(&hall.0), [archived.0]);
 
         bring_back(&mut hall.0, &archived);
@@ -134,7 +135,7 @@ fn an_archived_event_returns_for_the_erasure_whatever_level_stored_it() {
         let (_, bytes) = pack(&mut hall.0, EVENT.0).expect("it has ended");
         assert!(!String::from_utf8_lossy(&bytes).contains("Marsh"));
         archive(&mut hall.0, EVENT.0);
-        hall.go_to(2020, 0);
+        hall.jump_to_year(2020, 0);
         assert_eq!(to_reload(&hall.0), []);
     }
 }

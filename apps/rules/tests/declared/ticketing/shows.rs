@@ -80,7 +80,7 @@ fn a_payment_that_comes_late_buys_at_its_own_price() {
 }
 
 #[test]
-fn the_date_a_group_and_a_code_each_take_their_share_off() {
+fn phase_group_and_code_discounts_combine() {
     let (mut hall, ann) = (hall(), user(1));
     let show = hall.edit(json!({
         "on_sale_at": at(20_000),
@@ -131,7 +131,7 @@ fn the_date_a_group_and_a_code_each_take_their_share_off() {
         host(),
         json!({"ticket_id": child.ticket_id, "seat": child.seat}),
     );
-    assert_eq!(admission.expect("in")["group"], "Child");
+    assert_eq!(admission.expect("checked in")["group"], "Child");
     assert_eq!(
         hall.hold(user(2), json!({"quantity": 1}))
             .expect("on sale")
@@ -153,7 +153,7 @@ fn an_on_sale_ends_except_at_the_counter_and_for_older_events() {
 
     let mut before = TestGrid::new();
     before.rules = LEVEL_SALEROOM;
-    let mut old = Theatre::on_grid(before, vec![block("A", 50, &[1])]).expect("plain");
+    let mut old = Theatre::on_grid(before, vec![block("A", 50, &[1])]).expect("a valid hall");
     (old.0.rules, old.0.now) = (LEVEL_HALLS, 2 * STARTS_MS);
     old.restart();
     assert_eq!(old.gets(json!({"quantity": 1})), "A-1-1");
@@ -179,7 +179,7 @@ fn a_stale_edit_is_rejected_and_an_unchanged_edit_has_no_effect() {
         1
     );
     hall.order::<MoveEvent>(host(), json!({"starts_at": at(STARTS_MS)}))
-        .expect("where it is");
+        .expect("an unchanged date");
     hall.wait(1);
     assert_eq!(hall.mailed_seats(user(1), MailKind::EventMoved).len(), 0);
     hall.order::<MoveEvent>(host(), json!({"starts_at": at(STARTS_MS + 5_000)}))
@@ -210,7 +210,7 @@ fn staff_have_only_their_granted_rights() {
     assert!(is_forbidden(
         hall.order::<CounterOrder>(editor, sale.clone())
     ));
-    hall.order::<CounterOrder>(clerk, sale).expect("given");
+    hall.order::<CounterOrder>(clerk, sale).expect("authorised");
     assert!(is_forbidden(
         hall.order::<Box<EditEvent>>(clerk, json!({"name": "Mine"}))
     ));
@@ -225,7 +225,7 @@ fn staff_have_only_their_granted_rights() {
     let out = json!({"edit": {"changes": [{"section": "A", "seat_use": "taken_out"}]}});
     assert!(
         is_forbidden(hall.order::<EditHall>(editor, out)),
-        "it moves money"
+        "removing sold seats needs the right to refund"
     );
     assert!(
         hall.order::<ReturnTickets>(clerk, json!({"order_id": order.order_id}))
@@ -237,10 +237,11 @@ fn staff_have_only_their_granted_rights() {
         Value::Null
     );
 
-    let wanted = json!({"ticket_id": order.tickets[0].ticket_id, "seat": "A-1-1", "to": "A-1-10"});
-    hall.order::<MoveTicket>(clerk, wanted).expect("given");
+    let command = json!({"ticket_id": order.tickets[0].ticket_id, "seat": "A-1-1", "to": "A-1-10"});
+    hall.order::<MoveTicket>(clerk, command)
+        .expect("authorised");
     hall.order::<SendTickets>(clerk, json!({"order_id": order.order_id}))
-        .expect("given");
+        .expect("authorised");
     hall.wait(1);
     assert_eq!(
         hall.mailed_seats(user(1), MailKind::TicketsAgain),
@@ -254,7 +255,7 @@ fn staff_have_only_their_granted_rights() {
 }
 
 #[test]
-fn the_settlement_and_invoices_follow_the_money() {
+fn the_settlement_and_invoices_reflect_sales_and_refunds() {
     let (mut hall, ann) = (hall(), user(1));
     hall.edit(json!({"billing": {"tax": "7"}}));
     let share = OperatorShare {
@@ -275,31 +276,32 @@ fn the_settlement_and_invoices_follow_the_money() {
     let order = hall.buy(ann, &["A-1-1", "A-1-2"]);
     hall.counter(json!({"quantity": 2})).expect("sold");
     let party = json!({"name": "Ann", "address": "1 Lane"});
-    let wanted = json!({"order_id": order.order_id, "to": party});
+    let command = json!({"order_id": order.order_id, "to": party});
     assert!(
-        hall.order::<InvoiceOrder>(ann, wanted.clone())
+        hall.order::<InvoiceOrder>(ann, command.clone())
             .expect_err("no issuer")
             .contains("NoInvoices")
     );
     hall.edit(json!({"billing": {"issuer": party, "tax": "7"}}));
     assert!(
-        hall.order::<InvoiceOrder>(user(2), wanted.clone()).is_err(),
+        hall.order::<InvoiceOrder>(user(2), command.clone())
+            .is_err(),
         "another's order"
     );
     let invoice = hall
-        .order::<InvoiceOrder>(ann, wanted.clone())
-        .expect("written");
+        .order::<InvoiceOrder>(ann, command.clone())
+        .expect("issued");
     assert_eq!(
         json!([invoice["number"], invoice["total"], invoice["tax"]]),
         json!(["T00000000-1", euros(100), money(654)])
     );
-    assert_eq!(hall.order::<InvoiceOrder>(ann, wanted), Ok(invoice));
+    assert_eq!(hall.order::<InvoiceOrder>(ann, command), Ok(invoice));
 
     hall.order::<ReturnTickets>(
         host(),
         json!({"order_id": order.order_id, "tickets": [order.tickets[0].ticket_id]}),
     )
-    .expect("back");
+    .expect("returned");
     hall.restart();
     let note = &hall.query::<TicketInvoiceQuery>(ann, json!({"order_id": order.order_id}))["credit_notes"]
         [0];

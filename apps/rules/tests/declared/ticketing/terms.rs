@@ -91,8 +91,10 @@ impl Theatre {
     }
 
     fn transfer(&mut self, by: UserId, ticket: &OrderTicket, to: UserId) -> TicketId {
-        let sent = json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat, "to": to});
-        let mut new = self.order::<TransferTicket>(by, sent).expect("transferred");
+        let fields = json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat, "to": to});
+        let mut new = self
+            .order::<TransferTicket>(by, fields)
+            .expect("transferred");
         serde_json::from_value(new["ticket_id"].take()).expect("an ID")
     }
 
@@ -101,9 +103,9 @@ impl Theatre {
         self.order::<CheckIn>(host(), scanned)
     }
 
-    fn refund(&mut self, by: UserId, order: &Order, whole: i64) -> Result<Value, String> {
-        let sent = json!({"order_id": order.order_id, "money": euros(whole)});
-        self.order::<RefundOrder>(by, sent)
+    fn refund(&mut self, by: UserId, order: &Order, amount_eur: i64) -> Result<Value, String> {
+        let fields = json!({"order_id": order.order_id, "money": euros(amount_eur)});
+        self.order::<RefundOrder>(by, fields)
     }
 }
 
@@ -225,15 +227,15 @@ fn a_holder_returns_only_their_own_tickets_and_the_payer_gets_the_money() {
     let (mut hall, ann, ben) = (hall(), user(1), user(2));
     hall.set_policy(&[(1, 100)]);
     let order = hall.buy(ann, &["A-1-1", "A-1-2"]);
-    let given = hall.transfer(ann, &order.tickets[0], ben);
-    assert_eq!(hall.return_terms(ann, given), None);
+    let transferred = hall.transfer(ann, &order.tickets[0], ben);
+    assert_eq!(hall.return_terms(ann, transferred), None);
     assert_rejected(hall.return_all(user(3), &order), "NotFound");
-    let terms = hall.return_terms(ben, given).expect("his");
+    let terms = hall.return_terms(ben, transferred).expect("his");
     assert_eq!((terms.is_payer, terms.tickets.len()), (false, 1));
     let order_id = terms.order_id;
     assert_ne!(order_id, order.order_id);
-    let hers = json!({"order_id": order_id, "tickets": [order.tickets[1].ticket_id]});
-    assert_rejected(hall.order::<ReturnTickets>(ben, hers), "TicketEnded");
+    let anns_ticket = json!({"order_id": order_id, "tickets": [order.tickets[1].ticket_id]});
+    assert_rejected(hall.order::<ReturnTickets>(ben, anns_ticket), "TicketEnded");
     let to_wallet = json!({"order_id": order_id, "to_wallet": true});
     assert_rejected(hall.order::<ReturnTickets>(ben, to_wallet), "to_wallet");
     let returned = hall.order::<ReturnTickets>(ben, json!({"order_id": order_id}));
@@ -241,8 +243,8 @@ fn a_holder_returns_only_their_own_tickets_and_the_payer_gets_the_money() {
     hall.provider(order.order_id, &TaskResult::Paid);
     hall.0.settle();
     assert_eq!(hall.mailed_seats(ann, MailKind::MoneyBack), ["A-1-1"]);
-    let his = [MailKind::TicketCame, MailKind::TicketsReturned];
-    assert_eq!(kinds(&mut hall.0, ben), his);
+    let bens_mails = [MailKind::TicketCame, MailKind::TicketsReturned];
+    assert_eq!(kinds(&mut hall.0, ben), bens_mails);
     let (_, notice) = mails(&mut hall.0, ben).remove(1);
     assert_eq!((notice.order_id, notice.money), (None, None));
 }
@@ -264,19 +266,19 @@ fn a_holder_is_notified_once_when_the_payment_is_reversed_outside_the_grid() {
             money: order.total,
             state: DisputeState::Lost,
         };
-        let gone = Gone {
+        let reversals = Gone {
             refunds: Vec::from_iter((!is_chargeback).then_some(refund)),
             disputes: Vec::from_iter(is_chargeback.then_some(dispute)),
         };
         hall.order::<RefreshOrder>(ann, json!({"order_id": order.order_id}))
             .expect("queried");
-        hall.provider(order.order_id, &TaskResult::Reviewed(gone));
+        hall.provider(order.order_id, &TaskResult::Reviewed(reversals));
         hall.0.settle();
-        let his = [MailKind::TicketCame, MailKind::TicketsCancelled];
-        assert_eq!(kinds(&mut hall.0, ben), his);
+        let bens_mails = [MailKind::TicketCame, MailKind::TicketsCancelled];
+        assert_eq!(kinds(&mut hall.0, ben), bens_mails);
         assert_eq!(hall.return_all(host(), &order).is_err(), is_chargeback);
         hall.0.settle();
-        assert_eq!(kinds(&mut hall.0, ben), his);
+        assert_eq!(kinds(&mut hall.0, ben), bens_mails);
     }
 }
 
@@ -291,11 +293,11 @@ fn a_table_is_returned_whole_even_if_its_seats_were_transferred() {
     assert_rejected(part, r#"WholeTable { seats: ["T-1-2", "T-1-3"] }"#);
     hall.order::<ReturnTickets>(ann, one(&order.tickets[0]))
         .expect("not at the table");
-    let mut given = order.tickets[3].clone();
-    given.ticket_id = hall.transfer(ann, &given, ben);
+    let mut transferred = order.tickets[3].clone();
+    transferred.ticket_id = hall.transfer(ann, &transferred, ben);
     assert_rejected(hall.return_all(ann, &order), "WholeTable");
     assert_rejected(hall.return_all(ben, &order), "WholeTable");
-    hall.transfer(ben, &given, ann);
+    hall.transfer(ben, &transferred, ann);
     hall.order::<ReturnTickets>(host(), one(&order.tickets[1]))
         .expect("the staff may take back a part");
     assert_eq!(hall.return_all(ann, &order), Ok(euros(100)));
@@ -324,8 +326,8 @@ fn a_pending_gift_follows_a_seat_change_or_its_sender_is_notified() {
         hall.0.order(user(2), take.into()).expect("offered");
     };
     let reseat = |hall: &mut Theatre, ticket: &OrderTicket, to: &str| {
-        let sent = json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat, "to": to});
-        hall.order::<MoveTicket>(host(), sent).expect("moved");
+        let fields = json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat, "to": to});
+        hall.order::<MoveTicket>(host(), fields).expect("moved");
     };
     reseat(&mut hall, &order.tickets[0], "A-1-10");
     hall.0.settle();
@@ -364,10 +366,10 @@ fn a_partial_refund_keeps_the_tickets_valid_and_is_never_refunded_again() {
     assert_rejected(hall.refund(clerk, &order, 0), "above zero");
 
     let first = [order.tickets[0].ticket_id];
-    let sent = json!({"order_id": order.order_id, "money": euros(10), "tickets": first});
-    hall.order::<RefundOrder>(clerk, sent).expect("refunded");
-    let sent = json!({"order_id": order.order_id, "tickets": first});
-    let returned = hall.order::<ReturnTickets>(ann, sent).expect("returned");
+    let fields = json!({"order_id": order.order_id, "money": euros(10), "tickets": first});
+    hall.order::<RefundOrder>(clerk, fields).expect("refunded");
+    let fields = json!({"order_id": order.order_id, "tickets": first});
+    let returned = hall.order::<ReturnTickets>(ann, fields).expect("returned");
     assert_eq!(returned["money"], euros(20), "half of the remaining 40.00");
     let waived = hall.refund(clerk, &order, 20).expect("the retained half");
     assert_eq!(waived["tickets"][0].get("refunded"), None);
@@ -393,10 +395,10 @@ fn a_corrected_invoice_is_cancelled_by_a_credit_note_and_replaced() {
     hall.edit(json!({"billing": {"issuer": party("Hall"), "tax": "7"}}));
     let order = hall.buy(ann, &["A-1-1", "A-1-2"]);
     let to = |name: &str| json!({"order_id": order.order_id, "to": party(name)});
-    let which = json!({"order_id": order.order_id});
+    let query = json!({"order_id": order.order_id});
     hall.order::<InvoiceOrder>(ann, to("Exmaple"))
         .expect("issued");
-    let first = hall.query::<TicketInvoiceQuery>(ann, which.clone());
+    let first = hall.query::<TicketInvoiceQuery>(ann, query.clone());
     hall.refund(host(), &order, 10).expect("refunded");
     hall.edit(json!({"name": "Gala", "billing": {"issuer": party("Hall Ltd"), "tax": "19"}}));
     let again = hall
@@ -406,7 +408,7 @@ fn a_corrected_invoice_is_cancelled_by_a_credit_note_and_replaced() {
 
     hall.order::<InvoiceOrder>(host(), to("Example"))
         .expect("corrected");
-    let second = hall.query::<TicketInvoiceQuery>(ann, which.clone());
+    let second = hall.query::<TicketInvoiceQuery>(ann, query.clone());
     assert_eq!(second["number"], "T00000000-2");
     assert_eq!(
         (&second["to"], &second["issuer"]),
@@ -428,7 +430,7 @@ fn a_corrected_invoice_is_cancelled_by_a_credit_note_and_replaced() {
     assert_eq!(amounts, json!([["10.00", "0.65"], ["90.00", "5.89"]]));
     assert_eq!(notes[1]["is_cancellation"], true);
     hall.restart();
-    assert_eq!(hall.query::<TicketInvoiceQuery>(ann, which), second);
+    assert_eq!(hall.query::<TicketInvoiceQuery>(ann, query), second);
     hall.0.settle();
     assert_eq!(
         hall.mailed_seats(ann, MailKind::TicketInvoiceCorrected)

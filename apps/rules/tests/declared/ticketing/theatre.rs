@@ -17,11 +17,11 @@ use crate::ticketing::orders::{
     EVENT, HOLD_MS, STARTS_MS, check_out, current_order, host, opened, tasks,
 };
 
-pub(crate) fn euros(whole: i64) -> Value {
-    json!(money(whole * 100))
+pub(crate) fn euros(amount_eur: i64) -> Value {
+    json!(money(amount_eur * 100))
 }
 
-/// A row of so many seats; `plan` names them by their places, from 0.
+/// A row of `count` seats. `plan` is a `RowPlan` as JSON, in which seats are numbered from 0.
 pub(crate) fn row(name: &str, count: u32, mut plan: Value) -> Row {
     plan["count"] = count.into();
     let plan: RowPlan = serde_json::from_value(plan).expect("a plan");
@@ -31,29 +31,29 @@ pub(crate) fn row(name: &str, count: u32, mut plan: Value) -> Row {
     }
 }
 
-pub(crate) fn section(name: &str, whole: i64, rows: Vec<Row>) -> Section {
+pub(crate) fn section(name: &str, amount_eur: i64, rows: Vec<Row>) -> Section {
     Section {
         name: name.to_owned(),
-        price: whole * 100,
+        price: amount_eur * 100,
         rows,
     }
 }
 
 /// A section of plain rows, called 1, 2, …
-pub(crate) fn block(name: &str, whole: i64, rows: &[u32]) -> Section {
+pub(crate) fn block(name: &str, amount_eur: i64, rows: &[u32]) -> Section {
     let rows = (1..)
         .zip(rows)
         .map(|(number, count): (u32, _)| row(&number.to_string(), *count, json!({})));
-    section(name, whole, rows.collect())
+    section(name, amount_eur, rows.collect())
 }
 
-fn of_event<T: DeserializeOwned>(mut sent: Value) -> T {
-    sent["event_id"] = json!(EVENT);
-    serde_json::from_value(sent).expect("the JSON fits the type")
+fn parse_with_event_id<T: DeserializeOwned>(mut fields: Value) -> T {
+    fields["event_id"] = json!(EVENT);
+    serde_json::from_value(fields).expect("the JSON fits the type")
 }
 
-/// Without the names of the variants around it.
-fn plain(mut value: Value) -> Value {
+/// Unwraps the enum variants around a serialised value.
+fn strip_variants(mut value: Value) -> Value {
     loop {
         match value
             .as_object()
@@ -70,7 +70,7 @@ pub(crate) struct Theatre(pub(crate) TestGrid);
 
 impl Theatre {
     pub(crate) fn new(sections: Vec<Section>) -> Self {
-        Self::on_grid(TestGrid::new(), sections).expect("a sensible hall")
+        Self::on_grid(TestGrid::new(), sections).expect("a valid hall")
     }
 
     pub(crate) fn on_grid(
@@ -153,7 +153,7 @@ impl Theatre {
         }
     }
 
-    /// The seats that a stranger gets, or why none.
+    /// Holds seats for a new buyer. Returns their labels, or the `Debug` text of the rejection.
     pub(crate) fn gets(&mut self, seat_request: Value) -> String {
         let stranger = user(2_000 + u128::from(self.0.now));
         self.hold(stranger, seat_request)
@@ -166,7 +166,7 @@ impl Theatre {
         let (number, _) = open
             .iter()
             .find(|(_, task)| task.payment_id() == order_id.0)
-            .expect("one is open");
+            .expect("a pending provider job");
         let partition = self.0.layout.partition_of(EVENT.0);
         self.0.provide_number(partition, *number, result);
     }
@@ -191,40 +191,42 @@ impl Theatre {
     pub(crate) fn order<T: DeserializeOwned + Into<Command>>(
         &mut self,
         by: UserId,
-        sent: Value,
+        fields: Value,
     ) -> Result<Value, String> {
-        let done = self.0.order(by, of_event::<T>(sent).into());
-        done.map(|done| plain(json!(done)))
+        let done = self.0.order(by, parse_with_event_id::<T>(fields).into());
+        done.map(|done| strip_variants(json!(done)))
             .map_err(|rejection| format!("{rejection:?}"))
     }
 
     pub(crate) fn query<T: DeserializeOwned + Into<DomainQuery>>(
         &mut self,
         by: UserId,
-        sent: Value,
+        fields: Value,
     ) -> Value {
-        plain(json!(self.0.query(by, of_event::<T>(sent).into())))
+        strip_variants(json!(
+            self.0.query(by, parse_with_event_id::<T>(fields).into())
+        ))
     }
 
-    pub(crate) fn edit(&mut self, sent: Value) -> Value {
-        self.order::<Box<show::EditEvent>>(host(), sent)
+    pub(crate) fn edit(&mut self, fields: Value) -> Value {
+        self.order::<Box<show::EditEvent>>(host(), fields)
             .expect("edited")
     }
 
-    pub(crate) fn edit_hall(&mut self, sent: Value) -> Result<Value, String> {
-        self.order::<show::EditHall>(host(), sent)
+    pub(crate) fn edit_hall(&mut self, fields: Value) -> Result<Value, String> {
+        self.order::<show::EditHall>(host(), fields)
     }
 
     pub(crate) fn change(&mut self, change: Value) -> Value {
-        let mut sent = json!({"edit": {"changes": [null]}});
-        sent["edit"]["changes"][0] = change;
-        self.edit_hall(sent).expect("changed")
+        let mut fields = json!({"edit": {"changes": [null]}});
+        fields["edit"]["changes"][0] = change;
+        self.edit_hall(fields).expect("changed")
     }
 
     pub(crate) fn counter(&mut self, seat_request: Value) -> Result<Value, String> {
-        let mut sent = json!({"buyer": user(99), "way": "cash"});
-        sent["wish"] = seat_request;
-        self.order::<order::CounterOrder>(host(), sent)
+        let mut fields = json!({"buyer": user(99), "way": "cash"});
+        fields["wish"] = seat_request;
+        self.order::<order::CounterOrder>(host(), fields)
     }
 
     /// Lets time pass in the event's partition, and delivers cross-partition messages.
@@ -235,13 +237,14 @@ impl Theatre {
         self.0.settle();
     }
 
-    /// Goes on from a snapshot.
+    /// Restores the event's partition from a snapshot.
     pub(crate) fn restart(&mut self) {
         let partition = self.0.layout.partition_of(EVENT.0);
         *self.0.state(partition) = restored(self.0.state(partition));
     }
 
-    pub(crate) fn states(&mut self, section: &str) -> String {
+    /// One letter per seat: `a`vailable, `h`eld or off sale, `s`old.
+    pub(crate) fn seat_states(&mut self, section: &str) -> String {
         let section = Some(section.to_owned());
         match self.query_box_office(box_office::Query::Seats {
             event_id: EVENT,

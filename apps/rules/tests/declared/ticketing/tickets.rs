@@ -15,14 +15,14 @@ use crate::ticketing::orders::{EVENT, buy, host, rejection_of, selling};
 
 /// Transfers a ticket, and returns its new ID.
 fn transfer_ticket(grid: &mut TestGrid, from: UserId, ticket_id: TicketId, to: UserId) -> TicketId {
-    let wanted = TransferTicket {
+    let command = TransferTicket {
         event_id: EVENT,
         ticket_id,
         seat: "A-1-1".to_owned(),
         to,
     };
-    match grid.order(from, wanted.into()) {
-        Ok(Done::Tickets(order::Done::PassedOn(passed))) => passed.ticket_id,
+    match grid.order(from, command.into()) {
+        Ok(Done::Tickets(order::Done::PassedOn(transferred))) => transferred.ticket_id,
         other => panic!("{other:?}"),
     }
 }
@@ -68,7 +68,7 @@ fn a_buyer_does_not_see_later_transfers_or_check_ins_of_a_transferred_ticket() {
     assert_eq!((seen.ticket_id, holder(&seen)), (bens, Some(ben)));
 
     let cems = transfer_ticket(&mut grid, ben, bens, cem);
-    check_in(&mut grid, host(), cems).expect("it is good");
+    check_in(&mut grid, host(), cems).expect("valid");
     assert_eq!(
         own_ticket(&mut grid, ann),
         seen,
@@ -80,16 +80,16 @@ fn a_buyer_does_not_see_later_transfers_or_check_ins_of_a_transferred_ticket() {
         before: None,
     };
     let Answer::Tickets(order::Answer::OfEvent(page)) = grid.query(host(), request.into()) else {
-        panic!("the host may");
+        panic!("the host can list orders");
     };
     let order = &page.orders[0];
-    let there = &order.tickets[0];
-    assert_eq!((there.ticket_id, holder(there)), (cems, Some(cem)));
-    assert!(there.let_in.is_some() && there.given.is_none());
+    let ticket = &order.tickets[0];
+    assert_eq!((ticket.ticket_id, holder(ticket)), (cems, Some(cem)));
+    assert!(ticket.let_in.is_some() && ticket.given.is_none());
     // The host sees neither the payment's URL nor its reference.
     assert_eq!((&order.url, &order.payment_reference), (&None, &None));
 
-    // Back with her it is hers again.
+    // A ticket that is transferred back to its buyer is fully visible again.
     let mut grid = selling(4);
     let first = buy(&mut grid, ann, &[1]).tickets[0].ticket_id;
     let bens = transfer_ticket(&mut grid, ann, first, ben);
@@ -111,7 +111,7 @@ fn a_check_in_is_undone_only_by_its_steward_or_the_host() {
         rejection_of(grid.order(steward, undo.into())),
         order::Rejection::NotLetIn {}
     );
-    let admission = check_in(&mut grid, steward, ticket_id).expect("good");
+    let admission = check_in(&mut grid, steward, ticket_id).expect("valid");
     assert_eq!(admission.by, Some(steward));
     assert!(own_ticket(&mut grid, ann).let_in.is_some());
     for stranger in [other, ann] {
@@ -125,11 +125,12 @@ fn a_check_in_is_undone_only_by_its_steward_or_the_host() {
     assert_eq!(own_ticket(&mut grid, ann).let_in, None);
     let partition = grid.layout.partition_of(EVENT.0);
     restored(grid.state(partition));
-    check_in(&mut grid, other, ticket_id).expect("good again");
+    check_in(&mut grid, other, ticket_id).expect("valid again");
     let again = check_in(&mut grid, steward, ticket_id).expect_err("used");
     assert_eq!(Rejection::from(again).code(), "already_let_in");
-    grid.order(host(), undo.into()).expect("the host may");
-    // It can be given away like one that was never scanned.
+    grid.order(host(), undo.into())
+        .expect("the host is authorised");
+    // It can be transferred like one that was never scanned.
     transfer_ticket(&mut grid, ann, ticket_id, other);
 }
 
@@ -144,15 +145,16 @@ fn an_event_has_the_time_zone_of_its_hall() {
         rejection_of(grid.order(user(1), set.clone().into())),
         order::Rejection::Forbidden {}
     );
-    grid.order(host(), set.into()).expect("the host may");
-    let rules = |grid: &mut TestGrid| {
+    grid.order(host(), set.into())
+        .expect("the host is authorised");
+    let time_zone = |grid: &mut TestGrid| {
         let request = order::RulesQuery { event_id: EVENT };
         match grid.query(host(), request.into()) {
             Answer::Tickets(order::Answer::Rules(rules)) => rules.time_zone,
             other => panic!("{other:?}"),
         }
     };
-    assert_eq!(rules(&mut grid).as_deref(), Some("America/New_York"));
+    assert_eq!(time_zone(&mut grid).as_deref(), Some("America/New_York"));
     let starts_at = Timestamp::from_millis(grid.now + 90_000_000);
     let moved = |time_zone: Option<&str>| MoveEvent {
         event_id: EVENT,
@@ -162,10 +164,10 @@ fn an_event_has_the_time_zone_of_its_hall() {
         return_until: None,
     };
     grid.order(host(), moved(None).into()).expect("moved");
-    assert_eq!(rules(&mut grid).as_deref(), Some("America/New_York"));
-    let there = Some("Europe/Paris");
-    grid.order(host(), moved(there).into()).expect("moved");
-    assert_eq!(rules(&mut grid).as_deref(), there);
+    assert_eq!(time_zone(&mut grid).as_deref(), Some("America/New_York"));
+    let paris = Some("Europe/Paris");
+    grid.order(host(), moved(paris).into()).expect("moved");
+    assert_eq!(time_zone(&mut grid).as_deref(), paris);
 }
 
 #[test]
@@ -177,17 +179,17 @@ fn devices_are_listed_by_event_until_their_passes_are_dropped() {
         ticket_id: TicketId(Uuid::from_u128(number)),
         seat: "A-1-1".to_owned(),
     };
-    let keep = |grid: &mut TestGrid, device, number| {
+    let register = |grid: &mut TestGrid, device, number| {
         let (push, pass) = (format!("push-{device}"), pass(number));
-        let order = passes::Command::Keep { device, push, pass };
-        match grid.order(user(1), Command::Passes(order)) {
-            Ok(Done::Passes(kept)) => kept.is_new,
+        let command = passes::Command::Keep { device, push, pass };
+        match grid.order(user(1), Command::Passes(command)) {
+            Ok(Done::Passes(saved)) => saved.is_new,
             other => panic!("{other:?}"),
         }
     };
-    assert!(keep(&mut grid, device, 1) && keep(&mut grid, device, 2));
-    assert!(!keep(&mut grid, device, 1), "it is there");
-    assert!(keep(&mut grid, other, 3));
+    assert!(register(&mut grid, device, 1) && register(&mut grid, device, 2));
+    assert!(!register(&mut grid, device, 1), "already registered");
+    assert!(register(&mut grid, other, 3));
     let devices = |grid: &TestGrid, event_id| {
         let mut devices = Vec::new();
         for state in &grid.partitions {
@@ -213,13 +215,13 @@ fn devices_are_listed_by_event_until_their_passes_are_dropped() {
     assert_eq!(devices(&grid, EVENT), [device, other]);
     let elsewhere = app_rules::EventId(Uuid::from_u128(5));
     assert_eq!(devices(&grid, elsewhere), Vec::<Uuid>::new());
-    let drop = |grid: &mut TestGrid, device, ticket_id| {
-        let order = passes::Command::Drop { device, ticket_id };
-        grid.order(user(1), Command::Passes(order)).expect("gone");
+    let unregister = |grid: &mut TestGrid, device, ticket_id| {
+        let command = passes::Command::Drop { device, ticket_id };
+        grid.order(user(1), Command::Passes(command)).expect("gone");
     };
-    drop(&mut grid, device, Some(pass(1).ticket_id));
+    unregister(&mut grid, device, Some(pass(1).ticket_id));
     assert_eq!(devices(&grid, EVENT), [device, other], "one is left");
-    drop(&mut grid, device, None);
+    unregister(&mut grid, device, None);
     assert_eq!(devices(&grid, EVENT), [other]);
     let partition = grid.layout.partition_of(other);
     restored(grid.state(partition));

@@ -1,4 +1,4 @@
-//! An event's settings that are stored by name, beside its terms and seats.
+//! An event's editable settings. Unlike its terms and seats, they are encoded with field names.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -23,7 +23,7 @@ const ACTIVITY_ENTRIES_MAX: usize = 200;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ShowFile {
+pub(crate) struct ShowSettings {
     /// Counts the edits.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) version: u32,
@@ -51,7 +51,7 @@ pub(crate) struct ShowFile {
     pub(crate) share: OperatorShare,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) staff: Vec<EventStaff>,
-    /// The oldest first.
+    /// The activity log, oldest first.
     #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
     pub(crate) deeds: VecDeque<ActivityEntry>,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -69,7 +69,7 @@ pub(crate) struct ShowFile {
     pub(crate) shared_codes: BTreeMap<u16, SharedCode>,
 }
 
-impl ShowFile {
+impl ShowSettings {
     /// The number by which seats refer to a group or a code, from 1; 0 for an unknown name.
     pub(crate) fn number_of(&self, name: &str) -> u16 {
         let place = self.names.iter().position(|known| known == name);
@@ -108,7 +108,7 @@ impl ShowFile {
 
     /// Recognises states that are stored as times. Before feature level 19, opening and closing by hand only set a time, which the
     /// activity log identifies. Released clients still ask for an opening by hand with a start at which nothing could be sold.
-    pub(crate) fn recover_states(&mut self, terms: &NewEvent) {
+    pub(crate) fn infer_legacy_states(&mut self, terms: &NewEvent) {
         let was_logged = |kind, at: Moment| {
             let mut entries = self.deeds.iter();
             entries.any(|entry| entry.kind == kind && entry.at == at)
@@ -131,7 +131,7 @@ impl ShowFile {
         }
     }
 
-    pub(crate) fn note(&mut self, activity: ActivityEntry) {
+    pub(crate) fn log_activity(&mut self, activity: ActivityEntry) {
         if self.deeds.len() >= ACTIVITY_ENTRIES_MAX {
             self.deeds.pop_front();
         }
