@@ -108,7 +108,16 @@ impl Default for ClusterSettings {
     }
 }
 
+/// The end of a fingerprint without applications. With them, the fingerprint is that of the released builds.
+const NO_APPS: &str = ";apps=false";
+
 impl ClusterSettings {
+    /// The setting `apps` in a [fingerprint](Self::fingerprint).
+    #[must_use]
+    pub fn has_apps(fingerprint: &str) -> bool {
+        !fingerprint.ends_with(NO_APPS)
+    }
+
     /// A string that is equal on two nodes exactly if their cluster settings are.
     #[must_use]
     pub fn fingerprint(&self) -> String {
@@ -120,8 +129,7 @@ impl ClusterSettings {
             self.election_timeout_min_ms,
             self.election_timeout_max_ms,
             self.wal_sync,
-            // Released builds have the applications, and do not know this part.
-            if self.apps { "" } else { ";apps=false" }
+            if self.apps { "" } else { NO_APPS }
         )
     }
 

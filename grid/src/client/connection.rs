@@ -24,7 +24,7 @@ use std::time::{Duration, Instant};
 // Used to box exported futures, so that other crates do not compile them again.
 use async_recursion::async_recursion;
 use bytes::Bytes;
-use grid_config::{NodeSettings, PARTITIONS_MAX};
+use grid_config::{ClusterSettings, NodeSettings, PARTITIONS_MAX};
 use grid_core::{SlotLayout, Space, SpaceKind, codec};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -37,8 +37,8 @@ use crate::cluster::{Briefing, ClusterMap, Report, SERVICE_REPORT, peer_specs};
 use crate::error::{StartError, await_reason};
 use crate::platform::{self, monotonic_now, random};
 use crate::transport::{
-    Handler, PeerTable, RejectionReason, Replier, Role, Security, StreamReceiver, StreamSender,
-    Transport, TransportOptions, VisitError, WHICHEVER_GRID,
+    ANY_GRID, Handler, PeerTable, RejectionReason, Replier, Role, Security, StreamReceiver,
+    StreamSender, Transport, TransportOptions, VisitError,
 };
 
 /// The interval between reports to each node. A report is both a heartbeat and a poll for updates.
@@ -151,6 +151,7 @@ impl<S: Space> GridConnection<S> {
 
 /// The part of a [`GridConnection`] that does not depend on the space.
 pub struct Connection {
+    has_apps: bool,
     grid_view: Arc<GridView>,
     announced: watch::Sender<String>,
     failure: watch::Receiver<Option<String>>,
@@ -179,7 +180,8 @@ impl Connection {
             what: "random bytes",
             source: std::io::Error::other(error.to_string()),
         })? | OUTSIDE;
-        let briefing = first_briefing(&options, number, monotonic_now() + timeout).await?;
+        let Contact { briefing, has_apps } =
+            first_briefing(&options, number, monotonic_now() + timeout).await?;
         let Some(map) = briefing.news.map.clone() else {
             return Err(ConnectError::Unreachable(
                 "the node sent no cluster map".to_owned(),
@@ -203,7 +205,7 @@ impl Connection {
         ));
         let (failed, failure) = watch::channel(None);
         let (announced, announcing) = watch::channel(String::new());
-        let mut keeper = Refresher {
+        let mut refresher = Refresher {
             kind,
             grid_view: Arc::clone(&grid_view),
             nodes: options.nodes,
@@ -212,16 +214,23 @@ impl Connection {
             dialled_epoch: map.epoch,
             reached: monotonic_now(),
         };
-        keeper.take(briefing);
+        refresher.take(briefing);
         let (tasks, stop) = (TaskTracker::new(), CancellationToken::new());
-        tasks.spawn(keeper.run(stop.clone()));
+        tasks.spawn(refresher.run(stop.clone()));
         Ok(Self {
+            has_apps,
             grid_view,
             announced,
             failure,
             tasks,
             stop,
         })
+    }
+
+    /// The nodes' [`ClusterSettings::apps`].
+    #[must_use]
+    pub fn has_apps(&self) -> bool {
+        self.has_apps
     }
 
     /// Advertises the URL at which clients reach this process to the nodes, and through them to the other
@@ -278,9 +287,9 @@ fn dial(
     grid_id: u128,
     peers: PeerTable,
 ) -> Result<Transport, ConnectError> {
-    let wrong = |error: crate::transport::SecurityError| ConnectError::Options(error.to_string());
-    let security = Security::open(&options.settings).map_err(wrong)?;
-    security.check_gateway().map_err(wrong)?;
+    let invalid = |error: crate::transport::SecurityError| ConnectError::Options(error.to_string());
+    let security = Security::open(&options.settings).map_err(invalid)?;
+    security.check_gateway().map_err(invalid)?;
     let fingerprint = security.gateway_proof(number);
     Transport::start(TransportOptions {
         node_id: number,
@@ -299,13 +308,19 @@ fn dial(
     })
 }
 
+/// A seed node's response.
+struct Contact {
+    briefing: Briefing,
+    has_apps: bool,
+}
+
 /// Tries the seed addresses in turn until a node returns a cluster map.
 async fn first_briefing(
     options: &ConnectOptions,
     number: u64,
     deadline: Instant,
-) -> Result<Briefing, ConnectError> {
-    let grid_id = options.grid_id.unwrap_or(WHICHEVER_GRID);
+) -> Result<Contact, ConnectError> {
+    let grid_id = options.grid_id.unwrap_or(ANY_GRID);
     let transport = dial(options, number, grid_id, PeerTable::default())?;
     let found = contact_in_turn(&transport, &options.nodes, deadline).await;
     transport.shutdown().await;
@@ -316,13 +331,13 @@ async fn contact_in_turn(
     transport: &Transport,
     nodes: &[String],
     deadline: Instant,
-) -> Result<Briefing, ConnectError> {
+) -> Result<Contact, ConnectError> {
     loop {
         let mut refused = None;
         let mut why = String::new();
         for address in nodes {
             match visit(transport, address).await {
-                Ok(Some(briefing)) => return Ok(briefing),
+                Ok(Some(contact)) => return Ok(contact),
                 Ok(None) => why = format!("the grid of {address} is not founded yet"),
                 Err(VisitError::Refused(rejection)) => {
                     refused = Some(ConnectError::Refused {
@@ -345,19 +360,21 @@ async fn contact_in_turn(
 }
 
 /// Requests a briefing from the node at `address`. Returns `None` if the node has no cluster map yet.
-async fn visit(transport: &Transport, address: &str) -> Result<Option<Briefing>, VisitError> {
-    let odd = |why: &str| VisitError::Unreachable {
+async fn visit(transport: &Transport, address: &str) -> Result<Option<Contact>, VisitError> {
+    let unreachable = |why: &str| VisitError::Unreachable {
         address: address.to_owned(),
         why: why.to_owned(),
     };
-    let report =
-        codec::encode(&Report::default()).map_err(|_| odd("the request cannot be encoded"))?;
-    let reply = transport
-        .visit(address, SERVICE_REPORT, report.into(), ANSWER_WAIT)
+    let report = codec::encode(&Report::default())
+        .map_err(|_| unreachable("the request cannot be encoded"))?;
+    let (reply, fingerprint) = transport
+        .visit_with_settings(address, SERVICE_REPORT, report.into(), ANSWER_WAIT)
         .await?;
-    let briefing: Briefing =
-        codec::decode(&reply).map_err(|_| odd("this build cannot decode the node's response"))?;
-    Ok(briefing.news.map.is_some().then_some(briefing))
+    let briefing: Briefing = codec::decode(&reply)
+        .map_err(|_| unreachable("this build cannot decode the node's response"))?;
+    let has_apps = ClusterSettings::has_apps(&fingerprint);
+    let is_founded = briefing.news.map.is_some();
+    Ok(is_founded.then_some(Contact { briefing, has_apps }))
 }
 
 /// The background task that keeps the cluster map, policy, leaders, revocations and gateways up to date.
@@ -403,7 +420,7 @@ impl Refresher {
         let report = Report {
             url: self.announced.borrow_and_update().clone(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            epoch: self.grid_view.present_map().map_or(0, |map| map.epoch),
+            epoch: self.grid_view.current_map().map_or(0, |map| map.epoch),
             revocations: self.grid_view.revocations.borrow().serial(),
         };
         let grid_view = Arc::clone(&self.grid_view);
@@ -423,7 +440,7 @@ impl Refresher {
             }
             self.poll_seeds().await;
         }
-        let map = self.grid_view.present_map()?;
+        let map = self.grid_view.current_map()?;
         if map.epoch > self.dialled_epoch {
             if let Err(error) = map.check_build(self.kind) {
                 return Some(error.to_string());
@@ -454,7 +471,7 @@ impl Refresher {
     async fn poll_seeds(&mut self) {
         for address in self.nodes.clone() {
             match visit(&self.grid_view.transport, &address).await {
-                Ok(Some(briefing)) => return self.take(briefing),
+                Ok(Some(contact)) => return self.take(contact.briefing),
                 Ok(None) => {}
                 Err(error) => tracing::debug!(%error, "a request to a node failed"),
             }

@@ -223,7 +223,7 @@ impl Router {
     #[must_use]
     pub fn gateways(&self) -> Vec<String> {
         let own = self.grid_view.node;
-        let map = self.grid_view.present_map();
+        let map = self.grid_view.current_map();
         let node_gateways = map.iter().flat_map(|map| map.members());
         let node_gateways = node_gateways.filter(|(node, entry)| {
             let is_reachable = *node == own || self.grid_view.transport.is_reachable(*node);

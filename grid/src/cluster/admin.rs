@@ -204,7 +204,7 @@ const MAP_COMMANDS_LEVEL: u16 = 16;
 
 /// Checks that every member can read the map commands of this build.
 pub(super) fn check_upgraded(components: &Components) -> Result<(), Rejection> {
-    let map = components.present_map().ok_or(Rejection::NotFounded)?;
+    let map = components.current_map().ok_or(Rejection::NotFounded)?;
     let (followed, needed) = (
         map.rules,
         components.kind.feature_level().min(MAP_COMMANDS_LEVEL),

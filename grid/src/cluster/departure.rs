@@ -29,7 +29,7 @@ pub(crate) async fn leave(components: Arc<Components>, stop: CancellationToken) 
         components.local_state.leaving.wait_until_requested().await;
         components.local_state.leaving.clients_gone().await;
         loop {
-            let map = components.present_map();
+            let map = components.current_map();
             if map.is_some_and(|map| map.is_leaving(components.node)) {
                 let command = MapCommand::Remove {
                     node: components.node,

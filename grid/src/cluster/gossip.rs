@@ -94,7 +94,7 @@ async fn poll_peer(components: &Components, round: usize) {
 
 /// Updates the grid time from the known clock readings. This needs the map, which defines the nodes whose clocks count.
 fn update_grid_time(components: &Components) {
-    let Some(map) = components.present_map() else {
+    let Some(map) = components.current_map() else {
         return;
     };
     let is_peer = |peer: NodeId| {
@@ -133,7 +133,7 @@ fn log_times(components: &Components) -> LogTimes {
 
 /// Polls one peer. `None` if the request fails.
 pub(super) async fn fetch_update(components: &Components, peer: NodeId) -> Option<GossipUpdate> {
-    let epoch = components.present_map().map_or(0, |map| map.epoch);
+    let epoch = components.current_map().map_or(0, |map| map.epoch);
     components
         .call(peer, SERVICE_GOSSIP, &epoch, ANSWER_WAIT)
         .await
@@ -141,7 +141,7 @@ pub(super) async fn fetch_update(components: &Components, peer: NodeId) -> Optio
 
 /// Updates this node's entry in the map if its addresses, zone or feature level have changed.
 async fn announce(components: &Arc<Components>) {
-    let Some(map) = components.present_map() else {
+    let Some(map) = components.current_map() else {
         return;
     };
     let is_member = map.admits(components.node, components.info.incarnation);
@@ -161,7 +161,7 @@ async fn announce(components: &Arc<Components>) {
 
 /// Builds the gossip reply for a peer whose map has this epoch.
 pub(super) fn update_since(components: &Components, epoch: u64) -> GossipUpdate {
-    let newer = components.present_map().filter(|map| map.epoch > epoch);
+    let newer = components.current_map().filter(|map| map.epoch > epoch);
     let led = components.leaderships.iter().filter_map(|(group, known)| {
         let known = *known.borrow();
         let leader = known

@@ -81,7 +81,7 @@ impl GridView {
     }
 
     /// The newest cluster map seen here; `None` before the grid is founded.
-    pub(crate) fn present_map(&self) -> Option<Arc<ClusterMap>> {
+    pub(crate) fn current_map(&self) -> Option<Arc<ClusterMap>> {
         self.map.borrow().clone()
     }
 
@@ -110,7 +110,7 @@ impl GridView {
     /// How suitable a node is to lead a group, according to the cached policy.
     pub(crate) fn rank(&self, partition: PartitionId, node: NodeId) -> Rank {
         let rank = |map: Arc<ClusterMap>| self.current_policy().rank(&map, partition, node);
-        self.present_map().map_or(Rank::Preferred, rank)
+        self.current_map().map_or(Rank::Preferred, rank)
     }
 
     /// The nodes with a replica of a group, according to the cached map.

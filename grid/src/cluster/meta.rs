@@ -43,7 +43,7 @@ pub(super) async fn execute_locally(
         return MetaReply::NotLeader(components.leader(META));
     };
     if let MapCommand::Join(info) = command
-        && let Some(map) = components.present_map()
+        && let Some(map) = components.current_map()
         && let Some(entry) = map.nodes.get(&info.node)
         && entry.incarnation != info.incarnation
         && (info.node == components.node || components.transport.is_reachable(info.node))

@@ -68,7 +68,7 @@ pub(crate) async fn reconcile(components: Arc<Components>, stop: CancellationTok
 
 /// Pushes a new map to all other members, if this node is the meta leader.
 fn push_map(components: &Arc<Components>, pushed_epoch: &mut u64) {
-    let Some(map) = components.present_map() else {
+    let Some(map) = components.current_map() else {
         return;
     };
     if map.epoch == *pushed_epoch || components.leader(META) != Some(components.node) {
@@ -102,7 +102,7 @@ async fn run_once(components: &Arc<Components>) -> bool {
     }
     let Some(map) = read_map(&meta) else {
         // The first meta leader of a new grid commits the map that it received from the founder.
-        let Some(founded) = components.present_map() else {
+        let Some(founded) = components.current_map() else {
             return false;
         };
         let command = MapCommand::Found(ClusterMap::clone(&founded));

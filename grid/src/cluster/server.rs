@@ -141,7 +141,7 @@ pub(crate) fn serve_visit(
 ) {
     match service {
         SERVICE_INTRODUCE => {
-            let introduced = match components.present_map() {
+            let introduced = match components.current_map() {
                 Some(map) => IntroductionReply::Founded(ClusterMap::clone(&map)),
                 None => IntroductionReply::Blank(components.info.clone()),
             };

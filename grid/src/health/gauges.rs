@@ -21,7 +21,7 @@ pub(crate) fn publish(components: &Components) {
         gauge!("grid_proposal_queue_bytes", "partition" => partition.to_string())
             .set(member.admission.waiting_bytes() as f64);
     }
-    if let Some(map) = components.present_map() {
+    if let Some(map) = components.current_map() {
         gauge!("grid_cluster_map_epoch").set(map.epoch as f64);
         // For every partition: one whose replicas are all lost has no other series left to alert on.
         for partition in components.layout.iter() {

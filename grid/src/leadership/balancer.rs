@@ -46,7 +46,7 @@ pub(crate) async fn run(client: NodeClient, stop: CancellationToken) {
 /// Returns whether transfers for balance are under way in the grid.
 async fn run_once(client: &NodeClient, stable: &mut StableSince) -> bool {
     let components = &*client.components;
-    let (Some(map), policy) = (components.present_map(), components.current_policy()) else {
+    let (Some(map), policy) = (components.current_map(), components.current_policy()) else {
         return false;
     };
     let is_balancing_enabled = components.opener.settings.balance_leaders;
@@ -96,7 +96,7 @@ async fn run_once(client: &NodeClient, stable: &mut StableSince) -> bool {
     }
     // While replicas are being moved, the code that moves them also transfers the leaderships.
     let is_moving = components
-        .present_map()
+        .current_map()
         .is_some_and(|map| map.moving().is_some());
     if !view.obstacles.is_empty() || is_moving {
         return false;
@@ -117,7 +117,7 @@ async fn run_once(client: &NodeClient, stable: &mut StableSince) -> bool {
 
 /// Returns `false` if the transfer began and failed.
 async fn execute(components: &Components, step: &Transfer) -> bool {
-    let is_moving = components.present_map().is_some_and(|map| {
+    let is_moving = components.current_map().is_some_and(|map| {
         map.moving()
             .is_some_and(|(group, _)| group == step.partition)
     });

@@ -129,7 +129,7 @@ fn next_level(status: &MemoryStatus, reading: MemoryReading, copy_bytes: u64) ->
 fn notify_peers(components: &Arc<Components>, status: &MemoryStatus) {
     // Below that level, a peer may run a build without the service.
     if components
-        .present_map()
+        .current_map()
         .is_none_or(|map| map.rules < components.kind.memory_guard_since())
     {
         return;

@@ -11,6 +11,7 @@
 
 use std::path::{Path, PathBuf};
 
+use grid_config::ClusterSettings;
 use grid_core::codec;
 use serde::{Deserialize, Serialize};
 
@@ -22,6 +23,8 @@ use crate::storage::files;
 
 /// Version of the directory layout.
 const DATA_FORMAT: u32 = 2;
+/// The same layout in a grid without applications. Older builds would replay its log with them, and so must not open it.
+const DATA_FORMAT_NO_APPS: u32 = 3;
 /// Format version of `cluster.map`.
 const MAP_FORMAT: u16 = 1;
 /// Marker file for snapshots restored from a backup.
@@ -70,6 +73,17 @@ pub struct NodeRecord {
 }
 
 impl NodeRecord {
+    /// The [`ClusterSettings::apps`] of a node's directory; `None` if no node has run there.
+    ///
+    /// # Errors
+    /// When `node.json` is unreadable, damaged or of another format.
+    pub fn has_apps(directory: &Path) -> Result<Option<bool>, StartError> {
+        let path = directory.join("node.json");
+        let text = files::read(&path).map_err(in_file("cannot read", &path))?;
+        text.map(|text| Ok(NodeDirectory::parse(&path, &text)?.format == DATA_FORMAT))
+            .transpose()
+    }
+
     /// Reads a node's directory and changes nothing. `None` if the node has never been a member of a grid.
     ///
     /// # Errors
@@ -129,16 +143,20 @@ impl NodeDirectory {
         &self,
         grid_id: u128,
         node_id: NodeId,
-        partitions: u32,
+        cluster: &ClusterSettings,
     ) -> Result<ClaimedDirectory, StartError> {
         fs::create_dir_all(&self.path).map_err(in_file("cannot create", &self.path))?;
         let path = self.path.join("node.json");
         let has_log = has_log(&self.path).map_err(in_file("cannot read", &self.path))?;
         let expected = Identity {
-            format: DATA_FORMAT,
+            format: if cluster.apps {
+                DATA_FORMAT
+            } else {
+                DATA_FORMAT_NO_APPS
+            },
             grid_id: format!("{grid_id:032x}"),
             node_id,
-            partitions,
+            partitions: cluster.partitions,
             incarnation: String::new(),
             has_manifest: false,
         };
@@ -249,11 +267,11 @@ impl NodeDirectory {
         }
         let damaged = |error| StartError::Damaged(format!("{}: {error}", path.display()));
         let Format { format } = serde_json::from_slice(text).map_err(damaged)?;
-        if format > DATA_FORMAT {
+        if format > DATA_FORMAT_NO_APPS {
             return Err(StartError::NewerFormat {
                 path: path.to_owned(),
                 found: format,
-                supported: DATA_FORMAT,
+                supported: DATA_FORMAT_NO_APPS,
             });
         }
         if format < DATA_FORMAT {
@@ -272,7 +290,7 @@ impl NodeDirectory {
             && found.node_id == expected.node_id
             && found.partitions == expected.partitions;
         if !same {
-            let words = |identity: &Identity| {
+            let describe = |identity: &Identity| {
                 format!(
                     "node {} of grid {} with {} partitions",
                     identity.node_id, identity.grid_id, identity.partitions
@@ -280,9 +298,21 @@ impl NodeDirectory {
             };
             return Err(StartError::ForeignData {
                 path: path.to_owned(),
-                found: words(&found),
-                expected: words(expected),
+                found: describe(&found),
+                expected: describe(expected),
             });
+        }
+        if found.format != expected.format {
+            let advice = match found.format {
+                DATA_FORMAT => {
+                    "with the applications: start a build that has them, without --no-apps"
+                }
+                _ => "without the applications: start the node with --no-apps",
+            };
+            return Err(StartError::Options(format!(
+                "{} belongs to a grid {advice}",
+                path.display()
+            )));
         }
         Ok(found)
     }
@@ -334,10 +364,13 @@ impl NodeDirectory {
 mod tests {
     use std::fs;
 
-    use super::{ClaimedDirectory, DATA_FORMAT, NodeDirectory, Path, StartError};
+    use super::{
+        ClaimedDirectory, ClusterSettings, DATA_FORMAT_NO_APPS, NodeDirectory, NodeRecord, Path,
+        StartError,
+    };
 
     fn claim(directory: &Path, grid_id: u128) -> Result<ClaimedDirectory, StartError> {
-        NodeDirectory::new(directory.to_owned()).claim(grid_id, 1, 4)
+        NodeDirectory::new(directory.to_owned()).claim(grid_id, 1, &ClusterSettings::default())
     }
 
     fn make_log(directory: &Path) {
@@ -358,7 +391,11 @@ mod tests {
             "{refused:?}"
         );
         let path = directory.path().join("node.json");
-        fs::write(&path, format!("{{\"format\": {}}}", DATA_FORMAT + 1)).expect("written");
+        fs::write(
+            &path,
+            format!("{{\"format\": {}}}", DATA_FORMAT_NO_APPS + 1),
+        )
+        .expect("written");
         let refused = claim(directory.path(), 1);
         assert!(
             matches!(refused, Err(StartError::NewerFormat { .. })),
@@ -370,6 +407,31 @@ mod tests {
             matches!(refused, Err(StartError::OlderFormat { .. })),
             "{refused:?}"
         );
+    }
+
+    #[test]
+    fn a_directory_keeps_its_choice_of_applications() {
+        for apps in [true, false] {
+            let temporary = tempfile::tempdir().expect("temporary directory");
+            let directory = NodeDirectory::new(temporary.path().to_owned());
+            let claim = |apps| {
+                directory.claim(
+                    1,
+                    1,
+                    &ClusterSettings {
+                        apps,
+                        ..ClusterSettings::default()
+                    },
+                )
+            };
+            claim(apps).expect("an empty directory");
+            let error = claim(!apps).expect_err("the other choice").to_string();
+            assert!(error.contains("--no-apps"), "{error}");
+            assert_eq!(
+                NodeRecord::has_apps(temporary.path()).expect("readable"),
+                Some(apps)
+            );
+        }
     }
 
     #[test]

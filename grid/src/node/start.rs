@@ -37,7 +37,7 @@ pub(super) async fn start(
 ) -> Result<Arc<Components>, StartError> {
     let (node, grid_id, layout) = (options.node_id, options.grid_id, options.check()?);
     let directory = NodeDirectory::new(options.settings.data_dir.clone());
-    let claimed = directory.claim(grid_id, node, options.cluster.partitions)?;
+    let claimed = directory.claim(grid_id, node, &options.cluster)?;
     if let Some(map) = &claimed.map {
         if map.has_removed(node, claimed.incarnation) {
             return Err(StartError::Removed { node });

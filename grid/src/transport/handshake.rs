@@ -35,7 +35,7 @@ pub(super) const PROTOCOL_VERSION: u16 = 3;
 /// The wildcard node ID that a guest or a gateway sends when it does not know the ID of the node it dials.
 pub(super) const ANY_NODE: u64 = 0;
 /// The wildcard grid ID that a gateway sends when it does not know the grid's ID.
-pub(crate) const WHICHEVER_GRID: u128 = 0;
+pub(crate) const ANY_GRID: u128 = 0;
 const PREFIX_BYTES: usize = 12;
 /// The maximum size of a handshake body, in either direction.
 const BODY_BYTES_MAX: usize = 1024;
@@ -242,7 +242,7 @@ impl Hello {
     fn check(&self, peer: &Self) -> Result<(), HandshakeRejection> {
         let refuse = |reason, detail: String| Err(HandshakeRejection::new(reason, detail));
         let has_gateway = peer.role == Role::Gateway || self.role == Role::Gateway;
-        let is_open = has_gateway && [self.grid_id, peer.grid_id].contains(&WHICHEVER_GRID);
+        let is_open = has_gateway && [self.grid_id, peer.grid_id].contains(&ANY_GRID);
         if peer.grid_id != self.grid_id && !is_open {
             return refuse(
                 RejectionReason::GridId,

@@ -59,7 +59,7 @@ pub(crate) use error::TransportError;
 pub(crate) use frame::PAYLOAD_BYTES_MAX;
 pub(crate) use handler::Handler;
 pub(crate) use handshake::{
-    FINGERPRINT_BYTES_MAX, HandshakeRejection, RejectionReason, Role, WHICHEVER_GRID,
+    ANY_GRID, FINGERPRINT_BYTES_MAX, HandshakeRejection, RejectionReason, Role,
 };
 pub(crate) use lane::Lane;
 pub(crate) use peers::{PeerSpec, PeerTable};

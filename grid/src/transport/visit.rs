@@ -42,6 +42,20 @@ impl Transport {
         payload: Bytes,
         wait: Duration,
     ) -> Result<Bytes, VisitError> {
+        Ok(self
+            .visit_with_settings(address, service, payload, wait)
+            .await?
+            .0)
+    }
+
+    /// Like [`Self::visit`], and also returns the fingerprint of the node's cluster settings.
+    pub(crate) async fn visit_with_settings(
+        &self,
+        address: &str,
+        service: u8,
+        payload: Bytes,
+        wait: Duration,
+    ) -> Result<(Bytes, String), VisitError> {
         let unreachable = |why: String| VisitError::Unreachable {
             address: address.to_owned(),
             why,
@@ -86,6 +100,7 @@ impl Transport {
         let reply = timeout(wait, pending).await;
         let reply = reply.unwrap_or(Err(TransportError::Timeout { peer: answer.from }));
         connection.close();
-        reply.map_err(|error: TransportError| unreachable(error.to_string()))
+        let reply = reply.map_err(|error| unreachable(error.to_string()))?;
+        Ok((reply, answer.fingerprint))
     }
 }

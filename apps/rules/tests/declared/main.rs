@@ -8,6 +8,7 @@ mod budgets;
 mod desk;
 mod memory;
 mod payments;
+mod platform;
 mod restores;
 mod stored;
 mod suspension;

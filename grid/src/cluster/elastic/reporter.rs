@@ -94,7 +94,7 @@ pub(crate) async fn send(grid_view: &GridView, report: &LoadReport) {
 }
 
 fn record(components: &Components, from: u64, report: LoadReport) {
-    if let Some(map) = components.present_map() {
+    if let Some(map) = components.current_map() {
         components
             .local_state
             .loads

@@ -369,7 +369,7 @@ impl NodeClient {
         deadline: Instant,
     ) -> PolicyResult<Decision> {
         self.check_partition(partition)?;
-        let map = self.grid_view.present_map().ok_or(GridError::Unavailable)?;
+        let map = self.grid_view.current_map().ok_or(GridError::Unavailable)?;
         let rules = self.components.kind.feature_level().min(HALTS_LEVEL);
         let nodes: Vec<_> = map
             .members()

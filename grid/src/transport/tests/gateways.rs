@@ -66,7 +66,7 @@ fn forbidden(node: &Node) -> u64 {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_gateway_may_use_only_the_gateway_services() {
     let (mut one, address, _two) = single_node();
-    let visitor = gateway(&address, WHICHEVER_GRID, plain());
+    let visitor = gateway(&address, ANY_GRID, plain());
     let seen = visitor
         .visit(&address, ECHO, Bytes::from_static(b"?"), LONG_TIMEOUT)
         .await;
