@@ -1,4 +1,4 @@
-//! Lists the files in this crate's folders, so that a new file is served without a line of Rust.
+//! Lists the files in a crate's folders, so that a new file is served without a line of Rust. `apps/web` uses this script too.
 
 use std::error::Error;
 use std::fmt::Write;

@@ -10,6 +10,7 @@ use cli_platform::application::Build;
 const PLATFORM: Build = Build {
     apps: &processing_unit::NoApps,
     web_files: web::FILES,
+    app_web_files: &[],
     features: &[
         ("apps", cfg!(feature = "apps")),
         ("jemalloc", cfg!(feature = "jemalloc")),

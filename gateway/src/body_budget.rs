@@ -1,4 +1,4 @@
-//! One memory budget for all large bodies of a gateway: JSON over HTTP and WebSockets, and pictures.
+//! One memory budget for all large bodies of a gateway: JSON over HTTP and WebSockets, and uploads.
 //!
 //! A body reserves its length before it is received, and the estimated size of its parsed form before it is parsed. The two
 //! come from separate pools, so requests that wait to be parsed cannot block each other for ever. Callers without a proven
@@ -19,12 +19,12 @@ const WAIT: Duration = Duration::from_secs(30);
 const RETRY_AFTER_MS: u64 = 1_000;
 /// Bodies of staff that are parsed or running at a time. Each has a thread.
 const STAFF_THREADS_MAX: u32 = 16;
-/// The same for other callers, who must leave the processor to buyers.
+/// The same for other callers, who must leave the processor to short requests.
 const PUBLIC_THREADS_MAX: u32 = 2;
 
 /// The part of the budget that a request uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Lane {
+pub enum Lane {
     Staff,
     Public,
 }
@@ -74,7 +74,7 @@ impl Pool {
 }
 
 #[derive(Debug)]
-pub(crate) struct BodyBudget {
+pub struct BodyBudget {
     staff_received: Pool,
     staff_parsed: Pool,
     public_received: Pool,
@@ -93,11 +93,7 @@ impl BodyBudget {
     }
 
     /// Reserves memory for the bytes of a body. Only staff wait for it.
-    pub(crate) async fn to_receive(
-        &self,
-        lane: Lane,
-        bytes: usize,
-    ) -> Result<Reservation, Failure> {
+    pub async fn to_receive(&self, lane: Lane, bytes: usize) -> Result<Reservation, Failure> {
         let (pool, wait) = match lane {
             Lane::Staff => (&self.staff_received, WAIT),
             Lane::Public => (&self.public_received, Duration::ZERO),
@@ -114,8 +110,8 @@ impl BodyBudget {
         pool.reserve(kib(bytes).max(pool.kib / threads), WAIT).await
     }
 
-    /// Reserves memory for decoding a picture. Only the decoder knows the real size, so a small budget lends all it has.
-    pub(crate) async fn to_decode(&self, bytes: usize) -> Result<Reservation, Failure> {
+    /// Reserves memory for decoding an upload. Only the decoder knows the real size, so a small budget lends all it has.
+    pub async fn to_decode(&self, bytes: usize) -> Result<Reservation, Failure> {
         let pool = &self.staff_parsed;
         pool.reserve(kib(bytes).min(pool.kib), WAIT).await
     }

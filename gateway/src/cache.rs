@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 /// Keeps at most `capacity` values in two generations. Values used since the last rotation are young. When the young generation
 /// reaches half of the capacity, it replaces the old one. Entries have no order or expiry.
 #[derive(Debug)]
-pub(crate) struct Cache<K, V> {
+pub struct Cache<K, V> {
     half: usize,
     half_bytes: usize,
     bytes_of: fn(&V) -> usize,
@@ -24,16 +24,12 @@ struct Generations<K, V> {
 
 impl<K: Eq + Hash + Copy, V: Clone> Cache<K, V> {
     /// For values of a small, bounded size.
-    pub(crate) fn new(capacity: usize) -> Self {
+    pub fn new(capacity: usize) -> Self {
         Self::within_bytes(capacity, usize::MAX, |_| 0)
     }
 
     /// For values whose size users choose. A value of more than half of `bytes_max` is a generation by itself.
-    pub(crate) fn within_bytes(
-        capacity: usize,
-        bytes_max: usize,
-        bytes_of: fn(&V) -> usize,
-    ) -> Self {
+    pub fn within_bytes(capacity: usize, bytes_max: usize, bytes_of: fn(&V) -> usize) -> Self {
         Self {
             half_bytes: bytes_max / 2,
             bytes_of,
@@ -46,7 +42,7 @@ impl<K: Eq + Hash + Copy, V: Clone> Cache<K, V> {
         }
     }
 
-    pub(crate) fn get(&self, key: K) -> Option<V> {
+    pub fn get(&self, key: K) -> Option<V> {
         let mut generations = self.generations.lock();
         if let Some(value) = generations.young.get(&key) {
             return Some(value.clone());
@@ -56,7 +52,7 @@ impl<K: Eq + Hash + Copy, V: Clone> Cache<K, V> {
         Some(value)
     }
 
-    pub(crate) fn insert(&self, key: K, value: V) {
+    pub fn insert(&self, key: K, value: V) {
         self.make_young(&mut self.generations.lock(), key, value);
     }
 

@@ -2,63 +2,56 @@
 
 use std::borrow::Cow;
 
+use futures_util::future::BoxFuture;
 use grid::GridError;
-use serde::Serialize;
-use uuid::Uuid;
+use serde::{Serialize, Serializer};
 
 use crate::protocol::code::ErrorCode;
 
 /// Machine-readable fields that accompany an error code.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
-pub(crate) enum Detail {
-    Minimum {
-        minimum: String,
-    },
-    Seats {
-        seats: Vec<String>,
-    },
+pub enum Detail {
     RetryAfter {
         retry_after_ms: u64,
     },
     Outcome {
         outcome: &'static str,
     },
-    Status {
-        status: &'static str,
-    },
-    SeatLimit {
+    Limit {
         limit: u32,
         has: u32,
-    },
-    Available {
-        available: u32,
-    },
-    OnSale {
-        on_sale_at: String,
-    },
-    Auction {
-        auction_id: Uuid,
     },
     Reason {
         reason: &'static str,
     },
+    /// One field, with its name. Frequent rejections use this and the next two variants, which build no JSON tree.
+    #[serde(serialize_with = "one_field")]
+    Text(&'static str, Cow<'static, str>),
+    #[serde(serialize_with = "one_field")]
+    List(&'static str, Vec<String>),
+    #[serde(serialize_with = "one_field")]
+    Count(&'static str, u32),
     /// The fields of a declared domain's rejection.
     OfDomain(serde_json::Value),
 }
 
+fn one_field<S: Serializer>(name: &str, value: &impl Serialize, to: S) -> Result<S::Ok, S::Error> {
+    to.collect_map([(name, value)])
+}
+
 /// The reason why a request failed. The message contains no internal details, so it is safe to show to users.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Failure {
-    pub(crate) code: ErrorCode,
-    pub(crate) message: Cow<'static, str>,
-    pub(crate) detail: Option<Detail>,
+pub struct Failure {
+    pub code: ErrorCode,
+    pub message: Cow<'static, str>,
+    pub detail: Option<Detail>,
     /// A declared domain's specific code, which clients get instead of `refused`.
-    pub(crate) own_code: Option<&'static str>,
+    pub own_code: Option<&'static str>,
 }
 
 impl Failure {
-    pub(crate) fn new(code: ErrorCode, message: impl Into<Cow<'static, str>>) -> Self {
+    pub fn new(code: ErrorCode, message: impl Into<Cow<'static, str>>) -> Self {
         Self {
             code,
             message: message.into(),
@@ -68,7 +61,7 @@ impl Failure {
     }
 
     /// A retryable error with a suggested delay.
-    pub(crate) fn later(
+    pub fn later(
         code: ErrorCode,
         message: impl Into<Cow<'static, str>>,
         retry_after_ms: u64,
@@ -77,28 +70,39 @@ impl Failure {
     }
 
     /// A domain's rejection, with its specific code.
-    pub(crate) fn refused(code: &'static str, message: String) -> Self {
+    pub fn refused(code: &'static str, message: String) -> Self {
         Self {
             own_code: Some(code),
             ..Self::new(ErrorCode::Refused, message)
         }
     }
 
+    /// A domain's rejection, whose code may be one that all domains share.
+    pub fn from_code(code: &'static str, text: String) -> Self {
+        match code {
+            "bad_request" => Self::bad_request(text),
+            "forbidden" => Self::new(ErrorCode::Forbidden, text),
+            "not_found" => Self::not_found(text),
+            "overloaded" => Self::later(ErrorCode::Overloaded, text, 1_000),
+            code => Self::refused(code, text),
+        }
+    }
+
     /// The code that clients get.
-    pub(crate) fn name(&self) -> &'static str {
+    pub fn name(&self) -> &'static str {
         self.own_code.unwrap_or(self.code.as_str())
     }
 
-    pub(crate) fn with(mut self, detail: Detail) -> Self {
+    pub fn with(mut self, detail: Detail) -> Self {
         self.detail = Some(detail);
         self
     }
 
-    pub(crate) fn bad_request(message: impl Into<Cow<'static, str>>) -> Self {
+    pub fn bad_request(message: impl Into<Cow<'static, str>>) -> Self {
         Self::new(ErrorCode::BadRequest, message)
     }
 
-    pub(crate) fn not_found(message: impl Into<Cow<'static, str>>) -> Self {
+    pub fn not_found(message: impl Into<Cow<'static, str>>) -> Self {
         Self::new(ErrorCode::NotFound, message)
     }
 
@@ -111,7 +115,7 @@ impl Failure {
     }
 
     /// Logs that the grid's response does not match the request, which means a bug or mixed versions.
-    pub(crate) fn unexpected(what: &'static str) -> Self {
+    pub fn unexpected(what: &'static str) -> Self {
         tracing::error!(what, "the grid's response does not match the request");
         Self::new(ErrorCode::Internal, "the grid gave an unexpected answer")
     }
@@ -125,7 +129,7 @@ impl Failure {
 
     /// Turns an `internal` error into a hint to finish the upgrade. Until then the grid runs at a lower feature level than this
     /// build, and cannot decode newer commands. `what` names the newer feature.
-    pub(crate) fn too_new(self, what: &str) -> Self {
+    pub fn too_new(self, what: &str) -> Self {
         if self.code != ErrorCode::Internal {
             return self;
         }
@@ -133,7 +137,7 @@ impl Failure {
     }
 
     /// The error for a feature that needs a higher feature level than the grid's.
-    pub(crate) fn needs_upgrade(what: &str) -> Self {
+    pub fn needs_upgrade(what: &str) -> Self {
         let text = format!(
             "the grid's feature level does not support {what}: finish its upgrade (grid upgrade finish)"
         );
@@ -173,6 +177,9 @@ impl From<GridError> for Failure {
         }
     }
 }
+
+/// A fallible future that crosses a crate's boundary.
+pub type Pending<'a, T> = BoxFuture<'a, Result<T, Failure>>;
 
 #[cfg(test)]
 mod tests {

@@ -1,49 +1,43 @@
 //! Starts and stops a gateway, and connects it to the rest of its process.
 
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-// Used only to box futures; no function here is recursive.
-use app_rules::accounts::person::Mail;
-use app_rules::{EventId, Unit, UserId};
 use async_recursion::async_recursion;
-use futures_util::future::BoxFuture;
 use grid::{GridClient, RoutingClient};
 use grid_config::GatewaySettings;
-use jiff::tz::TimeZone;
-use tickets::{Issuer, PassService, TicketSigner};
+use processing_unit::Platform;
 use tokio::sync::Semaphore;
-use uuid::Uuid;
 
-use crate::admin::{AdminAccess, AdminToken, ConsoleBackend, JobProgressSource};
-use crate::api::payments::providers::TakesPayments;
-use crate::api::ticketing::documents::google::{GoogleWallet, IntroducesEvents};
-use crate::api::ticketing::documents::mails::{self, MailContent};
-use crate::api::ticketing::documents::phones::{self, PassUpdate};
-use crate::api::ticketing::waiting_room::{self, Lobby};
-use crate::api::units::Catalog;
+use crate::admin::extension::ConsoleBackend;
+use crate::admin::job_progress::JobProgressSource;
+use crate::admin::token::AdminToken;
+use crate::admin::{AdminAccess, outbox, outbox_retry};
+use crate::application::{ApplicationFactory, Setup};
 use crate::body_budget::BodyBudget;
-use crate::calls::CALLS;
 use crate::connection::accept::Listener;
-use crate::connection::tls::{Encryption, TlsError, TlsOptions};
+use crate::connection::tls::{Encryption, TlsOptions};
 use crate::connection::{Admission, Connections, Readiness};
 use crate::edge::Edge;
-use crate::failure::Failure;
+use crate::error::GatewayError;
 use crate::grid::{CommandKeys, Grid};
-use crate::observe::{
-    Activity, Metrics, MetricsText, PurchaseNote, Purchases, ServedRequests, Tracer,
-};
-use crate::pages::WebFiles;
-use crate::people::{Hashing, Identity, KeysError, LoginBatching, Mailboxes, Mode};
-use crate::pictures::{PictureCache, PictureUploads};
+use crate::observe::activity::Activity;
+use crate::observe::request_stats::ServedRequests;
+use crate::observe::{Metrics, MetricsText, Tracer};
+use crate::pages::folder::WebFiles;
+use crate::people::Identity;
+use crate::people::login::Mode;
 use crate::quotas::Quotas;
 use crate::response_cache::ResponseCache;
-use crate::shared::{Shared, time_zone};
+use crate::shared::Shared;
 use crate::tasks::Tasks;
 use crate::topics::Hub;
+use crate::units::Catalog;
+
+// Used only to box futures; no function here is recursive.
 
 /// The target rate at which a draining gateway disconnects clients.
 const DISCONNECTS_PER_S: u64 = 1_000;
@@ -60,14 +54,14 @@ pub enum Home {
     /// Embedded in a node's process. It also serves the admin routes.
     Node {
         /// The client for the local node, and through it for the grid.
-        client: GridClient<Unit>,
+        client: GridClient<Platform>,
         /// The token that admin routes require.
         admin_token: AdminToken,
     },
     /// A standalone process. It serves only clients, and rejects all admin requests.
     Alone {
         /// The client that routes requests to the grid's nodes.
-        client: RoutingClient<Unit>,
+        client: RoutingClient<Platform>,
     },
 }
 
@@ -88,39 +82,7 @@ pub struct GatewayOptions {
     pub mode: Mode,
     /// The web pages and assets to serve.
     pub web_files: WebFiles,
-}
-
-/// Why a gateway did not start. Nothing is running; the operator must correct it.
-#[derive(Debug, thiserror::Error)]
-pub enum GatewayError {
-    /// Mode `trusted` does not authenticate callers, so it must not listen on a public address.
-    #[error("mode `trusted` listens on loopback only, not on {0}")]
-    NotLoopback(SocketAddr),
-    /// The keys for verifying identity tokens cannot be loaded.
-    #[error(transparent)]
-    Keys(#[from] KeysError),
-    /// The TLS certificate or its key cannot be loaded.
-    #[error(transparent)]
-    Tls(#[from] TlsError),
-    /// The file `gateway.metrics_token_file` is unreadable or has no valid token.
-    #[error("{}: {why}", path.display())]
-    MetricsToken {
-        /// The configured path of the token file.
-        path: PathBuf,
-        /// The reason why the file is unusable.
-        why: String,
-    },
-    /// The issuer accounts for wallet passes are misconfigured.
-    #[error("gateway.passes: {0}")]
-    Passes(String),
-    /// A system call failed.
-    #[error("{what}: {source}")]
-    Io {
-        /// The resource that was being accessed.
-        what: &'static str,
-        /// The system's error.
-        source: std::io::Error,
-    },
+    pub application: ApplicationFactory,
 }
 
 /// A running gateway. Dropping it leaves it running; see [`Gateway::shutdown`].
@@ -174,17 +136,29 @@ impl Gateway {
         getrandom::fill(&mut seed).map_err(random)?;
         let keys = CommandKeys::new(&ticket_key).map_err(random)?;
         let grid = Arc::new(Grid::new(client, keys, settings.request_timeout_ms));
-        let identity = (&ticket_key, is_loopback);
+        let app = (options.application)(&Setup {
+            settings: &settings,
+            mode: &mode,
+            ticket_key: &ticket_key,
+            grid: &grid,
+            web_files: &options.web_files,
+        })?;
+        let (table, topics) = (app.calls(), app.topics());
+        let kind = topics.codec().kind();
+        let identity = (app.token_issuers(), is_loopback);
         let identity = Identity::new(&mode, &settings, identity, &grid)?;
         let metrics_token = settings.metrics_token_file.as_deref();
         let metrics_token = metrics_token.map(read_metrics_token).transpose()?;
-        let house = Arc::new(ticket_issuer(&settings, &ticket_key)?);
         let edge = Arc::new(Edge::new(&settings, u64::from_le_bytes(seed)));
-        let calls: Vec<_> = CALLS.iter().map(|call| (call.name, call.is_flat)).collect();
-        let metrics = Arc::new(Metrics::new(&settings.objectives, &calls));
+        let calls: Vec<_> = table.iter().map(|call| (call.name, call.is_flat)).collect();
+        let metrics = Arc::new(Metrics::new(
+            &settings.objectives,
+            &calls,
+            app.error_codes(),
+        ));
         let tasks = Tasks::default();
-        let seat_interval_ms = settings.seat_update_interval_ms;
-        let hub = Hub::new((&grid, &edge, &metrics), &tasks, seat_interval_ms);
+        let interval_ms = settings.seat_update_interval_ms;
+        let hub = Hub::new((&grid, &edge, &metrics), &tasks, topics, interval_ms);
         let places = Arc::new(Semaphore::new(settings.connections_max));
         let shared = Arc::new(Shared {
             units: Catalog::new(grid.layout),
@@ -196,26 +170,17 @@ impl Gateway {
             metrics,
             tasks,
             identity,
-            house,
+            app,
+            kind,
+            calls: table,
             admin,
             metrics_token,
             metrics_text: MetricsText::default(),
-            purchases: Purchases::default(),
-            lobby: Lobby::default(),
             connections: Connections::default(),
             admission: Admission::new(settings.work_max, settings.work_bytes_max),
             body_budget: BodyBudget::new(settings.body_memory_bytes_max),
             quotas: Quotas::new(u64::from_le_bytes(seed)),
             readiness: Readiness::default(),
-            signer: TicketSigner::new(&ticket_key),
-            mailboxes: Mailboxes::new(&ticket_key),
-            naming: tokio::sync::OnceCell::new(),
-            login_batching: LoginBatching::default(),
-            hashing: Hashing::default(),
-            picture_uploads: PictureUploads::default(),
-            picture_cache: PictureCache::default(),
-            google: GoogleWallet::default(),
-            payments: OnceLock::new(),
             job_progress: OnceLock::new(),
             web_files: options.web_files,
             settings,
@@ -236,6 +201,11 @@ impl Gateway {
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
+    }
+
+    /// The components, through which the application reaches its state.
+    pub fn shared(&self) -> &Arc<Shared> {
+        &self.shared
     }
 
     /// The bound address of the TLS listener, if there is one.
@@ -321,83 +291,18 @@ impl Gateway {
         }
     }
 
-    /// Enables the purchase log, and returns a function that drains it. The caller must call that function regularly, or the
-    /// buffer fills and notes are lost.
-    pub fn purchases(&self) -> impl Fn() -> Vec<PurchaseNote> + Send + Sync + 'static {
-        let shared = Arc::clone(&self.shared);
-        shared.purchases.keep();
-        move || {
-            let is_last = shared.tasks.stopping.is_cancelled();
-            shared.purchases.take(is_last)
-        }
-    }
-
-    /// Enables built-in payments: pages lead buyers to the checkout, and provider webhooks are accepted.
-    pub fn takes_payments(&self, how: TakesPayments) {
-        // Only the first call counts: the providers do not change at run time.
-        let _ = self.shared.payments.set(how);
-    }
-
     /// Sets the source of the outbox progress that admin routes show.
     pub fn set_job_progress(&self, how: JobProgressSource) {
         // Only the first call counts: the outbox runner does not change at run time.
         let _ = self.shared.job_progress.set(how);
     }
-
-    /// Sets the function that registers events with Google Wallet, which keeps the wallet links short.
-    pub fn introduces_events(&self, how: IntroducesEvents) {
-        self.shared.google.set(how);
-    }
-
-    /// Returns a function that gives an email's template fields and attached tickets, in a language. Page URLs start with `/`.
-    pub fn mail_content_source(
-        &self,
-    ) -> impl Fn(UserId, Mail, Option<String>) -> BoxFuture<'static, MailContent> + Send + Sync + 'static
-    {
-        let shared = Arc::clone(&self.shared);
-        move |user, mail, language| {
-            let shared = Arc::clone(&shared);
-            Box::pin(async move {
-                code_on_error(mails::content(&shared, user, &mail, language.as_deref()).await)
-            })
-        }
-    }
-
-    /// Returns a function that gives the wallet pass updates for a moved or cancelled event.
-    pub fn pass_update_source(
-        &self,
-    ) -> impl Fn(EventId) -> BoxFuture<'static, PassUpdate> + Send + Sync + 'static {
-        let shared = Arc::clone(&self.shared);
-        move |event_id| {
-            let shared = Arc::clone(&shared);
-            Box::pin(async move {
-                code_on_error(phones::pass_changes(&shared.grid, &shared.house, event_id).await)
-            })
-        }
-    }
-
-    /// Returns a function that unregisters devices that no longer accept wallet pass updates.
-    pub fn forgets_phones(
-        &self,
-    ) -> impl Fn(Vec<Uuid>) -> BoxFuture<'static, ()> + Send + Sync + 'static {
-        let grid = Arc::clone(&self.shared.grid);
-        move |devices| {
-            let grid = Arc::clone(&grid);
-            Box::pin(async move { phones::forget(&grid, devices).await })
-        }
-    }
-}
-
-/// Outbox jobs are retried after any error, so only its code is kept, for operators.
-fn code_on_error<T>(result: Result<T, Failure>) -> Result<T, String> {
-    result.map_err(|failure| failure.name().to_owned())
 }
 
 /// Spawns the gateway's background tasks.
 fn run(shared: &Arc<Shared>) {
     shared.hub.follow_all();
-    crate::admin::outbox::provide_failing(shared);
-    crate::admin::outbox_retry::provide_failed(shared);
+    outbox::provide_failing(shared);
+    outbox_retry::provide_failed(shared);
     let tasks = &shared.tasks;
     let one = Arc::clone(shared);
     tasks.spawn_until_stop(async move { one.identity.keep_refreshing_keys().await });
@@ -407,10 +312,7 @@ fn run(shared: &Arc<Shared>) {
     tasks.spawn_until_stop(async move { one.connections.keep_reporting(&one.grid.client).await });
     let one = Arc::clone(shared);
     tasks.spawn_until_stop(async move { one.readiness.keep_polling(&one.grid).await });
-    let one = Arc::clone(shared);
-    tasks.spawn_until_stop(async move {
-        waiting_room::send_positions(&one.grid, &one.lobby, &one.signer).await;
-    });
+    shared.app.start(shared);
 }
 
 fn open(
@@ -428,28 +330,6 @@ fn open(
         }
         _ => Ok(door),
     }
-}
-
-/// Builds the settings that all ticket documents share.
-fn ticket_issuer(
-    settings: &GatewaySettings,
-    ticket_key: &[u8; 32],
-) -> Result<Issuer, GatewayError> {
-    let font = settings.ticket_font_file.as_deref();
-    let font = font.map(std::fs::read).transpose();
-    let font = font.map_err(|source| GatewayError::Io {
-        what: "the font of tickets",
-        source,
-    })?;
-    let zone = TimeZone::get(&time_zone(settings)).ok();
-    let public_url = settings.public_url.as_deref();
-    // Wallet apps contact a pass web service only over HTTPS.
-    let public_url = public_url.filter(|url| url.starts_with("https://"));
-    let service = public_url.map(|url| {
-        let url = format!("{}/passes", url.trim_end_matches('/'));
-        PassService::new(url, ticket_key)
-    });
-    Issuer::new(zone, font, &settings.passes, service).map_err(GatewayError::Passes)
 }
 
 fn read_metrics_token(path: &Path) -> Result<AdminToken, GatewayError> {

@@ -1,68 +1,45 @@
-//! Sends commands and queries to the partitions, and caches immutable results.
-//!
-//! This module knows nothing about authorisation or client transports.
+//! Routes the platform's commands and queries to their partitions.
 
-mod archived;
 mod command_key;
-mod halls;
-mod known_halls;
-mod placement;
-pub(crate) mod scatter;
-mod visibility;
+pub mod scatter;
 
+use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
-use app_rules::auctions::auction;
-use app_rules::ticketing::box_office;
-use app_rules::ticketing::box_office::Query as BoxOfficeQuery;
-use app_rules::{Answer, AuctionId, Command, Currency, EventId, Named, Query, Reply, Unit, UserId};
-use futures_util::FutureExt as _;
-use grid::{CommandClass, EncodedCommand, Executed, GridError, REQUEST_LOG, Read, RoutingClient};
-use grid_core::{Cursor, IdempotencyKey, PartitionId, SlotLayout, Space};
+use async_recursion::async_recursion;
+use grid::{Answered, Read, RoutingClient};
+use grid_core::{Cursor, PartitionId, SlotLayout};
+use processing_unit::messages::{Answer, DomainQuery};
+use processing_unit::{Platform, Query, UserId};
 use xxhash_rust::xxh3;
 
-use crate::cache::Cache;
 use crate::failure::Failure;
 use crate::observe::CommandCounts;
-use crate::protocol::code::ErrorCode;
-
-pub(crate) use command_key::{CommandKey, CommandKeys, check_key};
-pub(crate) use known_halls::Document;
-pub(crate) use placement::SaleKind;
-pub(crate) use visibility::Visibility;
-
-/// Auctions whose currency is cached.
-const AUCTIONS_CACHED_MAX: usize = 65_536;
-/// Events whose currency and visibility are cached.
-const EVENTS_CACHED_MAX: usize = 16_384;
+pub use command_key::CommandKey;
+pub(crate) use command_key::{CommandKeys, check_key};
 
 /// The log position and staleness of a query result.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Reflected {
-    pub(crate) position: Cursor,
+pub struct Reflected {
+    pub position: Cursor,
     /// For a read with bounded staleness: the result includes every write that was acknowledged at least this long ago.
-    pub(crate) age: Option<Duration>,
+    pub age: Option<Duration>,
 }
 
 #[derive(Debug)]
-pub(crate) struct Grid {
-    pub(crate) client: RoutingClient<Unit>,
-    pub(crate) layout: SlotLayout,
+pub struct Grid {
+    pub client: RoutingClient<Platform>,
+    pub layout: SlotLayout,
     /// Identifies the grid's history. A cursor is valid only within its epoch.
-    pub(crate) epoch: String,
-    pub(crate) command_counts: CommandCounts,
+    pub epoch: String,
+    pub command_counts: CommandCounts,
     keys: CommandKeys,
     request_timeout: Duration,
-    currencies: Cache<AuctionId, Currency>,
-    event_currencies: Cache<EventId, Currency>,
-    /// The result of the last visibility check, for events that were once published.
-    was_public: Cache<EventId, bool>,
-    halls: known_halls::Halls,
 }
 
 impl Grid {
-    pub(crate) fn new(
-        client: RoutingClient<Unit>,
+    pub fn new(
+        client: RoutingClient<Platform>,
         keys: CommandKeys,
         request_timeout_ms: u64,
     ) -> Self {
@@ -73,323 +50,51 @@ impl Grid {
             command_counts: CommandCounts::default(),
             keys,
             request_timeout: Duration::from_millis(request_timeout_ms),
-            currencies: Cache::new(AUCTIONS_CACHED_MAX),
-            event_currencies: Cache::new(EVENTS_CACHED_MAX),
-            was_public: Cache::new(EVENTS_CACHED_MAX),
-            halls: known_halls::Halls::new(),
         }
     }
 
     /// The deadline of a request that starts now.
-    pub(crate) fn deadline(&self) -> Instant {
+    pub fn deadline(&self) -> Instant {
         Instant::now() + self.request_timeout
     }
 
     /// The key of a command: the client's, or a fresh one for the gateway's own retries.
-    pub(crate) fn command_key(
-        &self,
-        user: UserId,
-        key: Option<&str>,
-    ) -> Result<CommandKey, Failure> {
+    pub fn command_key(&self, user: UserId, key: Option<&str>) -> Result<CommandKey, Failure> {
         self.keys.make(self.client.feature_level(), user, key)
     }
 
-    /// Executes a command and returns the domain's reply, which may be a rejection. The future holds only the encoded command.
-    pub(crate) fn execute(
-        &self,
-        class: CommandClass,
-        partition: PartitionId,
-        (key, fingerprint): (IdempotencyKey, u64),
-        command: &Command,
-    ) -> impl Future<Output = Result<Reply, Failure>> + use<'_> {
-        tracing::debug!(
-            target: REQUEST_LOG,
-            command = %format_args!("{:032x}", key.0),
-            %partition,
-            "handed to the grid"
-        );
-        self.command_counts.count(command);
-        let command = EncodedCommand {
-            partition,
-            key,
-            fingerprint,
-            class,
-            // If encoding fails, the body is empty, and the grid rejects it as malformed.
-            body: self.client.command_body(command).unwrap_or_default(),
-        };
-        async move {
-            // The repeats are boxed, so that they do not enlarge the future of every command.
-            let rare = match self.client.execute_encoded(&command, self.deadline()).await {
-                executed @ (Ok(Executed {
-                    reply: Reply::Away(_),
-                    ..
-                })
-                | Err(GridError::Malformed)) => self.execute_again(executed, command).boxed(),
-                executed => return check_admitted(executed?.reply),
-            };
-            check_admitted(rare.await?)
-        }
-    }
-
-    /// Repeats a command if its entity was archived, or if the leader did not know its compact form. A gateway may learn of a new
-    /// feature level just before the leader does.
-    async fn execute_again(
-        &self,
-        mut executed: Result<Executed<Reply>, GridError>,
-        mut command: EncodedCommand,
-    ) -> Result<Reply, Failure> {
-        if matches!(executed, Err(GridError::Malformed))
-            && let Some(body) = named_form(&command.body)
-        {
-            command.body = body.into();
-            executed = self.client.execute_encoded(&command, self.deadline()).await;
-        }
-        match executed?.reply {
-            Reply::Away(pack) => self.execute_archived(pack, command).await,
-            reply => Ok(reply),
-        }
-    }
-
-    /// Queries a partition. If a possibly stale read finds nothing, the query is repeated as a linearizable read: the entity may
-    /// just have been created through another gateway. That costs at most one more query per rate-limited request.
     pub(crate) async fn query(
         &self,
         partition: PartitionId,
-        query: Query,
-        read: Read,
-    ) -> Result<(Answer, Reflected), Failure> {
-        let deadline = self.deadline();
-        let again = (read != Read::Linearizable).then(|| query.clone());
-        let answered = self.query_once(partition, query, read, deadline).await?;
-        match again {
-            Some(query) if is_not_found(&answered.0) => {
-                self.query_once(partition, query, Read::Linearizable, deadline)
-                    .await
-            }
-            _ => Ok(answered),
-        }
-    }
-
-    /// [`Self::query`] without the second read, for callers that do not report "not found" to a client.
-    pub(crate) async fn query_once(
-        &self,
-        partition: PartitionId,
-        query: Query,
+        query: DomainQuery,
         read: Read,
         deadline: Instant,
     ) -> Result<(Answer, Reflected), Failure> {
-        let response = self.client.query(partition, query.clone(), read, deadline);
-        let answered = response.await?;
-        let reflected = Reflected {
-            position: answered.position,
-            age: answered.age,
-        };
-        let answer = match answered.answer {
-            Answer::Away(pack) => Box::pin(self.query_archive(pack, query, deadline)).await?,
-            answer => answer,
-        };
-        Ok((answer, reflected))
+        let response = self
+            .client
+            .query(partition, Query::new(query), read, deadline);
+        let Answered {
+            answer,
+            position,
+            age,
+        } = response.await?;
+        Ok((answer.into_content(), Reflected { position, age }))
     }
 
-    pub(crate) async fn query_box_office(
+    /// The position of the partition's log that a read reflects, found with a cheap query that every space answers.
+    #[async_recursion]
+    pub async fn position(
         &self,
         partition: PartitionId,
-        query: BoxOfficeQuery,
         read: Read,
-    ) -> Result<(box_office::Answer, Reflected), Failure> {
-        match self.query(partition, Query::BoxOffice(query), read).await? {
-            (Answer::BoxOffice(answer), reflected) => Ok((answer, reflected)),
-            _ => Err(Failure::unexpected("another domain's answer")),
-        }
-    }
-
-    pub(crate) async fn query_auctions(
-        &self,
-        partition: PartitionId,
-        query: auction::Query,
-        read: Read,
-    ) -> Result<(auction::Answer, Reflected), Failure> {
-        match self.query(partition, Query::Auction(query), read).await? {
-            (Answer::Auction(answer), reflected) => Ok((answer, reflected)),
-            _ => Err(Failure::unexpected("another domain's answer")),
-        }
-    }
-
-    /// Reads an auction, and caches its currency.
-    pub(crate) async fn auction(
-        &self,
-        auction_id: AuctionId,
-        read: Read,
-    ) -> Result<(auction::AuctionView, Reflected), Failure> {
-        let partition = self.layout.partition_of(auction_id.0);
-        let query = auction::Query::Auction { auction_id };
-        match self.query_auctions(partition, query, read).await? {
-            (auction::Answer::Auction(Some(view)), reflected) => {
-                self.currencies.insert(auction_id, view.terms.currency);
-                Ok((*view, reflected))
-            }
-            (auction::Answer::Auction(None), _) => {
-                Err(Failure::not_found("there is no such auction"))
-            }
-            _ => Err(Failure::unexpected("expected an auction")),
-        }
-    }
-
-    /// An auction's currency, if it is cached.
-    pub(crate) fn known_currency(&self, auction_id: AuctionId) -> Option<Currency> {
-        self.currencies.get(auction_id)
-    }
-
-    /// The currency of an auction, which never changes.
-    pub(crate) async fn auction_currency(
-        &self,
-        auction_id: AuctionId,
-    ) -> Result<Currency, Failure> {
-        if let Some(currency) = self.known_currency(auction_id) {
-            return Ok(currency);
-        }
-        let (view, _) = Box::pin(self.auction(auction_id, Read::Linearizable)).await?;
-        Ok(view.terms.currency)
-    }
-
-    /// An event's currency, if it is cached.
-    pub(crate) fn known_event_currency(&self, event_id: EventId) -> Option<Currency> {
-        self.event_currencies.get(event_id)
-    }
-
-    /// The currency of an event, which never changes.
-    pub(crate) async fn event_currency(&self, event_id: EventId) -> Result<Currency, Failure> {
-        if let Some(currency) = self.known_event_currency(event_id) {
-            return Ok(currency);
-        }
-        let partition = self.layout.partition_of(event_id.0);
-        let query = BoxOfficeQuery::Event { event_id };
-        match self.query_box_office(partition, query, Read::Stale).await? {
-            (box_office::Answer::Event(Some(event)), _) => {
-                self.event_currencies.insert(event_id, event.currency);
-                Ok(event.currency)
-            }
-            (box_office::Answer::Event(None), _) => Err(no_event()),
-            _ => Err(Failure::unexpected("expected an event")),
-        }
-    }
-}
-
-/// `None` unless `body` is a compact command.
-fn named_form(body: &[u8]) -> Option<Vec<u8>> {
-    let codec = Unit::wire_codec();
-    let compact @ Command::LotBid(_) = codec.decode_command(body).ok()? else {
-        return None;
-    };
-    codec
-        .encode_command(&Command::Domain(Named(compact.into_domain()?)))
-        .ok()
-}
-
-/// Converts the rejections that commands of all domains can get, so that no handler needs to know them.
-fn check_admitted(reply: Reply) -> Result<Reply, Failure> {
-    use app_rules::budget::Rejection::{EntityFull, MemoryFull};
-    use app_rules::domains::Rejection::{Budget, Suspension};
-    use app_rules::suspension::Rejection::{CommandSkipped, EntitySuspended};
-
-    let Reply::Domain(Named(Err(rejection))) = &reply else {
-        return Ok(reply);
-    };
-    match rejection {
-        Budget(MemoryFull {}) => Err(Failure::new(ErrorCode::MemoryFull, rejection.to_string())),
-        Budget(EntityFull {}) | Suspension(CommandSkipped {} | EntitySuspended {}) => {
-            Err(Failure::refused(rejection.code(), rejection.to_string()))
-        }
-        _ => Ok(reply),
-    }
-}
-
-/// The `not_found` error for an unknown event ID.
-pub(crate) fn no_event() -> Failure {
-    Failure::not_found("there is no such event")
-}
-
-/// Whether an answer means "not found".
-fn is_not_found(answer: &Answer) -> bool {
-    use app_rules::ticketing::waiting_room;
-
-    match answer {
-        Answer::Auction(answer) => matches!(
-            answer,
-            auction::Answer::Item(None)
-                | auction::Answer::Auction(None)
-                | auction::Answer::Bids(None)
-        ),
-        Answer::BoxOffice(answer) => matches!(
-            answer,
-            box_office::Answer::Event(None)
-                | box_office::Answer::Layout(None)
-                | box_office::Answer::Hall(None)
-                | box_office::Answer::Overview(None)
-                | box_office::Answer::Seats(None)
-                | box_office::Answer::Tickets(None)
-                | box_office::Answer::Holds(None)
-        ),
-        // An empty result is normal for a domain query, such as for a user without data.
-        Answer::Domain(_) | Answer::Away(_) | Answer::Prepared => false,
-        Answer::WaitingRoom(answer) => match answer {
-            waiting_room::Answer::Marker(room) => room.is_none(),
-            waiting_room::Answer::Order(rows) => rows.is_none(),
-            waiting_room::Answer::Places(None) => true,
-            waiting_room::Answer::Places(Some((_, places))) => places.iter().all(Option::is_none),
-        },
+        deadline: Instant,
+    ) -> Result<Cursor, Failure> {
+        let response = self.query(partition, DomainQuery::Unread, read, deadline);
+        Ok(response.await?.1.position)
     }
 }
 
 /// A short hash of the grid ID. A grid that was restored from a backup or from SQL has a new ID, and so a new epoch.
 fn epoch(grid_id: u128) -> String {
     format!("{:016x}", xxh3::xxh3_64(&grid_id.to_le_bytes()))
-}
-
-#[cfg(test)]
-mod tests {
-    use app_rules::auctions::saleroom::BidOnLot;
-    use app_rules::domains::Issued;
-    use uuid::Uuid;
-
-    use super::*;
-
-    #[test]
-    fn rejections_of_the_unit_reach_clients_with_their_code_and_status() {
-        use app_rules::{budget, suspension};
-
-        let rejections = [
-            budget::Rejection::MemoryFull {}.into(),
-            suspension::Rejection::CommandSkipped {}.into(),
-        ];
-        let seen = rejections.map(|rejection| {
-            let failure =
-                check_admitted(Reply::Domain(Named(Err(rejection)))).expect_err("rejected");
-            (failure.name(), failure.code.http_status())
-        });
-        assert_eq!(seen, [("memory_full", 507), ("command_skipped", 409)]);
-    }
-
-    #[test]
-    fn a_compact_bid_falls_back_to_the_form_of_the_previous_feature_level() {
-        let by = auction::Actor::new(UserId(Uuid::max()), false);
-        let bid = BidOnLot {
-            sale_id: Uuid::max(),
-            lot: 3,
-            amount: None,
-            maximum: None,
-        };
-        let [named, compact] = [23, 24].map(|level| {
-            let command = Command::of_domain(
-                Issued {
-                    by,
-                    command: bid.into(),
-                },
-                level,
-            );
-            Unit::wire_codec().encode_command(&command).expect("plain")
-        });
-        assert_eq!(named_form(&named), None);
-        assert_eq!(named_form(&compact), Some(named));
-    }
 }

@@ -1,7 +1,7 @@
 //! The gateway: the HTTP and WebSocket server in front of the grid.
 //!
 //! ```text
-//!   client ──► connection ──► calls ──► api/<area> ──► grid ──► partitions
+//!   client ──► connection ──► calls ──► a handler ───► grid ──► partitions
 //!          ◄── connection ◄── topics ◄── the grid's change feed ◄───┘
 //! ```
 //!
@@ -11,56 +11,62 @@
 //! | `people` | authentication, authorisation and the audit log |
 //! | `edge`, `quotas`, `body_budget` | limits on rates, lasting effects and memory |
 //! | [`calls`] | the call table, from which routes, messages and API documents are derived |
-//! | `api` | the table's entries and handlers, by area |
+//! | [`units`] | the calls and routes of deployed units |
+//! | [`application`] | the seam: the calls, routes, topics and pages that an application adds |
 //! | `topics` | subscriptions, and the fan-out of change events |
-//! | `admin`, `pages`, `pictures` | operators' routes, web pages and images |
+//! | `admin`, `pages` | operators' routes, the console and other static files |
 //!
 //! Invariants: every command carries an idempotency key; every queue, cache and message is bounded; a slow, silent or
 //! faulty client affects only itself.
 //!
 //! A gateway runs in a node's process or in its own ([`Home`]). A standalone gateway has no admin routes. It makes no
-//! decisions about bids or seats and keeps no durable state, so it can be lost at any time.
+//! business decisions and keeps no durable state, so it can be lost at any time.
 
-mod admin;
-mod api;
-mod body_budget;
-mod cache;
+#![allow(missing_docs, reason = "only this workspace uses the crate")]
+
+pub mod admin;
+pub mod application;
+pub mod body_budget;
+pub mod cache;
 pub mod calls;
-mod connection;
-mod convert;
+pub mod connection;
+pub mod convert;
 mod edge;
+mod error;
 mod failure;
-#[cfg(any(test, feature = "fuzzing"))]
-pub mod fuzzing;
 mod gateway;
-mod grid;
-mod observe;
-mod pages;
-mod people;
-mod pictures;
-mod protocol;
-mod quotas;
+pub mod grid;
+mod no_apps;
+pub mod observe;
+pub mod pages;
+pub mod people;
+pub mod protocol;
+pub mod quotas;
 mod response_cache;
 mod shared;
 mod tasks;
-mod topics;
+pub mod topics;
+pub mod units;
 
-pub use ::tickets::{VerifiedTicket, verify_ticket_code};
-pub use admin::{
-    AdminError, AdminToken, AdminTokenError, ConsoleBackend, HistoryChange, HistoryEnd,
-    HistoryLine, JobProgress, JobProgressSource,
-};
-pub use api::payments::providers::{Concerned, ProviderQueries, TakesPayments};
-pub use api::ticketing::documents::google::IntroducesEvents;
-pub use api::ticketing::documents::mails::{Attached, MailContent};
-pub use api::ticketing::documents::phones::PassUpdate;
+pub use admin::extension::{AdminError, ConsoleBackend};
+pub use admin::history_line::{HistoryChange, HistoryEnd, HistoryLine};
+pub use admin::job_progress::{JobProgress, JobProgressSource};
+pub use admin::token::{AdminToken, AdminTokenError};
+pub use application::ApplicationFactory;
 pub use connection::tls::{TlsError, TlsOptions};
-pub use gateway::{Gateway, GatewayError, GatewayOptions, Home};
-pub use observe::{Activity, PurchaseNote, ServedRequests};
-pub use pages::WebFiles;
-pub use people::{
-    AUDIT_LOG, IdentityKey, IdentityPublicKey, IdentityPublicKeyError, KeysError, Mode, TokenOrder,
-    push_key,
+pub use error::GatewayError;
+pub use failure::{Detail, Failure, Pending};
+pub use gateway::{Gateway, GatewayOptions, Home};
+pub use no_apps::{PLATFORM_CALLS, no_apps};
+pub use observe::activity::Activity;
+pub use observe::request_stats::ServedRequests;
+pub use pages::folder::WebFiles;
+pub use people::audit::AUDIT_LOG;
+pub use people::login::Mode;
+pub use people::tokens::jwks::KeysError;
+pub use people::tokens::own_key::{
+    IdentityKey, IdentityPublicKey, IdentityPublicKeyError, TokenOrder,
 };
 pub use protocol::SUBPROTOCOL;
-pub use topics::{EventReplay, NoBeginning};
+pub use protocol::code::ErrorCode;
+pub use shared::Shared;

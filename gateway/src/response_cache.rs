@@ -1,4 +1,4 @@
-//! Recent responses to public queries, so that a crowd on one catalogue page costs its partition two queries a second.
+//! Recent responses to public queries, so that a crowd on one page costs its partition two queries a second.
 //!
 //! Entries expire by age, not by change events: a busy sale changes far more often than a page needs to be read.
 

@@ -7,22 +7,22 @@ use tokio_util::task::TaskTracker;
 
 /// Cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Tasks {
+pub struct Tasks {
     /// Cancelled when the gateway stops accepting connections.
     pub(crate) closing: CancellationToken,
     /// Cancelled when the gateway stops.
-    pub(crate) stopping: CancellationToken,
+    pub stopping: CancellationToken,
     running: TaskTracker,
 }
 
 impl Tasks {
     /// Spawns a task that runs to completion.
-    pub(crate) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
+    pub fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
         self.running.spawn(work);
     }
 
     /// Spawns a task that is cancelled when the gateway stops.
-    pub(crate) fn spawn_until_stop(&self, work: impl Future<Output = ()> + Send + 'static) {
+    pub fn spawn_until_stop(&self, work: impl Future<Output = ()> + Send + 'static) {
         let stopping = self.stopping.clone();
         self.running.spawn(async move {
             stopping.run_until_cancelled(work).await;
@@ -30,7 +30,7 @@ impl Tasks {
     }
 
     /// Waits up to `timeout` for all tasks. Returns the number still running.
-    pub(crate) async fn end(&self, timeout: Duration) -> usize {
+    pub async fn end(&self, timeout: Duration) -> usize {
         self.running.close();
         let ended = tokio::time::timeout(timeout, self.running.wait()).await;
         ended.map_or_else(|_| self.running.len(), |()| 0)

@@ -1,7 +1,5 @@
-//! The pages, the JavaScript client and the API descriptions, in one folder per area.
-//!
-//! The binary hands [`FILES`] to the gateway, so editing a page does not recompile the gateway. The gateway serves a file as
-//! `/web/NAME` without its folder, so names must be unique, and a script imports any other as `./NAME`.
+//! The console, the JavaScript client and the platform's API descriptions. The binary hands them to the gateway, so editing one
+//! does not recompile the gateway.
 
-/// The path and the text of each file, such as `common/style.css`.
+/// The path and the text of each file, such as `console/main.js`.
 pub static FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/files.rs"));

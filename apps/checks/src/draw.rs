@@ -5,7 +5,7 @@
 //!   GET …/waiting-room/order  number, pseudonym, rank of every early entry
 //! ```
 //!
-//! `web/api/verify_order.py` does the same without any code of this project.
+//! `apps/web/api/verify_order.py` does the same without any code of this project.
 
 use app_rules::ticketing::waiting_room::lottery;
 use cli_shared::api::Api;

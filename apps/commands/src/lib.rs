@@ -22,7 +22,6 @@ mod video;
 
 use std::path::Path;
 
-use app_rules::Unit;
 use clap::ArgMatches;
 use cli_platform::application::{AppCommand, Application, NodeServices, Task};
 use cli_platform::commands::audit::proof::ProofArgs;
@@ -37,10 +36,12 @@ use data_pump::history::{HistoryError, StoredHistory};
 use data_pump::pump::{StartTasks, Uploader};
 use data_pump::verify::{DatabaseError, Verifier, WrittenRecord};
 use futures_util::TryFutureExt as _;
-use gateway::Gateway;
+use gateway::calls::CallTable;
+use gateway::{ApplicationFactory, Gateway};
 use grid::{GridClient, NodeStatus};
 use grid_config::Settings;
 use outbox::Progress;
+use processing_unit::Platform;
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -51,6 +52,14 @@ pub struct Apps;
 impl Application for Apps {
     fn sql(&self) -> &'static dyn data_pump::Application {
         &app_sql::Apps
+    }
+
+    fn api(&self) -> ApplicationFactory {
+        app_api::application
+    }
+
+    fn calls(&self) -> &'static CallTable {
+        &app_api::CALLS
     }
 
     fn pump_tasks(&self) -> Option<StartTasks> {
@@ -81,8 +90,12 @@ impl Application for Apps {
         server::configure_standalone(gateway, settings)
     }
 
-    fn gauges(&self, client: GridClient<Unit>, outbox: Progress) -> Box<dyn Fn() + Send + Sync> {
-        let gauges = server::gauges::Gauges::new(client);
+    fn gauges(
+        &self,
+        client: GridClient<Platform>,
+        outbox: Progress,
+    ) -> Box<dyn Fn() + Send + Sync> {
+        let gauges = server::gauges::Gauges::new(client.for_space());
         Box::new(move || gauges.publish(&outbox))
     }
 

@@ -4,7 +4,6 @@ use std::fmt::Debug;
 use std::path::Path;
 use std::sync::Arc;
 
-use app_rules::Unit;
 use clap::ArgMatches;
 use cli_shared::api::Api;
 use cli_shared::context::Context;
@@ -15,11 +14,12 @@ use data_pump::history::{HistoryError, StoredHistory};
 use data_pump::pump::{StartTasks, Uploader};
 use data_pump::verify::{DatabaseError, Verifier, WrittenRecord};
 use futures_util::future::{LocalBoxFuture, err, ok};
-use gateway::Gateway;
+use gateway::calls::CallTable;
+use gateway::{ApplicationFactory, Gateway, WebFiles};
 use grid::{GridClient, NodeStatus};
 use grid_config::Settings;
 use outbox::{JobRunner, Progress};
-use processing_unit::{NoApps, UnitKind};
+use processing_unit::{NoApps, Platform, UnitKind};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -37,6 +37,7 @@ pub struct Build {
     pub apps: &'static dyn Application,
     /// Only the binary embeds pages, so that editing one recompiles nothing else.
     pub web_files: &'static [(&'static str, &'static str)],
+    pub app_web_files: &'static [(&'static str, &'static str)],
     /// The binary's cargo features, and whether each is on.
     pub features: &'static [(&'static str, bool)],
 }
@@ -53,6 +54,11 @@ impl Build {
 
     pub(crate) fn has_apps(self) -> bool {
         self.apps.sql().has_apps()
+    }
+
+    pub(crate) fn pages(self, has_apps: bool) -> WebFiles {
+        let of_apps = if has_apps { self.app_web_files } else { &[] };
+        WebFiles::embedded(self.web_files).with(WebFiles::embedded(of_apps))
     }
 
     /// The code for the grid that wrote a database. If that is empty or unusable, the caller's own query reports why.
@@ -72,6 +78,14 @@ pub trait Application: Debug + Send + Sync {
 
     fn kind(&self) -> &'static dyn UnitKind {
         self.sql().kind()
+    }
+
+    fn api(&self) -> ApplicationFactory {
+        gateway::no_apps
+    }
+
+    fn calls(&self) -> &'static CallTable {
+        &gateway::PLATFORM_CALLS
     }
 
     fn pump_tasks(&self) -> Option<StartTasks> {
@@ -107,7 +121,11 @@ pub trait Application: Debug + Send + Sync {
     }
 
     /// Returns a function that updates a node's gauges on each scrape.
-    fn gauges(&self, _client: GridClient<Unit>, _outbox: Progress) -> Box<dyn Fn() + Send + Sync> {
+    fn gauges(
+        &self,
+        _client: GridClient<Platform>,
+        _outbox: Progress,
+    ) -> Box<dyn Fn() + Send + Sync> {
         Box::new(|| ())
     }
 

@@ -54,7 +54,7 @@ async fn dispatch(
         Command::Certs(command) => security::certs::run(&context, command),
         Command::Token(command) => security::token::run(&context, command),
         Command::Unit(command) => units::run(&context, command).await,
-        Command::Call(args) => tools::call::run(&context, args).await,
+        Command::Call(args) => tools::call::run(build.apps.calls(), &context, args).await,
         Command::Outbox(command) | Command::Errands(command) => {
             operations::outbox::run(&context, command).await
         }

@@ -3,11 +3,11 @@
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use app_rules::Unit;
 use axum::extract::Request;
 use axum::http::HeaderMap;
 use grid::GridClient;
 use parking_lot::Mutex;
+use processing_unit::Platform;
 use tokio::sync::Semaphore;
 
 use super::extension::ConsoleBackend;
@@ -24,8 +24,8 @@ const CONSOLES_MAX: usize = 32;
 const LOG_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
-pub(crate) struct AdminAccess {
-    pub(crate) node: GridClient<Unit>,
+pub struct AdminAccess {
+    pub(crate) node: GridClient<Platform>,
     token: AdminToken,
     /// When a rejected request was last logged.
     last_logged: Mutex<Option<Instant>>,
@@ -36,7 +36,7 @@ pub(crate) struct AdminAccess {
 }
 
 impl AdminAccess {
-    pub(crate) fn new(node: GridClient<Unit>, token: AdminToken) -> Self {
+    pub(crate) fn new(node: GridClient<Platform>, token: AdminToken) -> Self {
         Self {
             node,
             token,
@@ -58,7 +58,7 @@ impl AdminAccess {
     }
 
     /// Counts a rejected request, and logs it at most once per [`LOG_INTERVAL`].
-    pub(super) fn refused(&self, reason: &'static str, request: &Request) {
+    pub fn refused(&self, reason: &'static str, request: &Request) {
         metrics::counter!("gateway_admin_refused_total", "reason" => reason).increment(1);
         let now = Instant::now();
         let mut last = self.last_logged.lock();

@@ -9,6 +9,7 @@ use grid::{GridError, NodeId, Rejection, Remedy};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
+use super::guard;
 use super::members::membership_refused;
 use crate::connection::http::{self, AuthenticatedCaller, Body, Problem, ok};
 use crate::failure::Failure;
@@ -17,7 +18,7 @@ use crate::shared::Shared;
 /// The body of `POST /admin/v1/scale`.
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ScaleBody {
+pub struct ScaleBody {
     /// The settings to change. The others keep their values.
     settings: Map<String, Value>,
 }
@@ -25,7 +26,7 @@ pub(crate) struct ScaleBody {
 /// The body of `POST /admin/v1/placement`. An absent list keeps its value.
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct PlacementBody {
+pub struct PlacementBody {
     leader_zones: Option<Vec<String>>,
     never_lead: Option<Vec<NodeId>>,
     #[serde(default)]
@@ -105,10 +106,7 @@ pub(super) async fn set_placement(
             .map_or(before.never, FromIterator::from_iter),
     };
     let plan = node.placement(Some(leaders), body.dry_run, shared.grid.deadline());
-    Ok(super::guard::marked(
-        ok(&decided(plan.await)?)?,
-        body.dry_run,
-    ))
+    Ok(guard::marked(ok(&decided(plan.await)?)?, body.dry_run))
 }
 
 pub(super) async fn release(

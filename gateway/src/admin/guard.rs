@@ -10,7 +10,8 @@ use axum::response::{IntoResponse, Response};
 use super::routes::GUARDED;
 use crate::connection::http::Problem;
 use crate::failure::Failure;
-use crate::people::{AUDIT_LOG, Bearer, PeerAddress};
+use crate::people::audit::AUDIT_LOG;
+use crate::people::{Bearer, PeerAddress};
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 

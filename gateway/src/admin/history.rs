@@ -1,4 +1,4 @@
-//! Streams the change events of one auction, event, sale with lots or entity of a deployed unit from the log.
+//! Streams the change events of one entity from the log.
 //!
 //! A low-priority thread reads the log, for one request per node at a time; further requests get `overloaded`. Only a few chunks
 //! are buffered, and the stream is aborted if the client stops reading.
@@ -6,9 +6,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use app_rules::auctions::{auction, saleroom};
-use app_rules::ticketing::box_office;
-use app_rules::{AuctionId, Change, EventId, domains};
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::{HeaderValue, Uri, header};
@@ -16,14 +13,13 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use grid::{FeedError, Read};
 use grid_core::{Cursor, PartitionId};
+use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
 use super::history_line::{HistoryChange, HistoryEnd, HistoryLine};
-use crate::calls;
 use crate::connection::http::{self, Problem};
 use crate::failure::Failure;
-use crate::grid::Grid;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
@@ -34,7 +30,7 @@ const HISTORY_CHUNKS_MAX: usize = 4;
 /// The stream is aborted if the client reads nothing for this long.
 const HISTORY_STALL_TIMEOUT_MS: u64 = 30_000;
 
-/// Streams the change events of an auction or event after the log index `?after=`, or from the start. `?facts=all` includes those
+/// Streams the change events of an entity after the log index `?after=`, or from the start. `?facts=all` includes those
 /// of its orders, check-ins and sale rules. With `?of=unit` the ID is the partition key of a unit's entity, which need not exist
 /// any more.
 pub(super) async fn history(
@@ -55,7 +51,12 @@ pub(super) async fn history(
         let retry_after_ms = shared.edge.rng.retry_after_ms();
         return Err(Failure::later(ErrorCode::Overloaded, text, retry_after_ms).into());
     };
-    let upto = position_of(&shared.grid, id, is_of_unit).await?;
+    let (grid, partition) = (&shared.grid, shared.grid.layout.partition_of(id));
+    let upto = match is_of_unit {
+        true => grid.position(partition, Read::Linearizable, grid.deadline()),
+        false => shared.app.history_end(id),
+    };
+    let upto = upto.await?;
     let (sender, receiver) = mpsc::channel(HISTORY_CHUNKS_MAX);
     let job = Arc::clone(&shared);
     shared.tasks.spawn_until_stop(async move {
@@ -91,45 +92,6 @@ fn after_index(query: &str) -> Result<u64, Failure> {
     })
 }
 
-/// The log position at which the auction or event is known to exist, after every acknowledged write. For a
-/// unit's entity, this is the position of its partition.
-async fn position_of(grid: &Grid, id: Uuid, is_of_unit: bool) -> Result<Cursor, Failure> {
-    let partition = grid.layout.partition_of(id);
-    let query = auction::Query::Auction {
-        auction_id: AuctionId(id),
-    };
-    let read = Read::Linearizable;
-    let (answer, reflected) = grid.query_auctions(partition, query, read).await?;
-    if is_of_unit || matches!(answer, auction::Answer::Auction(Some(_))) {
-        return Ok(reflected.position);
-    }
-    let query = box_office::Query::Overview {
-        event_id: EventId(id),
-    };
-    if let (box_office::Answer::Overview(Some(_)), reflected) =
-        grid.query_box_office(partition, query, read).await?
-    {
-        return Ok(reflected.position);
-    }
-    let mut head = saleroom::Query::from(saleroom::QueryKind::Head { sale_id: id });
-    // Operators can see drafts too.
-    head.by.is_manager = true;
-    match calls::answer(grid, id, head.into(), read).await? {
-        (domains::Answer::Saleroom(saleroom::Answer::Head(_)), position) => Ok(position),
-        _ => Err(Failure::not_found("there is no such auction or event")),
-    }
-}
-
-fn concerns(change: &Change, (id, has_all): (Uuid, bool)) -> bool {
-    match change {
-        Change::Auction(change) => change.auction_id() == Some(AuctionId(id)),
-        Change::BoxOffice(change) => change.event_id() == EventId(id),
-        Change::Domain(fact) => has_all && fact.0.kind().entity == id,
-        // A history covers the on-sale itself, not the queue before it.
-        Change::WaitingRoom(_) => false,
-    }
-}
-
 /// Buffers lines and sends them to the client in chunks.
 struct Chunks {
     sender: mpsc::Sender<Bytes>,
@@ -138,7 +100,7 @@ struct Chunks {
 
 impl Chunks {
     /// Returns `None` if the client has disconnected or stalled.
-    async fn line(&mut self, line: &HistoryLine) -> Option<()> {
+    async fn line(&mut self, line: &HistoryLine<Box<RawValue>>) -> Option<()> {
         if let Err(error) = serde_json::to_writer(&mut self.lines, line) {
             tracing::error!(%error, "a line of a history cannot be serialised");
             return None;
@@ -179,7 +141,7 @@ async fn write_lines(
     let mut feed = node.follow_in_background(partition, from);
     let mut covered = after_index;
     while covered < upto.index {
-        let slice = match feed.next().await {
+        let slice = match feed.next_erased(shared.kind.space()).await {
             Ok(slice) => slice,
             Err(error) => {
                 let end = match error {
@@ -191,16 +153,17 @@ async fn write_lines(
             }
         };
         for batch in &slice.batches {
-            if batch.index <= after_index || batch.index > upto.index {
+            if batch.index() <= after_index || batch.index() > upto.index {
                 continue;
             }
-            for (seq, change) in (0u32..).zip(&batch.changes) {
-                if concerns(change, about) {
+            for (seq, change) in (0u32..).zip(shared.kind.changes(&**batch)) {
+                if let Some(json) = shared.app.history_json(change, about) {
+                    let log = |error: &_| tracing::error!(%error, "a change cannot be serialised");
                     let line = HistoryLine::Change(Box::new(HistoryChange {
-                        index: batch.index,
+                        index: batch.index(),
                         seq,
-                        at_ms: batch.at.as_millis(),
-                        change: change.clone(),
+                        at_ms: batch.at().as_millis(),
+                        change: json.inspect_err(log).ok()?,
                     }));
                     chunks.line(&line).await?;
                 }

@@ -1,4 +1,4 @@
-//! The wire format of the history of one auction or event.
+//! The wire format of the history of one entity.
 //!
 //! `GET /admin/v1/history/{id}` returns one JSON document per line: [`HistoryLine::Begin`], then the change events in log order
 //! with periodic progress markers, then [`HistoryLine::End`]. A response without an end line was truncated: resume from the last
@@ -6,7 +6,6 @@
 //!
 //! Nothing is redacted. Change events contain user IDs, reserves and payment references, so the route requires the admin token.
 
-use app_rules::Change;
 use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -14,20 +13,20 @@ use uuid::Uuid;
 /// One line of a history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum HistoryLine {
+pub enum HistoryLine<C> {
     /// The first line, which identifies the source and the range of log entries.
     Begin {
         /// The grid whose log is read.
         grid_id: Uuid,
-        /// The partition that owns the auction or event.
+        /// The partition that owns the entity.
         partition: PartitionId,
         /// The log index after which the history starts.
         after_index: u64,
         /// The last log index of the history: the partition's position when the request arrived.
         upto_index: u64,
     },
-    /// A change event of the auction or event.
-    Change(Box<HistoryChange>),
+    /// A change event of the entity.
+    Change(Box<HistoryChange<C>>),
     /// A progress marker: all change events up to and including this entry have been sent.
     Covered {
         /// The log index to resume after.
@@ -39,7 +38,7 @@ pub enum HistoryLine {
 
 /// A change event with its log position and time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HistoryChange {
+pub struct HistoryChange<C> {
     /// The index of the log entry that produced the change.
     pub index: u64,
     /// The position among that entry's changes, from 0.
@@ -47,7 +46,7 @@ pub struct HistoryChange {
     /// The entry's time, in milliseconds since the Unix epoch.
     pub at_ms: u64,
     /// The change event, including its private fields.
-    pub change: Change,
+    pub change: C,
 }
 
 /// How a history ended.

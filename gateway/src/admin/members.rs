@@ -11,6 +11,7 @@ use grid::{
 use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 
+use super::guard;
 use crate::connection::http::{AuthenticatedCaller, Body, Problem, ok};
 use crate::failure::{Detail, Failure};
 use crate::protocol::code::ErrorCode;
@@ -100,7 +101,7 @@ struct Warning {
 /// The body of `POST /admin/v1/replicas`.
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ReplicasBody {
+pub struct ReplicasBody {
     replicas: u32,
     #[serde(default)]
     dry_run: bool,
@@ -109,7 +110,7 @@ pub(crate) struct ReplicasBody {
 /// The options of a membership change. Each action uses those that apply to it.
 #[derive(Debug, Default, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-pub(crate) struct MemberBody {
+pub struct MemberBody {
     dry_run: bool,
     fewer_copies: bool,
     drain: bool,
@@ -242,7 +243,7 @@ async fn submit(shared: &Shared, change: MemberChange) -> Result<Response, Probl
         warnings: warnings(&before, &change.action, &plan.moves),
         moves: moves(plan.moves),
     })?;
-    Ok(super::guard::marked(response, change.dry_run))
+    Ok(guard::marked(response, change.dry_run))
 }
 
 fn warnings(before: &MembershipStatus, action: &MemberAction, moves: &[Move]) -> Vec<Warning> {

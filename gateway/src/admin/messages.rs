@@ -3,13 +3,12 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use app_rules::domains::{self, DomainQuery, UnreadMessages};
-use app_rules::{Answer, Named, Query};
 use axum::extract::{Path, State};
 use axum::response::Response;
 use futures_util::future::join_all;
 use grid::Read;
 use grid_core::PartitionId;
+use processing_unit::messages::{Answer, DomainQuery, UnreadMessages};
 use serde::Serialize;
 
 use crate::connection::http::{self, Problem, ok};
@@ -57,36 +56,17 @@ struct Unread {
 }
 
 /// The timeout for all partitions. One that does not respond is omitted; other routes report its outage.
-const WAIT: Duration = Duration::from_secs(2);
-
-/// Uses stale reads from the nearest replicas.
-pub(super) async fn query_each_partition(
-    shared: &Shared,
-    query: DomainQuery,
-) -> Vec<(PartitionId, domains::Answer)> {
-    let deadline = Instant::now() + WAIT;
-    let answers = shared.grid.layout.iter().map(async |partition| {
-        let query = Query::Domain(Named(query.clone()));
-        let answer = shared
-            .grid
-            .query_once(partition, query, Read::Stale, deadline);
-        match answer.await {
-            Ok((Answer::Domain(Named(answer)), _)) => Some((partition, answer)),
-            _ => None,
-        }
-    });
-    join_all(answers).await.into_iter().flatten().collect()
-}
+pub const PARTITION_WAIT: Duration = Duration::from_secs(2);
 
 /// Lists the messages that partitions keep until they can decode them.
 pub(super) async fn unread(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
-    let mut all = Vec::new();
-    for (partition, answer) in query_each_partition(&shared, DomainQuery::Unread).await {
-        if let domains::Answer::Unread(unread) = answer
-            && !unread.is_empty()
-        {
-            all.push(Unread { partition, unread });
+    let (grid, deadline) = (&shared.grid, Instant::now() + PARTITION_WAIT);
+    let found = grid.layout.iter().map(async |partition| {
+        let response = grid.query(partition, DomainQuery::Unread, Read::Stale, deadline);
+        match response.await.ok()?.0 {
+            Answer::Unread(unread) if !unread.is_empty() => Some(Unread { partition, unread }),
+            _ => None,
         }
-    }
-    ok(&all)
+    });
+    ok(&Vec::from_iter(join_all(found).await.into_iter().flatten()))
 }

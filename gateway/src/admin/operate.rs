@@ -12,7 +12,7 @@ use grid_core::{PartitionId, Timestamp};
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncReadExt;
 
-use crate::calls::Sent;
+use crate::calls::RawRequest;
 use crate::connection::http::{self, Problem, ok};
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
@@ -34,7 +34,7 @@ struct OwnNode {
 /// Selects a replica by its node.
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Target {
+pub struct Target {
     node: NodeId,
 }
 
@@ -145,7 +145,7 @@ pub(super) async fn fetch_snapshot(
     Path(id): Path<String>,
     uri: Uri,
 ) -> Result<Response, Problem> {
-    let moment: Moment = Sent::Query(&uri).read_described()?;
+    let moment: Moment = RawRequest::Query(&uri).read_described()?;
     let partition = http::partition(&id)?;
     let node = shared.node()?;
     let (index, path) = match moment.at {

@@ -3,20 +3,18 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use app_rules::accounts::person::BacklogStatus;
-use app_rules::domains::{self, DomainQuery, JobKind};
-use app_rules::{LEVEL_REPAIRS, Unit};
 use axum::extract::{Path, Query, State};
 use axum::response::Response;
 use futures_util::future::join_all;
 use grid::{GridClient, LeaderOrder};
 use grid_core::relay::outbox::JobUpdate;
 use grid_core::{PartitionId, Timestamp};
+use processing_unit::Platform;
+use processing_unit::messages::JobKind;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use uuid::Uuid;
 
-use super::messages::query_each_partition;
 use super::operate::refused;
 use crate::connection::http::{self, Problem, ok};
 use crate::convert;
@@ -93,7 +91,7 @@ pub(crate) fn provide_failing(shared: &Arc<Shared>) {
     });
 }
 
-fn open_jobs(shared: &Shared, node: &GridClient<Unit>) -> Vec<OpenJob> {
+fn open_jobs(shared: &Shared, node: &GridClient<Platform>) -> Vec<OpenJob> {
     let now_ms = convert::now().as_millis();
     let mut all = Vec::new();
     for partition in node.local_partitions() {
@@ -126,7 +124,7 @@ fn open_jobs(shared: &Shared, node: &GridClient<Unit>) -> Vec<OpenJob> {
                 opened_at: convert::time(job.at),
                 given_up: job.given_up.clone(),
                 is_held,
-                kind: app_rules::domains::job_kind(&job.body),
+                kind: shared.kind.job_kind(&job.body),
                 tries,
                 last_error: last_error.or_else(|| job.given_up.clone()),
                 next_try_at: next_at,
@@ -134,27 +132,6 @@ fn open_jobs(shared: &Shared, node: &GridClient<Unit>) -> Vec<OpenJob> {
         }));
     }
     all
-}
-
-#[derive(Serialize)]
-struct PartitionBacklog {
-    partition: PartitionId,
-    backlog: BacklogStatus,
-}
-
-/// Lists the partitions whose notifications wait for room in the outbox, or were dropped.
-pub(super) async fn backlog(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
-    let mut all = Vec::new();
-    if shared.grid.client.feature_level() >= LEVEL_REPAIRS {
-        for (partition, answer) in query_each_partition(&shared, DomainQuery::Backlog).await {
-            if let domains::Answer::Backlog(backlog) = answer
-                && backlog != BacklogStatus::default()
-            {
-                all.push(PartitionBacklog { partition, backlog });
-            }
-        }
-    }
-    ok(&all)
 }
 
 /// Retries, suspends or drops one job, or releases all jobs that a copied grid holds in the partition.

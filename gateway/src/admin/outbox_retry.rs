@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use app_rules::domains::JobKind;
-use app_rules::{LEVEL_ELASTIC, Unit};
 use axum::extract::{Query, State};
 use axum::response::Response;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use grid::{GridClient, LeaderOrder};
 use grid_core::PartitionId;
 use grid_core::relay::outbox::JobUpdate;
+use processing_unit::messages::JobKind;
+use processing_unit::{LEVEL_ELASTIC, Platform, UnitKind};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -34,20 +34,18 @@ pub(crate) fn provide_failed(shared: &Arc<Shared>) {
     let shared = Arc::downgrade(shared);
     node.provide(FAILED, move || {
         let shared = shared.upgrade();
-        let failed = shared.and_then(|shared| Some(failed_jobs(shared.node().ok()?)));
+        let failed = shared.and_then(|shared| Some(failed_jobs(shared.kind, shared.node().ok()?)));
         serde_json::to_vec(&failed.unwrap_or_default()).unwrap_or_default()
     });
 }
 
-fn failed_jobs(node: &GridClient<Unit>) -> FailedJobs {
+fn failed_jobs(kind: &dyn UnitKind, node: &GridClient<Platform>) -> FailedJobs {
     let mut failed = FailedJobs::new();
     for partition in node.local_partitions() {
         let open = node.jobs_after(partition, 0).into_iter();
         for job in open.flat_map(|open| open.errands) {
             if job.given_up.is_some() {
-                let batch = failed
-                    .entry(app_rules::domains::job_kind(&job.body))
-                    .or_default();
+                let batch = failed.entry(kind.job_kind(&job.body)).or_default();
                 batch.extend((batch.len() < BATCH_MAX).then_some((partition, job.number)));
             }
         }

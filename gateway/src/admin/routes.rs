@@ -6,8 +6,8 @@ use axum::Router;
 use axum::routing::{get, post};
 
 use super::{
-    clock, elastic, ended, feature_level, history, members, messages, operate, outbox,
-    outbox_retry, people, sessions, status, suspended, units,
+    clock, elastic, feature_level, history, members, messages, operate, outbox, outbox_retry,
+    sessions, status, suspended, units,
 };
 use crate::shared::Shared;
 
@@ -34,13 +34,7 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
             "/partitions/{partition}/leader/{node}",
             post(operate::move_leader),
         )
-        .route("/partitions/{partition}/items", get(people::items))
-        .route("/partitions/{partition}/events", get(people::events))
-        .route("/partitions/{partition}/records", get(people::records))
-        .route("/partitions/{partition}/ended", get(ended::list))
-        .route("/archive", post(ended::archive))
         .route("/outbox", get(outbox::list))
-        .route("/outbox/backlog", get(outbox::backlog))
         .route("/outbox/retry", post(outbox_retry::retry))
         .route("/messages", get(messages::list))
         .route("/messages/unread", get(messages::unread))
@@ -52,8 +46,6 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
         .route("/suspended", get(suspended::list))
         .route("/suspended/{entity}/resume", post(suspended::resume))
         .route("/suspended/{entity}/discard/{id}", post(suspended::discard))
-        .route("/events/{id}/holders", get(people::holders))
-        .route("/auctions/{id}/bidders", get(people::bidders))
         .route("/history/{id}", get(history::history))
         .route("/members", get(members::list))
         .route("/members/{id}/{action}", post(members::change))

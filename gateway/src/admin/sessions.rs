@@ -2,13 +2,12 @@
 
 use std::sync::Arc;
 
-use app_rules::UserId;
 use axum::extract::{Path, State};
 use axum::response::Response;
+use processing_unit::UserId;
 use serde::Serialize;
 use uuid::Uuid;
 
-use crate::api::accounts::store;
 use crate::connection::http::{self, AuthenticatedCaller, Problem, ok};
 use crate::people::sessions;
 use crate::shared::Shared;
@@ -26,7 +25,7 @@ pub(super) async fn revoke(
     known.must_manage("only a manager can revoke sessions")?;
     let user_id = http::id(&user)?;
     let user = UserId(user_id);
-    if shared.identity.is_trusted() && store::account(&shared.grid, user).await?.is_none() {
+    if shared.identity.is_trusted() && !shared.app.has_sessions(&shared, user).await? {
         shared.identity.check_session(&known.caller)?;
     }
     sessions::end_everywhere(&shared, user, 0).await?;

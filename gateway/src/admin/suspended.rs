@@ -3,17 +3,18 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use app_rules::suspension::{self, Command, Listing};
-use app_rules::{Answer, LEVEL_CONTAINMENT, Named, Query, domains};
 use axum::extract::{Path, State};
 use axum::http::Uri;
 use axum::response::Response;
 use futures_util::future::join_all;
 use grid::Read;
 use grid_core::PartitionId;
+use processing_unit::LEVEL_CONTAINMENT;
+use processing_unit::messages::{Answer, DomainQuery};
+use processing_unit::suspension::{self, Command, Listing};
 use serde::Serialize;
 
-use crate::calls::{self, Untagged};
+use crate::calls::{Operation, Untagged};
 use crate::connection::http::{self, AuthenticatedCaller, Problem, ok};
 use crate::failure::Failure;
 use crate::shared::Shared;
@@ -43,16 +44,16 @@ pub(super) async fn list(State(shared): State<Arc<Shared>>, uri: Uri) -> Result<
     };
     let (grid, deadline) = (&shared.grid, Instant::now() + LIST_TIMEOUT);
     let queries = grid.layout.iter().map(async |partition| {
-        let query = Query::Domain(Named(suspension::Query {}.into()));
+        let query = DomainQuery::Suspension(suspension::Query {});
         (
             partition,
-            grid.query_once(partition, query, read, deadline).await,
+            grid.query(partition, query, read, deadline).await,
         )
     });
     let mut work = SuspendedWork::default();
     for (partition, answer) in join_all(queries).await {
         match answer {
-            Ok((Answer::Domain(Named(domains::Answer::Suspension(listing))), _)) => {
+            Ok((Answer::Suspension(listing), _)) => {
                 if !listing.items.is_empty() {
                     work.partitions.push(PartitionWork { partition, listing });
                 }
@@ -105,6 +106,9 @@ async fn execute(
         return Err(Failure::needs_upgrade("resuming or discarding suspended work").into());
     }
     let key = operator.requester().key(grid)?;
-    let done = calls::execute(grid, (key, name), operator.caller.actor(), command.into()).await?;
+    let (Command::Resume { entity } | Command::Discard { entity, .. }) = command;
+    let operation = Operation::create(grid, key, name, entity, "");
+    let by = operator.caller.actor();
+    let done = operation.execute(grid, by, command.into()).await?;
     ok(&Untagged(done))
 }

@@ -9,7 +9,7 @@ use uuid::Uuid;
 use super::context::{CallResult, Work};
 use super::operation::Requester;
 use super::partial::{Rest, without};
-use super::sent::Sent;
+use super::sent::RawRequest;
 use crate::failure::Failure;
 use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
@@ -18,7 +18,7 @@ use crate::shared::Shared;
 const PARAMETER: &str = "read";
 
 /// Splits `read` off a request, and returns whether it is `stale`. `None` if the request does not have it.
-pub(super) fn split(sent: Sent<'_>) -> Result<Option<(bool, Rest)>, Failure> {
+pub(super) fn split(sent: RawRequest<'_>) -> Result<Option<(bool, Rest)>, Failure> {
     #[derive(Deserialize)]
     struct Parameter {
         read: Option<String>,
@@ -42,12 +42,12 @@ pub(super) fn split(sent: Sent<'_>) -> Result<Option<(bool, Rest)>, Failure> {
 /// Serves a request from the cache, or else by `run`.
 pub(super) async fn serve<'a>(
     (shared, by): (&Shared, Requester<'a>),
-    (name, sent): (&str, Sent<'_>),
+    (name, sent): (&str, RawRequest<'_>),
     run: impl Fn(Requester<'a>) -> Result<Work<'a>, Failure>,
 ) -> Result<CallResult, Failure> {
     let (cache, arrived_at) = (&shared.response_cache, Instant::now());
     let request = match sent {
-        Sent::Query(uri) => format!("{name} {uri}"),
+        RawRequest::Query(uri) => format!("{name} {uri}"),
         _ => format!("{name} {}", sent.json()),
     };
     let hit = || {
@@ -87,7 +87,7 @@ pub(super) async fn serve<'a>(
 }
 
 /// Adds `read` to the schema of a request.
-pub(super) fn describe_request(schema: &mut Value) {
+pub fn describe_request(schema: &mut Value) {
     schema["properties"][PARAMETER] = json!({
         "type": "string",
         "enum": ["latest", "stale"],

@@ -8,36 +8,30 @@ use axum::http::{Method, StatusCode};
 use futures_util::FutureExt as _;
 use grid::{CommandClass, Read};
 use schemars::JsonSchema;
-use serde::de::DeserializeOwned;
 use serde_json::Value;
 use uuid::Uuid;
 
-use super::cached;
-use super::context::{CallContext, CallResponse, CallResult, Work};
-use super::guard::Guard;
+use super::context::{CallContext, CallResponse, Work};
 use super::operation::Requester;
-use super::partial;
-use super::sent::{Address, Parts, Sent, fields_of, query_fields};
-use crate::failure::Failure;
+use super::sent::{Parts, RawRequest, fields_of};
+use super::{cached, partial};
+use crate::connection::inbox::Inbox;
+use crate::failure::{Failure, Pending};
 use crate::grid::scatter::Coverage;
-use crate::people::authorisation::{Action, Who};
+use crate::people::authorisation::{Action, Permission};
 use crate::people::second_factor;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::misplaced::{Effective, KnownFields, Place, query_as_json};
 use crate::protocol::page::Paging;
 use crate::protocol::schema::{self, Describe};
 use crate::protocol::shape::BODY_BYTES_MAX;
-use crate::protocol::unknown_fields::{Purpose, schema_of};
-use crate::protocol::waiting::JOIN_QUEUE;
+use crate::protocol::unknown_fields::{FieldCheck, Purpose};
 use crate::quotas::{self, Quota};
 use crate::shared::Shared;
 
-/// The initial capacity of a response buffer, in bytes.
-const ANSWER_BYTES: usize = 384;
-
 /// A request's weight in the rate limits of its address and its user, in ordinary requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Price {
+pub enum Price {
     One,
     /// A list that queries each partition.
     AllPartitions,
@@ -46,7 +40,7 @@ pub(crate) enum Price {
 }
 
 impl Price {
-    pub(crate) fn of(self, sent: Sent<'_>) -> u64 {
+    pub fn of(self, sent: RawRequest<'_>) -> u64 {
         match self {
             Self::One => 1,
             Self::AllPartitions => 10,
@@ -59,28 +53,58 @@ impl Price {
     }
 }
 
-type Begin = dyn for<'a> Fn(&Call, CallContext<'a>, &Parts<'_>, Sent<'_>) -> Result<Work<'a>, Failure>
+/// Decodes a request, and starts its work.
+pub type Begin = dyn for<'a> Fn(&Call, CallContext<'a>, &Parts<'_>, RawRequest<'_>) -> Result<Work<'a>, Failure>
     + Send
     + Sync;
 
-/// `async fn(CallContext, path parameters, request) -> Result<response, Failure>`, for a request of any lifetime.
-pub(crate) trait Serve<'a, I, S, A>: Fn(CallContext<'a>, I, S) -> Self::Work {
-    type Work: Future<Output = Result<A, Failure>> + Send + 'a;
-}
+type NewInbox = fn(&Shared) -> Box<dyn Inbox>;
 
-impl<'a, I, S, A, F, W> Serve<'a, I, S, A> for F
-where
-    F: Fn(CallContext<'a>, I, S) -> W,
-    W: Future<Output = Result<A, Failure>> + Send + 'a,
-{
-    type Work = W;
-}
+/// A request, and the names of its ignored fields.
+pub type Decoded<S> = Result<(S, Vec<String>), Failure>;
 
 /// The standard name and path of a call that was released under other ones. Either may equal the released one.
 #[derive(Clone, Copy, Debug)]
 struct Alias {
     name: &'static str,
     path: &'static str,
+}
+
+/// Decides who may send a large body to a call that needs no role.
+pub trait BodyGuard: fmt::Debug + Sync {
+    /// The top-level field that names the entity, if the body has one.
+    fn entity_field(&self) -> Option<&'static str>;
+
+    /// The least memory that the call needs for each byte of its body.
+    fn memory_per_byte(&self) -> usize;
+
+    fn authorise<'a>(&self, context: CallContext<'a>, entity: Option<Uuid>) -> Pending<'a, ()>;
+}
+
+/// The properties of a call's request and response types.
+#[derive(Clone, Copy, Debug)]
+pub struct Signature {
+    request: Option<Describe>,
+    response: Describe,
+    is_positioned: bool,
+    takes_partial: bool,
+}
+
+impl Signature {
+    /// `S` is `()` for a call without input.
+    pub fn of<S: JsonSchema + 'static, A: CallResponse>() -> Self {
+        Self {
+            request: (TypeId::of::<S>() != TypeId::of::<()>()).then_some(schema::describe::<S>),
+            // Without a request, the response's description is the call's summary.
+            response: if const { size_of::<S>() == 0 } {
+                schema::describe::<A::Schema>
+            } else {
+                schema::output::<A::Schema>()
+            },
+            is_positioned: A::IS_POSITIONED,
+            takes_partial: A::MAY_BE_PARTIAL,
+        }
+    }
 }
 
 /// A command or query of the API: one entry of the call table.
@@ -96,34 +120,34 @@ pub struct Call {
     pub address: Vec<String>,
     alias: Option<Alias>,
     /// The call's index in the table.
-    pub(crate) number: usize,
-    pub(crate) action: Action,
+    pub number: usize,
+    pub action: Action,
     /// The HTTP status of a successful response.
-    pub(crate) status: StatusCode,
-    pub(crate) class: CommandClass,
-    pub(crate) price: Price,
+    pub status: StatusCode,
+    pub class: CommandClass,
+    pub price: Price,
     /// The size limit of the request's JSON.
-    pub(crate) bytes_max: usize,
+    pub bytes_max: usize,
     /// The users who may send a large body, if `action` needs no role.
-    pub(crate) guard: Option<Guard>,
+    pub guard: Option<&'static dyn BodyGuard>,
+    /// Creates the connection's inbox, for a call that is followed by further messages.
+    pub(crate) inbox: Option<NewInbox>,
     /// `None` only for commands that need a role.
-    pub(crate) quota: Option<Quota>,
+    pub quota: Option<Quota>,
     /// Whether `PUT` does the same as its own method.
-    pub(crate) takes_put: bool,
+    pub takes_put: bool,
     /// Whether a message may have its fields beside `type`, and not in `data`.
     pub is_flat: bool,
     /// Whether the response names the log position that it reflects.
-    pub(crate) is_positioned: bool,
+    pub is_positioned: bool,
     /// Whether it is a list that takes `partial`.
-    pub(crate) takes_partial: bool,
+    pub takes_partial: bool,
     /// Whether it takes `read`, and may then be served from the gateway's cache.
-    pub(crate) is_cached: bool,
-    /// Whether typos in the fields beside `type` are rejected too.
-    is_strict: bool,
-    purpose: Purpose,
+    pub is_cached: bool,
+    pub purpose: Purpose,
     summary: Option<&'static str>,
-    pub(super) sent: Option<Describe>,
-    pub(super) answer: Describe,
+    pub sent: Option<Describe>,
+    pub answer: Describe,
     /// The fields of the request, and whether its type rejects all others.
     known: OnceLock<(KnownFields, bool)>,
     begin: Box<Begin>,
@@ -145,53 +169,14 @@ impl Eq for Call {}
 
 /// Builds table entries.
 impl Call {
-    /// A call with the handler `serve`. `route` is a method and a path. `S` is `()` for a call without input.
-    pub(crate) fn new<I, S, A, F>(
-        name: &'static str,
-        route: (Method, &'static str),
-        who: Who,
-        serve: F,
-    ) -> Self
-    where
-        I: Address,
-        S: DeserializeOwned + JsonSchema + 'static,
-        A: CallResponse + 'static,
-        F: for<'a> Serve<'a, I, S, A> + Send + Sync + 'static,
-    {
-        Self::with_reader(name, route, who, serve, Self::read::<S>)
-    }
-
-    /// Like [`Self::new`], with a `read` that handles only the request forms that can reach the call. Each form compiles
-    /// its own copy of the deserialiser of `S`.
-    pub(crate) fn with_reader<I, S, A, F>(
+    /// An entry whose `begin` need not be generic, so that many calls can share it.
+    pub fn erased(
         name: &'static str,
         (method, path): (Method, &'static str),
-        who: Who,
-        serve: F,
-        read: impl Fn(&Self, Sent<'_>) -> Result<(S, Vec<String>), Failure> + Send + Sync + 'static,
-    ) -> Self
-    where
-        I: Address,
-        S: DeserializeOwned + JsonSchema + 'static,
-        A: CallResponse + 'static,
-        F: for<'a> Serve<'a, I, S, A> + Send + Sync + 'static,
-    {
-        let takes_input = TypeId::of::<S>() != TypeId::of::<()>();
-        let begin: Box<Begin> = Box::new(move |call, context, address, sent| {
-            let ids = I::read(address).ok_or_else(|| call.invalid_id(address))?;
-            let parsed = read(call, sent);
-            // A flat message is checked with its envelope, and a query string by its route.
-            let is_all_read =
-                takes_input && parsed.as_ref().is_ok_and(|(_, unread)| unread.is_empty());
-            if !is_all_read && let Sent::Body(json) | Sent::Data(json) = sent {
-                call.check_stray(context.by, (address, sent), json)?;
-            }
-            let (sent, unread) = parsed?;
-            // An `async` block that awaits it would have room for it twice.
-            Ok(serve(context, ids, sent)
-                .map(|done| serialise_response(&done?, unread))
-                .boxed())
-        });
+        who: Permission,
+        signature: Signature,
+        begin: Box<Begin>,
+    ) -> Self {
         Self {
             name,
             quota: (method == Method::GET).then_some(Quota::Requests),
@@ -202,7 +187,7 @@ impl Call {
             number: 0,
             action: Action {
                 // The log of rejections has one name for all public reads.
-                name: if who == Who::Watcher {
+                name: if who == Permission::Watcher {
                     Action::WATCH.name
                 } else {
                     name
@@ -214,60 +199,60 @@ impl Call {
             price: Price::One,
             bytes_max: BODY_BYTES_MAX,
             guard: None,
+            inbox: None,
             takes_put: false,
             is_flat: false,
-            is_positioned: A::IS_POSITIONED,
-            takes_partial: A::MAY_BE_PARTIAL,
+            is_positioned: signature.is_positioned,
+            takes_partial: signature.takes_partial,
             is_cached: false,
-            is_strict: false,
             purpose: Purpose::Act,
             summary: None,
-            sent: takes_input.then_some(schema::describe::<S>),
-            answer: schema::describe::<A::Schema>,
+            sent: signature.request,
+            answer: signature.response,
             known: OnceLock::new(),
             begin,
         }
     }
 
     /// The call's summary, if the description of its request type does not give it.
-    pub(crate) const fn described_as(mut self, summary: &'static str) -> Self {
+    pub const fn described_as(mut self, summary: &'static str) -> Self {
         self.summary = Some(summary);
         self
     }
 
     /// Also accepts the call under a standard name and path. `path` must have the same parameters as the released path.
-    pub(crate) const fn alias(mut self, name: &'static str, path: &'static str) -> Self {
+    pub const fn alias(mut self, name: &'static str, path: &'static str) -> Self {
         self.alias = Some(Alias { name, path });
         self
     }
 
     /// A name that the call shares with others in the log of rejections.
-    pub(crate) const fn logged_as(mut self, name: &'static str) -> Self {
+    pub const fn logged_as(mut self, name: &'static str) -> Self {
         self.action.name = name;
         self
     }
 
     /// The call adds an object, and responds with `201`.
-    pub(crate) const fn adds(mut self) -> Self {
+    pub const fn adds(mut self) -> Self {
         self.status = StatusCode::CREATED;
         self
     }
 
     /// The call creates an entity with fixed terms.
-    pub(crate) const fn creates(mut self) -> Self {
-        self.purpose = Purpose::Create;
+    pub const fn creates(mut self, check: FieldCheck) -> Self {
+        self.purpose = Purpose::Create(check);
         self.adds()
     }
 
     /// The call finishes earlier work, so it is admitted under overload.
-    pub(crate) const fn draining(mut self) -> Self {
+    pub const fn draining(mut self) -> Self {
         self.class = CommandClass::Draining;
         self
     }
 
     /// Sets a command's quota. A command that guests or new accounts can use must have one; any other defaults to
     /// [`Quota::Commands`].
-    pub(crate) fn quota(mut self, quota: Quota) -> Self {
+    pub fn quota(mut self, quota: Quota) -> Self {
         assert!(
             self.quota.is_none(),
             "{self:?} is a query, or already has a quota"
@@ -276,44 +261,44 @@ impl Call {
         self
     }
 
-    pub(crate) const fn priced(mut self, price: Price) -> Self {
+    pub const fn priced(mut self, price: Price) -> Self {
         self.price = price;
         self
     }
 
     /// The call is a public query without path parameters, whose response may be shared among callers.
-    pub(crate) const fn cached(mut self) -> Self {
+    pub const fn cached(mut self) -> Self {
         self.is_cached = true;
         self
     }
 
-    pub(crate) const fn at_most(mut self, bytes: usize) -> Self {
+    pub const fn at_most(mut self, bytes: usize) -> Self {
         self.bytes_max = bytes;
         self
     }
 
-    pub(crate) const fn guarded(mut self, guard: Guard) -> Self {
+    pub const fn guarded(mut self, guard: &'static dyn BodyGuard) -> Self {
         self.guard = Some(guard);
         self
     }
 
-    pub(crate) const fn or_put(mut self) -> Self {
+    pub const fn or_put(mut self) -> Self {
         self.takes_put = true;
         self
     }
 
     /// The call's WebSocket message has its fields beside `type`.
-    pub(crate) const fn flat(mut self) -> Self {
+    pub const fn flat(mut self) -> Self {
         // Only calls of `Self::new` have path parameters, and only their reader knows flat messages.
         assert!(!self.address.is_empty(), "a flat call names its entity");
         self.is_flat = true;
         self
     }
 
-    /// Like [`Self::flat`], for a call where an omitted field changes the outcome.
-    pub(crate) const fn strictly_flat(mut self) -> Self {
-        self.is_strict = true;
-        self.flat()
+    /// On a WebSocket, further messages follow the reply.
+    pub const fn with_inbox(mut self, inbox: NewInbox) -> Self {
+        self.inbox = Some(inbox);
+        self
     }
 }
 
@@ -349,11 +334,11 @@ impl Call {
 
     /// The class of callers that may make this call.
     #[must_use]
-    pub const fn who(&self) -> Who {
+    pub const fn permission(&self) -> Permission {
         self.action.who
     }
 
-    /// Whether the response can be as long as a list or a hall. An HTTP connection has one such response at a time.
+    /// Whether the response can be as long as a list. An HTTP connection has one such response at a time.
     pub(crate) fn may_have_long_response(&self) -> bool {
         self.is_positioned || self.price != Price::One
     }
@@ -361,22 +346,22 @@ impl Call {
     /// Whether the call is allowed in a batch: it neither needs the connection nor has a long reply.
     #[must_use]
     pub fn may_be_batched(&self) -> bool {
-        self.name != JOIN_QUEUE && !self.may_have_long_response()
+        self.inbox.is_none() && !self.may_have_long_response()
     }
 
     /// Whether the call reads a request body or query.
-    pub(crate) const fn takes_input(&self) -> bool {
+    pub const fn takes_input(&self) -> bool {
         self.sent.is_some()
     }
 
     /// The JSON Schema of the request, including the route's parameters; `None` if it has no fields.
     #[must_use]
-    pub fn sent(&self) -> Option<Value> {
+    pub fn request_schema(&self) -> Option<Value> {
         schema::with_address(self.fields(), &self.address)
     }
 
     /// The schema of the request without the parts of its path.
-    pub(super) fn fields(&self) -> Option<Value> {
+    pub fn fields(&self) -> Option<Value> {
         let mut fields = self.sent.map(schema::whole);
         if self.takes_partial {
             partial::describe_request(fields.get_or_insert_default());
@@ -397,7 +382,7 @@ impl Call {
     }
 
     /// The route's parameters, as a message gives them.
-    pub(crate) fn address_in<'a>(&self, sent: Sent<'a>) -> Result<Parts<'a>, Failure> {
+    pub fn address_in<'a>(&self, sent: RawRequest<'a>) -> Result<Parts<'a>, Failure> {
         sent.address(&self.address)
     }
 
@@ -408,7 +393,7 @@ impl Call {
             .collect()
     }
 
-    fn invalid_id(&self, address: &Parts<'_>) -> Failure {
+    pub(super) fn invalid_id(&self, address: &Parts<'_>) -> Failure {
         let mut parts = self.named_parts(address).into_iter();
         let invalid = parts.find(|(_, part)| Uuid::try_parse(part).is_err());
         Failure::bad_request(format!(
@@ -421,11 +406,11 @@ impl Call {
     pub(crate) fn check_stray(
         &self,
         by: Requester<'_>,
-        (address, sent): (&Parts<'_>, Sent<'_>),
+        (address, sent): (&Parts<'_>, RawRequest<'_>),
         stray: &str,
     ) -> Result<(), Failure> {
         let (known, is_closed) = self.known.get_or_init(|| {
-            let schema = self.sent().unwrap_or_default();
+            let schema = self.request_schema().unwrap_or_default();
             (
                 KnownFields::of(&schema),
                 schema["additionalProperties"] == false,
@@ -433,17 +418,17 @@ impl Call {
         });
         let query;
         let (place, json, path) = match sent {
-            Sent::Query(uri) => {
+            RawRequest::Query(uri) => {
                 query = query_as_json(uri.query());
                 (Place::Query, query.as_str(), self.named_parts(address))
             }
-            Sent::Body(json) => (Place::Body, json, self.named_parts(address)),
-            Sent::Data(json) => (Place::Data, json, Vec::new()),
-            Sent::Message(json) => (Place::Envelope, json, Vec::new()),
+            RawRequest::Body(json) => (Place::Body, json, self.named_parts(address)),
+            RawRequest::Data(json) => (Place::Data, json, Vec::new()),
+            RawRequest::Message(json) => (Place::Envelope, json, Vec::new()),
         };
         // Calls that take unknown fields leave the name `user` to their clients.
-        let is_personal =
-            matches!(self.who(), Who::Known | Who::Owner) && (*is_closed || !self.takes_input());
+        let is_personal = matches!(self.permission(), Permission::Known | Permission::Owner)
+            && (*is_closed || !self.takes_input());
         let effective = Effective {
             path: &path,
             is_command: self.is_command(),
@@ -454,11 +439,28 @@ impl Call {
         effective.check(stray).map_err(Failure::bad_request)
     }
 
+    /// Looks for misplaced fields in a body, unless all of it was decoded. `ignored` is `None` if decoding failed.
+    pub fn check_decoded(
+        &self,
+        by: Requester<'_>,
+        request: (&Parts<'_>, RawRequest<'_>),
+        ignored: Option<&Vec<String>>,
+    ) -> Result<(), Failure> {
+        let is_all_read = self.takes_input() && ignored.is_some_and(Vec::is_empty);
+        match request.1 {
+            RawRequest::Body(json) | RawRequest::Data(json) if !is_all_read => {
+                self.check_stray(by, request, json)
+            }
+            // A flat message is checked with its envelope, and a query string by its route.
+            _ => Ok(()),
+        }
+    }
+
     /// Parses the request, and starts the call for an authorised caller.
-    pub(crate) fn begin<'a>(
+    pub fn begin<'a>(
         &'a self,
         (shared, by): (&'a Shared, Requester<'a>),
-        (address, sent): (&Parts<'_>, Sent<'a>),
+        (address, sent): (&Parts<'_>, RawRequest<'a>),
         fresh: Read,
     ) -> Result<Work<'a>, Failure> {
         let json = sent.json();
@@ -507,57 +509,4 @@ impl Call {
         let quota = self.quota.unwrap_or(Quota::Commands);
         Ok(quotas::metered((shared, by.caller), (quota, whole), work))
     }
-
-    pub(crate) fn read<S>(&self, sent: Sent<'_>) -> Result<(S, Vec<String>), Failure>
-    where
-        S: DeserializeOwned + JsonSchema,
-    {
-        let sent = match sent {
-            _ if !self.takes_input() => Sent::Data("null"),
-            Sent::Query(_) => sent,
-            Sent::Message(_) if !self.is_strict => sent,
-            _ => return sent.read_all(self.purpose, &self.address),
-        };
-        Ok((sent.read_described()?, Vec::new()))
-    }
-
-    /// [`Self::read`] for a command that is not flat: its fields are in a body or in a message's `data`.
-    pub(super) fn read_command<S>(&self, sent: Sent<'_>) -> Result<(S, Vec<String>), Failure>
-    where
-        S: DeserializeOwned + JsonSchema,
-    {
-        let sent = match self.takes_input() {
-            true => sent,
-            false => Sent::Data("null"),
-        };
-        sent.read_all(self.purpose, &self.address)
-    }
-
-    /// [`Self::read`] for a query that is not flat: its fields are in a query string or in a message's `data`.
-    pub(super) fn read_query<S>(&self, sent: Sent<'_>) -> Result<(S, Vec<String>), Failure>
-    where
-        S: DeserializeOwned + JsonSchema,
-    {
-        match sent {
-            Sent::Query(uri) if self.takes_input() => {
-                Ok((query_fields(uri, schema_of::<S>)?, Vec::new()))
-            }
-            _ => self.read_command(sent),
-        }
-    }
-}
-
-fn serialise_response(
-    answer: &impl CallResponse,
-    mut unread: Vec<String>,
-) -> Result<CallResult, Failure> {
-    unread.extend_from_slice(answer.ignored());
-    let mut json = Vec::with_capacity(ANSWER_BYTES);
-    serde_json::to_writer(&mut json, answer.view())
-        .map_err(|_| Failure::new(ErrorCode::Internal, "the response could not be serialised"))?;
-    Ok(CallResult {
-        json,
-        reflected: answer.reflected(),
-        unread,
-    })
 }

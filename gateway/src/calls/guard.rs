@@ -1,38 +1,18 @@
-//! Checks a caller's right to an event or a sale before the gateway reads and parses a large body for it. The domain checks
-//! the right again when it applies the command.
+//! Finds the entity that a large body is for, so that the caller's right to it is checked before the rest is read.
 
 use std::fmt;
 
-use app_rules::ticketing::show::Right;
 use serde::de::{Deserializer as _, IgnoredAny, MapAccess, Visitor};
 use uuid::Uuid;
 
 use crate::protocol::text::Text;
 
-/// Who may send a large body to a call that needs no role.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Guard {
-    /// Staff of the event in `event_id`, with this right or any.
-    Event(Option<Right>),
-    /// Staff of the sale in `sale_id`.
-    Sale,
-    /// Users who may edit any event. The body names no entity.
-    Editor,
-}
-
-impl Guard {
-    /// The ID of the entity that a body is for. `json` may be cut off.
-    pub(super) fn entity_in(self, json: &[u8]) -> Option<Uuid> {
-        let field = match self {
-            Self::Event(_) => "event_id",
-            Self::Sale => "sale_id",
-            Self::Editor => return None,
-        };
-        let mut found = None;
-        // The search ends in the middle of the object, which serde reports as an error.
-        let _ = serde_json::Deserializer::from_slice(json).deserialize_map(Find(field, &mut found));
-        found
-    }
+/// The ID of the entity that a body is for. `json` may be cut off.
+pub(super) fn entity_in(field: &'static str, json: &[u8]) -> Option<Uuid> {
+    let mut found = None;
+    // The search ends in the middle of the object, which serde reports as an error.
+    let _ = serde_json::Deserializer::from_slice(json).deserialize_map(Find(field, &mut found));
+    found
 }
 
 /// Finds one top-level field of an object without building the others.
@@ -71,7 +51,7 @@ mod tests {
             (format!(r#"["{id}","#), None),
             (r#"{"sale_id":"00000000-0000"#.to_owned(), None),
         ] {
-            assert_eq!(Guard::Sale.entity_in(start.as_bytes()), expected, "{start}");
+            assert_eq!(entity_in("sale_id", start.as_bytes()), expected, "{start}");
         }
     }
 }

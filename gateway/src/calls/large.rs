@@ -3,34 +3,25 @@
 
 use std::sync::Arc;
 
-use app_rules::EventId;
-use app_rules::auctions::saleroom::PaddlesQuery;
 use grid::Read;
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 use tracing::{Instrument as _, Span};
-use uuid::Uuid;
 
-use super::call::Call;
+use super::call::{BodyGuard, Call};
 use super::context::{CallContext, CallResult};
-use super::guard::Guard;
+use super::guard::entity_in;
 use super::operation::Requester;
-use super::queries::query_partition;
-use super::sent::{Parts, Sent};
-use crate::api::ticketing;
-use crate::api::ticketing::ownership::office;
+use super::sent::{Parts, RawRequest};
 use crate::body_budget::{Lane, Reservation, parsing_bytes};
 use crate::failure::Failure;
-use crate::people::{Caller, Role};
+use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::shape;
 use crate::protocol::text::Text;
 use crate::quotas;
 use crate::shared::Shared;
-
-/// A seating plan is one base64 string, whose shape says nothing about the memory of the document inside.
-const PLAN_BYTES_PER_BYTE: usize = 32;
 
 /// A request whose large body may be read.
 #[derive(Debug)]
@@ -41,7 +32,7 @@ pub(crate) struct LargeRequest {
     key: Option<String>,
     address: [Option<String>; 2],
     /// The guard, if the start of the body did not name the entity.
-    unchecked: Option<Guard>,
+    unchecked: Option<&'static dyn BodyGuard>,
     lane: Lane,
     _received: Reservation,
 }
@@ -53,12 +44,16 @@ impl LargeRequest {
         (call, address): (&'static Call, &Parts<'_>),
         (start, length): (&[u8], usize),
     ) -> Result<Self, Failure> {
-        let entity = call.guard.and_then(|guard| guard.entity_in(start));
+        let entity = call
+            .guard
+            .and_then(|guard| entity_in(guard.entity_field()?, start));
         if let Some(guard) = call.guard {
-            authorise(guard, context_for(shared, by, call), entity).await?;
+            guard
+                .authorise(context_for(shared, by, call), entity)
+                .await?;
         }
         let is_authorised = call.guard.is_some()
-            || call.who().needs_staff_role()
+            || call.permission().needs_staff_role()
             || quotas::has_staff_role(shared, by.caller);
         let lane = match is_authorised {
             true => Lane::Staff,
@@ -80,18 +75,16 @@ impl LargeRequest {
     pub(crate) async fn run(
         self,
         body: Vec<u8>,
-        form: fn(&str) -> Sent<'_>,
+        form: fn(&str) -> RawRequest<'_>,
     ) -> Result<CallResult, Failure> {
         let lane = self.lane;
         let scan = move || {
             let json = shape::checked_text(body)?;
             let entity = self
                 .unchecked
-                .and_then(|guard| guard.entity_in(json.as_bytes()));
-            let bytes = match self.call.guard {
-                Some(Guard::Editor) => parsing_bytes(&json).max(json.len() * PLAN_BYTES_PER_BYTE),
-                _ => parsing_bytes(&json),
-            };
+                .and_then(|guard| entity_in(guard.entity_field()?, json.as_bytes()));
+            let per_byte = self.call.guard.map_or(0, BodyGuard::memory_per_byte);
+            let bytes = parsing_bytes(&json).max(json.len() * per_byte);
             Ok::<_, Failure>((json, entity, bytes, self))
         };
         let (json, entity, bytes, this) = match lane {
@@ -101,7 +94,7 @@ impl LargeRequest {
         };
         if let Some(guard) = this.unchecked.filter(|_| entity.is_some()) {
             let context = context_for(&this.shared, this.requester(), this.call);
-            authorise(guard, context, entity).await?;
+            guard.authorise(context, entity).await?;
         }
         let parsed = this.shared.body_budget.to_parse(this.lane, bytes).await?;
         // The handler converts and encodes the body between its awaits, so all of it runs on that thread. Like any other
@@ -117,7 +110,7 @@ impl LargeRequest {
         work.await.ok().flatten().ok_or_else(stopped)?
     }
 
-    async fn work(&self, sent: Sent<'_>) -> Result<CallResult, Failure> {
+    async fn work(&self, sent: RawRequest<'_>) -> Result<CallResult, Failure> {
         let address = self.address.each_ref();
         let address = address.map(|part| part.as_deref().map(|part| Text(part.into())));
         let by = (&*self.shared, self.requester());
@@ -130,36 +123,6 @@ impl LargeRequest {
             caller: self.caller,
             key: self.key.as_deref(),
         }
-    }
-}
-
-/// Checks the right to `entity`. While that is not known, the caller must at least be staff of some event or sale.
-async fn authorise(
-    guard: Guard,
-    context: CallContext<'_>,
-    entity: Option<Uuid>,
-) -> Result<(), Failure> {
-    let caller = context.by.caller;
-    match (guard, entity) {
-        _ if caller.is_manager => Ok(()),
-        (Guard::Editor, _) => ticketing::plans::check_allowed(context).await,
-        (Guard::Event(right), Some(id)) => office(context, EventId(id), right).await.map(drop),
-        (Guard::Sale, Some(sale_id)) => {
-            // Only staff get a page of paddles, and this page is empty.
-            let after = u32::MAX;
-            let partition = context.grid().layout.partition_of(sale_id);
-            let page = query_partition(context, partition, PaddlesQuery { sale_id, after }.into());
-            page.await.map(drop)
-        }
-        (_, None) if caller.roles.has(Role::Host) => Ok(()),
-        (_, None) => match quotas::status_of(context.shared, caller, None).await? {
-            status if status.is_organiser => Ok(()),
-            status if status.is_partial => Err(grid::GridError::Unavailable.into()),
-            _ => Err(Failure::new(
-                ErrorCode::Forbidden,
-                "only staff may send a body of this size; if you are staff, put `event_id` or `sale_id` first in it",
-            )),
-        },
     }
 }
 

@@ -4,9 +4,11 @@
 //! converts the reply to wire types. The fingerprint hashes the request, not the IDs that the gateway mints. Those IDs derive from
 //! the key, so that a retry goes to the same partition.
 
-use app_rules::{Command, Reply, UserId};
-use grid::CommandClass;
+use bytes::Bytes;
+use grid::{CommandClass, EncodedCommand, REQUEST_LOG};
 use grid_core::PartitionId;
+use processing_unit::messages::{Command, Done, Issued, Rejection};
+use processing_unit::{Actor, Envelope, UserId, budget};
 use serde::Serialize;
 use uuid::Uuid;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
@@ -14,50 +16,50 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use crate::failure::Failure;
 use crate::grid::{CommandKey, Grid};
 use crate::people::Caller;
+use crate::protocol::code::ErrorCode;
 
 /// A caller with the key they gave.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Requester<'a> {
-    pub(crate) caller: Caller,
-    pub(crate) key: Option<&'a str>,
+pub struct Requester<'a> {
+    pub caller: Caller,
+    pub key: Option<&'a str>,
 }
 
 impl Requester<'_> {
-    pub(crate) fn user(&self) -> UserId {
+    pub fn user(&self) -> UserId {
         self.caller.user
     }
 
     /// The user whose own objects are marked in responses.
-    pub(crate) fn viewer(&self) -> Option<UserId> {
+    pub fn viewer(&self) -> Option<UserId> {
         (!self.caller.is_guest).then_some(self.caller.user)
     }
 
-    /// The viewer of an auction: its host sees the reserve price only while they have the role.
-    pub(crate) fn hosting_viewer(&self) -> Option<UserId> {
+    /// The viewer, if their roles let them see the private fields of the entities that they host.
+    pub fn hosting_viewer(&self) -> Option<UserId> {
         self.viewer().filter(|_| self.caller.may_host())
     }
 
-    pub(crate) fn key(&self, grid: &Grid) -> Result<CommandKey, Failure> {
+    pub fn key(&self, grid: &Grid) -> Result<CommandKey, Failure> {
         grid.command_key(self.caller.user, self.key)
     }
 }
 
 /// An id that follows from the command's key: a retry mints the same one.
-pub(crate) fn minted(key: CommandKey, purpose: &[u8]) -> u128 {
+pub fn minted(key: CommandKey, purpose: &[u8]) -> u128 {
     let mut input = key.key.0.to_le_bytes().to_vec();
     input.extend_from_slice(purpose);
     xxh3_128(&input)
 }
 
-pub(crate) fn minted_id(key: CommandKey, purpose: &[u8]) -> Uuid {
+pub fn minted_id(key: CommandKey, purpose: &[u8]) -> Uuid {
     uuid::Builder::from_random_bytes(minted(key, purpose).to_be_bytes()).into_uuid()
 }
 
 /// A command on its way to the grid, with its partition and its idempotency key.
 ///
 /// The fingerprint covers the caller and each part of the request with its length, so that no two requests have the same bytes.
-pub(crate) struct Operation<'a> {
-    grid: &'a Grid,
+pub struct Operation {
     key: CommandKey,
     partition: PartitionId,
     class: CommandClass,
@@ -65,10 +67,9 @@ pub(crate) struct Operation<'a> {
     fingerprint_input: Vec<u8>,
 }
 
-impl<'a> Operation<'a> {
-    pub(crate) fn new(grid: &'a Grid, key: CommandKey, name: &str, entity: Uuid) -> Self {
+impl Operation {
+    pub fn new(grid: &Grid, key: CommandKey, name: &str, entity: Uuid) -> Self {
         let operation = Self {
-            grid,
             key,
             partition: grid.layout.partition_of(entity),
             class: CommandClass::New,
@@ -79,19 +80,13 @@ impl<'a> Operation<'a> {
 
     /// Creates an entity whose ID derives from the key, so that only the request's content distinguishes two requests. `canonical`
     /// is its body with the fields in a fixed order.
-    pub(crate) fn create(
-        grid: &'a Grid,
-        key: CommandKey,
-        name: &str,
-        entity: Uuid,
-        canonical: &str,
-    ) -> Self {
+    pub fn create(grid: &Grid, key: CommandKey, name: &str, entity: Uuid, canonical: &str) -> Self {
         Self::new(grid, key, name, entity).text(canonical)
     }
 
     /// Acts on an existing entity.
-    pub(crate) fn on(
-        grid: &'a Grid,
+    pub fn on(
+        grid: &Grid,
         requester: Requester<'_>,
         name: &str,
         entity: Uuid,
@@ -99,12 +94,12 @@ impl<'a> Operation<'a> {
         Ok(Self::new(grid, requester.key(grid)?, name, entity).id(entity))
     }
 
-    pub(crate) fn draining(mut self) -> Self {
+    pub fn draining(mut self) -> Self {
         self.class = CommandClass::Draining;
         self
     }
 
-    pub(crate) fn text(mut self, part: &str) -> Self {
+    pub fn text(mut self, part: &str) -> Self {
         self.fingerprint_input
             .extend_from_slice(&(part.len() as u64).to_le_bytes());
         self.fingerprint_input.extend_from_slice(part.as_bytes());
@@ -112,31 +107,58 @@ impl<'a> Operation<'a> {
     }
 
     /// Equals [`Self::text`] of the value's JSON, without a string in between.
-    pub(crate) fn json(mut self, value: &impl Serialize) -> Self {
+    pub fn json(mut self, value: &impl Serialize) -> Self {
         append_json(&mut self.fingerprint_input, value);
         self
     }
 
-    pub(crate) fn id(mut self, id: Uuid) -> Self {
+    pub fn id(mut self, id: Uuid) -> Self {
         self.fingerprint_input.extend_from_slice(id.as_bytes());
         self
     }
 
-    pub(crate) fn number(mut self, number: i64) -> Self {
+    pub fn number(mut self, number: i64) -> Self {
         self.fingerprint_input
             .extend_from_slice(&number.to_le_bytes());
         self
     }
 
-    /// Neither the fingerprint's input nor the command is kept while the grid works.
-    #[expect(clippy::needless_pass_by_value, reason = "so no caller keeps it")]
-    pub(crate) fn execute(
+    /// The command to send. `body` is `None` if the command could not be encoded. The grid then rejects it as malformed.
+    pub fn with_body(self, body: Option<Bytes>) -> EncodedCommand {
+        let (key, partition) = (self.key.key, self.partition);
+        tracing::debug!(target: REQUEST_LOG, command = %format_args!("{:032x}", key.0), %partition, "handed to the grid");
+        EncodedCommand {
+            partition,
+            key,
+            fingerprint: xxh3_64(&self.fingerprint_input),
+            class: self.class,
+            body: body.unwrap_or_default(),
+        }
+    }
+
+    /// Runs a command of the platform's own domains.
+    pub(crate) async fn execute(
         self,
+        grid: &Grid,
+        by: Actor,
         command: Command,
-    ) -> impl Future<Output = Result<Reply, Failure>> + use<'a> {
-        let fingerprint = xxh3_64(&self.fingerprint_input);
-        let key = (self.key.key, fingerprint);
-        self.grid.execute(self.class, self.partition, key, &command)
+    ) -> Result<Done, Failure> {
+        grid.command_counts.add(command.entity(by.user), "other");
+        let body = grid
+            .client
+            .command_body(&Envelope::new(Issued { by, command }));
+        let command = self.with_body(body.ok());
+        let executed = grid.client.execute_encoded(&command, grid.deadline());
+        executed
+            .await?
+            .reply
+            .into_content()
+            .map_err(|rejection| match rejection {
+                Rejection::Budget(budget::Rejection::MemoryFull {}) => {
+                    Failure::new(ErrorCode::MemoryFull, rejection.to_string())
+                }
+                _ => Failure::from_code(rejection.code(), rejection.to_string()),
+            })
     }
 }
 
@@ -154,6 +176,7 @@ fn append_json(input: &mut Vec<u8>, value: &impl Serialize) {
 
 #[cfg(test)]
 mod tests {
+
     #[test]
     fn json_enters_a_fingerprint_in_its_released_form() {
         let mut input = b"head".to_vec();

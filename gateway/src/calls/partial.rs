@@ -4,25 +4,14 @@
 //! parsed, because those types are also queries to the grid, and many reject unknown fields.
 
 use axum::http::Uri;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::context::CallResponse;
-use super::sent::Sent;
+use super::sent::RawRequest;
 use crate::failure::Failure;
-use crate::grid::scatter::{Coverage, Partial};
+use crate::grid::scatter::Coverage;
 
 const PARAMETER: &str = "partial";
-
-impl<T: Serialize + JsonSchema> CallResponse for Partial<T> {
-    type Schema = T;
-    const MAY_BE_PARTIAL: bool = true;
-
-    fn view(&self) -> &impl Serialize {
-        self
-    }
-}
 
 /// A request's fields without one parameter.
 pub(super) enum Rest {
@@ -31,17 +20,17 @@ pub(super) enum Rest {
 }
 
 impl Rest {
-    pub(super) fn sent(&self) -> Sent<'_> {
+    pub(super) fn sent(&self) -> RawRequest<'_> {
         match self {
-            Self::Query(uri) => Sent::Query(uri),
-            Self::Data(json) => Sent::Data(json),
+            Self::Query(uri) => RawRequest::Query(uri),
+            Self::Data(json) => RawRequest::Data(json),
         }
     }
 }
 
 /// A request's other fields; `None` if it does not have `parameter`.
-pub(super) fn without(sent: Sent<'_>, parameter: &str) -> Result<Option<Rest>, Failure> {
-    let rest = if let Sent::Query(uri) = sent {
+pub(super) fn without(sent: RawRequest<'_>, parameter: &str) -> Result<Option<Rest>, Failure> {
+    let rest = if let RawRequest::Query(uri) = sent {
         let pairs = uri.query().unwrap_or_default().split('&');
         let (own, others): (Vec<_>, Vec<_>) =
             pairs.partition(|pair| pair.split('=').next() == Some(parameter));
@@ -62,7 +51,7 @@ pub(super) fn without(sent: Sent<'_>, parameter: &str) -> Result<Option<Rest>, F
 }
 
 /// Splits `partial` off a request. `None` if the request does not have it.
-pub(super) fn split(sent: Sent<'_>) -> Result<Option<(Coverage, Rest)>, Failure> {
+pub(super) fn split(sent: RawRequest<'_>) -> Result<Option<(Coverage, Rest)>, Failure> {
     #[derive(Deserialize)]
     struct Parameter {
         partial: Option<bool>,
@@ -80,24 +69,10 @@ pub(super) fn split(sent: Sent<'_>) -> Result<Option<(Coverage, Rest)>, Failure>
 }
 
 /// Adds `partial` to the schema of a request.
-pub(super) fn describe_request(schema: &mut Value) {
+pub fn describe_request(schema: &mut Value) {
     schema["type"] = "object".into();
     schema["properties"][PARAMETER] = json!({
         "type": "boolean",
         "description": "Answer within 3 s, without the partitions that are down or late. See `is_partial`.",
-    });
-}
-
-/// Adds the fields of [`Partial`] to the schema of a response.
-#[cfg(test)]
-pub(super) fn describe_response(schema: &mut Value) {
-    schema["properties"]["is_partial"] = json!({
-        "type": "boolean",
-        "description": "True if the list may be incomplete: partitions are missing, or a search reached its work limit.",
-    });
-    schema["properties"]["missing_partitions"] = json!({
-        "type": "integer",
-        "minimum": 1,
-        "description": "How many partitions did not answer. Only with `partial`.",
     });
 }

@@ -16,7 +16,7 @@ use crate::protocol::unknown_fields::{self, Purpose, schema_of};
 
 /// The source of a call's fields. Its JSON has a safe [shape](crate::protocol::shape).
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Sent<'a> {
+pub enum RawRequest<'a> {
     /// In an address's query.
     Query(&'a Uri),
     /// In a body.
@@ -27,8 +27,8 @@ pub(crate) enum Sent<'a> {
     Message(&'a str),
 }
 
-impl<'a> Sent<'a> {
-    pub(crate) const fn json(self) -> &'a str {
+impl<'a> RawRequest<'a> {
+    pub const fn json(self) -> &'a str {
         match self {
             Self::Query(_) => "{}",
             Self::Body(json) | Self::Data(json) | Self::Message(json) => json,
@@ -36,7 +36,7 @@ impl<'a> Sent<'a> {
     }
 
     /// Parses the fields of a type, and ignores the others.
-    pub(crate) fn read<T: DeserializeOwned>(self) -> Result<T, Failure> {
+    pub fn read<T: DeserializeOwned>(self) -> Result<T, Failure> {
         self.parse(Arc::default)
     }
 
@@ -67,19 +67,24 @@ impl<'a> Sent<'a> {
         purpose: Purpose,
         address: &[String],
     ) -> Result<(T, Vec<String>), Failure> {
-        let is_of_address = |name: &str| address.iter().any(|field| field == name);
-        let is_expected = |name: &str| match self {
-            Self::Query(_) | Self::Body(_) => false,
-            Self::Data(_) => is_of_address(name),
-            Self::Message(_) => {
-                is_of_address(name) || matches!(name, "type" | "id" | "key" | "traceparent")
-            }
-        };
+        let is_expected = |name: &str| self.is_expected(name, address);
         unknown_fields::read(self.json(), purpose, &is_expected).map_err(Failure::bad_request)
     }
 
+    /// Whether a field that the request's type lacks belongs to the path parameters or the envelope.
+    fn is_expected(self, name: &str, address: &[String]) -> bool {
+        let is_of_address = address.iter().any(|field| field == name);
+        match self {
+            Self::Query(_) | Self::Body(_) => false,
+            Self::Data(_) => is_of_address,
+            Self::Message(_) => {
+                is_of_address || matches!(name, "type" | "id" | "key" | "traceparent")
+            }
+        }
+    }
+
     /// One top-level text field, without building the others.
-    pub(crate) fn field(self, name: &str) -> Result<Option<Text<'a>>, Failure> {
+    pub fn field(self, name: &str) -> Result<Option<Text<'a>>, Failure> {
         let [field, _] = self.pick(&[name.to_owned()])?;
         Ok(field)
     }
@@ -102,7 +107,7 @@ impl<'a> Sent<'a> {
     }
 
     /// The route's parameters from a message, by field name.
-    pub(super) fn address(self, fields: &[String]) -> Result<Parts<'a>, Failure> {
+    pub fn address(self, fields: &[String]) -> Result<Parts<'a>, Failure> {
         let parts = self.pick(fields)?;
         match fields.iter().zip(&parts).find(|(_, part)| part.is_none()) {
             Some((field, _)) => Err(Failure::bad_request(format!("`{field}` is missing"))),
@@ -126,9 +131,9 @@ pub(super) fn query_fields<T: DeserializeOwned>(
 }
 
 /// The parts of an address, of which none has more than two.
-pub(crate) type Parts<'a> = [Option<Text<'a>>; 2];
+pub type Parts<'a> = [Option<Text<'a>>; 2];
 
-/// Takes some fields of an object, without allocating: it runs for every bid and hold.
+/// Takes some fields of an object, without allocating: it runs for every hot call.
 struct FieldPicker<'a, 'b>(&'b [String], &'b mut Parts<'a>);
 
 impl<'a> Visitor<'a> for FieldPicker<'a, '_> {
@@ -156,7 +161,7 @@ impl<'a> Visitor<'a> for FieldPicker<'a, '_> {
 }
 
 /// The parameters in the braces of a call's route, in order.
-pub(crate) trait Address: Sized {
+pub trait Address: Sized + 'static {
     /// `None` where an id is none.
     fn read(parts: &[Option<Text<'_>>]) -> Option<Self>;
 }

@@ -1,84 +1,78 @@
-//! The table of all calls, assembled from the entries of each area.
+//! The calls and the named topics that a gateway serves.
 
-use std::sync::LazyLock;
+use std::fmt::Debug;
+use std::ops::Deref;
 
 use grid_core::FixedHashMap;
+use uuid::Uuid;
 
 use super::call::Call;
-use crate::api::accounts::{self, gifts};
-use crate::api::accounts::{notifications, profiles};
-use crate::api::auctions::saleroom;
-use crate::api::payments::wallets;
-use crate::api::ticketing::{self, waiting_room};
-use crate::api::ticketing::{orders, shows};
-use crate::api::{archive, auctions};
-use crate::api::{desk, management, units};
+use crate::people::authorisation::Permission;
 
-/// All calls. The generated API documents and the metrics depend on their order.
-pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
-    let tables = [
-        auctions::commands::calls(),
-        auctions::queries::calls(),
-        ticketing::commands::calls(),
-        ticketing::queries::calls(),
-        waiting_room::commands::calls(),
-        waiting_room::queries::calls(),
-        wallets::calls(),
-        orders::calls(),
-        profiles::calls(),
-        desk::calls(),
-        archive::calls(),
-        accounts::calls(),
-        gifts::calls(),
-        notifications::calls(),
-        saleroom::calls(),
-        auctions::office::calls(),
-        auctions::import::calls(),
-        auctions::live::calls(),
-        auctions::video::calls(),
-        shows::calls(),
-        ticketing::plans::calls(),
-        management::calls(),
-        units::calls(),
-    ];
-    let mut calls: Vec<Call> = tables.into_iter().flatten().collect();
-    for (number, call) in calls.iter_mut().enumerate() {
-        call.number = number;
-    }
-    calls
-});
-
-/// Finds a call by its released name or by its standard name.
-#[must_use]
-pub fn named(name: &str) -> Option<&'static Call> {
-    static BY_NAME: LazyLock<FixedHashMap<&str, &Call>> = LazyLock::new(|| {
-        let names = |call: &'static Call| [(call.standard_name(), call), (call.name, call)];
-        CALLS.iter().flat_map(names).collect()
-    });
-    BY_NAME.get(name).copied()
+/// A kind of topic that clients subscribe to by name.
+#[derive(Clone, Copy, Debug)]
+pub struct TopicKind {
+    pub name: &'static str,
+    /// If the topic is public, all subscribers begin with the same snapshot.
+    pub who: Permission,
+    /// The entity of a subscription without `topic_id`, and of any subscription to a topic that is open to anybody.
+    pub default_id: Uuid,
+    /// A field that clients mistake for `topic_id`. It is rejected if it names another entity.
+    pub mistaken_id_field: Option<&'static str>,
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::protocol::shape::BODY_BYTES_MAX;
-
-    fn is_open_to_strangers(call: &&Call) -> bool {
-        !call.who().needs_staff_role()
-    }
-
-    #[test]
-    fn every_call_that_guests_or_new_accounts_can_use_has_a_quota() {
-        let open = CALLS.iter().filter(is_open_to_strangers);
-        let missing: Vec<_> = open.filter(|call| call.quota.is_none()).collect();
-        assert!(missing.is_empty(), "add `.quota(…)` to {missing:?}");
-    }
-
-    #[test]
-    fn every_call_that_takes_a_large_body_without_a_role_has_a_guard() {
-        for call in CALLS.iter().filter(is_open_to_strangers) {
-            let is_large = call.bytes_max > BODY_BYTES_MAX;
-            assert!(!is_large || call.guard.is_some(), "{call:?}");
+impl TopicKind {
+    pub const fn new(name: &'static str, who: Permission, default_id: Uuid) -> Self {
+        Self {
+            name,
+            who,
+            default_id,
+            mistaken_id_field: None,
         }
+    }
+
+    /// The topic's entity, given the ID in a message. A public topic has only one.
+    pub fn about(&self, id: Option<Uuid>) -> Uuid {
+        id.filter(|_| self.who != Permission::Anybody)
+            .unwrap_or(self.default_id)
+    }
+}
+
+#[derive(Debug)]
+pub struct CallTable {
+    calls: Vec<Call>,
+    by_name: FixedHashMap<&'static str, usize>,
+    topics: Vec<TopicKind>,
+}
+
+impl CallTable {
+    pub fn new(mut calls: Vec<Call>, topics: Vec<TopicKind>) -> Self {
+        let mut by_name = FixedHashMap::default();
+        for (number, call) in calls.iter_mut().enumerate() {
+            call.number = number;
+            by_name.extend([(call.standard_name(), number), (call.name, number)]);
+        }
+        Self {
+            calls,
+            by_name,
+            topics,
+        }
+    }
+
+    /// Finds a call by its standard or its released name.
+    pub fn named(&self, name: &str) -> Option<&Call> {
+        self.calls.get(*self.by_name.get(name)?)
+    }
+
+    pub fn topic(&self, name: &str) -> Option<&TopicKind> {
+        self.topics.iter().find(|topic| topic.name == name)
+    }
+}
+
+impl Deref for CallTable {
+    type Target = [Call];
+
+    fn deref(&self) -> &[Call] {
+        &self.calls
     }
 }

@@ -1,11 +1,11 @@
 //! Serialises a domain's message without the enum variants around it.
 //!
-//! The grid routes a reply as `Done::Saleroom(Done::Bid(bid))`, and the client gets only `bid`. Enums inside it keep their tags.
+//! The grid routes a reply as `Done::Units(Reply::Called(result))`, and the client gets only `result`. Enums inside it keep their tags.
 
 use serde::ser::{Serialize, SerializeStruct, SerializeStructVariant, Serializer};
 
 /// Serialises the content of a value's outer newtype and struct variants.
-pub(crate) struct Untagged<T>(pub(crate) T);
+pub struct Untagged<T>(pub T);
 
 impl<T: Serialize> Serialize for Untagged<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -117,7 +117,7 @@ impl<S: SerializeStruct> SerializeStructVariant for Unwrapping<S> {
 mod tests {
     use std::collections::BTreeMap;
 
-    use super::Untagged;
+    use super::*;
 
     #[derive(serde::Serialize)]
     enum Message {

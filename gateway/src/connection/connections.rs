@@ -110,7 +110,7 @@ fn reconnect_spread_ms(clients: u64) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use super::reconnect_spread_ms;
+    use super::*;
 
     #[test]
     fn reconnect_delays_spread_with_the_number_of_clients() {

@@ -19,7 +19,7 @@ use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig};
 
-use super::http::problem::Problem;
+use super::http::Problem;
 use super::transport::Transport;
 use super::upgrade::{self, ConnectionPermit};
 use crate::edge::Peer;

@@ -3,29 +3,27 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use app_rules::units;
 use bytes::Bytes;
 use grid::CommandClass;
+use processing_unit::units;
 use serde::Serialize;
 use serde_json::json;
 
 use super::session::Session;
 use super::work;
-use crate::api::units::subscription;
-use crate::calls::{Who, watched};
+use crate::calls::Permission;
 use crate::convert::now;
 use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::people::authorisation::Action;
 use crate::protocol::code::ErrorCode;
-use crate::protocol::message;
+use crate::protocol::message::{self, Empty};
 use crate::protocol::owned_call::OwnedCall;
 use crate::protocol::pace::Pace;
-use crate::protocol::request::{BadMessage, CallMessage, Envelope, Request};
+use crate::protocol::request::{BadMessage, Envelope, Request};
 use crate::protocol::topic::Topic;
-use crate::protocol::view::Empty;
-use crate::protocol::waiting::JOIN_QUEUE;
 use crate::topics::{ResumeRequest, Subscriber};
+use crate::units::subscription;
 
 /// A request to subscribe or unsubscribe.
 pub(super) struct TopicRequest {
@@ -39,7 +37,7 @@ impl Session {
     /// Starts the request in a message, or replies to it immediately.
     pub(super) fn take_request(&mut self, text: &str) {
         let allowed = self.count_message();
-        let envelope = match Envelope::read(text) {
+        let envelope = match Envelope::read(text, self.shared.calls) {
             Ok(envelope) => envelope,
             Err(bad) => {
                 let failure = Failure::bad_request(bad.reason);
@@ -88,11 +86,9 @@ impl Session {
                     Ok(permit) => permit,
                     Err(failure) => return self.refuse(kind, envelope.id, failure),
                 };
-                if called.call.name == JOIN_QUEUE
-                    && let Some(event_id) = called.event()
-                {
-                    let key = (self.caller.user, self.number);
-                    self.queues.enter(&self.shared.lobby, event_id, key);
+                if let Some(new_inbox) = called.call.inbox {
+                    let inbox = self.inbox.get_or_insert_with(|| new_inbox(&self.shared));
+                    inbox.enter(called.sent(), (self.caller.user, self.number));
                 }
                 let (shared, call) = (Arc::clone(&self.shared), OwnedCall::new(&envelope, called));
                 let work = work::command(shared, self.caller, call, permit, self.last_received);
@@ -126,7 +122,8 @@ impl Session {
                 topic: Topic::Declared(kind, _),
                 ..
             } if *kind != units::TOPIC => {
-                let who = watched(kind).map_or(Who::Known, |kind| kind.who);
+                let kind = self.shared.calls.topic(kind);
+                let who = kind.map_or(Permission::Known, |kind| kind.who);
                 (
                     Action {
                         name: "watch_own",
@@ -147,8 +144,11 @@ impl Session {
         let (caller, address) = (Some(&self.caller), self.caller.address);
         let allowed = self.shared.identity.authorise(caller, address, action);
         allowed.inspect_err(|failure| {
-            let purchases = &self.shared.purchases;
-            purchases.note_role(caller, action, called.and_then(CallMessage::event), failure);
+            if let Some(called) = called {
+                self.shared
+                    .app
+                    .note_denial(caller, action, called.sent(), failure);
+            }
         })
     }
 

@@ -12,14 +12,11 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use app_rules::auctions::auction;
-use app_rules::{AuctionId, Query};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use grid::Read;
 use grid_core::PartitionId;
 use parking_lot::Mutex;
-use uuid::Uuid;
 
 use crate::grid::Grid;
 
@@ -84,13 +81,7 @@ async fn does_any_answer(
     wait: Duration,
 ) -> bool {
     let deadline = Instant::now() + wait;
-    let query = |partition| {
-        // "No such auction" also counts as a response.
-        let auction_id = AuctionId(Uuid::nil());
-        let query = Query::Auction(auction::Query::Auction { auction_id });
-        let read = Read::Linearizable;
-        grid.client.query(partition, query, read, deadline)
-    };
+    let query = |partition| grid.position(partition, Read::Linearizable, deadline);
     let probes: FuturesUnordered<_> = targets.map(query).collect();
     let answers = probes.filter(|answer| std::future::ready(answer.is_ok()));
     let mut answers = std::pin::pin!(answers);

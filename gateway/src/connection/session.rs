@@ -19,10 +19,10 @@ use super::dispatch::TopicRequest;
 use super::fast_read::SHORT_FRAME_BYTES_MAX;
 use super::goodbye::{self, Ending};
 use super::in_flight::InFlight;
+use super::inbox::Inbox;
 use super::socket::{Incoming, Socket};
 use super::transport::{ConnectionSocket, Transport};
 use super::work::WorkOutcome;
-use crate::api::ticketing::waiting_room::Queues;
 use crate::edge::{Quota, Rate, RateLimit};
 use crate::failure::Failure;
 use crate::observe::RequestKind;
@@ -63,7 +63,7 @@ pub(super) struct Session {
     long_bytes: usize,
     /// Whether the last poll postponed its write. No write is postponed twice.
     has_yielded: bool,
-    pub(super) queues: Queues,
+    pub(super) inbox: Option<Box<dyn Inbox>>,
     messages: Rate,
     opened: Instant,
     pub(super) last_received: Instant,
@@ -137,7 +137,7 @@ pub(super) async fn run(
         deferred: Vec::new(),
         long_bytes: 0,
         has_yielded: false,
-        queues: Queues::default(),
+        inbox: None,
         messages: Rate::default(),
         opened: now,
         last_received: now,
@@ -151,11 +151,13 @@ pub(super) async fn run(
         socket,
         outlet,
         in_flight,
-        queues,
+        inbox,
         ..
     } = session;
     drop(in_flight);
-    queues.leave_all(&shared.lobby, (caller.user, number));
+    if let Some(inbox) = inbox {
+        inbox.close((caller.user, number));
+    }
     // From here on, only pending frames and the goodbye are written. A slow consumer's pending frames are dropped.
     outlet.end(match ending {
         Ending::SlowConsumer => EndReason::SlowConsumer,
@@ -217,9 +219,11 @@ impl Session {
                 has_reply = true;
                 self.finish(done);
             }
-            self.queues.register(cx.waker());
+            if let Some(inbox) = &self.inbox {
+                inbox.register(cx.waker());
+            }
             while self.socket.blocked.is_none()
-                && let Some(message) = self.queues.take()
+                && let Some(message) = self.inbox.as_ref().and_then(|inbox| inbox.take())
             {
                 moved = true;
                 self.socket.say(&message);
@@ -424,7 +428,7 @@ impl Session {
             return false;
         }
         let mut took = self.drain_queue();
-        // Seat updates were skipped while the queue was not empty. Catch up now, after the queued events.
+        // State updates were skipped while the queue was not empty. Catch up now, after the queued events.
         while let Some(topic) = self.outlet.behind() {
             took = true;
             match self.shared.hub.catch_up(topic, &self.outlet) {

@@ -1,14 +1,14 @@
 //! Checks the parts of a request that its call does not read, over either transport.
 
-use crate::api::units;
-use crate::calls::{Call, Parts, Requester, Sent};
+use crate::calls::{Call, Parts, RawRequest, Requester};
 use crate::failure::Failure;
 use crate::shared::Shared;
+use crate::units;
 
 /// Rejects the [misplaced](crate::protocol::misplaced) fields of the JSON object `stray`.
 pub(super) async fn check(
     (shared, by): (&Shared, Requester<'_>),
-    (call, address, sent): (&Call, &Parts<'_>, Sent<'_>),
+    (call, address, sent): (&Call, &Parts<'_>, RawRequest<'_>),
     stray: &str,
 ) -> Result<(), Failure> {
     call.check_stray(by, (address, sent), stray)?;

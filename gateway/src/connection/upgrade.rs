@@ -13,7 +13,8 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio_rustls::server::TlsStream;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
-use super::http::problem::{Problem, problem};
+use super::http::Problem;
+use super::http::problem::problem;
 use super::session;
 use super::transport::Transport;
 use crate::edge::exchange::TimedSocket;

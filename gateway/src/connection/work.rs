@@ -10,22 +10,22 @@ use tracing::Instrument;
 use super::admission::WorkPermit;
 use super::strays;
 use crate::body_budget::SMALL_BYTES_MAX;
-use crate::calls::{CallResult, LargeRequest, Requester, Sent, Work};
+use crate::calls::large::LargeRequest;
+use crate::calls::{CallResult, RawRequest, Requester, Work};
 use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::frame::Frame;
-use crate::protocol::message;
+use crate::protocol::message::{self, Empty};
 use crate::protocol::owned_call::OwnedCall;
 use crate::protocol::request::{CallMessage, Request, Token};
 use crate::protocol::topic::Topic;
-use crate::protocol::view::Empty;
 use crate::quotas::has_staff_role;
 use crate::shared::Shared;
 use crate::topics::{Opening, ResumeRequest, Subscriber};
 
-/// The maximum size of a list or seat map in a WebSocket reply. Many replies can queue up for a client that does not read.
+/// The maximum size of a list in a WebSocket reply. Many replies can queue up for a client that does not read.
 const LONG_ANSWER_BYTES_MAX: usize = 128 << 10;
 
 #[derive(Debug)]
@@ -196,9 +196,9 @@ fn begin<'a>(
         return call.begin((shared, by), (&address, sent), Read::Linearizable);
     }
     let address = call.address_in(sent)?;
-    let form: fn(&str) -> Sent<'_> = match sent {
-        Sent::Message(_) => |json| Sent::Message(json),
-        _ => |json| Sent::Data(json),
+    let form: fn(&str) -> RawRequest<'_> = match sent {
+        RawRequest::Message(_) => |json| RawRequest::Message(json),
+        _ => |json| RawRequest::Data(json),
     };
     Ok(Box::pin(async move {
         let admitted = LargeRequest::admit((shared, by), (call, &address), (json, json.len()));

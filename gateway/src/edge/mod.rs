@@ -132,20 +132,20 @@ impl ExceededLimit {
 
 /// A connection's IP address, and its slot among that address's connections.
 #[derive(Clone, Debug)]
-pub(crate) struct Peer {
-    pub(crate) address: IpAddr,
+pub struct Peer {
+    pub address: IpAddr,
     place: Option<Arc<OpenConnection>>,
 }
 
 /// The rate limit that one WebSocket's messages count against, and the connection slots that it holds.
 #[derive(Debug, Default)]
-pub(crate) struct Quota {
+pub struct Quota {
     /// Held only to be released on drop.
     _places: [Option<OpenConnection>; 2],
     draws_on: Option<(Arc<Account>, RateLimit, ExceededLimit)>,
 }
 
-pub(crate) struct Edge {
+pub struct Edge {
     addresses: Table,
     users: Table,
     exempt: Vec<Network>,
@@ -158,7 +158,7 @@ pub(crate) struct Edge {
     user_sockets_max: usize,
     user_requests: RateLimit,
     pub(crate) handshakes: Arc<Handshakes>,
-    pub(crate) rng: Rng,
+    pub rng: Rng,
     started: Instant,
     refused: [Counter; ExceededLimit::ALL.len()],
 }
@@ -257,7 +257,7 @@ impl Edge {
     ///
     /// # Errors
     /// `rate_limited`, with a retry delay.
-    pub(crate) fn request(&self, peer: &Peer, client: IpAddr, price: u64) -> Result<(), Failure> {
+    pub fn request(&self, peer: &Peer, client: IpAddr, price: u64) -> Result<(), Failure> {
         let now_ns = self.now_ns();
         let taken = match &peer.place {
             Some(place) => {
@@ -295,7 +295,7 @@ impl Edge {
     ///
     /// # Errors
     /// `rate_limited`, with a retry delay.
-    pub(crate) fn extra_requests(&self, client: IpAddr, count: u64) -> Result<(), Failure> {
+    pub fn extra_requests(&self, client: IpAddr, count: u64) -> Result<(), Failure> {
         let peer = Peer {
             address: client,
             place: None,
@@ -307,7 +307,7 @@ impl Edge {
     ///
     /// # Errors
     /// `rate_limited`, with a retry delay.
-    pub(crate) fn logout(&self, caller: &Caller) -> Result<(), Failure> {
+    pub fn logout(&self, caller: &Caller) -> Result<(), Failure> {
         let excess = ExceededLimit::AddressLogouts;
         self.draw(caller.address, |account| &account.logouts, LOGOUTS, excess)
     }
@@ -316,7 +316,7 @@ impl Edge {
     ///
     /// # Errors
     /// `rate_limited`, with a retry delay.
-    pub(crate) fn code(&self, caller: &Caller) -> Result<(), Failure> {
+    pub fn code(&self, caller: &Caller) -> Result<(), Failure> {
         let excess = ExceededLimit::AddressCodes;
         self.draw(
             caller.address,
@@ -330,7 +330,7 @@ impl Edge {
     ///
     /// # Errors
     /// `rate_limited`, with a retry delay.
-    pub(crate) fn guess(&self, caller: &Caller) -> Result<(), Failure> {
+    pub fn guess(&self, caller: &Caller) -> Result<(), Failure> {
         let excess = ExceededLimit::AddressGuesses;
         self.draw(
             caller.address,
@@ -344,7 +344,7 @@ impl Edge {
     ///
     /// # Errors
     /// `rate_limited`, with a retry delay.
-    pub(crate) fn replay(&self, client: IpAddr) -> Result<(), Failure> {
+    pub fn replay(&self, client: IpAddr) -> Result<(), Failure> {
         let excess = ExceededLimit::AddressReplays;
         self.draw(client, |account| &account.replays, ADDRESS_REPLAYS, excess)
     }
@@ -401,7 +401,7 @@ impl Edge {
     ///
     /// # Errors
     /// `rate_limited`, with a retry delay.
-    pub(crate) fn message(&self, quota: &Quota, price: u64) -> Result<(), Failure> {
+    pub fn message(&self, quota: &Quota, price: u64) -> Result<(), Failure> {
         let Some((account, limit, excess)) = &quota.draws_on else {
             return Ok(());
         };

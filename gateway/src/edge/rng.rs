@@ -10,7 +10,7 @@ const RETRY_AFTER_MS_MIN: u64 = 250;
 const RETRY_AFTER_MS_SPREAD: u64 = 2_000;
 
 #[derive(Debug)]
-pub(crate) struct Rng {
+pub struct Rng {
     seed: u64,
     counter: AtomicU64,
 }
@@ -28,7 +28,7 @@ impl Rng {
     }
 
     /// A retry delay with jitter, so that rejected or disconnected clients do not all return at once.
-    pub(crate) fn retry_after_ms(&self) -> u64 {
+    pub fn retry_after_ms(&self) -> u64 {
         RETRY_AFTER_MS_MIN + (self.unique() as u64) % RETRY_AFTER_MS_SPREAD
     }
 }

@@ -177,8 +177,8 @@ impl Table {
 mod tests {
     use futures_util::FutureExt;
 
-    use super::super::rate::RateLimit;
     use super::*;
+    use crate::edge::rate::RateLimit;
 
     #[test]
     fn connection_slots_are_bounded_and_released() {

@@ -7,8 +7,8 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use app_rules::{LEVEL_2026, UserId};
 use grid_core::{IdempotencyKey, KeySecret};
+use processing_unit::{LEVEL_2026, UserId};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::failure::Failure;
@@ -30,15 +30,15 @@ pub(crate) fn check_key(key: &str) -> Result<(), Failure> {
 
 /// A command's idempotency key, with the caller that it is bound to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct CommandKey {
-    pub(crate) key: IdempotencyKey,
+pub struct CommandKey {
+    pub key: IdempotencyKey,
     /// `None` at feature levels whose builds leave the caller out of the fingerprint.
     caller: Option<UserId>,
 }
 
 impl CommandKey {
     /// Derives the key of a dependent command, so that a retry deduplicates both.
-    pub(crate) fn of_part(self, purpose: &[u8]) -> Self {
+    pub fn of_part(self, purpose: &[u8]) -> Self {
         let mut input = self.key.0.to_le_bytes().to_vec();
         input.extend_from_slice(purpose);
         let key = IdempotencyKey(xxh3_128(&input));
@@ -56,7 +56,7 @@ impl CommandKey {
 }
 
 #[derive(Debug)]
-pub(crate) struct CommandKeys {
+pub struct CommandKeys {
     of_grid: KeySecret,
     of_process: KeySecret,
     counter: AtomicU64,
@@ -82,12 +82,7 @@ impl CommandKeys {
     ///
     /// # Errors
     /// `bad_request` for a key that is empty or too long.
-    pub(crate) fn make(
-        &self,
-        rules: u16,
-        user: UserId,
-        key: Option<&str>,
-    ) -> Result<CommandKey, Failure> {
+    pub fn make(&self, rules: u16, user: UserId, key: Option<&str>) -> Result<CommandKey, Failure> {
         key.map_or(Ok(()), check_key)?;
         let is_bound = rules >= LEVEL_2026;
         let key = match key {

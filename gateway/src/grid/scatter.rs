@@ -5,13 +5,11 @@
 
 use std::time::{Duration, Instant};
 
-use app_rules::{Answer, Query};
 use futures_util::future::try_join_all;
-use grid::Read;
 use grid_core::PartitionId;
 
+use super::Grid;
 use crate::failure::Failure;
-use crate::grid::Grid;
 use crate::protocol::code::ErrorCode;
 
 /// The factor by which a partition's limit grows from one round to the next.
@@ -23,7 +21,7 @@ const TOTAL_WAIT: Duration = Duration::from_millis(2_500);
 
 /// Whether a list needs every partition.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Coverage {
+pub enum Coverage {
     /// The list fails if any partition does.
     Complete,
     /// The list leaves out partitions that are unavailable or late.
@@ -32,13 +30,13 @@ pub(crate) enum Coverage {
 
 impl Coverage {
     /// For a request that begins now.
-    pub(crate) fn partial() -> Self {
+    pub fn partial() -> Self {
         let deadline = Instant::now() + TOTAL_WAIT;
         Self::Partial { deadline }
     }
 
     /// When a query that begins now must be answered.
-    pub(crate) fn deadline(self, grid: &Grid) -> Instant {
+    pub fn deadline(self, grid: &Grid) -> Instant {
         match self {
             Self::Complete => grid.deadline(),
             Self::Partial { deadline } => deadline,
@@ -46,7 +44,7 @@ impl Coverage {
     }
 
     /// Awaits one partition's result; `None` if the partition is left out. Rejections fail a partial list too.
-    pub(crate) async fn wait<T>(
+    pub async fn wait<T>(
         self,
         query: impl Future<Output = Result<T, Failure>>,
     ) -> Result<Option<T>, Failure> {
@@ -63,7 +61,7 @@ impl Coverage {
     }
 
     /// Runs one query per partition concurrently, and concatenates their rows.
-    pub(crate) async fn concat<T, F>(
+    pub async fn concat<T, F>(
         self,
         queries: impl Iterator<Item = F>,
     ) -> Result<Partial<Vec<T>>, Failure>
@@ -82,12 +80,12 @@ impl Coverage {
 
 /// A list that may lack the rows of some partitions.
 #[derive(Debug, serde::Serialize)]
-pub(crate) struct Partial<T> {
+pub struct Partial<T> {
     #[serde(flatten)]
-    pub(crate) list: T,
+    pub list: T,
     /// Set whenever partitions are missing. A search also sets it when it reaches its work limit.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_partial: bool,
+    pub is_partial: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     missing_partitions: Option<usize>,
 }
@@ -101,7 +99,7 @@ impl<T> Partial<T> {
         }
     }
 
-    pub(crate) fn map<U>(self, change: impl FnOnce(T) -> U) -> Partial<U> {
+    pub fn map<U>(self, change: impl FnOnce(T) -> U) -> Partial<U> {
         Partial {
             list: change(self.list),
             is_partial: self.is_partial,
@@ -110,7 +108,7 @@ impl<T> Partial<T> {
     }
 
     /// Also counts as partial if `earlier` was, on which this list is based.
-    pub(crate) fn after<U>(mut self, earlier: &Partial<U>) -> Self {
+    pub fn after<U>(mut self, earlier: &Partial<U>) -> Self {
         self.is_partial |= earlier.is_partial;
         self.missing_partitions = self.missing_partitions.max(earlier.missing_partitions);
         self
@@ -125,9 +123,9 @@ struct PartitionRows<T> {
     is_missing: bool,
 }
 
-/// Completes a [`page`]. `first_round` has the rows of each partition that has answered for its share, and `query` asks one
+/// Completes a page. `first_round` has the rows of each partition that has answered for its share, and `query` asks one
 /// partition. The other partitions fill the page in place of missing ones.
-async fn gather<T, K, F>(
+pub async fn gather<T, K, F>(
     (first_round, coverage): (impl ExactSizeIterator<Item = Option<Vec<T>>>, Coverage),
     limit: usize,
     query: impl Fn(PartitionId, usize) -> F,
@@ -188,7 +186,7 @@ where
 }
 
 /// A partition's mean share of a page, plus three standard deviations.
-fn share_of(limit: usize, partitions: usize) -> usize {
+pub fn share_of(limit: usize, partitions: usize) -> usize {
     let mean = limit.div_ceil(partitions.max(1));
     match partitions {
         0 | 1 => limit,
@@ -197,64 +195,10 @@ fn share_of(limit: usize, partitions: usize) -> usize {
 }
 
 /// The first `limit` rows in order.
-pub(crate) fn first<T, K: Ord>(mut rows: Vec<T>, limit: usize, key: impl Fn(&T) -> K) -> Vec<T> {
+pub fn first<T, K: Ord>(mut rows: Vec<T>, limit: usize, key: impl Fn(&T) -> K) -> Vec<T> {
     rows.sort_by_key(key);
     rows.truncate(limit);
     rows
-}
-
-/// Runs `query` on every partition, with one request per node, and concatenates the rows that `pick` takes from the answers.
-pub(crate) async fn concat_all<T>(
-    (grid, coverage): (&Grid, Coverage),
-    query: &Query,
-    pick: impl Fn(Answer) -> Result<Vec<T>, Failure>,
-) -> Result<Partial<Vec<T>>, Failure> {
-    let (mut rows, mut unanswered) = (Vec::new(), Vec::new());
-    for (partition, answer) in grid
-        .layout
-        .iter()
-        .zip(grid.client.query_each(query, coverage.deadline(grid)).await)
-    {
-        match answer {
-            Some(answer) => rows.append(&mut pick(answer)?),
-            None => unanswered.push(query_one(grid, partition, query.clone(), &pick)),
-        }
-    }
-    let rest = coverage.concat(unanswered.into_iter()).await?;
-    Ok(rest.map(|rest| rows.into_iter().chain(rest).collect()))
-}
-
-/// The first `limit` rows over all partitions, plus a few more, unsorted. `query` makes the query for a partition's first rows in
-/// the order of `key`; unordered rows all have the same key. The first round takes one request per node.
-pub(crate) async fn page<T, K: Ord>(
-    (grid, coverage): (&Grid, Coverage),
-    limit: usize,
-    (query, pick): (impl Fn(usize) -> Query, impl Fn(Answer) -> Option<Vec<T>>),
-    key: impl Fn(&T) -> K,
-) -> Result<Partial<Vec<T>>, Failure> {
-    let share = share_of(limit, grid.layout.partitions() as usize);
-    let answers = grid
-        .client
-        .query_each(&query(share), coverage.deadline(grid))
-        .await;
-    let first_round = answers.into_iter().map(|answer| answer.and_then(&pick));
-    let pick = |answer| pick(answer).ok_or_else(not_a_list);
-    let one = |partition, limit| Box::pin(query_one(grid, partition, query(limit), &pick));
-    gather((first_round, coverage), limit, one, key).await
-}
-
-pub(crate) fn not_a_list() -> Failure {
-    Failure::unexpected("expected a list")
-}
-
-/// The rows of one partition, with retries until its leader answers.
-pub(crate) async fn query_one<T>(
-    grid: &Grid,
-    partition: PartitionId,
-    query: Query,
-    pick: impl Fn(Answer) -> Result<Vec<T>, Failure>,
-) -> Result<Vec<T>, Failure> {
-    pick(grid.query(partition, query, Read::Linearizable).await?.0)
 }
 
 #[cfg(test)]

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use app_rules::{Command, Unit};
-use grid_core::Space as _;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
@@ -18,7 +16,7 @@ const HOTTEST_MAX: usize = 10;
 pub struct Activity {
     /// The requests since the start that failed through the service's own fault.
     pub failed: u64,
-    /// The requests since the start that were rejected for another reason, such as a taken seat or a rate limit.
+    /// The requests since the start that were rejected for another reason, such as a conflict or a rate limit.
     pub rejected: u64,
     /// The latency histogram of all requests since the start that did not fail, as in [`super::ServedRequests::answered`].
     pub answered: Vec<(u32, u64)>,
@@ -29,19 +27,10 @@ pub struct Activity {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct CommandCounts(Mutex<BTreeMap<Uuid, (&'static str, u64)>>);
+pub struct CommandCounts(Mutex<BTreeMap<Uuid, (&'static str, u64)>>);
 
 impl CommandCounts {
-    pub(crate) fn count(&self, command: &Command) {
-        let kind = match command {
-            Command::Auction(_) => "auction",
-            Command::BoxOffice(_) | Command::WaitingRoom(_) | Command::Prepare(_) => "event",
-            Command::Domain(_) | Command::LotBid(_) => "other",
-        };
-        self.add(Unit::entity_of(command), kind);
-    }
-
-    fn add(&self, entity: Uuid, kind: &'static str) {
+    pub fn add(&self, entity: Uuid, kind: &'static str) {
         let mut counts = self.0.lock();
         if let Some((_, count)) = counts.get_mut(&entity) {
             *count += 1;

@@ -37,7 +37,7 @@ impl MetricsText {
 
 /// The source that served a resuming subscriber, in the order of [`Metrics::resumes`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ResumedFrom {
+pub enum ResumedFrom {
     /// The gateway's own memory.
     Gateway,
     /// A replay from the grid.
@@ -53,17 +53,17 @@ struct PerKind {
 }
 
 impl PerKind {
-    fn new(name: &'static str) -> Self {
+    fn new(name: &'static str, codes: &[ErrorCode]) -> Self {
         let total = |code| counter!("gateway_requests_total", "type" => name, "code" => code);
         Self {
             ok: total("ok"),
-            failed: ErrorCode::ALL.map(|(_, code, _)| total(code)).into(),
+            failed: codes.iter().map(|code| total(code.as_str())).collect(),
             seconds: histogram!("gateway_request_seconds", "type" => name),
         }
     }
 }
 
-pub(crate) struct Metrics {
+pub struct Metrics {
     pub(crate) connections: Gauge,
     pub(crate) slow_disconnects: Counter,
     pub(crate) deliveries: Counter,
@@ -71,10 +71,9 @@ pub(crate) struct Metrics {
     pub(crate) waiting_events: Gauge,
     resumes: [Counter; 3],
     pub(crate) refused_connections: Counter,
-    let_in: Counter,
-    turned_away: Counter,
     kinds: Vec<(&'static str, OnceLock<PerKind>)>,
     pub(crate) served: Arc<Served>,
+    codes: Vec<ErrorCode>,
 }
 
 impl std::fmt::Debug for Metrics {
@@ -86,17 +85,19 @@ impl std::fmt::Debug for Metrics {
 impl Metrics {
     /// Binds the handles to the currently installed recorder. `calls` has each call's name, and whether its series are registered
     /// at startup. The others are registered on first use, to avoid thousands of series that are always 0.
-    pub(crate) fn new(objectives: &ObjectiveSettings, calls: &[(&'static str, bool)]) -> Self {
+    pub(crate) fn new(
+        objectives: &ObjectiveSettings,
+        calls: &[(&'static str, bool)],
+        app_codes: &[ErrorCode],
+    ) -> Self {
+        let codes = [&ErrorCode::PLATFORM, app_codes].concat();
         let kinds = RequestKind::all(calls.iter().map(|(name, _)| *name));
         let per_kind =
             |&(_, name): &(RequestKind, &'static str)| match calls.contains(&(name, false)) {
                 true => (name, OnceLock::new()),
-                false => (name, PerKind::new(name).into()),
+                false => (name, PerKind::new(name, &codes).into()),
             };
-        let scanned = |outcome| counter!("gateway_doors_total", "outcome" => outcome);
         Self {
-            let_in: scanned("let_in"),
-            turned_away: scanned("refused"),
             connections: gauge!("gateway_connections"),
             slow_disconnects: counter!("gateway_slow_disconnects_total"),
             deliveries: counter!("gateway_deliveries_total"),
@@ -107,23 +108,14 @@ impl Metrics {
             refused_connections: counter!("gateway_refused_connections_total"),
             kinds: kinds.iter().map(per_kind).collect(),
             served: Arc::new(Served::new(objectives, &kinds)),
+            codes,
         }
     }
 
     /// Counts a subscriber that resumed with a cursor.
-    pub(crate) fn resumed(&self, from: ResumedFrom) {
+    pub fn resumed(&self, from: ResumedFrom) {
         if let Some(counter) = self.resumes.get(from as usize) {
             counter.increment(1);
-        }
-    }
-
-    /// Counts the outcome of a ticket scan. Errors other than a domain's rejection say nothing about the ticket, and are not
-    /// counted.
-    pub(crate) fn scanned(&self, failure: Option<&Failure>) {
-        match failure {
-            None => self.let_in.increment(1),
-            Some(failure) if failure.own_code.is_some() => self.turned_away.increment(1),
-            Some(_) => {}
         }
     }
 
@@ -141,15 +133,15 @@ impl Metrics {
     }
 
     /// Counts a finished request by its error code, if any.
-    pub(crate) fn count(&self, kind: RequestKind, code: Option<ErrorCode>, took: Duration) {
+    pub fn count(&self, kind: RequestKind, code: Option<ErrorCode>, took: Duration) {
         let Some((name, handles)) = self.kinds.get(kind.number()) else {
             return;
         };
-        let handles = handles.get_or_init(|| PerKind::new(name));
+        let handles = handles.get_or_init(|| PerKind::new(name, &self.codes));
         match code {
             None => handles.ok.increment(1),
             Some(code) => {
-                if let Some(counter) = handles.failed.get(code as usize) {
+                if let Some(counter) = handles.failed.get(code.spec().0) {
                     counter.increment(1);
                 }
             }
@@ -168,8 +160,8 @@ mod tests {
         for (place, (kind, _)) in RequestKind::all(["a", "b"].into_iter()).iter().enumerate() {
             assert_eq!(kind.number(), place);
         }
-        for (place, (code, ..)) in ErrorCode::ALL.into_iter().enumerate() {
-            assert_eq!(code as usize, place);
+        for (place, code) in ErrorCode::PLATFORM.into_iter().enumerate() {
+            assert_eq!(code.spec().0, place);
         }
     }
 }

@@ -2,7 +2,7 @@
 
 /// The value of the metric label `type`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RequestKind {
+pub enum RequestKind {
     Subscribe,
     Unsubscribe,
     Ping,
@@ -33,7 +33,7 @@ impl RequestKind {
     ];
 
     /// Every kind with its label, given the names of the calls.
-    pub(crate) fn all(calls: impl Iterator<Item = &'static str>) -> Vec<(Self, &'static str)> {
+    pub fn all(calls: impl Iterator<Item = &'static str>) -> Vec<(Self, &'static str)> {
         let calls = calls
             .enumerate()
             .map(|(number, name)| (Self::Call(number), name));
@@ -41,7 +41,7 @@ impl RequestKind {
     }
 
     /// The kind's index in [`Self::all`].
-    pub(crate) fn number(self) -> usize {
+    pub fn number(self) -> usize {
         match self {
             Self::Call(number) => Self::OWN.len() + number,
             own => Self::OWN

@@ -172,7 +172,7 @@ mod tests {
         let answers = [
             (None, 0),
             (None, 1_000),
-            (Some(ErrorCode::SeatTaken), 1_001),
+            (Some(ErrorCode::Refused), 1_001),
             (None, 250_000),
             (None, 250_001),
             (Some(ErrorCode::RateLimited), 90_000_000),

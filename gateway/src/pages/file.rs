@@ -19,17 +19,17 @@ const IMMUTABLE: HeaderValue = HeaderValue::from_static("public, max-age=3153600
 const REVALIDATE: HeaderValue = HeaderValue::from_static("no-cache");
 
 #[derive(Debug)]
-pub(super) struct File {
+pub struct File {
     kind: &'static str,
-    pub(super) bytes: Bytes,
+    pub bytes: Bytes,
     /// The content hash, in hexadecimal.
-    pub(super) tag: String,
+    pub tag: String,
     /// The gzipped content, computed on first use. `None` if it is not shorter.
     packed: OnceLock<Option<Bytes>>,
 }
 
 /// Compresses with gzip. Returns `None` if the result is not shorter.
-pub(crate) fn pack(bytes: &[u8]) -> Option<Bytes> {
+pub fn pack(bytes: &[u8]) -> Option<Bytes> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
     encoder.write_all(bytes).ok()?;
     let packed = encoder.finish().ok()?;
@@ -37,7 +37,7 @@ pub(crate) fn pack(bytes: &[u8]) -> Option<Bytes> {
 }
 
 /// Whether `Accept-Encoding` allows gzip.
-pub(crate) fn takes_gzip(request: &HeaderMap) -> bool {
+pub fn takes_gzip(request: &HeaderMap) -> bool {
     let values = request.get_all(header::ACCEPT_ENCODING).iter();
     values
         .filter_map(|value| value.to_str().ok())
@@ -66,7 +66,7 @@ fn kind_of(name: &str) -> &'static str {
 
 impl File {
     /// The extension of `name` determines the content type.
-    pub(super) fn new(name: &str, bytes: Bytes) -> Self {
+    pub fn new(name: &str, bytes: Bytes) -> Self {
         Self {
             kind: kind_of(name),
             tag: format!("{:032x}", xxh3_128(&bytes)),
@@ -76,7 +76,7 @@ impl File {
     }
 
     /// Responds with the file, or with 304 if the browser has it cached. `version` is the content hash in the URL.
-    pub(super) fn answer(&self, request: &HeaderMap, version: Option<&str>) -> Response {
+    pub fn answer(&self, request: &HeaderMap, version: Option<&str>) -> Response {
         let packed = match takes_gzip(request) {
             true => self.packed.get_or_init(|| pack(&self.bytes)).as_ref(),
             false => None,

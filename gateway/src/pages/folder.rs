@@ -20,7 +20,7 @@ impl std::fmt::Debug for WebFiles {
 }
 
 /// The console's files are served as they are, without the shop's layout, bundling or translations.
-pub(super) const CONSOLE: &str = "console/";
+pub const CONSOLE: &str = "console/";
 
 /// URLs omit the area's folder, so that moving a file breaks no link. Only `languages/` and [`CONSOLE`] stay.
 fn served_name(path: &str) -> String {
@@ -60,6 +60,13 @@ impl WebFiles {
         Self(files.collect())
     }
 
+    /// Adds files, which replace those of the same name.
+    #[must_use]
+    pub fn with(mut self, more: Self) -> Self {
+        self.0.extend(more.0);
+        self
+    }
+
     /// Reads the `web` crate's folder from disk.
     ///
     /// # Errors
@@ -70,20 +77,23 @@ impl WebFiles {
     }
 
     /// Reads the current contents of the folder that [`EDITED_VARIABLE`] names.
-    pub(super) fn being_edited() -> Option<Self> {
+    pub fn being_edited() -> Option<Self> {
         if !cfg!(debug_assertions) {
             return None;
         }
-        Self::read(&PathBuf::from(std::env::var_os(EDITED_VARIABLE)?))
-            .inspect_err(|error| tracing::warn!(%error, "{EDITED_VARIABLE} must name web/"))
+        let folders = std::env::var_os(EDITED_VARIABLE)?;
+        let add = |all: Self, folder: PathBuf| Self::read(&folder).map(|more| all.with(more));
+        std::env::split_paths(&folders)
+            .try_fold(Self(BTreeMap::new()), add)
+            .inspect_err(|error| tracing::warn!(%error, "{EDITED_VARIABLE} must list folders"))
             .ok()
     }
 
-    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
+    pub fn names(&self) -> impl Iterator<Item = &str> {
         self.0.keys().map(String::as_str)
     }
 
-    pub(super) fn files(&self) -> impl Iterator<Item = (&str, &Bytes)> {
+    pub fn files(&self) -> impl Iterator<Item = (&str, &Bytes)> {
         self.0.iter().map(|(name, bytes)| (name.as_str(), bytes))
     }
 

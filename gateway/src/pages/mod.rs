@@ -1,52 +1,28 @@
-//! Serves the web pages, the JavaScript client and the API documents. These files of `web/` do not change while the process
-//! runs.
-//!
-//! A page is the same for all users and holds no data except the card from [`sharing`]. Its script reads the URL and calls
-//! the API like any other client, so this module never needs the caller's identity. [`folder`] has the source files, and
-//! [`site`] the files as they are served.
+//! Serves static files: the console, the JavaScript client and the API documents.
 //!
 //! Invariants: every file has an `ETag` and a content type that browsers may not sniff; a page may use only scripts and styles
-//! from these files, may not be framed, and may reach no other host than the identity provider and, if it shows video, the media
-//! server and external streams; client input never becomes a path on disk.
+//! from these files, and may not be framed; client input never becomes a path on disk.
 
-mod bundle;
-pub(crate) mod file;
-mod folder;
-mod frame;
-mod sentences;
-mod sharing;
-mod site;
-mod styles;
-#[cfg(test)]
-mod tests;
+pub mod file;
+pub mod folder;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{Path, RawQuery, State};
-use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri, header};
-use axum::response::{IntoResponse, Response};
+use axum::extract::State;
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri, header};
+use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
-use grid_config::{BrandingSettings, VideoOrigins};
-use parking_lot::Mutex;
 
 use crate::connection::http::Problem;
 use crate::failure::Failure;
-use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 use file::File;
-pub use folder::WebFiles;
-use frame::Frame;
-use sharing::{Sharing, Subject};
-use site::Site;
-
-/// The retry delay after the sitemap could not be generated.
-const SITEMAP_AGAIN_MS: u64 = 60_000;
-/// The maximum number of `Accept-Language` entries that are considered.
-const LANGUAGES_READ_MAX: usize = 16;
+use folder::WebFiles;
 
 /// Pages may load their own files and call the gateway and `origins`. Nothing may be inline.
-fn content_security_policy<'a>(
+pub fn content_security_policy<'a>(
     origins: impl IntoIterator<Item = &'a str>,
     more: &str,
 ) -> HeaderValue {
@@ -61,21 +37,7 @@ fn content_security_policy<'a>(
     HeaderValue::from_str(&policy).expect("the settings allow plain origins only")
 }
 
-/// The staff can name any external stream, so these pages may play and frame every HTTPS address.
-fn video_policy(provider_origin: Option<&str>, video: Option<&VideoOrigins>) -> HeaderValue {
-    let server = video
-        .iter()
-        .flat_map(|it| [&it.webrtc, &it.hls, &it.playback])
-        .map(String::as_str);
-    let hls = video.map(|it| format!(" {}", it.hls)).unwrap_or_default();
-    let more = format!(" media-src blob: https:{hls}; frame-src https:{hls};");
-    content_security_policy(provider_origin.into_iter().chain(server), &more)
-}
-
-const PERMISSIONS_POLICY: HeaderName = HeaderName::from_static("permissions-policy");
-/// The clerk's console publishes sound.
-const VIDEO_PERMISSIONS: &str =
-    "camera=(self), geolocation=(), microphone=(self), payment=(), usb=()";
+pub const PERMISSIONS_POLICY: HeaderName = HeaderName::from_static("permissions-policy");
 
 /// Sent with every file, besides the policy.
 const SECURITY_HEADERS: [(HeaderName, &str); 6] = [
@@ -97,176 +59,45 @@ const SECURITY_HEADERS: [(HeaderName, &str); 6] = [
     ),
 ];
 
-#[derive(Debug)]
-pub(crate) struct Pages {
-    frame: Frame,
-    /// Replaced only while the files are being edited: see [`WebFiles::being_edited`].
-    site: Mutex<Arc<Site>>,
-    sharing: Sharing,
-    policy: HeaderValue,
-    video_policy: HeaderValue,
-}
-
-fn no_file() -> Response {
+pub fn no_file() -> Response {
     Problem::from(Failure::not_found("there is no such file")).into_response()
 }
 
-/// A `Link` header that preloads a page's translations in parallel with its script. It names the language that the script will
-/// choose unless the visitor has selected another.
-fn early_sentences(site: &Site, main: &str, request: &HeaderMap) -> Option<HeaderValue> {
-    let named = request.get(header::ACCEPT_LANGUAGE)?.to_str().ok()?;
-    let tags = named.split(',').take(LANGUAGES_READ_MAX);
-    let tags = tags.filter_map(|tag| tag.trim().split(['-', ';']).next());
-    let address = tags
-        .take_while(|tag| *tag != "en")
-        .find_map(|tag| site.sentences_address(main, tag))?;
-    HeaderValue::from_str(&format!("<{address}>; rel=preload; as=fetch; crossorigin")).ok()
+pub fn with_security_headers(mut response: Response, policy: &HeaderValue) -> Response {
+    let headers = response.headers_mut();
+    headers.insert(header::CONTENT_SECURITY_POLICY, policy.clone());
+    for (name, value) in &SECURITY_HEADERS {
+        headers.insert(name.clone(), HeaderValue::from_static(value));
+    }
+    response
 }
 
-impl Pages {
-    /// `provider_origin` is the identity provider's origin, such as `https://id.example`. `time_zone` is the operator's, such as
-    /// `Europe/Berlin`.
-    pub(crate) fn new(
-        files: &WebFiles,
-        provider_origin: Option<&str>,
-        time_zone: String,
-        house: &BrandingSettings,
-        video: Option<&VideoOrigins>,
-    ) -> Arc<Self> {
-        let frame = Frame::new(time_zone, house);
-        let folder = WebFiles::being_edited().unwrap_or_else(|| files.clone());
-        Arc::new(Self {
-            site: Mutex::new(Arc::new(Site::new(folder, &frame))),
-            frame,
-            sharing: Sharing::default(),
-            policy: content_security_policy(provider_origin, ""),
-            video_policy: video_policy(provider_origin, video),
-        })
-    }
-
-    fn site(&self) -> Arc<Site> {
-        let edited = WebFiles::being_edited();
-        let mut site = self.site.lock();
-        if let Some(folder) = edited.filter(|folder| *folder != site.folder) {
-            *site = Arc::new(Site::new(folder, &self.frame));
-        }
-        Arc::clone(&site)
-    }
-
-    fn answer(&self, file: &File, request: &HeaderMap, tag: Option<&str>) -> Response {
-        let mut response = file.answer(request, tag);
-        let headers = response.headers_mut();
-        headers.insert(header::CONTENT_SECURITY_POLICY, self.policy.clone());
-        for (name, value) in &SECURITY_HEADERS {
-            headers.insert(name.clone(), HeaderValue::from_static(value));
-        }
-        response
-    }
-
-    /// Serves a file by name. `version` is the URL's `v` parameter.
-    fn file(&self, name: &str, request: &HeaderMap, version: Option<&str>) -> Response {
-        let owned = version.and_then(|version| version.rsplit_once('_'));
-        let (owner, tag) = owned.unzip();
-        let site = self.site();
-        let file = site.file(name, owner);
-        file.map_or_else(no_file, |file| self.answer(file, request, tag.or(version)))
-    }
-
-    /// Serves a page, with its link preview card if one is available in time.
-    async fn page(&self, shared: &Shared, main: &str, uri: &Uri, request: &HeaderMap) -> Response {
-        let site = self.site();
-        let Some(plain) = site.file(main, None) else {
-            return no_file();
-        };
-        let origin = || sharing::origin(&shared.settings, uri, request);
-        let with_card = match Subject::of(uri).and_then(|subject| Some((subject, origin()?))) {
-            Some((subject, origin)) => self.sharing.page(shared, &origin, subject, plain).await,
-            None => None,
-        };
-        let mut response = self.answer(with_card.as_deref().unwrap_or(plain), request, None);
-        let headers = response.headers_mut();
-        if site
-            .pages
-            .iter()
-            .any(|page| page.video && page.main == main)
-        {
-            headers.insert(header::CONTENT_SECURITY_POLICY, self.video_policy.clone());
-            headers.insert(
-                PERMISSIONS_POLICY,
-                HeaderValue::from_static(VIDEO_PERMISSIONS),
-            );
-        }
-        headers.append(header::VARY, HeaderValue::from_static("accept-language"));
-        headers.extend(early_sentences(&site, main, request).map(|link| (header::LINK, link)));
-        response
-    }
-
-    async fn sitemap(&self, shared: &Shared, uri: &Uri, request: &HeaderMap) -> Response {
-        let Some(origin) = sharing::origin(&shared.settings, uri, request) else {
-            return no_file();
-        };
-        let Some(file) = self.sharing.sitemap(shared, &origin).await else {
-            let text = "the sitemap is not ready: try again later";
-            let failure = Failure::later(ErrorCode::Unavailable, text, SITEMAP_AGAIN_MS);
-            return Problem::from(failure).into_response();
-        };
-        self.answer(&file, request, None)
-    }
-
-    /// The HTML 404 page.
-    pub(crate) fn missing(&self, request: &HeaderMap) -> Response {
-        let mut request = request.clone();
-        request.remove(header::IF_NONE_MATCH);
-        let mut response = self.file("missing.html", &request, None);
-        *response.status_mut() = StatusCode::NOT_FOUND;
-        response
-    }
-
-    /// The routes of the pages and static files.
-    pub(crate) fn router(self: &Arc<Self>) -> Router<Arc<Shared>> {
-        let at = |name: &'static str| {
-            let pages = Arc::clone(self);
-            get(move |headers: HeaderMap| std::future::ready(pages.file(name, &headers, None)))
-        };
-        let pages = Arc::clone(self);
-        let any = move |Path(name): Path<String>, RawQuery(query), headers: HeaderMap| {
-            let version = query.as_deref().and_then(|query| query.strip_prefix("v="));
-            std::future::ready(pages.file(&name, &headers, version))
-        };
-        let pages = Arc::clone(self);
-        let robots = move |State(shared): State<Arc<Shared>>, uri: Uri, headers: HeaderMap| {
-            let origin = sharing::origin(&shared.settings, &uri, &headers);
-            std::future::ready(pages.answer(&sharing::robots(origin.as_deref()), &headers, None))
-        };
-        let pages = Arc::clone(self);
-        let sitemap = move |State(shared): State<Arc<Shared>>, uri: Uri, headers: HeaderMap| async move {
-            pages.sitemap(&shared, &uri, &headers).await
-        };
-        let pages = Arc::clone(self);
-        let console = move |State(shared): State<Arc<Shared>>, headers: HeaderMap| {
-            let page = shared
-                .admin()
-                .map(|_| pages.file("console/index.html", &headers, None));
-            std::future::ready(page.map_err(Problem::from))
-        };
-        let mut router = Router::new()
-            .route("/console", get(console))
-            .route("/web/{*file}", get(any))
-            // A service worker's scope is limited to paths below its own URL.
-            .route("/offline.js", at("offline.js"))
-            .route("/openapi.json", at("openapi.json"))
-            .route("/asyncapi.json", at("asyncapi.json"))
-            .route("/robots.txt", get(robots))
-            .route("/sitemap.xml", get(sitemap));
-        for page in &self.site().pages {
-            let (pages, main) = (Arc::clone(self), page.main.clone());
-            let answer = move |State(shared): State<Arc<Shared>>, uri: Uri, headers: HeaderMap| async move {
-                pages.page(&shared, &main, &uri, &headers).await
+/// The pages of a gateway without applications.
+pub(crate) fn platform_pages(files: &WebFiles) -> Router<Arc<Shared>> {
+    let files = files
+        .files()
+        .map(|(name, bytes)| (name.to_owned(), File::new(name, bytes.clone())));
+    let files: Arc<BTreeMap<_, _>> = Arc::new(files.collect());
+    let file = get(
+        move |State(shared): State<Arc<Shared>>, uri: Uri, headers: HeaderMap| async move {
+            let name = match uri.path() {
+                "/console" => shared.admin().map(|_| "console/index.html")?,
+                path => path.strip_prefix("/web/").unwrap_or(&path[1..]),
             };
-            if let Some(address) = &page.at {
-                router = router.route(address, get(answer));
-            }
-        }
-        router
-    }
+            let policy = content_security_policy(None, "");
+            let serve = |file: &File| with_security_headers(file.answer(&headers, None), &policy);
+            Ok::<_, Problem>(files.get(name).map_or_else(no_file, serve))
+        },
+    );
+    Router::new()
+        .route("/", get(home))
+        .route("/console", file.clone())
+        .route("/openapi.json", file.clone())
+        .route("/asyncapi.json", file.clone())
+        .route("/web/{*file}", file)
+}
+
+/// A standalone gateway has no console.
+async fn home(State(shared): State<Arc<Shared>>) -> Redirect {
+    Redirect::temporary(shared.admin().map_or("/openapi.json", |_| "/console"))
 }

@@ -10,8 +10,8 @@
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use app_rules::UserId;
 use parking_lot::Mutex;
+use processing_unit::UserId;
 use uuid::Uuid;
 
 use super::caller::Caller;
@@ -32,7 +32,7 @@ struct Window {
 }
 
 #[derive(Debug)]
-pub(crate) struct Audit {
+pub struct Audit {
     rejections: Mutex<Window>,
 }
 
@@ -134,7 +134,7 @@ impl Audit {
     }
 
     /// Records a login to an account or a change of it, successful or not.
-    pub(crate) fn account(
+    pub fn account(
         &self,
         caller: &Caller,
         action: &'static str,
@@ -149,26 +149,6 @@ impl Audit {
     /// Records a revocation by an operator.
     pub(crate) fn revoked(&self, user: Uuid, address: IpAddr) {
         tracing::info!(target: AUDIT_LOG, event = "login", outcome = "revoked_by_operator", %user, %address);
-    }
-
-    /// Records a payment for seats, successful or not.
-    pub(crate) fn purchase(
-        &self,
-        caller: &Caller,
-        event_id: Uuid,
-        hold_id: Uuid,
-        failure: Option<&Failure>,
-    ) {
-        let outcome = failure.map_or("ok", |failure| failure.name());
-        tracing::info!(
-            target: AUDIT_LOG,
-            event = "purchase",
-            outcome,
-            user = %caller.user,
-            address = %caller.address,
-            %event_id,
-            %hold_id
-        );
     }
 }
 

@@ -2,9 +2,8 @@
 
 use std::net::IpAddr;
 
-use app_rules::UserId;
-use app_rules::auctions::auction::Actor;
 use axum::http::HeaderMap;
+use processing_unit::{Actor, UserId};
 use uuid::Uuid;
 
 use super::roles::{Role, Roles};
@@ -16,30 +15,30 @@ const ROLES_HEADER: &str = "x-roles";
 
 /// The sender of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Caller {
+pub struct Caller {
     /// Random and unique for an anonymous caller.
-    pub(crate) user: UserId,
+    pub user: UserId,
     /// Role `manager` or `admin`.
-    pub(crate) is_manager: bool,
-    pub(crate) roles: Roles,
+    pub is_manager: bool,
+    pub roles: Roles,
     /// Whether the caller is anonymous.
-    pub(crate) is_guest: bool,
+    pub is_guest: bool,
     /// When the token was issued, in seconds since the Unix epoch.
-    pub(crate) issued_at_s: u64,
+    pub issued_at_s: u64,
     /// When the token expires, in seconds since the Unix epoch.
-    pub(crate) expires_at_s: Option<u64>,
-    pub(crate) address: IpAddr,
+    pub expires_at_s: Option<u64>,
+    pub address: IpAddr,
     /// The session ID, if the caller has logged in to an account.
-    pub(crate) session: Option<Uuid>,
+    pub session: Option<Uuid>,
     /// Whether the token proves a second factor, or needs none.
-    pub(crate) has_second_factor: bool,
+    pub has_second_factor: bool,
     /// Roles that do not count, because the token has no second factor. They are not in `roles`.
-    pub(crate) withheld: Roles,
+    pub withheld: Roles,
 }
 
 /// The result of authenticating an HTTP request, before its handler runs.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Identified(pub(crate) Option<Caller>);
+pub struct Identified(pub Option<Caller>);
 
 impl Caller {
     /// The caller named by the headers, or by a WebSocket's query. Every caller may bid, buy and host, and
@@ -78,7 +77,7 @@ impl Caller {
         }
     }
 
-    pub(super) fn known(
+    pub fn known(
         user: UserId,
         roles: Roles,
         issued_at_s: u64,
@@ -113,7 +112,7 @@ impl Caller {
     }
 
     /// The caller as the domains know them.
-    pub(crate) fn actor(self) -> Actor {
+    pub fn actor(self) -> Actor {
         Actor {
             user: self.user,
             is_manager: self.is_manager,

@@ -1,27 +1,28 @@
 //! Authenticates callers: by headers in mode `trusted`, by a token, or by a WebSocket ticket.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
-use app_rules::UserId;
 use axum::http::{HeaderMap, Uri, header};
 use grid_config::{GatewaySettings, Network};
+use processing_unit::UserId;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::account_keys::AccountKeys;
 use super::address::{self, PeerAddress};
 use super::audit::Audit;
 use super::authorisation::{self, Action};
 use super::bearer::Bearer;
 use super::caller::Caller;
-use super::guests::{GuestKey, GuestLogin, ReturnLink};
 use super::introductions::Introduction;
 use super::login::{Login, Mode};
 use super::revocation::RevocationList;
 use super::roles::Role;
 use super::second_factor::{self, Policy};
 use super::tokens::confidential_client::{ConfidentialClient, Grant, ProviderTokens};
-use super::tokens::verifier::{KeysError, TokenError, Verifier};
+use super::tokens::issuers::{SessionTokens, TokenIssuers};
+use super::tokens::jwks::KeysError;
+use super::tokens::verifier::{TokenError, Verifier};
 use super::ws_tickets::{IssuedTicket, WsTickets};
 use super::{loopback, origin};
 use crate::failure::{Detail, Failure};
@@ -37,23 +38,19 @@ struct Tokens {
     verifier: Verifier,
     /// The pages' OAuth client, if it has a secret.
     client: Option<ConfidentialClient>,
-    /// Set if guests may buy without an account.
-    guests: Option<GuestKey>,
 }
 
 #[derive(Debug)]
-pub(crate) struct Identity {
+pub struct Identity {
     /// `None` in mode `trusted`.
     tokens: Option<Tokens>,
-    keys: AccountKeys,
-    has_accounts: bool,
+    sessions: Option<Arc<dyn SessionTokens>>,
     /// Empty in mode `trusted`, where callers name their own roles.
-    pub(crate) second_factor: Policy,
+    pub second_factor: Policy,
     tickets: WsTickets,
     revocations: RevocationList,
     login: Login,
     guests_may_watch: bool,
-    buyers_may_confirm: bool,
     /// The origin of `public_url`, and the setting `allowed_origins`.
     allowed_origins: Vec<String>,
     /// Whether pages on `localhost` and loopback addresses are allowed too.
@@ -70,7 +67,7 @@ impl Identity {
     pub(crate) fn new(
         mode: &Mode,
         gateway: &GatewaySettings,
-        (ticket_key, is_loopback): (&[u8; 32], bool),
+        (issuers, is_loopback): (TokenIssuers, bool),
         grid: &Grid,
     ) -> Result<Self, KeysError> {
         let settings = &gateway.identity;
@@ -79,30 +76,26 @@ impl Identity {
         let is_published_locally = own_origin
             .as_deref()
             .is_some_and(origin::is_loopback_origin);
-        let guests = settings.guests_may_buy.then(|| GuestKey::of(ticket_key));
+        let login = Login::new(mode, settings, issuers.restricted.is_some());
         let tokens = match mode {
             Mode::Trusted => None,
             Mode::Token { own_key } => Some(Tokens {
-                verifier: Verifier::new(settings, own_key.as_ref(), guests.as_ref())?,
+                verifier: Verifier::new(settings, own_key.as_ref(), issuers.restricted)?,
                 client: ConfidentialClient::new(settings)?,
-                guests,
             }),
         };
         let proxies = settings.trusted_proxies.iter();
-        let has_accounts = settings.accounts.unwrap_or(tokens.is_none());
         Ok(Self {
             second_factor: match tokens {
                 Some(_) => Policy::new(&settings.second_factor_roles),
                 None => Policy::default(),
             },
             tokens,
-            keys: AccountKeys::new(ticket_key),
-            has_accounts,
+            sessions: issuers.sessions,
             tickets: WsTickets::new(settings.ticket_life_s),
             revocations: RevocationList::new(grid, settings),
-            login: Login::new(mode, settings).with_own(settings, has_accounts, ticket_key),
+            login,
             guests_may_watch: settings.guests_may_watch,
-            buyers_may_confirm: settings.buyers_may_confirm,
             allowed_origins: own_origin
                 .into_iter()
                 .chain(settings.allowed_origins.clone())
@@ -114,13 +107,8 @@ impl Identity {
     }
 
     /// Whether callers name themselves without authentication (mode `trusted`).
-    pub(crate) fn is_trusted(&self) -> bool {
+    pub fn is_trusted(&self) -> bool {
         self.tokens.is_none()
-    }
-
-    /// Whether buyers may confirm the payment of their own holds.
-    pub(crate) fn buyers_may_confirm(&self) -> bool {
-        self.is_trusted() || self.buyers_may_confirm
     }
 
     /// In mode `trusted`, admits only local requests.
@@ -136,7 +124,7 @@ impl Identity {
     }
 
     /// The login options of this gateway.
-    pub(crate) fn login(&self) -> &Login {
+    pub fn login(&self) -> &Login {
         &self.login
     }
 
@@ -166,29 +154,15 @@ impl Identity {
         self.revocations.changed().await;
     }
 
-    /// The grid's keys for signing and hashing.
-    pub(crate) fn keys(&self) -> &AccountKeys {
-        &self.keys
-    }
-
-    /// The same keys, if accounts are enabled.
-    ///
-    /// # Errors
-    /// `forbidden` if accounts are disabled.
-    pub(crate) fn accounts(&self) -> Result<&AccountKeys, Failure> {
-        let text = "this site has no accounts of its own: see GET /v1/login";
-        let keys = self.has_accounts.then_some(&self.keys);
-        keys.ok_or_else(|| Failure::new(ErrorCode::Forbidden, text))
-    }
-
-    fn is_of_account(&self, token: &str) -> bool {
-        self.has_accounts && self.keys.has_own_header(token)
+    fn session_issuer(&self, token: &str) -> Option<&dyn SessionTokens> {
+        let issuer = self.sessions.as_deref();
+        issuer.filter(|issuer| issuer.has_own_header(token))
     }
 
     /// Whether a request's identity headers are trusted: in mode `trusted`, unless it has an account's token.
     fn trusts_headers(&self, headers: &HeaderMap) -> bool {
         self.is_trusted()
-            && !matches!(Bearer::of(headers), Bearer::Token(token) if self.is_of_account(token))
+            && !matches!(Bearer::of(headers), Bearer::Token(token) if self.session_issuer(token).is_some())
     }
 
     /// The client's IP address: the connection's peer, or the address that trusted proxies report.
@@ -218,7 +192,7 @@ impl Identity {
     }
 
     /// Whether pages of this origin may use the gateway.
-    pub(crate) fn is_own_origin(&self, origin: &str) -> bool {
+    pub fn is_own_origin(&self, origin: &str) -> bool {
         origin::is_listed(origin, self.origins(), self.is_loopback)
     }
 
@@ -329,7 +303,7 @@ impl Identity {
     /// As for [`Self::of_request`].
     pub(crate) async fn of_token(&self, token: &str, address: IpAddr) -> Result<Caller, Failure> {
         let verified = match &self.tokens {
-            _ if self.is_of_account(token) => self.keys.verify(token, address),
+            _ if let Some(issuer) = self.session_issuer(token) => issuer.verify(token, address),
             Some(tokens) => tokens.verifier.verify(token, now_s()).await,
             None => {
                 let text = "this gateway runs in mode `trusted`, which has no tokens";
@@ -352,7 +326,7 @@ impl Identity {
     ///
     /// # Errors
     /// As for [`Self::of_request`], and `forbidden` for another user's token.
-    pub(crate) async fn renew(&self, caller: Caller, token: &str) -> Result<Caller, Failure> {
+    pub async fn renew(&self, caller: Caller, token: &str) -> Result<Caller, Failure> {
         let renewed = self.of_token(token, caller.address).await?;
         if caller.is_guest || renewed.user != caller.user {
             let text = "a connection cannot change its user: open a new connection";
@@ -368,71 +342,8 @@ impl Identity {
         })
     }
 
-    /// The key for guest logins, or `forbidden` if guests may not buy.
-    fn guests(&self) -> Result<&GuestKey, Failure> {
-        let tokens = self.tokens.as_ref();
-        let text = "guests cannot buy on this site: log in first";
-        tokens
-            .and_then(|tokens| tokens.guests.as_ref())
-            .ok_or_else(|| Failure::new(ErrorCode::Forbidden, text))
-    }
-
-    /// Draws a user ID for a new guest.
-    ///
-    /// # Errors
-    /// `forbidden` if guests may not buy.
-    pub(crate) fn new_guest_id(&self) -> Result<Uuid, Failure> {
-        Ok(self.guests()?.number(random()?))
-    }
-
-    /// Issues a buyer's login for a new guest, or for a returning guest who has entered their code.
-    ///
-    /// # Errors
-    /// `forbidden` if guests may not buy, or if the user is not a guest.
-    pub(crate) fn guest_login(&self, user: UserId) -> Result<GuestLogin, Failure> {
-        let guests = self.guests()?;
-        if !guests.is_guest(user.0) {
-            let text = "this is for people without an account: log in";
-            return Err(Failure::new(ErrorCode::Forbidden, text));
-        }
-        guests.issue(user.0, Role::Buyer, now_s())
-    }
-
-    /// Verifies an emailed link. The caller must check that it was not revoked.
-    ///
-    /// # Errors
-    /// `forbidden` if guests may not buy, or if the link is invalid or expired.
-    pub(crate) fn verify_return_link(&self, link: &str) -> Result<ReturnLink, Failure> {
-        let found = self.guests()?.verify_return_link(link, now_s());
-        found.ok_or_else(|| {
-            let text =
-                "this link is not whole, or has expired: copy all of it from the latest email";
-            Failure::new(ErrorCode::Forbidden, text)
-        })
-    }
-
-    /// Issues a read-only login for a guest who came by a link.
-    ///
-    /// # Errors
-    /// `forbidden` if guests may not buy.
-    pub(crate) fn read_only_login(&self, user: Uuid) -> Result<GuestLogin, Failure> {
-        self.guests()?.issue(user, Role::Holder, now_s())
-    }
-
-    /// Whether the user ID is a guest's. Emails to guests link back to their tickets.
-    pub(crate) fn is_guest(&self, user: UserId) -> bool {
-        let guests = self.tokens.as_ref().and_then(|one| one.guests.as_ref());
-        guests.is_some_and(|guests| guests.is_guest(user.0))
-    }
-
-    /// The token for a link in an email to a guest. [`Self::verify_return_link`] verifies it.
-    pub(crate) fn return_link(&self, way: ReturnLink) -> Option<String> {
-        let guests = self.tokens.as_ref()?.guests.as_ref()?;
-        guests.return_link(way, now_s())
-    }
-
     /// The name and email address from the user's provider token, if cached.
-    pub(crate) fn introduction(&self, user: UserId) -> Option<Introduction> {
+    pub fn introduction(&self, user: UserId) -> Option<Introduction> {
         self.tokens.as_ref()?.verifier.introduction(user)
     }
 
@@ -446,7 +357,7 @@ impl Identity {
     }
 
     /// The issue time for a user's new token: now, or the next second that no revocation covers.
-    pub(crate) fn issuing_at_s(&self, user: UserId) -> u64 {
+    pub fn issuing_at_s(&self, user: UserId) -> u64 {
         let now_s = now_s();
         let is_good = |at_s: &u64| !self.revocations.refuses_from(user.0, *at_s);
         (now_s..now_s + ISSUED_AHEAD_S_MAX)
@@ -523,14 +434,14 @@ impl Identity {
     ///
     /// # Errors
     /// The grid's error, if the revocation cannot be stored.
-    pub(crate) async fn revoke_all(
+    pub async fn revoke_all(
         &self,
         grid: &Grid,
         user: UserId,
         newest_s: u64,
     ) -> Result<u64, Failure> {
         // Only an account's tokens are issued ahead of the clock.
-        let ahead_s = self.has_accounts.then(|| self.issuing_at_s(user));
+        let ahead_s = self.sessions.as_ref().map(|_| self.issuing_at_s(user));
         let times = (now_s(), newest_s.max(ahead_s.unwrap_or(0)));
         Ok(self.revocations.revoke(grid, user, times).await?)
     }
@@ -539,12 +450,12 @@ impl Identity {
     ///
     /// # Errors
     /// The grid's error, if the revocation cannot be stored.
-    pub(crate) async fn revoke_session(&self, grid: &Grid, id: Uuid) -> Result<(), Failure> {
+    pub async fn revoke_session(&self, grid: &Grid, id: Uuid) -> Result<(), Failure> {
         Ok(self.revocations.revoke_session(grid, id, now_s()).await?)
     }
 
     /// The audit log; `None` in mode `trusted`, where identities are not verified.
-    pub(crate) fn audit(&self) -> Option<&Audit> {
+    pub fn audit(&self) -> Option<&Audit> {
         self.tokens.as_ref().map(|_| &self.audit)
     }
 
@@ -560,17 +471,17 @@ impl Identity {
 }
 
 /// The system's clock, in seconds since the Unix epoch.
-fn now_s() -> u64 {
+pub fn now_s() -> u64 {
     u64::try_from(jiff::Timestamp::now().as_second()).unwrap_or(0)
 }
 
 /// A cryptographically secure random number.
-pub(crate) fn random() -> Result<u128, Failure> {
+pub fn random() -> Result<u128, Failure> {
     random_secret().map(u128::from_le_bytes)
 }
 
 /// Cryptographically secure random bytes.
-pub(crate) fn random_secret<const BYTES: usize>() -> Result<[u8; BYTES], Failure> {
+pub fn random_secret<const BYTES: usize>() -> Result<[u8; BYTES], Failure> {
     let mut bytes = [0; BYTES];
     getrandom::fill(&mut bytes)
         .map_err(|_| Failure::new(ErrorCode::Internal, "the system has no random bytes"))?;

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use app_rules::UserId;
+use processing_unit::UserId;
 use serde_json::Value;
 
 use crate::cache::Cache;
@@ -16,11 +16,11 @@ const TEXT_BYTES_MAX: usize = 254;
 
 /// The profile claims of a user's token.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Introduction {
-    pub(crate) name: Option<String>,
-    pub(crate) mail: Option<String>,
+pub struct Introduction {
+    pub name: Option<String>,
+    pub mail: Option<String>,
     /// Whether the provider has verified the email address.
-    pub(crate) is_proven: bool,
+    pub is_proven: bool,
 }
 
 #[derive(Debug)]

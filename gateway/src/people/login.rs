@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use grid_config::{IdentitySettings, LoginToken};
 use serde::Serialize;
 
-use super::account_keys::push_key;
 use super::tokens::own_key::IdentityPublicKey;
 
 /// The route at which the gateway fetches tokens for pages, if the client has a secret.
@@ -26,10 +25,10 @@ pub enum Mode {
 
 /// The information that a client needs before it has a token.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(crate) struct Login {
+pub struct Login {
     /// `trusted`: callers name themselves without a login. `token`: callers present a token.
     mode: &'static str,
-    /// Whether anonymous callers may read auctions and events.
+    /// Whether anonymous callers may read public entities.
     guests_may_watch: bool,
     /// Whether people may buy seats without an account; see `POST /v1/guests`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -37,28 +36,6 @@ pub(crate) struct Login {
     /// The identity provider; absent if there is none, or if pages are not to use it.
     #[serde(skip_serializing_if = "Option::is_none")]
     provider: Option<LoginProvider>,
-    /// Absent if accounts are disabled.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    accounts: Option<Accounts>,
-    /// The public key for push subscriptions; absent if pushes are disabled.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    push_key: Option<String>,
-}
-
-/// The options of accounts.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-struct Accounts {
-    /// Whether codes are sent to phones.
-    phone: bool,
-    /// The terms that a user accepts when registering; absent if the operator has set none.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    consent: Option<Terms>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-struct Terms {
-    version: String,
-    url: String,
 }
 
 /// An OpenID Connect provider, for the authorization code flow with PKCE.
@@ -84,25 +61,22 @@ pub(crate) struct LoginProvider {
 }
 
 impl Login {
-    pub(super) fn new(mode: &Mode, settings: &IdentitySettings) -> Self {
+    pub fn new(mode: &Mode, settings: &IdentitySettings, guests_may_buy: bool) -> Self {
         let Mode::Token { .. } = mode else {
             return Self {
                 mode: "trusted",
                 guests_may_watch: true,
                 guests_may_buy: false,
                 provider: None,
-                accounts: None,
-                push_key: None,
             };
         };
         let client_id = settings.login_client.clone();
         let place = settings.issuer.clone().zip(settings.login_origin());
         Self {
             mode: "token",
-            accounts: None,
-            push_key: None,
+
             guests_may_watch: settings.guests_may_watch,
-            guests_may_buy: settings.guests_may_buy,
+            guests_may_buy,
             provider: client_id
                 .zip(place)
                 .map(|(client_id, (issuer, origin))| LoginProvider {
@@ -122,28 +96,8 @@ impl Login {
         }
     }
 
-    /// Adds the grid's own features. Pushes carry notifications, which only accounts have.
-    pub(super) fn with_own(
-        self,
-        settings: &IdentitySettings,
-        has_accounts: bool,
-        ticket_key: &[u8; 32],
-    ) -> Self {
-        let phone = settings.phone_mail.is_some();
-        let consent = settings.terms().map(|(version, url)| Terms {
-            version: version.to_owned(),
-            url: url.to_owned(),
-        });
-        let has_pushes = has_accounts && !settings.push_services.is_empty();
-        Self {
-            accounts: has_accounts.then_some(Accounts { phone, consent }),
-            push_key: has_pushes.then(|| push_key(ticket_key).public()),
-            ..self
-        }
-    }
-
     /// The only other origin that pages may connect to, such as `https://id.example`.
-    pub(crate) fn provider_origin(&self) -> Option<&str> {
+    pub fn provider_origin(&self) -> Option<&str> {
         let provider = self.provider.as_ref()?;
         Some(&provider.origin)
     }

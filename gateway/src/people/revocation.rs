@@ -6,14 +6,14 @@
 
 use std::sync::Arc;
 
-use app_rules::UserId;
 use grid::{GridError, Revocation, Revocations};
 use grid_config::IdentitySettings;
+use processing_unit::UserId;
 use tokio::sync::watch;
 use uuid::Uuid;
 
-use super::account_keys::TOKEN_LIFE_S;
 use super::caller::Caller;
+use super::tokens::issuers::TOKEN_LIFE_S;
 use crate::grid::Grid;
 
 /// An upper bound on the time to issue a token, plus the gateway's clock skew.

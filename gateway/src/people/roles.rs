@@ -3,7 +3,7 @@
 /// A role of a caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u16)]
-pub(crate) enum Role {
+pub enum Role {
     /// Bids and buys.
     Bidder = 1,
     /// A guest without an account: buys seats, and cannot bid.
@@ -39,7 +39,7 @@ impl Role {
     ];
 
     /// The role's name in a token.
-    pub(crate) const fn as_str(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Bidder => "bidder",
             Self::Buyer => "buyer",
@@ -56,10 +56,10 @@ impl Role {
 
 /// A set of roles. Unknown role names are ignored.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Roles(pub(super) u16);
+pub struct Roles(pub u16);
 
 impl Roles {
-    pub(crate) fn of<'a>(names: impl Iterator<Item = &'a str>) -> Self {
+    pub fn of<'a>(names: impl Iterator<Item = &'a str>) -> Self {
         let mut roles = Self::default();
         for name in names {
             let found = Role::ALL.into_iter().find(|role| role.as_str() == name);
@@ -70,7 +70,7 @@ impl Roles {
         roles
     }
 
-    pub(crate) fn insert(&mut self, role: Role) {
+    pub fn insert(&mut self, role: Role) {
         self.0 |= role as u16;
     }
 
@@ -79,12 +79,12 @@ impl Roles {
         Self(self.0 | others.0)
     }
 
-    pub(crate) fn has(self, role: Role) -> bool {
+    pub fn has(self, role: Role) -> bool {
         self.0 & role as u16 != 0
     }
 
     /// Whether the set is exactly one of the roles that a guest can have.
-    pub(super) fn are_guests(self) -> bool {
+    pub fn are_guests(self) -> bool {
         self.0 == Role::Buyer as u16 || self.0 == Role::Holder as u16
     }
 }

@@ -12,7 +12,7 @@ use crate::protocol::code::ErrorCode;
 
 /// The roles that need a second factor.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Policy(Roles);
+pub struct Policy(Roles);
 
 impl Policy {
     pub(super) fn new(protected: &[ProtectedRole]) -> Self {
@@ -33,7 +33,7 @@ impl Policy {
     }
 
     /// Whether this role needs a second factor.
-    pub(crate) fn protects(self, role: Role) -> bool {
+    pub fn protects(self, role: Role) -> bool {
         self.0.has(role)
     }
 
@@ -53,7 +53,7 @@ impl Policy {
 }
 
 /// The rejection of a request that needs a second factor.
-pub(crate) fn needed(text: String) -> Failure {
+pub fn needed(text: String) -> Failure {
     let reason = "second_factor_needed";
     Failure::new(ErrorCode::Forbidden, text).with(Detail::Reason { reason })
 }

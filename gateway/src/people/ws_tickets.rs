@@ -8,10 +8,10 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use app_rules::UserId;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use parking_lot::Mutex;
+use processing_unit::UserId;
 use serde::Serialize;
 use tokio::time::Instant;
 
@@ -130,8 +130,8 @@ mod tests {
 
     use uuid::Uuid;
 
-    use super::super::roles::Roles;
     use super::*;
+    use crate::people::roles::Roles;
 
     fn caller(number: u128) -> Caller {
         let user = UserId(Uuid::from_u128(number));

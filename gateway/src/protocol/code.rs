@@ -1,40 +1,15 @@
 //! The stable error codes, the same over HTTP and WebSocket.
 
 /// Replaces `rate_limited` when a quota is used up. Client libraries treat it like a domain's code, and do not retry.
-pub(crate) const QUOTA_EXCEEDED: &str = "quota_exceeded";
-
-/// The codes that are not an [`ErrorCode`].
-#[cfg(test)]
-pub(crate) fn own_codes() -> Vec<&'static str> {
-    [
-        &[QUOTA_EXCEEDED][..],
-        &app_rules::domains::REJECTION_CODES,
-        &crate::api::units::CODES,
-    ]
-    .concat()
-}
+pub const QUOTA_EXCEEDED: &str = "quota_exceeded";
 
 /// A machine-readable error code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ErrorCode {
+pub enum ErrorCode {
     BadRequest,
     Unauthenticated,
     Forbidden,
     NotFound,
-    BidTooLow,
-    AuctionNotOpen,
-    OwnBidLeads,
-    ItemAlreadyOnAuction,
-    SeatTaken,
-    HoldExpired,
-    HoldNotFound,
-    TooManySeats,
-    NotEnoughSeats,
-    OnSaleClosed,
-    WaitingRoomRequired,
-    WaitingRoomFull,
-    WaitingRoomState,
-    SoldOut,
     IdempotencyConflict,
     MembershipRefused,
     WrongGateway,
@@ -46,48 +21,59 @@ pub(crate) enum ErrorCode {
     MemoryFull,
     /// A rejection by a declared domain, which has its own codes.
     Refused,
+    /// A code that has its own HTTP status and metrics.
+    Application(&'static CodeSpec),
 }
 
+/// A code's position among all codes, its name on the wire, and its HTTP status.
+pub type CodeSpec = (usize, &'static str, u16);
+
 impl ErrorCode {
-    /// Every code, in the enum's order, with its name on the wire and the HTTP status that goes with it.
-    pub(crate) const ALL: [(Self, &'static str, u16); 28] = [
-        (Self::BadRequest, "bad_request", 400),
-        (Self::Unauthenticated, "unauthenticated", 401),
-        (Self::Forbidden, "forbidden", 403),
-        (Self::NotFound, "not_found", 404),
-        (Self::BidTooLow, "bid_too_low", 409),
-        (Self::AuctionNotOpen, "auction_not_open", 409),
-        (Self::OwnBidLeads, "own_bid_leads", 409),
-        (Self::ItemAlreadyOnAuction, "item_already_on_auction", 409),
-        (Self::SeatTaken, "seat_taken", 409),
-        (Self::HoldExpired, "hold_expired", 410),
-        (Self::HoldNotFound, "hold_not_found", 404),
-        (Self::TooManySeats, "too_many_seats", 409),
-        (Self::NotEnoughSeats, "not_enough_seats", 409),
-        (Self::OnSaleClosed, "on_sale_closed", 409),
-        (Self::WaitingRoomRequired, "waiting_room_required", 403),
-        (Self::WaitingRoomFull, "waiting_room_full", 409),
-        (Self::WaitingRoomState, "waiting_room_state", 409),
-        (Self::SoldOut, "sold_out", 409),
-        (Self::IdempotencyConflict, "idempotency_conflict", 409),
-        (Self::MembershipRefused, "membership_refused", 409),
-        (Self::WrongGateway, "wrong_gateway", 421),
-        (Self::RateLimited, "rate_limited", 429),
-        (Self::Overloaded, "overloaded", 503),
-        (Self::Unavailable, "unavailable", 503),
-        (Self::MessageTooLarge, "message_too_large", 413),
-        (Self::Internal, "internal", 500),
-        (Self::MemoryFull, "memory_full", 507),
-        (Self::Refused, "refused", 409),
+    /// The gateway's own codes, by position. Those of the application follow.
+    pub const PLATFORM: [Self; 14] = [
+        Self::BadRequest,
+        Self::Unauthenticated,
+        Self::Forbidden,
+        Self::NotFound,
+        Self::IdempotencyConflict,
+        Self::MembershipRefused,
+        Self::WrongGateway,
+        Self::RateLimited,
+        Self::Overloaded,
+        Self::Unavailable,
+        Self::MessageTooLarge,
+        Self::Internal,
+        Self::MemoryFull,
+        Self::Refused,
     ];
 
-    /// The code's name on the wire.
-    pub(crate) const fn as_str(self) -> &'static str {
-        Self::ALL[self as usize].1
+    pub const fn spec(self) -> CodeSpec {
+        match self {
+            Self::BadRequest => (0, "bad_request", 400),
+            Self::Unauthenticated => (1, "unauthenticated", 401),
+            Self::Forbidden => (2, "forbidden", 403),
+            Self::NotFound => (3, "not_found", 404),
+            Self::IdempotencyConflict => (4, "idempotency_conflict", 409),
+            Self::MembershipRefused => (5, "membership_refused", 409),
+            Self::WrongGateway => (6, "wrong_gateway", 421),
+            Self::RateLimited => (7, "rate_limited", 429),
+            Self::Overloaded => (8, "overloaded", 503),
+            Self::Unavailable => (9, "unavailable", 503),
+            Self::MessageTooLarge => (10, "message_too_large", 413),
+            Self::Internal => (11, "internal", 500),
+            Self::MemoryFull => (12, "memory_full", 507),
+            Self::Refused => (13, "refused", 409),
+            Self::Application(spec) => *spec,
+        }
     }
 
-    pub(crate) const fn http_status(self) -> u16 {
-        Self::ALL[self as usize].2
+    /// The code's name on the wire.
+    pub const fn as_str(self) -> &'static str {
+        self.spec().1
+    }
+
+    pub const fn http_status(self) -> u16 {
+        self.spec().2
     }
 
     /// Whether the code is a service failure, as opposed to a normal rejection of the request.
@@ -96,22 +82,5 @@ impl ErrorCode {
             self,
             Self::Overloaded | Self::Unavailable | Self::Internal | Self::MemoryFull
         )
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_client_knows_every_code() {
-        // The client maps the codes of declared domains to `Other`, with the code's name. So it does `memory_full`: its
-        // released enum is exhaustive, and cannot gain a variant.
-        for (place, (code, name, _)) in ErrorCode::ALL.into_iter().enumerate() {
-            assert_eq!(code as usize, place, "{name} is looked up by its place");
-            if !matches!(code, ErrorCode::Refused | ErrorCode::MemoryFull) {
-                assert_eq!(spacegrid_client::Code::named(name).as_str(), name);
-            }
-        }
     }
 }

@@ -13,13 +13,13 @@ const SHORT_BYTES_MAX: usize = 125;
 
 /// A text message with its frame header.
 #[derive(Clone, Debug)]
-pub(crate) struct Frame {
+pub struct Frame {
     wire: Bytes,
     head: usize,
 }
 
 impl Frame {
-    pub(crate) fn text(payload: &[u8]) -> Self {
+    pub fn text(payload: &[u8]) -> Self {
         let mut wire = Vec::new();
         let head = write(&[payload], &mut wire);
         Self {
@@ -48,7 +48,7 @@ impl Frame {
     }
 
     /// The text without the frame header.
-    pub(crate) fn payload(&self) -> Bytes {
+    pub fn payload(&self) -> Bytes {
         self.wire.slice(self.head..)
     }
 }

@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 use grid_core::Cursor;
-use serde::Serialize;
+use schemars::JsonSchema;
+use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;
 
 use super::frame::Frame;
@@ -49,7 +50,8 @@ struct TopicMessage<'a, T> {
     topic_id: Option<uuid::Uuid>,
     data: &'a T,
     #[serde(skip_serializing_if = "Option::is_none")]
-    cursor: Option<String>,
+    #[serde(serialize_with = "cursor_text")]
+    cursor: Option<Cursor>,
     #[serde(skip_serializing_if = "Option::is_none")]
     timestamp: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -60,14 +62,14 @@ struct TopicMessage<'a, T> {
 
 /// The metadata in the first reply to a subscription.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct SubscribedHead<'a> {
+pub struct SubscribedHead<'a> {
     /// The request ID.
-    pub(crate) id: Option<&'a str>,
-    pub(crate) topic: Topic,
+    pub id: Option<&'a str>,
+    pub topic: Topic,
     /// Identifies the history that the cursors refer to.
-    pub(crate) epoch: &'a str,
+    pub epoch: &'a str,
     /// The maximum rate of merged updates, if the client requested them.
-    pub(crate) updates_per_s: Option<f64>,
+    pub updates_per_s: Option<f64>,
 }
 
 #[derive(Serialize)]
@@ -127,7 +129,7 @@ pub(crate) fn reply_of(id: Option<&str>, json: &[u8]) -> Frame {
 }
 
 /// An error reply.
-pub(crate) fn error(id: Option<&str>, failure: &Failure) -> Bytes {
+pub fn error(id: Option<&str>, failure: &Failure) -> Bytes {
     bytes(&ErrorReply {
         kind: "error",
         id: raw(id),
@@ -168,11 +170,11 @@ fn about<'a, T>(kind: &'static str, topic: Topic, data: &'a T) -> TopicMessage<'
 }
 
 /// An event of a subscribed topic.
-pub(crate) fn topic<T: Serialize>(
+pub fn topic<T: Serialize>(
     kind: &'static str,
     topic: Topic,
     data: &T,
-    cursor: Option<String>,
+    cursor: Option<Cursor>,
     timestamp: Option<u64>,
 ) -> Bytes {
     bytes(&TopicMessage {
@@ -183,7 +185,7 @@ pub(crate) fn topic<T: Serialize>(
 }
 
 /// A topic's state at a cursor.
-pub(crate) fn snapshot<T: Serialize>(
+pub fn snapshot<T: Serialize>(
     head: SubscribedHead<'_>,
     data: &T,
     cursor: Cursor,
@@ -191,7 +193,7 @@ pub(crate) fn snapshot<T: Serialize>(
 ) -> Bytes {
     bytes(&TopicMessage {
         id: raw(head.id),
-        cursor: Some(cursor.to_string()),
+        cursor: Some(cursor),
         timestamp: Some(timestamp),
         epoch: Some(head.epoch),
         updates_per_s: head.updates_per_s,
@@ -235,4 +237,16 @@ pub(crate) fn goodbye(
             resume: resume.collect(),
         },
     })
+}
+
+/// A successful response without data.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Empty")]
+pub struct Empty {}
+
+fn cursor_text<S: Serializer>(cursor: &Option<Cursor>, to: S) -> Result<S::Ok, S::Error> {
+    match cursor {
+        Some(cursor) => to.collect_str(cursor),
+        None => to.serialize_none(),
+    }
 }

@@ -66,6 +66,7 @@ impl OwnedCall {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::no_apps::PLATFORM_CALLS;
     use crate::protocol::request::Request;
 
     #[test]
@@ -78,8 +79,8 @@ mod tests {
                 [Some("7"), Some("ü\n"), Some("t")],
             ),
         ] {
-            let text = format!(r#"{{{fields}"type":"transfer","data":{{"to":"é"}}}}"#);
-            let envelope = Envelope::read(&text).expect("well-formed");
+            let text = format!(r#"{{{fields}"type":"unit_command","data":{{"to":"é"}}}}"#);
+            let envelope = Envelope::read(&text, &PLATFORM_CALLS).expect("well-formed");
             let Request::Call(message) = envelope.request else {
                 panic!("no call");
             };

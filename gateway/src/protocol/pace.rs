@@ -13,8 +13,8 @@ const UPDATES_PER_S_MAX: f64 = 1_000.0 / UPDATE_INTERVALS_MS[0] as f64;
 const UPDATES_PER_S_MIN: f64 = 1_000.0 / UPDATE_INTERVALS_MS[UPDATE_INTERVALS_MS.len() - 1] as f64;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Pace {
-    /// Every auction event as it happens, and seat updates at the gateway's full rate.
+pub enum Pace {
+    /// Every event as it happens, and state updates at the gateway's full rate.
     #[default]
     Immediate,
     /// Only the latest state, at the interval with this index in [`UPDATE_INTERVALS_MS`].
@@ -40,10 +40,10 @@ impl UpdatesPerS {
 
 impl Pace {
     /// The number of paces.
-    pub(crate) const COUNT: usize = 1 + UPDATE_INTERVALS_MS.len();
+    pub const COUNT: usize = 1 + UPDATE_INTERVALS_MS.len();
 
     /// Every pace, in the order of [`Self::place`].
-    pub(crate) fn all() -> impl Iterator<Item = Self> {
+    pub fn all() -> impl Iterator<Item = Self> {
         std::iter::once(Self::Immediate).chain(Self::merged())
     }
 
@@ -53,7 +53,7 @@ impl Pace {
     }
 
     /// The index in a table of all paces.
-    pub(crate) fn place(self) -> usize {
+    pub fn place(self) -> usize {
         match self {
             Self::Immediate => 0,
             Self::Merged(place) => 1 + place,
@@ -68,10 +68,10 @@ impl Pace {
         }
     }
 
-    /// The effective pace for seat updates, which are never sent more often than every `seat_interval_ms`.
-    pub(crate) fn of_seats(self, seat_interval_ms: u64) -> Self {
+    /// The effective pace for state updates, which are never sent more often than every `state_interval_ms`.
+    pub fn of_state(self, state_interval_ms: u64) -> Self {
         match self.interval_ms() {
-            Some(interval_ms) if interval_ms > seat_interval_ms => self,
+            Some(interval_ms) if interval_ms > state_interval_ms => self,
             _ => Self::Immediate,
         }
     }
@@ -108,8 +108,8 @@ mod tests {
     #[test]
     fn seat_updates_are_no_faster_than_the_gateways_interval() {
         let twice_a_second = UpdatesPerS(2.0).pace().expect("not too rare");
-        assert_eq!(twice_a_second.of_seats(200), twice_a_second);
-        assert_eq!(twice_a_second.of_seats(500), Pace::Immediate);
-        assert_eq!(Pace::Immediate.of_seats(200), Pace::Immediate);
+        assert_eq!(twice_a_second.of_state(200), twice_a_second);
+        assert_eq!(twice_a_second.of_state(500), Pace::Immediate);
+        assert_eq!(Pace::Immediate.of_state(200), Pace::Immediate);
     }
 }

@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use app_rules::desk;
-use app_rules::units::{self, Address};
+use processing_unit::units::{self, Address};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use uuid::Uuid;
@@ -15,7 +14,7 @@ use super::misplaced::{self, Effective, KnownFields, Place};
 use super::pace::{Pace, UpdatesPerS};
 use super::text::Text;
 use super::topic::Topic;
-use crate::calls::{self, Call, Sent};
+use crate::calls::{self, Call, CallTable, RawRequest};
 use crate::failure::Failure;
 use crate::grid::check_key;
 
@@ -40,7 +39,7 @@ const SUBSCRIPTION_FIELDS: [&str; 8] = [
 
 /// The operation that a message requests.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Request<'a> {
+pub enum Request<'a> {
     Subscribe {
         topic: Topic,
         from: Option<String>,
@@ -65,25 +64,25 @@ pub(crate) enum Request<'a> {
 
 /// A request for a call in the call table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct CallMessage<'a> {
-    pub(crate) call: &'static Call,
+pub struct CallMessage<'a> {
+    pub call: &'static Call,
     /// The message's `data`, or the whole message if `is_flat` is set.
-    pub(super) json: &'a str,
-    pub(super) is_flat: bool,
+    pub json: &'a str,
+    pub is_flat: bool,
     /// The ID in the route of a flat call, if that is its only parameter.
-    pub(super) entity: Option<Uuid>,
+    pub entity: Option<Uuid>,
 }
 
 impl<'m> CallMessage<'m> {
-    pub(crate) fn sent(&self) -> Sent<'m> {
+    pub fn sent(&self) -> RawRequest<'m> {
         match self.is_flat {
-            true => Sent::Message(self.json),
-            false => Sent::Data(self.json),
+            true => RawRequest::Message(self.json),
+            false => RawRequest::Data(self.json),
         }
     }
 
     /// The route's parameters. An ID that the envelope has parsed is written to `buffer`, which saves a pass over the message.
-    pub(crate) fn address<'a>(
+    pub fn address<'a>(
         &'a self,
         buffer: &'a mut [u8; Hyphenated::LENGTH],
     ) -> Result<calls::Parts<'a>, Failure> {
@@ -95,20 +94,11 @@ impl<'m> CallMessage<'m> {
             None => self.call.address_in(self.sent()),
         }
     }
-
-    /// The request's `event_id`, if it has one.
-    pub(crate) fn event(&self) -> Option<Uuid> {
-        #[derive(Deserialize)]
-        struct About {
-            event_id: Uuid,
-        }
-        Some(self.sent().read::<About>().ok()?.event_id)
-    }
 }
 
 /// A token that is redacted in logs.
 #[derive(PartialEq, Eq)]
-pub(crate) struct Token(pub(crate) String);
+pub struct Token(pub String);
 
 impl std::fmt::Debug for Token {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -118,23 +108,23 @@ impl std::fmt::Debug for Token {
 
 /// A request with the fields that all messages share.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Envelope<'a> {
+pub struct Envelope<'a> {
     /// The client's request ID, as JSON.
-    pub(crate) id: Option<&'a str>,
-    pub(crate) key: Option<Text<'a>>,
+    pub id: Option<&'a str>,
+    pub key: Option<Text<'a>>,
     /// The W3C trace context of the caller.
     pub(crate) traceparent: Option<&'a str>,
-    pub(crate) request: Request<'a>,
+    pub request: Request<'a>,
     /// JSON objects with the fields that were sent for a call, but not where it reads them. Usually there are none.
     pub(crate) strays: Vec<Arc<str>>,
 }
 
 /// A malformed message.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct BadMessage<'a> {
+pub struct BadMessage<'a> {
     /// The request ID, if it could be parsed.
-    pub(crate) id: Option<&'a str>,
-    pub(crate) reason: String,
+    pub id: Option<&'a str>,
+    pub reason: String,
 }
 
 #[derive(Deserialize)]
@@ -145,7 +135,7 @@ struct OnlyId<'a> {
 
 impl<'a> Envelope<'a> {
     /// Parses a text message. The error includes the request ID whenever the JSON itself is well-formed.
-    pub(crate) fn read(text: &'a str) -> Result<Self, BadMessage<'a>> {
+    pub fn read(text: &'a str, table: &'static CallTable) -> Result<Self, BadMessage<'a>> {
         let mut fields = Fields::default();
         fields.read(text).map_err(|reason| {
             let id = serde_json::from_str::<OnlyId<'_>>(text)
@@ -165,7 +155,7 @@ impl<'a> Envelope<'a> {
             }
         };
         let request = fields
-            .request(text)
+            .request(text, table)
             .map_err(|reason| BadMessage { id, reason })?;
         let strays = match &request {
             Request::Call(called) => fields.strays(text, called.is_flat),
@@ -201,10 +191,14 @@ fn echoable(raw: &RawValue) -> Result<Option<&str>, &'static str> {
 }
 
 impl<'a> Fields<'a> {
-    fn request(&mut self, message: &'a str) -> Result<Request<'a>, String> {
+    fn request(
+        &mut self,
+        message: &'a str,
+        table: &'static CallTable,
+    ) -> Result<Request<'a>, String> {
         Ok(match required(self.kind.take(), "type")?.as_str() {
             "subscribe" => Request::Subscribe {
-                topic: self.checked_topic(message)?,
+                topic: self.checked_topic(message, table)?,
                 entity: self.entity()?.map(Box::new),
                 from: self.from.take().map(Text::into_string),
                 epoch: self.epoch.take().map(Text::into_string),
@@ -214,15 +208,15 @@ impl<'a> Fields<'a> {
                     .map_or(Ok(Pace::default()), UpdatesPerS::pace)?,
             },
             "unsubscribe" => Request::Unsubscribe {
-                topic: self.checked_topic(message)?,
+                topic: self.checked_topic(message, table)?,
             },
             "ping" => Request::Ping,
             "authenticate" => Request::Authenticate {
                 token: Token(required(self.token.take(), "token")?.into_string()),
             },
-            "batch" => Request::Batch(self.batch(message)?),
+            "batch" => Request::Batch(self.batch(message, table)?),
             name => {
-                let call = calls::named(name).ok_or("unknown `type`")?;
+                let call = table.named(name).ok_or("unknown `type`")?;
                 let names_its_own = self.auction_id.or(self.event_id).is_some();
                 let is_flat = call.is_flat && (names_its_own || self.data.is_none());
                 let entity = match call.address.as_slice() {
@@ -268,8 +262,12 @@ impl<'a> Fields<'a> {
 
     /// The calls of a batch. One without a key gets a key from the batch's and its own position, because a retry may have new
     /// request IDs. The first gets the batch's key itself, so that a batch of one is the same request as its call alone.
-    fn batch(&self, message: &str) -> Result<Vec<Result<Envelope<'a>, BadMessage<'a>>>, String> {
-        let mut calls = batch(required(self.calls.as_deref(), "calls")?)?;
+    fn batch(
+        &self,
+        message: &str,
+        table: &'static CallTable,
+    ) -> Result<Vec<Result<Envelope<'a>, BadMessage<'a>>>, String> {
+        let mut calls = batch(required(self.calls.as_deref(), "calls")?, table)?;
         let strays = self.strays(message, false);
         let is_key_taken = calls.iter().flatten().any(|call| call.key == self.key);
         for (position, call) in calls.iter_mut().enumerate() {
@@ -294,12 +292,12 @@ impl<'a> Fields<'a> {
     }
 
     /// The topic of a subscription, unless another field of the message would change the subscription.
-    fn checked_topic(&self, message: &str) -> Result<Topic, String> {
+    fn checked_topic(&self, message: &str, table: &CallTable) -> Result<Topic, String> {
         if let Some(data) = self.data {
             let known = KnownFields::named(&SUBSCRIPTION_FIELDS);
             Effective::new(&known, Place::Envelope, message).check(data.get())?;
         }
-        let topic = self.topic()?;
+        let topic = self.topic(table)?;
         let is_named_twice = self.topic.is_none() || self.entity.is_some();
         if is_named_twice && self.topic_id.is_some_and(|id| id != topic.id()) {
             return Err(
@@ -307,14 +305,15 @@ impl<'a> Fields<'a> {
                     .to_owned(),
             );
         }
-        // Calls name a desk by `desk_id`, and a subscription without `topic_id` is to the main desk.
-        if let Topic::Declared(desk::TOPIC, id) = topic
-            && let Ok(Some(named)) = Sent::Message(message).field("desk_id")
+        // Without `topic_id`, the client would silently subscribe to the default entity.
+        if let Topic::Declared(name, id) = topic
+            && let Some(field) = table.topic(name).and_then(|kind| kind.mistaken_id_field)
+            && let Ok(Some(named)) = RawRequest::Message(message).field(field)
             && Uuid::try_parse(named.as_str()) != Ok(id)
         {
-            return Err(
-                "`desk_id` is in the wrong place: send the desk's ID as `topic_id`".to_owned(),
-            );
+            return Err(format!(
+                "`{field}` is in the wrong place: send the {name}'s ID as `topic_id`"
+            ));
         }
         Ok(topic)
     }
@@ -327,7 +326,7 @@ impl<'a> Fields<'a> {
         self.entity.filter(|_| is_of_unit).map(parse).transpose()
     }
 
-    fn topic(&self) -> Result<Topic, String> {
+    fn topic(&self, table: &CallTable) -> Result<Topic, String> {
         let named = self.topic.as_ref().map(Text::as_str);
         match (self.auction_id, self.event_id, named) {
             (Some(id), None, None) => Ok(Topic::Auction(id)),
@@ -337,7 +336,7 @@ impl<'a> Fields<'a> {
                 Ok(Topic::Declared(units::TOPIC, required(key, "entity")?))
             }
             (None, None, Some(name)) => {
-                let known = calls::watched(name).ok_or("unknown `topic`")?;
+                let known = table.topic(name).ok_or("unknown `topic`")?;
                 let id = known.about(self.topic_id);
                 Ok(Topic::Declared(known.name, id))
             }
@@ -351,14 +350,17 @@ fn required<T>(value: Option<T>, field: &str) -> Result<T, String> {
 }
 
 /// Parses the commands of a batch.
-fn batch<'a>(calls: &[&'a RawValue]) -> Result<Vec<Result<Envelope<'a>, BadMessage<'a>>>, String> {
+fn batch<'a>(
+    calls: &[&'a RawValue],
+    table: &'static CallTable,
+) -> Result<Vec<Result<Envelope<'a>, BadMessage<'a>>>, String> {
     if calls.is_empty() || calls.len() > BATCH_CALLS_MAX {
         return Err(format!(
             "`calls` must have between 1 and {BATCH_CALLS_MAX} commands"
         ));
     }
     let read = |call: &&'a RawValue| {
-        let envelope = Envelope::read(call.get())?;
+        let envelope = Envelope::read(call.get(), table)?;
         match &envelope.request {
             Request::Call(called) if called.call.may_be_batched() => Ok(envelope),
             _ => Err(BadMessage {
@@ -368,132 +370,4 @@ fn batch<'a>(calls: &[&'a RawValue]) -> Result<Vec<Result<Envelope<'a>, BadMessa
         }
     };
     Ok(calls.iter().map(read).collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::api::ticketing::seat_choice;
-    use crate::failure::Failure;
-    use crate::protocol::body::{BidBody, HoldBody};
-
-    /// The path parameters and the body that a message's call handler receives.
-    fn given<S>(text: &str) -> Result<(Vec<String>, S), Failure>
-    where
-        S: serde::de::DeserializeOwned + schemars::JsonSchema,
-    {
-        let Request::Call(called) = Envelope::read(text).expect("well-formed").request else {
-            panic!("no call");
-        };
-        let (call, sent) = (called.call, called.sent());
-        let address = call.address_in(sent)?.into_iter().flatten();
-        Ok((address.map(Text::into_string).collect(), call.read(sent)?.0))
-    }
-
-    const ID: &str = "6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69";
-
-    fn bad(text: &str) -> BadMessage<'_> {
-        Envelope::read(text).expect_err("refused")
-    }
-
-    #[test]
-    fn a_bid_is_read_with_its_id_and_key() {
-        let text = format!(
-            r#"{{"type":"place_bid","id":"a\"b","auction_id":"{ID}","amount":150.00,"key":"k","later":[1]}}"#
-        );
-        let envelope = Envelope::read(&text).expect("well-formed");
-        assert_eq!(envelope.id, Some(r#""a\"b""#));
-        assert_eq!(envelope.key.as_ref().map(Text::as_str), Some("k"));
-        let in_data =
-            format!(r#"{{"type":"place_bid","data":{{"auction_id":"{ID}","amount":150.00}}}}"#);
-        let with_other = format!(
-            r#"{{"type":"place_bid","auction_id":"{ID}","amount":150.00,"data":7,"currencies":1}}"#
-        );
-        for text in [text, in_data, with_other] {
-            let (address, bid) = given::<BidBody>(&text).expect("a bid");
-            assert_eq!((address, bid.amount.get()), (vec![ID.to_owned()], "150.00"));
-        }
-        let nowhere =
-            given::<BidBody>(r#"{"type":"place_bid","amount":1}"#).expect_err("no auction");
-        assert_eq!(nowhere.message, "`auction_id` is missing");
-    }
-
-    #[test]
-    fn seats_are_chosen_one_way_or_the_other() {
-        let hold = |rest: &str| {
-            let text = format!(r#"{{"type":"hold_seats","id":1,"event_id":"{ID}",{rest}}}"#);
-            seat_choice(given::<HoldBody>(&text)?.1)
-        };
-        assert!(hold(r#""seats":["A-1-1"]"#).is_ok());
-        assert!(hold(r#""quantity":2,"best_available":true,"section":"A""#).is_ok());
-        assert!(hold(r#""quantity":2,"source":"app","later":[1]"#).is_ok());
-        for rest in [
-            r#""seats":[]"#,
-            r#""seats":["A-1-1"],"quantity":2"#,
-            r#""seats":[7]"#,
-            r#""quantity":-1"#,
-            r#""quantity":1.5"#,
-            r#""best_available":true"#,
-            r#""quantity":2,"section_name":"A""#,
-        ] {
-            assert!(hold(rest).is_err(), "{rest}");
-        }
-    }
-
-    #[test]
-    fn a_batch_has_commands_that_are_read_one_by_one() {
-        let transfer = format!(r#"{{"type":"transfer","id":"a","data":{{"to":"{ID}"}}}}"#);
-        let text = format!(
-            r#"{{"type":"batch","id":1,"calls":[{transfer},{{"type":"ping","id":"b"}},{{"id":"c"}}]}}"#
-        );
-        let Request::Batch(calls) = Envelope::read(&text).expect("well-formed").request else {
-            panic!("no batch");
-        };
-        let Ok(first) = &calls[0] else {
-            panic!("{calls:?}");
-        };
-        assert!(matches!(&first.request, Request::Call(called) if called.call.name == "transfer"));
-        let refused = calls[1..]
-            .iter()
-            .map(|call| call.as_ref().expect_err("refused"));
-        let ids: Vec<_> = refused.map(|bad| bad.id).collect();
-        assert_eq!(ids, [Some(r#""b""#), Some(r#""c""#)]);
-        let nested = format!(r#"{{"type":"batch","calls":[{text}]}}"#);
-        let Request::Batch(calls) = Envelope::read(&nested).expect("well-formed").request else {
-            panic!("no batch");
-        };
-        assert!(calls[0].is_err());
-        assert!(bad(r#"{"type":"batch","calls":[]}"#).reason.contains("256"));
-    }
-
-    #[test]
-    fn bad_messages_keep_their_id_where_it_can_be_read() {
-        for text in [
-            r#"{"type":"nonsense","id":7}"#,
-            r#"{"id":7}"#,
-            r#"{"type":7,"id":7}"#,
-            r#"{"type":"subscribe","id":7}"#,
-            r#"{"type":"subscribe","id":7,"auction_id":"not-a-uuid"}"#,
-            r#"{"type":"place_bid","id":7,"auction_id":[],"amount":"1.00"}"#,
-        ] {
-            assert_eq!(bad(text).id, Some("7"), "{text}");
-        }
-        for text in [
-            "",
-            "{",
-            "[]",
-            "7",
-            r#"{"type":"ping","id":{}}"#,
-            "{\"type\"",
-        ] {
-            assert_eq!(bad(text).id, None, "{text}");
-        }
-        // Clients could not parse these IDs in a reply.
-        for id in ["71e999", r#""\ud800""#] {
-            let text = format!(r#"{{"type":"ping","id":{id}}}"#);
-            assert_eq!(bad(&text).id, None, "{text}");
-        }
-        let long = format!(r#"{{"type":"ping","id":"{}"}}"#, "x".repeat(500));
-        assert_eq!(bad(&long).id, None);
-    }
 }

@@ -1,20 +1,18 @@
-//! JSON Schema helpers for requests and responses, and the schemas of values with a special format.
-
-use std::borrow::Cow;
+//! JSON Schema helpers for requests and responses.
 
 use schemars::generate::SchemaSettings;
-use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::{Value, json};
 
 /// Generates the schema of one type.
-pub(crate) type Describe = fn(&mut SchemaGenerator) -> Schema;
+pub type Describe = fn(&mut SchemaGenerator) -> Schema;
 
-pub(crate) fn describe<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
+pub fn describe<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
     generator.subschema_for::<T>()
 }
 
 /// A self-contained schema, with all subschemas inlined.
-pub(crate) fn whole(describe: Describe) -> Value {
+pub fn whole(describe: Describe) -> Value {
     let settings = SchemaSettings::draft2020_12().with(|settings| {
         settings.inline_subschemas = true;
         settings.meta_schema = None;
@@ -40,44 +38,11 @@ pub(crate) fn with_address(schema: Option<Value>, address: &[String]) -> Option<
     Some(schema)
 }
 
-/// Declares marker types for `#[schemars(with = …)]`.
-macro_rules! forms {
-    ($($Name:ident $schema:tt)*) => {$(
-        #[derive(Debug)]
-        pub(crate) enum $Name {}
-
-        impl JsonSchema for $Name {
-            fn schema_name() -> Cow<'static, str> {
-                stringify!($Name).into()
-            }
-
-            fn json_schema(_: &mut SchemaGenerator) -> Schema {
-                json_schema!($schema)
-            }
-        }
-    )*};
-}
-
-forms! {
-    Time {"description": "RFC 3339, UTC, with milliseconds.", "type": "string", "format": "date-time", "pattern": "Z$"}
-    AuctionStatus {"type": "string", "enum": ["scheduled", "open", "ended", "cancelled"]}
-    NotSoldReason {"type": "string", "enum": ["no_bids", "reserve_not_met", "passed"]}
-    SeatState {"type": "string", "enum": ["available", "held", "sold"]}
-    RoomPhase {"type": "string", "enum": ["gathering", "sealed", "open"]}
-    QueueState {
-        "type": "string",
-        "enum": ["gathering", "sealed", "waiting", "paused", "sold_out", "admitted", "bought", "expired", "left", "given_back"]
-    }
-    Amount {
-        "description": "Money in a request: the currency may be left out where the auction or event fixes it.",
-        "oneOf": [
-            {"type": "string", "pattern": "^[0-9]+(\\.[0-9]+)?$"},
-            {"type": "number", "minimum": 0},
-            {
-                "type": "object",
-                "required": ["amount"],
-                "properties": {"amount": {"type": ["string", "number"]}, "currency": {"type": "string"}}
-            }
-        ]
+/// The schema of a response or an event. Only the tests that generate the API documents read it, so release builds leave it out.
+pub const fn output<T: JsonSchema>() -> Describe {
+    if cfg!(debug_assertions) {
+        describe::<T>
+    } else {
+        describe::<()>
     }
 }

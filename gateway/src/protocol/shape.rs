@@ -8,7 +8,7 @@
 use crate::failure::Failure;
 
 /// The default size limit of a request body. Some calls set their own.
-pub(crate) const BODY_BYTES_MAX: usize = 256 << 10;
+pub const BODY_BYTES_MAX: usize = 256 << 10;
 /// The maximum nesting depth. A venue needs six levels.
 const DEPTH_MAX: usize = 16;
 /// The maximum length of a number. A request ID may be a number.
@@ -59,7 +59,7 @@ pub(crate) fn check(json: &[u8]) -> Result<(), ShapeError> {
 }
 
 /// A body as text, if it is UTF-8 and passes [`check`].
-pub(crate) fn checked_text(mut bytes: Vec<u8>) -> Result<String, Failure> {
+pub fn checked_text(mut bytes: Vec<u8>) -> Result<String, Failure> {
     // Windows tools save JSON with a byte order mark, which RFC 8259 lets a parser ignore.
     if bytes.starts_with("\u{feff}".as_bytes()) {
         bytes.drain(..3);

@@ -6,6 +6,7 @@
 //! defines the known fields.
 
 use std::borrow::Cow;
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -15,9 +16,8 @@ use serde::de::DeserializeOwned;
 use serde_ignored::Path;
 use serde_json::{Map, Value};
 
-use super::body::{AuctionBody, BidBody, EventBody, HoldBody};
-use super::waiting::RoomBody;
-use super::{schema, shape, type_errors};
+use super::schema::{self, Describe};
+use super::{shape, type_errors};
 
 /// The maximum number of ignored fields that a response lists. A request may have any number.
 const NAMED_MAX: usize = 32;
@@ -26,61 +26,87 @@ const NAME_BYTES_MAX: usize = 64;
 /// Words that are too generic to make two names similar.
 const GENERIC_WORDS: [&str; 4] = ["id", "is", "of", "max"];
 
-/// Field names that clients use to withhold seats from sale. Ignoring one would put those seats on sale.
-const WITHHOLDING_FIELDS: [&str; 3] = ["held_back", "blocked", "not_for_sale"];
-
 /// Fields added after the first releases. Older clients may use these names for their own data.
-const NEWER_FIELDS: [&str; 9] = [
+pub const NEWER_FIELDS: [&str; 9] = [
     "about", "billing", "capacity", "code", "codes", "groups", "phases", "rank", "total",
 ];
 
 /// The kind of request, which determines how strictly unknown fields are treated.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Purpose {
+#[derive(Clone, Copy, Debug)]
+pub enum Purpose {
     /// Creates an entity with lasting terms.
-    Create,
+    Create(FieldCheck),
     /// Acts on an existing entity.
     Act,
 }
+
+/// The reason to reject an unknown field of this name, if any.
+pub type FieldCheck = fn(&str) -> Option<String>;
 
 /// Parses a JSON document and lists its unknown fields, except the top-level ones that `is_expected` accepts.
 ///
 /// # Errors
 /// A short message if the document is invalid, or has an unknown field that is probably a mistake.
-pub(crate) fn read<T: DeserializeOwned + JsonSchema>(
+pub fn read<T: DeserializeOwned + JsonSchema>(
     json: &str,
     purpose: Purpose,
     is_expected: &dyn Fn(&str) -> bool,
 ) -> Result<(T, Vec<String>), String> {
-    let parse = |json: &str| -> serde_json::Result<(T, bool)> {
+    let mut value = None;
+    let mut decode = |parser: Parser<'_, '_, '_>| {
+        value = Some(T::deserialize(parser)?);
+        Ok(())
+    };
+    let unread = read_with(json, (&mut decode, schema_of::<T>), purpose, is_expected)?;
+    Ok((value.expect("decoded without an error"), unread))
+}
+
+/// The one deserialiser of all JSON requests, so that types which several requests contain are compiled once.
+type Parser<'a, 'de, 'note> =
+    serde_ignored::Deserializer<'a, 'a, &'a mut JsonParser<'de>, &'note mut dyn FnMut(Path<'_>)>;
+type JsonParser<'de> = serde_json::Deserializer<serde_json::de::StrRead<'de>>;
+type Decode<'a> = &'a mut dyn FnMut(Parser<'_, '_, '_>) -> serde_json::Result<()>;
+
+fn read_with(
+    json: &str,
+    (decode, schema): (Decode<'_>, fn() -> Arc<Value>),
+    purpose: Purpose,
+    is_expected: &dyn Fn(&str) -> bool,
+) -> Result<Vec<String>, String> {
+    let decode = RefCell::new(decode);
+    let parse = |json: &str| -> serde_json::Result<bool> {
         let mut has_unread = false;
-        let mut deserializer = serde_json::Deserializer::from_str(json);
-        let mut note = |path: Path<'_>| {
+        let mut parser = JsonParser::from_str(json);
+        let mut note: &mut dyn FnMut(Path<'_>) = &mut |path| {
             has_unread |=
                 !matches!(&path, Path::Map { parent: Path::Root, key } if is_expected(key));
         };
-        let value = serde_ignored::deserialize(&mut deserializer, &mut note)?;
-        deserializer.end().map(|()| (value, has_unread))
+        decode.borrow_mut()(Parser::new(&mut parser, &mut note))?;
+        parser.end().map(|()| has_unread)
     };
-    let (value, has_unread) = parse(json).map_err(|error| {
+    let has_unread = parse(json).map_err(|error| {
         let fails = |prefix: &str| parse(prefix).is_err_and(|error| error.is_data());
-        type_errors::in_json(&error.to_string(), (json, &schema_of::<T>()), &fails)
+        type_errors::in_json(&error.to_string(), (json, &schema()), &fails)
     })?;
     let mut unread = BTreeSet::new();
     if has_unread {
         let mut given: Map<String, Value> =
             serde_json::from_str(json).map_err(|error| shape::reason(&error))?;
         given.retain(|name, _| !is_expected(name));
-        collect_unknown((&given.into(), &schema_of::<T>()), "", purpose, &mut unread)?;
+        collect_unknown((&given.into(), &schema()), "", purpose, &mut unread)?;
     }
-    Ok((value, unread.into_iter().collect()))
+    Ok(unread.into_iter().collect())
 }
 
 /// Cached per type, because some clients send an extra field with every request.
-pub(crate) fn schema_of<T: JsonSchema>() -> Arc<Value> {
+pub fn schema_of<T: JsonSchema>() -> Arc<Value> {
+    cached_schema(T::schema_id(), schema::describe::<T>)
+}
+
+fn cached_schema(id: Cow<'static, str>, describe: Describe) -> Arc<Value> {
     static SCHEMAS: Mutex<BTreeMap<Cow<'static, str>, Arc<Value>>> = Mutex::new(BTreeMap::new());
-    let make = || Arc::new(schema::whole(schema::describe::<T>));
-    Arc::clone(SCHEMAS.lock().entry(T::schema_id()).or_insert_with(make))
+    let make = || Arc::new(schema::whole(describe));
+    Arc::clone(SCHEMAS.lock().entry(id).or_insert_with(make))
 }
 
 /// Collects the paths of the fields that are not in the schema, such as `sections[].rows[].colour`.
@@ -128,35 +154,15 @@ fn rejection_reason<'a>(
     if let Some(meant) = lacking.find(|field| resembles(name, field)) {
         return Some(format!("is no field of this request; `{meant}` is"));
     }
-    if purpose == Purpose::Act {
-        return None;
+    match purpose {
+        Purpose::Create(check) => check(name),
+        Purpose::Act => None,
     }
-    if WITHHOLDING_FIELDS.iter().any(|word| resembles(name, word)) {
-        return Some("is no field of this request: the seats would be sold".to_owned());
-    }
-    (!NEWER_FIELDS.contains(&name) && is_of_a_request(name))
-        .then(|| "does not belong here, but elsewhere in a request".to_owned())
-}
-
-/// Whether the terms of an auction, item, event, section, hold, bid or waiting room have a field of this name.
-fn is_of_a_request(name: &str) -> bool {
-    let places = [
-        (schema_of::<AuctionBody>(), ""),
-        (schema_of::<AuctionBody>(), "/properties/item"),
-        (schema_of::<AuctionBody>(), "/properties/soft_close"),
-        (schema_of::<EventBody>(), ""),
-        (schema_of::<EventBody>(), "/properties/sections/items"),
-        (schema_of::<HoldBody>(), ""),
-        (schema_of::<BidBody>(), ""),
-        (schema_of::<RoomBody>(), ""),
-    ];
-    let mut terms = places.iter().filter_map(|(schema, at)| schema.pointer(at));
-    terms.any(|terms| terms["properties"].get(name).is_some())
 }
 
 /// Whether one name is probably a typo for the other: they differ in case style, by one or two letters, or by added or missing
 /// words.
-fn resembles(one: &str, other: &str) -> bool {
+pub fn resembles(one: &str, other: &str) -> bool {
     if one.len() > NAME_BYTES_MAX {
         return false;
     }
@@ -194,70 +200,4 @@ fn words(name: &str) -> Vec<String> {
     }
     words.retain(|word| !word.is_empty());
     words
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn read<T>(json: &[u8], purpose: Purpose) -> Result<(T, Vec<String>), String>
-    where
-        T: DeserializeOwned + JsonSchema,
-    {
-        super::read(str::from_utf8(json).expect("text"), purpose, &|_| false)
-    }
-
-    const AUCTION: &str =
-        r#""currency":"EUR","starting_price":"1.00","start_time":"","end_time":"""#;
-
-    fn auction(rest: &str) -> Result<Vec<String>, String> {
-        let json = format!("{{{AUCTION},{rest}}}");
-        read::<AuctionBody>(json.as_bytes(), Purpose::Create).map(|(_, unread)| unread)
-    }
-
-    #[test]
-    fn a_misspelt_field_is_rejected_by_name() {
-        for (rest, meant) in [
-            (r#""reserve":"75000.00""#, "`reserve_price` is"),
-            (r#""reservePrice":"75000.00""#, "`reserve_price` is"),
-            (r#""softClose":{}"#, "`soft_close` is"),
-            (
-                r#""soft_close":{"window_s":1,"extend_s":1,"max_extension":3}"#,
-                "`max_extensions` is",
-            ),
-            (r#""item":{"name":"A","image":[]}"#, "`item.image`"),
-            (r#""images":["a.jpg"]"#, "elsewhere"),
-            (r#""heldBack":["A-1-1"]"#, "would be sold"),
-        ] {
-            let refused = auction(rest).expect_err(rest);
-            assert!(refused.contains(meant), "{refused}");
-        }
-        let hold = br#"{"quantity":2,"section_name":"A"}"#;
-        assert!(read::<HoldBody>(hold, Purpose::Act).is_err());
-    }
-
-    #[test]
-    fn other_unknown_fields_are_listed_as_ignored() {
-        for (rest, names) in [
-            (r#""title":"A""#, &[][..]),
-            (
-                r#""source":"feed","tags":[1],"id":7"#,
-                &["id", "source", "tags"],
-            ),
-            (r#""reserve_price":"1.00","reserve":"1.00""#, &["reserve"]),
-            (r#""item":{"name":"A","weight_kg":2}"#, &["item.weight_kg"]),
-        ] {
-            let unread = auction(rest).expect(rest);
-            assert_eq!(unread, names, "{rest}");
-        }
-        let event = br#"{"name":"A","starts_at":"","on_sale_at":"","currency":"EUR","max_seats_per_buyer":1,
-            "sections":[{"name":"A","price":1,"rows":[{"name":"1","seats":1,"colour":1},{"name":"2","seats":["a"],"colour":2}]}]}"#;
-        let (_, unread) = read::<EventBody>(event, Purpose::Create).expect("right");
-        assert_eq!(unread, ["sections[].rows[].colour"]);
-        let long = auction(&format!(r#""{}":1"#, "é".repeat(9_000))).expect("long");
-        assert_eq!(long, ["é".repeat(32)]);
-        let bid = br#"{"amount":"1.00","seats":1}"#;
-        let (_, unread) = read::<BidBody>(bid, Purpose::Act).expect("right");
-        assert_eq!(unread, ["seats"]);
-    }
 }

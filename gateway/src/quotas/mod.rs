@@ -8,15 +8,11 @@
 //! A use is charged before the work starts, so that concurrent requests cannot overdraw, and is refunded if the work had no
 //! effect. Counts are in each gateway's memory: a flood that is rejected must not cost a log entry.
 
-mod caller_status;
 mod counters;
-mod desk_room;
-mod messages;
 mod meter;
-mod status_cache;
 
 use std::net::IpAddr;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use grid_config::{DefaultRole, QuotaLimits, QuotaSettings};
 use smallvec::SmallVec;
@@ -28,15 +24,13 @@ use crate::failure::Failure;
 use crate::people::{Caller, Role};
 use crate::protocol::code::{ErrorCode, QUOTA_EXCEEDED};
 use crate::shared::Shared;
-pub(crate) use caller_status::status_of;
 use counters::{Counters, Draw, Exhausted, Scope};
-pub(crate) use messages::{charge_mail, charge_text};
-pub(crate) use meter::{Quota, metered};
-use status_cache::{CallerStatus, StatusCache};
+pub use meter::Quota;
+pub(crate) use meter::metered;
 
 /// A counted resource; see the setting of the same name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Meter {
+pub enum Meter {
     Commands,
     CommandBytes,
     Records,
@@ -72,7 +66,7 @@ impl Meter {
         }
     }
 
-    /// Whether staff skip it, because their work needs more of it than any buyer does.
+    /// Whether staff skip it, because their work needs more of it than any customer does.
     const fn is_free_for_staff(self) -> bool {
         matches!(
             self,
@@ -83,7 +77,7 @@ impl Meter {
 
 /// Callers that share the buckets of an address and of the gateway.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Class {
+pub enum Class {
     /// Anonymous, or buying without an account.
     Guest,
     Account,
@@ -92,13 +86,13 @@ enum Class {
 }
 
 /// Whether every logged-in user has the host role. Running an event then proves nothing about a caller.
-fn is_hosting_open(shared: &Shared) -> bool {
+pub fn is_hosting_open(shared: &Shared) -> bool {
     let roles = &shared.settings.identity.default_roles;
     roles.contains(&DefaultRole::Host)
 }
 
 impl Class {
-    fn by_token(shared: &Shared, caller: Caller) -> Self {
+    pub fn by_token(shared: &Shared, caller: Caller) -> Self {
         let has = |role| caller.roles.has(role);
         let is_host = has(Role::Host) && !is_hosting_open(shared);
         if caller.is_manager || is_host || has(Role::Cashier) || has(Role::Steward) {
@@ -107,16 +101,6 @@ impl Class {
             Self::Guest
         } else {
             Self::Account
-        }
-    }
-
-    fn by_status(shared: &Shared, status: CallerStatus) -> Self {
-        if status.is_desk_staff || (status.is_organiser && !is_hosting_open(shared)) {
-            Self::Staff
-        } else if status.has_paid {
-            Self::Customer
-        } else {
-            Self::Guest
         }
     }
 }
@@ -133,19 +117,19 @@ pub(crate) fn apply_to(shared: &Shared, caller: &Caller) -> bool {
 
 /// One use of a resource.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Usage {
-    meter: Meter,
-    amount: u64,
+pub struct Usage {
+    pub meter: Meter,
+    pub amount: u64,
     /// The keyed hash of a message's canonical recipient.
-    recipient: Option<Uuid>,
+    pub recipient: Option<Uuid>,
 }
 
 impl Usage {
-    pub(crate) const fn one(meter: Meter) -> Self {
+    pub const fn one(meter: Meter) -> Self {
         Self::of(meter, 1)
     }
 
-    const fn of(meter: Meter, amount: usize) -> Self {
+    pub const fn of(meter: Meter, amount: usize) -> Self {
         Self {
             meter,
             amount: amount as u64,
@@ -156,17 +140,17 @@ impl Usage {
 
 /// A use that was counted. Dropping it keeps the count, so a client gains nothing by disconnecting.
 #[derive(Debug, Default)]
-pub(crate) struct Charge<'a>(Option<(&'a Counters, SmallVec<[Draw; 4]>)>);
+pub struct Charge<'a>(Option<(&'a Counters, SmallVec<[Draw; 4]>)>);
 
 impl Charge<'_> {
-    pub(crate) fn refund(&self) {
+    pub fn refund(&self) {
         if let Some((counters, draws)) = &self.0 {
             counters.refund(draws);
         }
     }
 
     /// Refunds the use if the work was rejected. After `unavailable` the work may have been done.
-    pub(crate) fn settle<T>(&self, result: Result<T, Failure>) -> Result<T, Failure> {
+    pub fn settle<T>(&self, result: Result<T, Failure>) -> Result<T, Failure> {
         if matches!(&result, Err(failure) if failure.code != ErrorCode::Unavailable) {
             self.refund();
         }
@@ -178,7 +162,6 @@ impl Charge<'_> {
 #[derive(Debug)]
 pub(crate) struct Quotas {
     counters: [Counters; Meter::COUNT],
-    statuses: StatusCache,
     /// Random, so that callers cannot choose colliding keys.
     seed: u64,
     started: Instant,
@@ -188,7 +171,6 @@ impl Quotas {
     pub(crate) fn new(seed: u64) -> Self {
         Self {
             counters: Default::default(),
-            statuses: StatusCache::default(),
             seed,
             started: Instant::now(),
         }
@@ -240,22 +222,17 @@ fn network_of(address: IpAddr) -> u128 {
 ///
 /// # Errors
 /// `quota_exceeded`, with a time to wait; `rate_limited` while the caller's status cannot be read.
-pub(crate) async fn charge(
-    shared: &Shared,
-    caller: Caller,
-    usage: Usage,
-) -> Result<Charge<'_>, Failure> {
+pub async fn charge(shared: &Shared, caller: Caller, usage: Usage) -> Result<Charge<'_>, Failure> {
     if !apply_to(shared, &caller) {
         return Ok(Charge::default());
     }
     let mut class = Class::by_token(shared, caller);
-    // One hall from an event's staff would empty the buckets that they share with plain accounts.
+    // One large body from an entity's staff would empty the buckets that they share with plain accounts.
     if class < Class::Staff
         && usage.meter.is_free_for_staff()
         && usage.amount > SMALL_BYTES_MAX as u64
     {
-        let status = Box::pin(status_of(shared, caller, None)).await?;
-        class = class.max(Class::by_status(shared, status));
+        class = class.max(shared.app.caller_class(shared, caller).await?.0);
     }
     let settings = &shared.settings.quotas;
     let exhausted = match shared.quotas.take(settings, (caller, class), usage) {
@@ -264,19 +241,22 @@ pub(crate) async fn charge(
     };
     let is_shared = matches!(exhausted.scope, Scope::Address | Scope::Total);
     if class < Class::Staff && (is_shared || usage.meter.is_free_for_staff()) {
-        let status = Box::pin(status_of(shared, caller, None)).await?;
-        let better = Class::by_status(shared, status);
+        let (better, is_partial) = shared.app.caller_class(shared, caller).await?;
         if better > class {
             return charge_as(shared, (caller, better), usage);
         }
-        if status.is_partial {
-            return Err(caller_status::unknown());
+        if is_partial {
+            return Err(unknown());
         }
     }
     Err(rejection(settings, usage.meter, exhausted))
 }
 
-fn charge_as(shared: &Shared, who: (Caller, Class), usage: Usage) -> Result<Charge<'_>, Failure> {
+pub fn charge_as(
+    shared: &Shared,
+    who: (Caller, Class),
+    usage: Usage,
+) -> Result<Charge<'_>, Failure> {
     let settings = &shared.settings.quotas;
     let taken = shared.quotas.take(settings, who, usage);
     taken.map_err(|exhausted| rejection(settings, usage.meter, exhausted))
@@ -297,7 +277,7 @@ fn rejection(settings: &QuotaSettings, meter: Meter, exhausted: Exhausted) -> Fa
 }
 
 /// Has its own code, because clients retry `rate_limited` automatically and this wait may be hours.
-fn exceeded(
+pub fn exceeded(
     (by, what): (&'static str, &'static str),
     text: String,
     retry_after_ms: u64,
@@ -308,6 +288,20 @@ fn exceeded(
         ..Failure::later(ErrorCode::RateLimited, text, retry_after_ms)
     }
 }
+
+/// The rejection for a caller who may be entitled to reserved capacity, but whose lookup was partial. Clients retry it, unlike
+/// `quota_exceeded`.
+pub fn unknown() -> Failure {
+    let text = "the room for new users is used up, and your purchases cannot be looked up right now: try again shortly";
+    Failure::later(
+        ErrorCode::RateLimited,
+        text,
+        UNKNOWN_STATUS_TTL.as_millis() as u64,
+    )
+}
+
+/// How long a stranger's status is cached. It is short, because they may be paying right now.
+pub const UNKNOWN_STATUS_TTL: Duration = Duration::from_secs(3);
 
 #[cfg(test)]
 mod tests {

@@ -128,11 +128,21 @@ mod tests {
     use futures_util::FutureExt as _;
     use grid_core::{Cursor, PartitionId};
 
-    use super::super::fixtures::{ID, outlet, taken};
-    use super::super::outlet::Outlet;
-    use super::super::subscription::{Delivery, IfSlow};
     use super::*;
     use crate::protocol::topic::Topic;
+    use crate::topics::outlet::Outlet;
+    use crate::topics::subscription::{Delivery, IfSlow};
+
+    const ID: uuid::Uuid = uuid::Uuid::from_u128(1);
+
+    fn outlet() -> Arc<Outlet> {
+        let (outlet, topic) = (Arc::new(Outlet::detached(16)), Topic::Auction(ID));
+        assert!(outlet.begin(topic));
+        let start = Cursor::after_entry(PartitionId(0), 0);
+        outlet.opened(topic, start).expect("current");
+        assert!(outlet.release_writer());
+        outlet
+    }
 
     const MESSAGES: u64 = 12;
 
@@ -179,8 +189,8 @@ mod tests {
             );
         }
         for outlet in audience.iter() {
-            let messages: Vec<_> = taken(outlet).iter().filter_map(|it| it.as_u64()).collect();
-            assert!(messages.into_iter().eq(1..=MESSAGES));
+            let messages = std::iter::from_fn(|| outlet.take()).map(|it| it.frame.payload());
+            assert!(messages.eq((1..=MESSAGES).map(|index| index.to_string())));
         }
         let left = tasks.end(Duration::from_secs(60)).await;
         assert_eq!(left, 0, "a helper is left");

@@ -6,8 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use app_rules::Change;
-use grid::{FeedError, FilteredSlice};
+use grid::{ErasedFilteredSlice, FeedError};
 use grid_core::PartitionId;
 use tokio::time::Instant;
 
@@ -42,7 +41,8 @@ impl Hub {
     async fn follow(&self, partition: PartitionId) {
         let (client, keys) = (&self.grid.client, &self.partition(partition).keys);
         let mut feed = client.follow_keys(partition, None, keys);
-        let mut timetable = Timetable::new(self.seat_update_interval_ms);
+        let space = self.source.codec().kind().space();
+        let mut timetable = Timetable::new(self.state_interval_ms);
         let mut eviction = tokio::time::interval(Duration::from_millis(EVICTION_PERIOD_MS));
         let (mut has_begun, mut ahead_since) = (false, None);
         while !keys.is_empty() {
@@ -59,7 +59,7 @@ impl Hub {
                     self.registry(partition).forget_idle();
                     continue;
                 }
-                next = feed.next() => next,
+                next = feed.next_erased(space) => next,
             };
             match next {
                 Ok(slice) => {
@@ -102,11 +102,12 @@ impl Hub {
     }
 
     /// Dispatches a slice, and delivers its immediate messages after each batch.
-    async fn dispatch(&self, partition: PartitionId, slice: &FilteredSlice<Change>) {
+    async fn dispatch(&self, partition: PartitionId, slice: &ErasedFilteredSlice) {
         for batch in &slice.batches {
-            self.changes_received
-                .increment(batch.batch.changes.len() as u64);
-            self.recheck_drafts(partition, batch).await;
+            self.changes_received.increment(batch.0.count() as u64);
+            if let Some(work) = self.source.before_dispatch(self, partition, &*batch.0) {
+                work.await;
+            }
             let dispatches = {
                 let mut registry = self.registry(partition);
                 registry.dispatch(batch);
@@ -132,10 +133,10 @@ struct PaceTimer {
 }
 
 impl Timetable {
-    fn new(seat_interval_ms: u64) -> Self {
+    fn new(state_interval_ms: u64) -> Self {
         let mut timetable = Self(
             [PaceTimer {
-                pause: Duration::from_millis(seat_interval_ms),
+                pause: Duration::from_millis(state_interval_ms),
                 next: None,
                 rests_until: Instant::now(),
             }; Pace::COUNT],

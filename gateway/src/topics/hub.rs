@@ -11,6 +11,7 @@ use uuid::Uuid;
 
 use super::outlet::Outlet;
 use super::registry::Registry;
+use super::source::TopicSource;
 use super::subscribers::SubscriberKey;
 use crate::edge::Edge;
 use crate::failure::Failure;
@@ -21,22 +22,23 @@ use crate::tasks::Tasks;
 
 /// This gateway's subscribers, and the dependencies for notifying them.
 #[derive(Debug)]
-pub(crate) struct Hub {
-    pub(super) grid: Arc<Grid>,
-    pub(super) edge: Arc<Edge>,
-    pub(super) metrics: Arc<Metrics>,
-    pub(super) tasks: Tasks,
-    /// The minimum interval between seat updates.
-    pub(super) seat_update_interval_ms: u64,
+pub struct Hub {
+    pub source: Box<dyn TopicSource>,
+    pub grid: Arc<Grid>,
+    pub edge: Arc<Edge>,
+    pub metrics: Arc<Metrics>,
+    pub tasks: Tasks,
+    /// The minimum interval between state updates.
+    pub state_interval_ms: u64,
     pub(super) changes_received: metrics::Counter,
     partitions: Vec<Partition>,
 }
 
 #[derive(Debug)]
-pub(super) struct Partition {
+pub struct Partition {
     registry: Mutex<Registry>,
     /// The IDs of the topics that the registry has, or is about to get.
-    pub(super) keys: Arc<FeedKeys>,
+    pub keys: Arc<FeedKeys>,
     /// Serialises queries to the grid on behalf of subscribers.
     query_lock: AsyncMutex<()>,
     /// Serialises replays that read the log.
@@ -47,10 +49,11 @@ impl Hub {
     pub(crate) fn new(
         (grid, edge, metrics): (&Arc<Grid>, &Arc<Edge>, &Arc<Metrics>),
         tasks: &Tasks,
-        seat_update_interval_ms: u64,
+        source: Box<dyn TopicSource>,
+        state_interval_ms: u64,
     ) -> Arc<Self> {
         let partition = |partition| {
-            let registry = Registry::new(partition, &grid.epoch);
+            let registry = Registry::new(partition, &grid.epoch, source.codec());
             Partition {
                 keys: registry.keys(),
                 registry: Mutex::new(registry),
@@ -63,26 +66,27 @@ impl Hub {
             edge: Arc::clone(edge),
             metrics: Arc::clone(metrics),
             tasks: tasks.clone(),
-            seat_update_interval_ms,
+            state_interval_ms,
             changes_received: metrics::counter!("gateway_feed_changes_total"),
             partitions: grid.layout.iter().map(partition).collect(),
+            source,
         })
     }
 
-    pub(super) fn partition(&self, partition: PartitionId) -> &Partition {
+    pub fn partition(&self, partition: PartitionId) -> &Partition {
         &self.partitions[partition.0 as usize]
     }
 
-    pub(super) fn registry(&self, partition: PartitionId) -> MutexGuard<'_, Registry> {
+    pub fn registry(&self, partition: PartitionId) -> MutexGuard<'_, Registry> {
         self.partition(partition).registry.lock()
     }
 
-    pub(super) fn registry_of(&self, id: Uuid) -> MutexGuard<'_, Registry> {
+    pub fn registry_of(&self, id: Uuid) -> MutexGuard<'_, Registry> {
         self.registry(self.grid.layout.partition_of(id))
     }
 
     /// Takes the query lock of the topic's partition. Check the cache again afterwards: the previous holder may have filled it.
-    pub(super) async fn query_lock_of(&self, id: Uuid) -> AsyncMutexGuard<'_, ()> {
+    pub async fn query_lock_of(&self, id: Uuid) -> AsyncMutexGuard<'_, ()> {
         let partition = self.grid.layout.partition_of(id);
         self.partition(partition).query_lock.lock().await
     }
@@ -101,15 +105,12 @@ impl Hub {
         }
     }
 
-    /// One message with all seat changes that a slow subscriber has missed.
-    pub(crate) fn catch_up(&self, topic: Topic, outlet: &Outlet) -> Option<Bytes> {
-        match topic {
-            Topic::Event(id) => self.registry_of(id).catch_up(id, outlet),
-            Topic::Auction(_) | Topic::Declared(..) => None,
-        }
+    /// One message with all changes that a slow subscriber has missed.
+    pub fn catch_up(&self, topic: Topic, outlet: &Outlet) -> Option<Bytes> {
+        self.registry_of(topic.id()).catch_up(topic, outlet)
     }
 
-    pub(crate) fn unregister(&self, topic: Topic, key: SubscriberKey) {
+    pub fn unregister(&self, topic: Topic, key: SubscriberKey) {
         self.registry_of(topic.id()).unregister(topic, key);
     }
 }

@@ -4,43 +4,35 @@
 //! ```text
 //!   feed of a partition ──► follower ──► Registry ──┬─ every event ──────────┬─► Dispatches ─► Outlets
 //!                              │                    │                        └─► Ring (for resuming clients)
-//!                              └── once per pause ──┴─ seats and prices ───────► Dispatches ─► Outlets
+//!                              └── once per pause ──┴─ merged updates ─────────► Dispatches ─► Outlets
 //!                                                      (the latest, for all subscribers of one pace)
 //! ```
 //!
 //! Invariants: events are queued to each subscriber in the feed's order; a new subscriber gets the cursor after which it
-//! misses nothing; a seat update covers all changes before its cursor, and is a snapshot if one of them is a visible edit;
+//! misses nothing; a state update covers all changes before its cursor, and is a snapshot if one of them is a visible edit;
 //! a node sends a gateway only the events of the gateway's topics, and a partition without topics is not followed at all.
 //!
 //! The hub never waits for a client, and keeps only recent events. Older replays come from the grid, one at a time per
 //! partition, and are cached for the next client. Replays that need the log have their own queue, so they delay no others.
 
-mod board;
+pub mod codec;
 mod delivery;
-mod drafts;
-mod expired_holds;
-#[cfg(test)]
-mod fixtures;
 mod follower;
 mod hub;
-mod layout;
-mod messages;
 mod outlet;
-mod past;
-mod price;
+pub mod past;
 mod readmission;
-mod registry;
-mod replay;
-mod ring;
-mod seats;
+pub mod registry;
+pub mod ring;
+pub mod source;
+pub mod state;
 mod stream;
-mod subscribe;
-mod subscribers;
-mod subscription;
+pub mod subscribe;
+pub mod subscribers;
+pub mod subscription;
 mod units;
 
-pub(crate) use hub::Hub;
-pub(crate) use outlet::{EndReason, Outlet};
+pub use hub::Hub;
+pub use outlet::{EndReason, Outlet};
 pub(crate) use past::ResumeRequest;
-pub use replay::{EventReplay, NoBeginning};
-pub(crate) use subscribe::{Opening, Subscriber};
+pub use subscribe::{Opening, Subscriber};

@@ -3,12 +3,12 @@
 //!
 //! ```text
 //!   hub ── push ──► queue empty, socket writable ────────────────► socket   (no task is woken)
-//!             └───► queue (bids, results, prices) or "behind" (seats) ──► connection's task ──► socket
+//!             └───► queue (events, merged updates) or "behind" (state) ──► connection's task ──► socket
 //! ```
 //!
 //! The hub never waits for a connection. If the queue is full, the connection is marked as a slow consumer and its queue is
-//! dropped immediately, so a slow client cannot grow memory. Seat updates are never queued: the subscription is marked as behind,
-//! and gets one catch-up update when the client reads again. Only an auction's latest price update is queued.
+//! dropped immediately, so a slow client cannot grow memory. State updates are never queued: the subscription is marked as behind,
+//! and gets one catch-up update when the client reads again. Only a topic's latest merged update is queued.
 //!
 //! Invariant: the bytes of two messages never interleave. The hub writes only while the connection's task does not have write
 //! ownership ([`State::task_writes`]), and a partial write is completed before any other write ([`State::rest`]). One lock covers
@@ -19,12 +19,12 @@ use std::io;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 
-use app_rules::auctions::auction::Actor;
 use bytes::{Buf, Bytes};
 use futures_util::task::AtomicWaker;
 use grid_core::Cursor;
 use metrics::Gauge;
 use parking_lot::Mutex;
+use processing_unit::Actor;
 use tokio::net::TcpStream;
 
 use super::subscription::{Delivery, IfSlow, Subscriptions, Verdict};
@@ -35,7 +35,7 @@ const IDLE_CAPACITY_MAX: usize = 32;
 
 /// Why the server closes a connection without a protocol error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum EndReason {
+pub enum EndReason {
     /// The gateway stops.
     Draining,
     /// The client reads its events too slowly.
@@ -60,7 +60,7 @@ struct State {
 }
 
 #[derive(Debug)]
-pub(crate) struct Outlet {
+pub struct Outlet {
     state: Mutex<State>,
     waker: AtomicWaker,
     queue_max: usize,
@@ -81,7 +81,7 @@ impl Outlet {
     }
 
     /// An outlet without access to the socket, which only the connection's task writes to.
-    pub(crate) fn apart(maxima: (usize, usize), waiting: Gauge) -> Self {
+    pub fn apart(maxima: (usize, usize), waiting: Gauge) -> Self {
         Self::over(None, maxima, waiting)
     }
 
@@ -113,7 +113,7 @@ impl Outlet {
 
     /// Writes or queues an event, or ends the connection as a slow consumer. Returns whether this event or an earlier one was
     /// merged into a later update because the client is behind.
-    pub(crate) fn push(&self, delivery: &Arc<Delivery>) -> bool {
+    pub fn push(&self, delivery: &Arc<Delivery>) -> bool {
         let mut guard = self.state.lock();
         let state = &mut *guard;
         if state.ended.is_some() {
@@ -157,7 +157,7 @@ impl Outlet {
 
     /// The number of queued events.
     #[cfg(test)]
-    pub(crate) fn waiting(&self) -> usize {
+    pub fn waiting(&self) -> usize {
         self.state.lock().queue.len()
     }
 
@@ -169,22 +169,22 @@ impl Outlet {
     }
 
     /// Signals the connection to close, and stops further pushes. The first reason wins.
-    pub(crate) fn end(&self, reason: EndReason) {
+    pub fn end(&self, reason: EndReason) {
         self.state.lock().ended.get_or_insert(reason);
         self.waker.wake();
     }
 
-    pub(crate) fn ended(&self) -> Option<EndReason> {
+    pub fn ended(&self) -> Option<EndReason> {
         self.state.lock().ended
     }
 
     /// Registers the connection's task to be woken by the next event.
-    pub(crate) fn register(&self, waker: &Waker) {
+    pub fn register(&self, waker: &Waker) {
         self.waker.register(waker);
     }
 
     /// The next queued event, for the task to write.
-    pub(crate) fn take(&self) -> Option<Arc<Delivery>> {
+    pub fn take(&self) -> Option<Arc<Delivery>> {
         let mut state = self.state.lock();
         let delivery = state.queue.pop_front()?;
         self.waiting.decrement(1.0);
@@ -197,7 +197,7 @@ impl Outlet {
 
     /// Releases write ownership after the task has written and flushed its data, unless more output is pending. Returns whether
     /// the hub may write again.
-    pub(crate) fn release_writer(&self) -> bool {
+    pub fn release_writer(&self) -> bool {
         let mut state = self.state.lock();
         let is_free = state.queue.is_empty()
             && state.rest.is_empty()
@@ -208,12 +208,12 @@ impl Outlet {
     }
 
     /// Begins to open a subscription; `None` when there are too many.
-    pub(crate) fn begin(&self, topic: Topic) -> bool {
+    pub fn begin(&self, topic: Topic) -> bool {
         self.state.lock().subscriptions.begin(topic)
     }
 
     /// See [`Subscriptions::opened`]. The task must write the returned events before any others of the topic.
-    pub(crate) fn opened(&self, topic: Topic, live_after: Cursor) -> Option<Vec<Arc<Delivery>>> {
+    pub fn opened(&self, topic: Topic, live_after: Cursor) -> Option<Vec<Arc<Delivery>>> {
         let mut state = self.state.lock();
         let due = state.subscriptions.opened(topic, live_after)?;
         state.task_writes = true;
@@ -224,7 +224,7 @@ impl Outlet {
         self.state.lock().subscriptions.is_opening(topic)
     }
 
-    pub(super) fn viewer(&self) -> Actor {
+    pub fn viewer(&self) -> Actor {
         self.state.lock().viewer
     }
 
@@ -232,11 +232,11 @@ impl Outlet {
         self.state.lock().viewer = viewer;
     }
 
-    pub(crate) fn remove(&self, topic: Topic) {
+    pub fn remove(&self, topic: Topic) {
         self.state.lock().subscriptions.remove(topic);
     }
 
-    pub(crate) fn contains(&self, topic: Topic) -> bool {
+    pub fn contains(&self, topic: Topic) -> bool {
         self.state.lock().subscriptions.contains(topic)
     }
 
@@ -260,13 +260,13 @@ impl Outlet {
     }
 
     /// A topic whose updates were skipped because this client was too slow, if any.
-    pub(crate) fn behind(&self) -> Option<Topic> {
+    pub fn behind(&self) -> Option<Topic> {
         self.state.lock().subscriptions.behind()
     }
 
     /// Marks the topic as caught up to `cursor`. The task must next write an update that covers all changes after the returned
     /// index. Call this under the lock that dispatches the topic.
-    pub(crate) fn catch_up(&self, topic: Topic, cursor: Cursor) -> Option<u64> {
+    pub fn catch_up(&self, topic: Topic, cursor: Cursor) -> Option<u64> {
         let mut state = self.state.lock();
         let since = state.subscriptions.catch_up(topic, cursor)?;
         state.task_writes = true;
@@ -274,7 +274,7 @@ impl Outlet {
     }
 
     /// The socket, or `NotConnected` for an outlet without one.
-    pub(crate) fn stream(&self) -> io::Result<&TcpStream> {
+    pub fn stream(&self) -> io::Result<&TcpStream> {
         self.stream
             .as_ref()
             .ok_or_else(|| io::Error::from(io::ErrorKind::NotConnected))

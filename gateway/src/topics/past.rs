@@ -13,13 +13,11 @@
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use app_rules::auctions::auction;
-use app_rules::domains::DomainQuery;
-use app_rules::ticketing::box_office;
-use app_rules::{AuctionId, Change, EventId, Named, Query};
 use bytes::Bytes;
 use grid::{FeedError, Reach, Read};
-use grid_core::{ChangeBatch, Cursor};
+use grid_core::Cursor;
+use grid_core::erased::Batch;
+use processing_unit::AnyChange;
 
 use super::hub::Hub;
 use crate::failure::Failure;
@@ -37,18 +35,18 @@ const CATCH_UP_TIMEOUT_MS: u64 = 2_000;
 
 /// The position from which a client wants to resume.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ResumeRequest {
+pub struct ResumeRequest {
     /// The last cursor that the client received.
-    pub(crate) from: Option<String>,
+    pub from: Option<String>,
     /// The epoch that the cursor belongs to.
-    pub(crate) epoch: Option<String>,
+    pub epoch: Option<String>,
 }
 
 /// How a subscription starts.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Past {
+pub enum Past {
     /// With a snapshot, because the client sent no cursor.
-    Unasked,
+    NotRequested,
     /// With the events after the client's cursor.
     Since(ClientCursor),
     /// With a snapshot, because the cursor belongs to another epoch.
@@ -57,16 +55,16 @@ pub(super) enum Past {
 
 /// The parsed cursor of a resuming client.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct ClientCursor {
-    pub(super) upto: Cursor,
+pub struct ClientCursor {
+    pub upto: Cursor,
     /// Whether the client sent this grid's epoch with the cursor.
     is_of_this_history: bool,
 }
 
 impl ResumeRequest {
-    pub(super) fn read(&self, grid: &Grid, topic: Topic) -> Result<Past, Failure> {
+    pub fn read(&self, grid: &Grid, topic: Topic) -> Result<Past, Failure> {
         let Some(from) = &self.from else {
-            return Ok(Past::Unasked);
+            return Ok(Past::NotRequested);
         };
         let is_of_another = |epoch: &String| *epoch != grid.epoch;
         if self.epoch.as_ref().is_some_and(is_of_another) {
@@ -88,7 +86,7 @@ impl ResumeRequest {
 
 /// Why the events after a cursor cannot be replayed.
 #[derive(Debug)]
-pub(super) enum NoReplay {
+pub enum NoReplay {
     /// They are gone or too many, or the cursor belongs to another history. The client gets a snapshot instead.
     Lost,
     /// They are no longer in memory, but may be in the log.
@@ -98,11 +96,11 @@ pub(super) enum NoReplay {
 }
 
 /// The messages that a client has missed, and the cursor after which live events follow.
-pub(super) type Missed = (Vec<Bytes>, Cursor);
+pub type Missed = (Vec<Bytes>, Cursor);
 
 impl Hub {
     /// Finds the events after a client's cursor: in the gateway's cache through `known`, or else in the grid through `read`.
-    pub(super) async fn find_missed<F>(
+    pub async fn find_missed<F>(
         &self,
         (topic, address): (Topic, IpAddr),
         (seen, registered): (ClientCursor, Cursor),
@@ -117,7 +115,7 @@ impl Hub {
         }
         // Handled before taking a lock, so that a cursor from the future blocks no other client.
         if seen.upto.index > registered.index {
-            let live_after = self.catch_up_with(topic, seen).await?;
+            let live_after = self.catch_up_with(seen).await?;
             self.metrics.resumed(ResumedFrom::Grid);
             return Ok((Vec::new(), live_after));
         }
@@ -158,27 +156,17 @@ impl Hub {
     }
 
     /// Verifies a cursor that is ahead of this gateway: waits for the nearest replica to reach it, or else queries the leader.
-    async fn catch_up_with(&self, topic: Topic, seen: ClientCursor) -> Result<Cursor, NoReplay> {
-        let query = match topic {
-            Topic::Auction(id) => Query::Auction(auction::Query::Auction {
-                auction_id: AuctionId(id),
-            }),
-            Topic::Event(id) => Query::BoxOffice(box_office::Query::Event {
-                event_id: EventId(id),
-            }),
-            Topic::Declared(..) => Query::Domain(Named(DomainQuery::Unread)),
-        };
+    async fn catch_up_with(&self, seen: ClientCursor) -> Result<Cursor, NoReplay> {
         let from = seen.upto;
         let query = |read| {
             let deadline = Instant::now() + Duration::from_millis(CATCH_UP_TIMEOUT_MS);
-            self.grid
-                .query_once(from.partition, query.clone(), read, deadline)
+            self.grid.position(from.partition, read, deadline)
         };
         if query(Read::AtLeast(from)).await.is_ok() {
             return Ok(from);
         }
         match query(Read::Linearizable).await {
-            Ok((_, reflected)) if reflected.position >= from => Ok(from),
+            Ok(position) if position >= from => Ok(from),
             Ok(_) if !seen.is_of_this_history => Err(NoReplay::Lost),
             // The leader may apply an entry later than the replica from which the client received it.
             Ok(_) | Err(_) => Err(NoReplay::Later(self.behind())),
@@ -188,11 +176,11 @@ impl Hub {
 
 /// Calls `visit` for every change after `from` and up to `registered`, and fails if it returns false. Returns the cursor that has
 /// been covered.
-pub(super) async fn replay(
-    grid: &Grid,
+pub async fn replay(
+    hub: &Hub,
     (from, registered): (Cursor, Cursor),
     reach: Reach,
-    mut visit: impl FnMut(Cursor, &ChangeBatch<Change>, &Change) -> bool,
+    mut visit: impl FnMut(Cursor, &dyn Batch, &dyn AnyChange) -> bool,
 ) -> Result<Cursor, NoReplay> {
     if from >= registered {
         return Ok(from);
@@ -205,11 +193,12 @@ pub(super) async fn replay(
         (u32::MAX, _) | (_, None) => from,
         (_, Some(before)) => Cursor::after_entry(from.partition, before),
     };
-    let mut feed = grid.client.replay(from.partition, start, reach);
+    let kind = hub.source.codec().kind();
+    let mut feed = hub.grid.client.replay(from.partition, start, reach);
     let read = async {
         let mut covered = start.index;
         while covered < registered.index {
-            let slice = match feed.next().await {
+            let slice = match feed.next_erased(kind.space()).await {
                 Ok(slice) => slice,
                 Err(FeedError::CursorTooOld) if reach == Reach::Memory => {
                     return Err(NoReplay::Forgotten);
@@ -220,14 +209,14 @@ pub(super) async fn replay(
             };
             covered = slice.upto_index;
             for batch in &slice.batches {
-                for (seq, change) in batch.changes.iter().enumerate() {
+                for (seq, change) in kind.changes(&**batch).enumerate() {
                     let cursor = Cursor {
                         partition: from.partition,
-                        index: batch.index,
+                        index: batch.index(),
                         seq: u32::try_from(seq).unwrap_or(u32::MAX),
                     };
                     let is_asked_for = cursor > from && cursor <= registered;
-                    if is_asked_for && !visit(cursor, batch, change) {
+                    if is_asked_for && !visit(cursor, &**batch, change) {
                         return Err(NoReplay::Lost);
                     }
                 }

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use app_rules::units::Outcome;
-use app_rules::units::limits::CALLS_FUEL_PER_MS;
 use grid_core::PartitionId;
+use processing_unit::units::Outcome;
+use processing_unit::units::limits::CALLS_FUEL_PER_MS;
 
 use super::hub::Hub;
 use super::units::{Check, run_watch};

@@ -3,30 +3,31 @@
 //! One lock protects the registry and is taken once per batch, so a new subscriber knows exactly which entries were dispatched
 //! before it. Dispatching produces [`Dispatch`]es, each a message with its audience. The follower delivers them outside the lock.
 //!
-//! [`merged_updates`] publishes the throttled updates, and [`seat_boards`] keeps the seat states of events.
+//! [`merged_updates`] publishes the throttled updates.
 //!
 //! A topic is retained for a while after its last subscriber leaves, so that a wave of reconnections can resume from memory.
 
 mod merged_updates;
-mod seat_boards;
 
+use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use app_rules::{Change, Currency, UserId, units};
 use bytes::Bytes;
-use grid::{FeedKeys, FilteredBatch, KeyLease};
+use grid::{FeedKeys, KeyLease};
 use grid_core::{Cursor, PartitionId};
+use processing_unit::{AnyChange, Currency, UserId, units};
 use uuid::Uuid;
 
+use super::codec::{EventCodec, EventContext, NumberedBatch};
 use super::outlet::{EndReason, Outlet};
 use super::ring::{Ring, RingEvent, as_delivered};
-use super::seats::EventTopic;
-use super::stream::{self, Snapshot, Stream};
+use super::state::StateTopic;
+use super::stream::{Snapshot, Stream};
 use super::subscribers::{Audience, SubscriberKey, Subscribers};
 use super::subscription::Delivery;
-use super::units::{Check, Watchers, unit_change};
+use super::units::{Check, Watchers};
 use crate::protocol::pace::Pace;
 use crate::protocol::topic::Topic;
 
@@ -37,23 +38,24 @@ const IDLE_TOPIC_MS_MAX: u64 = 120_000;
 
 /// A message and its audience.
 #[derive(Debug)]
-pub(super) struct Dispatch {
-    pub(super) delivery: Arc<Delivery>,
-    pub(super) audience: Audience,
+pub struct Dispatch {
+    pub delivery: Arc<Delivery>,
+    pub audience: Audience,
 }
 
 /// For each pace, the topics that have changed since its last update.
 type PendingUpdates = [BTreeSet<Topic>; Pace::COUNT];
 
 #[derive(Debug)]
-pub(crate) struct Registry {
+pub struct Registry {
     partition: PartitionId,
     /// Identifies the history that the cursors belong to.
-    epoch: String,
+    pub epoch: String,
     /// Every entry up to this index has been dispatched.
     position: u64,
     streams: BTreeMap<Topic, Stream>,
-    events: BTreeMap<Uuid, EventTopic>,
+    states: BTreeMap<Topic, Box<dyn StateTopic>>,
+    codec: &'static dyn EventCodec,
     keys: Arc<FeedKeys>,
     /// One for each entry of `streams` and `events`.
     leases: BTreeMap<Topic, KeyLease>,
@@ -63,17 +65,18 @@ pub(crate) struct Registry {
     draft_edited_at: u64,
     pending: PendingUpdates,
     /// Messages that the follower has not yet taken for delivery.
-    dispatches: Vec<Dispatch>,
+    pub dispatches: Vec<Dispatch>,
 }
 
 impl Registry {
-    pub(crate) fn new(partition: PartitionId, epoch: &str) -> Self {
+    pub fn new(partition: PartitionId, epoch: &str, codec: &'static dyn EventCodec) -> Self {
         Self {
             partition,
             epoch: epoch.to_owned(),
             position: 0,
             streams: BTreeMap::new(),
-            events: BTreeMap::new(),
+            states: BTreeMap::new(),
+            codec,
             keys: Arc::default(),
             leases: BTreeMap::new(),
             public: BTreeSet::new(),
@@ -84,7 +87,7 @@ impl Registry {
     }
 
     /// The keys that the partition's feed must deliver.
-    pub(super) fn keys(&self) -> Arc<FeedKeys> {
+    pub fn keys(&self) -> Arc<FeedKeys> {
         Arc::clone(&self.keys)
     }
 
@@ -97,14 +100,12 @@ impl Registry {
     fn remove(&mut self, topic: Topic) {
         self.leases.remove(&topic);
         self.public.remove(&topic);
-        match topic {
-            Topic::Event(id) => drop(self.events.remove(&id)),
-            _ => drop(self.streams.remove(&topic)),
-        }
+        self.states.remove(&topic);
+        self.streams.remove(&topic);
     }
 
     /// The cursor after the last dispatched entry.
-    pub(crate) fn cursor(&self) -> Cursor {
+    pub fn cursor(&self) -> Cursor {
         Cursor::after_entry(self.partition, self.position)
     }
 
@@ -113,12 +114,12 @@ impl Registry {
     }
 
     /// Resets the registry after a gap in the feed. All cached state is dropped, and every subscriber must resume.
-    pub(crate) fn restart(&mut self, index: u64) {
+    pub fn restart(&mut self, index: u64) {
         let streams = std::mem::take(&mut self.streams).into_values();
-        let events = std::mem::take(&mut self.events).into_values();
+        let states = std::mem::take(&mut self.states).into_values();
         let all = streams
             .map(|topic| topic.subscribers)
-            .chain(events.map(|topic| topic.subscribers));
+            .chain(states.map(|mut state| std::mem::take(state.subscribers())));
         for outlet in all.flat_map(Subscribers::into_outlets) {
             outlet.end(EndReason::Resync);
         }
@@ -132,7 +133,7 @@ impl Registry {
 
     /// Returns the cursor after which the subscriber gets every event. With `by_login`, the subscriber's own role grants access,
     /// so it need not be on the topic's staff.
-    pub(crate) fn register(
+    pub fn register(
         &mut self,
         (topic, currency): (Topic, Option<Currency>),
         (key, pace): (SubscriberKey, Pace),
@@ -151,10 +152,29 @@ impl Registry {
         position
     }
 
-    pub(crate) fn unregister(&mut self, topic: Topic, key: SubscriberKey) {
-        let subscribers = match topic {
-            Topic::Event(id) => self.events.get_mut(&id).map(|event| &mut event.subscribers),
-            _ => self.streams.get_mut(&topic).map(|stream| {
+    /// Follows a state topic, which `new` creates if the registry does not have it.
+    pub fn add_state(&mut self, topic: Topic, new: impl FnOnce() -> Box<dyn StateTopic>) {
+        self.keep_following(topic);
+        self.states.entry(topic).or_insert_with(new);
+    }
+
+    pub fn state<T: StateTopic>(&self, topic: Topic) -> Option<&T> {
+        (&**self.states.get(&topic)? as &dyn Any).downcast_ref()
+    }
+
+    pub fn state_mut<T: StateTopic>(&mut self, topic: Topic) -> Option<&mut T> {
+        (&mut **self.states.get_mut(&topic)? as &mut dyn Any).downcast_mut()
+    }
+
+    pub fn catch_up(&self, topic: Topic, outlet: &Outlet) -> Option<Bytes> {
+        let state = self.states.get(&topic)?;
+        state.catch_up(topic, outlet, (self.cursor(), &self.epoch))
+    }
+
+    pub fn unregister(&mut self, topic: Topic, key: SubscriberKey) {
+        let subscribers = match self.states.get_mut(&topic) {
+            Some(state) => Some(state.subscribers()),
+            None => self.streams.get_mut(&topic).map(|stream| {
                 stream.by_login.remove(&key);
                 if let Some(watchers) = &mut stream.watchers {
                     watchers.callers.remove(&key);
@@ -180,12 +200,12 @@ impl Registry {
             .streams
             .iter()
             .map(|(of, stream)| (*of, &stream.subscribers));
-        let events = self
-            .events
-            .iter()
-            .map(|(id, event)| (Topic::Event(*id), &event.subscribers));
+        let states = self
+            .states
+            .iter_mut()
+            .map(|(of, state)| (*of, &*state.subscribers()));
         let idle = streams
-            .chain(events)
+            .chain(states)
             .filter_map(|(of, those)| Some((those.idle_since()?, of)));
         let mut idle: Vec<(Instant, Topic)> = idle.collect();
         idle.sort_unstable();
@@ -200,7 +220,7 @@ impl Registry {
 
     /// A stream topic's messages after a cursor, for this user and pace, and the cursor up to which they are complete. `None` if
     /// this gateway does not have them all.
-    pub(crate) fn since(
+    pub fn since(
         &self,
         topic: Topic,
         from: Cursor,
@@ -215,7 +235,7 @@ impl Registry {
     }
 
     /// Caches a replay from the grid, which must have every event of the topic after `from` and up to `upto`.
-    pub(super) fn extend_back(
+    pub fn extend_back(
         &mut self,
         topic: Topic,
         (from, upto): (Cursor, Cursor),
@@ -227,40 +247,40 @@ impl Registry {
     }
 
     /// Caches a topic's snapshot for the next subscriber.
-    pub(super) fn keep(&mut self, topic: Topic, snapshot: Snapshot, position: Cursor) {
+    pub fn keep(&mut self, topic: Topic, snapshot: Snapshot, position: Cursor) {
         if let Some(stream) = self.streams.get_mut(&topic) {
             stream.keep(snapshot, position);
         }
     }
 
     /// A topic's cached snapshot and its cursor, if it is still current.
-    pub(super) fn snapshot(&self, topic: Topic) -> Option<(Snapshot, Cursor)> {
+    pub fn snapshot(&self, topic: Topic) -> Option<(Snapshot, Cursor)> {
         let (snapshot, position) = self.streams.get(&topic)?.snapshot()?;
         Some((snapshot, position.max(self.cursor())))
     }
 
     /// The position that a new subscriber's visibility check must include; `None` if the topic is public.
-    pub(super) fn visibility_check_due(&self, topic: Topic) -> Option<Cursor> {
+    pub fn visibility_check_due(&self, topic: Topic) -> Option<Cursor> {
         let index = self.position.max(self.draft_edited_at);
         (!self.public.contains(&topic)).then(|| Cursor::after_entry(self.partition, index))
     }
 
     /// Caches the result of a check at `position`, unless the event may have been unpublished meanwhile.
-    pub(super) fn mark_public(&mut self, topic: Topic, position: Cursor) {
+    pub fn mark_public(&mut self, topic: Topic, position: Cursor) {
         if self.draft_edited_at <= position.index && self.leases.contains_key(&topic) {
             self.public.insert(topic);
         }
     }
 
     /// Records that these topics belong to a draft at `position`, and returns their subscribers.
-    pub(super) fn mark_draft(&mut self, topics: &[Topic], position: Cursor) -> Vec<Arc<Outlet>> {
+    pub fn mark_draft(&mut self, topics: &[Topic], position: Cursor) -> Vec<Arc<Outlet>> {
         self.draft_edited_at = position.index;
         let mut outlets = Vec::new();
         for topic in topics {
             self.public.remove(topic);
-            let subscribers = match topic {
-                Topic::Event(id) => self.events.get(id).map(|event| &event.subscribers),
-                _ => self.streams.get(topic).map(|stream| &stream.subscribers),
+            let subscribers = match self.states.get_mut(topic) {
+                Some(state) => Some(&*state.subscribers()),
+                None => self.streams.get(topic).map(|stream| &stream.subscribers),
             };
             outlets.extend(
                 subscribers
@@ -273,25 +293,21 @@ impl Registry {
     }
 
     /// Dispatches a batch. Mergeable changes are published later (see [`Self::pending`]).
-    pub(crate) fn dispatch(&mut self, filtered: &FilteredBatch<Change>) {
-        let batch = &filtered.batch;
-        if !self.streams.is_empty() || !self.events.is_empty() {
-            for (seq, change) in filtered.changes() {
+    pub fn dispatch(&mut self, (batch, numbers): &NumberedBatch) {
+        if !self.streams.is_empty() || !self.states.is_empty() {
+            for (place, change) in (0..).zip(self.codec.kind().changes(&**batch)) {
                 let cursor = Cursor {
                     partition: self.partition,
-                    index: batch.index,
-                    seq,
+                    index: batch.index(),
+                    seq: numbers.get(place as usize).copied().unwrap_or(place),
                 };
-                if let Some(change) = unit_change(change) {
+                if let Some(change) = change.of_units() {
                     self.note_unit_change(change, cursor);
                 }
-                match change {
-                    Change::BoxOffice(change) => self.dispatch_box_office(change, cursor),
-                    _ => self.dispatch_each(change, cursor, batch.at.as_millis()),
-                }
+                self.dispatch_each(change, cursor, batch.at().as_millis());
             }
         }
-        self.advance(batch.index);
+        self.advance(batch.index());
     }
 
     /// A write or a new version may change whom a watch handler admits.
@@ -376,26 +392,39 @@ impl Registry {
     }
 
     /// Takes the pending messages, in delivery order.
-    pub(super) fn take_dispatches(&mut self) -> Vec<Dispatch> {
+    pub fn take_dispatches(&mut self) -> Vec<Dispatch> {
         std::mem::take(&mut self.dispatches)
     }
 
-    fn dispatch_each(&mut self, change: &Change, cursor: Cursor, at_ms: u64) {
-        let Some(of) = stream::topic_of(change) else {
+    fn dispatch_each(&mut self, change: &dyn AnyChange, cursor: Cursor, at_ms: u64) {
+        let Some(of) = self.codec.route(change) else {
             return;
         };
+        if let Some(state) = self.states.get_mut(&of) {
+            self.dispatches.extend(state.apply(of, change, cursor));
+            let subscribers = state.subscribers();
+            for pace in Pace::all().filter(|pace| subscribers.has(*pace)) {
+                self.pending[pace.place()].insert(of);
+            }
+            return;
+        }
         let Some(topic) = self.streams.get_mut(&of) else {
             return;
         };
         topic.change(change, cursor);
-        let Some(delivered) = stream::ring_event((of, topic.currency), change, cursor, at_ms)
-        else {
+        let at = EventContext {
+            topic: of,
+            currency: topic.currency,
+            cursor,
+            at_ms,
+        };
+        let Some(delivered) = self.codec.ring_event(change, at) else {
             return;
         };
-        let merges = delivered.price.is_some();
-        let waiting = topic.price_before(of, &delivered, &mut self.pending);
+        let merges = delivered.update.is_some();
+        let waiting = topic.merged_before(of, &delivered, &mut self.pending);
         self.dispatches.extend(waiting);
-        if stream::ends_replay(change) {
+        if self.codec.ends_replay(change) {
             topic.ring = Ring::new(cursor);
         } else if !of.is_own() {
             topic.push(delivered.clone());
@@ -431,117 +460,21 @@ impl Registry {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::Value;
-
     use super::*;
-    use crate::topics::fixtures::{ANNA, BEN, ID, at_once, batch, bid_of, deliver, outlet, taken};
-
-    fn bid(auction: Uuid) -> Change {
-        bid_of(ANNA, auction, 10_000)
-    }
-
-    #[test]
-    fn every_subscriber_gets_an_auction_event_and_its_owner_a_personal_version() {
-        let mut registry = Registry::new(PartitionId(3), "epoch");
-        let euro = Currency::from_code("EUR").expect("known");
-        let (anna, ben) = (outlet(), outlet());
-        registry.restart(7);
-        let from = registry.register(
-            (Topic::Auction(ID), Some(euro)),
-            at_once(ANNA, 1),
-            false,
-            Arc::clone(&anna),
-        );
-        assert_eq!(from, Cursor::after_entry(PartitionId(3), 7));
-        registry.register(
-            (Topic::Auction(ID), Some(euro)),
-            at_once(BEN, 2),
-            false,
-            Arc::clone(&ben),
-        );
-        let other = Uuid::from_u128(2);
-        registry.dispatch(&batch(8, vec![bid(other), bid(ID)]));
-        deliver(&mut registry);
-        let (for_anna, for_ben) = (taken(&anna), taken(&ben));
-        assert_eq!(for_anna[0]["data"]["own"], true);
-        assert_eq!(for_ben[0]["data"].get("own"), None);
-        assert_eq!(for_ben[0]["cursor"], "3:8:1");
-        assert_eq!(for_ben[0]["timestamp"], 1_008);
-
-        registry.unregister(Topic::Auction(ID), (BEN, 2));
-        registry.dispatch(&batch(9, vec![bid(ID)]));
-        deliver(&mut registry);
-        assert_eq!((taken(&anna).len(), taken(&ben).len()), (1, 0));
-        assert_eq!(registry.cursor().index, 9);
-    }
-
-    #[test]
-    fn a_feed_restart_disconnects_all_subscribers() {
-        let mut registry = Registry::new(PartitionId(0), "epoch");
-        let euro = Currency::from_code("EUR").expect("known");
-        let anna = outlet();
-        registry.register(
-            (Topic::Auction(ID), Some(euro)),
-            at_once(ANNA, 1),
-            false,
-            Arc::clone(&anna),
-        );
-        registry.restart(100);
-        assert_eq!(anna.ended(), Some(EndReason::Resync));
-        assert_eq!(registry.cursor().index, 100);
-    }
-
-    #[test]
-    fn recent_events_stay_cached_after_the_last_subscriber_leaves() {
-        let mut registry = Registry::new(PartitionId(0), "epoch");
-        let euro = Currency::from_code("EUR").expect("known");
-        let from = registry.register(
-            (Topic::Auction(ID), Some(euro)),
-            at_once(BEN, 1),
-            false,
-            outlet(),
-        );
-        registry.dispatch(&batch(1, vec![bid(ID)]));
-        registry.unregister(Topic::Auction(ID), (BEN, 1));
-        registry.dispatch(&batch(2, vec![bid(ID)]));
-        assert_eq!(
-            registry.take_dispatches().len(),
-            2,
-            "the second event has no subscriber"
-        );
-        registry.register(
-            (Topic::Auction(ID), Some(euro)),
-            at_once(ANNA, 2),
-            false,
-            outlet(),
-        );
-        let (events, upto) = registry
-            .since(Topic::Auction(ID), from, (ANNA, Pace::Immediate))
-            .expect("known");
-        assert_eq!((events.len(), upto.index), (2, 2));
-        let event: Value = serde_json::from_slice(&events[1]).expect("JSON");
-        assert_eq!(event["data"]["own"], true, "as Anna gets it");
-        let before = Cursor::after_entry(PartitionId(0), 0);
-        let unknown = Cursor { seq: 0, ..before };
-        assert_eq!(
-            registry.since(Topic::Auction(ID), unknown, (ANNA, Pace::Immediate)),
-            None
-        );
-    }
 
     #[test]
     fn idle_topics_are_bounded() {
-        let mut registry = Registry::new(PartitionId(0), "epoch");
-        let euro = Currency::from_code("EUR").expect("known");
+        let mut registry = Registry::new(PartitionId(0), "epoch", &processing_unit::NoApps);
+        let key = (UserId(Uuid::nil()), 1);
         for number in 0..IDLE_TOPICS_MAX as u128 + 2 {
             let id = Uuid::from_u128(100 + number);
             registry.register(
-                (Topic::Auction(id), Some(euro)),
-                at_once(ANNA, 1),
+                (Topic::Auction(id), None),
+                (key, Pace::Immediate),
                 false,
-                outlet(),
+                Arc::new(Outlet::detached(16)),
             );
-            registry.unregister(Topic::Auction(id), (ANNA, 1));
+            registry.unregister(Topic::Auction(id), key);
         }
         assert_eq!(registry.streams.len(), IDLE_TOPICS_MAX);
         assert!(

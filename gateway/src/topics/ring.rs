@@ -1,32 +1,42 @@
 //! A ring buffer of one topic's recent events, already serialised. It serves resuming clients without a query to the grid.
 
+use std::any::Any;
 use std::collections::VecDeque;
+use std::fmt::Debug;
 use std::sync::Arc;
 
-use app_rules::UserId;
 use bytes::Bytes;
 use grid_core::Cursor;
+use processing_unit::UserId;
 
-use super::price::Price;
 use super::subscription::Delivery;
 use crate::protocol::pace::Pace;
+use crate::protocol::topic::Topic;
 
 /// How many events of a topic are kept for clients that reconnect, ...
 const RING_EVENTS_MAX: usize = 256;
 /// ... and their total size in bytes. The newest one is kept at any size.
 const RING_BYTES_MAX: usize = 1 << 20;
 
+/// The effect of an event, for subscribers that want the latest state at their pace instead of every event.
+pub trait Mergeable: Any + Debug + Send + Sync {
+    /// Applies this update on top of the `earlier` ones of its topic, and reuses their allocation.
+    fn merge(&self, earlier: Option<Box<dyn Mergeable>>) -> Box<dyn Mergeable>;
+
+    fn message(&self, topic: Topic, cursor: Cursor) -> Bytes;
+}
+
 /// One event: its public version, and the version for the user concerned, from whom it may also be hidden.
 #[derive(Clone, Debug)]
-pub(super) struct RingEvent {
-    pub(super) shared: Arc<Delivery>,
-    pub(super) own: Option<(UserId, Option<Arc<Delivery>>)>,
-    /// The event's price update; `None` if the event is never merged.
-    pub(super) price: Option<Price>,
+pub struct RingEvent {
+    pub shared: Arc<Delivery>,
+    pub own: Option<(UserId, Option<Arc<Delivery>>)>,
+    /// The event's merged update; `None` if the event is never merged.
+    pub update: Option<Arc<dyn Mergeable>>,
 }
 
 impl RingEvent {
-    pub(super) fn cursor(&self) -> Cursor {
+    pub fn cursor(&self) -> Cursor {
         self.shared.cursor
     }
 
@@ -130,18 +140,18 @@ pub(super) fn as_delivered<'a>(
     }
 }
 
-/// Merges each run of other users' bids into one price update. All other events are kept individually.
+/// Merges each run of other users' mergeable events into one update. All other events are kept individually.
 fn merged<'a>(past: impl Iterator<Item = &'a RingEvent>, user: UserId) -> Vec<Bytes> {
     let mut messages = Vec::new();
-    let mut latest: Option<(Price, &RingEvent)> = None;
-    let message = |(price, last): (Price, &RingEvent)| {
+    let mut latest: Option<(Box<dyn Mergeable>, &RingEvent)> = None;
+    let message = |(update, last): (Box<dyn Mergeable>, &RingEvent)| {
         let delivery = &last.shared;
-        price.message(delivery.topic, delivery.cursor)
+        update.message(delivery.topic, delivery.cursor)
     };
     for delivered in past {
-        match delivered.price {
-            Some(price) if !delivered.is_of(user) => {
-                latest = Some((price.after(latest.map(|(earlier, _)| earlier)), delivered));
+        match &delivered.update {
+            Some(update) if !delivered.is_of(user) => {
+                latest = Some((update.merge(latest.map(|(earlier, _)| earlier)), delivered));
             }
             _ => {
                 messages.extend(latest.take().map(message));
@@ -159,7 +169,6 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::protocol::topic::Topic;
     use crate::topics::subscription::IfSlow;
 
     fn at(index: u64) -> Cursor {
@@ -170,7 +179,7 @@ mod tests {
         RingEvent {
             shared: Delivery::new((Topic::Auction(Uuid::nil()), at(index)), b"", IfSlow::Wait),
             own: None,
-            price: None,
+            update: None,
         }
     }
 

@@ -5,13 +5,13 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Instant;
 
-use app_rules::UserId;
+use processing_unit::UserId;
 
 use super::outlet::Outlet;
 use crate::protocol::pace::Pace;
 
 /// A user ID and a connection number.
-pub(crate) type SubscriberKey = (UserId, u64);
+pub type SubscriberKey = (UserId, u64);
 
 /// The recipients of an event, in no particular order.
 pub(super) type Audience = Arc<[Arc<Outlet>]>;
@@ -25,7 +25,7 @@ struct Group {
 
 /// A topic's subscribers, each in the group of one pace.
 #[derive(Debug, Default)]
-pub(super) struct Subscribers {
+pub struct Subscribers {
     groups: [Group; Pace::COUNT],
     /// When the last subscriber left.
     idle_since: Option<Instant>,
@@ -33,7 +33,7 @@ pub(super) struct Subscribers {
 
 impl Subscribers {
     /// Adds a subscriber, or changes its pace. Returns whether it is the only one at that pace.
-    pub(super) fn insert(&mut self, key: SubscriberKey, pace: Pace, outlet: Arc<Outlet>) -> bool {
+    pub fn insert(&mut self, key: SubscriberKey, pace: Pace, outlet: Arc<Outlet>) -> bool {
         self.take_out(key);
         self.idle_since = None;
         let group = &mut self.groups[pace.place()];
@@ -42,7 +42,7 @@ impl Subscribers {
         group.outlets.len() == 1
     }
 
-    pub(super) fn remove(&mut self, key: SubscriberKey) {
+    pub fn remove(&mut self, key: SubscriberKey) {
         self.take_out(key);
         if self.groups.iter().all(|group| group.outlets.is_empty()) {
             self.idle_since.get_or_insert_with(Instant::now);
@@ -57,7 +57,7 @@ impl Subscribers {
         }
     }
 
-    pub(super) fn contains(&self, key: &SubscriberKey) -> bool {
+    pub fn contains(&self, key: &SubscriberKey) -> bool {
         self.groups
             .iter()
             .any(|group| group.outlets.contains_key(key))
@@ -68,12 +68,12 @@ impl Subscribers {
     }
 
     /// Whether any subscriber has this pace.
-    pub(super) fn has(&self, pace: Pace) -> bool {
+    pub fn has(&self, pace: Pace) -> bool {
         !self.groups[pace.place()].outlets.is_empty()
     }
 
     /// One user's connections at any of these paces.
-    pub(super) fn of(&self, user: UserId, paces: impl Iterator<Item = Pace>) -> Audience {
+    pub fn of(&self, user: UserId, paces: impl Iterator<Item = Pace>) -> Audience {
         paces
             .flat_map(|pace| {
                 self.groups[pace.place()]
@@ -109,7 +109,7 @@ impl Subscribers {
     }
 
     /// All subscribers of a pace.
-    pub(super) fn at(&mut self, pace: Pace) -> Audience {
+    pub fn at(&mut self, pace: Pace) -> Audience {
         let Group { outlets, audience } = &mut self.groups[pace.place()];
         let audience = audience.get_or_insert_with(|| outlets.values().cloned().collect());
         Arc::clone(audience)

@@ -4,7 +4,7 @@
 //! open, it has a cursor, and buffered and later events are sent only if they come after it. The cursor advances with every
 //! event, so nothing is sent twice.
 //!
-//! A slow client's subscription falls *behind*: its seat updates are skipped, and one catch-up update follows when the client
+//! A slow client's subscription falls *behind*: its state updates are skipped, and one catch-up update follows when the client
 //! reads again.
 
 use std::sync::Arc;
@@ -16,16 +16,16 @@ use crate::protocol::topic::Topic;
 
 /// One event for the subscribers of a topic: serialised once, shared by all.
 #[derive(Debug)]
-pub(crate) struct Delivery {
-    pub(crate) topic: Topic,
-    pub(crate) cursor: Cursor,
-    pub(crate) frame: Frame,
+pub struct Delivery {
+    pub topic: Topic,
+    pub cursor: Cursor,
+    pub frame: Frame,
     pub(crate) if_slow: IfSlow,
 }
 
 impl Delivery {
     /// Wraps the event's JSON in a WebSocket frame.
-    pub(super) fn new((topic, cursor): (Topic, Cursor), text: &[u8], if_slow: IfSlow) -> Arc<Self> {
+    pub fn new((topic, cursor): (Topic, Cursor), text: &[u8], if_slow: IfSlow) -> Arc<Self> {
         Arc::new(Self {
             topic,
             cursor,
@@ -37,7 +37,7 @@ impl Delivery {
 
 /// The backpressure policy for an event that cannot be written immediately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum IfSlow {
+pub enum IfSlow {
     /// Queue it, in order.
     Wait,
     /// Skip it; a later catch-up update covers it.
@@ -54,7 +54,7 @@ enum Stage {
     Live {
         /// The cursor of the last event.
         after: Cursor,
-        /// Seat updates have been sent up to this log index.
+        /// State updates have been sent up to this log index.
         sent_index: u64,
         is_behind: bool,
     },
@@ -175,7 +175,7 @@ impl Subscriptions {
             .collect()
     }
 
-    /// Decides how to handle an event from the hub. Seat updates are skipped unless the socket `is_free`.
+    /// Decides how to handle an event from the hub. State updates are skipped unless the socket `is_free`.
     pub(crate) fn judge(&mut self, delivery: &Arc<Delivery>, is_free: bool) -> Verdict {
         let held_max = self.held_max;
         let Some(place) = self.position(delivery.topic) else {

@@ -3,22 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use app_rules::domains::DomainChange;
-use app_rules::units::{self, Called, Event, Json, Kind, Roles};
-use app_rules::{Change, Named};
 use bytes::Bytes;
 use grid::Read;
 use grid_core::Cursor;
+use processing_unit::units::{self, Called, Event, Json, Kind, Roles};
 use serde::Serialize;
 use uuid::Uuid;
 
 use super::subscribers::SubscriberKey;
-use crate::api::units::query;
 use crate::convert::now;
 use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::protocol::message;
 use crate::protocol::topic::Topic;
+use crate::units::query;
 
 /// The subscribers of an unchanged entity are checked this often, because a right may also end with time.
 const CHECK_PERIOD: Duration = Duration::from_secs(20);
@@ -115,20 +113,5 @@ pub(super) fn event_message(event: &Event, topic: Topic, cursor: Cursor, at_ms: 
         name: &event.name,
         data: &event.data,
     };
-    message::topic(
-        "unit_event",
-        topic,
-        &data,
-        Some(cursor.to_string()),
-        Some(at_ms),
-    )
-}
-
-pub(super) fn unit_change(change: &Change) -> Option<&units::Change> {
-    match change {
-        Change::Domain(Named(change)) if let DomainChange::Units(change) = &**change => {
-            Some(change)
-        }
-        _ => None,
-    }
+    message::topic("unit_event", topic, &data, Some(cursor), Some(at_ms))
 }

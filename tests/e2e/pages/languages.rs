@@ -95,7 +95,8 @@ impl Visitor {
         let conducted = live(self.user, person(1)).await;
         let own = Evening::announce(grid, self.user).await;
         won.wait_for_invoice(self.user).await;
-        let pages: Vec<Value> = serde_json::from_str(&read("web/common/pages.json")).expect("JSON");
+        let pages: Vec<Value> =
+            serde_json::from_str(&read("apps/web/common/pages.json")).expect("JSON");
         let addresses = pages.iter().map(|page| {
             let address = page["at"].as_str().unwrap_or("/nowhere");
             let id = match address.split('/').nth(1) {
@@ -163,7 +164,7 @@ async fn member(site: &DemoSite, grid: &Grid, visitor: &Visitor) -> (Page, [Stri
 }
 
 fn languages() -> Vec<String> {
-    let files = std::fs::read_dir(in_project("web/languages")).expect("the folder");
+    let files = std::fs::read_dir(in_project("apps/web/languages")).expect("the folder");
     let names = files.map(|file| file.expect("an entry").file_name());
     let tag = |name: OsString| name.to_string_lossy().replace(".json", "");
     let mut tags: Vec<String> = names.map(tag).collect();

@@ -8,7 +8,10 @@ use serde_json::Value;
 use crate::support::{Grid, wait_for};
 
 /// The script that checks an order without any code of this project.
-const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../web/api/verify_order.py");
+const SCRIPT: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/../apps/web/api/verify_order.py"
+);
 
 /// Sells a small sale out to a crowd; returns the report.
 fn rush(grid: &Grid, arguments: &[&str]) -> Value {

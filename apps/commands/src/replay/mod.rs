@@ -19,12 +19,12 @@ mod seats;
 mod text;
 mod wire;
 
+use app_api::MissingCreation;
 use app_rules::{Change, UserId};
 use cli_platform::commands::sql::replay::{self, Format, ReplayArgs};
 use cli_platform::replay::{Entry as AnyEntry, Renderer};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use gateway::NoBeginning;
 
 pub(crate) use lot::of_sale;
 use picture::Picture;
@@ -47,7 +47,7 @@ pub(crate) async fn run(context: &Context, args: &ReplayArgs) -> anyhow::Result<
         })
     };
     match replay::run(&crate::Apps, context, args, &renderer).await {
-        Err(error) if error.is::<NoBeginning>() => Err(incomplete().into()),
+        Err(error) if error.is::<MissingCreation>() => Err(incomplete().into()),
         outcome => outcome,
     }
 }

@@ -72,7 +72,7 @@ impl<W: Write> Renderer<Change> for Picture<W> {
                 }
                 (Change::WaitingRoom(_) | Change::Domain(_), _) => {}
                 (Change::Auction(_) | Change::BoxOffice(_), _) => {
-                    return Err(gateway::NoBeginning.into());
+                    return Err(app_api::MissingCreation.into());
                 }
             }
         }
@@ -83,7 +83,7 @@ impl<W: Write> Renderer<Change> for Picture<W> {
         let drawn = match self.of.take() {
             Some(EntityPicture::Auction(picture)) => picture.draw(),
             Some(EntityPicture::Event(picture)) => picture.draw(),
-            None => return Err(gateway::NoBeginning.into()),
+            None => return Err(app_api::MissingCreation.into()),
         };
         self.out.write_all(drawn.as_bytes())?;
         self.out.flush()?;

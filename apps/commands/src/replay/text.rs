@@ -69,7 +69,7 @@ impl<W: Write> Text<W> {
                 self.of = Some(EntityText::Sale(Box::new(text)));
                 Ok(None)
             }
-            (_, None) => Err(gateway::NoBeginning.into()),
+            (_, None) => Err(app_api::MissingCreation.into()),
             (_, Some(EntityText::Sale(text))) => Ok(text.line(entry.at, sale_change)),
             (saleroom::Change::Invoice(invoice), Some(EntityText::Auction(text))) => {
                 Ok(text.invoice(entry.at, invoice))
@@ -108,7 +108,7 @@ impl<W: Write> Text<W> {
                 Ok(text.domain_change(entry.at, domain_change))
             }
             (Change::WaitingRoom(_) | Change::Domain(_), _) => Ok(None),
-            (Change::Auction(_) | Change::BoxOffice(_), _) => Err(gateway::NoBeginning.into()),
+            (Change::Auction(_) | Change::BoxOffice(_), _) => Err(app_api::MissingCreation.into()),
         }
     }
 }

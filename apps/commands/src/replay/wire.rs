@@ -2,8 +2,8 @@
 
 use std::io::Write;
 
+use app_api::EventReplay;
 use app_rules::{Change, UserId};
-use gateway::EventReplay;
 
 use super::{Entry, Renderer};
 

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context as _;
+use app_api::{EventPublisher, GatewayExt as _};
 use app_providers::{AppJobRunner, Mailer, PassUpdater, Providers, PushSender, SavedPasses};
 use app_sql::purchases::{self, Purchase};
 use cli_platform::application::NodeServices;
@@ -14,7 +15,7 @@ use cli_platform::commands::server::node_pump::PURCHASES;
 use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
 use data_pump::pump::Uploader;
-use gateway::{Gateway, IntroducesEvents};
+use gateway::Gateway;
 use grid_config::Settings;
 use outbox::JobRunner;
 
@@ -50,7 +51,7 @@ impl NodeServices for Services {
         let mailer = Mailer::new(&settings.mail, &own_pages, mail_content)
             .map_err(|error| Failure::Usage(format!("emails cannot be sent: {error}")))?;
         let services = settings.gateway.identity.push_services.clone();
-        let pushes = PushSender::new(gateway::push_key(ticket_key), services);
+        let pushes = PushSender::new(app_api::push_key(ticket_key), services);
         let mailer = mailer.with_pushes(pushes.context("push notifications cannot be sent")?);
         Ok(Arc::new(AppJobRunner {
             providers: self.providers.clone(),
@@ -76,13 +77,13 @@ fn pass_updater(gateway: &Gateway) -> PassUpdater {
             Ok(SavedPasses { google, apple })
         }) as _
     };
-    PassUpdater::new(pass_updates, gateway.forgets_phones())
+    PassUpdater::new(pass_updates, gateway.device_remover())
 }
 
 /// Lets a gateway register an event with Google Wallet before a user saves a ticket for it.
 fn enable_wallet_registration(gateway: &Gateway) {
     let introduce = |class| Box::pin(app_providers::register_google_event(class)) as _;
-    gateway.introduces_events(IntroducesEvents(Box::new(introduce)));
+    gateway.set_event_publisher(EventPublisher(Box::new(introduce)));
 }
 
 /// Converts the gateway's purchase records to the pump's types.

@@ -5,9 +5,10 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use anyhow::Context as _;
+use app_api::{AffectedPayments, GatewayExt as _, PaymentSetup, ProviderQueries};
 use app_providers::Providers;
 use app_rules::Money;
-use gateway::{Concerned, Gateway, ProviderQueries, TakesPayments};
+use gateway::Gateway;
 use grid_config::PaymentSettings;
 use serde_json::Value;
 
@@ -20,7 +21,7 @@ impl ProviderQueries for ProviderLookup {
         &'a self,
         provider: &'a str,
         webhook: &'a Value,
-    ) -> Pin<Box<dyn Future<Output = Option<Concerned>> + Send + 'a>> {
+    ) -> Pin<Box<dyn Future<Output = Option<AffectedPayments>> + Send + 'a>> {
         Box::pin(async move {
             let concerned = self
                 .0
@@ -56,7 +57,7 @@ pub(crate) fn take_payments(
         read.with_context(|| format!("the webhook's secret in {}", file.display()))
     });
     let secret = secret.transpose()?;
-    gateway.takes_payments(TakesPayments {
+    gateway.set_payments(PaymentSetup {
         stripe_secret: secret.map(|secret| secret.trim().to_owned()),
         needs_mail: settings.needs_mail(),
         lacks_payouts: settings.has_provider() && settings.provider_url.is_none(),

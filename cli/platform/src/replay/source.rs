@@ -14,6 +14,7 @@ use data_pump::history::{HistoryError, HistoryReach, StoredHistory};
 use gateway::{HistoryChange, HistoryEnd, HistoryLine};
 use grid_core::{PartitionId, Timestamp};
 use indicatif::ProgressBar;
+use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::Entry;
@@ -145,6 +146,7 @@ impl HistorySources {
             return Ok(());
         };
         let mut reading = LogReader {
+            sql: self.apps.sql(),
             grid_id: reach.map(|reach| reach.grid_id),
             after_index: reach.map_or(0, |reach| reach.upto_index),
             upto_index: None,
@@ -220,6 +222,7 @@ enum Interruption {
 
 /// Reads a grid's log, resuming over as many responses as needed.
 struct LogReader {
+    sql: &'static dyn data_pump::Application,
     /// The grid that the database belongs to.
     grid_id: Option<Uuid>,
     /// The last index read so far.
@@ -303,11 +306,12 @@ impl LogReader {
                         at_ms,
                         change,
                     } = *change;
+                    let change = match self.sql.decode_change(change.get()) {
+                        Ok(change) => change,
+                        Err(error) => return Interruption::Resumable(error.to_string()),
+                    };
                     let at = Timestamp::from_millis(at_ms);
-                    if entries
-                        .push((partition, index, seq), at, Box::new(change))
-                        .is_break()
-                    {
+                    if entries.push((partition, index, seq), at, change).is_break() {
                         return Interruption::Final(Ok(()));
                     }
                 }
@@ -356,7 +360,7 @@ impl Lines {
         }
     }
 
-    async fn next(&mut self) -> anyhow::Result<Option<HistoryLine>> {
+    async fn next(&mut self) -> anyhow::Result<Option<HistoryLine<Box<RawValue>>>> {
         loop {
             let rest = &self.buffer[self.searched..];
             if let Some(length) = rest.iter().position(|byte| *byte == b'\n') {
@@ -382,8 +386,7 @@ impl Lines {
 
 #[cfg(test)]
 mod tests {
-    use app_rules::auctions::auction;
-    use app_rules::{AuctionId, Change};
+    use processing_unit::{Change, suspension};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
 
@@ -392,7 +395,7 @@ mod tests {
     const ID: Uuid = Uuid::from_u128(3);
     const GRID: Uuid = Uuid::from_u128(77);
 
-    fn begin(upto_index: u64) -> HistoryLine {
+    fn begin(upto_index: u64) -> HistoryLine<Change> {
         HistoryLine::Begin {
             grid_id: GRID,
             partition: PartitionId(0),
@@ -401,19 +404,19 @@ mod tests {
         }
     }
 
-    fn change(index: u64, seq: u32) -> HistoryLine {
-        let auction_id = AuctionId(ID);
+    fn change(index: u64, seq: u32) -> HistoryLine<Change> {
+        let key = String::new();
         HistoryLine::Change(Box::new(HistoryChange {
             index,
             seq,
             at_ms: index,
-            change: Change::Auction(auction::Change::AuctionCancelled { auction_id }),
+            change: suspension::Change::CommandSkipped { key }.into(),
         }))
     }
 
     /// A mock gateway that sends these responses in order. Its task returns the request lines that it received.
     async fn gateway(
-        answers: Vec<Vec<HistoryLine>>,
+        answers: Vec<Vec<HistoryLine<Change>>>,
     ) -> (Api, tokio::task::JoinHandle<Vec<String>>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = format!("http://{}", listener.local_addr().expect("bound"));

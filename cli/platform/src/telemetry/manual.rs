@@ -93,6 +93,8 @@ fn the_catalogue_lists_exactly_the_recorded_metrics() {
         "gateway",
         "data-pump",
         "cli/platform",
+        "apps/api",
+        "apps/api/core",
         "apps/commands",
         "apps/sql",
         "apps/sql/projections",

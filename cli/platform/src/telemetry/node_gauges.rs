@@ -1,15 +1,17 @@
 //! A node's gauges that are computed on each scrape: those of the grid, of the applications, of outbox jobs, and of deployed units.
 
-use app_rules::Unit;
 use grid::{GridClient, META, ReplicaRole};
 use metrics::gauge;
 use outbox::{OutsideService, OutsideServices, Progress};
+use processing_unit::{Platform, UnitKind};
 
 use super::stale::LocalReplicas;
 use super::{catalogue, unit_gauges};
+use crate::application::Application;
 
 pub(crate) struct NodeGauges {
-    client: GridClient<Unit>,
+    kind: &'static dyn UnitKind,
+    client: GridClient<Platform>,
     services: OutsideServices,
     progress: Progress,
     publish_apps: Box<dyn Fn() + Send + Sync>,
@@ -17,16 +19,17 @@ pub(crate) struct NodeGauges {
 
 impl NodeGauges {
     pub(crate) fn new(
-        client: GridClient<Unit>,
+        apps: &dyn Application,
+        client: GridClient<Platform>,
         services: OutsideServices,
         progress: Progress,
-        publish_apps: Box<dyn Fn() + Send + Sync>,
     ) -> Self {
         Self {
+            kind: apps.kind(),
+            publish_apps: apps.gauges(client.clone(), progress.clone()),
             client,
             services,
             progress,
-            publish_apps,
         }
     }
 
@@ -49,7 +52,11 @@ impl NodeGauges {
             gauge!("pump_lag_bytes", "partition" => partition).set(0.0);
         }
         let holds_map = self.client.holders(META).contains(&status.node_id);
-        LocalReplicas::of(&status, holds_map, unit_gauges::publish(&self.client))
+        LocalReplicas::of(
+            &status,
+            holds_map,
+            unit_gauges::publish(self.kind, &self.client),
+        )
     }
 
     fn publish_outside(&self) {

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use app_rules::Unit;
 use grid::GridClient;
 use grid_core::PartitionId;
 use metrics::gauge;
 use processing_unit::units::{Answer, Query, UnitStatus};
+use processing_unit::{Platform, UnitKind};
 use uuid::Uuid;
 
 /// The names of the units in each partition that the node leads.
@@ -14,13 +14,13 @@ pub(super) type LedUnits = BTreeMap<u32, BTreeSet<String>>;
 
 /// Updates the gauges, and returns the units whose series are current. It reads the local state and sends no query to another
 /// node, so it works at every feature level.
-pub(super) fn publish(client: &GridClient<Unit>) -> LedUnits {
+pub(super) fn publish(kind: &dyn UnitKind, client: &GridClient<Platform>) -> LedUnits {
     // `home` only routes a query.
     let query = Query::Status { home: Uuid::nil() };
     let mut led = LedUnits::new();
     for partition in client.local_partitions() {
-        let answer = client.look_at_led(partition, |space| space.domains().units.query(&query));
-        let Some(Answer::Status(statuses)) = answer else {
+        let answer = client.inspect_led(partition, |state| Some(kind.units(state)?.query(&query)));
+        let Some(Answer::Status(statuses)) = answer.flatten() else {
             continue;
         };
         for status in statuses {

@@ -4,26 +4,29 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use app_rules::units::compatibility::{deployment_breaks, rollback_breaks};
-use app_rules::units::limits::{FILE_BYTES_MAX, MODULES_MAX};
-use app_rules::units::manifest::Manifest;
-use app_rules::units::{self, Action, ChangeRequest, Command, Kind, Release, Reply, VersionInfo};
-use app_rules::{LEVEL_UNITS, Named, domains};
 use axum::extract::{Path, State};
 use axum::http::Uri;
 use axum::response::Response;
 use futures_util::future::try_join_all;
+use processing_unit::LEVEL_UNITS;
+use processing_unit::messages::Done;
+use processing_unit::units::compatibility::{deployment_breaks, rollback_breaks};
+use processing_unit::units::limits::{FILE_BYTES_MAX, MODULES_MAX};
+use processing_unit::units::manifest::Manifest;
+use processing_unit::units::{
+    self, Action, ChangeRequest, Command, Kind, Release, Reply, VersionInfo,
+};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{description, existing, statuses};
-use crate::api::units::DEPLOYMENT_REFUSED;
 use crate::calls::Operation;
 use crate::connection::http::{AuthenticatedCaller, Body, Problem, ok};
 use crate::failure::Failure;
 use crate::grid::CommandKey;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
+use crate::units::DEPLOYMENT_REFUSED;
 
 const URL_BYTES_MAX: usize = 2_000;
 /// The limit on breaking changes that a rejection lists.
@@ -102,15 +105,9 @@ pub(super) async fn execute(
     command: Command,
 ) -> Result<Reply, Failure> {
     let operation = Operation::create(&shared.grid, key, "change_unit", command.key(), fingerprint);
-    let issued = domains::Issued {
-        by: operator.caller.actor(),
-        command: command.into(),
-    };
-    match operation
-        .execute(app_rules::Command::Domain(Named(issued)))
-        .await?
-    {
-        app_rules::Reply::Domain(Named(Ok(domains::Done::Units(reply)))) => Ok(reply),
+    let by = operator.caller.actor();
+    match operation.execute(&shared.grid, by, command.into()).await? {
+        Done::Units(reply) => Ok(reply),
         _ => Err(Failure::unexpected("a unit's reply was expected")),
     }
 }
@@ -208,7 +205,7 @@ fn assign_webhooks(
 }
 
 /// Repeating a deployment is harmless: the same module is recognised while it is pending, and once it is active.
-pub(in crate::admin) async fn deploy(
+pub(crate) async fn deploy(
     State(shared): State<Arc<Shared>>,
     operator: AuthenticatedCaller,
     uri: Uri,
@@ -279,14 +276,14 @@ async fn check_room(shared: &Shared, unit: &str) -> Result<(), Failure> {
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
-pub(crate) struct Options {
+pub struct Options {
     /// The epoch that the operator has seen. With an idempotency key, it makes a retry return the first result.
     epoch: Option<u64>,
     #[serde(default)]
     force: bool,
 }
 
-pub(in crate::admin) async fn change(
+pub(crate) async fn change(
     State(shared): State<Arc<Shared>>,
     Path((unit, action)): Path<(String, String)>,
     operator: AuthenticatedCaller,

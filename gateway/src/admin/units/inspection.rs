@@ -3,20 +3,20 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use app_rules::LEVEL_CONTAINMENT;
-use app_rules::units::limits::PAGE_ITEMS_MAX;
-use app_rules::units::{Address, Answer, EntityDetails, FailedTask, Page, Query, TaskId};
 use axum::extract::{Path, State};
 use axum::http::Uri;
 use axum::response::Response;
 use grid::Read;
+use processing_unit::LEVEL_CONTAINMENT;
+use processing_unit::units::limits::PAGE_ITEMS_MAX;
+use processing_unit::units::{Address, Answer, EntityDetails, FailedTask, Page, Query, TaskId};
 use uuid::Uuid;
 
 use super::{existing, query_all};
-use crate::api::units::{DEPLOYMENT_REFUSED, query};
 use crate::connection::http::{Problem, ok};
 use crate::failure::Failure;
 use crate::shared::Shared;
+use crate::units::{DEPLOYMENT_REFUSED, query};
 
 /// The nodes of an older build cannot decode these queries and commands.
 pub(super) fn check_level(shared: &Shared) -> Result<(), Failure> {

@@ -1,28 +1,28 @@
 //! The operators' routes for deployed units: their status and logs here, and the rest in the submodules.
 
-pub(crate) mod changes;
+pub mod changes;
 mod inspection;
-pub(crate) mod repairs;
+pub mod repairs;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use app_rules::LEVEL_UNITS;
-use app_rules::units::{self, Answer, Description, LogLine, Progress, Query, UnitStatus};
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::routing::{get, post};
 use futures_util::future::join_all;
 use grid::Read;
+use processing_unit::LEVEL_UNITS;
+use processing_unit::units::{self, Answer, Description, LogLine, Progress, Query, UnitStatus};
 use serde::Serialize;
 use uuid::Uuid;
 
-use crate::api::units::query;
 use crate::connection::http::{Problem, ok};
 use crate::failure::Failure;
 use crate::shared::Shared;
+use crate::units::query;
 
 /// A partition that takes longer is reported as unreachable.
 const PARTITION_WAIT: Duration = Duration::from_secs(3);

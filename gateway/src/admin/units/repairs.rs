@@ -4,18 +4,18 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use app_rules::units::compatibility::check_value;
-use app_rules::units::limits::{
-    KEY_BYTES_MAX, PAGE_ITEMS_MAX, PAYLOAD_BYTES_MAX, TASK_BYTES_MAX, VALUE_BYTES_MAX,
-};
-use app_rules::units::manifest::EntityManifest;
-use app_rules::units::{
-    Address, Answer, Command, Edit, Json, Kind, Query, Reply, Resolution, TaskId,
-};
 use axum::extract::{Path, State};
 use axum::response::Response;
 use futures_util::future::try_join_all;
 use grid::Read;
+use processing_unit::units::compatibility::check_value;
+use processing_unit::units::limits::{
+    KEY_BYTES_MAX, PAGE_ITEMS_MAX, PAYLOAD_BYTES_MAX, TASK_BYTES_MAX, VALUE_BYTES_MAX,
+};
+use processing_unit::units::manifest::EntityManifest;
+use processing_unit::units::{
+    Address, Answer, Command, Edit, Json, Kind, Query, Reply, Resolution, TaskId,
+};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
@@ -23,15 +23,15 @@ use serde_json::json;
 use super::changes::{check_operator, execute, manifest_of, refused};
 use super::existing;
 use super::inspection::{address, check_level, stored};
-use crate::api::units::query;
 use crate::connection::http::{AuthenticatedCaller, Body, Problem, ok};
 use crate::failure::Failure;
 use crate::shared::Shared;
+use crate::units::query;
 
 /// Values are JSON in strings, as in the listings.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct EditRequest {
+pub struct EditRequest {
     /// `type/id`.
     entity: String,
     /// `collection/key`. Without it a repair replaces the state, and a deletion takes the whole entity.
@@ -45,7 +45,7 @@ pub(crate) struct EditRequest {
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ResolveRequest {
+pub struct ResolveRequest {
     tasks: Vec<TaskName>,
     /// The corrected input of a single task.
     input: Option<String>,

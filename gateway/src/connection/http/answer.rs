@@ -23,16 +23,16 @@ pub(super) fn json<T: Serialize>(status: StatusCode, value: &T) -> Result<Respon
     Ok(answered(status, written(value)?, None))
 }
 
-pub(crate) fn ok<T: Serialize>(value: &T) -> Result<Response, Problem> {
+pub fn ok<T: Serialize>(value: &T) -> Result<Response, Problem> {
     json(StatusCode::OK, value)
 }
 
 /// Like [`ok`], with headers for the log position and age of the data.
-pub(crate) fn ok_at<T: Serialize>(value: &T, reflected: Reflected) -> Result<Response, Problem> {
+pub fn ok_at<T: Serialize>(value: &T, reflected: Reflected) -> Result<Response, Problem> {
     Ok(answered(StatusCode::OK, written(value)?, Some(reflected)))
 }
 
-pub(crate) fn created<T: Serialize>(value: &T) -> Result<Response, Problem> {
+pub fn created<T: Serialize>(value: &T) -> Result<Response, Problem> {
     json(StatusCode::CREATED, value)
 }
 

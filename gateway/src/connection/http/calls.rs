@@ -2,20 +2,20 @@
 
 use std::sync::Arc;
 
-use app_rules::units::limits::PAYLOAD_BYTES_MAX;
 use axum::Router;
 use axum::extract::{FromRequest, FromRequestParts, MatchedPath, RawPathParams, Request, State};
 use axum::http::{Method, Uri, request};
 use axum::response::Response;
 use axum::routing::{MethodFilter, on};
 use grid::Read;
+use processing_unit::units::limits::PAYLOAD_BYTES_MAX;
 use uuid::Uuid;
 
 use super::answer::answered;
 use super::extract::{Body, fresh, idempotency_key, identified};
 use super::problem::{Problem, no_method};
-use crate::api::units::{check_stray, routes as units};
-use crate::calls::{CALLS, Call, LargeRequest, Parts, Price, Requester, Sent};
+use crate::calls::large::LargeRequest;
+use crate::calls::{Call, CallTable, Parts, Price, RawRequest, Requester};
 use crate::connection::strays;
 use crate::failure::Failure;
 use crate::people::{Caller, PeerAddress};
@@ -23,11 +23,13 @@ use crate::protocol::misplaced::query_as_json;
 use crate::protocol::shape::checked_text;
 use crate::protocol::text::Text;
 use crate::shared::Shared;
+use crate::units::check_stray;
+use crate::units::routes::{self, HANDLER_PATH, request_of};
 
-pub(super) fn routes() -> Router<Arc<Shared>> {
+pub(super) fn routes(table: &'static CallTable) -> Router<Arc<Shared>> {
     let of_units = on(MethodFilter::GET.or(MethodFilter::POST), serve_unit);
-    let router = Router::new().route(units::HANDLER_PATH, of_units);
-    CALLS.iter().fold(router, |router, call| {
+    let router = Router::new().route(HANDLER_PATH, of_units);
+    table.iter().fold(router, |router, call| {
         let method = MethodFilter::try_from(call.method.clone()).unwrap_or(MethodFilter::POST);
         let methods = match call.takes_put {
             true => method.or(MethodFilter::PUT),
@@ -41,33 +43,26 @@ pub(super) fn routes() -> Router<Arc<Shared>> {
 }
 
 /// Looks up the call of a request that has been routed.
-pub(super) fn call_of(request: &Request) -> Option<&'static Call> {
+pub(super) fn call_of(table: &'static CallTable, request: &Request) -> Option<&'static Call> {
     let pattern = request.extensions().get::<MatchedPath>()?.as_str();
-    if pattern == units::HANDLER_PATH {
-        return units::call_of(request.method());
+    if pattern == HANDLER_PATH {
+        return routes::call_of(table, request.method());
     }
     let is_its = |call: &&Call| match *request.method() {
         Method::HEAD => call.method == Method::GET,
         Method::PUT => call.takes_put,
         ref method => call.method == method,
     };
-    CALLS
+    table
         .iter()
         .filter(|call| call.has_path(pattern))
         .find(is_its)
 }
 
 /// A request's cost against the rate limits of its IP address and its user.
-pub(super) fn price(call: Option<&Call>, uri: &Uri) -> u64 {
-    let price = match call {
-        Some(call) => call.price,
-        // Printing a ticket searches all partitions for it.
-        None if uri.path().starts_with("/v1/me/") => Price::AllPartitions,
-        // Rendering an order's PDF costs about as much.
-        None if uri.path().ends_with("/pdf") => Price::AllPartitions,
-        None => Price::One,
-    };
-    price.of(Sent::Query(uri))
+pub fn price(call: Option<&Call>, uri: &Uri, of_route: &dyn Fn(&str) -> Price) -> u64 {
+    let price = call.map_or_else(|| of_route(uri.path()), |call| call.price);
+    price.of(RawRequest::Query(uri))
 }
 
 fn caller_and_key(
@@ -94,7 +89,7 @@ async fn serve_unit(
     State(shared): State<Arc<Shared>>,
     request: Request,
 ) -> Result<Response, Problem> {
-    let call = call_of(&request).ok_or_else(no_method)?;
+    let call = call_of(shared.calls, &request).ok_or_else(no_method)?;
     let (mut parts, body) = request.into_parts();
     let (caller, key) = caller_and_key(&shared, call, &parts)?;
     let path = RawPathParams::from_request_parts(&mut parts, &()).await;
@@ -110,7 +105,7 @@ async fn serve_unit(
         ),
         false => (None, body.stray().await?),
     };
-    let json = units::request_of(&shared, &path, &uri, body).await?;
+    let json = request_of(&shared, &path, &uri, body).await?;
     let by = Requester {
         caller,
         key: key.as_deref(),
@@ -118,12 +113,12 @@ async fn serve_unit(
     if let Some(stray) = stray {
         Box::pin(check_stray(
             (&shared, by),
-            (call, Sent::Data(&json)),
+            (call, RawRequest::Data(&json)),
             &stray,
         ))
         .await?;
     }
-    let sent = (&Parts::default(), Sent::Data(&json));
+    let sent = (&Parts::default(), RawRequest::Data(&json));
     let done = call.begin((&shared, by), sent, Read::Linearizable)?.await?;
     unread.note(done.unread);
     Ok(answered(call.status, done.json, None))
@@ -161,68 +156,36 @@ async fn serve(
             let request = Box::pin(admitted).await?;
             let body = reader.finish().await?;
             if let Some(query) = &query {
-                let sent = Sent::Body(str::from_utf8(&body).unwrap_or_default());
+                let sent = RawRequest::Body(str::from_utf8(&body).unwrap_or_default());
                 strays::check((&shared, by), (call, &address, sent), query).await?;
             }
-            Box::pin(request.run(body, |json| Sent::Body(json))).await?
+            Box::pin(request.run(body, |json| RawRequest::Body(json))).await?
         } else {
             json = checked_text(reader.finish().await?)?;
             if let Some(query) = &query {
-                strays::check((&shared, by), (call, &address, Sent::Body(&json)), query).await?;
+                strays::check(
+                    (&shared, by),
+                    (call, &address, RawRequest::Body(&json)),
+                    query,
+                )
+                .await?;
             }
-            begin(Sent::Body(&json))?.await?
+            begin(RawRequest::Body(&json))?.await?
         }
     } else {
         if let Some(query) = &query {
-            call.check_stray(by, (&address, Sent::Query(&uri)), query)?;
+            call.check_stray(by, (&address, RawRequest::Query(&uri)), query)?;
         }
         if let Some(stray) = body.stray().await? {
-            strays::check((&shared, by), (call, &address, Sent::Query(&uri)), &stray).await?;
+            strays::check(
+                (&shared, by),
+                (call, &address, RawRequest::Query(&uri)),
+                &stray,
+            )
+            .await?;
         }
-        begin(Sent::Query(&uri))?.await?
+        begin(RawRequest::Query(&uri))?.await?
     };
     unread.note(done.unread);
     Ok(answered(call.status, done.json, done.reflected))
-}
-
-#[cfg(test)]
-mod tests {
-    use grid::CommandClass;
-
-    use super::*;
-    use crate::calls::named;
-
-    #[test]
-    fn lists_are_priced_by_the_work_that_they_request() {
-        for (name, address, expected) in [
-            ("auctions", "/v1/auctions?q=nothing&limit=1", 10),
-            ("events", "/v1/events", 10),
-            ("own_bids", "/v1/me/bids", 10),
-            ("", "/v1/me/tickets/t/pdf", 10),
-            ("auction", "/v1/auctions/a", 1),
-            ("bids", "/v1/auctions/a/bids", 1),
-            ("bids", "/v1/auctions/a/bids?limit=250", 3),
-            ("bids", "/v1/auctions/a/bids?l%69mit=99999", 10),
-            ("place_bid", "/v1/auctions/a/bids?limit=250", 1),
-            ("tickets", "/v1/events/e/tickets?limit=many", 1),
-            ("overview", "/v1/events/e/seats", 1),
-            ("", "/", 1),
-        ] {
-            let uri = Uri::from_static(address);
-            assert_eq!(price(named(name), &uri), expected, "{address}");
-        }
-        let in_message = Sent::Data(r#"{"auction_id":"a","limit":250}"#);
-        assert_eq!(Price::Entries.of(in_message), 3);
-    }
-
-    #[test]
-    fn only_calls_that_finish_earlier_work_are_draining() {
-        let draining = CALLS
-            .iter()
-            .filter(|call| call.class == CommandClass::Draining);
-        let names: Vec<_> = draining.map(|call| call.name).collect();
-        let expected = "close_auction cancel_auction confirm_hold release_hold leave_queue end_payment \
-                        check_out leave_seats look_again let_in undo_let_in pay_invoice choose_prices";
-        assert_eq!(names.join(" "), expected);
-    }
 }

@@ -18,7 +18,7 @@ use super::problem::Problem;
 use super::reader::BodyReader;
 use super::unread::Unread;
 use crate::body_budget::{Lane, SMALL_BYTES_MAX, parsing_bytes};
-use crate::calls::{Requester, Sent};
+use crate::calls::{RawRequest, Requester};
 use crate::failure::Failure;
 use crate::people::{Caller, Identified};
 use crate::protocol::code::ErrorCode;
@@ -32,13 +32,13 @@ const KEY_HEADER: &str = "idempotency-key";
 
 /// An authenticated caller, with the request's idempotency key.
 #[derive(Debug)]
-pub(crate) struct AuthenticatedCaller {
-    pub(crate) caller: Caller,
+pub struct AuthenticatedCaller {
+    pub caller: Caller,
     key: Option<String>,
 }
 
 impl AuthenticatedCaller {
-    pub(crate) fn requester(&self) -> Requester<'_> {
+    pub fn requester(&self) -> Requester<'_> {
         Requester {
             caller: self.caller,
             key: self.key.as_deref(),
@@ -46,7 +46,7 @@ impl AuthenticatedCaller {
     }
 
     /// Returns `forbidden` with `text` unless the caller is a manager.
-    pub(crate) fn must_manage(&self, text: &'static str) -> Result<(), Failure> {
+    pub fn must_manage(&self, text: &'static str) -> Result<(), Failure> {
         match self.caller.is_manager {
             true => Ok(()),
             false => Err(Failure::new(ErrorCode::Forbidden, text)),
@@ -91,13 +91,13 @@ pub(super) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Fai
 
 /// The pagination parameters of the query string.
 #[derive(Debug)]
-pub(crate) struct Listing(pub(crate) Paging);
+pub struct Listing(pub Paging);
 
 impl<S: Sync> FromRequestParts<S> for Listing {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
-        Ok(Self(Sent::Query(&parts.uri).read_described()?))
+        Ok(Self(RawRequest::Query(&parts.uri).read_described()?))
     }
 }
 
@@ -123,12 +123,12 @@ pub(super) fn fresh(uri: &Uri) -> Result<Read, Failure> {
 }
 
 /// Parses an ID from a path or a query parameter.
-pub(crate) fn id(text: &str) -> Result<Uuid, Failure> {
+pub fn id(text: &str) -> Result<Uuid, Failure> {
     Uuid::try_parse(text).map_err(|_| Failure::bad_request("the ID in the URL must be a UUID"))
 }
 
 /// Parses a partition number from a path.
-pub(crate) fn partition(text: &str) -> Result<PartitionId, Failure> {
+pub fn partition(text: &str) -> Result<PartitionId, Failure> {
     text.parse()
         .map(PartitionId)
         .map_err(|_| Failure::bad_request("the partition must be a number"))
@@ -136,7 +136,7 @@ pub(crate) fn partition(text: &str) -> Result<PartitionId, Failure> {
 
 /// A request body that has not been read yet, with the collector for its ignored fields.
 #[derive(Debug)]
-pub(crate) struct Body {
+pub struct Body {
     body: axum::body::Body,
     unread: Unread,
     shared: Arc<Shared>,
@@ -190,7 +190,7 @@ impl Body {
     }
 
     /// Reads a file. The caller must limit the number of concurrent reads.
-    pub(crate) async fn bytes(self, limit: usize) -> Result<Vec<u8>, Failure> {
+    pub async fn bytes(self, limit: usize) -> Result<Vec<u8>, Failure> {
         self.start_reading(limit).await?.finish().await
     }
 
@@ -203,11 +203,11 @@ impl Body {
     }
 
     /// Reads a JSON body as text.
-    pub(crate) async fn text(self) -> Result<String, Failure> {
+    pub async fn text(self) -> Result<String, Failure> {
         self.parse(Ok).await
     }
 
-    pub(crate) async fn json<T>(self) -> Result<T, Failure>
+    pub async fn json<T>(self) -> Result<T, Failure>
     where
         T: DeserializeOwned + JsonSchema + Send + 'static,
     {

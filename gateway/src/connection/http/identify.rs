@@ -9,18 +9,16 @@ use axum::http::request::Parts;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
-use uuid::Uuid;
-
 use super::calls::{call_of, price};
 use super::problem::{Problem, no_method};
 use crate::admin::routes::PREFIX;
-use crate::api::units::routes::HANDLER_PATH;
-use crate::calls::{CALLS, Call};
+use crate::calls::{Call, RawRequest};
 use crate::failure::Failure;
 use crate::people::authorisation::{self, RoutePermission};
 use crate::people::{Caller, Identified, PeerAddress};
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
+use crate::units::routes::HANDLER_PATH;
 
 /// Forwards the request with its [`Identified`] caller, or responds with the rejection.
 pub(super) async fn identify(
@@ -28,7 +26,7 @@ pub(super) async fn identify(
     request: Request,
     next: Next,
 ) -> Response {
-    let call = call_of(&request);
+    let call = call_of(shared.calls, &request);
     let (mut parts, body) = request.into_parts();
     match identified(&shared, call, &parts).await {
         Ok(identified) => {
@@ -37,12 +35,6 @@ pub(super) async fn identify(
         }
         Err(refused) => refused,
     }
-}
-
-/// The event ID in a request path, if any.
-fn event_in(path: &str) -> Option<Uuid> {
-    let rest = path.strip_prefix("/v1/events/")?;
-    Uuid::try_parse(rest.split('/').next()?).ok()
 }
 
 async fn identified(
@@ -58,8 +50,8 @@ async fn identified(
         let operator = Caller::from_trusted(&request.headers, None, address);
         return Ok(Identified(operator));
     }
-    // These handlers check `Authorization` themselves: a metrics token, or Apple Wallet's scheme `ApplePass`.
-    if path == "/metrics" || path.starts_with("/passes/v1/") {
+    // These handlers check `Authorization` themselves.
+    if path == "/metrics" || shared.app.authenticates(path) {
         return Ok(Identified(None));
     }
     // Requests that match no route go to the fallback without authentication.
@@ -68,11 +60,19 @@ async fn identified(
     };
     let route_permission = match call {
         Some(call) => RoutePermission::For(call.action),
-        None if CALLS.iter().any(|call| call.has_path(pattern.as_str())) => {
+        None if shared
+            .calls
+            .iter()
+            .any(|call| call.has_path(pattern.as_str())) =>
+        {
             RoutePermission::NoMethod
         }
         None if pattern.as_str() == HANDLER_PATH => RoutePermission::NoMethod,
-        None => authorisation::route_permission(&request.method, pattern.as_str()),
+        None => authorisation::route_permission(
+            &request.method,
+            pattern.as_str(),
+            shared.app.route_rules(),
+        ),
     };
     let action = match route_permission {
         RoutePermission::For(action) => action,
@@ -93,12 +93,12 @@ async fn identified(
     let caller = found.map_err(refuse)?;
     let allowed = shared.identity.authorise(caller.as_ref(), address, action);
     if let Err(failure) = &allowed {
-        let purchases = &shared.purchases;
-        purchases.note_role(caller.as_ref(), action, event_in(path), failure);
+        let (app, sent) = (&shared.app, RawRequest::Query(&request.uri));
+        app.note_denial(caller.as_ref(), action, sent, failure);
     }
     allowed.map_err(refuse)?;
     if let Some(caller) = &caller {
-        let price = price(call, &request.uri);
+        let price = price(call, &request.uri, &|path| shared.app.route_price(path));
         let counted = shared.edge.user_request(caller, price);
         counted.map_err(refuse)?;
     }

@@ -69,6 +69,7 @@ fn admit(shared: &Shared, request: &Request) -> Result<(), Failure> {
     };
     let address = PeerAddress(peer.address);
     let client = shared.identity.address_of(Some(address), request.headers());
-    let price = price(call_of(request), request.uri());
+    let call = call_of(shared.calls, request);
+    let price = price(call, request.uri(), &|path| shared.app.route_price(path));
     shared.edge.request(peer, client, price)
 }

@@ -3,19 +3,19 @@
 
 mod admin_fields;
 mod answer;
-mod calls;
+pub mod calls;
 mod discard;
 mod extract;
 mod identify;
 mod limit;
 mod observe;
 mod probes;
-pub(crate) mod problem;
+pub mod problem;
 mod reader;
 mod route;
 pub(crate) mod router;
 mod unread;
 
-pub(crate) use answer::{created, ok, ok_at};
-pub(crate) use extract::{AuthenticatedCaller, Body, Listing, id, partition};
-pub(crate) use problem::Problem;
+pub use answer::{created, ok, ok_at};
+pub use extract::{AuthenticatedCaller, Body, Listing, id, partition};
+pub use problem::Problem;

@@ -96,7 +96,10 @@ fn start_span(
     }
     let traceparent = || request.headers().get("traceparent")?.to_str().ok();
     let span = shared.tracer.start(traceparent, &shared.edge.rng)?;
-    Some((span, call_of(request).map_or("other", |call| call.name)))
+    Some((
+        span,
+        call_of(shared.calls, request).map_or("other", |call| call.name),
+    ))
 }
 
 /// The client's request ID if it is safe to log, otherwise a new one.
@@ -124,7 +127,7 @@ fn admit(shared: &Shared, request: &Request) -> Result<Option<WorkPermit>, Failu
     if !is_of_clients(path) {
         return Ok(None);
     }
-    let call = call_of(request);
+    let call = call_of(shared.calls, request);
     let class = call.map_or(CommandClass::New, |call| call.class);
     let announced = request
         .headers()

@@ -1,4 +1,4 @@
-//! Liveness, readiness and the ticket key, which need no token, and the metrics, which are for operators.
+//! Liveness and readiness, which need no token, and the metrics, which are for operators.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -24,7 +24,6 @@ pub(super) fn routes() -> Router<Arc<Shared>> {
         .route("/health", get(health))
         .route("/ready", get(ready))
         .route("/metrics", get(metrics))
-        .route("/v1/ticket-key", get(ticket_key))
 }
 
 #[derive(Serialize)]
@@ -42,12 +41,6 @@ struct Ready {
     /// A clock jump that the grid has not accepted, and its remedy.
     #[serde(skip_serializing_if = "Option::is_none")]
     clock: Option<String>,
-}
-
-#[derive(Serialize)]
-struct TicketKey {
-    algorithm: &'static str,
-    public_key: String,
 }
 
 async fn health() -> Result<Response, Problem> {
@@ -126,11 +119,4 @@ async fn metrics(
         .ok_or_else(|| Failure::not_found("this gateway keeps no metrics"))?;
     let kind = HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
     Ok(([(header::CONTENT_TYPE, kind)], text).into_response())
-}
-
-async fn ticket_key(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
-    ok(&TicketKey {
-        algorithm: "Ed25519",
-        public_key: shared.signer.public_key(),
-    })
 }

@@ -21,11 +21,11 @@ struct Document<'a> {
 }
 
 #[derive(Debug)]
-pub(crate) struct Problem(Box<Response>);
+pub struct Problem(Box<Response>);
 
 impl Problem {
     /// Wraps a custom response.
-    pub(crate) fn other(response: Response) -> Self {
+    pub fn other(response: Response) -> Self {
         Self(Box::new(response))
     }
 }
@@ -48,7 +48,7 @@ fn status(failure: &Failure) -> StatusCode {
 }
 
 /// The HTTP status and the serialised problem document of a failure.
-pub(crate) fn document(failure: &Failure) -> (StatusCode, Vec<u8>) {
+pub fn document(failure: &Failure) -> (StatusCode, Vec<u8>) {
     let status = status(failure);
     (status, body(status, failure))
 }

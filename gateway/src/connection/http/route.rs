@@ -26,7 +26,7 @@ use crate::shared::Shared;
 /// The maximum number of gateways in a response.
 const ROUTE_GATEWAYS_MAX: usize = 16;
 
-/// The auction or event that the client is about to use.
+/// The entity that the client is about to use.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct About {

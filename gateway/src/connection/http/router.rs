@@ -12,55 +12,25 @@ use axum::routing::{any, get};
 use super::admin_fields::{self, AdminFields};
 use super::problem::{Problem, no_method};
 use super::{calls, identify, limit, observe, probes, route};
-use crate::api::payments::webhooks;
-use crate::api::ticketing::documents::{counter, downloads, mails, phones};
-use crate::api::{ticketing, units};
+use crate::admin;
 use crate::connection::console_socket;
 use crate::connection::upgrade::upgrade;
 use crate::failure::Failure;
-use crate::pages::Pages;
 use crate::people::sessions;
-use crate::shared::{Shared, time_zone};
-use crate::{admin, pictures};
+use crate::shared::Shared;
 
 pub(crate) fn router(shared: Arc<Shared>) -> Router {
-    let provider_origin = shared.identity.login().provider_origin();
-    let pages = Pages::new(
-        &shared.web_files,
-        provider_origin,
-        time_zone(&shared.settings),
-        &shared.settings.house,
-        shared.settings.video.as_ref(),
-    );
-    let fallback = {
-        let pages = Arc::clone(&pages);
-        move |State(shared): State<Arc<Shared>>, request: Request| async move {
-            let backend = shared.admin.as_ref().and_then(|admin| admin.console.get());
-            match backend.filter(|_| request.uri().path().starts_with(admin::routes::PREFIX)) {
-                Some(backend) => backend.serve(request).await,
-                None => no_route(&pages, &request),
-            }
-        }
-    };
     let documented = Arc::new(AdminFields::read(shared.web_files.text("openapi.json")));
     let check_fields = from_fn_with_state((Arc::clone(&shared), documented), admin_fields::check);
+    let admin = admin::routes::routes().merge(shared.app.admin_routes());
     let observed = Router::new()
         .merge(probes::routes())
-        .nest(
-            admin::routes::PREFIX,
-            admin::routes::routes().route_layer(check_fields),
-        )
+        .nest(admin::routes::PREFIX, admin.route_layer(check_fields))
         .route("/v1/route", get(route::route))
         .merge(sessions::routes())
-        .merge(downloads::routes())
-        .merge(counter::routes())
-        .route("/v1/events/{id}/layout", get(ticketing::map::show))
-        .merge(calls::routes())
-        .merge(units::routes::routes())
-        .merge(webhooks::routes())
-        .merge(mails::routes())
-        .merge(phones::routes())
-        .merge(pictures::routes::routes())
+        .merge(calls::routes(shared.calls))
+        .merge(shared.app.routes())
+        .merge(crate::units::routes::routes())
         .fallback(fallback)
         .method_not_allowed_fallback(async || no_method())
         .layer(from_fn_with_state(Arc::clone(&shared), identify::identify))
@@ -71,7 +41,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .route("/ws", any(upgrade))
         .route("/admin/live", any(console_socket::upgrade))
         .merge(observed)
-        .merge(pages.router())
+        .merge(shared.app.pages())
         .layer(from_fn_with_state(Arc::clone(&shared), limit::limit))
         .with_state(shared)
 }
@@ -85,29 +55,23 @@ pub(crate) async fn add_hsts(mut response: Response) -> Response {
     response
 }
 
-/// The 404 handler: an HTML page for browsers, and a problem document for API clients.
-fn no_route(pages: &Pages, request: &Request) -> Response {
+/// Admin routes that the gateway lacks go to the console's backend. Any other unknown route is a 404, as a page for a browser.
+async fn fallback(State(shared): State<Arc<Shared>>, request: Request) -> Response {
+    let backend = shared.admin.as_ref().and_then(|admin| admin.console.get());
+    if let Some(backend) =
+        backend.filter(|_| request.uri().path().starts_with(admin::routes::PREFIX))
+    {
+        return backend.serve(request).await;
+    }
     let accepted = request.headers().get_all(header::ACCEPT).iter();
-    let is_person = accepted
+    let is_browser = accepted
         .filter_map(|value| value.to_str().ok())
         .any(|value| value.contains("text/html"));
-    match is_person && *request.method() == Method::GET {
-        true => pages.missing(request.headers()),
-        false => Problem::from(Failure::not_found("there is no such address")).into_response(),
+    if is_browser
+        && *request.method() == Method::GET
+        && let Some(page) = shared.app.not_found_page(request.headers())
+    {
+        return page;
     }
-}
-
-/// The source code of this crate, for tests that check a property of all handlers.
-#[cfg(test)]
-pub(crate) fn sources() -> String {
-    fn read(folder: &std::path::Path) -> String {
-        let entries = std::fs::read_dir(folder).expect("a folder");
-        let paths = entries.map(|entry| entry.expect("an entry").path());
-        let texts = paths.map(|path| match path.is_dir() {
-            true => read(&path),
-            false => std::fs::read_to_string(&path).expect("a source file"),
-        });
-        texts.collect()
-    }
-    read(&std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src"))
+    Problem::from(Failure::not_found("there is no such address")).into_response()
 }

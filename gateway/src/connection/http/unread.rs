@@ -8,7 +8,7 @@ use axum::response::Response;
 use parking_lot::Mutex;
 use serde_json::value::{RawValue, to_raw_value};
 
-/// The maximum size of a command's response. A hold of many tickets takes a few kilobytes.
+/// The maximum size of a command's response.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
 /// The ignored fields of one request, recorded when its body is parsed and added to its response.

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use app_rules::UserId;
+use processing_unit::UserId;
 use serde::Deserialize;
 use serde_json::Value;
 use uuid::Uuid;

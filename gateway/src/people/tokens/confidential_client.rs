@@ -34,7 +34,7 @@ const LOGIN_OVER: [&str; 4] = [
 /// The OAuth grant that a page exchanges for tokens.
 #[derive(Deserialize, schemars::JsonSchema)]
 #[serde(tag = "grant_type", rename_all = "snake_case")]
-pub(crate) enum Grant {
+pub enum Grant {
     AuthorizationCode {
         code: String,
         code_verifier: String,

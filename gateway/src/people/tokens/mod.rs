@@ -1,9 +1,10 @@
 //! Token verification, the grid's own key, and the identity provider's client.
 
-pub(super) mod claims;
-pub(super) mod confidential_client;
-mod jwks;
+mod claims;
+pub(crate) mod confidential_client;
+pub mod issuers;
+pub(crate) mod jwks;
 mod keys;
-pub(super) mod own_key;
+pub(crate) mod own_key;
 mod provider_client;
-pub(super) mod verifier;
+pub mod verifier;

@@ -61,7 +61,7 @@ impl IdentityPublicKey {
     }
 
     /// The key ID (`kid`) in tokens, which distinguishes the keys of different grids.
-    pub(crate) fn id(&self) -> String {
+    pub fn id(&self) -> String {
         format!("grid-{:016x}", xxh3_64(self.key.as_bytes()))
     }
 }

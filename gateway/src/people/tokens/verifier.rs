@@ -5,20 +5,20 @@
 //! of a provider impersonate another.
 
 use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
 use std::time::Duration;
 
-use app_rules::UserId;
 use grid_config::{DefaultRole, IdentitySettings, LoginToken, TokenAlgorithm};
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::{Algorithm, DecodingKey, Validation, decode, decode_header};
+use processing_unit::UserId;
 
 use super::claims::{ACCESS_TYPES, Claims, ID_TYPES};
-pub use super::jwks::KeysError;
-use super::jwks::{KeySource, Missing};
+use super::issuers::RestrictedKey;
+use super::jwks::{KeySource, KeysError, Missing};
 use super::own_key::{IdentityPublicKey, OWN_AUDIENCE, OWN_ISSUER};
 use crate::failure::{Detail, Failure};
 use crate::people::caller::Caller;
-use crate::people::guests::GuestKey;
 use crate::people::introductions::{Introduction, Introductions};
 use crate::people::roles::{Role, Roles};
 use crate::protocol::code::ErrorCode;
@@ -30,7 +30,7 @@ const KEYS_RETRY_AFTER_MS: u64 = 2_000;
 
 /// Why a token or a WebSocket ticket is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum TokenError {
+pub enum TokenError {
     Malformed,
     Algorithm,
     UnknownKey,
@@ -51,7 +51,7 @@ pub(crate) enum TokenError {
 
 impl TokenError {
     /// The machine-readable reason, for clients and the audit log.
-    pub(crate) const fn reason(self) -> &'static str {
+    pub const fn reason(self) -> &'static str {
         match self {
             Self::Malformed => "malformed",
             Self::Algorithm => "algorithm",
@@ -69,7 +69,7 @@ impl TokenError {
         }
     }
 
-    pub(crate) fn failure(self) -> Failure {
+    pub fn failure(self) -> Failure {
         let text = match self {
             Self::KeysAway => {
                 let text = "tokens cannot be verified now; try again";
@@ -92,7 +92,7 @@ impl TokenError {
         Failure::new(ErrorCode::Unauthenticated, text).with(Detail::Reason { reason })
     }
 
-    pub(crate) fn of(kind: &ErrorKind) -> Self {
+    pub fn of(kind: &ErrorKind) -> Self {
         match kind {
             ErrorKind::ExpiredSignature => Self::Expired,
             ErrorKind::ImmatureSignature => Self::NotYetValid,
@@ -128,7 +128,7 @@ struct OwnIssuer {
     key: DecodingKey,
     terms: Terms,
     /// Set for the guests' key, which may sign only guests' tokens.
-    guests: Option<GuestKey>,
+    restricted: Option<Arc<dyn RestrictedKey>>,
 }
 
 impl std::fmt::Debug for OwnIssuer {
@@ -196,7 +196,7 @@ impl Verifier {
     pub(crate) fn new(
         settings: &IdentitySettings,
         own_key: Option<&IdentityPublicKey>,
-        guests: Option<&GuestKey>,
+        restricted: Option<Arc<dyn RestrictedKey>>,
     ) -> Result<Self, KeysError> {
         let times = (
             Duration::from_secs(settings.jwks_refresh_s),
@@ -208,16 +208,16 @@ impl Verifier {
             (None, None) => None,
         };
         let houses = own_key.map(|key| (key.clone(), None));
-        let of_guests = guests.map(|guests| (guests.public(), Some(guests.clone())));
+        let restricted = restricted.map(|restricted| (restricted.public(), Some(restricted)));
         let own = houses
             .into_iter()
-            .chain(of_guests)
-            .filter_map(|(own, guests)| {
+            .chain(restricted)
+            .filter_map(|(own, restricted)| {
                 Some(OwnIssuer {
                     key_id: own.id(),
                     key: DecodingKey::from_ed_components(&own.components()).ok()?,
                     terms: Terms::own(),
-                    guests,
+                    restricted,
                 })
             });
         Ok(Self {
@@ -274,13 +274,11 @@ impl Verifier {
             }
             let claims = self.check(token, (&own.key, Algorithm::EdDSA), &own.terms, now_s)?;
             let caller = caller(&claims, &own.terms);
-            return match &own.guests {
-                Some(guests) if !guests.is_guest(caller.user.0) || !caller.roles.are_guests() => {
-                    Err(TokenError::Claims)
-                }
+            return match &own.restricted {
+                Some(restricted) if !restricted.may_sign_for(&caller) => Err(TokenError::Claims),
                 // The operator issues tokens of the grid's own key, mostly to machines and door scanners.
                 _ => Ok(Caller {
-                    has_second_factor: own.guests.is_none(),
+                    has_second_factor: own.restricted.is_none(),
                     ..caller
                 }),
             };

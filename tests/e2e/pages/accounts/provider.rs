@@ -30,7 +30,7 @@ const API: &str = "https://tickets.example";
 const TENANT: &str = "3c0e5b1a-6a51-4c39-9a0e-0d2b7f4e8a11";
 const KEY_ID: &str = "ed";
 /// Made for tests and used nowhere else.
-const KEY: &[u8] = include_bytes!("../../../../gateway/tests/e2e/keys/ed.pem");
+const KEY: &[u8] = include_bytes!("../../../../apps/api/tests/e2e/keys/ed.pem");
 const CODE: &str = "code-1";
 /// The required parameters of an authorization request.
 const PARAMETERS: [&str; 8] = [

@@ -39,7 +39,7 @@ fn an_entry_reaches_its_own_lot_or_is_rejected_at_any_delay() {
     let node = Command::new("node")
         .args(["--input-type=module", "--eval", WITH_MODULES])
         .arg(in_project("tests/e2e/pages/auctions/entries.js"))
-        .args(modules.map(|name| in_project(&format!("web/auctions/live/{name}.js"))))
+        .args(modules.map(|name| in_project(&format!("apps/web/auctions/live/{name}.js"))))
         .output();
     let Ok(output) = node else {
         test_support::skip!("the order of the clerk's entries, because there is no Node.js");

@@ -171,7 +171,7 @@ impl<'a> Driver<'a> {
         if sender == "test" {
             return self.run_helper_step(name, body).await;
         }
-        let call = gateway::calls::named(name).expect(name);
+        let call = app_api::CALLS.named(name).expect(name);
         let mut fields = call.address.iter();
         let parts = call.path.split('/').map(|part| {
             match part.starts_with('{').then(|| fields.next()).flatten() {

@@ -10,7 +10,7 @@ mod template;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use gateway::calls::CALLS;
+use app_api::CALLS;
 use reqwest::StatusCode;
 use tokio::net::TcpListener;
 

@@ -7,7 +7,6 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use app_rules::Unit;
 use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::data_dir::{DataDir, NodeEntry, SandboxUrls};
@@ -15,6 +14,7 @@ use cli_shared::membership::is_running;
 use cli_shared::output::Output;
 use cli_shared::rolling;
 use grid::{GridClient, NodeId};
+use processing_unit::Platform;
 use serde_json::json;
 use tokio::sync::{mpsc, oneshot};
 use uuid::Uuid;
@@ -357,7 +357,7 @@ async fn find_database(
 /// Prints the ready line once the node is a member.
 async fn announce_membership(
     output: Output,
-    client: &GridClient<Unit>,
+    client: &GridClient<Platform>,
     node_id: NodeId,
     gateway: &str,
 ) -> anyhow::Result<()> {

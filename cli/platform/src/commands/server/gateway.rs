@@ -9,7 +9,6 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use app_rules::Unit;
 use clap::Args;
 use cli_shared::api::random_uuid;
 use cli_shared::context::Context;
@@ -19,6 +18,7 @@ use data_pump::pump::StatsReporter;
 use gateway::{Gateway, GatewayOptions, Home, Mode};
 use grid::{ConnectError, ConnectOptions, GridConnection, RoutingClient};
 use grid_config::{IdentityMode, Settings, is_gateway_url};
+use processing_unit::Platform;
 use serde_json::json;
 use uuid::Uuid;
 
@@ -145,7 +145,8 @@ async fn run_until_end(
     let starting = async {
         let connection = connect(&args, &settings).await?;
         let gateway = Gateway::start(GatewayOptions {
-            web_files: gateway::WebFiles::embedded(build.web_files),
+            application: build.apps.api(),
+            web_files: build.pages(settings.cluster.apps),
             listener: listen(args.listen).await?,
             tls: gateway_tls::options(&settings.gateway.tls, args.tls_listen).await?,
             home: Home::Alone {
@@ -159,10 +160,10 @@ async fn run_until_end(
         telemetry.serve(&gateway, of_process, None);
         build.apps.configure_standalone(&gateway, &settings)?;
         let objectives = settings.gateway.objectives.clone();
-        let client = connection.client().for_space();
+        let client = connection.client();
         let mut reporter = StatsReporter::start(client, objectives, served(&gateway));
         if let Some(uploader) = build.apps.uploader(&gateway, &directory) {
-            reporter.spawn_uploader(connection.client().for_space(), uploader);
+            reporter.spawn_uploader(connection.client(), uploader);
         }
         while !gateway.is_ready() {
             tokio::time::sleep(READY_PAUSE).await;
@@ -263,7 +264,10 @@ fn mode(
     Ok((Mode::Token { own_key }, keys))
 }
 
-async fn connect(args: &GatewayArgs, settings: &Settings) -> anyhow::Result<GridConnection<Unit>> {
+async fn connect(
+    args: &GatewayArgs,
+    settings: &Settings,
+) -> anyhow::Result<GridConnection<Platform>> {
     let options = ConnectOptions {
         nodes: args.nodes.clone(),
         grid_id: args.grid_id.map(|id| id.as_u128()),
@@ -280,7 +284,11 @@ async fn connect(args: &GatewayArgs, settings: &Settings) -> anyhow::Result<Grid
     })
 }
 
-fn print_ready(context: &Context, client: &RoutingClient<Unit>, url: &str) -> anyhow::Result<()> {
+fn print_ready(
+    context: &Context,
+    client: &RoutingClient<Platform>,
+    url: &str,
+) -> anyhow::Result<()> {
     let rest = url.strip_prefix("http").unwrap_or_default();
     let websocket = format!("ws{rest}/v1/ws");
     let grid_id = Uuid::from_u128(client.grid_id());

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use app_rules::Unit;
 use cli_shared::admin_token::AdminToken;
 use cli_shared::context::Context;
 use cli_shared::data_dir::SECRET_BYTES;
@@ -15,6 +14,7 @@ use data_pump::audit::AuditKey;
 use gateway::{Gateway, GatewayOptions, Home, Mode};
 use grid::{GridClient, GridNode, NodeOptions, NodeRecord, StartError};
 use grid_config::{IdentityMode, IdentitySettings, PumpSettings, Settings};
+use processing_unit::Platform;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -54,7 +54,7 @@ pub(crate) struct JoinChannels {
     /// Replaces the instructions that `grid up` would send. The node stops if this channel closes.
     pub(crate) instructions: mpsc::Receiver<Instruction>,
     /// Receives the node's client once the node has started.
-    pub(crate) started: oneshot::Sender<GridClient<Unit>>,
+    pub(crate) started: oneshot::Sender<GridClient<Platform>>,
 }
 
 /// Runs until a stop is requested or the node fails.
@@ -113,12 +113,13 @@ async fn run_until_end(
     let own_token = AdminToken::parse(&admin_token.reveal())?;
     let services = build.apps.node_services(&settings)?;
     let starting = async {
-        let node = start_node(&args, &settings).await?;
+        let node = start_node(build.apps, &args, &settings).await?;
         if let Some(url) = &database_url {
             pump_checkpoints::report_to_replicas(&node.client(), args.grid_id, url).await;
         }
         let gateway = Gateway::start(GatewayOptions {
-            web_files: gateway::WebFiles::embedded(build.web_files),
+            application: build.apps.api(),
+            web_files: build.pages(settings.cluster.apps),
             listener: listen(args.gateway_listen).await?,
             tls: gateway_tls::options(&settings.gateway.tls, args.gateway_tls_listen).await?,
             home: Home::Node {
@@ -237,7 +238,10 @@ fn start_monitor(
 }
 
 /// Records `--instance-id` in the background, until the handle is dropped.
-fn record_instance(args: &NodeArgs, client: &GridClient<Unit>) -> Option<AbortOnDropHandle<()>> {
+fn record_instance(
+    args: &NodeArgs,
+    client: &GridClient<Platform>,
+) -> Option<AbortOnDropHandle<()>> {
     let recording = args
         .instance()?
         .record_when_confirmed(grid::NodeClient::clone(client));
@@ -245,7 +249,7 @@ fn record_instance(args: &NodeArgs, client: &GridClient<Unit>) -> Option<AbortOn
 }
 
 /// Adds the node's setup and its view of the cluster map to its status.
-fn attach_setup(client: &GridClient<Unit>, setup: Setup) {
+fn attach_setup(client: &GridClient<Platform>, setup: Setup) {
     client.attach(ATTACHED_SETUP, move || {
         serde_json::to_value(setup.present()).unwrap_or_default()
     });
@@ -257,7 +261,7 @@ fn prepare_pump(
     apps: &'static dyn Application,
     args: &NodeArgs,
     settings: &Settings,
-    (client, gateway): (GridClient<Unit>, &Gateway),
+    (client, gateway): (GridClient<Platform>, &Gateway),
     (archive_key, audit_key): (ArchiveKey, Option<AuditKey>),
 ) -> NodePump {
     NodePump {
@@ -372,7 +376,7 @@ fn mode(
 }
 
 /// Hands leaderships over if other nodes keep running, disconnects clients, and shuts down.
-async fn stop(end: &StopReason, node: GridNode<Unit>, gateway: Gateway, pump: NodePump) {
+async fn stop(end: &StopReason, node: GridNode<Platform>, gateway: Gateway, pump: NodePump) {
     gateway.announce_stop();
     match end {
         StopReason::Planned(by) => {
@@ -441,8 +445,12 @@ fn apply_tls_options(args: &NodeArgs, settings: &mut Settings) {
     settings.node.tls_allow_plaintext |= args.allow_plaintext;
 }
 
-async fn start_node(args: &NodeArgs, settings: &Settings) -> anyhow::Result<GridNode<Unit>> {
-    let started = GridNode::start(NodeOptions {
+async fn start_node(
+    apps: &dyn Application,
+    args: &NodeArgs,
+    settings: &Settings,
+) -> anyhow::Result<GridNode<Platform>> {
+    let options = NodeOptions {
         grid_id: args.grid_id.as_u128(),
         node_id: args.node_id,
         members: args.members.iter().cloned().collect::<BTreeMap<_, _>>(),
@@ -453,8 +461,8 @@ async fn start_node(args: &NodeArgs, settings: &Settings) -> anyhow::Result<Grid
         cluster: settings.cluster.clone(),
         settings: settings.node.clone(),
         keep_for_pump: !args.no_database,
-    })
-    .await;
+    };
+    let started = GridNode::start_as(apps.kind().space(), options).await;
     started.map_err(|error| match error {
         StartError::Removed { .. } => Failure::NodeRemoved(error.to_string()).into(),
         error => {
@@ -474,7 +482,7 @@ fn gateway_address(args: &NodeArgs, settings: &Settings) -> String {
 
 /// Handles instructions until the node has to stop, and returns the reason.
 async fn serve(
-    node: &GridNode<Unit>,
+    node: &GridNode<Platform>,
     pump: &mut NodePump,
     requests: &mut ControlInputs,
     foreign_key: impl Future<Output = String>,
@@ -503,7 +511,7 @@ async fn serve(
 }
 
 /// Adds the gateway's addresses to the node's status.
-fn attach(client: &GridClient<Unit>, gateway: &Gateway, identity: &IdentitySettings) {
+fn attach(client: &GridClient<Platform>, gateway: &Gateway, identity: &IdentitySettings) {
     let url = format!("http://{}", gateway.address());
     let tls_url = gateway.tls_address().map(|at| format!("https://{at}"));
     let attached = AttachedGateway {

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
-use app_rules::Unit;
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
 use data_pump::export::Exporter;
@@ -11,6 +10,7 @@ use data_pump::pump::{Pump, PumpOptions, RequestStats, Uploader, WriterStatus};
 use gateway::Gateway;
 use grid::GridClient;
 use grid_config::{ExportSettings, ObjectiveSettings, PumpSettings};
+use processing_unit::Platform;
 use uuid::Uuid;
 
 use super::pump_checkpoints;
@@ -27,7 +27,7 @@ const PACK_COPIES: &str = "packs";
 /// A node's pump and its inputs. The pump starts once the database is known.
 pub(crate) struct NodePump {
     pub(crate) apps: &'static dyn Application,
-    pub(crate) client: GridClient<Unit>,
+    pub(crate) client: GridClient<Platform>,
     pub(crate) grid_id: Uuid,
     pub(crate) settings: PumpSettings,
     pub(crate) archive_key: ArchiveKey,
@@ -69,7 +69,7 @@ impl NodePump {
         let started = Pump::start(PumpOptions {
             application: self.apps.sql(),
             start_tasks: self.apps.pump_tasks(),
-            client: self.client.for_space(),
+            client: self.client.clone(),
             grid_id: self.grid_id,
             database_url: database.url,
             single_connection: database.single_connection,
@@ -99,14 +99,14 @@ impl NodePump {
 /// Starts the exporter if a broker is configured, and adds its status to the node's.
 pub(crate) fn start_exporter(
     apps: &dyn Application,
-    client: &GridClient<Unit>,
+    client: &GridClient<Platform>,
     settings: &ExportSettings,
     expects_database: bool,
 ) -> Option<Exporter> {
     if !settings.is_enabled() {
         return None;
     }
-    let exporter = Exporter::start(apps.sql(), client.for_space(), settings, expects_database)
+    let exporter = Exporter::start(apps.sql(), client.clone(), settings, expects_database)
         .inspect_err(|error| tracing::error!(%error, "the node runs without its exporter"))
         .ok()?;
     let statuses = exporter.status_reader();
@@ -135,7 +135,7 @@ pub(crate) fn served(gateway: &Gateway) -> RequestTotals {
 
 /// Adds the pump's state to the node's status.
 pub(crate) fn attach_pump(
-    client: &GridClient<Unit>,
+    client: &GridClient<Platform>,
     wanted: bool,
     writers: impl Fn() -> Vec<WriterStatus> + Send + Sync + 'static,
 ) {

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use app_rules::Unit;
 use cli_shared::data_dir::SECRET_BYTES;
 use gateway::{Gateway, JobProgress, JobProgressSource};
 use grid::GridClient;
 use grid_config::Settings;
 use outbox::webhooks::{Secrets, WebhookSender};
 use outbox::{JobRunner, Outbox, OutsideServices, Progress};
+use processing_unit::Platform;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::application::Application;
@@ -18,7 +18,7 @@ use crate::telemetry::NodeGauges;
 /// Runs outbox jobs until it is dropped.
 #[derive(Debug)]
 pub(crate) struct OutboxRunner {
-    client: GridClient<Unit>,
+    client: GridClient<Platform>,
     services: OutsideServices,
     progress: Progress,
     _stop: DropGuard,
@@ -31,13 +31,13 @@ impl OutboxRunner {
         (settings, ticket_key): (&Settings, &[u8; SECRET_BYTES]),
         gateway: &Gateway,
         runner: Arc<dyn JobRunner>,
-        client: GridClient<Unit>,
+        client: GridClient<Platform>,
     ) -> Self {
         let webhooks = WebhookSender::new(&settings.signals, Secrets::new(ticket_key));
         let outbox = Outbox::new(apps.kind(), runner, Some(webhooks));
         let (services, progress) = (outbox.services(), outbox.progress());
         let stop = CancellationToken::new();
-        outbox.spawn(client.for_space(), stop.clone());
+        outbox.spawn(client.clone(), stop.clone());
         let service_status = services.clone();
         client.attach(ATTACHED_OUTSIDE, move || {
             serde_json::to_value(service_status.read()).unwrap_or_default()
@@ -54,8 +54,7 @@ impl OutboxRunner {
     /// The node's gauges that are computed on each scrape.
     pub(crate) fn gauges(&self, apps: &dyn Application) -> NodeGauges {
         let (services, progress) = (self.services.clone(), self.progress.clone());
-        let of_apps = apps.gauges(self.client.clone(), progress.clone());
-        NodeGauges::new(self.client.clone(), services, progress, of_apps)
+        NodeGauges::new(apps, self.client.clone(), services, progress)
     }
 }
 

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use app_rules::Unit;
 use data_pump::verify::{DatabaseError, Verifier};
 use grid::GridClient;
 use grid_core::PartitionId;
+use processing_unit::Platform;
 use uuid::Uuid;
 
 /// The timeout for reading the checkpoints. A node must be able to start without the database.
@@ -15,7 +15,7 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Reports each partition's checkpoint in the database to this node's replicas.
 pub(crate) async fn report_to_replicas(
-    client: &GridClient<Unit>,
+    client: &GridClient<Platform>,
     grid_id: Uuid,
     database_url: &str,
 ) {

@@ -5,11 +5,11 @@
 
 use std::time::{Duration, Instant};
 
-use app_rules::Unit;
 use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
 use gateway::{Gateway, IdentityPublicKey};
 use grid::{GridClient, KeyId, KeyOrder, KeyVerdict, RoutingClient};
+use processing_unit::Platform;
 
 /// The timeout of one key check.
 const VERDICT_WAIT: Duration = Duration::from_secs(5);
@@ -103,7 +103,7 @@ impl SharedKey {
 /// Returns an error message if one of the node's keys differs from the grid's, and never returns otherwise. `gateway` is not
 /// ready until the grid has answered.
 pub(crate) async fn foreign_key(
-    client: GridClient<Unit>,
+    client: GridClient<Platform>,
     gateway: &Gateway,
     keys: SharedKeys,
 ) -> String {
@@ -131,7 +131,7 @@ pub(crate) async fn foreign_key(
 /// # Errors
 /// [`Failure::Usage`], with the remedy.
 pub(crate) async fn refuse_foreign(
-    client: &RoutingClient<Unit>,
+    client: &RoutingClient<Platform>,
     keys: &SharedKeys,
 ) -> Result<(), Failure> {
     for key in &keys.keys {

@@ -11,7 +11,7 @@ use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::output::table;
 use data_pump::audit::indented_json;
-use gateway::calls::{self, CALLS, Call, Who};
+use gateway::calls::{Call, CallTable, Permission};
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
@@ -39,9 +39,13 @@ pub(crate) struct CallArgs {
     describe: bool,
 }
 
-pub(crate) async fn run(context: &Context, args: CallArgs) -> anyhow::Result<()> {
+pub(crate) async fn run(
+    calls: &CallTable,
+    context: &Context,
+    args: CallArgs,
+) -> anyhow::Result<()> {
     let Some(name) = &args.name else {
-        return list(context);
+        return list(calls, context);
     };
     if name.contains('/') {
         let call = UnitCall {
@@ -56,15 +60,15 @@ pub(crate) async fn run(context: &Context, args: CallArgs) -> anyhow::Result<()>
         let advice = "give the input with --with, or write a unit's entity as UNIT/TYPE/ID";
         return Err(Failure::Usage(format!("unexpected argument {extra}: {advice}")).into());
     }
-    let call = calls::named(name).ok_or_else(|| {
-        let names: Vec<_> = CALLS.iter().map(Call::standard_name).collect();
+    let call = calls.named(name).ok_or_else(|| {
+        let names: Vec<_> = calls.iter().map(Call::standard_name).collect();
         Failure::Usage(format!(
             "there is no call {name}; there are {}",
             names.join(", ")
         ))
     })?;
     if args.describe {
-        let schema = call.sent().unwrap_or_else(|| json!({}));
+        let schema = call.request_schema().unwrap_or_else(|| json!({}));
         return context
             .output
             .result(&schema, || description(call, &schema));
@@ -131,20 +135,20 @@ fn query(sent: &Fields) -> String {
     }
 }
 
-fn list(context: &Context) -> anyhow::Result<()> {
-    let who = |call: &Call| match call.who() {
-        Who::Anybody => "public",
-        Who::Watcher => "public, unless viewing needs a login",
-        Who::Bidder => "bidders",
-        Who::Buyer => "bidders and buyers",
-        Who::Payer => "bidders, buyers and cashiers",
-        Who::Owner => "logged-in users, also by emailed link",
-        Who::Known => "logged-in users",
-        Who::Seller => "hosts and managers",
-        Who::Steward => "hosts, stewards and managers",
-        Who::Staff => "managers",
+fn list(calls: &CallTable, context: &Context) -> anyhow::Result<()> {
+    let who = |call: &Call| match call.permission() {
+        Permission::Anybody => "public",
+        Permission::Watcher => "public, unless viewing needs a login",
+        Permission::Bidder => "bidders",
+        Permission::Buyer => "bidders and buyers",
+        Permission::Payer => "bidders, buyers and cashiers",
+        Permission::Owner => "logged-in users, also by emailed link",
+        Permission::Known => "logged-in users",
+        Permission::Seller => "hosts and managers",
+        Permission::Steward => "hosts, stewards and managers",
+        Permission::Staff => "managers",
     };
-    let all: Vec<_> = CALLS
+    let all: Vec<_> = calls
         .iter()
         .map(|call| {
             json!({
@@ -159,7 +163,7 @@ fn list(context: &Context) -> anyhow::Result<()> {
         .collect();
     context.output.result(&all, || {
         let mut rows = table(["call", "access", "description"]);
-        for call in CALLS.iter() {
+        for call in calls.iter() {
             rows.add_row([
                 call.standard_name().to_owned(),
                 who(call).to_owned(),

@@ -1,0 +1,7 @@
+//! Bids, and the queries and events of single auctions.
+
+pub mod bids;
+pub(crate) mod events;
+pub mod queries;
+pub(crate) mod rejections;
+pub mod views;

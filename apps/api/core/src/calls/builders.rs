@@ -1,0 +1,246 @@
+//! Constructors for table entries. Most calls are a domain's command or query as it is: they share one handler, and only their
+//! decoder is compiled for each.
+
+use std::marker::PhantomData;
+
+use app_rules::UserId;
+use app_rules::accounts::person;
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{self, Answer, Command, DomainQuery, Done};
+use app_rules::ticketing::order::OrderCommand;
+use axum::http::Method;
+use futures_util::FutureExt as _;
+use gateway::calls::{
+    Begin, Call, CallContext, CallResponse, CallResult, Decoded, Input, Permission, RawRequest,
+    Serve, Signature, Untagged,
+};
+use gateway::{Failure, Pending};
+use grid::Read;
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::value::RawValue;
+use uuid::Uuid;
+
+use super::context::ContextExt;
+use super::domains::{answer, answer_json, check_allowed, outcome_of, plain};
+use crate::payments::features;
+use crate::state::CoreExt;
+
+/// The longest command, in bytes. No valid command is longer, so a longer one is rejected before it reaches the log.
+const COMMAND_BYTES_MAX: usize = 16 << 10;
+
+/// A domain's result, serialised as a `T` and documented as an `A`.
+pub struct DomainResponse<A>(Box<RawValue>, PhantomData<fn() -> A>);
+
+impl<A> From<Box<RawValue>> for DomainResponse<A> {
+    fn from(value: Box<RawValue>) -> Self {
+        Self(value, PhantomData)
+    }
+}
+
+impl<A: JsonSchema + 'static> CallResponse for DomainResponse<A> {
+    type Schema = A;
+
+    fn view(&self) -> &impl Serialize {
+        &self.0
+    }
+}
+
+/// A domain's command with the request `S` and the response `A`.
+pub fn command<S: Input + Into<Command>, A: JsonSchema + 'static>(
+    name: &'static str,
+    path: &'static str,
+    who: Permission,
+) -> Call {
+    let begin = begin_command(|call, sent| {
+        let (request, ignored) = call.read_command::<S>(sent)?;
+        Ok((request.into(), ignored))
+    });
+    let signature = Signature::of::<S, DomainResponse<A>>();
+    Call::erased(name, (Method::POST, path), who, signature, begin).at_most(COMMAND_BYTES_MAX)
+}
+
+fn begin_command(decode: fn(&Call, RawRequest<'_>) -> Decoded<Command>) -> Box<Begin> {
+    Box::new(move |call, context, address, sent| {
+        let decoded = decode(call, sent);
+        let ignored = decoded.as_ref().ok().map(|(_, ignored)| ignored);
+        call.check_decoded(context.by, (address, sent), ignored)?;
+        let (command, ignored) = decoded?;
+        Ok(Box::pin(async move {
+            let done = submit(&context, None, context.by.caller.actor(), command)?.await?;
+            CallResult::new(&Untagged(done), ignored)
+        }))
+    })
+}
+
+/// A command with its own handler.
+pub fn command_with<S: Input, A: CallResponse>(
+    name: &'static str,
+    path: &'static str,
+    who: Permission,
+    serve: impl for<'a> Serve<'a, (), S, A>,
+) -> Call {
+    Call::command(name, (Method::POST, path), who, serve).at_most(COMMAND_BYTES_MAX)
+}
+
+/// A query with its own handler.
+pub fn query_with<S: Input, A: CallResponse>(
+    name: &'static str,
+    path: &'static str,
+    who: Permission,
+    serve: impl for<'a> Serve<'a, (), S, A>,
+) -> Call {
+    Call::query(name, (Method::GET, path), who, serve)
+}
+
+/// The result of a domain's command or query.
+pub type DomainResult<A> = Result<DomainResponse<A>, Failure>;
+
+/// A domain's query with the request `S` and the response `A`.
+pub fn query<S: Input + Into<DomainQuery>, A: JsonSchema + 'static>(
+    name: &'static str,
+    path: &'static str,
+    who: Permission,
+) -> Call {
+    let begin = begin_query(|call, sent, _| {
+        let (request, ignored) = call.read_query::<S>(sent)?;
+        Ok((request.into(), ignored))
+    });
+    let signature = Signature::of::<S, DomainResponse<A>>();
+    Call::erased(name, (Method::GET, path), who, signature, begin)
+}
+
+fn begin_query(decode: fn(&Call, RawRequest<'_>, UserId) -> Decoded<DomainQuery>) -> Box<Begin> {
+    Box::new(move |call, context, address, sent| {
+        let decoded = decode(call, sent, context.by.user());
+        let ignored = decoded.as_ref().ok().map(|(_, ignored)| ignored);
+        call.check_decoded(context.by, (address, sent), ignored)?;
+        let (query, ignored) = decoded?;
+        Ok(Box::pin(async move {
+            CallResult::new(&run_query(context, query).await?, ignored)
+        }))
+    })
+}
+
+/// A response type whose query depends only on the caller's user ID.
+pub trait OwnQuery: JsonSchema {
+    fn for_user(user: UserId) -> DomainQuery;
+}
+
+/// A query without parameters, with the response `A`.
+pub fn own_query<A: OwnQuery + 'static>(
+    name: &'static str,
+    path: &'static str,
+    who: Permission,
+) -> Call {
+    let begin = begin_query(|_, _, user| Ok((A::for_user(user), Vec::new())));
+    let signature = Signature::of::<(), DomainResponse<A>>();
+    Call::erased(name, (Method::GET, path), who, signature, begin)
+}
+
+/// The request's part of the idempotency fingerprint. Take it before the gateway adds anything to the command.
+pub fn fingerprint_of(command: &Command) -> String {
+    serde_json::to_string(command).unwrap_or_default()
+}
+
+/// [`execute`] with the caller's own rights.
+pub async fn as_caller<A>(
+    context: CallContext<'_>,
+    fingerprint: &str,
+    command: Command,
+) -> DomainResult<A> {
+    let done = execute(context, fingerprint, context.by.caller.actor(), command).await;
+    done.map(DomainResponse::from)
+}
+
+/// Submits a client's command to its partition.
+pub fn execute<'a>(
+    context: CallContext<'a>,
+    fingerprint: &'a str,
+    by: Actor,
+    command: Command,
+) -> Pending<'a, Box<RawValue>> {
+    Box::pin(async move {
+        let done = submit(&context, Some(fingerprint), by, command)?.await?;
+        Ok(plain(&done))
+    })
+}
+
+/// Without a `fingerprint`, the command is the client's own, and has that of [`fingerprint_of`]. The future holds only the
+/// encoded command.
+pub(crate) fn submit<'a>(
+    context: &'a CallContext<'a>,
+    fingerprint: Option<&str>,
+    by: Actor,
+    command: Command,
+) -> Result<impl Future<Output = Result<Done, Failure>> + use<'a>, Failure> {
+    features::check(context.shared, &command)?;
+    let bought = purchase(&command);
+    let log_purchase = move |failure: Option<&Failure>| {
+        if let Some(ids) = bought {
+            let purchases = &context.shared.core().purchases;
+            purchases.note(&context.by.caller, context.name, ids, failure);
+        }
+    };
+    let operation = context.on(context.name, command.entity(by.user));
+    let operation = operation.inspect_err(|failure| log_purchase(Some(failure)))?;
+    let operation = match fingerprint {
+        Some(fingerprint) => operation.text(fingerprint),
+        None => operation.json(&command),
+    };
+    let feature_level = context.grid().client.feature_level();
+    let command = app_rules::Command::of_domain(domains::Issued { by, command }, feature_level);
+    Ok(context
+        .grid()
+        .execute(operation, command)
+        .map(move |replied| {
+            let done = replied
+                .map_err(|failure| failure.too_new(&format!("`{}`", context.name)))
+                .and_then(outcome_of);
+            log_purchase(done.as_ref().err());
+            done
+        }))
+}
+
+/// The IDs for the purchase log: the event, and the hold, order or ticket.
+fn purchase(order: &Command) -> Option<(Uuid, Uuid)> {
+    let Command::Tickets(order) = order else {
+        return None;
+    };
+    let subject = match order {
+        OrderCommand::Checkout(order) => order.hold_id.0,
+        OrderCommand::GiveBack(order) => order.order_id.0,
+        OrderCommand::RefundOrder(order) => order.order_id.0,
+        OrderCommand::PassOn(order) => order.ticket_id.0,
+        OrderCommand::Leave(order) => order.hold_id.0,
+        OrderCommand::ChoosePrices(order) => order.hold_id.0,
+        OrderCommand::MoveTicket(order) => order.ticket_id.0,
+        _ => return None,
+    };
+    Some((order.event_id().0, subject))
+}
+
+fn run_query(context: CallContext<'_>, query: DomainQuery) -> Pending<'_, Box<RawValue>> {
+    Box::pin(async move {
+        let by = context.by.caller.actor();
+        let entity = query.entity(by.user);
+        let query = query.with_caller(by);
+        let (answer, _) = answer(context.grid(), entity, query, Read::Linearizable).await?;
+        check_allowed(&answer)?;
+        let answer = match answer {
+            Answer::Person(person::Answer::Person(returned)) if entity == by.user.0 => {
+                let login = context.shared.identity.introduction(by.user);
+                let login = login.map(|known| person::LoginSays {
+                    name: known.name,
+                    mail: known.mail,
+                });
+                Answer::Person(person::Answer::Person(person::Person { login, ..returned }))
+            }
+            answer => answer,
+        };
+        match answer_json(&answer) {
+            answer if answer.get() == "null" => Err(Failure::not_found("there is nothing yet")),
+            answer => Ok(answer),
+        }
+    })
+}

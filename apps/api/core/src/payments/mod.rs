@@ -1,0 +1,4 @@
+//! The payment settings that commands are checked against.
+
+pub mod features;
+pub mod providers;

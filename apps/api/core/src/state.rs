@@ -1,0 +1,94 @@
+//! The state that the applications' hot calls keep in a gateway.
+
+use std::fmt::Debug;
+use std::sync::{Arc, OnceLock};
+
+use gateway::application::Setup;
+use gateway::{GatewayError, Shared};
+use grid_config::GatewaySettings;
+use jiff::tz::TimeZone;
+use tickets::{Issuer, PassService, TicketSigner};
+
+use crate::grid::AppGrid;
+use crate::payments::providers::PaymentSetup;
+use crate::purchases::Purchases;
+use crate::ticketing::waiting_room::{self, Lobby};
+
+#[derive(Debug)]
+pub struct CoreState {
+    pub grid: Arc<AppGrid>,
+    /// This gateway's users in waiting rooms.
+    pub(crate) lobby: Arc<Lobby>,
+    /// The purchase log.
+    pub purchases: Purchases,
+    /// Set once payment providers are configured; unset if buyers pay outside the grid.
+    pub payments: OnceLock<PaymentSetup>,
+    /// The settings that all ticket documents share.
+    pub issuer: Arc<Issuer>,
+    pub signer: TicketSigner,
+}
+
+impl CoreState {
+    pub fn new(setup: &Setup<'_>) -> Result<Self, GatewayError> {
+        Ok(Self {
+            grid: Arc::new(AppGrid::new(Arc::clone(setup.grid))),
+            lobby: Arc::default(),
+            purchases: Purchases::default(),
+            payments: OnceLock::new(),
+            issuer: Arc::new(ticket_issuer(setup.settings, setup.ticket_key)?),
+            signer: TicketSigner::new(setup.ticket_key),
+        })
+    }
+}
+
+/// Starts sending their positions to the users in waiting rooms.
+pub fn start_notifier(shared: Arc<Shared>) {
+    shared.tasks.clone().spawn_until_stop(async move {
+        let core = shared.core();
+        waiting_room::send_positions(&core.grid, &core.lobby, &core.signer).await;
+    });
+}
+
+pub trait CoreExt {
+    fn core(&self) -> &CoreState;
+
+    fn app_grid(&self) -> &AppGrid {
+        &self.core().grid
+    }
+}
+
+impl CoreExt for Shared {
+    fn core(&self) -> &CoreState {
+        self.app_state()
+    }
+}
+
+/// Builds the settings that all ticket documents share.
+fn ticket_issuer(
+    settings: &GatewaySettings,
+    ticket_key: &[u8; 32],
+) -> Result<Issuer, GatewayError> {
+    let font = settings.ticket_font_file.as_deref();
+    let font = font.map(std::fs::read).transpose();
+    let font = font.map_err(|source| GatewayError::Io {
+        what: "the font of tickets",
+        source,
+    })?;
+    let zone = TimeZone::get(&time_zone(settings)).ok();
+    let public_url = settings.public_url.as_deref();
+    // Wallet apps contact a pass web service only over HTTPS.
+    let public_url = public_url.filter(|url| url.starts_with("https://"));
+    let service = public_url.map(|url| {
+        let url = format!("{}/passes", url.trim_end_matches('/'));
+        PassService::new(url, ticket_key)
+    });
+    Issuer::new(zone, font, &settings.passes, service)
+        .map_err(|why| GatewayError::Application(format!("gateway.passes: {why}")))
+}
+
+/// The operator's time zone: from the settings, or else this machine's.
+pub fn time_zone(settings: &GatewaySettings) -> String {
+    let own = TimeZone::system();
+    let name = settings.time_zone.as_deref().or(own.iana_name());
+    name.unwrap_or("UTC").to_owned()
+}

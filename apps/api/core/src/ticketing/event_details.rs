@@ -1,0 +1,88 @@
+//! Event details that the box office does not store, such as cancellation and the time zone.
+
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+use app_rules::domains::{self, DomainQuery};
+use app_rules::ticketing::box_office;
+use app_rules::ticketing::order::{self, EventAbout};
+use app_rules::{Answer, EventId, LEVEL_TICKETS, Named, Query};
+use futures_util::future::join_all;
+use gateway::Shared;
+use grid::Read;
+use grid_core::PartitionId;
+
+use super::views;
+use crate::protocol::view::EventView;
+use crate::state::CoreExt;
+
+/// Adds the details to these events. A node of an older build reports only whether an event is cancelled.
+pub(super) async fn add_details(
+    shared: &Shared,
+    events: &mut [EventView],
+    (read, deadline): (Read, Instant),
+) {
+    let mut by_partition: BTreeMap<PartitionId, Vec<EventId>> = BTreeMap::new();
+    for event in events.iter() {
+        let partition = shared.grid.layout.partition_of(event.event_id);
+        let among = by_partition.entry(partition).or_default();
+        among.push(EventId(event.event_id));
+    }
+    let queries = by_partition
+        .into_iter()
+        .map(|(partition, among)| async move {
+            let query = match shared.grid.client.feature_level() >= LEVEL_TICKETS {
+                true => order::Query::About { among },
+                false => order::Query::Cancelled { among },
+            };
+            let query = Query::Domain(Named(DomainQuery::Tickets(query)));
+            let response = shared
+                .app_grid()
+                .query_once(partition, query, read, deadline);
+            match response.await.map(|(answer, _)| answer) {
+                Ok(Answer::Domain(Named(domains::Answer::Tickets(answer)))) => of_answer(answer),
+                _ => Vec::new(),
+            }
+        });
+    let about = join_all(queries).await.into_iter().flatten();
+    let about: BTreeMap<EventId, EventAbout> = about.map(|one| (one.event_id, one)).collect();
+    for event in events {
+        add(shared, event, about.get(&EventId(event.event_id)));
+    }
+}
+
+/// An event's view, from details that were already read.
+pub fn event_with(shared: &Shared, event: box_office::EventView, about: &EventAbout) -> EventView {
+    let mut view = views::event(event);
+    add(shared, &mut view, Some(about));
+    view
+}
+
+fn add(shared: &Shared, event: &mut EventView, about: Option<&EventAbout>) {
+    event.cancelled = about.is_some_and(|about| about.is_cancelled);
+    let own = about.and_then(|about| about.time_zone.clone());
+    let of_operator = || {
+        shared
+            .core()
+            .issuer
+            .time_zone()
+            .iana_name()
+            .map(str::to_owned)
+    };
+    event.time_zone = own.or_else(of_operator);
+    event.show = about.and_then(|about| about.show.as_deref().cloned());
+}
+
+fn of_answer(answer: order::Answer) -> Vec<EventAbout> {
+    let cancelled = |event_id| EventAbout {
+        event_id,
+        is_cancelled: true,
+        time_zone: None,
+        show: None,
+    };
+    match answer {
+        order::Answer::About(about) => about,
+        order::Answer::Cancelled(events) => events.into_iter().map(cancelled).collect(),
+        _ => Vec::new(),
+    }
+}

@@ -1,0 +1,86 @@
+//! `/v1/events/{id}/layout`: an event's whole hall at once, for seat maps. It is the same for all callers, so each version is
+//! serialised and compressed once, at its first request.
+
+use std::sync::Arc;
+
+use app_rules::EventId;
+use app_rules::auctions::auction::Actor;
+use app_rules::ticketing::box_office::NewEvent;
+use axum::Router;
+use axum::extract::{Extension, Path, State};
+use axum::http::{HeaderMap, HeaderValue, Uri, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use gateway::calls::RawRequest;
+use gateway::connection::http::{self, Problem};
+use gateway::pages::file::{pack, takes_gzip};
+use gateway::people::{Caller, Identified};
+use gateway::{Failure, Shared};
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::hall;
+use crate::grid::Document;
+use crate::state::CoreExt;
+
+/// The oldest version of the hall that the caller accepts.
+#[derive(Deserialize)]
+pub(crate) struct LayoutQuery {
+    version: Option<u32>,
+}
+
+#[derive(Serialize)]
+struct LayoutView<S> {
+    event_id: Uuid,
+    version: u32,
+    sections: S,
+}
+
+fn document(event: &NewEvent, version: u32) -> Option<Document> {
+    let view = LayoutView {
+        event_id: event.event_id.0,
+        version,
+        sections: hall::describe(event),
+    };
+    let json = serde_json::to_vec(&view).ok()?;
+    Some(Document {
+        packed: pack(&json),
+        json: json.into(),
+    })
+}
+
+pub(crate) async fn show(
+    State(shared): State<Arc<Shared>>,
+    Path(id): Path<String>,
+    Extension(Identified(caller)): Extension<Identified>,
+    uri: Uri,
+    request: HeaderMap,
+) -> Result<Response, Problem> {
+    let event_id = EventId(http::id(&id)?);
+    let wanted: LayoutQuery = RawRequest::Query(&uri).read().map_err(|_| {
+        Failure::bad_request("`version` must be a whole number: the event's `hall_version`")
+    })?;
+    let by = caller.map_or(Actor::NOBODY, Caller::actor);
+    shared
+        .app_grid()
+        .check_cached_visible((event_id, by))
+        .await?;
+    let document = shared
+        .app_grid()
+        .hall(event_id, wanted.version, document)
+        .await?;
+    let packed = document.packed.as_ref().filter(|_| takes_gzip(&request));
+    let mut response = packed.unwrap_or(&document.json).clone().into_response();
+    let headers = response.headers_mut();
+    let json = HeaderValue::from_static("application/json");
+    headers.insert(header::CONTENT_TYPE, json);
+    headers.insert(header::VARY, HeaderValue::from_static("accept-encoding"));
+    if packed.is_some() {
+        headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+    }
+    Ok(response)
+}
+
+pub fn layout_route() -> Router<Arc<Shared>> {
+    Router::new().route("/v1/events/{id}/layout", get(show))
+}

@@ -1,0 +1,43 @@
+//! Queries the event's partition for the state of a waiting room.
+
+use app_rules::ticketing::waiting_room::{Answer, Marker, Query};
+use app_rules::{Answer as UnitAnswer, EventId, Query as UnitQuery};
+use gateway::Failure;
+use gateway::grid::Reflected;
+use grid::Read;
+use uuid::Uuid;
+
+use crate::grid::AppGrid;
+
+pub(super) async fn marker_of(
+    grid: &AppGrid,
+    event_id: Uuid,
+    read: Read,
+) -> Result<(Box<Marker>, Reflected), Failure> {
+    let query = Query::Marker {
+        event_id: EventId(event_id),
+    };
+    match query_room(grid, event_id, query, read).await? {
+        (Answer::Marker(Some(marker)), reflected) => Ok((marker, reflected)),
+        (Answer::Marker(None), _) => Err(no_room()),
+        _ => Err(Failure::unexpected("expected a marker")),
+    }
+}
+
+pub(super) fn no_room() -> Failure {
+    Failure::not_found("the event has no waiting room")
+}
+
+pub(super) async fn query_room(
+    grid: &AppGrid,
+    event_id: Uuid,
+    query: Query,
+    read: Read,
+) -> Result<(Answer, Reflected), Failure> {
+    let partition = grid.layout.partition_of(event_id);
+    let query = UnitQuery::WaitingRoom(query);
+    match grid.query(partition, query, read).await? {
+        (UnitAnswer::WaitingRoom(answer), reflected) => Ok((answer, reflected)),
+        _ => Err(Failure::unexpected("another domain's answer")),
+    }
+}

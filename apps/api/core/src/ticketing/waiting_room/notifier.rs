@@ -1,0 +1,58 @@
+//! The periodic rounds that send waiting users their positions.
+
+use std::time::{Duration, Instant};
+
+use app_rules::EventId;
+use app_rules::ticketing::waiting_room::{Answer, Query, ROWS_MAX};
+use gateway::Failure;
+use grid::Read;
+use tickets::TicketSigner;
+
+use super::lobby::Lobby;
+use super::lookup::{marker_of, query_room};
+use crate::grid::AppGrid;
+
+/// The interval between rounds of position updates, in ms.
+const QUEUE_ROUND_MS: u64 = 1_000;
+/// The most users of one room whose places a round queries.
+const PLACES_PER_ROUND_MAX: usize = 10_000;
+
+/// Notifies the users who wait on this node, once a round, until the gateway stops. A round costs one query per event, and one per
+/// thousand users whose entry has changed.
+pub(crate) async fn send_positions(grid: &AppGrid, lobby: &Lobby, signer: &TicketSigner) {
+    loop {
+        tokio::time::sleep(Duration::from_millis(QUEUE_ROUND_MS)).await;
+        for event_id in lobby.events() {
+            // The next round makes up for a failed one.
+            if let Err(failure) = round(grid, lobby, signer, event_id).await {
+                tracing::debug!(%event_id, ?failure, "a waiting room could not be queried");
+            }
+        }
+    }
+}
+
+async fn round(
+    grid: &AppGrid,
+    lobby: &Lobby,
+    signer: &TicketSigner,
+    event_id: EventId,
+) -> Result<(), Failure> {
+    let (marker, reflected) = marker_of(grid, event_id.0, Read::Stale).await?;
+    let now = Instant::now();
+    let users = lobby.due_for_lookup(event_id, &marker.room, now, PLACES_PER_ROUND_MAX);
+    for some in users.chunks(ROWS_MAX) {
+        let query = Query::Places {
+            event_id,
+            users: some.to_vec(),
+        };
+        let read = Read::AtLeast(reflected.position);
+        if let (Answer::Places(Some((room, places))), _) =
+            query_room(grid, event_id.0, query, read).await?
+        {
+            let answers = some.iter().copied().zip(places);
+            lobby.answered(event_id, signer, &room, answers);
+        }
+    }
+    lobby.notify(event_id, &marker, Instant::now());
+    Ok(())
+}

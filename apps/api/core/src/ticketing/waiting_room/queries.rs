@@ -1,0 +1,136 @@
+//! Clients' queries for waiting rooms.
+
+use app_rules::ticketing::waiting_room::{Answer, Query};
+use app_rules::{Answer as UnitAnswer, EventId, Query as UnitQuery};
+use axum::http::Method;
+use gateway::calls::{Call, CallContext, Permission, Positioned, Price};
+use gateway::protocol::page::{Page, Paging};
+use gateway::{Failure, Shared};
+use grid::Read;
+use grid_core::Cursor;
+use uuid::Uuid;
+
+use super::lookup::{marker_of, no_room, query_room};
+use super::views;
+use crate::calls::context::{ContextExt, check_visible};
+use crate::protocol::waiting::{OrderView, QueueView, RoomStateView};
+use crate::state::CoreExt;
+
+pub fn calls() -> Vec<Call> {
+    let get = |path| (Method::GET, path);
+    vec![
+        Call::query(
+            "queue_place",
+            get("/v1/events/{id}/queue"),
+            Permission::Buyer,
+            place,
+        )
+        .described_as("Get the caller's place in an event's waiting room.")
+        .logged_as("buy_seats"),
+        Call::query(
+            "waiting_room",
+            get("/v1/events/{id}/waiting-room"),
+            Permission::Watcher,
+            room,
+        )
+        .described_as("Get the state of an event's waiting room."),
+        Call::query(
+            "waiting_order",
+            get("/v1/events/{id}/waiting-room/order"),
+            Permission::Watcher,
+            order,
+        )
+        .described_as("List the early entries by number, to verify the lottery's order.")
+        .priced(Price::Entries),
+    ]
+}
+
+async fn place(
+    context: CallContext<'_>,
+    id: Uuid,
+    (): (),
+) -> Result<Positioned<QueueView>, Failure> {
+    let (event_id, user) = (EventId(id), context.by.user());
+    let users = vec![user];
+    let notified = query_room(
+        context.grid(),
+        id,
+        Query::Places { event_id, users },
+        context.read_of(id)?,
+    );
+    let (Answer::Places(places), reflected) = notified.await? else {
+        return Err(Failure::unexpected("expected places"));
+    };
+    let (room, mut places) = places.ok_or_else(no_room)?;
+    let place = places.pop().flatten();
+    let place = place.ok_or_else(|| Failure::not_found("you are not in this waiting room"))?;
+    let view = views::queue(
+        &context.shared.core().signer,
+        event_id,
+        user,
+        &place,
+        Some(&room),
+    );
+    Ok(Positioned(view, reflected))
+}
+
+async fn room(
+    context: CallContext<'_>,
+    id: Uuid,
+    (): (),
+) -> Result<Positioned<RoomStateView>, Failure> {
+    let (marker, reflected) = marker_of(context.grid(), id, context.read_of(id)?).await?;
+    check_visible(context, id, reflected.position).await?;
+    Ok(Positioned(views::room(&marker.room), reflected))
+}
+
+async fn order(
+    context: CallContext<'_>,
+    id: Uuid,
+    list: Paging,
+) -> Result<Positioned<Page<OrderView>>, Failure> {
+    let limit = list.limit.get();
+    let query = Query::Order {
+        event_id: EventId(id),
+        after: list.after.get()?,
+        limit,
+    };
+    let (Answer::Order(rows), reflected) =
+        query_room(context.grid(), id, query, context.read_of(id)?).await?
+    else {
+        return Err(Failure::unexpected("expected the queue order"));
+    };
+    let rows = rows.ok_or_else(no_room)?;
+    check_visible(context, id, reflected.position).await?;
+    let views = rows.iter().map(views::order_row).collect();
+    Ok(Positioned(
+        Page::of(views, limit, |row| row.number),
+        reflected,
+    ))
+}
+
+/// Whether an event has a waiting room, as of a log position at least.
+pub(crate) async fn has_room(
+    shared: &Shared,
+    event_id: EventId,
+    position: Cursor,
+) -> Result<bool, Failure> {
+    // An event never loses its room.
+    if shared.core().lobby.has_room(event_id) {
+        return Ok(true);
+    }
+    let query = UnitQuery::WaitingRoom(Query::Marker { event_id });
+    // Most events have none: the leader is not asked about each of them.
+    let context = shared.app_grid().query_once(
+        position.partition,
+        query,
+        Read::AtLeast(position),
+        shared.grid.deadline(),
+    );
+    let (answer, _) = context.await?;
+    let is_there = matches!(answer, UnitAnswer::WaitingRoom(Answer::Marker(Some(_))));
+    if is_there {
+        shared.core().lobby.note_room(event_id);
+    }
+    Ok(is_there)
+}

@@ -1,0 +1,331 @@
+//! Opens the subscriptions to auctions, events and the topics of the table.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use app_rules::auctions::auction::AuctionView;
+use app_rules::ticketing::box_office::{self, Answer};
+use app_rules::{AuctionId, Change, EventId};
+use futures_util::future::BoxFuture;
+use gateway::calls::Permission;
+use gateway::convert::now;
+use gateway::observe::ResumedFrom;
+use gateway::protocol::message;
+use gateway::protocol::pace::Pace;
+use gateway::protocol::topic::Topic;
+use gateway::topics::codec::EventCodec;
+use gateway::topics::past::{ClientCursor, Missed, NoReplay, Past, replay};
+use gateway::topics::source::TopicSource;
+use gateway::topics::subscribe::{REPLAY_EVENTS_MAX, Resumed};
+use gateway::topics::{Hub, Opening, Subscriber};
+use gateway::{ErrorCode, Failure, Pending};
+use grid::Read;
+use grid_core::erased::Batch;
+use grid_core::{ChangeBatch, Cursor, PartitionId};
+use uuid::Uuid;
+
+use super::board::Board;
+use super::codec::{AppCodec, edited_draft};
+use super::expired_holds::ExpiredHolds;
+use super::layout::EventLayout;
+use super::messages::{hold_expired_message, unseen_message};
+use super::seat_boards::{event_since, extend_event_back, load_board, register_event, with_board};
+use super::seats::{EventPast, Loaded, NoBoard};
+use super::table::{self, current_state};
+use crate::auctions::views::auction;
+use crate::grid::{AppGrid, no_event};
+use crate::ticketing::views::each_seat;
+
+/// The retry delay suggested to clients while an event's board is unavailable.
+const BOARD_RETRY_AFTER_MS: u64 = 500;
+
+/// The limit on attempts to read matching seats and layout, while edits keep adding seats.
+const BOARD_READS_MAX: usize = 3;
+
+#[derive(Debug)]
+pub struct AppTopics {
+    pub grid: Arc<AppGrid>,
+}
+
+impl TopicSource for AppTopics {
+    fn codec(&self) -> &'static dyn EventCodec {
+        &AppCodec
+    }
+
+    fn open<'a>(
+        &'a self,
+        hub: &'a Hub,
+        subscriber: &'a Subscriber,
+        topic: Topic,
+        past: Past,
+    ) -> Pending<'a, Opening> {
+        Box::pin(async move {
+            let opening = match topic {
+                Topic::Auction(id) => self.open_auction(hub, subscriber, id, past).await,
+                Topic::Event(id) => self.open_event(hub, subscriber, id, past).await,
+                Topic::Declared(kind, _) => {
+                    self.open_declared(hub, subscriber, (topic, kind), past)
+                        .await
+                }
+            }?;
+            let viewer = subscriber.outlet.viewer();
+            self.check_visible(hub, topic, viewer).await?;
+            Ok(opening)
+        })
+    }
+
+    fn before_dispatch<'a>(
+        &'a self,
+        hub: &'a Hub,
+        partition: PartitionId,
+        batch: &dyn Batch,
+    ) -> Option<BoxFuture<'a, ()>> {
+        let batch: &ChangeBatch<Change> = (batch as &dyn Any).downcast_ref()?;
+        let position = Cursor::after_entry(partition, batch.index);
+        let drafts: Vec<_> = batch.changes.iter().filter_map(edited_draft).collect();
+        (!drafts.is_empty()).then(|| Box::pin(self.recheck_drafts(hub, position, drafts)) as _)
+    }
+}
+
+impl AppTopics {
+    async fn open_declared(
+        &self,
+        hub: &Hub,
+        subscriber: &Subscriber,
+        (topic, kind): (Topic, &str),
+        past: Past,
+    ) -> Result<Opening, Failure> {
+        let watched = table::watched(kind).ok_or_else(|| Failure::not_found("no such topic"))?;
+        let by = subscriber.outlet.viewer();
+        let registered = hub.registry_of(topic.id()).register(
+            (topic, None),
+            (subscriber.key, Pace::Immediate),
+            by.is_manager,
+            Arc::clone(&subscriber.outlet),
+        );
+        // This also authorises a resuming client, which may have lost access while it was disconnected.
+        let stands = current_state(&self.grid, by, (watched, topic.id()), registered);
+        let (data, position) = match watched.kind.who {
+            Permission::Anybody | Permission::Watcher => hub.present(topic, stands).await?,
+            _ => stands
+                .await
+                .map(|(data, position)| (Arc::new(data), position))?,
+        };
+        let head = hub.head(subscriber, topic, Pace::Immediate);
+        // The snapshot of a user's own topic covers all missed events.
+        let past = if topic.is_own() {
+            Past::NotRequested
+        } else {
+            past
+        };
+        let missed = |seen| hub.missed((topic, None), seen, registered, subscriber);
+        let mut messages = match hub.resume(head, past, missed).await? {
+            Resumed::Replayed(opening) => return Ok(opening),
+            Resumed::NeedsSnapshot(messages) => messages,
+        };
+        messages.push(message::snapshot(head, &data, position, now().as_millis()));
+        Ok(Opening {
+            messages,
+            live_after: position,
+        })
+    }
+
+    async fn open_auction(
+        &self,
+        hub: &Hub,
+        subscriber: &Subscriber,
+        id: Uuid,
+        past: Past,
+    ) -> Result<Opening, Failure> {
+        // The lock coalesces concurrent subscribers into one query.
+        let currency = match self.grid.known_currency(AuctionId(id)) {
+            Some(currency) => currency,
+            None => {
+                let _turn = hub.query_lock_of(id).await;
+                self.grid.auction_currency(AuctionId(id)).await?
+            }
+        };
+        let topic = Topic::Auction(id);
+        let registered = hub.registry_of(id).register(
+            (topic, Some(currency)),
+            (subscriber.key, subscriber.pace),
+            false,
+            Arc::clone(&subscriber.outlet),
+        );
+        let head = hub.head(subscriber, topic, subscriber.pace);
+        let missed = |seen| hub.missed((topic, Some(currency)), seen, registered, subscriber);
+        let mut messages = match hub.resume(head, past, missed).await? {
+            Resumed::Replayed(opening) => return Ok(opening),
+            Resumed::NeedsSnapshot(messages) => messages,
+        };
+        let stands = async {
+            let (view, reflected) = self
+                .grid
+                .auction(AuctionId(id), Read::AtLeast(registered))
+                .await?;
+            Ok((view, reflected.position))
+        };
+        let (view, position) = hub.present(topic, stands).await?;
+        let view = AuctionView::clone(&view);
+        let mut view = auction(view, Some(subscriber.user()));
+        // Snapshots never include the reserve price; the host reads it over HTTP.
+        view.reserve_price = None;
+        messages.push(message::snapshot(head, &view, position, now().as_millis()));
+        Ok(Opening {
+            messages,
+            live_after: position,
+        })
+    }
+
+    async fn open_event(
+        &self,
+        hub: &Hub,
+        subscriber: &Subscriber,
+        id: Uuid,
+        past: Past,
+    ) -> Result<Opening, Failure> {
+        // Check that the event exists before allocating state for it.
+        if self.grid.known_event_currency(EventId(id)).is_none() {
+            let _turn = hub.query_lock_of(id).await;
+            self.grid.event_currency(EventId(id)).await?;
+        }
+        let pace = subscriber.pace.of_state(hub.state_interval_ms);
+        let (registered, has_board) = register_event(
+            &mut hub.registry_of(id),
+            id,
+            (subscriber.key, pace),
+            Arc::clone(&subscriber.outlet),
+        );
+        if !has_board {
+            let _turn = hub.query_lock_of(id).await;
+            let is_loaded = with_board(&hub.registry_of(id), id, |_, _| ()).is_ok();
+            if !is_loaded {
+                self.read_board(hub, id, registered).await?;
+            }
+        }
+        let head = hub.head(subscriber, Topic::Event(id), pace);
+        let missed = |seen| self.missed_of_event(hub, id, seen, registered, subscriber);
+        let mut messages = match hub.resume(head, past, missed).await? {
+            Resumed::Replayed(opening) => return Ok(opening),
+            Resumed::NeedsSnapshot(messages) => messages,
+        };
+        let read = |board: &Board, cursor: Cursor| {
+            let snapshot = message::snapshot(head, &board.snapshot(), cursor, now().as_millis());
+            (snapshot, cursor)
+        };
+        let read = with_board(&hub.registry_of(id), id, read);
+        let (snapshot, live_after) = read.map_err(no_board)?;
+        messages.push(snapshot);
+        Ok(Opening {
+            messages,
+            live_after,
+        })
+    }
+
+    /// The current states of the seats that changed after the client's cursor, and the user's hold expiries since then.
+    async fn missed_of_event(
+        &self,
+        hub: &Hub,
+        id: Uuid,
+        seen: ClientCursor,
+        registered: Cursor,
+        subscriber: &Subscriber,
+    ) -> Result<Missed, NoReplay> {
+        let from = seen.upto;
+        let user = subscriber.user();
+        let known = || {
+            let known = event_since(&hub.registry_of(id), id, from, user)?;
+            hub.metrics.resumed(ResumedFrom::Gateway);
+            Some(known)
+        };
+        let read = |reach| async move {
+            // The board has every seat that existed at `registered`.
+            let layout = |board: &Board, _| Arc::clone(board.layout());
+            let layout = with_board(&hub.registry_of(id), id, layout);
+            let layout = layout.map_err(|missing| NoReplay::Later(no_board(missing)))?;
+            let mut past = EventPast {
+                from: from.index,
+                seats: BTreeMap::new(),
+                edited_at: None,
+                expired: ExpiredHolds::after(from.index),
+            };
+            let mut own = Vec::new();
+            let replayed = replay(hub, (from, registered), reach, |cursor, _, change| {
+                let Some(Change::BoxOffice(change)) = change.downcast() else {
+                    return true;
+                };
+                if change.event_id() != EventId(id) {
+                    return true;
+                }
+                each_seat(change, |seat, _| {
+                    past.seats.insert(seat, cursor.index);
+                });
+                if matches!(change, box_office::Change::EventEdited { .. }) {
+                    past.edited_at = Some(cursor.index);
+                }
+                if let Some((buyer, message)) = hold_expired_message(change, &layout) {
+                    if buyer == user {
+                        own.push(message.clone());
+                    }
+                    past.expired.push(cursor, buyer, message);
+                }
+                own.len() <= REPLAY_EVENTS_MAX
+            });
+            let replayed_to = replayed.await?;
+            hub.metrics.resumed(ResumedFrom::Grid);
+            // The message has the seats' current states but the replay's cursor. Later changes follow as live events.
+            let (unseen, at) = (past.unseen(), (replayed_to, self.grid.epoch.as_str()));
+            let show = |board: &Board, _| Some(unseen_message(id, board, &unseen?, at));
+            let mut registry = hub.registry_of(id);
+            let update = with_board(&registry, id, show);
+            let update = update.map_err(|missing| NoReplay::Later(no_board(missing)))?;
+            extend_event_back(&mut registry, id, past, replayed_to);
+            let mut messages = Vec::with_capacity(1 + own.len());
+            messages.extend(update);
+            messages.append(&mut own);
+            Ok((messages, replayed_to))
+        };
+        let requester = (Topic::Event(id), subscriber.address);
+        hub.find_missed(requester, (seen, registered), known, read)
+            .await
+    }
+
+    async fn read_board(&self, hub: &Hub, id: Uuid, registered: Cursor) -> Result<(), Failure> {
+        let (event_id, mut at_least) = (EventId(id), registered);
+        let query = |query, at_least| {
+            let read = Read::AtLeast(at_least);
+            self.grid
+                .query_box_office(registered.partition, query, read)
+        };
+        for _ in 0..BOARD_READS_MAX {
+            let section = None;
+            let (seats, seats_at) =
+                query(box_office::Query::Seats { event_id, section }, at_least).await?;
+            let (event, layout_at) =
+                query(box_office::Query::Layout { event_id }, seats_at.position).await?;
+            let (Answer::Seats(seats), Answer::Layout(event)) = (seats, event) else {
+                return Err(Failure::unexpected("expected seats and their layout"));
+            };
+            let (seats, event) = seats.zip(event).ok_or_else(no_event)?;
+            if seats.states.len() == event.seat_count() {
+                let loaded = Loaded {
+                    seats,
+                    seats_at: seats_at.position.index,
+                    layout: EventLayout::new(&event),
+                    layout_at: layout_at.position.index,
+                };
+                let mut registry = hub.registry_of(id);
+                return load_board(&mut registry, id, loaded).map_err(no_board);
+            }
+            at_least = layout_at.position;
+        }
+        Err(no_board(NoBoard))
+    }
+}
+
+fn no_board(_: NoBoard) -> Failure {
+    let text = "the event changes faster than it can be read just now";
+    Failure::later(ErrorCode::Overloaded, text, BOARD_RETRY_AFTER_MS)
+}

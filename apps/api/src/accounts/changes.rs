@@ -1,0 +1,175 @@
+//! Changes to an account's credentials. A unique name (email address, phone number or login name) is first
+//! claimed in its handle.
+
+use app_api_core::{AppGrid, ContextExt, CoreExt};
+use app_rules::UserId;
+use app_rules::accounts::handle::Act;
+use app_rules::accounts::person::{Account, AccountChange, AccountCommand, Identifier, Rejection};
+use gateway::Failure;
+use gateway::calls::CallContext;
+use gateway::grid::CommandKey;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::codes::typed;
+use super::passkeys::NewPasskey;
+use super::sessions::{OwnAccount, change_key, changed, fresh_session};
+use super::{guests, passwords, second_factor, store};
+use crate::state::StateExt;
+
+/// Change one credential of the caller's account, within ten minutes of a login. The owner is notified by
+/// email.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ChangeAccount {
+    /// A new email address; needs `code`. The old address is notified.
+    mail: Option<String>,
+    /// A new phone number; needs `code`. An empty string removes the number.
+    phone: Option<String>,
+    /// The code that `request_code` sent to the new email address or phone number.
+    code: Option<String>,
+    /// A new login name. An empty string removes it.
+    login: Option<String>,
+    /// A new password, of at least ten characters. All other sessions end.
+    password: Option<String>,
+    /// The current password. Required with `password` if the account has one.
+    old_password: Option<String>,
+    /// A passkey to add.
+    add_passkey: Option<NewPasskey>,
+    /// The `id` of a passkey to remove.
+    remove_passkey: Option<String>,
+}
+
+pub(super) async fn change(
+    context: CallContext<'_>,
+    (): (),
+    sent: ChangeAccount,
+) -> Result<OwnAccount, Failure> {
+    let (shared, caller) = (context.shared, context.by.caller);
+    shared.logins().accounts()?;
+    shared.edge.guess(&caller)?;
+    let before = store::known(context.grid(), caller.user).await?;
+    let session_id = fresh_session(&caller, &before)?;
+    let change = Box::pin(checked(context, (caller.user, session_id), &before, sent)).await?;
+    let new_address = match &change {
+        AccountChange::Mail(address) => Some(address.handle),
+        _ => None,
+    };
+    let command = AccountCommand::Change { session_id, change };
+    let account = changed(context, &before, command).await?;
+    let Some(address) = new_address else {
+        return Ok(account);
+    };
+    guests::join_at_login(shared, address).await;
+    let account = store::known(context.grid(), caller.user).await?;
+    Ok(OwnAccount::of(caller.user, *account, &caller))
+}
+
+async fn checked(
+    context: CallContext<'_>,
+    (user, session_id): (UserId, uuid::Uuid),
+    account: &Account,
+    sent: ChangeAccount,
+) -> Result<AccountChange, Failure> {
+    let (shared, key) = (context.shared, change_key(context, account)?);
+    let (grid, naming) = (shared.app_grid(), store::naming(shared).await?);
+    let texts = [
+        &sent.mail,
+        &sent.phone,
+        &sent.login,
+        &sent.password,
+        &sent.remove_passkey,
+    ];
+    let count = texts.into_iter().flatten().count() + usize::from(sent.add_passkey.is_some());
+    let one_thing = || {
+        Failure::bad_request(
+            "send exactly one of mail, phone, login, password, add_passkey and remove_passkey",
+        )
+    };
+    if count != 1 {
+        return Err(one_thing());
+    }
+    let show_code = || Act::ShowCode {
+        shown: typed(sent.code.as_deref().unwrap_or_default()),
+        newcomer: user,
+    };
+    if let Some(text) = &sent.mail {
+        let mut held = naming.mail(text).ok_or_else(store::no_mail)?;
+        // Store the spelling that the code was sent to, because only that one is verified.
+        if let Some(code) = store::handle(grid, held.handle).await?.code {
+            held.text = code.to;
+        }
+        return Ok(AccountChange::Mail(
+            claim_handle((grid, key), user, held, show_code()).await?,
+        ));
+    }
+    match (
+        sent.phone.as_deref().map(str::trim),
+        sent.login.as_deref().map(str::trim),
+    ) {
+        (Some(""), _) => return Ok(AccountChange::Phone(None)),
+        (_, Some("")) => return Ok(AccountChange::Login(None)),
+        (Some(text), _) => {
+            let rule = "phone: a number with its country, such as +49 170 1234567";
+            let held = naming
+                .phone(text)
+                .ok_or_else(|| Failure::bad_request(rule))?;
+            return Ok(AccountChange::Phone(Some(
+                claim_handle((grid, key), user, held, show_code()).await?,
+            )));
+        }
+        (_, Some(text)) => {
+            let rule = "login: 3 to 32 of the letters a to z, digits, dots, hyphens and underscores, with a letter first";
+            let held = naming
+                .login(text)
+                .ok_or_else(|| Failure::bad_request(rule))?;
+            return Ok(AccountChange::Login(Some(
+                claim_handle((grid, key), user, held, Act::Claim(user)).await?,
+            )));
+        }
+        (None, None) => {}
+    }
+    if let Some(new) = sent.password {
+        if account.password.is_some() {
+            let old = sent.old_password.unwrap_or_default();
+            passwords::check(
+                shared,
+                (user, Some(session_id)),
+                old,
+                account.password.clone(),
+            )
+            .await?;
+        }
+        let known = [
+            Some(&account.mail),
+            account.login.as_ref(),
+            account.phone.as_ref(),
+        ];
+        let known: Vec<&str> = known
+            .into_iter()
+            .flatten()
+            .map(|held| &*held.text)
+            .collect();
+        return Ok(AccountChange::Password(
+            passwords::hash(shared, new, &known).await?,
+        ));
+    }
+    second_factor::check_may_change(shared, account, session_id)?;
+    match (sent.add_passkey, sent.remove_passkey) {
+        (Some(key), _) => key.check(shared).map(AccountChange::AddPasskey),
+        (_, id) => id.map(AccountChange::RemovePasskey).ok_or_else(one_thing),
+    }
+}
+
+/// Claims a handle for the user. Fails with `taken` if another user owns it.
+async fn claim_handle(
+    (grid, key): (&AppGrid, CommandKey),
+    user: UserId,
+    held: Identifier,
+    act: Act,
+) -> Result<Identifier, Failure> {
+    match store::act_once(grid, key, held.handle, act).await? == Some(user) {
+        true => Ok(held),
+        false => Err(store::refused(Rejection::Taken {})),
+    }
+}

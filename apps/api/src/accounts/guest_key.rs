@@ -1,0 +1,187 @@
+//! Logins for guests who buy without an account: a unique user ID, for one browser and one day.
+//!
+//! All gateways of a grid issue and verify these logins with a key derived from the ticket key. The key also tags each
+//! guest's user ID, so that only emails to guests get a link back to their tickets.
+//!
+//! An emailed link only shows and prints tickets, because emails get forwarded and read by others. Any other action
+//! needs a code that is sent to the same address. Links can be revoked: each link carries the number of revocations
+//! before it.
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use gateway::people::tokens::issuers::RestrictedKey;
+use gateway::people::{Caller, Role};
+use gateway::{ErrorCode, Failure, IdentityKey, IdentityPublicKey, TokenOrder};
+use ring::hmac;
+use serde::Serialize;
+use uuid::Uuid;
+
+/// The lifetime of a guest's login.
+const LIFE_S: u64 = 86_400;
+/// The lifetime of an emailed link: longer than tickets are sold in advance.
+const RETURN_LINK_DAYS: u64 = 400;
+/// The random bytes of a guest's user ID. The remaining bytes are the tag.
+const RANDOM_BYTES: usize = 10;
+/// The length of a link's signature.
+const SIGN_BYTES: usize = 16;
+
+#[derive(Clone, Debug)]
+pub(super) struct GuestKey {
+    logins: IdentityKey,
+    marks: hmac::Key,
+}
+
+/// The content of an emailed link.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct ReturnLink {
+    pub(crate) user: Uuid,
+    /// How often the user's links had been revoked when this one was issued.
+    pub(crate) links_ended: u32,
+}
+
+/// A guest's token, with the field names of an OAuth token response.
+#[derive(Debug, Serialize)]
+pub(crate) struct GuestLogin {
+    access_token: String,
+    expires_in: u64,
+}
+
+impl GuestKey {
+    pub(super) fn of(ticket_key: &[u8; 32]) -> Self {
+        let key = hmac::Key::new(hmac::HMAC_SHA256, ticket_key);
+        let tag = hmac::sign(&key, b"spacegrid logins of guests");
+        let mut seed = [0; 32];
+        seed.copy_from_slice(tag.as_ref());
+        Self {
+            logins: IdentityKey::from_seed(&seed),
+            marks: hmac::Key::new(hmac::HMAC_SHA256, &seed),
+        }
+    }
+
+    /// Generates a new guest's user ID.
+    pub(super) fn number(&self, random: u128) -> Uuid {
+        let number = uuid::Builder::from_custom_bytes(random.to_be_bytes()).into_uuid();
+        let mut bytes = number.into_bytes();
+        let mark = self.mark(&bytes);
+        bytes[RANDOM_BYTES..].copy_from_slice(&mark);
+        Uuid::from_bytes(bytes)
+    }
+
+    fn mark(&self, number: &[u8; 16]) -> [u8; 16 - RANDOM_BYTES] {
+        let tag = hmac::sign(&self.marks, &number[..RANDOM_BYTES]);
+        std::array::from_fn(|at| tag.as_ref()[at])
+    }
+
+    pub(super) fn is_guest(&self, user: Uuid) -> bool {
+        user.as_bytes()[RANDOM_BYTES..] == self.mark(user.as_bytes())
+    }
+
+    fn sign(&self, way: &str) -> String {
+        let tag = hmac::sign(&self.marks, format!("way back {way}").as_bytes());
+        URL_SAFE_NO_PAD.encode(&tag.as_ref()[..SIGN_BYTES])
+    }
+
+    /// The signed token for a link in an email to a guest; `None` for other users.
+    pub(super) fn return_link(&self, way: ReturnLink, now_s: u64) -> Option<String> {
+        let ReturnLink { user, links_ended } = way;
+        let last_day = now_s / 86_400 + RETURN_LINK_DAYS;
+        // A count of zero is omitted, which matches the links from before revocation existed.
+        let way = match links_ended {
+            0 => format!("{}.{last_day}", user.simple()),
+            ended => format!("{}.{last_day}.{ended}", user.simple()),
+        };
+        self.is_guest(user)
+            .then(|| format!("{way}.{}", self.sign(&way)))
+    }
+
+    /// Verifies a link's signature and expiry. Only the user's partition knows whether it was revoked.
+    pub(super) fn verify_return_link(&self, shown: &str, now_s: u64) -> Option<ReturnLink> {
+        let (way, sign) = shown.trim().rsplit_once('.')?;
+        let (user, rest) = way.split_once('.')?;
+        let (last_day, links_ended) = rest.split_once('.').unwrap_or((rest, "0"));
+        let links_ended = links_ended.parse().ok()?;
+        // Compare digests, so that timing reveals nothing about the correct signature.
+        let digest = |sign: &str| hmac::sign(&self.marks, sign.as_bytes());
+        let is_signed = digest(sign).as_ref() == digest(&self.sign(way)).as_ref();
+        let is_good = now_s / 86_400 <= last_day.parse().ok()?;
+        let user = Uuid::try_parse(user).ok()?;
+        (is_signed && is_good).then_some(ReturnLink { user, links_ended })
+    }
+
+    /// Issues a token for a buyer, or for a guest who came by a link.
+    pub(super) fn issue(&self, user: Uuid, role: Role, now_s: u64) -> Result<GuestLogin, Failure> {
+        let order = TokenOrder {
+            user,
+            roles: &[role.as_str().to_owned()],
+            issued_at_s: now_s,
+            life_s: LIFE_S,
+        };
+        let issued = self.logins.issue(&order);
+        let access_token = issued.map_err(|_| {
+            Failure::new(ErrorCode::Internal, "the guest's token could not be issued")
+        })?;
+        Ok(GuestLogin {
+            access_token,
+            expires_in: LIFE_S,
+        })
+    }
+}
+
+impl RestrictedKey for GuestKey {
+    fn public(&self) -> IdentityPublicKey {
+        self.logins.public()
+    }
+
+    fn may_sign_for(&self, caller: &Caller) -> bool {
+        self.is_guest(caller.user.0) && caller.roles.are_guests()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_return_link_is_only_for_guests_and_expires() {
+        let key = GuestKey::of(&[7; 32]);
+        let other = GuestKey::of(&[8; 32]);
+        let now_s = 1_800_000_000;
+        for random in [0, 1, u128::MAX, 0x0123_4567_89ab_cdef_0123_4567_89ab_cdef] {
+            let guest = key.number(random);
+            assert_eq!(guest.get_version_num(), 8);
+            let of_guest = ReturnLink {
+                user: guest,
+                links_ended: 0,
+            };
+            let way = key.return_link(of_guest, now_s).expect("a guest's");
+            assert_eq!(way.split('.').count(), 3, "the released format");
+            assert_eq!(key.verify_return_link(&way, now_s), Some(of_guest));
+            assert_eq!(
+                key.verify_return_link(&way, now_s + 400 * 86_400),
+                Some(of_guest)
+            );
+            assert_eq!(key.verify_return_link(&way, now_s + 401 * 86_400), None);
+            assert_eq!(other.verify_return_link(&way, now_s), None);
+            let longer = way.replacen(".2", ".3", 1);
+            assert_ne!(longer, way);
+            assert_eq!(key.verify_return_link(&longer, now_s), None);
+            assert_eq!(other.return_link(of_guest, now_s), None);
+            let later = ReturnLink {
+                links_ended: 7,
+                ..of_guest
+            };
+            let way = key.return_link(later, now_s).expect("a guest's");
+            assert_eq!(key.verify_return_link(&way, now_s), Some(later));
+            let raised = way.replacen(".7.", ".8.", 1);
+            assert_eq!(key.verify_return_link(&raised, now_s), None);
+        }
+        let known = ReturnLink {
+            user: Uuid::from_u128(0x6f0e_2d52_3a5c_4c8e_9b58_1f2d_3c4b_5a69),
+            links_ended: 0,
+        };
+        assert_eq!(key.return_link(known, now_s), None);
+        for wrong in ["", ".", "..", "a.b.c", "é.1.é"] {
+            assert_eq!(key.verify_return_link(wrong, now_s), None, "{wrong}");
+        }
+    }
+}

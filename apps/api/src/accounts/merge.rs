@@ -1,0 +1,95 @@
+//! Merges the identity that a user had before logging in: a guest's, or one from the identity provider. A new account
+//! keeps that user ID, with all its purchases. An existing account lists the ID in `moved_in`, and its sessions may act
+//! as that ID.
+
+use app_api_core::{AppGrid, CoreExt, calls};
+use app_rules::UserId;
+use app_rules::domains::{Answer, Command, DomainQuery, UserOverview};
+use app_rules::payments::wallet::Transfer;
+use gateway::people::{Caller, Role};
+use gateway::{Failure, Shared};
+use grid::Read;
+use uuid::Uuid;
+
+use super::{profile, store};
+use crate::state::StateExt;
+
+/// The caller's user ID, which belongs to no other account.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct FormerUser {
+    pub(super) number: UserId,
+    /// For a user of the identity provider: the handle that maps their token to the account.
+    pub(super) link: Option<Uuid>,
+    /// Whether this user ID already has the account of the address.
+    pub(super) has_account: bool,
+}
+
+/// The caller's user ID, if it may be merged into the account whose email handle is `mail`.
+///
+/// Emailed links get forwarded and tokens get shared, so they carry their user ID only to the account of the email
+/// address that they belong to.
+pub(super) async fn former(
+    shared: &Shared,
+    caller: &Caller,
+    mail: Uuid,
+) -> Result<Option<FormerUser>, Failure> {
+    let (number, identity) = (caller.user, &shared.identity);
+    if caller.is_guest || caller.session.is_some() {
+        return Ok(None);
+    }
+    let naming = store::naming(shared).await?;
+    let is_its = |address: Option<String>| {
+        let held = address.and_then(|address| naming.mail(&address));
+        held.is_some_and(|held| held.handle == mail)
+    };
+    let (is_theirs, link) = if caller.roles.has(Role::Holder) {
+        let person = profile::of(shared.app_grid(), number).await?;
+        (is_its(person.mail.or(person.new_mail)), None)
+    } else if identity.is_trusted() || shared.logins().is_guest(number) {
+        (true, None)
+    } else {
+        let known = identity
+            .introduction(number)
+            .filter(|known| known.is_proven);
+        let is_theirs = is_its(known.and_then(|known| known.mail));
+        (is_theirs, Some(naming.at_provider(number)))
+    };
+    if !is_theirs {
+        return Ok(None);
+    }
+    let account = store::account(shared.app_grid(), number).await?;
+    let has_account = account.is_some();
+    let is_free = account.is_none_or(|account| account.mail.handle == mail);
+    Ok(is_free.then_some(FormerUser {
+        number,
+        link,
+        has_account,
+    }))
+}
+
+pub(crate) async fn own(grid: &AppGrid, user: UserId) -> Result<UserOverview, Failure> {
+    match calls::answer(grid, user.0, DomainQuery::Own { user }, Read::Linearizable).await? {
+        (Answer::Own(own), _) => Ok(own),
+        _ => Err(Failure::unexpected("expected a user's overview")),
+    }
+}
+
+/// Transfers a guest's money to the account. If a transfer fails, the money stays under the guest's user ID, which the
+/// account can still use.
+pub(super) async fn transfer_money(grid: &AppGrid, has: &UserOverview, to: UserId) {
+    let balances = has.wallets.iter().map(|wallet| wallet.balance.available);
+    for money in balances.filter(|money| money.minor > 0) {
+        let transfer = Transfer {
+            from: None,
+            to,
+            money,
+            note: None,
+        };
+        if let Err(failure) = store::execute(grid, has.user, Command::from(transfer)).await {
+            tracing::warn!(
+                code = failure.name(),
+                "a guest's money could not be transferred, and stays under the guest's user ID"
+            );
+        }
+    }
+}

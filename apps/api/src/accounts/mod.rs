@@ -1,0 +1,136 @@
+//! Accounts: registration, login, sessions and changes of credentials.
+//!
+//! ```text
+//!   address, number or login ──keyed hash──► its handle's slot: owner, code, failed password attempts
+//!   code, link, password, passkey ──checked here──► the person's slot: the account and its sessions ──► tokens
+//! ```
+//!
+//! Invariants: a code is sent to the account's stored address, never to the spelling that was typed; a password attempt
+//! is counted before it is hashed, and a password leaves the gateway only as a hash; an ended session has no valid
+//! token.
+//!
+//! An interrupted operation leaves at worst a handle that its owner's account does not list. Such a handle gives no
+//! access: its owner can repeat the operation, and the next user who presents a code for that address takes it over.
+
+mod changes;
+mod codes;
+mod consent;
+pub(crate) mod gifts;
+pub(crate) mod guest_access;
+pub(crate) mod guest_key;
+mod guests;
+pub(crate) mod handles;
+pub(crate) mod hashing;
+pub(crate) mod keys;
+mod login;
+pub(crate) mod login_batching;
+pub(crate) mod logins;
+pub(crate) mod mailboxes;
+pub(crate) mod managers;
+mod merge;
+pub(crate) mod notifications;
+mod passkeys;
+mod passwords;
+mod personal_data;
+pub(crate) mod profile;
+pub(crate) mod profiles;
+mod pushes;
+pub(crate) mod routes;
+mod second_factor;
+pub(crate) mod sessions;
+mod staff;
+pub(crate) mod store;
+
+use app_api_core::calls::{command_with, query_with};
+use gateway::calls::Permission::{Anybody, Known, Staff};
+use gateway::calls::{Call, Price};
+use gateway::quotas::{Meter, Quota};
+
+/// This module's entries in the table of calls.
+pub(crate) fn calls() -> Vec<Call> {
+    vec![
+        command_with(
+            "ask_code",
+            "/v1/accounts/code",
+            Anybody,
+            codes::request_code,
+        )
+        .quota(Quota::Messages)
+        .alias("request_code", "/v1/accounts/code"),
+        command_with("log_in", "/v1/accounts/login", Anybody, login::log_in).quota(Quota::Commands),
+        command_with(
+            "passkey_challenge",
+            "/v1/accounts/challenge",
+            Anybody,
+            passkeys::challenge,
+        )
+        .quota(Quota::Commands),
+        command_with(
+            "renew_login",
+            "/v1/accounts/renew",
+            Anybody,
+            sessions::renew,
+        )
+        .quota(Quota::Commands),
+        query_with("account", "/v1/account", Known, sessions::account),
+        command_with(
+            "change_account",
+            "/v1/account/change",
+            Known,
+            changes::change,
+        )
+        .quota(Quota::Each(Meter::Records)),
+        command_with(
+            "end_session",
+            "/v1/account/end-session",
+            Known,
+            sessions::end,
+        )
+        .quota(Quota::Commands),
+        command_with(
+            "accept_terms",
+            "/v1/account/accept-terms",
+            Known,
+            consent::accept,
+        )
+        .quota(Quota::Each(Meter::Records)),
+        command_with(
+            "start_totp",
+            "/v1/account/totp/start",
+            Known,
+            second_factor::start,
+        )
+        .quota(Quota::Commands),
+        command_with(
+            "confirm_totp",
+            "/v1/account/totp/confirm",
+            Known,
+            second_factor::confirm,
+        )
+        .quota(Quota::Each(Meter::Records)),
+        command_with(
+            "disable_totp",
+            "/v1/account/totp/disable",
+            Known,
+            second_factor::disable,
+        )
+        .quota(Quota::Each(Meter::Records)),
+        command_with(
+            "renew_recovery_codes",
+            "/v1/account/recovery-codes",
+            Known,
+            second_factor::renew_codes,
+        )
+        .quota(Quota::Each(Meter::Records)),
+        command_with(
+            "reset_second_factor",
+            "/v1/staff/reset-second-factor",
+            Staff,
+            second_factor::reset,
+        ),
+        query_with("staff", "/v1/staff", Staff, staff::list)
+            .described_as("List the accounts that have roles.")
+            .priced(Price::AllPartitions),
+        command_with("set_roles", "/v1/staff/roles", Staff, staff::set_roles),
+    ]
+}

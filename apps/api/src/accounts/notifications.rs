@@ -1,0 +1,34 @@
+//! Calls for notifications: following, listing, marking as read, and push subscriptions.
+
+use app_api_core::calls::{
+    DomainResult, as_caller, command, command_with, fingerprint_of, own_query,
+};
+use app_rules::accounts::follow::{Follow, Followed};
+use app_rules::accounts::person::{OwnNotifications, PersonSaved, ReadNotifications};
+use gateway::calls::{Call, CallContext, Permission};
+use gateway::quotas::{Meter, Quota};
+
+use super::pushes::SetPush;
+
+pub(crate) fn calls() -> Vec<Call> {
+    vec![
+        command::<Follow, Followed>("follow", "/v1/news/follow", Permission::Known)
+            .quota(Quota::Each(Meter::Records))
+            .alias("follow", "/v1/notifications/follow"),
+        own_query::<OwnNotifications>("news", "/v1/news", Permission::Known)
+            .alias("notifications", "/v1/notifications"),
+        command::<ReadNotifications, PersonSaved>("read_news", "/v1/news/read", Permission::Known)
+            .quota(Quota::Commands)
+            .alias("read_notifications", "/v1/notifications/read"),
+        command_with("set_push", "/v1/news/push", Permission::Known, set_push)
+            .quota(Quota::Each(Meter::Records))
+            .alias("set_push", "/v1/notifications/push"),
+    ]
+}
+
+/// Ties the subscription to the caller's session, so that it ends at logout.
+async fn set_push(context: CallContext<'_>, (): (), sent: SetPush) -> DomainResult<PersonSaved> {
+    let services = &context.shared.settings.identity.push_services;
+    let command = sent.checked(services, context.by.caller.session)?.into();
+    as_caller(context, &fingerprint_of(&command), command).await
+}

@@ -1,0 +1,112 @@
+//! The routes for the login options, guests' logins and the tickets' public key.
+
+use std::sync::Arc;
+
+use app_api_core::CoreExt;
+use app_api_core::payments::features;
+use app_rules::UserId;
+use axum::Router;
+use axum::extract::State;
+use axum::response::Response;
+use axum::routing::{get, post};
+use gateway::Shared;
+use gateway::connection::http::{Problem, created, ok};
+use gateway::people::login::Login;
+use serde::Serialize;
+
+use super::guest_access;
+use crate::state::StateExt;
+
+pub(crate) fn routes() -> Router<Arc<Shared>> {
+    Router::new()
+        .route("/v1/login", get(login))
+        .route("/v1/guests", post(guest))
+        .route("/v1/guests/return", post(guest_access::redeem_return_link))
+        .route("/v1/guests/code", post(guest_access::send_code))
+        .route("/v1/guests/login", post(guest_access::log_in))
+        .route("/v1/ticket-key", get(ticket_key))
+}
+
+/// The login and payment options of this gateway.
+#[derive(Serialize)]
+struct LoginOptions<'a> {
+    #[serde(flatten)]
+    login: &'a Login,
+    /// Absent if accounts are disabled.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    accounts: Option<Accounts>,
+    /// The public key for push subscriptions; absent if pushes are disabled.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    push_key: Option<String>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pays_here: bool,
+    /// Whether paying needs an email address for the receipt.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    needs_mail: bool,
+    /// The phone wallets that tickets can be added to.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    passes: Vec<&'static str>,
+    /// The wallet operations that are disabled.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    not_offered: Vec<&'static str>,
+}
+
+/// The options of accounts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+struct Accounts {
+    /// Whether codes are sent to phones.
+    phone: bool,
+    /// The terms that a user accepts when registering; absent if the operator has set none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    consent: Option<Terms>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+struct Terms {
+    version: String,
+    url: String,
+}
+
+/// `GET /v1/login`: the login options. Needs no token.
+async fn login(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+    let payments = shared.core().payments.get();
+    let (logins, settings) = (shared.logins(), &shared.settings.identity);
+    let accounts = logins.accounts().ok().map(|_| Accounts {
+        phone: settings.phone_mail.is_some(),
+        consent: settings.terms().map(|(version, url)| Terms {
+            version: version.to_owned(),
+            url: url.to_owned(),
+        }),
+    });
+    ok(&LoginOptions {
+        login: shared.identity.login(),
+        accounts,
+        push_key: logins.push_key.clone(),
+        pays_here: payments.is_some(),
+        needs_mail: payments.is_some_and(|payments| payments.needs_mail),
+        passes: shared.core().issuer.passes(),
+        not_offered: features::not_offered(&shared),
+    })
+}
+
+/// Issues a login for a new guest, whose user ID is in a partition that answers.
+async fn guest(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+    let user = shared
+        .app_grid()
+        .place(|| shared.logins().new_guest_id())
+        .await?;
+    created(&shared.logins().guest_login(UserId(user))?)
+}
+
+#[derive(Serialize)]
+struct TicketKey {
+    algorithm: &'static str,
+    public_key: String,
+}
+
+async fn ticket_key(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+    ok(&TicketKey {
+        algorithm: "Ed25519",
+        public_key: shared.core().signer.public_key(),
+    })
+}

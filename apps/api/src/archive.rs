@@ -1,0 +1,254 @@
+//! Lists of archived entities, and of a user's part in them. A single archived entity is read by its usual call.
+
+use app_api_core::auctions::queries::AuctionsQuery;
+use app_api_core::auctions::views::{self, own_bid};
+use app_api_core::protocol::view::{AuctionView, EventView, OwnBidView, OwnTicketView};
+use app_api_core::ticketing::event_details::event_with;
+use app_api_core::ticketing::queries::EventsQuery;
+use app_api_core::ticketing::views::own_ticket;
+use app_api_core::{ContextExt, CoreExt, convert};
+use app_rules::archive::ended::Kind;
+use app_rules::archive::inquiry::{
+    Finding, Holding, Inquiry, Listed, Listing, SaleListing, SaleScope,
+};
+use app_rules::auctions::saleroom::{OwnSales, SALES_LISTED_MAX, SaleHead};
+use app_rules::desk::OwnRequestList;
+use app_rules::ticketing::order::OwnOrders;
+use app_rules::{LEVEL_LEAN, Named};
+use axum::http::Method;
+use gateway::Failure;
+use gateway::calls::{Call, CallContext, Permission, Price};
+use gateway::protocol::page::{After, FirstOnes, Limit, Page};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+pub(crate) fn calls() -> Vec<Call> {
+    let get = |path| (Method::GET, path);
+    let (all, own) = (Permission::Watcher, Permission::Owner);
+    let lists = [
+        Call::query("archived_events", get("/v1/archive/events"), all, events)
+            .described_as("List archived events, ordered by ID."),
+        Call::query("archived_auctions", get("/v1/archive/auctions"), all, sold)
+            .described_as("List archived auctions, ordered by ID."),
+        Call::query("archived_sales", get("/v1/archive/sales"), all, sales)
+            .described_as("List archived sales with lots, latest first. A page has at most 100."),
+    ];
+    let holdings = [
+        Call::query(
+            "archived_tickets",
+            get("/v1/me/archive/tickets"),
+            own,
+            tickets,
+        )
+        .described_as("List the caller's tickets for archived events, latest first."),
+        Call::query("archived_orders", get("/v1/me/archive/orders"), own, orders)
+            .described_as("List the caller's orders for archived events, latest first."),
+        Call::query("archived_bids", get("/v1/me/archive/bids"), own, bids)
+            .described_as("List the caller's bids in archived auctions, latest first."),
+        Call::query(
+            "archived_own_sales",
+            get("/v1/me/archive/sales"),
+            own,
+            own_sales,
+        )
+        .described_as(
+            "List the caller's paddles, lots and invoices in archived sales, latest first.",
+        ),
+        Call::query(
+            "archived_requests",
+            get("/v1/me/archive/requests"),
+            own,
+            requests,
+        )
+        .described_as("List the caller's archived support requests, latest first."),
+    ];
+    let holdings = holdings.map(|call| call.logged_as("own_holdings"));
+    let calls = lists.into_iter().chain(holdings);
+    calls
+        .map(|call| call.priced(Price::AllPartitions))
+        .collect()
+}
+
+fn listing(kind: Kind, (limit, after): (Limit, &After)) -> Result<Listing, Failure> {
+    Ok(Listing {
+        kind,
+        after: after.get()?,
+        limit: limit.get() as u32,
+        text: None,
+        category: None,
+        status: None,
+    })
+}
+
+async fn list(context: CallContext<'_>, inquiry: Inquiry) -> Result<Vec<Named<Listed>>, Failure> {
+    let grid = context.grid();
+    match grid.inquire(&inquiry, grid.deadline()).await? {
+        Finding::Listed(listed) => Ok(listed),
+        _ => Err(Failure::unexpected("expected a list")),
+    }
+}
+
+async fn events(
+    context: CallContext<'_>,
+    (): (),
+    query: EventsQuery,
+) -> Result<Page<EventView>, Failure> {
+    let listing = Listing {
+        text: query.q,
+        ..listing(Kind::Event, (query.limit, &query.after))?
+    };
+    let listed = list(context, Inquiry::List(listing)).await?.into_iter();
+    let views = listed.filter_map(|Named(listed)| match listed {
+        Listed::Event(event, about) => Some(event_with(context.shared, *event, &about)),
+        _ => None,
+    });
+    let limit = query.limit.get();
+    let mut page = Page::of(views.collect(), limit, |event| event.event_id);
+    // The list does not know an event's staff, who read an archived draft by its ID.
+    if !context.by.caller.is_manager {
+        page.items
+            .retain(|event| event.show.as_ref().is_none_or(|card| !card.draft));
+    }
+    Ok(page)
+}
+
+async fn sold(
+    context: CallContext<'_>,
+    (): (),
+    query: AuctionsQuery,
+) -> Result<Page<AuctionView>, Failure> {
+    let status = query.status.as_deref().map(convert::status_from);
+    let listing = Listing {
+        text: query.q,
+        category: query.category,
+        status: status.transpose()?,
+        ..listing(Kind::Auction, (query.limit, &query.after))?
+    };
+    let listed = list(context, Inquiry::List(listing)).await?.into_iter();
+    let views = listed.filter_map(|Named(listed)| match listed {
+        Listed::Auction(auction) => Some(views::auction(*auction, context.by.hosting_viewer())),
+        _ => None,
+    });
+    let limit = query.limit.get();
+    Ok(Page::of(views.collect(), limit, |lot| lot.auction_id))
+}
+
+/// The filter and page of a list of archived sales.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct ArchivedSalesQuery {
+    /// Only the sales that the caller runs, including the invoices of single auctions. A manager runs all sales.
+    #[serde(default)]
+    own: bool,
+    #[serde(default)]
+    limit: Limit,
+    #[serde(default)]
+    after: After,
+}
+
+async fn sales(
+    context: CallContext<'_>,
+    (): (),
+    query: ArchivedSalesQuery,
+) -> Result<Page<SaleHead>, Failure> {
+    if context.grid().client.feature_level() < LEVEL_LEAN {
+        return Ok(Page::only(std::iter::empty()));
+    }
+    let by = context.by.caller.actor();
+    let scope = match query.own {
+        false => SaleScope::Public,
+        true if by.is_manager => SaleScope::All,
+        true => SaleScope::RunBy {
+            user: by.user,
+            as_host: !by.lacks_host_role,
+            as_staff: !by.lacks_second_factor,
+        },
+    };
+    let limit = query.limit.get().min(SALES_LISTED_MAX);
+    let listing = SaleListing {
+        scope,
+        after: query.after.get()?,
+        limit: limit as u32,
+    };
+    let listed = list(context, Inquiry::Sales(listing)).await?.into_iter();
+    let heads = listed.filter_map(|Named(listed)| match listed {
+        Listed::Sale(sale) => Some(sale.head),
+        _ => None,
+    });
+    Ok(Page::of(heads.collect(), limit, |sale| sale.sale_id))
+}
+
+/// The first rows that `pick` selects from the caller's holdings.
+async fn own<T>(
+    context: CallContext<'_>,
+    (kind, FirstOnes { limit }): (Kind, FirstOnes),
+    pick: fn(Holding) -> Vec<T>,
+) -> Result<impl Iterator<Item = T> + use<T>, Failure> {
+    let inquiry = Inquiry::Holdings {
+        person: context.by.user(),
+        kind,
+        limit: limit.get() as u32,
+    };
+    let grid = context.grid();
+    // During an upgrade, older pumps cannot decode a new kind, and none of it is archived.
+    let holdings = if grid.client.feature_level() < kind.since() {
+        Vec::new()
+    } else if let Finding::Holdings(holdings) = grid.inquire(&inquiry, grid.deadline()).await? {
+        holdings
+    } else {
+        return Err(Failure::unexpected("expected holdings"));
+    };
+    let all = holdings.into_iter().flat_map(move |Named(one)| pick(one));
+    Ok(all.take(limit.get()))
+}
+
+async fn tickets(
+    context: CallContext<'_>,
+    (): (),
+    list: FirstOnes,
+) -> Result<Page<OwnTicketView>, Failure> {
+    // Within an event in the order that they had while it was in memory.
+    let by_id = |Holding { mut tickets, .. }| {
+        tickets.sort_by_key(|own| own.ticket.ticket_id);
+        tickets
+    };
+    let tickets = own(context, (Kind::Event, list), by_id).await?;
+    let signer = &context.shared.core().signer;
+    Ok(Page::only(tickets.map(|own| own_ticket(own, signer))))
+}
+
+async fn orders(context: CallContext<'_>, (): (), list: FirstOnes) -> Result<OwnOrders, Failure> {
+    let orders = own(context, (Kind::Event, list), |holding| holding.orders).await?;
+    let orders = orders.collect();
+    Ok(OwnOrders { orders })
+}
+
+async fn bids(
+    context: CallContext<'_>,
+    (): (),
+    list: FirstOnes,
+) -> Result<Page<OwnBidView>, Failure> {
+    let bids = own(context, (Kind::Auction, list), |holding| holding.bids).await?;
+    Ok(Page::only(bids.map(|own| own_bid(&own))))
+}
+
+async fn own_sales(context: CallContext<'_>, (): (), list: FirstOnes) -> Result<OwnSales, Failure> {
+    let sales = own(context, (Kind::Sale, list), |holding| {
+        Vec::from_iter(holding.sale)
+    })
+    .await?;
+    Ok(OwnSales {
+        sales: sales.map(|sale| *sale).collect(),
+    })
+}
+
+async fn requests(
+    context: CallContext<'_>,
+    (): (),
+    list: FirstOnes,
+) -> Result<OwnRequestList, Failure> {
+    let requests = own(context, (Kind::Requests, list), |holding| holding.requests).await?;
+    Ok(OwnRequestList {
+        requests: requests.collect(),
+    })
+}

@@ -1,0 +1,164 @@
+//! Registers bidders, and keeps an erasure from shedding their debts and marks.
+
+use app_api_core::calls::builders::OwnQuery as _;
+use app_api_core::calls::{self, DomainResult, as_caller, fingerprint_of, query_all};
+use app_api_core::{AppGrid, ContextExt, CoreExt};
+use app_rules::accounts::person::{self, SetPerson};
+use app_rules::auctions::reputation::{CarryMarks, Mark, MarkKind, Reputation, ReputationCounts};
+use app_rules::auctions::saleroom::{self, Answer, Enrol, Paddle, QueryKind, RegisterToBid};
+use app_rules::domains::{self, Command, DomainQuery};
+use app_rules::payments::wallet;
+use app_rules::{LEVEL_CONSIGNMENT, UserId};
+use gateway::calls::CallContext;
+use gateway::{Failure, Shared};
+use grid::Read;
+use uuid::Uuid;
+
+use crate::accounts::{profile, store};
+
+async fn reputation(grid: &AppGrid, owner: Uuid) -> Result<Reputation, Failure> {
+    let query = Reputation::for_user(UserId(owner));
+    match calls::answer(grid, owner, query, Read::Linearizable).await? {
+        (domains::Answer::Reputation(reputation), _) => Ok(reputation),
+        _ => Err(Failure::unexpected("expected a reputation")),
+    }
+}
+
+/// The handles of a user's confirmed email address and phone number.
+async fn handles(shared: &Shared, user: UserId) -> Result<Vec<Uuid>, Failure> {
+    let Some(mail) = profile::of(shared.app_grid(), user).await?.mail else {
+        return Ok(Vec::new());
+    };
+    let phone = store::account(shared.app_grid(), user)
+        .await?
+        .and_then(|it| it.phone);
+    let mail = store::naming(shared).await?.mail(&mail);
+    Ok(mail.into_iter().chain(phone).map(|it| it.handle).collect())
+}
+
+async fn carry(grid: &AppGrid, carry: CarryMarks) -> Result<(), Failure> {
+    let key = (grid.command_key(carry.user, None)?, "carry_marks");
+    calls::execute(grid, key, calls::on_own_behalf(carry.user), carry.into()).await?;
+    Ok(())
+}
+
+/// A user's counts, including the marks that an erased user left at the same address. Those marks become this user's.
+async fn counts(shared: &Shared, user: UserId) -> Result<ReputationCounts, Failure> {
+    let Reputation {
+        mut counts,
+        mut marks,
+        ..
+    } = reputation(shared.app_grid(), user.0).await?;
+    if shared.grid.client.feature_level() < LEVEL_CONSIGNMENT {
+        return Ok(counts);
+    }
+    for handle in handles(shared, user).await? {
+        let left = reputation(shared.app_grid(), handle).await?.marks;
+        if !left.is_empty() {
+            carry(
+                shared.app_grid(),
+                CarryMarks {
+                    user,
+                    handle,
+                    is_erased: false,
+                },
+            )
+            .await?;
+        }
+        for mark in left {
+            if !marks
+                .iter()
+                .any(|known: &Mark| known.mark_id == mark.mark_id)
+            {
+                counts.add(&mark);
+                marks.push(mark);
+            }
+        }
+    }
+    Ok(counts)
+}
+
+/// Makes an address the one for a bidder's notifications, unless they already have one.
+async fn adopt_address(context: CallContext<'_>, mail: String) -> Result<(), Failure> {
+    let (shared, by) = (context.shared, context.by);
+    let known = profile::of(shared.app_grid(), by.user()).await?;
+    if known.mail.is_some() || known.new_mail.as_ref() == Some(&mail) {
+        return Ok(());
+    }
+    let set = SetPerson {
+        mail: Some(mail),
+        ..SetPerson::default()
+    };
+    let set = profile::complete(shared, by, set).await?;
+    let key = (by.key(shared.app_grid())?.of_part(b"address"), "set_person");
+    calls::execute(shared.app_grid(), key, by.caller.actor(), set.into()).await?;
+    Ok(())
+}
+
+/// Adds the caller's reputation.
+pub(super) async fn register(
+    context: CallContext<'_>,
+    (): (),
+    mut sent: RegisterToBid,
+) -> DomainResult<Paddle> {
+    if let Some(typed) = &sent.mail {
+        let address = person::read_address(&person::without_invisible(typed));
+        sent.mail = Some(address.ok_or_else(store::no_mail)?);
+    }
+    let with = |reputation| {
+        Command::from(Enrol {
+            sent: sent.clone(),
+            reputation,
+        })
+    };
+    let reputation = Box::pin(counts(context.shared, context.by.user())).await?;
+    let paddle = as_caller(
+        context,
+        &fingerprint_of(&with(ReputationCounts::default())),
+        with(reputation),
+    )
+    .await?;
+    // After the registration, so that a rejected one sends no code. Registering again repeats this step.
+    if let Some(mail) = sent.mail {
+        Box::pin(adopt_address(context, mail)).await?;
+    }
+    Ok(paddle)
+}
+
+/// Rejects the erasure of a user who has a binding bid, an open invoice or a debt, and otherwise preserves their negative marks.
+pub(crate) async fn prepare_erasure(context: CallContext<'_>, user: UserId) -> Result<(), Failure> {
+    let grid = context.grid();
+    if grid.client.feature_level() < LEVEL_CONSIGNMENT {
+        return Ok(());
+    }
+    let query = saleroom::Query::from(QueryKind::Obligations { user }).into();
+    let sales = query_all(context, query, |answer| match answer {
+        domains::Answer::Saleroom(Answer::Obligations(titles)) => Some(titles),
+        _ => None,
+    });
+    let sales = sales.await?.list;
+    let query = DomainQuery::Wallet(wallet::Query::Wallets { user });
+    let (domains::Answer::Wallet(wallet::Answer::Wallets(own)), _) =
+        calls::answer(grid, user.0, query, Read::Linearizable).await?
+    else {
+        return Err(Failure::unexpected("expected wallets"));
+    };
+    if !sales.is_empty() || own.wallets.iter().any(|wallet| wallet.owed.is_some()) {
+        return Err(store::refused(person::Rejection::ObligationsOpen { sales }));
+    }
+    let marks = reputation(grid, user.0).await?.marks;
+    if marks.iter().any(|mark| mark.deed.kind != MarkKind::Paid) {
+        for handle in handles(context.shared, user).await? {
+            carry(
+                grid,
+                CarryMarks {
+                    user,
+                    handle,
+                    is_erased: true,
+                },
+            )
+            .await?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,66 @@
+//! The table of all calls, assembled from the entries of each area.
+
+#[cfg(all(test, debug_assertions))]
+mod documents;
+pub(crate) mod guards;
+#[cfg(test)]
+mod tests;
+
+use std::sync::LazyLock;
+
+use app_api_core::auctions::bids::bid_calls;
+use app_api_core::ticketing::holds::hold_calls;
+use app_api_core::ticketing::waiting_room;
+use app_api_core::topics::table::TOPIC_KINDS;
+use gateway::calls::CallTable;
+use gateway::units;
+
+use crate::accounts::{self, gifts, notifications, profiles};
+use crate::auctions::{import, live, office, saleroom, video};
+use crate::payments::wallets;
+use crate::ticketing::{orders, plans, shows};
+use crate::{archive, desk, management};
+
+/// All calls. The generated API documents and the metrics depend on their order.
+pub static CALLS: LazyLock<CallTable> = LazyLock::new(|| {
+    let tables = [
+        crate::auctions::commands::calls(),
+        bid_calls(),
+        app_api_core::auctions::queries::calls(),
+        crate::ticketing::commands::calls(),
+        hold_calls(),
+        app_api_core::ticketing::queries::calls(),
+        waiting_room::commands::calls(),
+        waiting_room::queries::calls(),
+        wallets::calls(),
+        orders::calls(),
+        profiles::calls(),
+        desk::calls(),
+        archive::calls(),
+        accounts::calls(),
+        gifts::calls(),
+        notifications::calls(),
+        saleroom::calls(),
+        office::calls(),
+        import::calls(),
+        live::calls(),
+        video::calls(),
+        shows::calls(),
+        plans::calls(),
+        management::calls(),
+        units::calls(),
+    ];
+    let topics = TOPIC_KINDS.iter().map(|topic| topic.kind).collect();
+    CallTable::new(tables.into_iter().flatten().collect(), topics)
+});
+
+/// The codes that are not an [`ErrorCode`].
+#[cfg(test)]
+pub(crate) fn own_codes() -> Vec<&'static str> {
+    [
+        &[gateway::protocol::code::QUOTA_EXCEEDED][..],
+        &app_rules::domains::REJECTION_CODES,
+        &units::CODES,
+    ]
+    .concat()
+}

@@ -1,0 +1,49 @@
+//! Anonymous queries for cards. Any replica may answer, and a failure counts as no result.
+
+use app_api_core::AppGrid;
+use app_rules::auctions::auction::Actor;
+use app_rules::auctions::saleroom;
+use app_rules::domains::{Answer, DomainQuery};
+use app_rules::ticketing::show;
+use app_rules::{LEVEL_HALLS, Named, Query};
+use grid::Read;
+use grid_core::PartitionId;
+
+pub(super) async fn public_query(
+    grid: &AppGrid,
+    partition: PartitionId,
+    query: DomainQuery,
+) -> Option<Answer> {
+    let query = Query::Domain(Named(query));
+    let response = grid.query_once(partition, query, Read::Stale, grid.deadline());
+    match response.await.ok()?.0 {
+        app_rules::Answer::Domain(Named(answer)) => Some(answer),
+        _ => None,
+    }
+}
+
+pub(super) async fn query_shows(
+    grid: &AppGrid,
+    partition: PartitionId,
+    wanted: show::QueryKind,
+) -> Option<show::Answer> {
+    if grid.client.feature_level() < LEVEL_HALLS {
+        return None;
+    }
+    match public_query(grid, partition, DomainQuery::Show(wanted.into())).await? {
+        Answer::Show(answer) => Some(answer),
+        _ => None,
+    }
+}
+
+pub(super) async fn query_sales(
+    grid: &AppGrid,
+    partition: PartitionId,
+    wanted: saleroom::QueryKind,
+) -> Option<saleroom::Answer> {
+    let by = Actor::NOBODY;
+    match public_query(grid, partition, saleroom::Query { by, wanted }.into()).await? {
+        Answer::Saleroom(answer) => Some(answer),
+        _ => None,
+    }
+}

@@ -1,0 +1,203 @@
+//! The files as they are served. `pages.json` lists the pages, and the shared layout in `shell.html` wraps each page's content. A
+//! page gets one bundled script ([`bundle`]), and only the styles and translations that it uses. These files are built on the
+//! page's first request. The unbundled modules are served too, for third-party pages.
+//!
+//! A page's generated files keep the names of their sources, and `?v=PAGE_TAG` identifies the page. So during a rolling upgrade,
+//! a gateway of another build still has a file of the requested name.
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+
+use bytes::Bytes;
+use gateway::WebFiles;
+use gateway::pages::file::File;
+use gateway::pages::folder::CONSOLE;
+use serde::Deserialize;
+
+use super::bundle::bundle;
+use super::frame::{Frame, escaped};
+use super::sentences::{Language, SentenceKeys};
+use super::styles::Words;
+
+const STYLE: &str = "style.css";
+const LANGUAGES: &str = "languages/";
+/// Its few entries are inlined in the page, so that rendering needs no further request.
+const ENGLISH: &str = "languages/en.json";
+/// The path prefix of a script's lazily loaded chunks, as in `later/event.js/seatmap.js`.
+const CHUNK_PREFIX: &str = "later/";
+
+/// An entry of `pages.json`.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Page {
+    /// The page's route, if it has one.
+    pub(super) at: Option<String>,
+    pub(super) title: String,
+    /// The HTML file with the page's own content.
+    pub(super) main: String,
+    pub(super) script: String,
+    /// Whether it may reach the media server and external streams, and use the microphone.
+    #[serde(default)]
+    pub(super) video: bool,
+    #[serde(skip)]
+    files: OnceLock<Files>,
+}
+
+impl Page {
+    fn name(&self) -> &str {
+        self.main.trim_end_matches(".html")
+    }
+}
+
+/// Files by name.
+#[derive(Debug, Default)]
+struct Files(BTreeMap<String, File>);
+
+impl Files {
+    /// Adds a file and returns its URL, which contains the content hash. `owner` is empty, or a page's name followed by `_`.
+    fn add(&mut self, owner: &str, name: &str, bytes: Bytes) -> String {
+        let file = File::new(name, bytes);
+        let address = format!("/web/{name}?v={owner}{}", file.tag);
+        self.0.insert(name.to_owned(), file);
+        address
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Site {
+    pub(super) pages: Vec<Page>,
+    pub(super) folder: WebFiles,
+    /// The files that are not specific to a page.
+    files: Files,
+    /// All style sheets concatenated, followed by the operator's colours.
+    style: String,
+    /// Keyed by file name.
+    languages: OnceLock<BTreeMap<String, Language>>,
+    /// The placeholder values that all pages share.
+    places: BTreeMap<&'static str, String>,
+}
+
+impl Site {
+    pub(super) fn new(folder: WebFiles, frame: &Frame) -> Self {
+        let pages: Vec<Page> =
+            serde_json::from_str(folder.text("pages.json")).expect("a test reads the table");
+        let mut files = Files::default();
+        let mut places: BTreeMap<_, _> = frame.places().collect();
+        for (name, bytes) in folder
+            .files()
+            .filter(|(name, _)| !name.ends_with(".html") || name.starts_with(CONSOLE))
+        {
+            let address = files.add("", name, bytes.clone());
+            if name == "icon.svg" {
+                places.insert("icon", address);
+            }
+        }
+        if let Some((name, bytes)) = &frame.logo {
+            let address = files.add("", name, bytes.clone());
+            places.extend([("icon", address.clone()), ("logo", address)]);
+        }
+        let icon = places.get("icon").map_or("", String::as_str);
+        files.add("", "site.webmanifest", frame.manifest(icon).into());
+        let others = folder.names();
+        let others = others
+            .filter(|name| name.ends_with(".css") && *name != STYLE && !name.starts_with(CONSOLE));
+        let sheets = [STYLE].into_iter().chain(others);
+        let style = sheets.map(|name| folder.text(name)).collect::<String>() + &frame.style();
+        files.add("", STYLE, style.clone().into());
+        Self {
+            pages,
+            folder,
+            files,
+            style,
+            languages: OnceLock::new(),
+            places,
+        }
+    }
+
+    /// Looks up a file by name, preferring the version generated for the page `owner`.
+    pub(super) fn file(&self, name: &str, owner: Option<&str>) -> Option<&File> {
+        let script = name
+            .strip_prefix(CHUNK_PREFIX)
+            .and_then(|it| it.split('/').next());
+        let script = script.unwrap_or(name);
+        let page = self
+            .pages
+            .iter()
+            .find(|page| owner == Some(page.name()) || page.main == name || page.script == script);
+        let own = page.and_then(|page| page.files.get_or_init(|| self.make(page)).0.get(name));
+        own.or_else(|| self.files.0.get(name))
+    }
+
+    /// The URL of a page's translations for a language such as `de`, if that language exists.
+    pub(super) fn sentences_address(&self, main: &str, tag: &str) -> Option<String> {
+        let (name, owner) = (
+            format!("{LANGUAGES}{tag}.json"),
+            main.strip_suffix(".html")?,
+        );
+        let file = self.file(&name, Some(owner))?;
+        Some(format!("/web/{name}?v={owner}_{}", file.tag))
+    }
+
+    pub(super) fn languages(&self) -> &BTreeMap<String, Language> {
+        self.languages.get_or_init(|| {
+            let names = self.folder.names();
+            let read = |name| serde_json::from_str(self.folder.text(name)).unwrap_or_default();
+            names
+                .filter(|name| name.starts_with(LANGUAGES))
+                .map(|name| (name.to_owned(), read(name)))
+                .collect()
+        })
+    }
+
+    fn make(&self, page: &Page) -> Files {
+        let (shell, main) = (self.folder.text("shell.html"), self.folder.text(&page.main));
+        let (mut files, owner) = (Files::default(), format!("{}_", page.name()));
+        let read = |name: &str| self.folder.text(name);
+        let joined = bundle(&page.script, &read);
+        let pieces = joined.pieces.iter().map(|(module, text)| {
+            let name = format!("{CHUNK_PREFIX}{}/{module}", page.script);
+            (*module, files.add("", &name, text.clone().into()))
+        });
+        let pieces: BTreeMap<&str, String> = pieces.collect();
+        let script = joined.script(|module| pieces.get(module).cloned().unwrap_or_default());
+        let scripts = || joined.pieces.values().chain([&script]).map(String::as_str);
+
+        let mut used_keys = SentenceKeys::default();
+        for html in [shell, main, &page.title] {
+            used_keys.read_html(html);
+        }
+        scripts().for_each(|text| used_keys.read_script(text));
+        let languages = self.languages().iter();
+        let languages =
+            languages.map(|(name, all)| files.add(&owner, name, used_keys.of(all).into()));
+        let languages = languages.collect::<Vec<_>>().join(" ");
+        let english = self.languages().get(ENGLISH).map(|all| used_keys.of(all));
+        let style = Words::of(scripts().chain([shell, main])).rules_of(&self.style);
+
+        let mut places = self.places.clone();
+        places.extend([
+            ("title", page.title.clone()),
+            ("languages", languages),
+            ("english", escaped(english.as_deref().unwrap_or("{}"))),
+            ("style", files.add(&owner, STYLE, style.into())),
+            ("script", files.add("", &page.script, script.into())),
+            ("main", main.to_owned()),
+        ]);
+        files.add("", &page.main, filled(shell, &places).into());
+        files
+    }
+}
+
+/// Substitutes each `{{place}}` in the shell. A line whose placeholder has no value is omitted.
+fn filled(shell: &str, places: &BTreeMap<&str, String>) -> String {
+    let lines = shell.split_inclusive('\n').filter_map(|line| {
+        let mut parts = line.split("{{");
+        let mut whole = parts.next()?.to_owned();
+        for part in parts {
+            let (name, rest) = part.split_once("}}")?;
+            whole.extend([places.get(name)?.as_str(), rest]);
+        }
+        Some(whole)
+    });
+    lines.collect()
+}

@@ -1,0 +1,80 @@
+//! Calls for wallets and exchange rates.
+
+use app_api_core::ContextExt;
+use app_api_core::calls::{
+    DomainResult, answer, as_caller, command, command_with, fingerprint_of, own_query,
+};
+use app_api_core::payments::features;
+use app_rules::domains::{Answer, Command, DomainQuery};
+use app_rules::payments::rates::{self, Rates, SetRates};
+use app_rules::payments::wallet::{
+    self, EndPayment, Exchange, Moved, Payment, Quoted, TopUp, Transfer, Wallets, Withdraw,
+};
+use app_rules::{LEVEL_MONEY, Money};
+use gateway::Failure;
+use gateway::calls::Permission::{Anybody, Known, Staff};
+use gateway::calls::{Call, CallContext};
+use gateway::quotas::{Meter, Quota};
+use grid::Read;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+pub(crate) fn calls() -> Vec<Call> {
+    vec![
+        own_query::<Wallets>("wallets", "/v1/wallets", Known),
+        command::<Transfer, Moved>("transfer", "/v1/wallets/transfer", Known)
+            .quota(Quota::Each(Meter::Transfers)),
+        command::<TopUp, Payment>("top_up", "/v1/wallets/top-up", Known)
+            .quota(Quota::Each(Meter::Payments)),
+        command::<EndPayment, Payment>("end_payment", "/v1/wallets/end-payment", Known)
+            .quota(Quota::Commands)
+            .draining(),
+        command::<Withdraw, Payment>("withdraw", "/v1/wallets/withdraw", Known)
+            .quota(Quota::Each(Meter::Payments)),
+        command_with("quote", "/v1/wallets/quote", Known, quote).quota(Quota::Each(Meter::Records)),
+        command::<Exchange, Moved>("exchange", "/v1/wallets/exchange", Known)
+            .quota(Quota::Each(Meter::Records)),
+        own_query::<Rates>("rates", "/v1/rates", Anybody),
+        command_with("set_rates", "/v1/rates", Staff, set_rates),
+    ]
+}
+
+async fn set_rates(context: CallContext<'_>, (): (), mut sent: SetRates) -> DomainResult<Rates> {
+    let fingerprint = fingerprint_of(&sent.clone().into());
+    // Earlier feature levels accept a future date without confirmation, and do not know the field.
+    sent.anyway &= context.grid().client.feature_level() >= LEVEL_MONEY;
+    as_caller(context, &fingerprint, sent.into()).await
+}
+
+/// Get a quote for a currency exchange.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct Quote {
+    /// The amount to exchange.
+    sell: Money,
+    /// The code of the target currency.
+    #[serde(with = "app_rules::money::code")]
+    #[schemars(with = "String")]
+    buy: app_rules::Currency,
+}
+
+/// Adds the current rate, which a client cannot supply.
+async fn quote(
+    context: CallContext<'_>,
+    (): (),
+    Quote { sell, buy }: Quote,
+) -> DomainResult<Quoted> {
+    let at = |rate| Command::from(wallet::Quote { sell, buy, rate });
+    features::check(context.shared, &at(None))?;
+    let rates = answer(
+        context.grid(),
+        rates::RATES_ID,
+        DomainQuery::Rates,
+        Read::Linearizable,
+    );
+    let (Answer::Rates(rates), _) = rates.await? else {
+        return Err(Failure::unexpected("expected the rates"));
+    };
+    let rate = rates.and_then(|rates| rates.between(sell.currency, buy));
+    as_caller(context, &fingerprint_of(&at(None)), at(rate)).await
+}

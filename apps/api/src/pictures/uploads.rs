@@ -1,0 +1,95 @@
+//! Reads an uploaded picture and processes it off the threads that serve requests.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use app_rules::archive::inquiry::PictureId;
+use axum::body::{Body, HttpBody};
+use gateway::body_budget::{BodyBudget, Lane};
+use gateway::{ErrorCode, Failure};
+use http_body_util::BodyExt;
+use pictures::{FILE_BYTES_MAX, Prepared, Unfit};
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+
+/// The maximum number of concurrent uploads. Further ones are rejected with `overloaded`.
+const FILES_MAX: usize = 8;
+/// The maximum number of pictures that are decoded concurrently.
+const UNPACKED_MAX: usize = 1;
+/// The retry delay for a rejected upload.
+const RETRY_AFTER_MS: u64 = 1_000;
+/// How long a file may take to arrive: 25 MB at 2 Mbit/s.
+const ARRIVAL_WAIT: Duration = Duration::from_secs(100);
+/// The memory that decoding the largest picture takes.
+const DECODING_BYTES: usize = 600 << 20;
+
+/// Limits concurrent uploads and decoding.
+#[derive(Debug)]
+pub(crate) struct PictureUploads {
+    files: Semaphore,
+    unpacking: Arc<Semaphore>,
+}
+
+impl Default for PictureUploads {
+    fn default() -> Self {
+        Self {
+            files: Semaphore::new(FILES_MAX),
+            unpacking: Arc::new(Semaphore::new(UNPACKED_MAX)),
+        }
+    }
+}
+
+fn busy() -> Failure {
+    let text = "many pictures are being prepared: send this one again in a moment";
+    Failure::later(ErrorCode::Overloaded, text, RETRY_AFTER_MS)
+}
+
+fn to_failure(unfit: &Unfit) -> Failure {
+    let code = match unfit {
+        Unfit::TooLong | Unfit::TooManyPixels(..) => ErrorCode::MessageTooLarge,
+        _ => ErrorCode::BadRequest,
+    };
+    Failure::new(code, unfit.to_string())
+}
+
+async fn read(mut body: Body, length: usize) -> Result<Vec<u8>, Failure> {
+    let mut file = Vec::with_capacity(length);
+    while let Some(frame) = body.frame().await {
+        let frame = frame.map_err(|_| Failure::bad_request("the file could not be read"))?;
+        let part = frame.into_data().unwrap_or_default();
+        if file.len() + part.len() > FILE_BYTES_MAX {
+            return Err(to_failure(&Unfit::TooLong));
+        }
+        file.extend_from_slice(&part);
+    }
+    Ok(file)
+}
+
+impl PictureUploads {
+    /// Reads and prepares the picture in a request's body.
+    pub(super) async fn take(
+        &self,
+        budget: &BodyBudget,
+        body: Body,
+    ) -> Result<(PictureId, Prepared), Failure> {
+        let length = body.size_hint().exact().unwrap_or(FILE_BYTES_MAX as u64);
+        if length > FILE_BYTES_MAX as u64 {
+            return Err(to_failure(&Unfit::TooLong));
+        }
+        let _place = self.files.try_acquire().map_err(|_| busy())?;
+        let received = budget.to_receive(Lane::Staff, length as usize).await?;
+        let file = timeout(ARRIVAL_WAIT, read(body, length as usize)).await;
+        let file = file.map_err(|_| Failure::bad_request("the file did not arrive in time"))??;
+        let turn = Arc::clone(&self.unpacking).acquire_owned().await;
+        let turn = turn.map_err(|_| busy())?;
+        let decoding = budget.to_decode(DECODING_BYTES).await?;
+        let prepared = tokio::task::spawn_blocking(move || {
+            // Decoding continues if the client disconnects, so this task holds the permits.
+            let _held = (turn, received, decoding);
+            pictures::prepare(&file).map(|prepared| (pictures::id_of(&file), prepared))
+        });
+        let gave_up = |_| Err(Unfit::Damaged("its decoder failed".to_owned()));
+        let prepared = prepared.await.unwrap_or_else(gave_up);
+        prepared.map_err(|unfit| to_failure(&unfit))
+    }
+}

@@ -1,0 +1,79 @@
+//! The state that the applications' rarely used calls keep in a gateway.
+
+use std::fmt::Debug;
+
+use gateway::application::Setup;
+use gateway::{Failure, Shared};
+use metrics::Counter;
+
+use crate::accounts::handles::Naming;
+use crate::accounts::hashing::Hashing;
+use crate::accounts::login_batching::LoginBatching;
+use crate::accounts::logins::Logins;
+use crate::accounts::mailboxes::Mailboxes;
+use crate::pictures::downloads::PictureCache;
+use crate::pictures::uploads::PictureUploads;
+use crate::quotas::status_cache::StatusCache;
+use crate::ticketing::documents::google::GoogleWallet;
+
+#[derive(Debug)]
+pub(crate) struct AppState {
+    pub(crate) logins: Logins,
+    pub(crate) statuses: StatusCache,
+    pub(crate) google: GoogleWallet,
+    /// Derives IDs from email addresses by a keyed hash, so that the addresses need not be stored.
+    pub(crate) mailboxes: Mailboxes,
+    /// Derives handles from login identifiers. Initialised once its key has been read from the grid.
+    pub(crate) naming: tokio::sync::OnceCell<Naming>,
+    pub(crate) login_batching: LoginBatching,
+    /// The queue for password hashing.
+    pub(crate) hashing: Hashing,
+    /// Queues uploaded pictures for processing.
+    pub(crate) picture_uploads: PictureUploads,
+    pub(crate) picture_cache: PictureCache,
+    let_in: Counter,
+    turned_away: Counter,
+}
+
+impl AppState {
+    pub(crate) fn new(setup: &Setup<'_>) -> Self {
+        let scanned = |outcome| metrics::counter!("gateway_doors_total", "outcome" => outcome);
+        Self {
+            logins: Logins::new(setup.mode, &setup.settings.identity, setup.ticket_key),
+            statuses: StatusCache::default(),
+            google: GoogleWallet::default(),
+            mailboxes: Mailboxes::new(setup.ticket_key),
+            naming: tokio::sync::OnceCell::new(),
+            login_batching: LoginBatching::default(),
+            hashing: Hashing::default(),
+            picture_uploads: PictureUploads::default(),
+            picture_cache: PictureCache::default(),
+            let_in: scanned("let_in"),
+            turned_away: scanned("refused"),
+        }
+    }
+
+    /// Counts the outcome of a ticket scan. Errors other than a domain's rejection say nothing about the ticket, and are not
+    /// counted.
+    pub(crate) fn scanned(&self, failure: Option<&Failure>) {
+        match failure {
+            None => self.let_in.increment(1),
+            Some(failure) if failure.own_code.is_some() => self.turned_away.increment(1),
+            Some(_) => {}
+        }
+    }
+}
+
+pub(crate) trait StateExt {
+    fn state(&self) -> &AppState;
+
+    fn logins(&self) -> &Logins {
+        &self.state().logins
+    }
+}
+
+impl StateExt for Shared {
+    fn state(&self) -> &AppState {
+        self.app_state()
+    }
+}

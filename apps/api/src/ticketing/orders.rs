@@ -1,0 +1,239 @@
+//! Calls for orders: checkout, returns, transfers, check-in, and an event's sales policy.
+
+use std::collections::BTreeSet;
+
+use app_api_core::calls::builders::execute;
+use app_api_core::calls::context::check_visible;
+use app_api_core::calls::domains::answer_json;
+use app_api_core::calls::{
+    DomainResponse, DomainResult, answer, as_caller, command, command_with, fingerprint_of,
+    own_query, query, query_entity, query_with, refused,
+};
+use app_api_core::{ContextExt, CoreExt};
+use app_rules::domains::{self, Answer, Command};
+use app_rules::ticketing::order::{
+    self, Admission, CancelEvent, CheckIn, Checkout, EventOrders, LeaveSeats, MoveEvent, Order,
+    OrdersQuery, OwnOrders, RefreshOrder, RefundOrder, Reschedule, RetryRefunds, ReturnTerms,
+    ReturnTermsQuery, ReturnTickets, RulesQuery, SaleRules, SeatsLeft, SetPayments, SetReturns,
+    SetTimeZone, SettleRefund, TicketTransferred, TicketsReturned, TransferTicket, UndoCheckIn,
+};
+use app_rules::ticketing::show::{self, HoldPricesQuery, Right};
+use app_rules::{LEVEL_TERMS, LEVEL_TICKETS, TicketId};
+use gateway::Failure;
+use gateway::calls::Permission::{Known, Owner, Watcher};
+use gateway::calls::{Call, CallContext};
+use gateway::people::Role;
+use gateway::quotas::{Meter, Quota};
+use grid::Read;
+use tickets::{NotRead, TicketSigner, read_scanned};
+
+use super::ownership::{no_right, office};
+use super::schedule::shift_for_move;
+use super::{till, zones};
+use crate::state::StateExt;
+
+/// An event names its own host and staff, so these calls need no role in the token.
+pub(crate) fn calls() -> Vec<Call> {
+    vec![
+        own_query::<OwnOrders>("orders", "/v1/orders", Owner),
+        command_with("check_out", "/v1/orders/check-out", Known, check_out)
+            .quota(Quota::Each(Meter::Payments))
+            .draining(),
+        command::<LeaveSeats, SeatsLeft>("leave_seats", "/v1/orders/leave-seats", Known)
+            .quota(Quota::Commands)
+            .draining(),
+        command::<RefreshOrder, Order>("look_again", "/v1/orders/look-again", Known)
+            .quota(Quota::Commands)
+            .alias("refresh_order", "/v1/orders/refresh")
+            .draining(),
+        command::<ReturnTickets, TicketsReturned>("give_back", "/v1/orders/give-back", Known)
+            .quota(Quota::Commands)
+            .alias("return_tickets", "/v1/orders/return"),
+        query_with(
+            "return_terms",
+            "/v1/tickets/return-terms",
+            Owner,
+            return_terms,
+        ),
+        command::<RefundOrder, Order>("refund_order", "/v1/orders/refund", Known)
+            .quota(Quota::Commands),
+        command::<TransferTicket, TicketTransferred>("pass_on", "/v1/tickets/pass-on", Known)
+            .quota(Quota::Each(Meter::Transfers))
+            .alias("transfer_ticket", "/v1/tickets/transfer"),
+        command_with("let_in", "/v1/tickets/let-in", Known, check_in)
+            .quota(Quota::Commands)
+            .alias("check_in", "/v1/tickets/check-in")
+            .draining(),
+        command_with(
+            "undo_let_in",
+            "/v1/tickets/undo-let-in",
+            Known,
+            undo_check_in,
+        )
+        .quota(Quota::Commands)
+        .alias("undo_check_in", "/v1/tickets/undo-check-in")
+        .draining(),
+        query_with("sale_rules", "/v1/sales/rules", Watcher, sale_rules),
+        command::<SetReturns, SaleRules>("set_returns", "/v1/sales/returns", Known)
+            .quota(Quota::Commands),
+        command::<CancelEvent, SaleRules>("cancel_event", "/v1/sales/cancel", Known)
+            .quota(Quota::Commands),
+        command_with("move_event", "/v1/sales/move", Known, move_event).quota(Quota::Commands),
+        query::<OrdersQuery, EventOrders>("event_orders", "/v1/sales/orders", Known),
+        command::<RetryRefunds, Order>("retry_refunds", "/v1/sales/retry-refunds", Known)
+            .quota(Quota::Commands),
+        command::<SettleRefund, Order>("settle_refund", "/v1/sales/settle-refund", Known)
+            .quota(Quota::Commands),
+        command::<SetPayments, SaleRules>("set_payments", "/v1/sales/payments", Known)
+            .quota(Quota::Commands),
+        command_with("set_time_zone", "/v1/sales/time-zone", Known, set_time_zone)
+            .quota(Quota::Commands),
+    ]
+}
+
+async fn sale_rules(
+    context: CallContext<'_>,
+    (): (),
+    query: RulesQuery,
+) -> DomainResult<SaleRules> {
+    let event_id = query.event_id.0;
+    let (rules, position) =
+        answer(context.grid(), event_id, query.into(), Read::Linearizable).await?;
+    check_visible(context, event_id, position).await?;
+    Ok(answer_json(&rules).into())
+}
+
+async fn check_out(context: CallContext<'_>, (): (), sent: Checkout) -> DomainResult<Order> {
+    if till::has_minimum_amounts(context.shared) {
+        check_amount(context, &sent).await?;
+    }
+    let command = Command::from(sent);
+    as_caller(context, &fingerprint_of(&command), command).await
+}
+
+/// Rejects a checkout that leaves less to pay than the provider can charge, before it becomes a declined order.
+async fn check_amount(context: CallContext<'_>, sent: &Checkout) -> Result<(), Failure> {
+    let event_id = sent.event_id;
+    let holds: BTreeSet<_> = sent.with.iter().chain([&sent.hold_id]).collect();
+    let from_wallet = sent.from_wallet.map_or(0, |money| money.minor.max(0));
+    let (mut total, mut checked) = (0_i64, Ok(()));
+    for &hold_id in holds {
+        let query = HoldPricesQuery { event_id, hold_id };
+        let answer = query_entity(context, event_id.0, query.into()).await;
+        // The command decides about a hold that has ended: this may be the retry of a checkout that succeeded.
+        let Ok(Answer::Show(show::Answer::HoldPrices(prices))) = answer else {
+            return Ok(());
+        };
+        total = total.saturating_add(prices.total.minor);
+        let amount = prices.total.with(total - from_wallet);
+        checked = till::check_minimum(context.shared, amount)
+            .map_err(|reason| order::Rejection::AmountTooSmall { amount, reason });
+        // Further holds only add to the amount.
+        if amount.minor > 0 && checked.is_ok() {
+            break;
+        }
+    }
+    checked.map_err(|rejection| refused(rejection.into()))
+}
+
+async fn return_terms(
+    context: CallContext<'_>,
+    (): (),
+    query: ReturnTermsQuery,
+) -> Result<ReturnTerms, Failure> {
+    if context.grid().client.feature_level() < LEVEL_TERMS {
+        return Err(Failure::needs_upgrade("`return_terms`"));
+    }
+    let (entity, holder) = (query.event_id.0, context.by.user());
+    let query = order::Query::ReturnTerms { query, holder };
+    match query_entity(context, entity, query.into()).await? {
+        Answer::Tickets(order::Answer::ReturnTerms(terms)) => terms.ok_or_else(|| {
+            Failure::not_found("you have no such ticket, or an external shop sold it")
+        }),
+        _ => Err(Failure::unexpected("expected return terms")),
+    }
+}
+
+/// Verifies the scanned code and resolves it to a ticket.
+async fn check_in(
+    context: CallContext<'_>,
+    (): (),
+    mut scanned: CheckIn,
+) -> DomainResult<Admission> {
+    let fingerprint = fingerprint_of(&scanned.clone().into());
+    let caller = context.by.caller;
+    let mut by = caller.actor();
+    // Stewards may check tickets in at any event, but may not undo other users' check-ins.
+    by.is_manager |= caller.roles.has(Role::Steward);
+    let done = match read_ticket(&context.shared.core().signer, &mut scanned) {
+        Ok(()) => execute(context, &fingerprint, by, scanned.into()).await,
+        Err(failure) => Err(failure),
+    };
+    context.shared.state().scanned(done.as_ref().err());
+    done.map(DomainResponse::from)
+}
+
+fn read_ticket(signer: &TicketSigner, scanned: &mut CheckIn) -> Result<(), Failure> {
+    let Some(code) = scanned.code.take() else {
+        return Ok(());
+    };
+    let refuse = |rejection| Err(refused(domains::Rejection::Tickets(rejection)));
+    match read_scanned(&signer.public_key(), &code) {
+        Ok(ticket) if ticket.event_id == scanned.event_id.0 => {
+            scanned.ticket_id = Some(TicketId(ticket.ticket_id));
+            scanned.seat = Some(ticket.seat);
+            Ok(())
+        }
+        Ok(_) | Err(NotRead::Unsigned) => refuse(order::Rejection::TicketEnded {}),
+        Err(NotRead::Unreadable) => refuse(order::Rejection::Unreadable {}),
+    }
+}
+
+/// Normalises the time zone's name.
+async fn set_time_zone(
+    context: CallContext<'_>,
+    (): (),
+    mut set: SetTimeZone,
+) -> DomainResult<SaleRules> {
+    let fingerprint = fingerprint_of(&set.clone().into());
+    set.time_zone = set.time_zone.as_deref().map(zones::named).transpose()?;
+    as_caller(context, &fingerprint, set.into()).await
+}
+
+/// Derives the time zone from the new venue, unless the request names one, and adds the new deadlines.
+async fn move_event(
+    context: CallContext<'_>,
+    (): (),
+    mut moved: MoveEvent,
+) -> DomainResult<SaleRules> {
+    let fingerprint = fingerprint_of(&moved.clone().into());
+    moved.time_zone = match (&moved.time_zone, &moved.venue) {
+        (Some(zone), _) => Some(zones::named(zone)?),
+        (None, Some(venue)) if context.grid().client.feature_level() >= LEVEL_TICKETS => {
+            zones::of_place(venue)
+        }
+        _ => None,
+    };
+    let command = match shift_for_move(context, &moved).await? {
+        Some(shift) => Reschedule { moved, shift }.into(),
+        None => moved.into(),
+    };
+    as_caller(context, &fingerprint, command).await
+}
+
+/// The domain lets users undo their own check-ins, and does not know whether they still work at the doors.
+async fn undo_check_in(
+    context: CallContext<'_>,
+    (): (),
+    sent: UndoCheckIn,
+) -> DomainResult<Admission> {
+    let caller = context.by.caller;
+    if !caller.is_manager && !caller.roles.has(Role::Steward) {
+        let rights = office(context, sent.event_id, None).await?.may;
+        if !rights.contains(&Right::Doors) && !rights.contains(&Right::Orders) {
+            return Err(no_right());
+        }
+    }
+    let command = Command::from(sent);
+    as_caller(context, &fingerprint_of(&command), command).await
+}

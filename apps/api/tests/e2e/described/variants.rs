@@ -1,0 +1,308 @@
+//! Generates variants of a valid command from its entry in the call table: with each field in each wrong place or of a wrong
+//! type, and repeated under its key over every transport. The [walk](super::walk) does so for each command that succeeds in it.
+
+use gateway::calls::Call;
+use reqwest::header::HeaderMap;
+use serde_json::{Map, Value, json};
+use uuid::Uuid;
+
+use super::submitted;
+use super::walk::filled;
+use crate::harness::{Client, Grid, person, with_timeout};
+
+/// The commands that store nothing, and return a new secret each time.
+const FRESH_SECRETS: [&str; 4] = [
+    "passkey_challenge",
+    "renew_login",
+    "start_totp",
+    "video_key",
+];
+/// The other commands that store nothing.
+const READ_ONLY: [&str; 5] = [
+    "read_plan",
+    "read_lots",
+    "find_event_staff",
+    "find_sale_user",
+    "check_video_key",
+];
+
+type Fields = Map<String, Value>;
+/// A command's result, or the code and text of its error.
+type Outcome = Result<Value, String>;
+
+/// A way to send a command, named after the place of its extra fields.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Way {
+    QueryString,
+    Body,
+    BesideType,
+    Data,
+    /// The command's own fields are beside `type`.
+    DataOfFlatMessage,
+    BesideTypeInBatch,
+    /// The key is the batch's.
+    BesideCalls,
+    DataOfBatch,
+}
+
+pub(super) struct Variants<'a> {
+    grid: &'a Grid,
+    call: &'static Call,
+    credentials: HeaderMap,
+    socket: Client,
+    key: String,
+    /// Including the path's parameters.
+    fields: Fields,
+    pub(super) faults: Vec<String>,
+}
+
+fn plain(value: &Value) -> String {
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned)
+}
+
+fn merged(mut object: Value, fields: &Fields) -> Value {
+    for (name, value) in fields {
+        object
+            .as_object_mut()
+            .expect("an object")
+            .entry(name)
+            .or_insert(value.clone());
+    }
+    object
+}
+
+impl<'a> Variants<'a> {
+    pub(super) async fn of(
+        grid: &'a Grid,
+        (call, ids): (&'static Call, &[&str]),
+        request: &reqwest::Request,
+    ) -> Self {
+        let mut credentials = request.headers().clone();
+        let key = credentials.remove("idempotency-key").expect("a key");
+        let body = request.body().and_then(reqwest::Body::as_bytes);
+        let mut fields: Fields = serde_json::from_slice(body.unwrap_or(b"{}")).expect("an object");
+        fields.extend(
+            call.address
+                .iter()
+                .cloned()
+                .zip(ids.iter().map(|id| json!(id))),
+        );
+        let header = |name| Some((name, credentials.get(name)?.to_str().ok()?));
+        let headers: Vec<_> = ["x-user-id", "x-roles", "authorization"]
+            .into_iter()
+            .filter_map(header)
+            .collect();
+        // Mode `trusted` has no anonymous WebSockets. The nil ID is that of anonymous HTTP callers.
+        let socket = grid
+            .try_connect(&format!("user_id={}", Uuid::nil()), &headers)
+            .await;
+        Self {
+            grid,
+            call,
+            socket: socket.expect("a connection"),
+            key: String::from_utf8_lossy(key.as_bytes()).into_owned(),
+            credentials,
+            fields,
+            faults: Vec::new(),
+        }
+    }
+
+    fn ways(&self) -> Vec<Way> {
+        let mut ways = vec![Way::QueryString, Way::Body, Way::BesideType, Way::Data];
+        if self.call.is_flat {
+            ways.push(Way::DataOfFlatMessage);
+        }
+        if self.call.may_be_batched() {
+            ways.extend([Way::BesideTypeInBatch, Way::BesideCalls, Way::DataOfBatch]);
+        }
+        ways
+    }
+
+    async fn send(&mut self, way: Way, fields: &Fields, extra: &Fields) -> Outcome {
+        let (name, key) = (self.call.name, &self.key);
+        let keyed = |data| json!({"type": name, "key": key, "data": data});
+        let batch = json!({"type": "batch", "key": key, "calls": [{"type": name, "data": fields}]});
+        let message = match way {
+            Way::QueryString => return self.by_http(fields, extra, &Fields::new()).await,
+            Way::Body => return self.by_http(fields, &Fields::new(), extra).await,
+            Way::BesideType => merged(keyed(json!(fields)), extra),
+            Way::Data => keyed(merged(json!(fields), extra)),
+            Way::DataOfFlatMessage => merged(keyed(json!(extra)), fields),
+            Way::BesideTypeInBatch => {
+                json!({"type": "batch", "calls": [merged(keyed(json!(fields)), extra)]})
+            }
+            Way::BesideCalls => merged(batch, extra),
+            Way::DataOfBatch => merged(
+                batch,
+                &Fields::from_iter([("data".to_owned(), json!(extra))]),
+            ),
+        };
+        let reply = self.socket.request(message).await;
+        let reply = reply.pointer("/data/answers/0").unwrap_or(&reply);
+        match reply["type"] == "reply" {
+            true => Ok(reply["data"].clone()),
+            false => Err(format!(
+                "{}: {}",
+                plain(&reply["code"]),
+                plain(&reply["message"])
+            )),
+        }
+    }
+
+    async fn by_http(&self, fields: &Fields, in_query: &Fields, in_body: &Fields) -> Outcome {
+        let mut body = fields.clone();
+        let ids: Vec<_> = self
+            .call
+            .address
+            .iter()
+            .filter_map(|name| body.remove(name))
+            .map(|id| plain(&id))
+            .collect();
+        let path = filled(
+            self.call.path,
+            &ids.iter().map(String::as_str).collect::<Vec<_>>(),
+        );
+        let query: Vec<_> = in_query
+            .iter()
+            .map(|(name, value)| (name, plain(value)))
+            .collect();
+        let request = self
+            .grid
+            .http
+            .request(self.call.method.clone(), self.grid.url(&path));
+        let request = request
+            .headers(self.credentials.clone())
+            .header("idempotency-key", &self.key);
+        let request = request.query(&query).json(&merged(body.into(), in_body));
+        let response = with_timeout("a response", request.send())
+            .await
+            .expect("a response");
+        let is_success = response.status().is_success();
+        let mut body: Fields = response.json().await.expect("an object");
+        body.remove("ignored");
+        match is_success {
+            true => Ok(body.into()),
+            false => Err(format!(
+                "{}: {}",
+                plain(&body["code"]),
+                plain(&body["detail"])
+            )),
+        }
+    }
+
+    /// Expects a `bad_request` that names the field, and no command in the grid.
+    async fn expect_rejected(&mut self, way: Way, name: &str, (fields, extra): (&Fields, &Fields)) {
+        submitted::take();
+        let outcome = self.send(way, fields, extra).await;
+        let is_clear = |error: &String| {
+            error.starts_with("bad_request")
+                && error.contains(name)
+                && !error.contains("struct ")
+                && !error.contains(" column ")
+        };
+        if !outcome.as_ref().is_err_and(is_clear) || !submitted::take().is_empty() {
+            self.faults.push(format!(
+                "{:?}, {way:?}, `{name}`, {extra:?}: {outcome:?}",
+                self.call
+            ));
+        }
+    }
+
+    /// Run this before the command itself, while it would still succeed.
+    pub(super) async fn misplace_each_field(&mut self) {
+        let schema = self.call.request_schema().unwrap_or_default();
+        let declared = schema["properties"]
+            .as_object()
+            .cloned()
+            .unwrap_or_default();
+        let (fields, names) = (
+            self.fields.clone(),
+            merged(json!({"key": 0, "dry_run": 0}), &declared),
+        );
+        for name in names.as_object().expect("an object").keys() {
+            let in_path = self.call.address.contains(name);
+            let only = |value: Value| Fields::from_iter([(name.clone(), value)]);
+            let mut rest = fields.clone();
+            let given = rest.remove(name).filter(|value| {
+                ![json!(null), json!(false), declared[name]["default"].clone()].contains(value)
+            });
+            for way in self.ways() {
+                let is_wrong_place = match way {
+                    Way::Body => in_path || !declared.contains_key(name),
+                    Way::Data => !declared.contains_key(name),
+                    Way::BesideType | Way::BesideTypeInBatch | Way::BesideCalls => {
+                        name != "id" && name != "key"
+                    }
+                    Way::QueryString | Way::DataOfFlatMessage | Way::DataOfBatch => true,
+                };
+                if !is_wrong_place {
+                    continue;
+                }
+                // An ID beside `type` makes a message flat, and then the error may be about any field of its `data`.
+                let named = if in_path && self.call.is_flat {
+                    "`"
+                } else {
+                    name
+                };
+                self.expect_rejected(way, named, (&fields, &only(json!(person(777)))))
+                    .await;
+                if let Some(value) = given.clone().filter(|_| !in_path) {
+                    self.expect_rejected(way, name, (&rest, &only(value))).await;
+                }
+            }
+            // A unit's input may be any JSON.
+            if declared.contains_key(name) && name != "input" {
+                let is_flag = declared[name]["type"].to_string().contains("boolean");
+                rest.extend(only(if is_flag { json!([7]) } else { json!(true) }));
+                for way in [Way::Body, Way::Data] {
+                    self.expect_rejected(way, name, (&rest, &Fields::new()))
+                        .await;
+                }
+            }
+        }
+    }
+
+    /// Repeats the command that has just returned `first`: as it was, and with unknown and redundant fields.
+    pub(super) async fn repeat(&mut self, first: &Value) {
+        let (applied, fields, name) = (submitted::take(), self.fields.clone(), self.call.name);
+        let is_fresh = FRESH_SECRETS.contains(&name);
+        if applied.is_empty() && !is_fresh && !READ_ONLY.contains(&name) {
+            self.faults.push(format!("{name} submitted no command"));
+        }
+        let harmless = merged(json!({"utm_source": "newsletter"}), &fields);
+        for way in self.ways() {
+            let extra = harmless
+                .as_object()
+                .cloned()
+                .filter(|_| way != Way::Body && way != Way::Data);
+            let outcome = self.send(way, &fields, &extra.unwrap_or_default()).await;
+            let is_applied_once = match name {
+                // Each attempt also adds the guest to a set, which completes an interrupted first attempt.
+                "confirm_mail" => submitted::take().difference(&applied).count() == 1,
+                _ => submitted::take().is_subset(&applied),
+            };
+            let is_right = match &outcome {
+                // A replayed login must get no tokens.
+                outcome if name == "log_in" => outcome
+                    .as_ref()
+                    .is_err_and(|error| error.starts_with("code_expired")),
+                outcome => outcome
+                    .as_ref()
+                    .is_ok_and(|again| is_fresh || is_same(again, first)),
+            };
+            if !is_applied_once || !is_right {
+                self.faults.push(format!("{name} repeated, {way:?}, applied once: {is_applied_once}, {outcome:?} after {first}"));
+            }
+        }
+    }
+}
+
+/// A waiting room's replies include its current state, which moves on by itself.
+fn is_same(again: &Value, first: &Value) -> bool {
+    again == first
+        || first
+            .get("commitment")
+            .is_some_and(|commitment| again["commitment"] == *commitment)
+}

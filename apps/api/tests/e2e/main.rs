@@ -1,0 +1,17 @@
+//! The gateway against a real grid of one node, over real sockets.
+
+mod abuse;
+mod accounts;
+mod aliases;
+mod auctions;
+mod connection;
+mod deployed;
+mod described;
+mod harness;
+mod no_apps;
+mod partial_lists;
+mod payments;
+mod replicas;
+mod rust_client;
+mod ticketing;
+mod topics;

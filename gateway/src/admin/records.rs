@@ -1,0 +1,87 @@
+//! A partition's records, for comparison with SQL.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{Path, State};
+use axum::response::Response;
+use axum::routing::get;
+use grid::Read;
+use processing_unit::domain::message::Record as _;
+use processing_unit::messages::{Answer, DomainQuery, Record, RecordKey};
+use serde::Serialize;
+use serde_json::value::{RawValue, to_raw_value};
+use uuid::Uuid;
+
+use crate::connection::http::{self, Listing, Problem, ok_at};
+use crate::failure::Failure;
+use crate::grid::Reflected;
+use crate::protocol::page::Page;
+use crate::shared::Shared;
+
+/// A state record of a declared domain, as also stored in SQL.
+#[derive(Serialize)]
+struct RecordView {
+    kind: &'static str,
+    entity: Uuid,
+    part: String,
+    data: Box<RawValue>,
+}
+
+/// The start of a page of records: a slot, and after a dot how many of its records were on earlier pages.
+pub struct RecordCursor(pub u16, pub u64);
+
+impl std::str::FromStr for RecordCursor {
+    type Err = std::num::ParseIntError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let (slot, skip) = text.split_once('.').unwrap_or((text, "0"));
+        Ok(Self(slot.parse()?, skip.parse()?))
+    }
+}
+
+pub fn record_page(
+    rows: Vec<(RecordKey, serde_json::Result<Box<RawValue>>)>,
+    next: Option<(u16, u64)>,
+    reflected: Reflected,
+) -> Result<Response, Problem> {
+    let mut items = Vec::new();
+    for (key, data) in rows {
+        items.push(RecordView {
+            kind: key.kind,
+            entity: key.entity,
+            part: key.part,
+            data: data.map_err(|_| Failure::unexpected("a record is not valid JSON"))?,
+        });
+    }
+    let next = next.map(|(slot, skip)| match skip {
+        0 => slot.to_string(),
+        _ => format!("{slot}.{skip}"),
+    });
+    ok_at(&Page { items, next }, reflected)
+}
+
+/// An application replaces this route, since only it can decode its records.
+pub(crate) fn platform_records_route() -> Router<Arc<Shared>> {
+    Router::new().route("/partitions/{partition}/records", get(records))
+}
+
+async fn records(
+    State(shared): State<Arc<Shared>>,
+    Path(partition): Path<String>,
+    Listing(list): Listing,
+) -> Result<Response, Problem> {
+    let RecordCursor(first, skip) = list.after.get()?.unwrap_or(RecordCursor(0, 0));
+    let (grid, partition) = (&shared.grid, http::partition(&partition)?);
+    let query = DomainQuery::RecordPage { first, skip };
+    let response = grid.query(partition, query, Read::Linearizable, grid.deadline());
+    let (Answer::RecordPage { records, next }, reflected) = response.await? else {
+        return Err(Failure::unexpected("expected records").into());
+    };
+    let records = records.iter().filter(|record| !record.is_deleted());
+    let rows = records.map(|record| match record {
+        Record::UnitRow(row) => (record.key(), to_raw_value(&row.data())),
+        Record::Deployment(unit) => (record.key(), to_raw_value(&unit.data())),
+    });
+    record_page(rows.collect(), next, reflected)
+}

@@ -1,6 +1,0 @@
-//! Wallets, exchange rates, and the gateway's side of payment providers.
-
-pub(crate) mod features;
-pub(crate) mod providers;
-pub(crate) mod wallets;
-pub(crate) mod webhooks;

@@ -1,0 +1,119 @@
+//! The seam between the gateway and the application that it serves.
+
+use std::any::{Any, TypeId};
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::http::HeaderMap;
+use axum::response::Response;
+use grid_config::GatewaySettings;
+use grid_core::Cursor;
+use processing_unit::{AnyChange, UserId};
+use serde_json::value::RawValue;
+use uuid::Uuid;
+
+use crate::calls::{CallTable, Price, RawRequest};
+use crate::error::GatewayError;
+use crate::failure::{Failure, Pending};
+use crate::grid::Grid;
+use crate::pages::folder::WebFiles;
+use crate::people::Caller;
+use crate::people::authorisation::{Action, RouteRule};
+use crate::people::login::Mode;
+use crate::people::tokens::issuers::TokenIssuers;
+use crate::protocol::code::ErrorCode;
+use crate::quotas::Class;
+use crate::shared::Shared;
+use crate::topics::source::TopicSource;
+
+/// Creates the application's part of one gateway: [`crate::no_apps()`], or an application's own function.
+pub type ApplicationFactory = fn(&Setup<'_>) -> Result<Box<dyn Application>, GatewayError>;
+
+pub struct Setup<'a> {
+    pub settings: &'a GatewaySettings,
+    pub mode: &'a Mode,
+    pub ticket_key: &'a [u8; 32],
+    pub grid: &'a Arc<Grid>,
+    pub web_files: &'a WebFiles,
+}
+
+/// The defaults suit a gateway without applications.
+pub trait Application: Debug + Send + Sync {
+    /// The state of type `wanted`, for [`Shared::app_state`].
+    fn state(&self, _wanted: TypeId) -> &dyn Any {
+        &()
+    }
+
+    /// Must include [`crate::units::calls()`].
+    fn calls(&self) -> &'static CallTable;
+
+    fn topics(&self) -> Box<dyn TopicSource>;
+
+    /// Its codes of the kind [`ErrorCode::Application`], by position.
+    fn error_codes(&self) -> &'static [ErrorCode] {
+        &[]
+    }
+
+    /// Starts its background tasks.
+    fn start(&self, _: &Arc<Shared>) {}
+
+    /// The clients' routes that are not calls, including `GET /v1/login`.
+    fn routes(&self) -> Router<Arc<Shared>>;
+
+    /// The permissions of those routes. A route under `/v1/` without one denies all requests.
+    fn route_rules(&self) -> &'static [RouteRule] {
+        &[]
+    }
+
+    fn route_price(&self, _path: &str) -> Price {
+        Price::One
+    }
+
+    /// Whether the route's handler checks the `Authorization` header itself.
+    fn authenticates(&self, _path: &str) -> bool {
+        false
+    }
+
+    /// Further routes under `/admin/v1`.
+    fn admin_routes(&self) -> Router<Arc<Shared>>;
+
+    /// All static files and pages, including the console.
+    fn pages(&self) -> Router<Arc<Shared>>;
+
+    fn not_found_page(&self, _: &HeaderMap) -> Option<Response> {
+        None
+    }
+
+    fn token_issuers(&self) -> TokenIssuers {
+        TokenIssuers::default()
+    }
+
+    /// Whether the user can have sessions of the application's own.
+    fn has_sessions<'a>(&self, _: &'a Shared, _: UserId) -> Pending<'a, bool> {
+        Box::pin(async { Ok(false) })
+    }
+
+    /// Ends those sessions, after the user's tokens were revoked.
+    fn end_sessions<'a>(&self, _: &'a Shared, _: UserId) -> Pending<'a, ()> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// Called for a request that the caller's roles do not allow.
+    fn note_denial(&self, _: Option<&Caller>, _: Action, _: RawRequest<'_>, _: &Failure) {}
+
+    /// The quota class that the application's data gives a caller, and whether some of that data was unreachable.
+    fn caller_class<'a>(&self, _: &'a Shared, _: Caller) -> Pending<'a, (Class, bool)> {
+        Box::pin(async { Ok((Class::Guest, false)) })
+    }
+
+    /// The current end of the history of one of its entities.
+    fn history_end(&self, _entity: Uuid) -> Pending<'_, Cursor> {
+        Box::pin(async { Err(Failure::not_found("there is no such entity")) })
+    }
+
+    /// A change event as JSON, if it belongs to the history of the entity. The flag includes the events of declared domains.
+    fn history_json(&self, change: &dyn AnyChange, of: (Uuid, bool)) -> Option<JsonResult>;
+}
+
+pub type JsonResult = serde_json::Result<Box<RawValue>>;

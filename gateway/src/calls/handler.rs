@@ -1,0 +1,127 @@
+//! Turns a typed handler into a table entry. Only the code in this file is compiled once per call, and each request form that a
+//! call accepts compiles its own copy of the request's deserialiser.
+
+use axum::http::Method;
+use futures_util::FutureExt as _;
+use schemars::JsonSchema;
+use serde::de::DeserializeOwned;
+
+use super::call::{Begin, Call, Decoded, Signature};
+use super::context::{CallContext, CallResponse, CallResult};
+use super::sent::{Address, RawRequest, query_fields};
+use crate::failure::Failure;
+use crate::people::authorisation::Permission;
+use crate::protocol::unknown_fields::schema_of;
+
+/// `async fn(CallContext, path parameters, request) -> Result<response, Failure>`, for a request of any lifetime.
+pub trait Serve<'a, I, S, A>:
+    Fn(CallContext<'a>, I, S) -> Self::Work + Send + Sync + 'static
+{
+    type Work: Future<Output = Result<A, Failure>> + Send + 'a;
+}
+
+impl<'a, I, S, A, F, W> Serve<'a, I, S, A> for F
+where
+    F: Fn(CallContext<'a>, I, S) -> W + Send + Sync + 'static,
+    W: Future<Output = Result<A, Failure>> + Send + 'a,
+{
+    type Work = W;
+}
+
+/// The type of a call's request: `()` for a call without input.
+pub trait Input: DeserializeOwned + JsonSchema + 'static {}
+
+impl<T: DeserializeOwned + JsonSchema + 'static> Input for T {}
+
+impl Call {
+    /// A call whose request is JSON, with one deserialiser for HTTP and WebSocket.
+    pub fn command<I: Address, S: Input, A: CallResponse>(
+        name: &'static str,
+        route: (Method, &'static str),
+        who: Permission,
+        serve: impl for<'a> Serve<'a, I, S, A>,
+    ) -> Self {
+        Self::with_reader(name, route, who, serve, Self::read_command)
+    }
+
+    /// A call whose request is a query string over HTTP.
+    pub fn query<I: Address, S: Input, A: CallResponse>(
+        name: &'static str,
+        route: (Method, &'static str),
+        who: Permission,
+        serve: impl for<'a> Serve<'a, I, S, A>,
+    ) -> Self {
+        Self::with_reader(name, route, who, serve, Self::read_query)
+    }
+
+    /// A [flat](Self::flat) call that does not look for typos beside `type`, which makes its messages cheaper to read.
+    pub fn lenient<I: Address, S: Input, A: CallResponse>(
+        name: &'static str,
+        route: (Method, &'static str),
+        who: Permission,
+        serve: impl for<'a> Serve<'a, I, S, A>,
+    ) -> Self {
+        Self::with_reader(name, route, who, serve, Self::read).flat()
+    }
+
+    pub(crate) fn with_reader<I: Address, S: Input, A: CallResponse>(
+        name: &'static str,
+        route: (Method, &'static str),
+        who: Permission,
+        serve: impl for<'a> Serve<'a, I, S, A>,
+        read: fn(&Self, RawRequest<'_>) -> Decoded<S>,
+    ) -> Self {
+        let begin: Box<Begin> = Box::new(move |call, context, address, sent| {
+            let ids = I::read(address).ok_or_else(|| call.invalid_id(address))?;
+            let decoded = read(call, sent);
+            let ignored = decoded.as_ref().ok().map(|(_, ignored)| ignored);
+            call.check_decoded(context.by, (address, sent), ignored)?;
+            let (request, ignored) = decoded?;
+            // An `async` block that awaits it would have room for it twice.
+            let work = serve(context, ids, request);
+            Ok(Box::pin(
+                work.map(|done| serialise_response(&done?, ignored)),
+            ))
+        });
+        Self::erased(name, route, who, Signature::of::<S, A>(), begin)
+    }
+
+    pub fn read<S: Input>(&self, sent: RawRequest<'_>) -> Decoded<S> {
+        let sent = match sent {
+            _ if !self.takes_input() => RawRequest::Data("null"),
+            RawRequest::Query(_) | RawRequest::Message(_) => sent,
+            _ => return sent.read_all(self.purpose, &self.address),
+        };
+        Ok((sent.read_described()?, Vec::new()))
+    }
+
+    /// [`Self::read`] for a command that is not flat: its fields are in a body or in a message's `data`.
+    pub fn read_command<S: Input>(&self, sent: RawRequest<'_>) -> Decoded<S> {
+        let sent = match self.takes_input() {
+            true => sent,
+            false => RawRequest::Data("null"),
+        };
+        sent.read_all(self.purpose, &self.address)
+    }
+
+    /// [`Self::read`] for a query that is not flat: its fields are in a query string or in a message's `data`.
+    pub fn read_query<S: Input>(&self, sent: RawRequest<'_>) -> Decoded<S> {
+        match sent {
+            RawRequest::Query(uri) if self.takes_input() => {
+                Ok((query_fields(uri, schema_of::<S>)?, Vec::new()))
+            }
+            _ => self.read_command(sent),
+        }
+    }
+}
+
+fn serialise_response(
+    answer: &impl CallResponse,
+    mut unread: Vec<String>,
+) -> Result<CallResult, Failure> {
+    unread.extend_from_slice(answer.ignored());
+    Ok(CallResult {
+        reflected: answer.reflected(),
+        ..CallResult::new(answer.view(), unread)?
+    })
+}

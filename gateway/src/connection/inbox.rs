@@ -1,0 +1,21 @@
+//! Messages for one connection that follow a call, outside any subscription.
+
+use std::task::Waker;
+
+use bytes::Bytes;
+
+use crate::calls::RawRequest;
+use crate::topics::subscribers::SubscriberKey;
+
+/// A connection has at most one, created by the first call that needs it.
+pub trait Inbox: Send {
+    /// Runs before each such call starts.
+    fn enter(&mut self, request: RawRequest<'_>, connection: SubscriberKey);
+
+    /// Wakes `waker` when a message arrives.
+    fn register(&self, waker: &Waker);
+
+    fn take(&self) -> Option<Bytes>;
+
+    fn close(&self, connection: SubscriberKey);
+}

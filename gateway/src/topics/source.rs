@@ -1,0 +1,48 @@
+//! The seam between the hub and the application's topics.
+
+use std::fmt::Debug;
+
+use futures_util::future::BoxFuture;
+use grid_core::PartitionId;
+use grid_core::erased::Batch;
+use processing_unit::NoApps;
+
+use super::codec::EventCodec;
+use super::hub::Hub;
+use super::past::Past;
+use super::subscribe::{Opening, Subscriber};
+use crate::failure::{Failure, Pending};
+use crate::protocol::topic::Topic;
+
+pub trait TopicSource: Debug + Send + Sync {
+    fn codec(&self) -> &'static dyn EventCodec;
+
+    /// Admits and registers a subscriber of any topic but a unit's, and returns its first messages.
+    fn open<'a>(
+        &'a self,
+        hub: &'a Hub,
+        subscriber: &'a Subscriber,
+        topic: Topic,
+        past: Past,
+    ) -> Pending<'a, Opening>;
+
+    /// Work that must end before the batch is dispatched, such as disconnecting subscribers who may no longer see a topic.
+    fn before_dispatch<'a>(
+        &'a self,
+        _: &'a Hub,
+        _: PartitionId,
+        _: &dyn Batch,
+    ) -> Option<BoxFuture<'a, ()>> {
+        None
+    }
+}
+
+impl TopicSource for NoApps {
+    fn codec(&self) -> &'static dyn EventCodec {
+        &Self
+    }
+
+    fn open(&self, _: &Hub, _: &Subscriber, _: Topic, _: Past) -> Pending<'_, Opening> {
+        Box::pin(async { Err(Failure::not_found("no such topic")) })
+    }
+}

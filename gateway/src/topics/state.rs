@@ -1,0 +1,29 @@
+//! Topics whose subscribers get the current state at their pace, and not every change.
+
+use std::any::Any;
+use std::fmt::Debug;
+use std::task::Poll;
+
+use bytes::Bytes;
+use grid_core::Cursor;
+use processing_unit::AnyChange;
+
+use super::outlet::Outlet;
+use super::registry::Dispatch;
+use super::subscribers::Subscribers;
+use crate::protocol::pace::Pace;
+use crate::protocol::topic::Topic;
+
+/// The application keeps the state. `at` is the registry's cursor and the grid's epoch.
+pub trait StateTopic: Any + Debug + Send {
+    fn subscribers(&mut self) -> &mut Subscribers;
+
+    /// Returns a message that must not wait for the next update, if the change causes one.
+    fn apply(&mut self, topic: Topic, change: &dyn AnyChange, cursor: Cursor) -> Option<Dispatch>;
+
+    /// The update for the subscribers of one pace, if they need one. `Pending` while the state is loading.
+    fn update(&mut self, topic: Topic, pace: Pace, at: (Cursor, &str)) -> Poll<Option<Bytes>>;
+
+    /// One update with all that a slow subscriber has missed.
+    fn catch_up(&self, topic: Topic, outlet: &Outlet, at: (Cursor, &str)) -> Option<Bytes>;
+}

@@ -1,0 +1,198 @@
+//! The gateway's cache of deployed units. It lets the gateway refuse a call before the log: one that names no handler, lacks a
+//! role, or exceeds the unit's share. The partition checks every call again, so a stale entry admits nothing wrongly.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use grid::Read;
+use grid_core::{Cursor, PartitionId, SlotLayout};
+use metrics::Counter;
+use parking_lot::{Mutex, RwLock};
+use processing_unit::LEVEL_UNITS;
+use processing_unit::messages::{Answer, DomainQuery};
+use processing_unit::units::limits::UNITS_MAX;
+use processing_unit::units::manifest::{ItemManifest, Manifest};
+use processing_unit::units::{self, Address, Called, Interface, Json, Kind, Query, VersionInfo};
+use uuid::Uuid;
+
+use super::outcomes::{OUTCOMES, outcome_index};
+use crate::failure::Failure;
+use crate::grid::Grid;
+
+/// While a unit is throttled, one command at a time tests whether it still is. The next may follow after this long.
+const PROBE_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Sends a query to the partition of its key.
+pub(crate) async fn query(
+    grid: &Grid,
+    query: Query,
+    read: Read,
+) -> Result<(units::Answer, Cursor), Failure> {
+    // The nodes of an older build cannot decode the query.
+    if grid.client.feature_level() < LEVEL_UNITS {
+        return Err(Failure::not_found(
+            "no unit is deployed: units need a finished upgrade (grid upgrade finish)",
+        ));
+    }
+    let (partition, query) = (
+        grid.layout.partition_of(query.key()),
+        DomainQuery::Units(query),
+    );
+    match grid.query(partition, query, read, grid.deadline()).await? {
+        (Answer::Units(answer), reflected) => Ok((answer, reflected.position)),
+        _ => Err(Failure::unexpected("a unit's answer was expected")),
+    }
+}
+
+/// A unit's active version, as some partition has reported it.
+#[derive(Debug)]
+pub(super) struct KnownUnit {
+    pub(super) version: u32,
+    pub(super) manifest_json: Json,
+    pub(super) manifest: Manifest,
+    pub(super) interface: Interface,
+    /// When the query for it began.
+    pub(super) checked_at: Mutex<Instant>,
+    /// For each partition, the time until which commands are refused.
+    throttles: Vec<Mutex<Option<Instant>>>,
+    /// By outcome, for commands and for queries.
+    calls: [[Counter; OUTCOMES.len()]; 2],
+    fuel: Counter,
+}
+
+impl KnownUnit {
+    fn new(active: VersionInfo, layout: SlotLayout, checked_at: Instant) -> Result<Self, Failure> {
+        let manifest = Manifest::parse(&active.manifest)
+            .map_err(|_| Failure::unexpected("a stored manifest is invalid"))?;
+        let unit = &manifest.name;
+        let counter = |kind: Kind, outcome| metrics::counter!("grid_unit_calls_total", "unit" => unit.clone(), "kind" => kind.name(), "outcome" => outcome);
+        Ok(Self {
+            version: active.version,
+            manifest_json: active.manifest,
+            interface: manifest.interface(),
+            checked_at: Mutex::new(checked_at),
+            throttles: layout.iter().map(|_| Mutex::default()).collect(),
+            calls: [Kind::Command, Kind::Query]
+                .map(|kind| OUTCOMES.map(|outcome| counter(kind, outcome))),
+            fuel: metrics::counter!("grid_unit_fuel_total", "unit" => unit.clone()),
+            manifest,
+        })
+    }
+
+    /// The handler that a call names.
+    pub(super) fn handler(
+        &self,
+        to: &Address,
+        kind: Kind,
+        name: &str,
+    ) -> Result<&ItemManifest, Failure> {
+        let (entity, declared) = self
+            .interface
+            .entity(&to.entity)
+            .map_err(Failure::not_found)?;
+        let (item, _) = declared.handler(kind, name).map_err(Failure::not_found)?;
+        Ok(&self.manifest.entities[entity].items[item])
+    }
+
+    /// The time for which the partition's commands are still refused, in ms.
+    pub(super) fn throttled_ms(&self, partition: PartitionId) -> Option<u64> {
+        let mut throttle = self.throttles[partition.0 as usize].lock();
+        let until = (*throttle)?;
+        let now = Instant::now();
+        if until <= now {
+            *throttle = Some(now + PROBE_INTERVAL);
+            return None;
+        }
+        Some((until - now).as_millis() as u64 + 1)
+    }
+
+    pub(super) fn throttle(&self, partition: PartitionId, wait_ms: u64) {
+        let until = (wait_ms > 0).then(|| Instant::now() + Duration::from_millis(wait_ms));
+        *self.throttles[partition.0 as usize].lock() = until;
+    }
+
+    pub(super) fn count(&self, kind: Kind, called: &Called) {
+        self.calls[usize::from(kind != Kind::Command)][outcome_index(&called.outcome)].increment(1);
+        self.fuel.increment(called.fuel);
+    }
+}
+
+/// See the module.
+#[derive(Debug)]
+pub(crate) struct Catalog {
+    /// See [`units::homes`].
+    pub(crate) homes: Vec<Uuid>,
+    known: RwLock<BTreeMap<String, Arc<KnownUnit>>>,
+    /// One lookup at a time in each partition, so that a crowd causes few queries.
+    turns: Vec<tokio::sync::Mutex<()>>,
+    /// One upload at a time is read and compiled.
+    pub(crate) uploads: Arc<tokio::sync::Mutex<()>>,
+}
+
+impl Catalog {
+    pub(crate) fn new(layout: SlotLayout) -> Self {
+        Self {
+            homes: units::homes(layout),
+            known: RwLock::default(),
+            turns: layout.iter().map(|_| Default::default()).collect(),
+            uploads: Arc::default(),
+        }
+    }
+
+    pub(super) fn cached(&self, unit: &str) -> Option<Arc<KnownUnit>> {
+        self.known.read().get(unit).cloned()
+    }
+
+    pub(super) fn forget(&self, unit: &str) {
+        self.known.write().remove(unit);
+    }
+
+    /// The unit as a partition has it now.
+    pub(super) async fn fetch(
+        &self,
+        grid: &Grid,
+        unit: &str,
+        partition: PartitionId,
+    ) -> Result<Arc<KnownUnit>, Failure> {
+        let wanted_at = Instant::now();
+        let turn = self.turns[partition.0 as usize].lock();
+        let turn = tokio::time::timeout_at(grid.deadline().into(), turn).await;
+        let _turn = turn.map_err(|_| Failure::from(grid::GridError::Unavailable))?;
+        let cached = self.cached(unit);
+        if let Some(known) = cached
+            .as_ref()
+            .filter(|known| *known.checked_at.lock() > wanted_at)
+        {
+            return Ok(Arc::clone(known));
+        }
+        let (home, began) = (self.homes[partition.0 as usize], Instant::now());
+        let describe = Query::Describe {
+            home,
+            unit: unit.to_owned(),
+        };
+        let units::Answer::Describe(found) = query(grid, describe, Read::Linearizable).await?.0
+        else {
+            return Err(Failure::unexpected("a unit's description was expected"));
+        };
+        let Some(active) = found.and_then(|found| found.active) else {
+            self.forget(unit);
+            return Err(Failure::not_found(format!("no unit `{unit}` is deployed")));
+        };
+        let is_same = |known: &Arc<KnownUnit>| {
+            known.version == active.version && known.manifest_json == active.manifest
+        };
+        if let Some(known) = cached.filter(is_same) {
+            *known.checked_at.lock() = began;
+            return Ok(known);
+        }
+        let known = Arc::new(KnownUnit::new(active, grid.layout, began)?);
+        let mut all = self.known.write();
+        // Only removed units can make it this long.
+        if all.len() >= 2 * UNITS_MAX {
+            all.clear();
+        }
+        all.insert(unit.to_owned(), Arc::clone(&known));
+        Ok(known)
+    }
+}

@@ -1,0 +1,13 @@
+//! The API of deployed units: their commands and queries, and their descriptions. `admin/units.rs` deploys them.
+
+mod calls;
+mod catalog;
+mod documents;
+mod outcomes;
+pub(crate) mod routes;
+
+pub use calls::calls;
+pub(crate) use calls::{check_stray, subscription};
+pub(crate) use catalog::{Catalog, query};
+pub use outcomes::CODES;
+pub(crate) use outcomes::{DEPLOYMENT_REFUSED, output_of};

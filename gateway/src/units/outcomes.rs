@@ -1,0 +1,70 @@
+//! Converts the outcome of a unit's handler into a response or an error.
+
+use processing_unit::units::{Address, Called, Json, Outcome, Role, Roles};
+use serde_json::json;
+
+use crate::failure::{Detail, Failure};
+use crate::protocol::code::ErrorCode;
+
+const UNIT_REJECTED: &str = "unit_rejected";
+const UNIT_FAILED: &str = "unit_failed";
+pub(crate) const DEPLOYMENT_REFUSED: &str = "deployment_refused";
+pub const CODES: [&str; 3] = [UNIT_REJECTED, UNIT_FAILED, DEPLOYMENT_REFUSED];
+
+/// The least wait that a busy unit asks for. A full queue has no time at which it will have room.
+const RETRY_AFTER_MS_MIN: u64 = 50;
+
+pub(super) fn busy(reason: &str, wait_ms: u64) -> Failure {
+    let text = format!("{reason}: try again later");
+    Failure::later(ErrorCode::Overloaded, text, wait_ms.max(RETRY_AFTER_MS_MIN))
+}
+
+pub(super) fn denied(message: String, roles: Roles) -> Failure {
+    match roles.has(Role::User) {
+        true => Failure::new(ErrorCode::Forbidden, message),
+        false => Failure::new(ErrorCode::Unauthenticated, message),
+    }
+}
+
+/// The handler's output, or the error for a caller with these roles.
+pub(crate) fn output_of(called: Called, to: &Address, roles: Roles) -> Result<Json, Failure> {
+    let with_reason = |code, message, reason| {
+        Failure::refused(code, message).with(Detail::OfDomain(json!({"reason": reason})))
+    };
+    Err(match called.outcome {
+        Outcome::Done(output) => return Ok(output),
+        Outcome::Busy(reason) => busy(&reason, called.wait_ms),
+        Outcome::Unknown(message) => Failure::not_found(message),
+        Outcome::Rejected { code, message } => match code.as_str() {
+            "bad_request" => Failure::bad_request(message),
+            "forbidden" => denied(message, roles),
+            "not_found" => Failure::not_found(message),
+            _ => with_reason(UNIT_REJECTED, message, json!(code)),
+        },
+        // A panic's message may quote the entity's state, so only managers get it.
+        Outcome::Failed(failure) => {
+            let advice = match roles.has(Role::Manager) {
+                true => failure.message,
+                false => format!(
+                    "an operator finds the cause with `grid unit logs {}`",
+                    to.unit
+                ),
+            };
+            let text = format!("the unit failed, and changed nothing: {advice}");
+            with_reason(UNIT_FAILED, text, json!(failure.cause))
+        }
+    })
+}
+
+/// The `outcome` label of `grid_unit_calls_total`.
+pub(super) const OUTCOMES: [&str; 4] = ["ok", "rejected", "failed", "busy"];
+
+/// An index into [`OUTCOMES`].
+pub(super) const fn outcome_index(outcome: &Outcome) -> usize {
+    match outcome {
+        Outcome::Done(_) => 0,
+        Outcome::Rejected { .. } | Outcome::Unknown(_) => 1,
+        Outcome::Failed(_) => 2,
+        Outcome::Busy(_) => 3,
+    }
+}

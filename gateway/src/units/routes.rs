@@ -1,0 +1,193 @@
+//! The routes under `/v1/units`: each handler at a path of its own, and each unit's manifest and API documents.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::extract::rejection::PathRejection;
+use axum::extract::{Path, State};
+use axum::http::{Method, Uri};
+use axum::response::Response;
+use axum::routing::get;
+use grid::Read;
+use grid_core::PartitionId;
+use processing_unit::LEVEL_UNITS;
+use processing_unit::units::{self, Address, Json, Kind, Query};
+use serde::Serialize;
+use serde_json::value::{RawValue, to_raw_value};
+use serde_json::{Value, json};
+
+use super::calls::{COMMAND, QUERY, UnitCall};
+use super::catalog::{KnownUnit, query};
+use super::documents;
+use crate::calls::{Call, CallTable};
+use crate::connection::http::{Problem, ok};
+use crate::failure::Failure;
+use crate::protocol::shape;
+use crate::shared::Shared;
+
+/// The path of every unit's commands (`POST`) and queries (`GET`). The call table's routes serve it.
+pub(crate) const HANDLER_PATH: &str = "/v1/units/{unit}/{entity}/{entity_id}/{name}";
+/// The types of a query string's values come from a manifest of at most this age.
+const MANIFEST_AGE_MAX: Duration = Duration::from_secs(1);
+
+pub(crate) fn routes() -> Router<Arc<Shared>> {
+    Router::new()
+        .route("/v1/units", get(list))
+        .route("/v1/units/{unit}", get(describe))
+        .route("/v1/units/{unit}/openapi.json", get(openapi))
+        .route("/v1/units/{unit}/asyncapi.json", get(asyncapi))
+}
+
+/// The call that a request to [`HANDLER_PATH`] stands for.
+pub(crate) fn call_of(table: &'static CallTable, method: &Method) -> Option<&'static Call> {
+    match *method {
+        Method::POST => table.named(COMMAND),
+        Method::GET | Method::HEAD => table.named(QUERY),
+        _ => None,
+    }
+}
+
+/// The JSON of that call. `path` has the parameters of [`HANDLER_PATH`]; a query has no `body`.
+pub(crate) async fn request_of(
+    shared: &Shared,
+    path: &[String],
+    uri: &Uri,
+    body: Option<String>,
+) -> Result<String, Failure> {
+    let [unit, entity, id, name] = path else {
+        return Err(Failure::unexpected("a unit's path has four parameters"));
+    };
+    let to = Address::new(unit, entity, id).map_err(Failure::bad_request)?;
+    let input = match (body, uri.query()) {
+        (Some(_), Some(_)) => {
+            return Err(Failure::bad_request(
+                "a command takes its input as a JSON body, not in the URL",
+            ));
+        }
+        (Some(body), None) if !body.trim().is_empty() => RawValue::from_string(body).map(Some),
+        (None, Some(fields)) => {
+            to_raw_value(&typed_fields(shared, (&to, name), fields).await?).map(Some)
+        }
+        _ => Ok(None),
+    };
+    let input = input.map_err(|error| Failure::bad_request(shape::reason(&error)))?;
+    let call = UnitCall {
+        entity: to.to_string(),
+        name: name.clone(),
+        input,
+    };
+    serde_json::to_string(&call).map_err(|error| Failure::bad_request(shape::reason(&error)))
+}
+
+/// Reads a query string: a value is text if its field takes text, and otherwise JSON, whose numbers keep all their digits.
+async fn typed_fields(
+    shared: &Shared,
+    (to, name): (&Address, &str),
+    fields: &str,
+) -> Result<BTreeMap<String, Box<RawValue>>, Failure> {
+    let is_usable = |unit: &Arc<KnownUnit>| {
+        unit.checked_at.lock().elapsed() < MANIFEST_AGE_MAX
+            && unit.handler(to, Kind::Query, name).is_ok()
+    };
+    let partition = shared.grid.layout.partition_of(to.key);
+    let unit = match shared.units.cached(&to.unit).filter(is_usable) {
+        Some(unit) => unit,
+        None => {
+            shared
+                .units
+                .fetch(&shared.grid, &to.unit, partition)
+                .await?
+        }
+    };
+    let properties = &unit.handler(to, Kind::Query, name)?.input["properties"];
+    let mut input = BTreeMap::new();
+    for (field, text) in form_urlencoded::parse(fields.as_bytes()) {
+        let parsed = (!takes_text(&properties[&*field])).then(|| serde_json::from_str(&text).ok());
+        let value = parsed.flatten().map_or_else(|| to_raw_value(&text), Ok);
+        let value = value.map_err(|error| Failure::bad_request(shape::reason(&error)))?;
+        if input.insert(field.into_owned(), value).is_some() {
+            return Err(Failure::bad_request(
+                "a field is given twice: write a list as JSON, such as ids=[1,2]",
+            ));
+        }
+    }
+    Ok(input)
+}
+
+fn takes_text(schema: &Value) -> bool {
+    let mut alternatives = ["anyOf", "oneOf"]
+        .into_iter()
+        .filter_map(|keyword| schema[keyword].as_array())
+        .flatten();
+    let is_listed = schema["type"]
+        .as_array()
+        .is_some_and(|types| types.contains(&json!("string")));
+    schema["type"] == "string" || is_listed || alternatives.any(takes_text)
+}
+
+async fn list(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+    let mut found = Vec::new();
+    if shared.grid.client.feature_level() >= LEVEL_UNITS {
+        let status = Query::Status {
+            home: shared.units.homes[0],
+        };
+        if let (units::Answer::Status(all), _) =
+            query(&shared.grid, status, Read::Linearizable).await?
+        {
+            found = all;
+        }
+    }
+    let active = found
+        .iter()
+        .filter_map(|one| Some(json!({"unit": one.unit, "version": one.version?})));
+    ok(&json!({"units": active.collect::<Vec<_>>()}))
+}
+
+async fn current(
+    shared: &Shared,
+    unit: Result<Path<String>, PathRejection>,
+) -> Result<Arc<KnownUnit>, Failure> {
+    let unit = unit.map(|Path(unit)| unit).unwrap_or_default();
+    units::check_name(&unit).map_err(Failure::bad_request)?;
+    shared
+        .units
+        .fetch(&shared.grid, &unit, PartitionId(0))
+        .await
+}
+
+async fn describe(
+    State(shared): State<Arc<Shared>>,
+    unit: Result<Path<String>, PathRejection>,
+) -> Result<Response, Problem> {
+    #[derive(Serialize)]
+    struct Described<'a> {
+        unit: &'a str,
+        version: u32,
+        manifest: &'a Json,
+    }
+
+    let unit = current(&shared, unit).await?;
+    ok(&Described {
+        unit: &unit.manifest.name,
+        version: unit.version,
+        manifest: &unit.manifest_json,
+    })
+}
+
+async fn openapi(
+    State(shared): State<Arc<Shared>>,
+    unit: Result<Path<String>, PathRejection>,
+) -> Result<Response, Problem> {
+    let unit = current(&shared, unit).await?;
+    ok(&documents::openapi(&unit.manifest, unit.version))
+}
+
+async fn asyncapi(
+    State(shared): State<Arc<Shared>>,
+    unit: Result<Path<String>, PathRejection>,
+) -> Result<Response, Problem> {
+    let unit = current(&shared, unit).await?;
+    ok(&documents::asyncapi(&unit.manifest, unit.version))
+}
