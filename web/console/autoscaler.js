@@ -6,7 +6,7 @@ import { entityCell } from "./entities.js";
 import { capitalised, count, moment } from "./format.js";
 
 /** @param {Overview} overview */
-export function showAutoscaler({ scale, nodes, gateways, moves }) {
+export function showAutoscaler({ scale, nodes, gateways, moves, no_apps: noApps }) {
   if (!scale) {
     render("view-autoscaler", card("Plan", hint("The plan is unknown: the cluster map's leader does not answer, or an upgrade is not finished.")));
     return;
@@ -29,7 +29,7 @@ export function showAutoscaler({ scale, nodes, gateways, moves }) {
       scale.is_frozen && hint("A peak is starting, so replicas move only for repairs."),
     ),
     card("Next moves", table("Next moves", [["Replica"], ["Reason"]], planned, "No move is planned.")),
-    card("Expected peaks", table("Expected peaks", [["Event or sale"], ["Kind"], ["Starts"], ["Users", "number"], ["Counted"]], expected, "No on-sale or live sale is scheduled.")),
+    !noApps && card("Expected peaks", table("Expected peaks", [["Event or sale"], ["Kind"], ["Starts"], ["Users", "number"], ["Counted"]], expected, "No on-sale or live sale is scheduled.")),
     card("History", table("History", [["Decided"], ["Nodes", "number"], ["Gateways", "number"], ["Reason", "prose"]], decisions, "The autoscaler has not changed the grid's size.")),
   );
 }

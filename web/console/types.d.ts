@@ -29,6 +29,7 @@ export interface Overview {
   hottest: { entity: string; kind: string; commands_per_s: number }[];
   outbox: { open: number; failed: number };
   has_database: boolean;
+  no_apps?: true;
   build_warning: string | null;
   backups: { directory: string | null; latest: Backup | null };
   showcase: Scenario[] | null;

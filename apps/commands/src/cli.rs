@@ -116,6 +116,13 @@ impl AppCommand for Command {
         )
     }
 
+    fn needs_apps(&self) -> bool {
+        !matches!(
+            self,
+            Self::Sample(_) | Self::Texts(_) | Self::DatabaseQueries
+        )
+    }
+
     fn run(self: Box<Self>, context: &Context) -> Task<'_, ()> {
         Box::pin(dispatch(context, *self))
     }

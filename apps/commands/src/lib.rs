@@ -78,6 +78,12 @@ impl Application for Apps {
         Some(Box::new(cli::parse(matches)?))
     }
 
+    fn up_option(&self, matches: &ArgMatches) -> Option<&'static str> {
+        ["demo", "showcase", "video"]
+            .into_iter()
+            .find(|flag| matches.get_flag(flag))
+    }
+
     fn extend_up<'a>(&self, startup: Startup<'a>) -> Task<'a, Box<dyn Extension>> {
         Box::pin(up::start(startup))
     }

@@ -28,6 +28,7 @@ use crate::commands::sql::replay::ReplayArgs;
 use crate::commands::up::extension::{Extension, Startup};
 use crate::comparison::{ComparedCounts, Entities, Totals, Verification};
 use crate::doctor::Finding;
+use crate::status::cluster::ClusterStatus;
 
 pub type Task<'a, T, E = anyhow::Error> = LocalBoxFuture<'a, Result<T, E>>;
 
@@ -45,11 +46,23 @@ pub struct Build {
 impl Build {
     /// The code for a grid with or without the applications.
     pub(crate) fn select(self, has_apps: bool) -> Result<&'static dyn Application, Failure> {
-        match (has_apps, self.has_apps()) {
-(false, _) => Ok(&NoApps),
-(true, true) => Ok(self.apps),
-(true, false) => Err(Failure::Usage("this grid has the applications, and this build lacks them; use a build with the feature `apps`".to_owned())),
-}
+        if has_apps && !self.has_apps() {
+            let text = "this grid has the applications, and this build lacks them; use a build \
+                        with the feature `apps`";
+            return Err(Failure::Usage(text.to_owned()));
+        }
+        Ok(if has_apps { self.apps } else { &NoApps })
+    }
+
+    /// Returns an existing grid's `has_apps`, unless this build or the option `no_apps` contradicts it.
+    pub(crate) fn follow(self, has_apps: bool, no_apps: bool) -> Result<bool, Failure> {
+        self.select(has_apps)?;
+        if has_apps && no_apps {
+            let text = "this grid was created with the applications, which is fixed; leave out --no-apps (or \
+                        cluster.apps = false), or create a new grid in another directory";
+            return Err(Failure::Usage(text.to_owned()));
+        }
+        Ok(has_apps)
     }
 
     pub(crate) fn has_apps(self) -> bool {
@@ -59,6 +72,11 @@ impl Build {
     pub(crate) fn pages(self, has_apps: bool) -> WebFiles {
         let of_apps = if has_apps { self.app_web_files } else { &[] };
         WebFiles::embedded(self.web_files).with(WebFiles::embedded(of_apps))
+    }
+
+    /// The code for a running grid.
+    pub(crate) async fn for_grid(self, api: &Api) -> anyhow::Result<&'static dyn Application> {
+        Ok(self.select(ClusterStatus::fetch(api).await?.has_apps())?)
     }
 
     /// The code for the grid that wrote a database. If that is empty or unusable, the caller's own query reports why.
@@ -103,6 +121,11 @@ pub trait Application: Debug + Send + Sync {
 
     /// `None` for a command of the platform.
     fn parse(&self, _matches: &ArgMatches) -> Option<Box<dyn AppCommand>> {
+        None
+    }
+
+    /// A given option of `grid up` that needs the applications.
+    fn up_option(&self, _matches: &ArgMatches) -> Option<&'static str> {
         None
     }
 
@@ -205,6 +228,9 @@ pub trait AppCommand: Debug {
 
     /// Whether the command runs database queries that have no timeout.
     fn reads_database_at_length(&self) -> bool;
+
+    /// Whether the command fails on a grid without the applications.
+    fn needs_apps(&self) -> bool;
 
     fn run(self: Box<Self>, context: &Context) -> Task<'_, ()>;
 }

@@ -5,6 +5,7 @@ use std::num::NonZeroUsize;
 use clap::{CommandFactory, Parser, Subcommand};
 use cli_shared::context::GlobalArgs;
 use cli_shared::failure::EXIT_CODES;
+use processing_unit::NoApps;
 
 use crate::application::{AppCommand, Application};
 use crate::commands::cluster::{clock, leaders, members, partition, placement, restart, upgrade};
@@ -28,7 +29,27 @@ struct Cli {
 
 /// The whole command line of a binary with these applications.
 pub fn definition(apps: &dyn Application) -> clap::Command {
-    apps.extend_command_line(Cli::command())
+    match apps.sql().has_apps() {
+        true => apps.extend_command_line(Cli::command()),
+        false => hide_app_options(Cli::command()),
+    }
+}
+
+/// Hides the released options of the platform's commands that only the applications use.
+fn hide_app_options(command: clap::Command) -> clap::Command {
+    let hidden: &[&str] = match command.get_name() {
+        "node" | "gateway" => &["payments", "mail"],
+        "report" => &["event", "auction", "sale"],
+        "replay" => &["lot", "viewer"],
+        "proof" => &["bid", "ticket"],
+        "resync" => &["entity"],
+        _ => &[],
+    };
+    let hide = |option: clap::Arg| match hidden.contains(&option.get_id().as_str()) {
+        true => option.hide(true),
+        false => option,
+    };
+    command.mut_args(hide).mut_subcommands(hide_app_options)
 }
 
 /// The subcommands of `grid`.
@@ -158,6 +179,18 @@ impl Command {
         }
     }
 
+    /// Whether the command fails on a grid without the applications.
+    pub(crate) fn needs_apps(&self, apps: &dyn Application) -> bool {
+        match self {
+            Self::App(command) => command.needs_apps(),
+            Self::Replay(args) => args.unit_entity().is_none(),
+            Self::Call(args) => args.name.as_ref().is_some_and(|name| {
+                apps.calls().named(name).is_some() && NoApps.calls().named(name).is_none()
+            }),
+            _ => false,
+        }
+    }
+
     /// The number of runtime threads; `None` means one per core.
     pub(crate) fn worker_threads(&self) -> Option<usize> {
         match self {
@@ -184,7 +217,7 @@ mod tests {
 
     #[test]
     fn the_command_line_is_consistent() {
-        Cli::command().debug_assert();
+        definition(&NoApps).debug_assert();
     }
 
     #[test]

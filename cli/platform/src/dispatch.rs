@@ -1,28 +1,65 @@
 //! Maps each parsed subcommand to its implementation in [`crate::commands`].
 
-use clap::ArgMatches;
-use cli_shared::context::Context;
+use std::time::Duration;
 
-use crate::application::Build;
+use clap::ArgMatches;
+use cli_shared::api::Api;
+use cli_shared::context::Context;
+use cli_shared::failure::Failure;
+use processing_unit::NoApps;
+
+use crate::application::{Build, needs_apps};
 use crate::cli::{Command, definition};
 use crate::commands::{
     audit, cluster, export, operations, pump, scale, security, server, sql, storage, tools, units,
     up,
 };
+use crate::status::cluster::ClusterStatus;
+
+/// How long a failed command waits to learn whether the grid has the applications.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Runs a command. A command whose database queries have no timeout is aborted if the database stops responding.
 pub(crate) async fn run(
-    build: Build,
+    mut build: Build,
     context: Context,
     command: Command,
     matches: &ArgMatches,
 ) -> anyhow::Result<()> {
     let database_url = context.resolved_database_url();
     let reads_at_length = command.reads_database_at_length();
-    tokio::select! {
-        done = Box::pin(dispatch(build, context, command, matches)) => done,
-        error = sql::database::await_unresponsive(&database_url), if reads_at_length => Err(error.into()),
+    let is_listing = matches!(&command, Command::Call(args) if args.name.is_none())
+        || matches!(&command, Command::Report(args) if args.name.is_none());
+    if is_listing && local_grid_lacks_apps(&context) {
+        build.apps = &NoApps;
     }
+    let is_of_apps = command.needs_apps(build.apps);
+    if is_of_apps && local_grid_lacks_apps(&context) {
+        return Err(needs_apps("this command").into());
+    }
+    let outcome = tokio::select! {
+        done = Box::pin(dispatch(build, context.clone(), command, matches)) => done,
+        error = sql::database::await_unresponsive(&database_url), if reads_at_length => Err(error.into()),
+    };
+    // Only a failed command queries the status, so that others need no admin token and no extra request.
+    if is_of_apps
+        && let Err(error) = &outcome
+        && let Some(Failure::Refused { .. }) = error.downcast_ref()
+        && let Ok(api) = context.api()
+        && running_grid_lacks_apps(&api).await
+    {
+        return Err(needs_apps("this command").into());
+    }
+    outcome
+}
+
+fn local_grid_lacks_apps(context: &Context) -> bool {
+    context.data_dir_of_grid().is_some() && context.grid_file().is_ok_and(|grid| grid.no_apps)
+}
+
+async fn running_grid_lacks_apps(api: &Api) -> bool {
+    let status = tokio::time::timeout(STATUS_TIMEOUT, ClusterStatus::fetch(api)).await;
+    matches!(status, Ok(Ok(cluster)) if !cluster.has_apps())
 }
 
 async fn dispatch(
@@ -49,7 +86,7 @@ async fn dispatch(
         Command::Export(command) => export::run(&context, command).await,
         Command::Audit(command) => audit::run(build, &context, command).await,
         Command::Snapshot(command) => storage::snapshot::run(&context, command).await,
-        Command::Backup(command) => storage::backup::run(context, command).await,
+        Command::Backup(command) => storage::backup::run(build, context, command).await,
         Command::Restore(args) => storage::restore::run(build, context, args).await,
         Command::Certs(command) => security::certs::run(&context, command),
         Command::Token(command) => security::token::run(&context, command),

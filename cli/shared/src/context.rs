@@ -59,7 +59,7 @@ fn always(token: Token) -> Signer {
 }
 
 /// The resolved global options of a command.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Context {
     /// The output format.
     pub output: Output,

@@ -57,6 +57,9 @@ pub struct GridFile {
     /// Whether the current or last run was started without a database.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub no_database: bool,
+    /// Whether the grid was created without the applications, which never changes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub no_apps: bool,
     /// The mock external services of the current or last run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sandbox: Option<SandboxUrls>,
@@ -167,6 +170,7 @@ impl GridFile {
             gateways: Vec::new(),
             database_url: None,
             no_database: false,
+            no_apps: false,
             sandbox: None,
             saved_options: SavedOptions::default(),
         }

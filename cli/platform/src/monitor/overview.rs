@@ -132,6 +132,9 @@ pub(super) async fn compute(monitor: &Monitor, slow: SlowObservations) -> Value 
         map
     )));
     let (history, at_ms) = (monitor.history.lock(), now_ms());
+    if !monitor.apps.sql().has_apps() {
+        overview["no_apps"] = json!(true);
+    }
     overview["at_ms"] = json!(at_ms);
     overview["points"] = json!(history.points(at_ms, PERIODS_REPEATED * PERIOD_MS));
     overview["objectives"] = json!(history.objectives(&monitor.objectives));

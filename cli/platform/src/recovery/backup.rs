@@ -13,17 +13,17 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use app_rules::Unit;
 use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::output::Output;
-use grid::backup::{check_snapshot, scan_snapshot};
+use grid::backup::{check_snapshot_as, scan_snapshot};
 use grid::elastic::Policy;
-use grid_core::PartitionId;
+use grid_core::{PartitionId, SpaceKind};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::application::Build;
 use crate::recovery::backup_download::{CopiedFile, copy_all, file_name};
 use crate::recovery::new_grid::NewGrid;
 use crate::recovery::outbox_hold::RESTORE_NOTICE;
@@ -42,6 +42,8 @@ pub(crate) struct Manifest {
     /// The grid that was backed up.
     pub(crate) grid_id: Uuid,
     pub(crate) partitions: u32,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) no_apps: bool,
     pub(crate) created_at: String,
     /// The version of the build that made the backup.
     pub(crate) version: String,
@@ -111,7 +113,7 @@ fn unusable(directory: &Path, why: &str) -> anyhow::Error {
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Check {
     /// Loads one partition at a time, and checks its invariants.
-    State,
+    State(Build),
     /// For a backup inside a node, whose memory has no room for another partition. The sender has decoded each file already.
     Checksums,
 }
@@ -131,6 +133,10 @@ pub(crate) async fn create(
         .map(|status| status.grid_id.clone());
     let grid_id = grid_id.context("no node reports its grid ID")?;
     let grid_id = Uuid::try_parse(&grid_id).context("the grid's ID is invalid")?;
+    let space = match depth {
+        Check::State(build) => Some(build.select(cluster.has_apps())?.kind().space()),
+        Check::Checksums => None,
+    };
     fs::create_dir(directory).map_err(|error| {
         let text = format!("{} cannot be created: {error}", directory.display());
         Failure::Usage(text)
@@ -144,11 +150,19 @@ pub(crate) async fn create(
         let bar = output.bar(copies.len() as u64, "partitions checked");
         let mut files = Vec::with_capacity(copies.len());
         for copied in copies {
-            files.push(check(copied, grid_id, directory, depth).await?);
+            files.push(check(copied, grid_id, directory, space).await?);
             bar.inc(1);
         }
         let keys = restore_keys::read_all(key_dir)?;
-        finish(directory, grid_id, files, &keys, policy, None)
+        finish(
+            directory,
+            grid_id,
+            cluster.has_apps(),
+            files,
+            &keys,
+            policy,
+            None,
+        )
     };
     // An incomplete backup is useless, and may be the reason for a full disk.
     filling.await.inspect_err(|_| {
@@ -195,6 +209,7 @@ fn portable(mut policy: Policy) -> Policy {
 pub(crate) fn finish(
     directory: &Path,
     grid_id: Uuid,
+    has_apps: bool,
     files: Vec<BackupFile>,
     keys: &[RestoreKey],
     policy: Option<Policy>,
@@ -205,6 +220,7 @@ pub(crate) fn finish(
         format: FORMAT,
         grid_id,
         partitions: u32::try_from(files.len())?,
+        no_apps: !has_apps,
         created_at: jiff::Timestamp::now().to_string(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         files,
@@ -224,14 +240,14 @@ async fn check(
     copied: CopiedFile,
     grid_id: Uuid,
     directory: &Path,
-    depth: Check,
+    space: Option<&'static dyn SpaceKind>,
 ) -> anyhow::Result<BackupFile> {
     let path = directory.join(&copied.name);
     let partition = PartitionId(copied.partition);
-    let checking = tokio::task::spawn_blocking(move || match depth {
-        Check::State => check_snapshot::<Unit>(&path, grid_id.as_u128(), partition)
+    let checking = tokio::task::spawn_blocking(move || match space {
+        Some(space) => check_snapshot_as(space, &path, grid_id.as_u128(), partition)
             .map(|found| (found.index, found.state_hash)),
-        Check::Checksums => scan_snapshot(&path, grid_id.as_u128(), partition)
+        None => scan_snapshot(&path, grid_id.as_u128(), partition)
             .map(|found| (found.index, found.state_hash.to_string())),
     });
     let (index, state_hash) = checking.await??;
@@ -247,6 +263,7 @@ async fn check(
 
 /// Reads back the snapshot of a partition in a backup's directory, and returns its manifest entry. Blocking.
 pub(crate) fn describe(
+    space: &dyn SpaceKind,
     directory: &Path,
     grid_id: Uuid,
     partition: u32,
@@ -255,7 +272,7 @@ pub(crate) fn describe(
     let path = directory.join(&file);
     let mut hasher = blake3::Hasher::new();
     let bytes = std::io::copy(&mut File::open(&path)?, &mut hasher)?;
-    let checked = check_snapshot::<Unit>(&path, grid_id.as_u128(), PartitionId(partition))?;
+    let checked = check_snapshot_as(space, &path, grid_id.as_u128(), PartitionId(partition))?;
     Ok(BackupFile {
         partition,
         file,
@@ -307,8 +324,9 @@ fn read_manifest(directory: &Path) -> anyhow::Result<Manifest> {
 }
 
 /// Checks every snapshot of a backup against the manifest.
-pub(crate) fn verify(directory: &Path, output: Output) -> anyhow::Result<Manifest> {
+pub(crate) fn verify(build: Build, directory: &Path, output: Output) -> anyhow::Result<Manifest> {
     let manifest = read_manifest(directory)?;
+    let space = build.select(!manifest.no_apps)?.kind().space();
     let bar = output.bar(manifest.partitions.into(), "partitions checked");
     for file in bar.wrap_iter(manifest.files.iter()) {
         let path = directory.join(&file.file);
@@ -322,7 +340,7 @@ pub(crate) fn verify(directory: &Path, output: Output) -> anyhow::Result<Manifes
             return Err(unusable(directory, &why));
         }
         let partition = PartitionId(file.partition);
-        let checked = check_snapshot::<Unit>(&path, manifest.grid_id.as_u128(), partition)
+        let checked = check_snapshot_as(space, &path, manifest.grid_id.as_u128(), partition)
             .map_err(|error| unusable(directory, &format!("is damaged: {error}")))?;
         if (checked.index, &checked.state_hash) != (file.index, &file.state_hash) {
             let why = format!("is damaged: {} does not match the manifest", file.file);
@@ -334,10 +352,11 @@ pub(crate) fn verify(directory: &Path, output: Output) -> anyhow::Result<Manifes
 
 /// Creates a new grid from a backup, in an empty data directory.
 pub(crate) fn restore(
+    build: Build,
     context: &mut Context,
     options: &BackupRestoreOptions,
 ) -> anyhow::Result<RestoredBackup> {
-    let manifest = verify(&options.directory, context.output)?;
+    let manifest = verify(build, &options.directory, context.output)?;
     let new = NewGrid::begin(
         context,
         manifest.partitions,
@@ -362,7 +381,7 @@ pub(crate) fn restore(
     }
     restore_keys::write_all(context.data_dir.path(), &keys)?;
     let (grid_id, path) = (new.grid_id, new.path());
-    new.finish()?;
+    new.finish(!manifest.no_apps)?;
     Ok(RestoredBackup {
         grid_id,
         from_grid: manifest.grid_id,

@@ -169,8 +169,9 @@ impl NewGrid {
     }
 
     /// Writes `grid.json`, which completes the grid.
-    pub(crate) fn finish(mut self) -> anyhow::Result<()> {
-        let file = GridFile::new(self.grid_id, self.partitions, self.nodes.clone());
+    pub(crate) fn finish(mut self, has_apps: bool) -> anyhow::Result<()> {
+        let mut file = GridFile::new(self.grid_id, self.partitions, self.nodes.clone());
+        file.no_apps = !has_apps;
         self.data_dir.write(&file)?;
         self.is_finished = true;
         Ok(())

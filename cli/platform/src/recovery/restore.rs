@@ -309,7 +309,7 @@ pub(crate) async fn restore(
     write_all(context.data_dir.path(), &keys)?;
     let new = Arc::into_inner(restorer.new).context("a partition is still being restored")?;
     let (grid_id, data_dir) = (new.grid_id, new.path());
-    new.finish()?;
+    new.finish(apps.sql().has_apps())?;
     Ok(RestoredGrid {
         grid_id,
         from_grid: reach.grid_id,

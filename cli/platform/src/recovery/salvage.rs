@@ -9,15 +9,16 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use app_rules::Unit;
 use cli_shared::failure::Failure;
 use cli_shared::output::Output;
-use grid::backup::read_snapshot;
+use grid::NodeRecord;
+use grid::backup::read_snapshot_as;
 use grid::elastic::Policy;
 use grid::salvage::{SalvageError, Survivor, empty_partition, write_snapshot};
-use grid_core::{Partition, PartitionId, Space};
+use grid_core::{Partition, PartitionId, SpaceKind};
 use uuid::Uuid;
 
+use crate::application::{Application, Build};
 use crate::recovery::backup::{self, BackupFile, Manifest};
 use crate::recovery::backup_download::file_name;
 use crate::recovery::restore_keys::{RestoreKey, TICKET_KEY, private_file};
@@ -39,6 +40,7 @@ pub(crate) struct SalvageOptions {
 /// A backup without its manifest. Dropping it removes its directory.
 #[derive(Debug)]
 pub(crate) struct Draft {
+    apps: &'static dyn Application,
     directory: PathBuf,
     grid_id: Uuid,
     files: Vec<BackupFile>,
@@ -60,7 +62,7 @@ impl Drop for Draft {
 
 impl Draft {
     /// Rebuilds every partition and writes its snapshot, one partition in memory at a time. Blocking.
-    pub(crate) fn make(options: SalvageOptions) -> anyhow::Result<Self> {
+    pub(crate) fn make(build: Build, options: SalvageOptions) -> anyhow::Result<Self> {
         let SalvageOptions {
             directory,
             node_dirs,
@@ -68,6 +70,11 @@ impl Draft {
             keys,
             output,
         } = options;
+        // Opening a survivor reports an unusable directory.
+        let has_apps = node_dirs
+            .iter()
+            .find_map(|directory| NodeRecord::has_apps(directory).ok()?);
+        let apps = build.select(has_apps.unwrap_or(build.has_apps()))?;
         fs::create_dir(&directory).map_err(|error| {
             Failure::Usage(format!(
                 "{} cannot be created: {error}",
@@ -76,6 +83,7 @@ impl Draft {
         })?;
         let scratch = directory.join("scratch");
         let mut draft = Self {
+            apps,
             directory,
             grid_id: Uuid::nil(),
             files: Vec::new(),
@@ -84,11 +92,11 @@ impl Draft {
             policy: None,
             is_finished: false,
         };
-        let survivors = open_all(&node_dirs, &scratch)?;
+        let survivors = open_all(apps.kind().space(), &node_dirs, &scratch)?;
         let record = survivors.first().context("no --node-dir")?.record();
         draft.grid_id = Uuid::from_u128(record.grid_id);
         let fallback = fallback
-            .map(|path| Fallback::open(path, draft.grid_id, output))
+            .map(|path| Fallback::open(build, path, draft.grid_id, output))
             .transpose()?;
         draft.note_inputs(&survivors);
         draft.find_policy(&survivors, fallback.as_ref());
@@ -168,9 +176,10 @@ impl Draft {
                 )),
             }
         }
+        let space = self.apps.kind().space();
         Ok(match fallback {
-            Some(fallback) => (fallback.read(partition)?, Source::Fallback),
-            None => (empty_partition(Unit::kind(), partition)?, Source::Empty),
+            Some(fallback) => (fallback.read(space, partition)?, Source::Fallback),
+            None => (empty_partition(space, partition)?, Source::Empty),
         })
     }
 
@@ -181,8 +190,9 @@ impl Draft {
             .with_context(|| format!("cannot write {}", path.display()))?;
         // Reading the file back builds the state a second time.
         drop(state);
-        self.files
-            .push(backup::describe(&self.directory, self.grid_id, partition)?);
+        let space = self.apps.kind().space();
+        let file = backup::describe(space, &self.directory, self.grid_id, partition)?;
+        self.files.push(file);
         Ok(())
     }
 
@@ -195,6 +205,7 @@ impl Draft {
         let manifest = backup::finish(
             &self.directory,
             self.grid_id,
+            self.apps.sql().has_apps(),
             files,
             &self.keys,
             self.policy.take(),
@@ -205,11 +216,15 @@ impl Draft {
     }
 }
 
-fn open_all(node_dirs: &[PathBuf], scratch: &Path) -> anyhow::Result<Vec<Survivor>> {
+fn open_all(
+    space: &'static dyn SpaceKind,
+    node_dirs: &[PathBuf],
+    scratch: &Path,
+) -> anyhow::Result<Vec<Survivor>> {
     fs::create_dir(scratch)?;
     let mut survivors: Vec<Survivor> = Vec::new();
     for (place, directory) in node_dirs.iter().enumerate() {
-        let opened = Survivor::open(Unit::kind(), directory, &scratch.join(place.to_string()));
+        let opened = Survivor::open(space, directory, &scratch.join(place.to_string()));
         let survivor = opened.map_err(|error| match error {
             SalvageError::Io(error) => Failure::DataDirectory(format!(
                 "cannot copy the log of {}: {error}",
@@ -240,8 +255,13 @@ struct Fallback {
 }
 
 impl Fallback {
-    fn open(directory: PathBuf, grid_id: Uuid, output: Output) -> anyhow::Result<Self> {
-        let manifest = backup::verify(&directory, output)?;
+    fn open(
+        build: Build,
+        directory: PathBuf,
+        grid_id: Uuid,
+        output: Output,
+    ) -> anyhow::Result<Self> {
+        let manifest = backup::verify(build, &directory, output)?;
         if manifest.grid_id != grid_id {
             let text = format!(
                 "the backup in {} is of another grid than the survivors",
@@ -263,14 +283,18 @@ impl Fallback {
         self.file_of(partition).map_or(0, |file| file.index)
     }
 
-    fn read(&self, partition: PartitionId) -> anyhow::Result<Box<dyn Partition>> {
+    fn read(
+        &self,
+        space: &dyn SpaceKind,
+        partition: PartitionId,
+    ) -> anyhow::Result<Box<dyn Partition>> {
         let file = self
             .file_of(partition)
             .context("the backup has too few partitions")?;
-        let input = std::io::BufReader::new(fs::File::open(self.directory.join(&file.file))?);
+        let mut input = std::io::BufReader::new(fs::File::open(self.directory.join(&file.file))?);
         let grid_id = self.manifest.grid_id.as_u128();
-        Ok(Box::new(read_snapshot::<Unit>(
-            input, &file.file, grid_id, partition,
-        )?))
+        Ok(read_snapshot_as(
+            space, &mut input, &file.file, grid_id, partition,
+        )?)
     }
 }

@@ -29,6 +29,9 @@ pub(crate) const ATTACHED_IGNORED_SETTINGS: &str = "ignored_settings";
 /// The key under which a node's status has its view of the cluster map.
 pub(crate) const ATTACHED_PLACEMENT: &str = "placement";
 
+/// The key that a node's status has only in a grid without the applications.
+pub(crate) const ATTACHED_NO_APPS: &str = "no_apps";
+
 /// `GET /admin/v1/status`.
 #[derive(Debug, Deserialize, Serialize)]
 pub struct ClusterStatus {
@@ -125,6 +128,12 @@ impl ClusterStatus {
     /// The statuses of the nodes that answered.
     pub fn statuses(&self) -> impl Iterator<Item = &NodeStatus> {
         self.nodes.iter().filter_map(|node| node.status.as_ref())
+    }
+
+    pub(crate) fn has_apps(&self) -> bool {
+        !self
+            .statuses()
+            .any(|status| status.attached.contains_key(ATTACHED_NO_APPS))
     }
 
     /// The standalone gateways that have recently contacted any node.

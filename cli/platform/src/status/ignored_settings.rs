@@ -162,7 +162,13 @@ fn unused(circumstances: Circumstances<'_>) -> Vec<IgnoredSetting> {
     } = circumstances;
     let data_dir = &configured.node.data_dir;
     // Key prefixes, whether they are unused, the reason, and the alternative to removing the setting.
-    let rules: [(&[&str], bool, &str, &str); 6] = [
+    let rules: [(&[&str], bool, &str, &str); 7] = [
+        (
+            &["payments.", "mail.server_url", "video.", "gateway.passes."],
+            !effective.cluster.apps,
+            "the grid has no applications",
+            "create a grid without --no-apps",
+        ),
         (
             &["export."],
             !effective.export.is_enabled(),

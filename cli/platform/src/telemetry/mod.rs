@@ -67,17 +67,18 @@ impl Telemetry {
         for metric in catalogue::all() {
             metric.describe();
         }
-        for section in SECTIONS.iter().filter(|section| section.of_gateways) {
-            section.metrics.iter().for_each(Metric::begin);
-        }
         Ok(Self { handle })
     }
 
     /// Serves the recorded metrics through a gateway, with the gauges that are computed on each scrape.
     pub(crate) fn serve(self, gateway: &Gateway, process: ProcessGauges, node: Option<NodeGauges>) {
-        if node.is_some() {
-            catalogue::all().for_each(Metric::begin);
-        }
+        let sections = SECTIONS
+            .iter()
+            .filter(|section| section.of_gateways || node.is_some());
+        let metrics = sections.flat_map(|section| section.metrics);
+        metrics
+            .filter(|metric| process.has_apps || !metric.is_of_apps())
+            .for_each(Metric::begin);
         gateway.serve_metrics(move || {
             process.publish();
             match &node {
@@ -99,6 +100,11 @@ impl Telemetry {
 }
 
 impl Metric {
+    fn is_of_apps(&self) -> bool {
+        let subjects = ["seats", "doors", "mails", "notifications", "purchase"];
+        self.name.split('_').any(|word| subjects.contains(&word))
+    }
+
     fn describe(&self) {
         let unit = match self.unit {
             Unit::Count => metrics::Unit::Count,

@@ -1,4 +1,4 @@
-//! A node's gauges that are computed on each scrape: those of the grid, of the applications, of outbox jobs, and of deployed units.
+//! A node's gauges that are computed on each scrape: those of the grid, the applications, outbox jobs and deployed units.
 
 use grid::{GridClient, META, ReplicaRole};
 use metrics::gauge;

@@ -15,6 +15,7 @@ pub(crate) struct ProcessGauges {
     certificates: Vec<(&'static str, PathBuf)>,
     /// The folder that buffers purchase records until they are written to the database.
     purchases: PathBuf,
+    pub(super) has_apps: bool,
 }
 
 impl ProcessGauges {
@@ -30,6 +31,7 @@ impl ProcessGauges {
                 .filter_map(|(label, file)| Some((label, file.clone()?)))
                 .collect(),
             purchases,
+            has_apps: settings.cluster.apps,
         }
     }
 
@@ -44,9 +46,11 @@ impl ProcessGauges {
                     .set((end_s - now_s) as f64);
             }
         }
-        let (files, bytes) = size(&self.purchases).unwrap_or_default();
-        gauge!("grid_purchase_log_files").set(files as f64);
-        gauge!("grid_purchase_log_bytes").set(bytes as f64);
+        if self.has_apps {
+            let (files, bytes) = size(&self.purchases).unwrap_or_default();
+            gauge!("grid_purchase_log_files").set(files as f64);
+            gauge!("grid_purchase_log_bytes").set(bytes as f64);
+        }
         if let Ok(open) = fs::read_dir("/proc/self/fd") {
             // One descriptor is the directory listing itself.
             gauge!("process_open_fds").set(open.count().saturating_sub(1) as f64);

@@ -26,6 +26,7 @@ use crate::commands::server::gateway::public_url;
 use crate::commands::server::node::{self, JoinChannels, NodeArgs};
 use crate::commands::server::process::{ControlInputs, INSTRUCTIONS_MAX};
 use crate::security::keys::Keys as _;
+use crate::status::cluster::ClusterStatus;
 use crate::supervise::{DatabaseAddress, Instruction, free_ports};
 
 /// The polling interval for the database URL of `grid up`.
@@ -142,11 +143,14 @@ pub(crate) async fn run(build: Build, mut context: Context, args: JoinArgs) -> a
     let (node_id, mut file) = match known {
         Some(known) => known,
         None => {
-            let (members, _) = members::read(&context.api()?).await?;
+            let api = context.api()?;
+            let (members, _) = members::read(&api).await?;
+            let no_apps = !ClusterStatus::fetch(&api).await?.has_apps();
             let node_id = args.node_id.unwrap_or_else(|| next_number(&members));
-            (node_id, plan(&args, &members)?)
+            (node_id, plan(&args, &members, no_apps)?)
         }
     };
+    build.select(!file.no_apps)?;
     let node_dir = directory(node_id);
     if is_running(&node_dir) {
         return report_already_running(&context, node_id, &file).await;
@@ -290,6 +294,7 @@ fn node_args(
         database_url: options.database_url,
         database_url_file: None,
         no_database: options.no_database,
+        no_apps: file.no_apps,
         supervised: false,
         log_json: false,
     }
@@ -307,7 +312,7 @@ fn next_number(members: &Members) -> NodeId {
     highest.unwrap_or(0) + 1
 }
 
-fn plan(args: &JoinArgs, members: &Members) -> anyhow::Result<JoinFile> {
+fn plan(args: &JoinArgs, members: &Members, no_apps: bool) -> anyhow::Result<JoinFile> {
     let grid_id = Uuid::try_parse(&members.grid_id).map_err(|_| {
         anyhow::anyhow!("the gateway returned no valid grid ID: {}", members.grid_id)
     })?;
@@ -321,6 +326,7 @@ fn plan(args: &JoinArgs, members: &Members) -> anyhow::Result<JoinFile> {
     Ok(JoinFile {
         grid_id,
         partitions: members.partitions,
+        no_apps,
         raft_listen: local(args.raft_listen, ports[0]),
         gateway_listen: local(args.gateway_listen, ports[1]),
         members: others

@@ -16,6 +16,8 @@ use uuid::Uuid;
 pub(crate) struct JoinFile {
     pub(crate) grid_id: Uuid,
     pub(crate) partitions: u32,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) no_apps: bool,
     pub(crate) raft_listen: SocketAddr,
     pub(crate) gateway_listen: SocketAddr,
     /// The other members at the time of writing.

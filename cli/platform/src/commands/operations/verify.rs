@@ -90,7 +90,8 @@ struct Verdict {
 pub(crate) async fn run(build: Build, context: &Context, args: VerifyArgs) -> anyhow::Result<()> {
     let api = context.api()?;
     let mut deadline = Instant::now() + Duration::from_secs(args.timeout);
-    let replicas = compare_replicas(context, &api, &mut deadline).await?;
+    let cluster = ClusterStatus::fetch(&api).await?;
+    let replicas = compare_replicas(context, &api, cluster.partitions(), &mut deadline).await?;
     let mut differences: Vec<String> = replicas
         .iter()
         .filter(|digests| digests.verdict() != "equal")
@@ -106,13 +107,13 @@ pub(crate) async fn run(build: Build, context: &Context, args: VerifyArgs) -> an
         true => None,
         false => context.database_url(args.database_url.as_deref())?,
     };
-    let (mut compared, mut money) = (Some(ComparedCounts::default()), None);
+    let (mut compared, mut money) = (cluster.has_apps().then(ComparedCounts::default), None);
     let database = match &url {
         None => "not compared",
         Some(url) => {
+            let apps = build.select(cluster.has_apps())?;
             (compared, money) =
-                compare_database(build.apps, context, &api, url, deadline, &mut differences)
-                    .await?;
+                compare_database(apps, context, &api, url, deadline, &mut differences).await?;
             "compared"
         }
     };
@@ -131,9 +132,9 @@ pub(crate) async fn run(build: Build, context: &Context, args: VerifyArgs) -> an
 async fn compare_replicas(
     context: &Context,
     api: &Api,
+    partitions: Vec<u32>,
     deadline: &mut Instant,
 ) -> anyhow::Result<Vec<Digests>> {
-    let partitions = ClusterStatus::fetch(api).await?.partitions();
     let bar = context.output.bar(partitions.len() as u64, "partitions");
     let mut all = Vec::with_capacity(partitions.len());
     for partition in partitions {

@@ -155,12 +155,12 @@ struct Comparison<'a> {
 pub(super) async fn run(build: Build, context: &Context, args: &ResyncArgs) -> anyhow::Result<()> {
     let url = args.database.url(context)?;
     let mut comparison = Comparison {
-        apps: build.apps,
         context,
         api: context.api()?,
         verifier: Verifier::connect(&url)
             .await
             .map_err(|error| database(&error))?,
+        apps: build.for_grid(&context.api()?).await?,
         operator: None,
         args,
         url,

@@ -26,7 +26,7 @@ use super::gateway_tls;
 use super::node_pump::{PURCHASES, served};
 use super::process::{ControlInputs, StopReason, listen, lock, share_secret};
 use super::shared_keys::{SharedKeys, refuse_foreign};
-use crate::application::Build;
+use crate::application::{Application, Build, needs_apps};
 use crate::commands::security::certs::gateway_number;
 use crate::monitor;
 use crate::process::container;
@@ -86,6 +86,9 @@ pub(crate) struct GatewayArgs {
     /// Configuration file
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
+    /// Connect only to a grid without the ticketing and auction applications [default: follow the nodes]
+    #[arg(long)]
+    no_apps: bool,
     /// URL of the payment provider, which the nodes call; overrides the configuration
     #[arg(long, value_name = "URL", value_parser = public_url)]
     payments: Option<String>,
@@ -144,8 +147,9 @@ async fn run_until_end(
 
     let starting = async {
         let connection = connect(&args, &settings).await?;
+        let apps = select_apps(build, &args, &mut settings, connection.has_apps())?;
         let gateway = Gateway::start(GatewayOptions {
-            application: build.apps.api(),
+            application: apps.api(),
             web_files: build.pages(settings.cluster.apps),
             listener: listen(args.listen).await?,
             tls: gateway_tls::options(&settings.gateway.tls, args.tls_listen).await?,
@@ -158,11 +162,11 @@ async fn run_until_end(
         })?;
         let of_process = ProcessGauges::new(&settings, directory.join(PURCHASES));
         telemetry.serve(&gateway, of_process, None);
-        build.apps.configure_standalone(&gateway, &settings)?;
+        apps.configure_standalone(&gateway, &settings)?;
         let objectives = settings.gateway.objectives.clone();
         let client = connection.client();
         let mut reporter = StatsReporter::start(client, objectives, served(&gateway));
-        if let Some(uploader) = build.apps.uploader(&gateway, &directory) {
+        if let Some(uploader) = apps.uploader(&gateway, &directory) {
             reporter.spawn_uploader(connection.client(), uploader);
         }
         while !gateway.is_ready() {
@@ -242,6 +246,20 @@ fn settings(args: &GatewayArgs) -> Result<Settings, Failure> {
         settings.payments.provider_url = Some(url.clone());
     }
     Ok(settings)
+}
+
+/// Follows the nodes, unless an option contradicts them.
+fn select_apps(
+    build: Build,
+    args: &GatewayArgs,
+    settings: &mut Settings,
+    has_apps: bool,
+) -> Result<&'static dyn Application, Failure> {
+    settings.cluster.apps = build.follow(has_apps, args.no_apps || !settings.cluster.apps)?;
+    if !has_apps && args.payments.is_some() {
+        return Err(needs_apps("--payments"));
+    }
+    build.select(has_apps)
 }
 
 /// How the gateway authenticates clients, and the keys that it must share with the nodes.

@@ -6,14 +6,14 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use cli_shared::admin_token::AdminToken;
 use cli_shared::context::Context;
-use cli_shared::data_dir::SECRET_BYTES;
+use cli_shared::data_dir::{DataDir, SECRET_BYTES};
 use cli_shared::failure::Failure;
 use cli_shared::membership;
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
 use gateway::{Gateway, GatewayOptions, Home, Mode};
 use grid::{GridClient, GridNode, NodeOptions, NodeRecord, StartError};
-use grid_config::{IdentityMode, IdentitySettings, PumpSettings, Settings};
+use grid_config::{IdentityMode, PumpSettings, Settings};
 use processing_unit::Platform;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::task::AbortOnDropHandle;
@@ -27,14 +27,14 @@ use super::process::{ControlInputs, StopReason, listen, lock, share_secret};
 use super::pump_checkpoints;
 use super::rejoin::{self, Instance};
 use super::shared_keys::{SharedKeys, foreign_key};
-use crate::application::{Application, Build};
+use crate::application::{Application, Build, needs_apps};
 use crate::monitor::{self, MonitorOptions};
 use crate::process::container;
 use crate::process::open_files;
 use crate::security::audit_log;
 use crate::security::certs::Certificates;
 use crate::security::keys::{admin_token_of_node, identity_key_of, ticket_key_of};
-use crate::status::cluster::{ATTACHED_GATEWAY, ATTACHED_SETUP, AttachedGateway};
+use crate::status::cluster::{ATTACHED_GATEWAY, ATTACHED_NO_APPS, ATTACHED_SETUP, AttachedGateway};
 use crate::status::ignored_settings::{Circumstances, IgnoredSettings};
 use crate::status::placement::Placement;
 use crate::status::setup::Setup;
@@ -93,6 +93,7 @@ async fn run_until_end(
         watcher.started
     });
     let (mut settings, ignored) = settings(build, &args)?;
+    let apps = build.select(settings.cluster.apps)?;
     grid::align_timers(Duration::from_millis(
         settings.cluster.heartbeat_interval_ms,
     ));
@@ -111,14 +112,14 @@ async fn run_until_end(
     let telemetry = Telemetry::start(&settings.tracing, &format!("node-{}", args.node_id))?;
     let admin_token = admin_token(context, &args, &settings, started.is_some())?;
     let own_token = AdminToken::parse(&admin_token.reveal())?;
-    let services = build.apps.node_services(&settings)?;
+    let services = apps.node_services(&settings)?;
     let starting = async {
-        let node = start_node(build.apps, &args, &settings).await?;
+        let node = start_node(apps, &args, &settings).await?;
         if let Some(url) = &database_url {
             pump_checkpoints::report_to_replicas(&node.client(), args.grid_id, url).await;
         }
         let gateway = Gateway::start(GatewayOptions {
-            application: build.apps.api(),
+            application: apps.api(),
             web_files: build.pages(settings.cluster.apps),
             listener: listen(args.gateway_listen).await?,
             tls: gateway_tls::options(&settings.gateway.tls, args.gateway_tls_listen).await?,
@@ -143,16 +144,10 @@ async fn run_until_end(
     node.serves_clients();
     requests.note_start();
     tracing::info!(node = args.node_id, gateway = %gateway.address(), "the node has started");
-    attach(&node.client(), &gateway, &settings.gateway.identity);
+    attach(&node.client(), &gateway, &settings);
     ignored.report(&node.client());
     let _recording = record_instance(&args, &node.client());
-    let mut pump = prepare_pump(
-        build.apps,
-        &args,
-        &settings,
-        (node.client(), &gateway),
-        pump_keys,
-    );
+    let mut pump = prepare_pump(apps, &args, &settings, (node.client(), &gateway), pump_keys);
     attach_pump(&node.client(), !args.no_database, Vec::new);
     attach_setup(&node.client(), setup);
     if let Some(url) = &database_url {
@@ -164,10 +159,10 @@ async fn run_until_end(
     }
     let keyed = (&settings, &ticket_key);
     let runner = services.job_runner(&gateway, &settings, &ticket_key)?;
-    let outbox_runner = OutboxRunner::start(build.apps, keyed, &gateway, runner, node.client());
+    let outbox_runner = OutboxRunner::start(apps, keyed, &gateway, runner, node.client());
     let of_process = ProcessGauges::new(&settings, args.node_dir.join(PURCHASES));
-    telemetry.serve(&gateway, of_process, Some(outbox_runner.gauges(build.apps)));
-    let monitor = start_monitor(build.apps, &args, &gateway, &pump, own_token)?;
+    telemetry.serve(&gateway, of_process, Some(outbox_runner.gauges(apps)));
+    let monitor = start_monitor(apps, &args, &gateway, &pump, own_token)?;
     if let Some(started) = started {
         // The receiver may be gone; the node's own signals end it.
         let _ = started.send(node.client());
@@ -304,9 +299,21 @@ fn outcome(end: StopReason, was_removed: bool, node_id: u64) -> anyhow::Result<(
 fn settings(build: Build, args: &NodeArgs) -> Result<(Settings, IgnoredSettings), Failure> {
     let configured = grid_config::load(args.config.as_deref())
         .map_err(|error| Failure::Usage(error.to_string()))?;
-    data_pump::export::check(build.apps.sql(), &configured.export)
-        .map_err(|error| Failure::Usage(error.to_string()))?;
     let mut settings = configured.clone();
+    settings.cluster.apps &= build.has_apps() && !args.no_apps;
+    // A restored node's own directory records the choice only at its first start.
+    if let Some(parent) = args.node_dir.parent()
+        && let Ok(Some(grid)) = DataDir::new(parent.to_owned()).read()
+        && grid.grid_id == args.grid_id
+    {
+        settings.cluster.apps = build.follow(!grid.no_apps, !settings.cluster.apps)?;
+    }
+    if !settings.cluster.apps && (args.payments.is_some() || args.mail.is_some()) {
+        return Err(needs_apps("--payments or --mail"));
+    }
+    let sql = build.select(settings.cluster.apps)?.sql();
+    data_pump::export::check(sql, &settings.export)
+        .map_err(|error| Failure::Usage(error.to_string()))?;
     // The partition count of an existing grid is fixed. The node reports a damaged directory when it starts.
     let record = NodeRecord::read(&args.node_dir).ok().flatten();
     let record = record.filter(|record| record.grid_id == args.grid_id.as_u128());
@@ -510,14 +517,20 @@ async fn serve(
     }
 }
 
-/// Adds the gateway's addresses to the node's status.
-fn attach(client: &GridClient<Platform>, gateway: &Gateway, identity: &IdentitySettings) {
+/// Adds the gateway's addresses, and the lack of applications, to the node's status.
+fn attach(client: &GridClient<Platform>, gateway: &Gateway, settings: &Settings) {
+    if !settings.cluster.apps {
+        client.attach(ATTACHED_NO_APPS, || true.into());
+    }
+    let identity = &settings.gateway.identity;
     let url = format!("http://{}", gateway.address());
     let tls_url = gateway.tls_address().map(|at| format!("https://{at}"));
     let attached = AttachedGateway {
         url,
         tls_url,
-        takes_buyers_word: identity.mode == IdentityMode::Token && identity.buyers_may_confirm,
+        takes_buyers_word: settings.cluster.apps
+            && identity.mode == IdentityMode::Token
+            && identity.buyers_may_confirm,
     };
     client.attach(ATTACHED_GATEWAY, move || {
         serde_json::to_value(&attached).unwrap_or_default()

@@ -82,6 +82,9 @@ pub(crate) struct NodeArgs {
     /// Run without a database, and do not retain the log for one
     #[arg(long)]
     pub(crate) no_database: bool,
+    /// Run without the ticketing and auction applications; must be the same on all nodes, and can never change
+    #[arg(long)]
+    pub(crate) no_apps: bool,
     /// URL of the payment provider; overrides the configuration
     #[arg(long, value_name = "URL", value_parser = public_url)]
     pub(crate) payments: Option<String>,

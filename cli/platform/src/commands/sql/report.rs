@@ -37,7 +37,7 @@ const ROWS_DEFAULT: u32 = 100;
 #[derive(Debug, Args)]
 pub(crate) struct ReportArgs {
     /// Report name; omit it to list all reports
-    name: Option<String>,
+    pub(crate) name: Option<String>,
     /// Include only this event's rows
     #[arg(long, value_name = "ID", requires = "name")]
     event: Option<Uuid>,

@@ -7,6 +7,7 @@ use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::output::{grouped, table};
 
+use crate::application::Build;
 use crate::common::confirm;
 use crate::recovery::backup;
 use crate::recovery::restore_keys::{self, RestoreKeys};
@@ -68,7 +69,11 @@ pub(crate) struct RestoreArgs {
     config: Option<PathBuf>,
 }
 
-pub(crate) async fn run(mut context: Context, command: BackupCommand) -> anyhow::Result<()> {
+pub(crate) async fn run(
+    build: Build,
+    mut context: Context,
+    command: BackupCommand,
+) -> anyhow::Result<()> {
     match command {
         BackupCommand::Create(args) => {
             let manifest = backup::create(
@@ -76,7 +81,7 @@ pub(crate) async fn run(mut context: Context, command: BackupCommand) -> anyhow:
                 context.output,
                 context.data_dir.path(),
                 &args.directory,
-                backup::Check::State,
+                backup::Check::State(build),
             )
             .await?;
             let place = args.directory.display().to_string();
@@ -84,10 +89,11 @@ pub(crate) async fn run(mut context: Context, command: BackupCommand) -> anyhow:
                 format!("{}\n\nthe backup is in {place}", manifest_text(&manifest))
             })
         }
-        BackupCommand::Salvage(args) => salvage(&context, args).await,
+        BackupCommand::Salvage(args) => salvage(build, &context, args).await,
         BackupCommand::Verify(args) => {
             let (directory, output) = (args.directory, context.output);
-            let checking = tokio::task::spawn_blocking(move || backup::verify(&directory, output));
+            let checking =
+                tokio::task::spawn_blocking(move || backup::verify(build, &directory, output));
             let manifest = checking.await??;
             context.output.result(&manifest, || {
                 let losses = losses_text(manifest.salvage.as_ref());
@@ -103,7 +109,7 @@ pub(crate) async fn run(mut context: Context, command: BackupCommand) -> anyhow:
                 nodes: args.nodes,
                 config: args.config,
             };
-            let restored = backup::restore(&mut context, &options)?;
+            let restored = backup::restore(build, &mut context, &options)?;
             context.output.result(&restored, || {
                 format!(
                     "{}grid {} with {} nodes and {} partitions was made in {}; start it with \
@@ -122,7 +128,7 @@ pub(crate) async fn run(mut context: Context, command: BackupCommand) -> anyhow:
     }
 }
 
-async fn salvage(context: &Context, args: SalvageArgs) -> anyhow::Result<()> {
+async fn salvage(build: Build, context: &Context, args: SalvageArgs) -> anyhow::Result<()> {
     let keys = match args.keys {
         None => restore_keys::read_all(context.data_dir.path())?,
         directory => RestoreKeys {
@@ -139,7 +145,7 @@ async fn salvage(context: &Context, args: SalvageArgs) -> anyhow::Result<()> {
         keys,
         output: context.output,
     };
-    let draft = tokio::task::spawn_blocking(move || Draft::make(options)).await??;
+    let draft = tokio::task::spawn_blocking(move || Draft::make(build, options)).await??;
     let output = context.output;
     output.print(&draft.losses.to_string())?;
     let empty = draft.losses.empty_partitions().join(", ");

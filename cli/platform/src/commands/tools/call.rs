@@ -25,7 +25,7 @@ const INPUT_BYTES_MAX: u64 = 1 << 20;
 #[derive(Debug, Args)]
 pub(crate) struct CallArgs {
     /// Name of the call, or a deployed unit's entity as UNIT/TYPE/ID; omit it to list all calls
-    name: Option<String>,
+    pub(crate) name: Option<String>,
     /// The entity's command or query; omit it to list them
     handler: Option<String>,
     /// Request body as JSON; `-` reads it from standard input

@@ -173,6 +173,7 @@ impl<'a> LocalDriver<'a> {
         Ok(JoinFile {
             grid_id: self.launcher.grid.grid_id,
             partitions: known.partitions,
+            no_apps: self.launcher.grid.no_apps,
             raft_listen: address()?,
             gateway_listen: address()?,
             members: others

@@ -36,7 +36,7 @@ use super::cluster::join;
 use super::scale;
 use super::server::gateway::public_url;
 use super::server::gateway_tls;
-use crate::application::Build;
+use crate::application::{Application, Build, needs_apps};
 use crate::process::container;
 use crate::security::keys::Keys as _;
 use crate::supervise::{NodeProcess, becomes_free, free_ports};
@@ -86,6 +86,10 @@ pub(crate) struct UpArgs {
     /// Run without a database
     #[arg(long)]
     no_database: bool,
+    /// Create the grid without the ticketing and auction applications, for your own processing units. Later starts keep
+    /// this choice
+    #[arg(long)]
+    no_apps: bool,
     /// Configuration file [default: as in the previous start]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
@@ -120,7 +124,9 @@ pub(crate) async fn run(
     let mut saved = saved_options::recall(&context, &mut args, known.as_ref())?;
     let settings = grid_config::load(args.config.as_deref())
         .map_err(|error| Failure::Usage(error.to_string()))?;
-    data_pump::export::check(build.apps.sql(), &settings.export)
+    args.no_apps |= !settings.cluster.apps;
+    let apps = select_apps(build, &mut args, known.as_ref(), matches)?;
+    data_pump::export::check(apps.sql(), &settings.export)
         .map_err(|error| Failure::Usage(error.to_string()))?;
     if let Some(url) = args.database_url.as_ref().filter(|_| is_new) {
         refuse_foreign_database(&context, url).await?;
@@ -153,7 +159,7 @@ pub(crate) async fn run(
         nodes: grid.nodes.len(),
         database: database.clone(),
     };
-    let extension = build.apps.extend_up(startup).await?;
+    let extension = apps.extend_up(startup).await?;
     let controls = extension.controls();
     whole.sandbox.clone_from(&controls.sandbox);
     context.data_dir.write(&whole)?;
@@ -193,6 +199,24 @@ pub(crate) async fn run(
     };
     let (outcome, ()) = tokio::join!(serving, database_supervisor.run(args.no_database, stopping));
     outcome
+}
+
+/// Settles `args.no_apps`. An existing grid keeps the choice of its first start.
+fn select_apps(
+    build: Build,
+    args: &mut UpArgs,
+    known: Option<&GridFile>,
+    matches: &ArgMatches,
+) -> Result<&'static dyn Application, Failure> {
+    let has_apps = match known {
+        Some(grid) => build.follow(!grid.no_apps, args.no_apps)?,
+        None => build.has_apps() && !args.no_apps,
+    };
+    args.no_apps = !has_apps;
+    match build.apps.up_option(matches) {
+        Some(option) if args.no_apps => Err(needs_apps(&format!("--{option}"))),
+        _ => build.select(has_apps),
+    }
 }
 
 /// Serves until a signal or an error, and then stops all processes.
@@ -335,6 +359,7 @@ fn prepare(
         })
         .collect::<anyhow::Result<_>>()?;
     let mut grid = GridFile::new(random_uuid()?, args.partitions.unwrap_or(configured), nodes);
+    grid.no_apps = args.no_apps;
     grid.no_database = args.no_database;
     place_gateways(&mut grid, args)?;
     Ok(grid)

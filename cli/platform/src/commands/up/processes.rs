@@ -100,6 +100,9 @@ impl Launcher<'_> {
             format!("--ticket-key={}", text(data_dir.ticket_key_path())?),
             format!("--threads={}", threads(self.grid)),
         ];
+        if self.grid.no_apps {
+            arguments.push("--no-apps".to_owned());
+        }
         let certificates = data_dir.certificates();
         if certificates.has_ca() {
             arguments.push(format!("--certs={}", text(certificates.path().to_owned())?));
