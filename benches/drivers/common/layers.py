@@ -23,21 +23,28 @@ from runs import Work, ended
 
 # Beginnings of modules; of several that fit, the longest counts.
 PROGRAM = {
-    "messages": ["gateway", "tungstenite", "tokio_tungstenite", "hyper", "axum"],
+    "messages": ["gateway", "app_api", "app_api_core", "tungstenite", "tokio_tungstenite", "hyper", "axum"],
     "forwarding": ["grid::transport", "grid::client", "grid::service"],
     "consensus": ["openraft", "grid"],
     "log": ["grid::wal", "grid::raft::log_store", "grid::raft::group_store"],
-    "apply": ["processing_unit", "grid_core", "grid::replica::state", "grid::raft::state_machine", "blake3"],
-    "change feed": ["grid::feed", "gateway::topics"],
-    "pump": ["data_pump", "sqlx"],
+    "apply": [
+        "app_rules",
+        "processing_unit",
+        "grid_core",
+        "grid::replica::state",
+        "grid::raft::state_machine",
+        "blake3",
+    ],
+    "change feed": ["grid::feed", "gateway::topics", "app_api_core::topics"],
+    "pump": ["data_pump", "app_sql", "app_projections", "sqlx"],
     "allocator": ["mi", "_mi", "grid_allocator", "__rustc"],
     "runtime": ["tokio::runtime"],
     # Encoding and socket calls count towards their caller's layer.
     "": [
         "grid_core::codec",
         "grid_core::entry",
-        "processing_unit::auctions::auction::messages",
-        "processing_unit::ticketing::box_office::messages",
+        "app_rules::auctions::auction::messages",
+        "app_rules::ticketing::box_office::messages",
         "tokio::runtime::io::registration",
     ],
 }
@@ -56,6 +63,15 @@ STACK_BYTES = 16_384
 KERNEL_BEGINS = 0xFFFF_8000_0000_0000
 # A source file as a module: …/tokio-1.54.1/src/io/mod.rs is tokio::io.
 SOURCE = re.compile(r".*/([\w-]+?)(?:-\d[^/]*)?/src/(.+?)(?:/mod)?\.rs$")
+# The crates that are not named like their folder.
+CRATES = {
+    "grid/core": "grid_core",
+    "apps/rules": "app_rules",
+    "apps/api": "app_api",
+    "apps/api/core": "app_api_core",
+    "apps/sql": "app_sql",
+    "apps/sql/projections": "app_projections",
+}
 SYMBOLS = "CARGO_PROFILE_RELEASE_STRIP=none CARGO_PROFILE_RELEASE_DEBUG=line-tables-only cargo build --release"
 
 
@@ -202,7 +218,9 @@ def modules_at(program: str, places: set[int]) -> dict[int, list[str]]:
 
 def module_of(function: str, file: str) -> str:
     """Where a function is at home: by its file or, without line tables, by its own path."""
-    source = SOURCE.match(file.replace("/grid/core/src/", "/grid_core/src/"))
+    for folder, crate in CRATES.items():
+        file = file.replace(f"/{folder}/src/", f"/{crate}/src/")
+    source = SOURCE.match(file)
     if source:
         return f"{source[1].replace('-', '_')}::{source[2].replace('/', '::')}"
     return function.lstrip("<&")

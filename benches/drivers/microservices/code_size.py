@@ -6,10 +6,11 @@ from pathlib import Path
 
 COMMENT_STARTS = ("//", "/*", "* ", "*/", "--", "# ", '"""')
 PEER = "benches/peers/microservices"
+API_FOLDERS = ("apps/api/src/ticketing", "apps/api/core/src/ticketing")
 # For each row, the files of Spacegrid and those of the microservices.
 PARTS = {
     "lines of code: the sale": (
-        [f"{folder}/**/*.rs" for folder in ("apps/rules/src/ticketing/box_office", "gateway/src/api/ticketing")],
+        [f"{folder}/**/*.rs" for folder in ("apps/rules/src/ticketing/box_office", *API_FOLDERS)],
         [f"{PEER}/{service}/*" for service in ("edge", "inventory", "orders", "seat-map")]
         + [f"benches/peers/sale/{name}.js" for name in ("hall", "messages", "tickets")],
     ),
