@@ -1,7 +1,8 @@
 //! The platform's space and the applications' space encode the platform's messages alike.
 
 use app_rules::{Unit, domains};
-use grid_core::{PartitionId, PartitionState, Restore, Space as _, SpaceView as _, codec};
+use grid_core::snapshot::Restore;
+use grid_core::{PartitionId, PartitionState, Space as _, SpaceView as _, codec};
 use processing_unit::messages::DomainQuery;
 use processing_unit::{Platform, Query, suspension};
 
