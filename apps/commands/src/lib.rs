@@ -24,7 +24,6 @@ use std::path::Path;
 
 use clap::ArgMatches;
 use cli_platform::application::{AppCommand, Application, NodeServices, Task};
-use cli_platform::commands::audit::proof::ProofArgs;
 use cli_platform::commands::sql::replay::ReplayArgs;
 use cli_platform::commands::up::extension::{Extension, Startup};
 use cli_platform::comparison::{ComparedCounts, Entities, Totals, Verification};
@@ -144,9 +143,9 @@ impl Application for Apps {
         Box::pin(comparison::entities::list(api, only))
     }
 
-    fn proof_subject(&self, args: &ProofArgs) -> Option<Subject> {
-        let bid = args.bid.map(app_sql::audit::bid);
-        bid.or(args.ticket.map(app_sql::audit::ticket))
+    fn proof_subject(&self, bid: Option<Uuid>, ticket: Option<Uuid>) -> Option<Subject> {
+        let bid = bid.map(app_sql::audit::bid);
+        bid.or(ticket.map(app_sql::audit::ticket))
     }
 
     fn history<'a>(&self, url: &'a str, id: Uuid) -> Task<'a, Option<StoredHistory>, HistoryError> {

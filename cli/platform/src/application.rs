@@ -23,7 +23,6 @@ use processing_unit::{NoApps, Platform, UnitKind};
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::commands::audit::proof::ProofArgs;
 use crate::commands::sql::replay::ReplayArgs;
 use crate::commands::up::extension::{Extension, Startup};
 use crate::comparison::{ComparedCounts, Entities, Totals, Verification};
@@ -200,7 +199,7 @@ pub trait Application: Debug + Send + Sync {
     }
 
     /// The subject of `grid audit proof` without `--change`.
-    fn proof_subject(&self, _args: &ProofArgs) -> Option<Subject> {
+    fn proof_subject(&self, _bid: Option<Uuid>, _ticket: Option<Uuid>) -> Option<Subject> {
         None
     }
 

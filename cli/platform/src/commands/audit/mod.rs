@@ -5,7 +5,7 @@
 
 mod check;
 mod key;
-pub mod proof;
+mod proof;
 mod root;
 mod verify;
 

@@ -18,13 +18,13 @@ use crate::common::cause::Cause;
 /// `grid audit proof`
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("what").required(true).args(["bid", "ticket", "change"])))]
-pub struct ProofArgs {
+pub(crate) struct ProofArgs {
     /// Prove this bid
     #[arg(long, value_name = "UUID")]
-    pub bid: Option<Uuid>,
+    bid: Option<Uuid>,
     /// Prove the sale of this ticket
     #[arg(long, value_name = "UUID")]
-    pub ticket: Option<Uuid>,
+    ticket: Option<Uuid>,
     /// Prove the change at this position: PARTITION:INDEX:SEQ
     #[arg(long, value_name = "POSITION")]
     change: Option<ChangePlace>,
@@ -39,7 +39,10 @@ pub(super) async fn run(build: Build, context: &Context, args: &ProofArgs) -> an
     let url = args.database.url(context)?;
     let subject = match args.change {
         Some(change) => Some(Subject::Change(change)),
-        None => build.for_database(&url).await?.proof_subject(args),
+        None => build
+            .for_database(&url)
+            .await?
+            .proof_subject(args.bid, args.ticket),
     };
     let subject = subject.ok_or_else(|| needs_apps("a proof of a bid or a ticket"))?;
     let proof = prove(&url, subject).await.map_err(Cause::failure)?;
