@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::support::{Grid, is_running, person, ready_line, sigkill, text, wait_for};
 
-/// A `grid node join`. Dropping it kills it.
+/// The process of a joining node. Dropping it kills it.
 pub(crate) struct JoinProcess {
     process: Child,
     pub(crate) ready: Value,
@@ -15,9 +15,12 @@ pub(crate) struct JoinProcess {
 
 impl JoinProcess {
     pub(crate) fn start(grid: &Grid, arguments: &[&str]) -> Self {
-        let mut all = vec!["node", "join"];
-        all.extend(arguments);
-        let mut process = grid.spawn(&all);
+        Self::start_command(grid, &[&["node", "join"], arguments].concat())
+    }
+
+    /// Takes the whole command line. If the node cannot join, `ready` has its error.
+    pub(crate) fn start_command(grid: &Grid, arguments: &[&str]) -> Self {
+        let mut process = grid.spawn(arguments);
         let ready = ready_line(&mut process);
         Self { process, ready }
     }

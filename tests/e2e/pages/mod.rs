@@ -2,7 +2,7 @@
 
 pub(crate) mod accounts;
 pub(crate) mod auctions;
-mod console;
+pub(crate) mod console;
 mod deployed;
 mod desk;
 mod languages;

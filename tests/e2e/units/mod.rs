@@ -4,6 +4,7 @@ mod builds;
 mod calls;
 mod clients;
 mod export;
+mod no_apps;
 pub(crate) mod repairs;
 mod sql;
 mod upgrades;

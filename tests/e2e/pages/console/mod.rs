@@ -8,7 +8,7 @@ mod units;
 use serde_json::json;
 
 use super::languages::{AXE, in_project, read};
-use super::{DESKTOP, PHONE, Page};
+use super::{Browser, DESKTOP, Grid, PHONE, Page, chromium};
 
 /// The condition that an element's text contains these words.
 fn shows(selector: &str, words: &str) -> String {
@@ -100,4 +100,29 @@ async fn assert_accessible(page: &mut Page, name: &str) {
         let found = page.eval(&format!("({script}\n)({width}, true)")).await;
         assert_eq!(found, json!([]), "{name} at {width} px, {scheme}");
     }
+}
+
+/// Opens every view of a grid without the applications, which has a database and the unit `parking`.
+pub(crate) async fn visit_platform_console(grid: &Grid) {
+    let Some(program) = chromium() else { return };
+    let browser = Browser::start(&program);
+    // `enter_token` waits for the redirect from `/` to the console.
+    let mut page = browser.page(grid.gateway(0), DESKTOP).await;
+    enter_token(&mut page, &grid.admin_token()).await;
+    let views = [
+        ("problems", "No change is dead-lettered"),
+        ("entities", "Largest entities"),
+        ("units", "parking"),
+        ("autoscaler", "History"),
+        ("reports", "read at"),
+        ("overview", "3 of 3"),
+    ];
+    for (view, words) in views {
+        open_view(&mut page, view).await;
+        page.until(&shows(&format!("#view-{view}"), words)).await;
+    }
+    let tabs = "document.querySelectorAll('#tabs a').length";
+    assert_eq!(page.eval(tabs).await, views.len());
+    assert_accessible(&mut page, "no-apps").await;
+    page.assert_clean();
 }
