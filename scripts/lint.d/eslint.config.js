@@ -15,7 +15,7 @@ export default defineConfig(
   { files: ["scripts/**/*.js", "benches/peers/**/*.js", "client/npm/*.js"], languageOptions: { globals: globals.node } },
   { files: ["benches/peers/**/*.js"], languageOptions: { globals: { Bun: "readonly" } } },
   {
-    files: ["web/**/*.js"],
+    files: ["web/**/*.js", "apps/web/**/*.js"],
     plugins: { typescript: tseslint.plugin },
     languageOptions: {
       globals: globals.browser,

@@ -1,12 +1,14 @@
-/** The files of web/ except the console's, which are not bundled or translated, by the names under which the gateway serves them. */
+/** The files of web/ and apps/web/ except the console's, which are not bundled or translated, by the names under which the gateway serves them. */
 import { readdirSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
 
 /** @type {Map<string, string>} */
 const paths = new Map(
-  readdirSync("web", { recursive: true, encoding: "utf8" })
-    .filter((path) => /\/.*\.\w+$/.test(path) && !/^(src|console)\//.test(path))
-    .map((path) => [path.startsWith("languages/") ? path : basename(path), `web/${path}`]),
+  ["web", "apps/web"].flatMap((folder) =>
+    readdirSync(folder, { recursive: true, encoding: "utf8" })
+      .filter((path) => /\/.*\.\w+$/.test(path) && !/^(src|console)\//.test(path))
+      .map((path) => [path.startsWith("languages/") ? path : basename(path), `${folder}/${path}`]),
+  ),
 );
 
 export const names = [...paths.keys()].sort();

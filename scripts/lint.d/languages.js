@@ -54,7 +54,7 @@ function checkPlaces(tag, file, sentence, text) {
   }
 }
 
-for (const name of readdirSync("web/languages")) {
+for (const name of readdirSync("apps/web/languages")) {
   const tag = name.replace(".json", "");
   const sentences = new Map(Object.entries(JSON.parse(read(`languages/${name}`))));
   for (const [sentence, { file, isPlural }] of said) {
