@@ -6,11 +6,11 @@
 use std::time::{Duration, Instant};
 
 use async_recursion::async_recursion;
-use sqlx::{AssertSqlSafe, Connection, PgConnection};
+use sqlx::{Connection, PgConnection};
 use tokio::task::JoinSet;
 use uuid::Uuid;
 
-use crate::database::Address;
+use crate::database::{Address, execute};
 
 /// The sessions' `application_name`.
 const APPLICATION: &str = "spacegrid-bare-rate";
@@ -38,20 +38,13 @@ pub async fn measure(
     let address = Address::parse(database_url)?;
     let schema = format!("bare_rate_{}", std::process::id());
     let mut owner = address.connect(APPLICATION).await?;
-    execute(&mut owner, schema_sql(&schema)).await?;
+    execute(&mut owner, &schema_sql(&schema)).await?;
     let measured = run(&address, &schema, connections, duration).await;
-    let dropped = execute(&mut owner, format!("DROP SCHEMA {schema} CASCADE")).await;
+    let dropped = execute(&mut owner, &format!("DROP SCHEMA {schema} CASCADE")).await;
     let changes_per_s = measured?;
     dropped?;
     owner.close().await?;
     Ok(changes_per_s)
-}
-
-async fn execute(connection: &mut PgConnection, sql: String) -> Result<(), sqlx::Error> {
-    sqlx::raw_sql(AssertSqlSafe(sql))
-        .execute(connection)
-        .await
-        .map(|_| ())
 }
 
 fn schema_sql(schema: &str) -> String {
@@ -82,7 +75,7 @@ async fn run(
             "SET search_path = {schema}; SET jit = off;
              INSERT INTO checkpoint VALUES ({partition}, 0)"
         );
-        execute(&mut connection, setup).await?;
+        execute(&mut connection, &setup).await?;
         writers.push((connection, i32::try_from(partition).unwrap_or(0)));
     }
     let started = Instant::now();

@@ -20,10 +20,14 @@ use std::ops::ControlFlow;
 use async_recursion::async_recursion;
 use futures_util::TryStreamExt;
 use grid_core::{PartitionId, Timestamp};
-use sqlx::{AssertSqlSafe, Connection, Executor, PgConnection};
+use processing_unit::AnyChange;
+use sqlx::postgres::PgRow;
+use sqlx::{AssertSqlSafe, Connection, Executor, FromRow, PgConnection};
 use uuid::Uuid;
 
-use crate::database::{Address, explain};
+use crate::columns::index_of;
+use crate::database::{connect_as, explain, has_table};
+use crate::projections::values::PlacedChange;
 
 /// All queries share one read-only snapshot. JIT is off, because compiling would take longer than most of the queries.
 const SESSION: &str = "SET jit = off; BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY";
@@ -47,14 +51,6 @@ pub enum HistoryError {
         place: String,
         source: serde_json::Error,
     },
-}
-
-impl HistoryError {
-    /// Whether a later retry may succeed without operator action.
-    #[must_use]
-    pub fn is_retryable(&self) -> bool {
-        matches!(self, Self::Database(_))
-    }
 }
 
 /// The checkpoint up to which a stored history is complete.
@@ -86,49 +82,65 @@ pub struct StoredHistory {
     entity: Uuid,
     reach: HistoryReach,
     /// The first and last log index that may have changes of the entity.
-    life: (i64, i64),
+    index_range: (i64, i64),
     is_of_unit: bool,
 }
 
 /// Begins the transaction in which a history is located and read.
 #[async_recursion]
 pub async fn connect(database_url: &str) -> Result<PgConnection, HistoryError> {
-    let address = Address::parse(database_url)?;
-    let mut connection = address.connect("spacegrid-replay").await?;
+    let mut connection = connect_as(database_url, "spacegrid-replay").await?;
     connection.execute(SESSION).await?;
-    let has_schema: bool =
-        sqlx::query_scalar("SELECT to_regclass('dead_letter_dropped') IS NOT NULL")
-            .fetch_one(&mut connection)
-            .await?;
-    match has_schema {
+    match has_table(&mut connection, "dead_letter_dropped").await? {
         true => Ok(connection),
         false => Err(HistoryError::NoSchema),
     }
 }
 
-impl HistoryReach {
-    fn from_checkpoint((grid_id, partition, applied_index): (Uuid, i32, i64)) -> Self {
-        Self {
-            grid_id,
-            partition: PartitionId(u32::try_from(partition).unwrap_or(0)),
-            upto_index: u64::try_from(applied_index).unwrap_or(0),
+/// A change as JSON. It is read from the columns log index, `seq`, time in milliseconds and payload, in this order.
+pub type EncodedChange = StoredChange<String>;
+
+impl FromRow<'_, PgRow> for EncodedChange {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        let (index, seq, at_ms, change): (i64, i32, i64, String) = FromRow::from_row(row)?;
+        Ok(Self {
+            index: index_of(index),
+            seq: u32::try_from(seq).unwrap_or(0),
+            at: Timestamp::from_millis(index_of(at_ms)),
+            change,
+        })
+    }
+}
+
+impl EncodedChange {
+    /// Gives the decoded `change` this row's log position.
+    pub fn placed<'a>(&self, change: &'a dyn AnyChange) -> PlacedChange<'a> {
+        PlacedChange {
+            log_index: self.index,
+            seq: self.seq,
+            at: self.at,
+            change,
         }
     }
 }
 
 impl StoredHistory {
-    /// `checkpoint` has the grid, partition and applied index. The entity has no changes outside the log indexes `life`.
+    /// The triple is the partition's checkpoint. The entity has no changes outside the log indexes `index_range`.
     pub fn new(
         connection: PgConnection,
         entity: Uuid,
-        checkpoint: (Uuid, i32, i64),
-        life: (i64, i64),
+        (grid_id, partition, applied_index): (Uuid, i32, i64),
+        index_range: (i64, i64),
     ) -> Self {
         Self {
             connection,
             entity,
-            reach: HistoryReach::from_checkpoint(checkpoint),
-            life,
+            reach: HistoryReach {
+                grid_id,
+                partition: PartitionId(u32::try_from(partition).unwrap_or(0)),
+                upto_index: index_of(applied_index),
+            },
+            index_range,
             is_of_unit: false,
         }
     }
@@ -162,15 +174,15 @@ impl StoredHistory {
         self.reach
     }
 
-    /// Calls `take` with each change in log order, until `take` breaks.
+    /// Calls `visit` with each change in log order, until `visit` breaks.
     pub async fn read<C>(
         mut self,
         decode: impl Fn(&str) -> serde_json::Result<C>,
-        mut take: impl FnMut(StoredChange<C>) -> ControlFlow<()>,
+        mut visit: impl FnMut(StoredChange<C>) -> ControlFlow<()>,
     ) -> Result<(), HistoryError> {
         let kinds = if self.is_of_unit { OF_UNITS } else { "" };
         // A `seat_sold_twice` dead letter is only a note: its change is also in `changes`.
-        let mut rows = sqlx::query_as::<_, (i64, i32, i64, String)>(AssertSqlSafe(format!(
+        let mut rows = sqlx::query_as::<_, EncodedChange>(AssertSqlSafe(format!(
             "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload FROM (
                  SELECT log_index, seq, at, payload::text AS payload FROM changes
                  WHERE entity = $1 AND partition = $2 AND log_index BETWEEN $3 AND $4 {kinds}
@@ -182,21 +194,21 @@ impl StoredHistory {
         )))
         .bind(self.entity)
         .bind(i32::try_from(self.reach.partition.0).unwrap_or(i32::MAX))
-        .bind(self.life.0)
-        .bind(self.life.1)
+        .bind(self.index_range.0)
+        .bind(self.index_range.1)
         .fetch(&mut self.connection);
-        while let Some((log_index, seq, at_ms, payload)) = rows.try_next().await? {
-            let change = decode(&payload).map_err(|source| HistoryError::Unreadable {
-                place: format!("{}:{log_index}:{seq}", self.reach.partition),
+        while let Some(row) = rows.try_next().await? {
+            let change = decode(&row.change).map_err(|source| HistoryError::Unreadable {
+                place: format!("{}:{}:{}", self.reach.partition, row.index, row.seq),
                 source,
             })?;
             let change = StoredChange {
-                index: u64::try_from(log_index).unwrap_or(0),
-                seq: u32::try_from(seq).unwrap_or(0),
-                at: Timestamp::from_millis(u64::try_from(at_ms).unwrap_or(0)),
+                index: row.index,
+                seq: row.seq,
+                at: row.at,
                 change,
             };
-            if take(change).is_break() {
+            if visit(change).is_break() {
                 return Ok(());
             }
         }

@@ -42,6 +42,7 @@ pub mod pump;
 pub mod reports;
 pub mod schema;
 mod unit_views;
+mod varint;
 pub mod verify;
 
 pub use application::{Application, Schema, SqlFile};

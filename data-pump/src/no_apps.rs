@@ -16,7 +16,7 @@ use crate::columns::log_index;
 use crate::projections::changes::{self, ChangeRow};
 use crate::projections::records::{self, RecordRow, RecordRows};
 use crate::projections::rows::{Applied, Refill, RefillBatch, Rows};
-use crate::projections::statement_builder::{InsertMode, execute};
+use crate::projections::statement_builder::InsertMode;
 use crate::projections::values::{PlacedChange, json, version};
 use crate::sql_files;
 
@@ -74,7 +74,7 @@ impl Application for NoApps {
         Box::new(UnitRecords { state, next })
     }
 
-    /// The state has all records, so it replaces them.
+    /// Deletes the records that were written after `kept`. Units are never archived, so the state can supply all the others.
     fn revert_rows<'a>(
         &self,
         connection: &'a mut PgConnection,
@@ -139,8 +139,7 @@ impl Rows for PlatformRows {
         Box::pin(async move {
             let mut applied = Applied::default();
             applied.rows += changes::write(connection, partition, &self.changes, mode).await?;
-            applied.rows += execute(connection, records::upserts(partition, &self.records)).await?;
-            applied.rows += execute(connection, records::deletions(&self.records)).await?;
+            applied.rows += records::write(connection, partition, &self.records).await?;
             Ok(applied)
         })
     }

@@ -14,7 +14,9 @@ use async_recursion::async_recursion;
 use sqlx::{Connection, PgConnection};
 
 use crate::application::Application;
-use crate::database::{Address, DatabaseError, SERVER_MAJOR_MIN, Verdict, explain, judge};
+use crate::database::{
+    DatabaseError, SERVER_MAJOR_MIN, Verdict, connect_as, execute, explain, has_table, judge,
+};
 use crate::reports::{LOCK_VIEWS, RoleState, ensure_role, grant_views, install_views};
 pub use migrations::migrator;
 
@@ -82,7 +84,7 @@ pub async fn migrate(
         return Err(SchemaError::TooOld { found });
     }
     if !has_all_migrations(application, connection).await? {
-        make_tables(application, connection).await?;
+        run_migrations(application, connection).await?;
     }
     let state = create_views(application, connection).await?;
     match &state {
@@ -103,8 +105,7 @@ pub async fn migrate(
 /// Whether the database and its log archive belong to a grid with the applications; `None` before the first migration.
 #[async_recursion]
 pub async fn has_apps(database_url: &str) -> Result<Option<bool>, sqlx::Error> {
-    let address = Address::parse(database_url)?;
-    let mut connection = address.connect("spacegrid-look").await?;
+    let mut connection = connect_as(database_url, "spacegrid-look").await?;
     let has_apps = read_has_apps(&mut connection).await?;
     connection.close().await?;
     Ok(has_apps)
@@ -124,10 +125,7 @@ async fn has_all_migrations(
     application: &dyn Application,
     connection: &mut PgConnection,
 ) -> Result<bool, sqlx::Error> {
-    let has_any: bool = sqlx::query_scalar("SELECT to_regclass('_sqlx_migrations') IS NOT NULL")
-        .fetch_one(&mut *connection)
-        .await?;
-    if !has_any {
+    if !has_table(connection, "_sqlx_migrations").await? {
         return Ok(false);
     }
     let applied: Vec<(i64, Vec<u8>)> =
@@ -143,7 +141,7 @@ async fn has_all_migrations(
         .map(|(version, sum)| (*version, sum.as_slice()))))
 }
 
-async fn make_tables(
+async fn run_migrations(
     application: &dyn Application,
     connection: &mut PgConnection,
 ) -> Result<(), SchemaError> {
@@ -152,13 +150,8 @@ async fn make_tables(
     )
     .fetch_one(&mut *connection)
     .await?;
-    sqlx::raw_sql(MIGRATION_TIMEOUTS)
-        .execute(&mut *connection)
-        .await?;
-    if let Err(error) = sqlx::raw_sql(ABORT_ON_DISCONNECT)
-        .execute(&mut *connection)
-        .await
-    {
+    execute(connection, MIGRATION_TIMEOUTS).await?;
+    if let Err(error) = execute(connection, ABORT_ON_DISCONNECT).await {
         tracing::debug!(%error, "the server will not abort a migration whose node disconnects");
     }
     let lock = migration_lock::take(connection).await?;

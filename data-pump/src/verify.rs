@@ -5,11 +5,12 @@
 use async_recursion::async_recursion;
 use futures_util::TryStreamExt as _;
 use serde::Serialize;
-use sqlx::{Connection, PgConnection};
+use sqlx::postgres::PgRow;
+use sqlx::{Connection, FromRow, PgConnection};
 use uuid::Uuid;
 
 use crate::columns::partition_number;
-use crate::database::Address;
+use crate::database::{Address, has_table};
 
 pub use crate::projections::records::UNIT_RECORD_KINDS;
 pub use crate::projections::values::{stored_json, stored_text};
@@ -120,6 +121,15 @@ impl Verifier {
         Ok(self.connection.insert(connection))
     }
 
+    /// The rows of a query whose parameter `$1` is an entity's ID.
+    pub async fn rows_of<T>(&mut self, sql: &'static str, id: Uuid) -> sqlx::Result<Vec<T>>
+    where
+        T: for<'r> FromRow<'r, PgRow> + Send + Unpin,
+    {
+        let query = sqlx::query_as(sql).bind(id);
+        query.fetch_all(self.connection().await?).await
+    }
+
     /// Closes the connection until the next query. Call this before waiting for the pump.
     #[async_recursion]
     pub async fn pause(&mut self) {
@@ -224,9 +234,7 @@ impl Verifier {
     /// Whether a pump has created its tables in this database.
     #[async_recursion]
     pub async fn has_schema(&mut self) -> Result<bool, sqlx::Error> {
-        sqlx::query_scalar("SELECT to_regclass('dead_letter') IS NOT NULL")
-            .fetch_one(self.connection().await?)
-            .await
+        has_table(self.connection().await?, "dead_letter").await
     }
 
     /// The most recently dead-lettered changes, at most `limit`.

@@ -21,5 +21,5 @@ mod undo;
 pub mod verify;
 
 pub use application::Apps;
+pub use ended::start_tasks;
 pub use history::decode_change;
-pub use tasks::start_tasks;

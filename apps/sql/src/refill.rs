@@ -12,8 +12,9 @@ use app_projections::rows::{BidRow, PriceColumns, RowSets};
 use app_rules::auctions::auction::{self, AuctionView, Status};
 use app_rules::ticketing::box_office::{self, EventView, HoldRow, HoldState, SeatIndex, SeatUse};
 use app_rules::{Answer, AuctionId, Change, EventId, ItemId, Query, Unit};
+use data_pump::columns::log_index;
 use data_pump::projections::rows::{Refill, RefillBatch};
-use data_pump::projections::values::{Millis, PlacedChange};
+use data_pump::projections::values::{PlacedChange, millis};
 use grid_core::{PartitionState, Slot, Space, Timestamp};
 use uuid::Uuid;
 
@@ -21,11 +22,11 @@ use uuid::Uuid;
 const PAGE: usize = 1_000;
 
 /// Deletes the bids of auctions `$1` that the grid does not have at log index `$2`.
-const OTHERS_OF_AUCTIONS: [&str; 1] =
+const AUCTION_CLEANUPS: [&str; 1] =
     ["DELETE FROM bids WHERE auction_id = ANY($1) AND version < $2"];
 /// The equivalent for the holds and tickets of events. A hold that was open at the start of the gap has ended, but the time and
 /// cause are unknown. It is marked `released`, with a null time.
-const OTHERS_OF_EVENTS: [&str; 3] = [
+const EVENT_CLEANUPS: [&str; 3] = [
     "UPDATE holds SET state = 'released', closed_at = NULL, version = $2
      WHERE event_id = ANY($1) AND state = 'held' AND version < $2",
     "DELETE FROM holds WHERE event_id = ANY($1) AND state = 'confirmed' AND version < $2",
@@ -100,12 +101,12 @@ impl Refill for StateRows {
         let mut batch = Batch::default();
         self.next?;
         while let Some(next) = self.next
-            && rows_of(&batch.rows) < rows_max
+            && row_count(&batch.rows) < rows_max
         {
             self.next = self.emit(&mut batch, next);
         }
-        let of_auctions = OTHERS_OF_AUCTIONS.map(|statement| (statement, batch.auctions.clone()));
-        let of_events = OTHERS_OF_EVENTS.map(|statement| (statement, batch.events.clone()));
+        let of_auctions = AUCTION_CLEANUPS.map(|statement| (statement, batch.auctions.clone()));
+        let of_events = EVENT_CLEANUPS.map(|statement| (statement, batch.events.clone()));
         let cleanups = of_auctions.into_iter().chain(of_events);
         Some(RefillBatch {
             rows: Box::new(batch.rows),
@@ -122,11 +123,6 @@ impl StateRows {
             next: Some(Stage::Items { after: None }),
             rows_done: 0,
         }
-    }
-
-    /// The log index that the state reflects.
-    fn index(&self) -> u64 {
-        self.state.applied_index()
     }
 
     fn emit(&mut self, batch: &mut Batch, next: Stage) -> Option<Stage> {
@@ -208,7 +204,7 @@ impl StateRows {
     /// Plans a synthetic change at the state's log index.
     fn project(&self, rows: &mut RowSets, at: Timestamp, change: impl Into<Change>) {
         let placed = PlacedChange {
-            log_index: self.index(),
+            log_index: self.state.applied_index(),
             seq: 0,
             at,
             change: &change.into(),
@@ -217,7 +213,7 @@ impl StateRows {
     }
 
     fn version(&self) -> i64 {
-        i64::try_from(self.index()).unwrap_or(i64::MAX)
+        log_index(self.state.applied_index())
     }
 
     fn query_auctions(&self, query: auction::Query) -> Option<auction::Answer> {
@@ -293,12 +289,7 @@ impl StateRows {
         };
         self.project(rows, Timestamp::ZERO, extended);
         let update = rows.auction_updates.entry(auction_id.0).or_default();
-        update.status = Some(match view.status {
-            Status::Scheduled => "scheduled",
-            Status::Open => "open",
-            Status::Ended => "ended",
-            Status::Cancelled => "cancelled",
-        });
+        update.status = Some(status_name(view.status));
         update.standing = Some(PriceColumns {
             current_price: view.current_price,
             minimum_next: view.minimum_next,
@@ -362,7 +353,7 @@ impl StateRows {
             return;
         };
         // Held and sold seats are emitted later, with their holds.
-        let kept = [SeatUse::HeldBack, SeatUse::TakenOut].map(|seat_use| {
+        let off_sale = [SeatUse::HeldBack, SeatUse::TakenOut].map(|seat_use| {
             let seats = (0..).zip(terms.hall());
             let seats = seats.filter(|(_, seat)| seat.seat_use() == seat_use);
             box_office::Change::SeatsKept {
@@ -375,7 +366,7 @@ impl StateRows {
             host: event.host,
             event: Arc::new(terms),
         };
-        for change in std::iter::once(created).chain(kept) {
+        for change in std::iter::once(created).chain(off_sale) {
             self.project(rows, Timestamp::ZERO, change);
         }
         if let Some(event) = rows.events.last_mut() {
@@ -452,7 +443,7 @@ impl StateRows {
 }
 
 /// The row count that is used to limit a transaction's size.
-fn rows_of(rows: &RowSets) -> usize {
+fn row_count(rows: &RowSets) -> usize {
     rows.items.len()
         + rows.auctions.len()
         + rows.bids.len()
@@ -463,6 +454,12 @@ fn rows_of(rows: &RowSets) -> usize {
         + rows.records.len()
 }
 
-fn millis(at: Timestamp) -> Millis {
-    Millis::try_from(at.as_millis()).unwrap_or(Millis::MAX)
+/// The value of `auctions.status`.
+pub(crate) fn status_name(status: Status) -> &'static str {
+    match status {
+        Status::Scheduled => "scheduled",
+        Status::Open => "open",
+        Status::Ended => "ended",
+        Status::Cancelled => "cancelled",
+    }
 }

@@ -5,14 +5,13 @@
 //! changes. The partition's pump waits meanwhile, then continues from the same position. Readers see either the old rows or the
 //! new ones. If changes are missing, only a refill from the grid's memory helps (see `refill`).
 
-use app_projections::planner::plan;
-use app_projections::statements;
-use app_rules::Change;
+use app_projections::planner::project;
+use app_projections::rows::RowSets;
 use async_recursion::async_recursion;
+use data_pump::history::EncodedChange;
+use data_pump::projections::rows::Rows as _;
 use data_pump::projections::statement_builder::InsertMode;
-use data_pump::projections::values::PlacedChange;
 use data_pump::pump::{OperatorError, PumpOperator};
-use grid_core::Timestamp;
 use serde::Serialize;
 use sqlx::{Connection, PgTransaction};
 use uuid::Uuid;
@@ -47,7 +46,7 @@ impl std::fmt::Display for EntityKind {
 }
 
 /// The result of rebuilding an entity's rows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct ResyncOutcome {
     /// The number of changes replayed.
     pub changes: u64,
@@ -88,13 +87,10 @@ pub async fn rebuild_entity(
             .execute(&mut *transaction)
             .await?;
     }
-    if is_cut(&mut transaction, kind, entity).await? {
+    if lacks_changes(&mut transaction, kind, entity).await? {
         return Err(OperatorError::Incomplete);
     }
-    let mut outcome = ResyncOutcome {
-        changes: 0,
-        rows: 0,
-    };
+    let mut outcome = ResyncOutcome::default();
     for partition in partitions {
         replay(&mut transaction, partition, entity, &mut outcome).await?;
     }
@@ -104,7 +100,7 @@ pub async fn rebuild_entity(
 
 /// Whether some of an entity's changes are missing: retention dropped their months, or the entity predates a gap left by a
 /// refill.
-async fn is_cut(
+async fn lacks_changes(
     transaction: &mut PgTransaction<'_>,
     kind: EntityKind,
     entity: Uuid,
@@ -151,7 +147,7 @@ async fn replay(
 ) -> Result<(), OperatorError> {
     let mut after = (-1_i64, -1_i32);
     loop {
-        let rows: Vec<(i64, i32, i64, String)> = sqlx::query_as(
+        let rows: Vec<EncodedChange> = sqlx::query_as(
             "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload::text
              FROM changes
              WHERE partition = $1 AND entity = $2 AND (log_index, seq) > ($3, $4)
@@ -167,35 +163,18 @@ async fn replay(
         let Some(last) = rows.last() else {
             return Ok(());
         };
-        after = (last.0, last.1);
-        let mut changes: Vec<(u64, u32, Timestamp, Change)> = Vec::with_capacity(rows.len());
-        for (log_index, seq, at_ms, payload) in &rows {
-            let change = decode_change(payload).map_err(|error| OperatorError::Unreadable {
-                place: format!("{partition}:{log_index}:{seq}"),
-                source: error,
-            })?;
-            changes.push((
-                u64::try_from(*log_index).unwrap_or(0),
-                u32::try_from(*seq).unwrap_or(0),
-                Timestamp::from_millis(u64::try_from(*at_ms).unwrap_or(0)),
-                change,
-            ));
+        after = (last.index.cast_signed(), last.seq.cast_signed());
+        let mut sets = RowSets::default();
+        for row in &rows {
+            let change =
+                decode_change(&row.change).map_err(|source| OperatorError::Unreadable {
+                    place: format!("{partition}:{}:{}", row.index, row.seq),
+                    source,
+                })?;
+            project(&mut sets, &row.placed(&change));
         }
-        let placed: Vec<PlacedChange<'_>> = changes
-            .iter()
-            .map(|(log_index, seq, at, change)| PlacedChange {
-                log_index: *log_index,
-                seq: *seq,
-                at: *at,
-                change,
-            })
-            .collect();
-        let mut sets = plan(&placed);
-        // The `changes` rows are the replay's input, so they are not written again.
-        sets.changes.clear();
-        let applied =
-            statements::apply(transaction, partition, &sets, InsertMode::Tolerant).await?;
-        outcome.changes += placed.len() as u64;
-        outcome.rows += applied.rows;
+        let writing = sets.write(transaction, partition, InsertMode::Tolerant);
+        outcome.rows += writing.await?.rows;
+        outcome.changes += rows.len() as u64;
     }
 }

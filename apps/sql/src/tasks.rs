@@ -1,24 +1,11 @@
 //! The applications' background work in a node's pump.
 
-use std::path::PathBuf;
-use std::sync::Arc;
-
-use data_pump::pump::{ApplicationTasks, PumpContext};
+use data_pump::pump::ApplicationTasks;
 use futures_util::future::BoxFuture;
 use grid::Deposit;
-use tokio::task::JoinSet;
 
 use crate::ended::shared::Shared;
 use crate::{ended, purchases};
-
-/// See [`StartTasks`](data_pump::pump::StartTasks).
-pub fn start_tasks(
-    pump: Arc<PumpContext>,
-    copies_directory: PathBuf,
-    tasks: &mut JoinSet<()>,
-) -> Arc<dyn ApplicationTasks> {
-    ended::spawn_tasks(pump, copies_directory, tasks)
-}
 
 impl ApplicationTasks for Shared {
     fn store_deposit(&self, deposit: Deposit) -> BoxFuture<'_, Option<Deposit>> {
@@ -26,6 +13,6 @@ impl ApplicationTasks for Shared {
     }
 
     fn hand_over(&self) -> BoxFuture<'_, ()> {
-        Box::pin(ended::hand_over_copies(self))
+        Box::pin(ended::copies::hand_over(self))
     }
 }

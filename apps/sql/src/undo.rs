@@ -8,14 +8,14 @@ use std::collections::BTreeSet;
 
 use app_projections::planner::{kind_and_entity, plan_record, project, typed};
 use app_projections::rows::{HostedTable, RowSets};
-use app_projections::statements;
 use app_rules::domains::RecordKey;
 use app_rules::{Change, Unit};
-use data_pump::columns::index_of;
-use data_pump::projections::records::UNIT_RECORD_KINDS;
+use data_pump::history::EncodedChange;
+use data_pump::projections::records::{self, UNIT_RECORD_KINDS};
+use data_pump::projections::rows::Rows as _;
 use data_pump::projections::statement_builder::InsertMode;
 use data_pump::projections::values::PlacedChange;
-use grid_core::{SLOT_COUNT, Slot, Timestamp};
+use grid_core::{SLOT_COUNT, Slot};
 use sqlx::PgConnection;
 use uuid::Uuid;
 
@@ -39,7 +39,7 @@ const DELETIONS: [&str; 7] = [
 #[derive(Default)]
 struct Touched {
     /// Events and auctions that existed before the dropped changes.
-    sales: BTreeSet<Uuid>,
+    existing: BTreeSet<Uuid>,
     /// Those that did not.
     created: BTreeSet<Uuid>,
     records: BTreeSet<RecordKey>,
@@ -66,17 +66,12 @@ pub(crate) async fn revert_rows(
                 plan_record(&mut rows, &record, kept);
             }
             if rows.records.len() >= PAGE_ROWS_MAX {
-                statements::apply(
-                    connection,
-                    partition,
-                    &std::mem::take(&mut rows),
-                    InsertMode::Tolerant,
-                )
-                .await?;
+                records::write(connection, partition, &rows.records).await?;
+                rows.records.clear();
             }
         }
     }
-    statements::apply(connection, partition, &rows, InsertMode::Tolerant).await?;
+    records::write(connection, partition, &rows.records).await?;
     // The remaining records are new, or belong to an entity that was archived at `kept`. Units are never archived.
     touched
         .records
@@ -86,12 +81,12 @@ pub(crate) async fn revert_rows(
         "SELECT DISTINCT c.entity FROM changes c JOIN pump_checkpoint p USING (partition)
          WHERE c.entity = ANY($1) AND c.kind IN ('event_created', 'auction_created') AND c.log_index > p.filled_index",
     )
-    .bind(Vec::from_iter(touched.sales.iter().copied()))
+    .bind(Vec::from_iter(touched.existing.iter().copied()))
     .fetch_all(&mut *connection)
     .await?;
-    touched.needs_refill |= complete.len() < touched.sales.len();
-    touched.sales = complete.into_iter().collect();
-    let deleted: Vec<Uuid> = touched.sales.union(&touched.created).copied().collect();
+    touched.needs_refill |= complete.len() < touched.existing.len();
+    touched.existing = complete.into_iter().collect();
+    let deleted: Vec<Uuid> = touched.existing.union(&touched.created).copied().collect();
     for statement in DELETIONS {
         sqlx::query(statement)
             .bind(&deleted)
@@ -130,8 +125,8 @@ async fn delete_touched(
     let mut touched = Touched::default();
     while let Some(mut rows) = plan_page(connection, |rows, placed| {
         match typed(placed.change) {
-            Change::Auction(change) => touched.sales.extend(change.auction_id().map(|id| id.0)),
-            Change::BoxOffice(change) => touched.sales.extend([change.event_id().0]),
+            Change::Auction(change) => touched.existing.extend(change.auction_id().map(|id| id.0)),
+            Change::BoxOffice(change) => touched.existing.extend([change.event_id().0]),
             Change::WaitingRoom(_) | Change::Domain(_) => {}
         }
         project(rows, placed);
@@ -150,13 +145,9 @@ async fn delete_touched(
             (row.data, row.version) = (None, i64::MAX);
             touched.records.insert(key.clone());
         }
-        let deletions = RowSets {
-            records: rows.records,
-            ..RowSets::default()
-        };
-        statements::apply(connection, partition, &deletions, InsertMode::Tolerant).await?;
+        records::write(connection, partition, &rows.records).await?;
     }
-    touched.sales.retain(|id| !touched.created.contains(id));
+    touched.existing.retain(|id| !touched.created.contains(id));
     Ok(touched)
 }
 
@@ -204,7 +195,7 @@ async fn replay_history(
     partition: i32,
     touched: &Touched,
 ) -> Result<(), sqlx::Error> {
-    let mut entities = touched.sales.clone();
+    let mut entities = touched.existing.clone();
     entities.extend(touched.records.iter().map(|key| key.entity));
     if entities.is_empty() {
         return Ok(());
@@ -220,7 +211,7 @@ async fn replay_history(
     .await?;
     while let Some(mut rows) = plan_page(connection, |rows, placed| {
         if matches!(typed(placed.change), Change::Domain(_))
-            || touched.sales.contains(&kind_and_entity(placed.change).1)
+            || touched.existing.contains(&kind_and_entity(placed.change).1)
         {
             project(rows, placed);
         }
@@ -230,8 +221,9 @@ async fn replay_history(
         rows.postings.clear();
         rows.records.retain(|key, _| touched.records.contains(key));
         rows.host_updates
-            .retain(|(table, id), _| *table != HostedTable::Items && touched.sales.contains(id));
-        statements::apply(connection, partition, &rows, InsertMode::Tolerant).await?;
+            .retain(|(table, id), _| *table != HostedTable::Items && touched.existing.contains(id));
+        rows.write(connection, partition, InsertMode::Tolerant)
+            .await?;
     }
     Ok(())
 }
@@ -242,26 +234,20 @@ async fn plan_page(
     mut plan: impl FnMut(&mut RowSets, &PlacedChange<'_>),
 ) -> Result<Option<RowSets>, sqlx::Error> {
     let fetch = sqlx::AssertSqlSafe(format!("FETCH {PAGE_ROWS_MAX} FROM undone"));
-    let page: Vec<(i64, i32, i64, String)> =
-        sqlx::query_as(fetch).fetch_all(&mut *connection).await?;
+    let page: Vec<EncodedChange> = sqlx::query_as(fetch).fetch_all(&mut *connection).await?;
     if page.is_empty() {
         sqlx::query("CLOSE undone").execute(connection).await?;
         return Ok(None);
     }
     let mut rows = RowSets::default();
-    for (index, seq, at_ms, payload) in page {
-        let change = decode_change(&payload).map_err(|error| {
+    for row in page {
+        let (index, seq) = (row.index, row.seq);
+        let change = decode_change(&row.change).map_err(|error| {
             sqlx::Error::Decode(
                 format!("change {seq} of entry {index} is unreadable: {error}").into(),
             )
         })?;
-        let placed = PlacedChange {
-            log_index: index_of(index),
-            seq: seq.unsigned_abs(),
-            at: Timestamp::from_millis(index_of(at_ms)),
-            change: &change,
-        };
-        plan(&mut rows, &placed);
+        plan(&mut rows, &row.placed(&change));
     }
     Ok(Some(rows))
 }

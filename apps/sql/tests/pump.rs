@@ -113,7 +113,7 @@ async fn execute(client: &GridClient<Unit>, key: u128, command: box_office::Comm
     client
         .execute(partition, request, Instant::now() + TIMEOUT)
         .await
-        .expect("carried out")
+        .expect("executed")
         .reply
 }
 
@@ -238,7 +238,7 @@ async fn compare(client: &GridClient<Unit>, database: &Database) {
 }
 
 /// Reporting the pump's position to the grid appends log entries. Checks that this does not loop forever.
-async fn falls_silent(client: &GridClient<Unit>) {
+async fn wait_for_idle_log(client: &GridClient<Unit>) {
     const QUIET: Duration = Duration::from_secs(3);
     let deadline = Instant::now() + TIMEOUT;
     let applied = || -> Vec<u64> {
@@ -341,7 +341,7 @@ async fn the_database_matches_the_grids_state() {
             .all(|writer| writer.last_error.is_none())
     );
 
-    falls_silent(&client).await;
+    wait_for_idle_log(&client).await;
 
     // The database stops, selling continues, and the same pump catches up afterwards.
     database.stop().await.expect("stops");
@@ -376,7 +376,7 @@ async fn changes_without_a_month(database: &Database) -> i64 {
 }
 
 /// Resets the database to its state before the first write.
-async fn set_back(database: &Database) {
+async fn reset_database(database: &Database) {
     let mut connection = PgConnection::connect(&database.url).await.expect("answers");
     sqlx::raw_sql(
         "BEGIN;
@@ -401,7 +401,7 @@ async fn an_idle_pump_notices_that_its_database_went_back_in_time() {
     let running = pump(&client, &database);
     sell(&client, 0).await;
     compare(&client, &database).await;
-    falls_silent(&client).await;
+    wait_for_idle_log(&client).await;
     let behind = || {
         let writers = running.status();
         writers
@@ -410,7 +410,7 @@ async fn an_idle_pump_notices_that_its_database_went_back_in_time() {
             .sum::<u64>()
     };
     assert_eq!(behind(), 0);
-    set_back(&database).await;
+    reset_database(&database).await;
     // No new sales happen here.
     compare(&client, &database).await;
     assert!(behind() > 0, "{:?}", running.status());
@@ -420,7 +420,7 @@ async fn an_idle_pump_notices_that_its_database_went_back_in_time() {
 }
 
 /// Settings for a node that retains as little log as possible.
-fn forgetful() -> NodeSettings {
+fn short_log_settings() -> NodeSettings {
     NodeSettings {
         snapshot_every_entries: 10,
         log_keep_bytes: 0,
@@ -431,7 +431,7 @@ fn forgetful() -> NodeSettings {
 }
 
 /// Sells up to five rounds, until the start of a partition's log is truncated.
-async fn sell_until_the_log_goes(client: &GridClient<Unit>) {
+async fn sell_until_log_is_truncated(client: &GridClient<Unit>) {
     let deadline = Instant::now() + LOG_TRUNCATION_TIMEOUT;
     let mut round = 0;
     // Truncated entries stay readable for a moment.
@@ -498,13 +498,13 @@ async fn a_database_from_before_the_log_is_reported_and_not_written_to() {
     let Some(database) = database(&folder).await else {
         return;
     };
-    let node = node(&folder, forgetful()).await;
+    let node = node(&folder, short_log_settings()).await;
     let client = node.client();
     let running = pump(&client, &database);
     let deadline = Instant::now() + TIMEOUT;
-    sell_until_the_log_goes(&client).await;
+    sell_until_log_is_truncated(&client).await;
     compare(&client, &database).await;
-    set_back(&database).await;
+    reset_database(&database).await;
     let is_reported = || {
         let writers = running.status();
         writers

@@ -16,9 +16,10 @@ use bytes::Bytes;
 use grid::LoggedEntry;
 
 use super::seal::{KeyRing, SEALED, Seal, SealError};
+use crate::varint::{put_varint, take_varint};
 
 /// The format byte of an unencrypted block.
-const OPEN: u8 = 1;
+const UNENCRYPTED: u8 = 1;
 const LENGTH_BYTES: usize = 4;
 const CHECKSUM_BYTES: usize = 4;
 /// The zstd compression level.
@@ -31,8 +32,6 @@ pub(crate) const BLOCK_ENTRIES_MAX: u64 = 4_096;
 const RAW_BYTES_MAX: usize = 128 << 20;
 // A nearly full block must still have room for the largest entry that a replica can decode.
 const _: () = assert!(2 * BLOCK_ENTRY_BYTES + grid_core::codec::VALUE_BYTES_MAX <= RAW_BYTES_MAX);
-/// Maximum encoded length of a `u32`.
-const VARINT_BYTES_MAX: u32 = 5;
 
 /// Why a block cannot be decoded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -72,27 +71,6 @@ impl Range {
     }
 }
 
-fn put_varint(out: &mut Vec<u8>, mut number: u32) {
-    while number >= 0x80 {
-        out.push(number as u8 | 0x80);
-        number >>= 7;
-    }
-    out.push(number as u8);
-}
-
-fn take_varint(input: &mut &[u8]) -> Option<u32> {
-    let mut number = 0_u64;
-    for place in 0..VARINT_BYTES_MAX {
-        let (byte, rest) = input.split_first()?;
-        *input = rest;
-        number |= u64::from(byte & 0x7f) << (7 * place);
-        if byte & 0x80 == 0 {
-            return u32::try_from(number).ok();
-        }
-    }
-    None
-}
-
 /// Compresses and encrypts entries as a block. Returns `None` if they exceed the size limit, which entries from a real log never
 /// do, or if compression or encryption fails.
 pub(crate) fn encode(range: Range, entries: &[LoggedEntry], seal: &Seal) -> Option<Vec<u8>> {
@@ -101,7 +79,7 @@ pub(crate) fn encode(range: Range, entries: &[LoggedEntry], seal: &Seal) -> Opti
     for entry in entries {
         match &entry.payload {
             Some(payload) => {
-                put_varint(&mut raw, u32::try_from(payload.len() + 1).ok()?);
+                put_varint(&mut raw, payload.len() as u64 + 1);
                 raw.extend_from_slice(payload);
             }
             None => raw.push(0),
@@ -129,7 +107,7 @@ pub(crate) fn decode(
     let cut_off = || BlockError::Damaged("it is cut off");
     let opened;
     let (length, compressed) = match block.split_first().ok_or_else(cut_off)? {
-        (&OPEN, rest) => {
+        (&UNENCRYPTED, rest) => {
             let (&length, rest) = rest.split_first_chunk().ok_or_else(cut_off)?;
             let (&checksum, compressed) = rest.split_first_chunk().ok_or_else(cut_off)?;
             if range.checksum(length, compressed) != checksum {
@@ -198,7 +176,7 @@ pub(super) mod tests {
         let content = keys.open(&range.bytes(), &sealed).expect("just sealed");
         let (length, compressed) = content.split_first_chunk().expect("whole");
         let checksum = range.checksum(*length, compressed);
-        [&[OPEN], length.as_slice(), &checksum, compressed].concat()
+        [&[UNENCRYPTED], length.as_slice(), &checksum, compressed].concat()
     }
 
     fn range(first_index: u64, entries: &[LoggedEntry]) -> Range {
@@ -312,8 +290,8 @@ pub(super) mod tests {
             }
             let mut newer = block;
             newer[0] = SEALED + 1;
-            let refused = Err(BlockError::NewerFormat(SEALED + 1));
-            assert_eq!(decode(range, &newer, &keys), refused);
+            let rejection = Err(BlockError::NewerFormat(SEALED + 1));
+            assert_eq!(decode(range, &newer, &keys), rejection);
         }
     }
 
@@ -325,19 +303,19 @@ pub(super) mod tests {
         let (_, other) = keys(8);
         let block = encode(range, &entries, &seal).expect("small");
         let id = ArchiveKey::of(&[7; 32]).id();
-        let refused = |keys: &KeyRing| match decode(range, &block, keys) {
+        let rejection = |keys: &KeyRing| match decode(range, &block, keys) {
             Err(BlockError::Seal(error)) => error,
             decoded => panic!("{decoded:?}"),
         };
-        assert_eq!(refused(&other), SealError::OtherKey(id));
+        assert_eq!(rejection(&other), SealError::OtherKey(id));
         let elsewhere = KeyRing::new(vec![ArchiveKey::of(&[7; 32])], vec![Uuid::from_u128(78)]);
-        assert_eq!(refused(&elsewhere), SealError::OtherGrid(GRID));
+        assert_eq!(rejection(&elsewhere), SealError::OtherGrid(GRID));
         assert_eq!(id.to_string(), "76eac560085d7d5c", "archives have it");
     }
 
     #[test]
     fn varints_of_any_length_round_trip() {
-        for number in [0, 1, 127, 128, 16_383, 16_384, u32::MAX] {
+        for number in [0, 1, 127, 128, 16_383, 16_384, u32::MAX.into(), u64::MAX] {
             let mut bytes = Vec::new();
             put_varint(&mut bytes, number);
             assert_eq!(take_varint(&mut bytes.as_slice()), Some(number));

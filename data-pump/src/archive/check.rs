@@ -9,6 +9,7 @@ use super::error::ArchiveError;
 use super::reader::ArchiveReader;
 use super::seal::{SEALED, SealError};
 use crate::columns::{index_of, partition_number};
+use crate::database::execute;
 
 /// The result of checking a partition's archive.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,16 +23,16 @@ pub struct IntegrityReport {
 }
 
 impl IntegrityReport {
-    fn part(&mut self, (index, name): (u64, String), refused: Option<&BlockError>) {
+    fn add_part(&mut self, (index, name): (u64, String), error: Option<&BlockError>) {
         self.parts += 1;
-        match refused {
+        match error {
             None => {}
             Some(BlockError::Seal(SealError::OtherKey(_))) => self.unopened += 1,
             Some(error) => self.damage.push((index, format!("{name}: {error}"))),
         }
     }
 
-    fn missing(&mut self, first: u64, last: u64) {
+    fn add_missing(&mut self, first: u64, last: u64) {
         let text = format!("the entries {first} to {last} are gone");
         self.damage.push((first, text));
     }
@@ -48,14 +49,11 @@ impl ArchiveReader {
         partition: PartitionId,
     ) -> Result<IntegrityReport, ArchiveError> {
         let mut integrity = IntegrityReport::default();
-        sqlx::raw_sql("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
-            .execute(&mut self.connection)
-            .await?;
+        let begin = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
+        execute(&mut self.connection, begin).await?;
         self.check_blocks(partition, &mut integrity).await?;
         self.check_snapshots(partition, &mut integrity).await?;
-        sqlx::raw_sql("ROLLBACK")
-            .execute(&mut self.connection)
-            .await?;
+        execute(&mut self.connection, "ROLLBACK").await?;
         Ok(integrity)
     }
 
@@ -65,14 +63,14 @@ impl ArchiveReader {
         integrity: &mut IntegrityReport,
     ) -> Result<(), ArchiveError> {
         // Only the newest contiguous range must be complete. Gaps before it are allowed.
-        let whole: Option<(i64, i64)> = sqlx::query_as(
+        let contiguous: Option<(i64, i64)> = sqlx::query_as(
             "SELECT first_index, last_index FROM log_archive
              WHERE partition = $1 AND first_index IS NOT NULL",
         )
         .bind(partition_number(partition.0))
         .fetch_optional(&mut self.connection)
         .await?;
-        let (first, last) = whole.map_or((u64::MAX, 0), |(first, last)| {
+        let (first, last) = contiguous.map_or((u64::MAX, 0), |(first, last)| {
             (index_of(first).max(1), index_of(last))
         });
         let mut next = first;
@@ -80,23 +78,23 @@ impl ArchiveReader {
         while let Some(end) = page.last().map(|block| block.last_index) {
             for block in page {
                 if block.first_index > next {
-                    integrity.missing(next, block.first_index - 1);
+                    integrity.add_missing(next, block.first_index - 1);
                 }
                 if block.last_index >= next {
                     next = block.last_index + 1;
                 }
                 let (from, to) = (block.first_index, block.last_index);
-                let refused = match block.entries() {
+                let error = match block.entries() {
                     Err(ArchiveError::Block { source, .. }) => Some(source),
                     _ => None,
                 };
                 let name = format!("the block of entries {from} to {to}");
-                integrity.part((from, name), refused.as_ref());
+                integrity.add_part((from, name), error.as_ref());
             }
             page = self.blocks(partition, end).await?;
         }
         if next <= last {
-            integrity.missing(next, last);
+            integrity.add_missing(next, last);
         }
         Ok(())
     }
@@ -115,7 +113,7 @@ impl ArchiveReader {
         .await?;
         for (index, number) in chunks {
             let index = index_of(index);
-            let refused = match self.chunk(partition, index, number).await? {
+            let error = match self.chunk(partition, index, number).await? {
                 None => Some(BlockError::Damaged("it is gone")),
                 // Unencrypted chunks from earlier builds have no authentication tag. A restore verifies the whole snapshot.
                 Some(chunk) if chunk.first() != Some(&SEALED) => None,
@@ -126,7 +124,7 @@ impl ArchiveReader {
                 }
             };
             let name = format!("part {number} of the state at entry {index}");
-            integrity.part((index, name), refused.as_ref());
+            integrity.add_part((index, name), error.as_ref());
         }
         Ok(())
     }

@@ -38,8 +38,8 @@ pub(crate) fn next_chunk(
 /// Reads a snapshot's chunks as one byte stream, decrypting and decompressing one chunk at a time.
 pub(super) struct Chunks<I> {
     place: (PartitionId, u64),
-    left: std::iter::Zip<I, std::ops::RangeFrom<u32>>,
-    present: io::Cursor<Vec<u8>>,
+    remaining: std::iter::Zip<I, std::ops::RangeFrom<u32>>,
+    current: io::Cursor<Vec<u8>>,
     keys: Arc<KeyRing>,
 }
 
@@ -48,8 +48,8 @@ impl<I: Iterator<Item = Vec<u8>>> Chunks<I> {
     pub(super) fn new(place: (PartitionId, u64), chunks: I, keys: Arc<KeyRing>) -> Self {
         Self {
             place,
-            left: chunks.zip(0..),
-            present: io::Cursor::default(),
+            remaining: chunks.zip(0..),
+            current: io::Cursor::default(),
             keys,
         }
     }
@@ -58,11 +58,11 @@ impl<I: Iterator<Item = Vec<u8>>> Chunks<I> {
 impl<I: Iterator<Item = Vec<u8>>> Read for Chunks<I> {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
         loop {
-            let read = self.present.read(out)?;
+            let read = self.current.read(out)?;
             if read > 0 || out.is_empty() {
                 return Ok(read);
             }
-            let Some((mut chunk, number)) = self.left.next() else {
+            let Some((mut chunk, number)) = self.remaining.next() else {
                 return Ok(0);
             };
             // Earlier builds compressed chunks without encrypting them.
@@ -70,7 +70,7 @@ impl<I: Iterator<Item = Vec<u8>>> Read for Chunks<I> {
                 let place = chunk_place(self.place.0, self.place.1, number);
                 chunk = self.keys.open(&place, &chunk).map_err(io::Error::other)?;
             }
-            self.present = io::Cursor::new(zstd::bulk::decompress(&chunk, CHUNK_BYTES_MAX)?);
+            self.current = io::Cursor::new(zstd::bulk::decompress(&chunk, CHUNK_BYTES_MAX)?);
         }
     }
 }

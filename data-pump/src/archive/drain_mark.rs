@@ -4,8 +4,6 @@
 //! each partition whose applied index still equals its writer's is marked. A restore from this database then loses no data. The
 //! marker is cleared by the next block, or by the next pump that opens the partition.
 
-use std::sync::Arc;
-
 use grid::GridClient;
 use grid_core::PartitionId;
 use processing_unit::Platform;
@@ -14,28 +12,17 @@ use uuid::Uuid;
 
 use crate::columns::{log_index, partition_number};
 
-/// A writer's position after it has flushed all entries.
-#[derive(Clone, Copy, Debug)]
-struct DrainedPlace {
-    partition: PartitionId,
-    epoch: i64,
-    index: u64,
-}
-
 /// The positions of all writers that have drained.
 #[derive(Debug, Default)]
 pub(crate) struct DrainedPlaces {
-    places: std::sync::Mutex<Vec<DrainedPlace>>,
+    /// Each writer's partition, term and last log index.
+    places: std::sync::Mutex<Vec<(PartitionId, i64, u64)>>,
 }
 
 impl DrainedPlaces {
     pub(crate) fn add(&self, partition: PartitionId, epoch: i64, index: u64) {
         if let Ok(mut places) = self.places.lock() {
-            places.push(DrainedPlace {
-                partition,
-                epoch,
-                index,
-            });
+            places.push((partition, epoch, index));
         }
     }
 
@@ -45,7 +32,7 @@ impl DrainedPlaces {
 
     /// Marks the partitions that have applied no entry since their writer drained. Call this after the node has stopped.
     pub(crate) async fn mark(
-        self: Arc<Self>,
+        &self,
         connection: &mut PgConnection,
         client: &GridClient<Platform>,
         grid_id: Uuid,
@@ -54,8 +41,8 @@ impl DrainedPlaces {
             Ok(places) => places.clone(),
             Err(_) => return Ok(()),
         };
-        for place in places {
-            if client.applied_index(place.partition) == Some(place.index) {
+        for place @ (partition, _, index) in places {
+            if client.applied_index(partition) == Some(index) {
                 mark_drained(connection, grid_id, place).await?;
             }
         }
@@ -66,7 +53,7 @@ impl DrainedPlaces {
 async fn mark_drained(
     connection: &mut PgConnection,
     grid_id: Uuid,
-    place: DrainedPlace,
+    (partition, epoch, index): (PartitionId, i64, u64),
 ) -> Result<(), sqlx::Error> {
     sqlx::query(
         "UPDATE log_archive a SET drained_index = c.applied_index, updated_at = now()
@@ -74,10 +61,10 @@ async fn mark_drained(
          WHERE a.partition = $1 AND c.partition = $1 AND c.grid_id = $2 AND c.epoch = $3
                AND c.applied_index = $4 AND a.last_index = $4",
     )
-    .bind(partition_number(place.partition.0))
+    .bind(partition_number(partition.0))
     .bind(grid_id)
-    .bind(place.epoch)
-    .bind(log_index(place.index))
+    .bind(epoch)
+    .bind(log_index(index))
     .execute(connection)
     .await?;
     Ok(())

@@ -10,7 +10,8 @@ use grid::LoggedEntry;
 use grid::backup::read_snapshot_as;
 use grid_core::{Partition, PartitionId, StateHash, Timestamp};
 use serde::Serialize;
-use sqlx::{Connection, PgConnection};
+use sqlx::postgres::PgRow;
+use sqlx::{Connection, PgConnection, Row as _};
 use uuid::Uuid;
 
 use super::block::{self, Range};
@@ -20,7 +21,7 @@ use super::seal::{ArchiveKey, KeyRing};
 use super::target::{Target, key_ring, keys_used};
 use crate::application::Application;
 use crate::columns::{index_of, log_index, partition_number};
-use crate::database::{Address, within};
+use crate::database::{connect_as, has_table, within};
 
 /// Maximum number of blocks per page. `PAGE_BYTES` ends a page of large blocks earlier.
 const PAGE_BLOCKS_MAX: i64 = 4_096;
@@ -175,44 +176,25 @@ fn hash_of(bytes: &[u8]) -> Option<StateHash> {
     bytes.try_into().ok().map(StateHash)
 }
 
-read_by_name! {
-    struct ReachRow {
-        partition: i32,
-        grid_id: Uuid,
-        applied_index: i64,
-        is_paused: bool,
-        partitions: Option<i32>,
-        first_index: Option<i64>,
-        last_index: Option<i64>,
-        known_index: Option<i64>,
-        is_drained: bool,
-        updated_at_ms: i64,
-        block_bytes: Option<i64>,
-        bases: i64,
-        newest_base_index: Option<i64>,
-        earliest_base_ms: Option<i64>,
-        beginning_ms: Option<i64>,
-    }
-}
-
-impl From<ReachRow> for PartitionReach {
-    fn from(row: ReachRow) -> Self {
-        let applied_index = index_of(row.applied_index);
-        Self {
-            partition: PartitionId(u32::try_from(row.partition).unwrap_or(u32::MAX)),
-            applied_index,
-            first_index: row.first_index.map(index_of),
-            last_index: row.last_index.map(index_of),
-            known_index: row.known_index.map_or(applied_index, index_of),
-            is_drained: row.is_drained,
-            is_paused: row.is_paused,
-            updated_at_ms: row.updated_at_ms,
-            bases: index_of(row.bases),
-            newest_base_index: row.newest_base_index.map(index_of),
-            earliest_ms: row.beginning_ms.or(row.earliest_base_ms),
-            block_bytes: row.block_bytes.map_or(0, index_of),
-        }
-    }
+fn read_reach(row: &PgRow) -> sqlx::Result<PartitionReach> {
+    let signed = |column: &str| row.try_get::<Option<i64>, _>(column);
+    let unsigned = |column: &str| signed(column).map(|number| number.map(index_of));
+    let applied_index = index_of(row.try_get("applied_index")?);
+    let partition: i32 = row.try_get("partition")?;
+    Ok(PartitionReach {
+        partition: PartitionId(u32::try_from(partition).unwrap_or(u32::MAX)),
+        applied_index,
+        first_index: unsigned("first_index")?,
+        last_index: unsigned("last_index")?,
+        known_index: unsigned("known_index")?.unwrap_or(applied_index),
+        is_drained: row.try_get("is_drained")?,
+        is_paused: row.try_get("is_paused")?,
+        updated_at_ms: row.try_get("updated_at_ms")?,
+        bases: index_of(row.try_get("bases")?),
+        newest_base_index: unsigned("newest_base_index")?,
+        earliest_ms: signed("beginning_ms")?.or(signed("earliest_base_ms")?),
+        block_bytes: unsigned("block_bytes")?.unwrap_or(0),
+    })
 }
 
 const REACH: &str = "
@@ -243,12 +225,8 @@ impl ArchiveReader {
         database_url: &str,
         keys: Vec<ArchiveKey>,
     ) -> Result<Self, ArchiveError> {
-        let address = Address::parse(database_url)?;
-        let mut connection = address.connect("spacegrid-archive").await?;
-        let has_archive: bool = sqlx::query_scalar("SELECT to_regclass('log_archive') IS NOT NULL")
-            .fetch_one(&mut connection)
-            .await?;
-        if !has_archive {
+        let mut connection = connect_as(database_url, "spacegrid-archive").await?;
+        if !has_table(&mut connection, "log_archive").await? {
             return Err(ArchiveError::NoArchive);
         }
         let keys = key_ring(&mut connection, keys).await?;
@@ -353,20 +331,22 @@ impl ArchiveReader {
     /// [`ArchiveError::Database`]; [`ArchiveError::NoArchive`] if no pump has written; [`ArchiveError::TwoGrids`].
     #[async_recursion]
     pub async fn reach(&mut self) -> Result<ArchiveReach, ArchiveError> {
-        let rows: Vec<ReachRow> = sqlx::query_as(REACH)
-            .fetch_all(&mut self.connection)
-            .await?;
+        let rows = sqlx::query(REACH).fetch_all(&mut self.connection).await?;
         let first = rows.first().ok_or(ArchiveError::NoArchive)?;
-        let grid_id = first.grid_id;
-        if let Some(other) = rows.iter().find(|row| row.grid_id != grid_id) {
-            return Err(ArchiveError::TwoGrids(grid_id, other.grid_id));
+        let grid_id: Uuid = first.try_get("grid_id")?;
+        let mut partitions: Option<i32> = None;
+        for row in &rows {
+            let owner: Uuid = row.try_get("grid_id")?;
+            if owner != grid_id {
+                return Err(ArchiveError::TwoGrids(grid_id, owner));
+            }
+            partitions = partitions.max(row.try_get("partitions")?);
         }
-        let partitions = rows.iter().filter_map(|row| row.partitions).max();
         let partitions = partitions.and_then(|count| u32::try_from(count).ok());
         Ok(ArchiveReach {
             grid_id,
             partitions: partitions.ok_or(ArchiveError::NoArchive)?,
-            reach: rows.into_iter().map(PartitionReach::from).collect(),
+            reach: rows.iter().map(read_reach).collect::<Result<_, _>>()?,
         })
     }
 

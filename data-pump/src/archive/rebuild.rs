@@ -238,18 +238,13 @@ impl<O: Observer> Replay<O> {
         index: u64,
         known: Option<(u64, StateHash)>,
     ) -> Result<(), ArchiveError> {
-        match known {
-            Some((known_index, hash)) if known_index == index => {
-                if self.state.hash() != hash {
-                    return Err(ArchiveError::Differs {
-                        partition: self.state.partition(),
-                        index,
-                    });
-                }
-                self.proven_index = index;
-                Ok(())
+        if let Some((_, hash)) = known.filter(|(known_index, _)| *known_index == index) {
+            if self.state.hash() != hash {
+                let partition = self.state.partition();
+                return Err(ArchiveError::Differs { partition, index });
             }
-            _ => Ok(()),
+            self.proven_index = index;
         }
+        Ok(())
     }
 }

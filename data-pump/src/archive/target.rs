@@ -30,7 +30,7 @@ impl fmt::Display for Target {
 impl Target {
     /// Stops after the entry `upto_index`.
     #[must_use]
-    pub fn entry(upto_index: u64) -> Self {
+    pub const fn entry(upto_index: u64) -> Self {
         Self {
             upto_index,
             until: None,
@@ -38,10 +38,7 @@ impl Target {
     }
 
     /// The end of the archive.
-    pub(crate) const END: Self = Self {
-        upto_index: u64::MAX,
-        until: None,
-    };
+    pub(crate) const END: Self = Self::entry(u64::MAX);
 }
 
 /// Returns the IDs of the keys that a rebuild up to `target` needs. Reads only the header of each part.

@@ -512,7 +512,7 @@ async fn a_database_is_taken_over_once_and_only_at_the_expected_checkpoint() {
     let again = reader.record_restore(&record, TakeOver::Continue).await;
     assert!(matches!(again, Err(ArchiveError::Moved(PARTITION))));
     assert_eq!(number(&mut archive.connection, count).await, 2);
-    archive.connection.close().await.expect("said goodbye");
+    archive.connection.close().await.expect("closed");
 }
 
 #[tokio::test]

@@ -11,6 +11,7 @@ use uuid::Uuid;
 
 use super::change::AuditedChange;
 use super::hash::{HASH_BYTES, Hash, sha256};
+use crate::varint::{put_varint, take_varint};
 
 /// Domain separation prefix for the hash of a chain link.
 const LINK: &[u8] = &[2];
@@ -47,21 +48,23 @@ impl Head {
     }
 }
 
-/// A row of `audit_block`, without its chain hash.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Block {
-    pub(crate) partition: i32,
-    /// Sequence number within the partition, starting at 1.
-    pub(crate) number: i64,
-    /// Number of the partition's changes before this block.
-    pub(crate) first_leaf: i64,
-    pub(crate) first_index: i64,
-    pub(crate) last_index: i64,
-    /// Two LEB128 integers per entry: the distance from the previous entry's index (from `first_index` for the first entry), and
-    /// the number of changes.
-    pub(crate) entries: Vec<u8>,
-    /// The concatenated hashes of the changes.
-    pub(crate) leaves: Vec<u8>,
+read_by_name! {
+    /// A row of `audit_block`, without its chain hash.
+    #[derive(Clone, Debug, PartialEq, Eq)]
+    pub(crate) struct Block {
+        pub(crate) partition: i32,
+        /// Sequence number within the partition, starting at 1.
+        pub(crate) number: i64,
+        /// Number of the partition's changes before this block.
+        pub(crate) first_leaf: i64,
+        pub(crate) first_index: i64,
+        pub(crate) last_index: i64,
+        /// Two LEB128 integers per entry: the distance from the previous entry's index (from `first_index` for the first entry), and
+        /// the number of changes.
+        pub(crate) entries: Vec<u8>,
+        /// The concatenated hashes of the changes.
+        pub(crate) leaves: Vec<u8>,
+    }
 }
 
 impl Block {
@@ -84,8 +87,8 @@ impl Block {
         let mut coded = Vec::with_capacity(3 * entries.len());
         let mut before = first_index;
         for (index, rows) in entries {
-            put_number(&mut coded, index.abs_diff(before));
-            put_number(&mut coded, rows);
+            put_varint(&mut coded, index.abs_diff(before));
+            put_varint(&mut coded, rows);
             before = index;
         }
         Some(Self {
@@ -137,11 +140,7 @@ impl Block {
 
     /// The leaf hashes, in log order.
     pub(crate) fn hashes(&self) -> impl ExactSizeIterator<Item = Hash> {
-        self.leaves.chunks_exact(HASH_BYTES).map(|bytes| {
-            let mut hash = [0; HASH_BYTES];
-            hash.copy_from_slice(bytes);
-            hash
-        })
+        self.leaves.as_chunks::<HASH_BYTES>().0.iter().copied()
     }
 
     /// Decodes each change's position: its log index and its sequence number within the entry. Returns `None` if the block's
@@ -158,8 +157,8 @@ impl Block {
         let mut coded = self.entries.as_slice();
         let mut index = self.first_index;
         while !coded.is_empty() {
-            let step = take_number(&mut coded)?;
-            let changes = take_number(&mut coded)?;
+            let step = take_varint(&mut coded)?;
+            let changes = take_varint(&mut coded)?;
             if changes == 0
                 || changes > (rows - places.len()) as u64
                 || (step == 0) != places.is_empty()
@@ -173,31 +172,6 @@ impl Block {
         }
         (index == self.last_index && places.len() == rows).then_some(places)
     }
-}
-
-fn put_number(out: &mut Vec<u8>, mut number: u64) {
-    while number >= 0x80 {
-        out.push((number & 0x7f) as u8 | 0x80);
-        number >>= 7;
-    }
-    out.push(number as u8);
-}
-
-fn take_number(bytes: &mut &[u8]) -> Option<u64> {
-    let mut number = 0_u64;
-    for shift in (0..64).step_by(7) {
-        let (first, rest) = bytes.split_first()?;
-        *bytes = rest;
-        let digit = u64::from(first & 0x7f);
-        if digit << shift >> shift != digit {
-            return None;
-        }
-        number |= digit << shift;
-        if first & 0x80 == 0 {
-            return Some(number);
-        }
-    }
-    None
 }
 
 #[cfg(test)]

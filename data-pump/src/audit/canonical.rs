@@ -154,11 +154,9 @@ impl<'a> Scanner<'a> {
         if self.peek()? != b']' {
             loop {
                 self.value(out, depth + 1)?;
-                self.skip_blanks();
-                if self.peek()? != b',' {
+                if self.take(b',').is_none() {
                     break;
                 }
-                self.next += 1;
                 out.push(',');
             }
         }
@@ -186,11 +184,9 @@ impl<'a> Scanner<'a> {
                 self.value(out, depth + 1)?;
                 let end = out.len();
                 fields.push(Field { name, start, end });
-                self.skip_blanks();
-                if self.peek()? != b',' {
+                if self.take(b',').is_none() {
                     break;
                 }
-                self.next += 1;
                 out.push(',');
             }
         }

@@ -3,12 +3,11 @@
 //! A cut names a log index, up to which changes may be missing. Blocks are deleted up to the last signed root that ends at or
 //! before that index. That root is kept, because verification resumes from its chain hash.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use sqlx::PgConnection;
 use uuid::Uuid;
 
 use super::key::{AuditKey, AuditPublicKey};
+use super::signing::now_ms;
 
 read_by_name! {
     /// A row of `audit_cut`. Each partition has at most one.
@@ -114,16 +113,13 @@ pub(crate) async fn cut_before(
         if is_signed && key.is_none() {
             return Err(CutError::NoKey);
         }
-        let now = SystemTime::now().duration_since(UNIX_EPOCH);
         let mut cut = Cut {
             grid_id,
             partition,
             last_index,
             root_number: root.map_or(0, |(number, _)| number),
             dropped_before_ms,
-            signed_at_ms: now.map_or(0, |since| {
-                i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
-            }),
+            signed_at_ms: now_ms(),
             public_key: None,
             signature: None,
         };

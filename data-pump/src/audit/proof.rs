@@ -63,14 +63,6 @@ pub enum ProofError {
     },
 }
 
-impl ProofError {
-    /// Whether a later retry may succeed without operator action.
-    #[must_use]
-    pub fn is_retryable(&self) -> bool {
-        matches!(self, Self::Database(_) | Self::Unknown | Self::NotSigned(_))
-    }
-}
-
 /// The change that a proof covers. The fields are those of [`AuditedChange`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -13,7 +13,7 @@ use super::proof::{FORMAT, Proof, ProofChange, ProofError, ProofRoot, Subject};
 use super::statement::SignedRoot;
 use super::tables::{Micros, blocks_after, root_of_block};
 use crate::columns::partition_number;
-use crate::database::Address;
+use crate::database::connect_as;
 use crate::pump::ChangePlace;
 
 /// Builds one inclusion proof.
@@ -44,9 +44,8 @@ struct RootTree {
 impl Prover {
     #[async_recursion]
     pub async fn connect(database_url: &str) -> Result<Self, ProofError> {
-        let address = Address::parse(database_url)?;
         Ok(Self {
-            connection: address.connect("spacegrid-audit").await?,
+            connection: connect_as(database_url, "spacegrid-audit").await?,
             latest: None,
         })
     }
@@ -62,7 +61,7 @@ impl Prover {
         let place = find(connection, subject)
             .await?
             .ok_or(ProofError::Unknown)?;
-        let fact = read_change(connection, place)
+        let change = read_change(connection, place)
             .await?
             .ok_or(ProofError::Unknown)?;
         let number: Option<i64> = sqlx::query_scalar(
@@ -70,28 +69,29 @@ impl Prover {
              WHERE partition = $1 AND last_index >= $2 AND first_index <= $2
              ORDER BY last_index LIMIT 1",
         )
-        .bind(fact.partition)
-        .bind(fact.log_index)
+        .bind(change.partition)
+        .bind(change.log_index)
         .fetch_optional(&mut *connection)
         .await?;
         let number = number.ok_or(ProofError::NoBlock(place))?;
-        let kept = self.latest.take().filter(|kept| {
-            kept.root.statement.partition == fact.partition && kept.blocks.contains_key(&number)
+        let cached = self.latest.take().filter(|cached| {
+            cached.root.statement.partition == change.partition
+                && cached.blocks.contains_key(&number)
         });
-        let RootTree { root, blocks, tree } = self.latest.insert(match kept {
-            Some(kept) => kept,
+        let RootTree { root, blocks, tree } = self.latest.insert(match cached {
+            Some(cached) => cached,
             None => RootTree::read(connection, place, number).await?,
         });
         let index = blocks
             .get(&number)
-            .and_then(|(block, first)| place_in(block, &fact).map(|within| first + within))
+            .and_then(|(block, first)| index_in_block(block, &change).map(|within| first + within))
             .ok_or(ProofError::Broken(place, "its block does not list it"))?;
         let path = tree
             .path(index)
             .ok_or(ProofError::Broken(place, "its block is damaged"))?;
         let proof = Proof {
             format: FORMAT.to_owned(),
-            fact,
+            fact: change,
             leaf_index: i64::try_from(index).unwrap_or(i64::MAX),
             path: path.iter().map(hex::encode).collect(),
             root: ProofRoot::from(&*root),
@@ -139,11 +139,11 @@ impl RootTree {
 }
 
 /// The change's index among the block's leaves.
-fn place_in(block: &Block, fact: &ProofChange) -> Option<usize> {
+fn index_in_block(block: &Block, change: &ProofChange) -> Option<usize> {
     let places = block.places()?;
     places
         .iter()
-        .position(|place| *place == (fact.log_index, fact.seq))
+        .position(|place| *place == (change.log_index, change.seq))
 }
 
 async fn find(
@@ -162,15 +162,6 @@ async fn find(
     }))
 }
 
-read_by_name! {
-    struct StoredChangeRow {
-        at: Micros,
-        kind: String,
-        entity: Uuid,
-        payload: String,
-    }
-}
-
 /// Reads the change at `place` from `changes` or the dead-letter tables. A change that a restore has undone gets no proof.
 async fn read_change(
     connection: &mut PgConnection,
@@ -179,7 +170,7 @@ async fn read_change(
     let partition = partition_number(place.partition);
     let log_index = i64::try_from(place.log_index).unwrap_or(i64::MAX);
     let seq = i32::try_from(place.seq).unwrap_or(i32::MAX);
-    let row: Option<StoredChangeRow> = sqlx::query_as(
+    let row: Option<(Micros, String, Uuid, String)> = sqlx::query_as(
         "SELECT at, kind, entity, payload::text AS payload FROM changes
          WHERE partition = $1 AND log_index = $2 AND seq = $3
          UNION ALL SELECT at, kind, entity, payload FROM dead_letter
@@ -193,13 +184,13 @@ async fn read_change(
     .bind(seq)
     .fetch_optional(connection)
     .await?;
-    Ok(row.map(|row| ProofChange {
+    Ok(row.map(|(at, kind, entity, payload)| ProofChange {
         partition,
         log_index,
         seq,
-        at_ms: row.at.0 / 1_000,
-        kind: row.kind,
-        entity: row.entity,
-        payload: canonical_json(&row.payload).unwrap_or(row.payload),
+        at_ms: at.0 / 1_000,
+        kind,
+        entity,
+        payload: canonical_json(&payload).unwrap_or(payload),
     }))
 }

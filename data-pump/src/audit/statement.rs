@@ -5,33 +5,35 @@ use uuid::Uuid;
 use super::hash::{Hash, sha256};
 use super::key::{AuditKey, AuditPublicKey, Signature};
 
-/// A Merkle root over the changes since the previous root, and the metadata that is signed with it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Statement {
-    /// ID of the grid that signed the root.
-    pub grid_id: Uuid,
-    /// The partition that emitted the changes.
-    pub partition: i32,
-    /// The root's sequence number within the partition: consecutive, starting at 1.
-    pub number: i64,
-    /// Number of the partition's changes before those that this root covers.
-    pub first_leaf: i64,
-    /// Number of changes that this root covers.
-    pub leaves: i64,
-    /// Number of the first block covered.
-    pub first_block: i64,
-    /// Number of the last block covered.
-    pub last_block: i64,
-    /// Log index of the last change covered.
-    pub last_index: i64,
-    /// The Merkle root.
-    pub root: Hash,
-    /// The last block's chain hash.
-    pub chain: Hash,
-    /// Hash of the previous statement; all zeros for the first.
-    pub previous: Hash,
-    /// When the root was signed, in milliseconds since the Unix epoch, by the signing node's clock.
-    pub signed_at_ms: i64,
+read_by_name! {
+    /// A Merkle root over the changes since the previous root, and the metadata that is signed with it.
+    #[derive(Clone, Debug, PartialEq, Eq)]
+    pub struct Statement {
+        /// ID of the grid that signed the root.
+        pub grid_id: Uuid,
+        /// The partition that emitted the changes.
+        pub partition: i32,
+        /// The root's sequence number within the partition: consecutive, starting at 1.
+        pub number: i64,
+        /// Number of the partition's changes before those that this root covers.
+        pub first_leaf: i64,
+        /// Number of changes that this root covers.
+        pub leaves: i64,
+        /// Number of the first block covered.
+        pub first_block: i64,
+        /// Number of the last block covered.
+        pub last_block: i64,
+        /// Log index of the last change covered.
+        pub last_index: i64,
+        /// The Merkle root.
+        pub root: Hash,
+        /// The last block's chain hash.
+        pub chain: Hash,
+        /// Hash of the previous statement; all zeros for the first.
+        pub previous: Hash,
+        /// When the root was signed, in milliseconds since the Unix epoch, by the signing node's clock.
+        pub signed_at_ms: i64,
+    }
 }
 
 impl Statement {

@@ -1,11 +1,9 @@
 //! Reads and writes the tables `audit_block`, `audit_root` and `audit_key`.
 
-use sqlx::PgConnection;
-use sqlx::postgres::{PgTypeInfo, PgValueRef, Postgres};
-use uuid::Uuid;
+use sqlx::postgres::{PgRow, PgTypeInfo, PgValueRef, Postgres};
+use sqlx::{FromRow, PgConnection, Row};
 
 use super::block::Block;
-use super::hash::Hash;
 use super::key::AuditPublicKey;
 use super::statement::{SignedRoot, Statement};
 
@@ -37,25 +35,18 @@ impl<'r> sqlx::Decode<'r, Postgres> for Micros {
     }
 }
 
-read_by_name! {
-    /// A row of `audit_block`.
-    #[derive(Debug)]
-    struct BlockRow {
-        number: i64,
-        first_leaf: i64,
-        first_index: i64,
-        last_index: i64,
-        entries: Vec<u8>,
-        leaves: Vec<u8>,
-        chain: Vec<u8>,
-    }
-}
-
 /// A block and the chain hash that is stored with it.
 #[derive(Clone, Debug)]
 pub(crate) struct StoredBlock {
     pub(crate) block: Block,
     pub(crate) chain: Vec<u8>,
+}
+
+impl FromRow<'_, PgRow> for StoredBlock {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        let (block, chain) = (Block::from_row(row)?, row.try_get("chain")?);
+        Ok(Self { block, chain })
+    }
 }
 
 /// Reads up to [`BLOCKS_PER_READ`] blocks after block `number`, in order.
@@ -64,85 +55,47 @@ pub(crate) async fn blocks_after(
     partition: i32,
     number: i64,
 ) -> Result<Vec<StoredBlock>, sqlx::Error> {
-    let rows: Vec<BlockRow> = sqlx::query_as(
-        "SELECT number, first_leaf, first_index, last_index, entries, leaves, chain
+    sqlx::query_as(
+        "SELECT partition, number, first_leaf, first_index, last_index, entries, leaves, chain
          FROM audit_block WHERE partition = $1 AND number > $2 ORDER BY number LIMIT $3",
     )
     .bind(partition)
     .bind(number)
     .bind(BLOCKS_PER_READ)
     .fetch_all(connection)
-    .await?;
-    let blocks = rows.into_iter().map(|row| StoredBlock {
-        block: Block {
-            partition,
-            number: row.number,
-            first_leaf: row.first_leaf,
-            first_index: row.first_index,
-            last_index: row.last_index,
-            entries: row.entries,
-            leaves: row.leaves,
-        },
-        chain: row.chain,
-    });
-    Ok(blocks.collect())
-}
-
-read_by_name! {
-    /// A row of `audit_root` with its key.
-    #[derive(Debug)]
-    struct RootRow {
-        grid_id: Uuid,
-        partition: i32,
-        number: i64,
-        first_leaf: i64,
-        leaves: i64,
-        first_block: i64,
-        last_block: i64,
-        last_index: i64,
-        root: Vec<u8>,
-        chain: Vec<u8>,
-        previous: Vec<u8>,
-        signed_at_ms: i64,
-        public_key: Vec<u8>,
-        signature: Vec<u8>,
-    }
+    .await
 }
 
 /// A stored root: its number, its last block, and the decoded root. The root is `None` if a hash, the key or the signature has
 /// the wrong length.
 pub(crate) type StoredRoot = (i64, i64, Option<SignedRoot>);
 
-impl RootRow {
-    fn read(self) -> StoredRoot {
-        (self.number, self.last_block, self.signed())
-    }
-
-    fn signed(self) -> Option<SignedRoot> {
-        let hash = |bytes: &[u8]| Hash::try_from(bytes).ok();
+fn read_root(row: &PgRow) -> sqlx::Result<StoredRoot> {
+    let signed = || {
         Some(SignedRoot {
-            statement: Statement {
-                grid_id: self.grid_id,
-                partition: self.partition,
-                number: self.number,
-                first_leaf: self.first_leaf,
-                leaves: self.leaves,
-                first_block: self.first_block,
-                last_block: self.last_block,
-                last_index: self.last_index,
-                root: hash(&self.root)?,
-                chain: hash(&self.chain)?,
-                previous: hash(&self.previous)?,
-                signed_at_ms: self.signed_at_ms,
-            },
-            public_key: AuditPublicKey::from_slice(&self.public_key)?,
-            signature: self.signature.as_slice().try_into().ok()?,
+            statement: Statement::from_row(row).ok()?,
+            public_key: AuditPublicKey::from_slice(row.try_get("public_key").ok()?)?,
+            signature: row.try_get("signature").ok()?,
         })
-    }
+    };
+    Ok((row.try_get("number")?, row.try_get("last_block")?, signed()))
 }
 
 const ROOT_COLUMNS: &str = "grid_id, partition, number, first_leaf, leaves, first_block, last_block, \
      last_index, root, chain, previous, signed_at_ms, public_key, signature";
+
+/// Reads a partition's roots. `clauses` continues the `WHERE` clause, with `number` as `$2`.
+async fn read_roots(
+    connection: &mut PgConnection,
+    partition: i32,
+    clauses: &str,
+    number: i64,
+) -> Result<Vec<StoredRoot>, sqlx::Error> {
+    let sql = format!("SELECT {ROOT_COLUMNS} FROM audit_root WHERE partition = $1 {clauses}");
+    let query = sqlx::query(sqlx::AssertSqlSafe(sql)).bind(partition);
+    let rows = query.bind(number).fetch_all(connection).await?;
+    rows.iter().map(read_root).collect()
+}
 
 /// Reads up to [`ROOTS_PER_READ`] roots after root `number`, in order.
 pub(crate) async fn roots_after(
@@ -150,31 +103,16 @@ pub(crate) async fn roots_after(
     partition: i32,
     number: i64,
 ) -> Result<Vec<StoredRoot>, sqlx::Error> {
-    let sql = format!(
-        "SELECT {ROOT_COLUMNS} FROM audit_root
-         WHERE partition = $1 AND number > $2 ORDER BY number LIMIT $3"
-    );
-    let rows: Vec<RootRow> = sqlx::query_as(sqlx::AssertSqlSafe(sql))
-        .bind(partition)
-        .bind(number)
-        .bind(ROOTS_PER_READ)
-        .fetch_all(connection)
-        .await?;
-    Ok(rows.into_iter().map(RootRow::read).collect())
+    let clauses = format!("AND number > $2 ORDER BY number LIMIT {ROOTS_PER_READ}");
+    read_roots(connection, partition, &clauses, number).await
 }
 
 pub(crate) async fn newest_root(
     connection: &mut PgConnection,
     partition: i32,
 ) -> Result<Option<StoredRoot>, sqlx::Error> {
-    let sql = format!(
-        "SELECT {ROOT_COLUMNS} FROM audit_root WHERE partition = $1 ORDER BY number DESC LIMIT 1"
-    );
-    let row: Option<RootRow> = sqlx::query_as(sqlx::AssertSqlSafe(sql))
-        .bind(partition)
-        .fetch_optional(connection)
-        .await?;
-    Ok(row.map(RootRow::read))
+    let clauses = "ORDER BY number DESC LIMIT $2";
+    Ok(read_roots(connection, partition, clauses, 1).await?.pop())
 }
 
 /// Reads root `number`. Returns `None` if it is missing or malformed.
@@ -194,16 +132,9 @@ pub(crate) async fn root_of_block(
     partition: i32,
     number: i64,
 ) -> Result<Option<StoredRoot>, sqlx::Error> {
-    let sql = format!(
-        "SELECT {ROOT_COLUMNS} FROM audit_root
-         WHERE partition = $1 AND last_block >= $2 ORDER BY last_block LIMIT 1"
-    );
-    let row: Option<RootRow> = sqlx::query_as(sqlx::AssertSqlSafe(sql))
-        .bind(partition)
-        .bind(number)
-        .fetch_optional(connection)
-        .await?;
-    Ok(row.map(RootRow::read))
+    let clauses = "AND last_block >= $2 ORDER BY last_block LIMIT 1";
+    let mut roots = read_roots(connection, partition, clauses, number).await?;
+    Ok(roots.pop())
 }
 
 /// Inserts a root, unless the partition already has one with that number.

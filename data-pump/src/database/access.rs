@@ -82,8 +82,8 @@ impl AccessError {
 
     fn of_connection(error: &io::Error) -> Option<Self> {
         let inner = error.get_ref()?;
-        if let Some(objection) = inner.downcast_ref::<UnsuitableServer>() {
-            return match objection {
+        if let Some(reason) = inner.downcast_ref::<UnsuitableServer>() {
+            return match reason {
                 UnsuitableServer::ReadOnly { .. } => Some(Self::ReadOnly),
                 UnsuitableServer::Pooled { .. } => Some(Self::Pooler),
                 UnsuitableServer::NoFile => Some(Self::CertificateNotTrusted),
@@ -119,8 +119,8 @@ pub(crate) enum UnsuitableServer {
 }
 
 impl From<UnsuitableServer> for sqlx::Error {
-    fn from(objection: UnsuitableServer) -> Self {
-        Self::Io(io::Error::other(objection))
+    fn from(reason: UnsuitableServer) -> Self {
+        Self::Io(io::Error::other(reason))
     }
 }
 

@@ -38,7 +38,7 @@ const SESSION_NAME: &str =
 const CA_PARAMETERS: [&str; 3] = ["sslrootcert", "ssl-root-cert", "ssl-ca"];
 const CA_VARIABLE: &str = "PGSSLROOTCERT";
 /// This parameter is removed from the URL: the operation determines which server is used.
-const WANTED_SERVER: &str = "target_session_attrs";
+const IGNORED_PARAMETER: &str = "target_session_attrs";
 
 /// A parsed database URL, with connection options for each host.
 #[derive(Clone)]
@@ -65,10 +65,10 @@ struct ProbedConnection {
 impl Address {
     /// Parses a URL, together with the environment (`PGSSLMODE`, `PGPASSWORD` and so on).
     pub(crate) fn parse(url: &str) -> Result<Self, sqlx::Error> {
-        let names_authorities =
+        let has_ca =
             parameters(url).any(|(name, _)| CA_PARAMETERS.contains(&name)) || has_ca_file();
         let urls = one_host_each(url);
-        let servers = urls.iter().map(|url| options(url, names_authorities));
+        let servers = urls.iter().map(|url| options(url, has_ca));
         Ok(Self {
             servers: servers.collect::<Result<_, _>>()?,
         })
@@ -166,8 +166,8 @@ async fn open(server: &PgConnectOptions, name: &str) -> Result<ProbedConnection,
         }
         other => other?,
     };
-    let greeting = sqlx::raw_sql(SESSION_SETUP).fetch_one(&mut connection);
-    let is_read_only: String = within(CONNECT_WAIT, greeting).await?.try_get(0)?;
+    let setup = sqlx::raw_sql(SESSION_SETUP).fetch_one(&mut connection);
+    let is_read_only: String = within(CONNECT_WAIT, setup).await?.try_get(0)?;
     Ok(ProbedConnection {
         connection,
         takes_writes: is_read_only != "on",
@@ -198,7 +198,7 @@ fn is_about_tls(error: &sqlx::Error) -> bool {
         )
 }
 
-fn options(url: &str, names_authorities: bool) -> Result<PgConnectOptions, sqlx::Error> {
+fn options(url: &str, has_ca: bool) -> Result<PgConnectOptions, sqlx::Error> {
     let options = PgConnectOptions::from_str(url)?
         // The server's default is correct, and PgBouncer rejects this startup parameter.
         .extra_float_digits(None)
@@ -207,7 +207,7 @@ fn options(url: &str, names_authorities: bool) -> Result<PgConnectOptions, sqlx:
         // PostgreSQL does not support TLS over a Unix socket.
         _ if is_socket(&options) => options.ssl_mode(PgSslMode::Disable),
         // A configured CA implies that the certificate must be verified.
-        PgSslMode::Require if names_authorities => options.ssl_mode(PgSslMode::VerifyCa),
+        PgSslMode::Require if has_ca => options.ssl_mode(PgSslMode::VerifyCa),
         _ => options,
     })
 }
@@ -242,11 +242,11 @@ fn one_host_each(url: &str) -> Vec<String> {
     };
     let (rest, query) = match rest.split_once('?') {
         Some((rest, _)) => {
-            let kept = parameters(url).filter(|(name, _)| *name != WANTED_SERVER);
-            let kept: Vec<String> = kept
+            let others = parameters(url).filter(|(name, _)| *name != IGNORED_PARAMETER);
+            let others: Vec<String> = others
                 .map(|(name, value)| format!("{name}={value}"))
                 .collect();
-            (rest, format!("?{}", kept.join("&")))
+            (rest, format!("?{}", others.join("&")))
         }
         None => (rest, String::new()),
     };

@@ -77,7 +77,7 @@ pub(super) fn start(data_dir: &Path) -> Result<RunningCluster, DatabaseError> {
         Some(needed) => choose(&installations, &needed, &data)?,
         None => {
             let newest = &installations[0];
-            make(newest, &identity, &home, &data)?;
+            create_cluster(newest, &identity, &home, &data)?;
             newest
         }
     };
@@ -156,7 +156,7 @@ fn version_of(data: &Path) -> Result<Option<String>, DatabaseError> {
 }
 
 /// Creates a cluster in a temporary directory, and renames it once it is complete.
-fn make(
+fn create_cluster(
     installation: &Installation,
     identity: &Identity,
     home: &Path,

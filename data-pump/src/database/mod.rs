@@ -27,6 +27,7 @@ pub(crate) mod network;
 mod niceness;
 mod owner;
 mod private;
+mod queries;
 mod run_as;
 mod socket;
 mod sqlstate;
@@ -46,6 +47,7 @@ pub use external::SERVER_MAJOR_MIN;
 pub(crate) use external::check_version as check_server_version;
 pub use owner::owner;
 pub use private::{Hidden, PrivateServer};
+pub(crate) use queries::{connect_as, execute, has_table};
 pub(crate) use sqlstate::{Verdict, judge, sqlstate};
 pub(crate) use timeouts::{silence, within};
 

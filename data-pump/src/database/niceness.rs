@@ -21,7 +21,7 @@ const SESSION_NICENESS: u8 = 10;
 /// The server's child processes whose priority is already lowered.
 #[derive(Debug, Default)]
 pub(super) struct Sessions {
-    settled: BTreeSet<i32>,
+    lowered: BTreeSet<i32>,
 }
 
 impl Sessions {
@@ -29,9 +29,9 @@ impl Sessions {
     pub(super) fn lower_priority(&mut self, server: i32) {
         let own = read_group(server);
         let children: BTreeSet<i32> = children(server);
-        self.settled.retain(|pid| children.contains(pid));
+        self.lowered.retain(|pid| children.contains(pid));
         for pid in children {
-            if self.settled.contains(&pid) {
+            if self.lowered.contains(&pid) {
                 continue;
             }
             if let Some(pid) = Pid::from_raw(pid)
@@ -40,7 +40,7 @@ impl Sessions {
                 tracing::debug!(%error, "cannot lower the CPU priority of a database session");
             }
             if read_group(pid).is_none_or(|group| renice_autogroup(pid, &group, own.as_ref())) {
-                self.settled.insert(pid);
+                self.lowered.insert(pid);
             }
         }
     }
@@ -50,7 +50,7 @@ impl Sessions {
 /// poll retries.
 fn renice_autogroup(pid: i32, group: &Group, server: Option<&Group>) -> bool {
     let niceness = SESSION_NICENESS.to_string();
-    !shares_its_servers(group, server)
+    !is_in_servers_group(group, server)
         && (group.niceness == SESSION_NICENESS
             || fs::write(format!("/proc/{pid}/autogroup"), niceness).is_ok())
 }
@@ -67,7 +67,7 @@ fn read_group(pid: i32) -> Option<Group> {
 
 /// Whether a child is still in the server's autogroup, because it has not yet opened its own kernel session. The server may have
 /// no autogroup: a process that init starts without a new session has none.
-fn shares_its_servers(child: &Group, server: Option<&Group>) -> bool {
+fn is_in_servers_group(child: &Group, server: Option<&Group>) -> bool {
     server.is_some_and(|server| server.name == child.name)
 }
 
@@ -108,8 +108,8 @@ mod tests {
     fn a_child_of_a_server_without_a_group_has_its_own() {
         let child = parse("/autogroup-7 nice 0").expect("a group");
         let other = parse("/autogroup-6 nice 0").expect("a group");
-        assert!(shares_its_servers(&child, Some(&child)));
-        assert!(!shares_its_servers(&child, Some(&other)));
-        assert!(!shares_its_servers(&child, None));
+        assert!(is_in_servers_group(&child, Some(&child)));
+        assert!(!is_in_servers_group(&child, Some(&other)));
+        assert!(!is_in_servers_group(&child, None));
     }
 }

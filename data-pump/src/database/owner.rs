@@ -6,7 +6,7 @@ use async_recursion::async_recursion;
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
-use super::{Address, within};
+use super::{Address, has_table, within};
 
 /// Timeout for connecting and querying.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -14,13 +14,13 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The ID of the grid that has written to a database. `None` if no grid has, or if the query fails.
 #[async_recursion]
 pub async fn owner(url: &str) -> Option<Uuid> {
-    let asking = async {
+    let query = async {
         let mut connection = Address::parse(url)?.connect("spacegrid-look").await?;
         let owner = read_owner(&mut connection).await?;
         connection.close().await?;
         Ok::<_, sqlx::Error>(owner)
     };
-    match within(RESPONSE_TIMEOUT, asking).await {
+    match within(RESPONSE_TIMEOUT, query).await {
         Ok(owner) => owner,
         Err(error) => {
             tracing::debug!(%error, "cannot read which grid owns the database");
@@ -30,10 +30,7 @@ pub async fn owner(url: &str) -> Option<Uuid> {
 }
 
 async fn read_owner(connection: &mut PgConnection) -> Result<Option<Uuid>, sqlx::Error> {
-    let has_tables: bool = sqlx::query_scalar("SELECT to_regclass('pump_checkpoint') IS NOT NULL")
-        .fetch_one(&mut *connection)
-        .await?;
-    if !has_tables {
+    if !has_table(connection, "pump_checkpoint").await? {
         return Ok(None);
     }
     sqlx::query_scalar("SELECT grid_id FROM pump_checkpoint ORDER BY partition LIMIT 1")

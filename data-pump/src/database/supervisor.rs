@@ -65,7 +65,7 @@ pub(super) struct Supervisor {
 impl Supervisor {
     /// Starts the server and returns when it is ready.
     pub(super) fn start(spec: ServerSpec) -> Result<Self, DatabaseError> {
-        let (stop, orders) = sync_channel(1);
+        let (stop, stopped) = sync_channel(1);
         let (ready, outcome) = sync_channel(1);
         let thread = std::thread::Builder::new()
             .name("postgres".to_owned())
@@ -73,7 +73,7 @@ impl Supervisor {
                 Ok(child) => {
                     // The caller waits for exactly this message.
                     let _ = ready.send(Ok(()));
-                    watch(&spec, child, &orders)
+                    watch(&spec, child, &stopped)
                 }
                 Err(error) => {
                     let _ = ready.send(Err(error));
@@ -176,10 +176,10 @@ fn start_once(spec: &ServerSpec) -> Result<Child, DatabaseError> {
 }
 
 /// Restarts the server whenever it dies, until a stop is requested.
-fn watch(spec: &ServerSpec, mut child: Child, orders: &Receiver<()>) -> Result<(), DatabaseError> {
+fn watch(spec: &ServerSpec, mut child: Child, stopped: &Receiver<()>) -> Result<(), DatabaseError> {
     let mut sessions = Sessions::default();
     loop {
-        match orders.recv_timeout(WATCH_PAUSE) {
+        match stopped.recv_timeout(WATCH_PAUSE) {
             Err(RecvTimeoutError::Timeout) => {}
             Ok(()) | Err(RecvTimeoutError::Disconnected) => return stop(spec, &mut child),
         }
@@ -195,7 +195,7 @@ fn watch(spec: &ServerSpec, mut child: Child, orders: &Receiver<()>) -> Result<(
                 Ok(child) => break child,
                 Err(error) => tracing::error!(%error, "the private database does not start"),
             }
-            match orders.recv_timeout(RESTART_PAUSE) {
+            match stopped.recv_timeout(RESTART_PAUSE) {
                 Err(RecvTimeoutError::Timeout) => {}
                 Ok(()) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
             }
@@ -230,8 +230,8 @@ fn await_predecessor(data: &Path) -> Result<(), DatabaseError> {
         if kill(Pid::from_raw(pid), None) == Err(Errno::ESRCH) {
             return Ok(());
         }
-        if !serves(pid, data) {
-            return disown(data);
+        if !is_server_of(pid, data) {
+            return invalidate_pid(data);
         }
         if Instant::now() >= deadline {
             return Err(DatabaseError::InUse {
@@ -245,7 +245,7 @@ fn await_predecessor(data: &Path) -> Result<(), DatabaseError> {
 }
 
 /// Whether a process is a server on this data directory, and not an unrelated process that reuses the ID.
-fn serves(pid: i32, data: &Path) -> bool {
+fn is_server_of(pid: i32, data: &Path) -> bool {
     let process = PathBuf::from(format!("/proc/{pid}"));
     if !process.exists() {
         return true;
@@ -269,7 +269,7 @@ fn serves(pid: i32, data: &Path) -> bool {
 
 /// Replaces the process ID in `postmaster.pid`. The other lines are kept: the server uses them to detect whether processes of the
 /// previous server still hold the shared memory.
-fn disown(data: &Path) -> Result<(), DatabaseError> {
+fn invalidate_pid(data: &Path) -> Result<(), DatabaseError> {
     let path = data.join("postmaster.pid");
     let io = || DatabaseError::io(format!("write {}", path.display()));
     let record = fs::read_to_string(&path).map_err(io())?;
@@ -309,17 +309,15 @@ fn open_log(path: &Path) -> Result<File, DatabaseError> {
 
 /// The tail of the server's log after byte offset `start`.
 fn log_since(path: &Path, start: u64) -> String {
-    let mut text = String::new();
+    let mut bytes = Vec::new();
     if let Ok(mut file) = File::open(path) {
         let length = file.metadata().map_or(0, |metadata| metadata.len());
         let from = start.max(length.saturating_sub(LOG_TAIL_BYTES));
         if file.seek(SeekFrom::Start(from)).is_ok() {
-            let mut bytes = Vec::new();
             let _ = file.read_to_end(&mut bytes);
-            text = String::from_utf8_lossy(&bytes).trim().to_owned();
         }
     }
-    text
+    String::from_utf8_lossy(&bytes).trim().to_owned()
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use async_recursion::async_recursion;
 use futures_util::TryStreamExt;
-use grid_core::{Cursor, PartitionId, Timestamp};
+use grid_core::{Cursor, PartitionId};
 use sqlx::{Connection, Executor, PgConnection};
 use tokio::sync::Mutex;
 use uuid::Uuid;
@@ -16,6 +16,7 @@ use super::cloud_event::{Encoder, Message};
 use super::error::ExportError;
 use crate::columns::{index_of, log_index, partition_number};
 use crate::database::Address;
+use crate::history::EncodedChange;
 
 /// A page ends at the first of these limits: rows read, log entries scanned, bytes of encoded events.
 const PAGE_ROWS_MAX: i64 = 4_096;
@@ -167,7 +168,7 @@ async fn read_page(
         incomplete_upto,
         is_last: last_index == written,
     };
-    let mut rows = sqlx::query_as::<_, (i64, i32, i64, String)>(PAGE)
+    let mut rows = sqlx::query_as::<_, EncodedChange>(PAGE)
         .bind(partition_number(partition.0))
         .bind(log_index(after.index))
         .bind(i32::try_from(after.seq).unwrap_or(i32::MAX))
@@ -176,20 +177,20 @@ async fn read_page(
         .bind(PAGE_ROWS_MAX)
         .fetch(connection);
     let (mut count, mut bytes) = (0, 0);
-    while let Some((index, seq, at_ms, payload)) = rows.try_next().await? {
+    while let Some(row) = rows.try_next().await? {
         let cursor = Cursor {
             partition,
-            index: index_of(index),
-            seq: u32::try_from(seq).unwrap_or(0),
+            index: row.index,
+            seq: row.seq,
         };
         // The decoder's message could quote personal data.
-        let change = encoder.application.decode_change(&payload).map_err(|_| {
+        let decoded = encoder.application.decode_change(&row.change);
+        let change = decoded.map_err(|_| {
             ExportError::Database(format!(
                 "the change {cursor} cannot be decoded; it was edited, or a newer build wrote it"
             ))
         })?;
-        let at = Timestamp::from_millis(u64::try_from(at_ms).unwrap_or(0));
-        if let Some(message) = encoder.encode((cursor, at), &*change)? {
+        if let Some(message) = encoder.encode((cursor, row.at), &*change)? {
             bytes += message.body.len();
             page.messages.push(message);
         }

@@ -92,9 +92,11 @@ async fn copy(
         )
         .await?;
     let mut out = Vec::with_capacity(PIECE_BYTES + 1_024);
-    begin(&mut out);
+    out.extend(SIGNATURE);
+    // No flags, no header extension.
+    out.extend([0; 8]);
     for row in rows {
-        change(&mut out, partition, row);
+        put_row(&mut out, partition, row);
         if out.len() >= PIECE_BYTES {
             copy.send(out.as_slice()).await?;
             out.clear();
@@ -105,33 +107,26 @@ async fn copy(
     copy.finish().await
 }
 
-fn begin(out: &mut Vec<u8>) {
-    out.extend(SIGNATURE);
-    // No flags, no header extension.
-    out.extend([0; 8]);
-}
-
-fn change(out: &mut Vec<u8>, partition: i32, row: &ChangeRow) {
+fn put_row(out: &mut Vec<u8>, partition: i32, row: &ChangeRow) {
     out.extend(COLUMNS.to_be_bytes());
-    field(out, &partition.to_be_bytes());
-    field(out, &row.log_index.to_be_bytes());
-    field(out, &row.seq.to_be_bytes());
+    put_field(out, &partition.to_be_bytes());
+    put_field(out, &row.log_index.to_be_bytes());
+    put_field(out, &row.seq.to_be_bytes());
     let since_2000_us = (row.at - EPOCH_2000_MS).saturating_mul(1_000);
-    field(out, &since_2000_us.to_be_bytes());
-    field(out, row.kind.as_bytes());
-    let entity: &Uuid = &row.entity;
-    field(out, entity.as_bytes());
-    length(out, row.payload.len() + 1);
+    put_field(out, &since_2000_us.to_be_bytes());
+    put_field(out, row.kind.as_bytes());
+    put_field(out, row.entity.as_bytes());
+    put_length(out, row.payload.len() + 1);
     out.push(JSONB_VERSION);
     out.extend(row.payload.as_bytes());
 }
 
-fn field(out: &mut Vec<u8>, bytes: &[u8]) {
-    length(out, bytes.len());
+fn put_field(out: &mut Vec<u8>, bytes: &[u8]) {
+    put_length(out, bytes.len());
     out.extend(bytes);
 }
 
-fn length(out: &mut Vec<u8>, bytes: usize) {
+fn put_length(out: &mut Vec<u8>, bytes: usize) {
     // PostgreSQL accepts at most 1 GiB per field. It rejects a longer one, and the change is dead-lettered.
     out.extend(i32::try_from(bytes).unwrap_or(i32::MAX).to_be_bytes());
 }
@@ -151,7 +146,7 @@ mod tests {
             payload: "{}".to_owned(),
         };
         let mut out = Vec::new();
-        change(&mut out, 5, &row);
+        put_row(&mut out, 5, &row);
         let mut expected = vec![0, 7];
         expected.extend([0, 0, 0, 4, 0, 0, 0, 5]);
         expected.extend([0, 0, 0, 8, 0, 0, 0, 0, 0, 0, 0, 7]);

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use processing_unit::messages::RecordKey;
 use processing_unit::units;
+use sqlx::PgConnection;
 
-use super::statement_builder::{Columns, Statement};
+use super::statement_builder::{Columns, Statement, execute};
 
 /// The kinds of records that the grid can delete. Its memory holds all records of these kinds, because none is archived.
 pub const UNIT_RECORD_KINDS: [&str; 2] = [units::ROW_RECORD, units::DEPLOYMENT_RECORD];
@@ -19,8 +20,18 @@ pub struct RecordRow {
     pub version: i64,
 }
 
+/// Returns the number of rows written or deleted.
+pub async fn write(
+    connection: &mut PgConnection,
+    partition: i32,
+    rows: &RecordRows,
+) -> sqlx::Result<u64> {
+    let written = execute(connection, upserts(partition, rows)).await?;
+    Ok(written + execute(connection, deletions(rows)).await?)
+}
+
 /// Upserts the records. Each has one row, with its latest state.
-pub fn upserts(partition: i32, rows: &RecordRows) -> Option<Statement> {
+fn upserts(partition: i32, rows: &RecordRows) -> Option<Statement> {
     let all = rows.iter();
     let written: Vec<_> = all.filter(|(_, row)| row.data.is_some()).collect();
     let columns = Columns::of(written.iter().copied())?
@@ -34,7 +45,7 @@ pub fn upserts(partition: i32, rows: &RecordRows) -> Option<Statement> {
 }
 
 /// Deletes the records whose last change in the batch is a deletion. Such a row may never have been written.
-pub fn deletions(rows: &RecordRows) -> Option<Statement> {
+fn deletions(rows: &RecordRows) -> Option<Statement> {
     let all = rows.iter();
     let deleted: Vec<_> = all.filter(|(_, row)| row.data.is_none()).collect();
     let columns = Columns::of(deleted.iter().copied())?

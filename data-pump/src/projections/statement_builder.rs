@@ -49,7 +49,7 @@ struct Column {
     name: &'static str,
     /// The SQL expression for the value. `None` uses the table's default.
     value: Option<String>,
-    over: OnConflict,
+    on_conflict: OnConflict,
 }
 
 /// The columns of a statement, gathered one by one from `rows`.
@@ -89,6 +89,14 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         self.column(name, value).on_conflict(OnConflict::Key)
     }
 
+    /// Adds a column that keeps its value where the new one is `None`.
+    pub fn if_known<'q, T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
+    where
+        Vec<T>: Encode<'q, Postgres> + Type<Postgres>,
+    {
+        self.column(name, value).on_conflict(OnConflict::IfKnown)
+    }
+
     /// Adds a `timestamptz` column, which is bound as milliseconds.
     pub fn time<T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
     where
@@ -122,8 +130,11 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
 
     /// Adds a column that an SQL expression computes, without a bound value.
     pub fn sql(mut self, name: &'static str, value: impl Into<String>) -> Self {
-        let (value, over) = (Some(value.into()), OnConflict::Always);
-        self.columns.push(Column { name, value, over });
+        self.columns.push(Column {
+            name,
+            value: Some(value.into()),
+            on_conflict: OnConflict::Always,
+        });
         self
     }
 
@@ -132,15 +143,15 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         self.columns.extend(names.iter().map(|name| Column {
             name,
             value: None,
-            over: OnConflict::Always,
+            on_conflict: OnConflict::Always,
         }));
         self
     }
 
     /// Sets the conflict policy of the last added column. The default is [`OnConflict::Always`].
-    pub fn on_conflict(mut self, over: OnConflict) -> Self {
+    pub fn on_conflict(mut self, on_conflict: OnConflict) -> Self {
         if let Some(last) = self.columns.last_mut() {
-            last.over = over;
+            last.on_conflict = on_conflict;
         }
         self
     }
@@ -216,7 +227,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         let keys = self
             .columns
             .iter()
-            .filter(|column| column.over == OnConflict::Key);
+            .filter(|column| column.on_conflict == OnConflict::Key);
         keys.map(|column| column.name)
     }
 
@@ -224,7 +235,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     fn assignments(&self, new: impl Fn(&Column) -> Option<String>) -> String {
         let assignments = self.columns.iter().filter_map(|column| {
             let (name, new) = (column.name, new(column)?);
-            match column.over {
+            match column.on_conflict {
                 OnConflict::Key | OnConflict::Never => None,
                 OnConflict::Always => Some(format!("{name} = {new}")),
                 OnConflict::IfKnown => Some(format!("{name} = coalesce({new}, t.{name})")),

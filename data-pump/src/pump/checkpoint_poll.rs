@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use sqlx::PgConnection;
 
-use super::error::{WriteError, WriterFailure};
+use super::error::WriteError;
 use super::shared::{PumpContext, acquire};
 use super::transaction::WritePosition;
 use crate::columns::{log_index, partition_number};
@@ -25,42 +25,33 @@ pub(super) const POLL_TIMEOUT: Duration = Duration::from_secs(20);
 /// The error that a write at the same position would return.
 pub(super) async fn check_checkpoint(
     shared: &PumpContext,
-    place: &WritePosition,
-) -> Result<(), WriterFailure> {
+    position: &WritePosition,
+) -> Result<(), WriteError> {
     let mut lease = acquire(shared).await?;
-    match within(POLL_TIMEOUT, is_unmoved(&mut lease, place)).await {
-        Ok(is_unmoved) => {
-            lease.release().await;
-            match is_unmoved {
-                true => Ok(()),
-                // The writer detects a pause or a refill request when it reopens.
-                false => Err(WriteError::CheckpointMoved {
-                    partition: place.partition,
-                }
-                .into()),
-            }
-        }
-        Err(error) => {
-            lease.discard();
-            Err(WriteError::from(error).into())
-        }
+    let unmoved = within(POLL_TIMEOUT, is_unmoved(&mut lease, position)).await;
+    match lease.finish(unmoved).await? {
+        true => Ok(()),
+        // The writer detects a pause or a refill request when it reopens.
+        false => Err(WriteError::CheckpointMoved {
+            partition: position.partition,
+        }),
     }
 }
 
 /// Whether the checkpoint is unchanged since this writer's last write, with no pause and no refill request.
 pub(super) async fn is_unmoved(
     connection: &mut PgConnection,
-    place: &WritePosition,
+    position: &WritePosition,
 ) -> Result<bool, sqlx::Error> {
     sqlx::query_scalar(
         "SELECT EXISTS (SELECT FROM pump_checkpoint
                         WHERE partition = $1 AND grid_id = $2 AND epoch = $3 AND applied_index = $4
                               AND paused_at IS NULL AND refill_asked_at IS NULL)",
     )
-    .bind(partition_number(place.partition))
-    .bind(place.grid_id)
-    .bind(place.epoch)
-    .bind(log_index(place.applied_index))
+    .bind(partition_number(position.partition))
+    .bind(position.grid_id)
+    .bind(position.epoch)
+    .bind(log_index(position.applied_index))
     .fetch_one(connection)
     .await
 }

@@ -13,6 +13,7 @@ use grid_core::Timestamp;
 use sqlx::PgConnection;
 
 use super::shared::{PumpContext, acquire};
+use crate::database::within;
 
 /// The polling interval while the grid's clock is suspect.
 const SUSPECT_CLOCK_INTERVAL: Duration = Duration::from_secs(1);
@@ -27,7 +28,7 @@ struct ClockReading {
     time: Timestamp,
     sent_at: Instant,
     received_at: Instant,
-    place: ServerLocation,
+    location: ServerLocation,
 }
 
 /// Identifies the machine that runs the database server.
@@ -77,22 +78,17 @@ async fn report_once(shared: &PumpContext) -> bool {
     let Ok(mut lease) = acquire(shared).await else {
         return false;
     };
-    match tokio::time::timeout(RESPONSE_TIMEOUT, read_clock(&mut lease)).await {
-        Ok(Ok(reading)) => {
-            lease.release().await;
+    let reading = within(RESPONSE_TIMEOUT, read_clock(&mut lease)).await;
+    match lease.finish(reading).await {
+        Ok(reading) => {
             let client = &shared.client;
-            if reading.place.is_elsewhere(client.machine()) {
+            if reading.location.is_elsewhere(client.machine()) {
                 client.observe_clock(reading.time, reading.sent_at, reading.received_at);
             }
             true
         }
-        Ok(Err(error)) => {
-            lease.discard();
+        Err(error) => {
             tracing::debug!(%error, "cannot read the database's clock");
-            false
-        }
-        Err(_) => {
-            lease.discard();
             false
         }
     }
@@ -118,7 +114,7 @@ async fn read_clock(connection: &mut PgConnection) -> Result<ClockReading, sqlx:
         time: Timestamp::from_millis(u64::try_from(time_ms).unwrap_or(0)),
         sent_at,
         received_at,
-        place: ServerLocation {
+        location: ServerLocation {
             machine,
             addresses: address(server).zip(address(client)),
         },
@@ -171,8 +167,8 @@ mod tests {
             .expect("it answers");
         let here = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").expect("Linux");
         let here = u128::from_str_radix(&here.trim().replace('-', ""), 16).ok();
-        assert_eq!(reading.place.machine, here);
-        assert!(!reading.place.is_elsewhere(here));
+        assert_eq!(reading.location.machine, here);
+        assert!(!reading.location.is_elsewhere(here));
         let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
         let now_ms = since.expect("after 1970").as_millis() as u64;
         assert!(now_ms.abs_diff(reading.time.as_millis()) < 60_000);

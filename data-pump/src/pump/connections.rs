@@ -48,7 +48,7 @@ pub struct Connections {
     /// Whether the database serves only one connection at a time.
     is_single: bool,
     /// One permit for each connection that may be open.
-    places: Semaphore,
+    permits: Semaphore,
     idle: Mutex<Vec<OpenConnection>>,
     waiting: AtomicUsize,
     /// Whether the last attempt to connect failed.
@@ -67,13 +67,13 @@ struct OpenConnection {
 pub struct Lease<'a> {
     // Drop order matters: the connection must close before its permit is released.
     open: OpenConnection,
-    place: SemaphorePermit<'a>,
+    permit: SemaphorePermit<'a>,
     owner: &'a Connections,
 }
 
 impl Connections {
     pub fn new(url: &str, is_single: bool, connections_max: u32) -> Result<Arc<Self>, sqlx::Error> {
-        let places = match is_single {
+        let permits = match is_single {
             true => 1,
             false => usize::try_from(connections_max)
                 .unwrap_or(usize::MAX)
@@ -82,7 +82,7 @@ impl Connections {
         Ok(Arc::new(Self {
             address: Address::parse(url)?,
             is_single,
-            places: Semaphore::new(places.min(Semaphore::MAX_PERMITS)),
+            permits: Semaphore::new(permits.min(Semaphore::MAX_PERMITS)),
             idle: Mutex::default(),
             waiting: AtomicUsize::new(0),
             is_unreachable: watch::Sender::new(false),
@@ -95,23 +95,23 @@ impl Connections {
 
     /// Returns a connection to a writable server as soon as one is free.
     pub async fn acquire(&self) -> Result<Lease<'_>, sqlx::Error> {
-        let turn = WaiterGuard::new(&self.waiting);
-        let place = match self.is_single {
+        let waiter = WaiterGuard::new(&self.waiting);
+        let permit = match self.is_single {
             // No timeout is needed: waiters are served in order, and leases are short.
-            true => self.places.acquire().await,
-            false => tokio::time::timeout(ACQUIRE_WAIT, self.places.acquire())
+            true => self.permits.acquire().await,
+            false => tokio::time::timeout(ACQUIRE_WAIT, self.permits.acquire())
                 .await
                 .map_err(|_| sqlx::Error::PoolTimedOut)?,
         };
-        let place = place.map_err(|_| sqlx::Error::PoolClosed)?;
-        drop(turn);
+        let permit = permit.map_err(|_| sqlx::Error::PoolClosed)?;
+        drop(waiter);
         let open = self.take_idle();
         Ok(Lease {
             open: match open {
                 Some(open) => open,
                 None => self.open().await?,
             },
-            place,
+            permit,
             owner: self,
         })
     }
@@ -169,7 +169,7 @@ impl Connections {
 
     /// Closes the pool and its idle connections. Later calls to `acquire` fail.
     pub async fn close(&self) {
-        self.places.close();
+        self.permits.close();
         let idle = std::mem::take(&mut *self.idle());
         for open in idle {
             close_gracefully(open).await;
@@ -196,15 +196,11 @@ impl Drop for WaiterGuard<'_> {
 impl Lease<'_> {
     /// Releases a connection that the next writer can reuse.
     pub async fn release(self) {
-        let Self {
-            mut open,
-            place,
-            owner,
-        } = self;
+        let (mut open, owner) = (self.open, self.owner);
         let is_wanted = owner.waiting.load(Ordering::Relaxed) > 0;
         let stays = match owner.is_single {
             true => is_wanted && open.opened_at.elapsed() < ROUND_MAX,
-            false => !owner.places.is_closed(),
+            false => !owner.permits.is_closed(),
         };
         if stays {
             // The driver would keep the buffers of its largest statement.
@@ -214,7 +210,16 @@ impl Lease<'_> {
         } else {
             close_gracefully(open).await;
         }
-        drop(place);
+        drop(self.permit);
+    }
+
+    /// Releases the connection after a success, and discards it after an error.
+    pub(super) async fn finish<T, E>(self, result: Result<T, E>) -> Result<T, E> {
+        match result.is_ok() {
+            true => self.release().await,
+            false => self.discard(),
+        }
+        result
     }
 
     /// Closes a failed connection and all idle ones. They probably share the cause, such as a failover that left their server

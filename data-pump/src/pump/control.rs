@@ -50,21 +50,9 @@ pub enum OperatorError {
     },
 }
 
-impl OperatorError {
-    /// Whether a retry may succeed without operator action.
-    #[must_use]
-    pub fn is_retryable(&self) -> bool {
-        matches!(self, Self::Database(_))
-    }
-}
-
 read_by_name! {
     /// A partition's pump status, as recorded in the database.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-    #[expect(
-        missing_docs,
-        reason = "plain names; times in milliseconds since the Unix epoch"
-    )]
     pub struct PartitionControl {
         pub partition: i32,
         /// Every change up to this log index is written or dead-lettered.

@@ -27,50 +27,47 @@ pub(super) struct DeadLetterCause<'a> {
     pub(super) error: &'a str,
 }
 
-/// A transaction's view of a partition's dead-lettered entities.
-pub(super) struct DeadLettering {
+/// A transaction's row counts, and its view of the partition's dead-lettered entities.
+pub(super) struct DeadLetterTracker {
     application: &'static dyn Application,
     partition: u32,
     entities: BTreeSet<Uuid>,
-    /// Rows in `dead_letter` before this transaction, and those that it added.
-    before: u64,
-    added: u64,
     max: u64,
+    outcome: WriteOutcome,
 }
 
-impl DeadLettering {
+impl DeadLetterTracker {
+    pub(super) fn new(application: &'static dyn Application, partition: u32, max: u64) -> Self {
+        Self {
+            application,
+            partition,
+            entities: BTreeSet::new(),
+            max,
+            outcome: WriteOutcome::default(),
+        }
+    }
+
     /// Reads which entities of these changes are dead-lettered. Skips the query if the partition has no dead letters.
-    pub(super) async fn open(
-        application: &'static dyn Application,
-        transaction: &mut PgTransaction<'_>,
-        partition: u32,
+    pub(super) async fn load(
+        &mut self,
+        connection: &mut PgConnection,
         dead_lettered: u64,
-        max: u64,
         changes: &[PlacedChange<'_>],
-    ) -> Result<Self, sqlx::Error> {
-        let mut entities = BTreeSet::new();
+    ) -> Result<(), sqlx::Error> {
+        self.outcome.dead_lettered_in_all = dead_lettered;
         if dead_lettered > 0 && !changes.is_empty() {
-            let entity = |placed: &PlacedChange<'_>| application.kind_and_entity(placed.change).1;
-            let wanted: BTreeSet<Uuid> = changes.iter().map(entity).collect();
-            let wanted: Vec<Uuid> = wanted.into_iter().collect();
+            let wanted: BTreeSet<Uuid> = changes.iter().map(|placed| self.entity(placed)).collect();
             let found: Vec<Uuid> = sqlx::query_scalar(
                 "SELECT DISTINCT entity FROM dead_letter
                  WHERE partition = $1 AND entity = ANY($2) AND reason IN ('rejected', 'behind')",
             )
-            .bind(partition_number(partition))
-            .bind(wanted)
-            .fetch_all(&mut **transaction)
+            .bind(partition_number(self.partition))
+            .bind(Vec::from_iter(wanted))
+            .fetch_all(connection)
             .await?;
-            entities.extend(found);
+            self.entities.extend(found);
         }
-        Ok(Self {
-            application,
-            partition,
-            entities,
-            before: dead_lettered,
-            added: 0,
-            max,
-        })
+        Ok(())
     }
 
     fn entity(&self, placed: &PlacedChange<'_>) -> Uuid {
@@ -99,43 +96,42 @@ impl DeadLettering {
         error: &sqlx::Error,
     ) -> Result<(), WriteError> {
         let (code, text) = (sqlstate(error), error.to_string());
-        let why = DeadLetterCause {
+        let cause = DeadLetterCause {
             reason: "rejected",
             sqlstate: code.as_deref(),
             error: &text,
         };
-        self.dead_letter(connection, change, &why).await?;
+        self.dead_letter(connection, change, &cause).await?;
         self.entities.insert(self.entity(change));
         Ok(())
     }
 
     /// Dead-letters changes whose entity is already blocked.
-    pub(super) async fn follow(
+    pub(super) async fn add_blocked(
         &mut self,
         connection: &mut PgConnection,
         changes: &[PlacedChange<'_>],
     ) -> Result<(), WriteError> {
-        let why = DeadLetterCause {
+        let cause = DeadLetterCause {
             reason: "behind",
             sqlstate: None,
             error: "an earlier change of the same entity is parked",
         };
         for change in changes {
-            self.dead_letter(connection, change, &why).await?;
+            self.dead_letter(connection, change, &cause).await?;
         }
         Ok(())
     }
 
-    /// Adds the row counts to `written`, and dead-letters changes with conflicts, under the released name of that reason.
-    pub(super) async fn note(
+    /// Adds the row counts, and dead-letters changes with conflicts, under the released name of that reason.
+    pub(super) async fn add_applied(
         &mut self,
         connection: &mut PgConnection,
         changes: &[PlacedChange<'_>],
         applied: Applied,
-        written: &mut WriteOutcome,
     ) -> Result<(), WriteError> {
-        written.rows += applied.rows;
-        written.missing += applied.missing;
+        self.outcome.rows += applied.rows;
+        self.outcome.missing += applied.missing;
         let mut conflicts = applied.conflicts.iter().peekable();
         while let Some(first) = conflicts.next() {
             let place = (first.log_index, first.seq);
@@ -149,12 +145,12 @@ impl DeadLettering {
                     == (place.0, i64::from(place.1))
             });
             if let Some(change) = change {
-                let why = DeadLetterCause {
+                let cause = DeadLetterCause {
                     reason: "seat_sold_twice",
                     sqlstate: None,
                     error: &text,
                 };
-                self.dead_letter(connection, change, &why).await?;
+                self.dead_letter(connection, change, &cause).await?;
             }
         }
         Ok(())
@@ -164,25 +160,25 @@ impl DeadLettering {
         &mut self,
         connection: &mut PgConnection,
         change: &PlacedChange<'_>,
-        why: &DeadLetterCause<'_>,
+        cause: &DeadLetterCause<'_>,
     ) -> Result<(), WriteError> {
-        if self.before + self.added >= self.max {
+        if self.outcome.dead_lettered_in_all >= self.max {
             return Err(WriteError::TooManyDeadLetters {
                 partition: self.partition,
                 max: self.max,
-                error: why.error.to_owned(),
+                error: cause.error.to_owned(),
             });
         }
         let row = self.application.change_row(change);
-        if why.reason != "behind" {
+        if cause.reason != "behind" {
             tracing::error!(
                 partition = self.partition,
                 log_index = row.log_index,
                 seq = row.seq,
                 kind = row.kind,
                 entity = %row.entity,
-                sqlstate = why.sqlstate,
-                error = why.error,
+                sqlstate = cause.sqlstate,
+                error = cause.error,
                 "a change is parked in dead_letter"
             );
         }
@@ -199,28 +195,30 @@ impl DeadLettering {
         .bind(row.at)
         .bind(row.kind)
         .bind(row.entity)
-        .bind(why.reason)
-        .bind(why.sqlstate)
-        .bind(why.error.replace('\0', "\u{fffd}"))
+        .bind(cause.reason)
+        .bind(cause.sqlstate)
+        .bind(cause.error.replace('\0', "\u{fffd}"))
         .bind(row.payload)
         .execute(connection)
         .await?;
-        self.added += dead_lettered.rows_affected();
+        self.outcome.dead_lettered += dead_lettered.rows_affected();
+        self.outcome.dead_lettered_in_all += dead_lettered.rows_affected();
         Ok(())
     }
 
-    /// Updates the checkpoint's dead-letter count. Returns the number added and the new total.
-    pub(super) async fn close(
+    /// Updates the checkpoint's dead-letter count, and commits.
+    pub(super) async fn commit(
         self,
-        connection: &mut PgConnection,
-    ) -> Result<(u64, u64), sqlx::Error> {
-        if self.added > 0 {
+        mut transaction: PgTransaction<'_>,
+    ) -> sqlx::Result<WriteOutcome> {
+        if self.outcome.dead_lettered > 0 {
             sqlx::query("UPDATE pump_checkpoint SET parked = parked + $1 WHERE partition = $2")
-                .bind(log_index(self.added))
+                .bind(log_index(self.outcome.dead_lettered))
                 .bind(partition_number(self.partition))
-                .execute(connection)
+                .execute(&mut *transaction)
                 .await?;
         }
-        Ok((self.added, self.before + self.added))
+        transaction.commit().await?;
+        Ok(self.outcome)
     }
 }

@@ -8,22 +8,19 @@ use std::fmt;
 use std::str::FromStr;
 
 use async_recursion::async_recursion;
-use grid_core::Timestamp;
-use processing_unit::AnyChange;
 use serde::Serialize;
 use sqlx::{Connection, PgTransaction};
 use uuid::Uuid;
 
 use super::control::{OperatorError, PumpOperator};
-use super::dead_letter_tracker::DeadLettering;
+use super::dead_letter_tracker::DeadLetterTracker;
 use super::error::WriteError;
 use crate::application::Application;
 use crate::columns::{log_index, partition_number};
 use crate::database::{Verdict, judge, sqlstate};
+use crate::history::EncodedChange;
 use crate::projections::records::UNIT_RECORD_KINDS;
-use crate::projections::rows::WriteOutcome;
 use crate::projections::statement_builder::InsertMode;
-use crate::projections::values::PlacedChange;
 
 /// The most changes in one retry transaction. The partition's pump is blocked while it runs.
 const RETRY_CHANGES_MAX: i64 = 500;
@@ -68,10 +65,6 @@ impl FromStr for ChangePlace {
 read_by_name! {
     /// A dead-lettered change.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-    #[expect(
-        missing_docs,
-        reason = "plain names; times in milliseconds since the Unix epoch"
-    )]
     pub struct DeadLetteredChange {
         pub partition: i32,
         pub log_index: i64,
@@ -135,33 +128,6 @@ pub struct RejectedChange {
     /// The SQLSTATE code, if the database sent one.
     pub sqlstate: Option<String>,
     pub error: String,
-}
-
-/// A decoded row of `dead_letter`.
-struct DeadLetterRow {
-    log_index: u64,
-    seq: u32,
-    at: Timestamp,
-    change: Result<Box<dyn AnyChange>, String>,
-}
-
-impl DeadLetterRow {
-    fn placed(&self) -> Option<PlacedChange<'_>> {
-        Some(PlacedChange {
-            log_index: self.log_index,
-            seq: self.seq,
-            at: self.at,
-            change: self.change.as_deref().ok()?,
-        })
-    }
-}
-
-/// How one transaction of a retry ended.
-enum Step {
-    /// This many changes were written, and more may remain.
-    Wrote(u64),
-    /// This many changes were written before one was rejected.
-    Stopped(u64, RejectedChange),
 }
 
 impl PumpOperator {
@@ -242,13 +208,10 @@ impl PumpOperator {
     ) -> Result<RetryOutcome, OperatorError> {
         let mut written = 0;
         let refused = loop {
-            match self.retry_some(application, entity).await? {
-                Step::Wrote(0) => break None,
-                Step::Wrote(some) => written += some,
-                Step::Stopped(some, refused) => {
-                    written += some;
-                    break Some(refused);
-                }
+            let (count, rejected) = self.retry_batch(application, entity).await?;
+            written += count;
+            if count == 0 || rejected.is_some() {
+                break rejected;
             }
         };
         let left: i64 = sqlx::query_scalar(
@@ -268,35 +231,27 @@ impl PumpOperator {
         })
     }
 
-    async fn retry_some(
+    /// Retries in one transaction. Returns the number of changes written, and the one that was rejected, if any.
+    async fn retry_batch(
         &mut self,
         application: &'static dyn Application,
         entity: &DeadLetteredEntity,
-    ) -> Result<Step, OperatorError> {
+    ) -> Result<(u64, Option<RejectedChange>), OperatorError> {
+        let partition = entity.partition;
         let mut transaction = self.connection.begin().await?;
-        let dead_lettered = lock(&mut transaction, entity.partition).await?;
-        let queued = read_dead_letters(application, &mut transaction, entity).await?;
-        let all: Option<Vec<PlacedChange<'_>>> = queued.iter().map(DeadLetterRow::placed).collect();
-        let written = match &all {
-            Some(all) if !all.is_empty() => {
-                write(
-                    application,
-                    &mut transaction,
-                    entity.partition,
-                    dead_lettered,
-                    all,
-                )
+        lock(&mut transaction, partition).await?;
+        let queued = read_dead_letters(&mut transaction, entity).await?;
+        let mut outcome = (queued.len() as u64, None);
+        if !queued.is_empty()
+            && write(application, &mut transaction, partition, &queued)
                 .await?
-            }
-            _ => Ok(()),
-        };
-        let step = match (all, written) {
-            (Some(all), Ok(())) => Step::Wrote(all.len() as u64),
-            _ => one_by_one(application, &mut transaction, entity.partition, &queued).await?,
-        };
-        recount(&mut transaction, entity.partition).await?;
+                .is_err()
+        {
+            outcome = one_by_one(application, &mut transaction, partition, &queued).await?;
+        }
+        recount(&mut transaction, partition).await?;
         transaction.commit().await?;
-        Ok(step)
+        Ok(outcome)
     }
 
     /// Drops dead-lettered changes: moves them to `dead_letter_dropped`, with the operator's name and reason. Returns their
@@ -365,16 +320,11 @@ pub enum Dropped {
     Entity(Uuid),
 }
 
-/// Locks the partition's checkpoint row, which blocks its pump. Returns the number of dead-lettered changes.
-async fn lock(transaction: &mut PgTransaction<'_>, partition: i32) -> Result<u64, sqlx::Error> {
-    let dead_lettered: Option<i64> =
-        sqlx::query_scalar("SELECT parked FROM pump_checkpoint WHERE partition = $1 FOR UPDATE")
-            .bind(partition)
-            .fetch_optional(&mut **transaction)
-            .await?;
-    Ok(dead_lettered
-        .and_then(|dead_lettered| u64::try_from(dead_lettered).ok())
-        .unwrap_or(0))
+/// Locks the partition's checkpoint row, which blocks its pump.
+async fn lock(transaction: &mut PgTransaction<'_>, partition: i32) -> Result<(), sqlx::Error> {
+    let lock = sqlx::query("SELECT FROM pump_checkpoint WHERE partition = $1 FOR UPDATE");
+    lock.bind(partition).execute(&mut **transaction).await?;
+    Ok(())
 }
 
 async fn recount(transaction: &mut PgTransaction<'_>, partition: i32) -> Result<(), sqlx::Error> {
@@ -389,11 +339,10 @@ async fn recount(transaction: &mut PgTransaction<'_>, partition: i32) -> Result<
 }
 
 async fn read_dead_letters(
-    application: &'static dyn Application,
     transaction: &mut PgTransaction<'_>,
     entity: &DeadLetteredEntity,
-) -> Result<Vec<DeadLetterRow>, sqlx::Error> {
-    let rows: Vec<(i64, i32, i64, String)> = sqlx::query_as(
+) -> Result<Vec<EncodedChange>, sqlx::Error> {
+    sqlx::query_as(
         "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload FROM dead_letter
          WHERE partition = $1 AND entity = $2 AND reason IN ('rejected', 'behind')
          ORDER BY log_index, seq LIMIT $3",
@@ -402,28 +351,30 @@ async fn read_dead_letters(
     .bind(entity.entity)
     .bind(RETRY_CHANGES_MAX)
     .fetch_all(&mut **transaction)
-    .await?;
-    let queued = rows
-        .into_iter()
-        .map(|(log_index, seq, at_ms, payload)| DeadLetterRow {
-            log_index: u64::try_from(log_index).unwrap_or(0),
-            seq: u32::try_from(seq).unwrap_or(0),
-            at: Timestamp::from_millis(u64::try_from(at_ms).unwrap_or(0)),
-            change: application
-                .decode_change(&payload)
-                .map_err(|error| format!("its JSON cannot be read back: {error}")),
-        });
-    Ok(queued.collect())
+    .await
 }
 
-/// Atomically removes changes from `dead_letter` and writes them. The inner error is the database's rejection.
+/// Atomically removes changes from `dead_letter` and writes them. The inner error is a rejection's SQLSTATE and message.
 async fn write(
     application: &'static dyn Application,
     transaction: &mut PgTransaction<'_>,
     partition: i32,
-    dead_lettered: u64,
-    changes: &[PlacedChange<'_>],
-) -> Result<Result<(), sqlx::Error>, OperatorError> {
+    queued: &[EncodedChange],
+) -> Result<Result<(), (Option<String>, String)>, OperatorError> {
+    let mut decoded = Vec::new();
+    for row in queued {
+        match application.decode_change(&row.change) {
+            Ok(change) => decoded.push((row, change)),
+            Err(error) => {
+                let error = format!("its JSON cannot be read back: {error}");
+                return Ok(Err((None, error)));
+            }
+        }
+    }
+    let changes: Vec<_> = decoded
+        .iter()
+        .map(|(row, change)| row.placed(&**change))
+        .collect();
     let number = u32::try_from(partition).unwrap_or(u32::MAX);
     let mut attempt = transaction.begin().await?;
     let indexes: Vec<i64> = changes.iter().map(|c| log_index(c.log_index)).collect();
@@ -443,7 +394,7 @@ async fn write(
             .bind(partition)
             .fetch_optional(&mut *attempt)
             .await?;
-    let mut rows = application.plan(changes);
+    let mut rows = application.plan(&changes);
     rows.records_mut()
         .retain(|key, row| Some(row.version) > gap_end || !UNIT_RECORD_KINDS.contains(&key.kind));
     match rows
@@ -452,22 +403,11 @@ async fn write(
     {
         Ok(applied) => {
             // Record conflicts, as the original write would have done.
-            let mut dead_lettering = DeadLettering::open(
-                application,
-                &mut attempt,
-                number,
-                dead_lettered,
-                u64::MAX,
-                &[],
-            )
-            .await?;
-            let noted = dead_lettering
-                .note(&mut attempt, changes, applied, &mut WriteOutcome::default())
-                .await;
-            match noted {
+            let mut tracker = DeadLetterTracker::new(application, number, u64::MAX);
+            match tracker.add_applied(&mut attempt, &changes, applied).await {
                 Ok(()) => {}
                 Err(WriteError::Database(error)) => return Err(error.into()),
-                // Unreachable in practice: the limit is `u64::MAX`, and `note` does not check the checkpoint.
+                // Unreachable in practice: the limit is `u64::MAX`, and `add_applied` does not check the checkpoint.
                 Err(other) => return Err(sqlx::Error::Protocol(other.to_string()).into()),
             }
             attempt.commit().await?;
@@ -475,7 +415,7 @@ async fn write(
         }
         Err(error) if judge(&error) == Verdict::DeadLetter => {
             attempt.rollback().await?;
-            Ok(Err(error))
+            Ok(Err((sqlstate(&error), error.to_string())))
         }
         Err(error) => Err(error.into()),
     }
@@ -486,30 +426,12 @@ async fn one_by_one(
     application: &'static dyn Application,
     transaction: &mut PgTransaction<'_>,
     partition: i32,
-    queued: &[DeadLetterRow],
-) -> Result<Step, OperatorError> {
-    let mut written = 0;
-    for queued_row in queued {
-        let (code, error) = match (&queued_row.change, queued_row.placed()) {
-            (Ok(_), Some(placed)) => {
-                match write(
-                    application,
-                    transaction,
-                    partition,
-                    0,
-                    std::slice::from_ref(&placed),
-                )
-                .await?
-                {
-                    Ok(()) => {
-                        written += 1;
-                        continue;
-                    }
-                    Err(error) => (sqlstate(&error), error.to_string()),
-                }
-            }
-            (Err(error), _) => (None, error.clone()),
-            (Ok(_), None) => continue,
+    queued: &[EncodedChange],
+) -> Result<(u64, Option<RejectedChange>), OperatorError> {
+    for (written, queued_row) in (0..).zip(queued) {
+        let single = std::slice::from_ref(queued_row);
+        let Err((code, error)) = write(application, transaction, partition, single).await? else {
+            continue;
         };
         sqlx::query(
             "UPDATE dead_letter
@@ -518,25 +440,20 @@ async fn one_by_one(
              WHERE partition = $1 AND log_index = $2 AND seq = $3",
         )
         .bind(partition)
-        .bind(log_index(queued_row.log_index))
+        .bind(log_index(queued_row.index))
         .bind(i64::from(queued_row.seq))
         .bind(&code)
         .bind(error.replace('\0', "\u{fffd}"))
         .execute(&mut **transaction)
         .await?;
-        let place = ChangePlace {
-            partition: u32::try_from(partition).unwrap_or(u32::MAX),
-            log_index: queued_row.log_index,
-            seq: queued_row.seq,
-        };
-        let refused = RejectedChange {
-            place: place.to_string(),
+        let rejected = RejectedChange {
+            place: format!("{partition}:{}:{}", queued_row.index, queued_row.seq),
             sqlstate: code,
             error,
         };
-        return Ok(Step::Stopped(written, refused));
+        return Ok((written, Some(rejected)));
     }
-    Ok(Step::Wrote(written))
+    Ok((queued.len() as u64, None))
 }
 
 #[cfg(test)]

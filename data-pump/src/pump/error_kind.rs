@@ -102,17 +102,20 @@ mod tests {
 
     #[test]
     fn an_outage_is_distinguished_from_errors_that_need_an_operator() {
-        let away = sqlx::Error::Io(std::io::ErrorKind::ConnectionRefused.into());
-        let away = WriterFailure::Write(WriteError::Database(away));
+        let outage = sqlx::Error::Io(std::io::ErrorKind::ConnectionRefused.into());
+        let outage = WriterFailure::Write(WriteError::Database(outage));
         assert_eq!(
-            WriterErrorKind::of(&away),
+            WriterErrorKind::of(&outage),
             WriterErrorKind::DatabaseUnreachable
         );
         assert_eq!(
             WriterErrorKind::of(&WriterFailure::ResyncNeeded),
             WriterErrorKind::ResyncNeeded
         );
-        let odd = WriterFailure::Write(WriteError::Database(sqlx::Error::RowNotFound));
-        assert_eq!(WriterErrorKind::of(&odd), WriterErrorKind::DatabaseRefuses);
+        let unexpected = WriterFailure::Write(WriteError::Database(sqlx::Error::RowNotFound));
+        assert_eq!(
+            WriterErrorKind::of(&unexpected),
+            WriterErrorKind::DatabaseRefuses
+        );
     }
 }

@@ -128,7 +128,6 @@ pub struct Pump {
     writers: JoinSet<()>,
     reporter: JoinHandle<()>,
     statuses: Statuses,
-    connections: Arc<Connections>,
     thread: PumpThread,
 }
 
@@ -156,12 +155,12 @@ impl Pump {
         let shared = Arc::new(PumpContext {
             client: options.client.clone(),
             grid_id: options.grid_id,
-            connections: Arc::clone(&connections),
+            connections,
             is_schema_ready: Mutex::new(false),
             is_migrating: AtomicBool::new(false),
             shares_machine: options.shares_machine,
-            held: Arc::default(),
-            drained: Arc::default(),
+            backlog: Arc::default(),
+            drained: Default::default(),
             seal: Seal::new(options.archive_key, options.grid_id).after(earlier_keys),
             application: options.application,
             settings: options.settings,
@@ -204,7 +203,6 @@ impl Pump {
             writers,
             reporter,
             statuses,
-            connections,
             thread,
         })
     }
@@ -216,10 +214,10 @@ impl Pump {
         objectives: ObjectiveSettings,
         read: impl Fn() -> Vec<RequestStats> + Send + Sync + 'static,
     ) {
-        let way = DatabaseRoute::Pump(Arc::clone(&self.shared));
-        let keeping =
-            service_stats::record_request_stats(way, self.shared.stop.clone(), objectives, read);
-        self.writers.spawn_on(keeping, self.thread.handle());
+        let route = DatabaseRoute::Pump(Arc::clone(&self.shared));
+        let task =
+            service_stats::record_request_stats(route, self.shared.stop.clone(), objectives, read);
+        self.writers.spawn_on(task, self.thread.handle());
     }
 
     /// Runs the uploader of this node's gateway until the pump stops.
@@ -268,7 +266,6 @@ impl Pump {
         }
         Drained {
             shared: self.shared,
-            connections: self.connections,
             thread: self.thread,
         }
     }
@@ -278,7 +275,6 @@ impl Pump {
 #[derive(Debug)]
 pub struct Drained {
     shared: Arc<PumpContext>,
-    connections: Arc<Connections>,
     /// Drives the connections' I/O until they are closed.
     thread: PumpThread,
 }
@@ -301,7 +297,7 @@ impl Drained {
     }
 
     async fn close(self) {
-        self.connections.close().await;
+        self.shared.connections.close().await;
         drop(self.thread);
     }
 }

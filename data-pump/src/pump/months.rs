@@ -8,6 +8,7 @@ use sqlx::PgConnection;
 
 use super::shared::{PumpContext, acquire};
 use crate::audit::cut::CutError;
+use crate::database::within;
 use crate::schema::months::maintain_months;
 
 /// The interval between maintenance runs.
@@ -17,7 +18,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 /// The timeout for one run. Finding the end of a month scans its whole table.
 const RUN_TIMEOUT: Duration = Duration::from_secs(600);
 /// Deletes request statistics older than `$1` days.
-pub(super) const SERVED: &str =
+pub(super) const DELETE_REQUEST_STATS: &str =
     "DELETE FROM served_requests WHERE hour < now() - $1 * interval '1 day'";
 
 /// Runs maintenance periodically until the pump stops.
@@ -35,7 +36,7 @@ pub(super) async fn run(shared: Arc<PumpContext>) {
     }
 }
 
-/// Deletes rows older than `retention_days` with a statement like [`SERVED`]. Zero keeps all rows.
+/// Deletes rows older than `retention_days` with a statement like [`DELETE_REQUEST_STATS`]. Zero keeps all rows.
 pub(super) async fn delete_old(
     connection: &mut PgConnection,
     statement: &'static str,
@@ -62,15 +63,16 @@ async fn run_once(shared: &PumpContext) -> bool {
     let days = shared.settings.retention_changes_days;
     let maintenance = async {
         let settings = &shared.settings;
-        delete_old(&mut lease, SERVED, settings.retention_service_days).await?;
+        let stats_days = settings.retention_service_days;
+        delete_old(&mut lease, DELETE_REQUEST_STATS, stats_days).await?;
         if let Some((statement, days)) = shared.application.retention(settings) {
             delete_old(&mut lease, statement, days).await?;
         }
         maintain_months(&mut lease, days, shared.audit_key.as_ref()).await
     };
-    match tokio::time::timeout(RUN_TIMEOUT, maintenance).await {
-        Ok(Ok(months)) => {
-            lease.release().await;
+    let maintained = within(RUN_TIMEOUT, maintenance).await;
+    match lease.finish(maintained).await {
+        Ok(months) => {
             for name in &months.dropped {
                 tracing::info!(
                     name,
@@ -80,18 +82,13 @@ async fn run_once(shared: &PumpContext) -> bool {
             }
             true
         }
-        Ok(Err(error)) => {
-            lease.discard();
+        Err(error) => {
             match error {
                 CutError::NoKey => tracing::warn!(%error, "old months are kept"),
                 CutError::Database(_) => {
                     tracing::debug!(%error, "cannot maintain the monthly tables, and will retry");
                 }
             }
-            false
-        }
-        Err(_) => {
-            lease.discard();
             false
         }
     }

@@ -43,7 +43,7 @@ const ACTIVE_COMMAND_DELAY: Duration = Duration::from_millis(3);
 /// A rest lasts this many times the preceding transaction's duration, per writer with pending changes.
 const REST_FACTOR: u32 = 9;
 /// A node's writers stop reading ahead when they buffer this many changes in total. A change takes about 200 bytes.
-pub(super) const HELD_CHANGES_MAX: usize = 250_000;
+pub(super) const BUFFERED_CHANGES_MAX: usize = 250_000;
 /// A rest ends early enough for the oldest pending change to be written within this lag.
 const BEHIND_MAX: Duration = Duration::from_millis(450);
 /// The lag from which a writer has a backlog.
@@ -67,21 +67,21 @@ pub(super) struct NodeBacklog {
 #[derive(Debug)]
 pub(super) struct WriterBacklog {
     all: Arc<NodeBacklog>,
-    here: usize,
+    own: usize,
 }
 
 impl WriterBacklog {
     pub(super) fn new(all: Arc<NodeBacklog>) -> Self {
         all.writers.fetch_add(1, Ordering::Relaxed);
-        Self { all, here: 0 }
+        Self { all, own: 0 }
     }
 
     /// Sets the number of changes that this writer buffers, and returns the total of all writers.
-    pub(super) fn set(&mut self, here: usize) -> usize {
-        self.all.changes.fetch_add(here, Ordering::Relaxed);
-        let before = self.all.changes.fetch_sub(self.here, Ordering::Relaxed);
-        let all = before.saturating_sub(self.here);
-        self.here = here;
+    pub(super) fn set(&mut self, own: usize) -> usize {
+        self.all.changes.fetch_add(own, Ordering::Relaxed);
+        let before = self.all.changes.fetch_sub(self.own, Ordering::Relaxed);
+        let all = before.saturating_sub(self.own);
+        self.own = own;
         all
     }
 
@@ -93,7 +93,7 @@ impl WriterBacklog {
 
 impl Drop for WriterBacklog {
     fn drop(&mut self) {
-        self.all.changes.fetch_sub(self.here, Ordering::Relaxed);
+        self.all.changes.fetch_sub(self.own, Ordering::Relaxed);
         self.all.writers.fetch_sub(1, Ordering::Relaxed);
     }
 }
@@ -101,7 +101,7 @@ impl Drop for WriterBacklog {
 /// The measurements after a transaction that determine the next rest.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PacingInput {
-    pub(super) waits: Waits,
+    pub(super) waits: Latencies,
     /// The transaction's duration.
     pub(super) took: Duration,
     /// The number of the node's writers with pending changes.
@@ -117,20 +117,20 @@ fn is_backlog(behind: Duration) -> bool {
 
 /// The latencies that clients currently see.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Waits {
+pub(super) struct Latencies {
     /// The time from proposal to apply for entries of the writer's partition.
     pub(super) entries: Duration,
     /// The command latency of this node's clients.
     pub(super) commands: Duration,
 }
 
-impl Waits {
+impl Latencies {
     /// Whether latency is high enough that the database competes with clients for the machine.
-    fn are_felt(self) -> bool {
-        self.entries >= BUSY_COMMIT_DELAY || self.are_long()
+    fn are_high(self) -> bool {
+        self.entries >= BUSY_COMMIT_DELAY || self.indicate_saturation()
     }
 
-    fn are_long(self) -> bool {
+    fn indicate_saturation(self) -> bool {
         self.entries >= SATURATED_COMMIT_DELAY || self.commands >= SATURATED_COMMAND_DELAY
     }
 
@@ -139,10 +139,10 @@ impl Waits {
     }
 
     /// Whether a writer with this lag should rest.
-    pub(super) fn are_reason_to_rest(self, behind: Duration) -> bool {
+    pub(super) fn call_for_rest(self, behind: Duration) -> bool {
         match is_backlog(behind) {
             true => self.indicate_clients(),
-            false => self.are_felt(),
+            false => self.are_high(),
         }
     }
 
@@ -158,7 +158,7 @@ impl Waits {
 impl PacingInput {
     /// How long to rest now; zero for no rest.
     pub(super) fn rest(&self) -> Duration {
-        if !self.waits.are_reason_to_rest(self.behind) {
+        if !self.waits.call_for_rest(self.behind) {
             return Duration::ZERO;
         }
         let writers = u32::try_from(self.writers.max(1)).unwrap_or(u32::MAX);
@@ -168,7 +168,7 @@ impl PacingInput {
             return for_each_writer.mul_f64(f64::from(BACKLOG_REST_FACTOR) * left);
         }
         let rest = for_each_writer.saturating_mul(REST_FACTOR);
-        if self.waits.are_long() && self.behind < BACKLOG_MIN {
+        if self.waits.indicate_saturation() && self.behind < BACKLOG_MIN {
             return rest;
         }
         // Assume that the next transaction takes about as long as the last one.
@@ -180,8 +180,8 @@ impl PacingInput {
 mod tests {
     use super::*;
 
-    const fn entries_take(ms: u64) -> Waits {
-        Waits {
+    const fn entries_take(ms: u64) -> Latencies {
+        Latencies {
             entries: Duration::from_millis(ms),
             commands: Duration::ZERO,
         }
@@ -219,7 +219,7 @@ mod tests {
             ..among_others
         };
         assert_eq!(quick.rest(), Duration::from_millis(180));
-        let refusals = [
+        let without_rest = [
             PacingInput {
                 waits: entries_take(4),
                 ..busy
@@ -229,7 +229,7 @@ mod tests {
                 ..busy
             },
         ];
-        for situation in refusals {
+        for situation in without_rest {
             assert_eq!(situation.rest(), Duration::ZERO, "{situation:?}");
         }
         let slow = PacingInput {
@@ -241,11 +241,11 @@ mod tests {
 
     #[test]
     fn on_a_saturated_machine_a_writer_goes_on_resting_while_it_falls_behind() {
-        let waits = Waits {
+        let waits = Latencies {
             entries: Duration::ZERO,
             commands: SATURATED_COMMAND_DELAY,
         };
-        assert!(entries_take(12).are_long());
+        assert!(entries_take(12).indicate_saturation());
         let saturated = |behind_ms| PacingInput {
             waits,
             took: Duration::from_millis(50),

@@ -24,10 +24,10 @@ use super::checkpoint_poll::{POLL_INTERVAL, check_checkpoint};
 use super::connections::WRITE_WAIT;
 use super::error::{End, WriteError, WriterFailure};
 use super::error_kind::{WriterErrorKind, access_error};
-use super::pacing::{HELD_CHANGES_MAX, PacingInput, Waits, WriterBacklog};
+use super::pacing::{BUFFERED_CHANGES_MAX, Latencies, PacingInput, WriterBacklog};
 use super::pause::wait_while_paused;
 use super::pending::Pending;
-use super::position_report::Report;
+use super::position_report::PositionReporter;
 use super::reader::{Reader, read_while};
 use super::shared::{PumpContext, acquire, settle, wall_clock_ms};
 use super::signing::RootSchedule;
@@ -56,7 +56,7 @@ pub(super) struct PartitionWriter {
     pub(super) partition: PartitionId,
     pub(super) status: watch::Sender<WriterStatus>,
     metrics: WriterMetrics,
-    pub(super) report: Report,
+    pub(super) reporter: PositionReporter,
     /// The last checkpoint that this writer read or committed; `None` while it does not lead.
     pub(super) confirmed_index: Option<u64>,
 }
@@ -87,7 +87,7 @@ impl PartitionWriter {
                 dead_letters: metrics::counter!("pump_dead_letters_total", "partition" => label.clone()),
                 missing_rows: metrics::counter!("pump_missing_rows_total", "partition" => label),
             },
-            report: Report::default(),
+            reporter: PositionReporter::default(),
             confirmed_index: None,
         }
     }
@@ -182,7 +182,7 @@ impl PartitionWriter {
         leadership: &mut watch::Receiver<Leadership>,
         stop: &mut watch::Receiver<bool>,
     ) -> Result<End, WriterFailure> {
-        let mut place = tokio::select! {
+        let mut position = tokio::select! {
             _ = stop.wait_for(|stop| *stop) => return Ok(End::Stopped),
             // Opening may wait hours for a schema migration.
             led = leadership.wait_for(|now| !now.is_local || now.term != term) => {
@@ -190,25 +190,25 @@ impl PartitionWriter {
             }
             opened = self.open(term) => opened?,
         };
-        self.compare_fence(place.applied_index);
-        if place.is_paused {
+        self.compare_fence(position.applied_index);
+        if position.is_paused {
             let (shared, status) = (&self.shared, &self.status);
             return wait_while_paused(shared, self.partition, status, term, leadership, stop).await;
         }
-        place.dead_letters_max = self.shared.settings.parked_changes_max;
-        if place.is_refill_asked {
-            return self.refill(place, term, leadership, stop).await;
+        position.dead_letters_max = self.shared.settings.parked_changes_max;
+        if position.is_refill_asked {
+            return self.refill(position, term, leadership, stop).await;
         }
-        let from = Cursor::after_entry(self.partition, place.applied_index);
+        let from = Cursor::after_entry(self.partition, position.applied_index);
         let mut reader = Reader::new(&self.shared, from);
-        let mut pending = Pending::new(place.applied_index);
+        let mut pending = Pending::new(position.applied_index);
         let mut roots = RootSchedule::new(&self.shared, &self.status);
         let mut checkpoint_at = Instant::now();
         let mut polled_at = Instant::now();
         loop {
             let idle_at = checkpoint_at + IDLE_CHECKPOINT_INTERVAL;
             let has_progress =
-                pending.upto_index > place.applied_index || self.report.unreported() > 0;
+                pending.upto_index > position.applied_index || self.reporter.unreported() > 0;
             let mut is_root_due = false;
             let is_stopping = tokio::select! {
                 biased;
@@ -216,7 +216,7 @@ impl PartitionWriter {
                 led = leadership.wait_for(|now| !now.is_local || now.term != term) => {
                     return Ok(if led.is_ok() { End::NotLeader } else { End::Stopped });
                 }
-                () = roots.due(&self.shared, &place) => {
+                () = roots.due(&self.shared, &position) => {
                     is_root_due = true;
                     false
                 }
@@ -230,15 +230,15 @@ impl PartitionWriter {
                 () = tokio::time::sleep_until((polled_at + POLL_INTERVAL).into()) => false,
             };
             if is_stopping {
-                return self.drain(place, pending, reader, stop).await;
+                return self.drain(position, pending, reader, stop).await;
             }
             if polled_at.elapsed() >= POLL_INTERVAL {
-                check_checkpoint(&self.shared, &place).await?;
+                check_checkpoint(&self.shared, &position).await?;
                 polled_at = Instant::now();
-                self.report.include_idle_entries(place.applied_index);
+                self.reporter.include_idle_entries(position.applied_index);
             }
             if is_root_due {
-                roots.sign(&self.shared, &place, &self.status).await;
+                roots.sign(&self.shared, &position, &self.status).await;
                 continue;
             }
             if pending.changes > 0 {
@@ -246,10 +246,12 @@ impl PartitionWriter {
             } else if checkpoint_at.elapsed() < IDLE_CHECKPOINT_INTERVAL {
                 continue;
             }
-            if pending.upto_index > place.applied_index {
-                pending = self.flush(&mut place, pending, &mut reader, stop).await?;
+            if pending.upto_index > position.applied_index {
+                pending = self
+                    .flush(&mut position, pending, &mut reader, stop)
+                    .await?;
             } else {
-                self.report.send(&self.shared.client, self.partition);
+                self.reporter.send(&self.shared.client, self.partition);
             }
             checkpoint_at = Instant::now();
         }
@@ -258,23 +260,25 @@ impl PartitionWriter {
     /// Writes all remaining changes at shutdown, then records the final position.
     async fn drain(
         &mut self,
-        mut place: WritePosition,
+        mut position: WritePosition,
         mut pending: Pending,
         mut reader: Reader,
         stop: &mut watch::Receiver<bool>,
     ) -> Result<End, WriterFailure> {
-        self.report.close().await;
+        self.reporter.close().await;
         let applied = |writer: &Self| writer.shared.client.applied_index(writer.partition);
         while let Some(applied) = applied(self)
-            && applied > place.applied_index
+            && applied > position.applied_index
         {
             while pending.upto_index < applied {
                 pending.add(reader.next().await?);
             }
-            pending = self.flush(&mut place, pending, &mut reader, stop).await?;
+            pending = self
+                .flush(&mut position, pending, &mut reader, stop)
+                .await?;
         }
         let drained = &self.shared.drained;
-        drained.add(self.partition, place.epoch, place.applied_index);
+        drained.add(self.partition, position.epoch, position.applied_index);
         Ok(End::Stopped)
     }
 
@@ -283,17 +287,17 @@ impl PartitionWriter {
     fn compare_fence(&mut self, index: u64) {
         let client = &self.shared.client;
         let reported_index = client.pumped_index(self.partition).unwrap_or(0);
-        let is_all = client.applied_index(self.partition) == Some(index);
-        let left_at = self.confirmed_index.replace(index);
+        let is_caught_up = client.applied_index(self.partition) == Some(index);
+        let last_confirmed = self.confirmed_index.replace(index);
         let mut name = "";
         self.status.send_modify(|status| {
             status.checkpoint_index = Some(index);
-            if is_all {
+            if is_caught_up {
                 // The last commit succeeded, even if its acknowledgement was lost.
                 status.oldest_unwritten_at_ms = None;
             }
-            status.opened(is_all);
-            name = status.fence.count(index, left_at, reported_index);
+            status.opened(is_caught_up);
+            name = status.fence.count(index, last_confirmed, reported_index);
         });
         let label = self.partition.to_string();
         metrics::counter!("pump_fence_total", "partition" => label, "outcome" => name).increment(1);
@@ -312,7 +316,8 @@ impl PartitionWriter {
         self.await_schema().await?;
         let shared = &self.shared;
         let mut lease = acquire(shared).await?;
-        let opened = tokio::time::timeout(WRITE_WAIT, self.open_over(&mut lease, term)).await;
+        let opened =
+            tokio::time::timeout(WRITE_WAIT, self.claim_checkpoint(&mut lease, term)).await;
         let opened = settle(lease, opened).await;
         if opened.is_err() {
             shared.forget_schema();
@@ -325,10 +330,10 @@ impl PartitionWriter {
 
     /// Waits until the schema exists, and reports a long wait in the status.
     async fn await_schema(&self) -> Result<(), SchemaError> {
-        let mut making = std::pin::pin!(self.shared.make_schema());
+        let mut migration = std::pin::pin!(self.shared.make_schema());
         loop {
-            if let Ok(made) = tokio::time::timeout(SCHEMA_REPORT_AFTER, &mut making).await {
-                return made;
+            if let Ok(result) = tokio::time::timeout(SCHEMA_REPORT_AFTER, &mut migration).await {
+                return result;
             }
             if self.shared.is_migrating.load(Ordering::Relaxed) {
                 let text = "the tables are brought up to date, which takes long where there are many changes";
@@ -337,16 +342,16 @@ impl PartitionWriter {
         }
     }
 
-    async fn open_over(
+    async fn claim_checkpoint(
         &self,
         connection: &mut PgConnection,
         term: u64,
     ) -> Result<WritePosition, WriteError> {
         let epoch = i64::try_from(term).unwrap_or(i64::MAX);
-        let place =
+        let position =
             WritePosition::open(connection, self.shared.grid_id, self.partition.0, epoch).await?;
         unmark_drained(connection, self.partition).await?;
-        Ok(place)
+        Ok(position)
     }
 
     /// Waits briefly for more changes, to amortise the commit's fsync.
@@ -387,7 +392,7 @@ impl PartitionWriter {
     /// transactions. Returns the changes that were read ahead meanwhile.
     pub(super) async fn flush(
         &mut self,
-        place: &mut WritePosition,
+        position: &mut WritePosition,
         pending: Pending,
         reader: &mut Reader,
         stop: &mut watch::Receiver<bool>,
@@ -395,18 +400,18 @@ impl PartitionWriter {
         let shared = Arc::clone(&self.shared);
         let mut ahead = Pending::new(pending.upto_index);
         let mut unwritten = pending.changes;
-        let mut held = WriterBacklog::new(Arc::clone(&shared.held));
+        let mut backlog = WriterBacklog::new(Arc::clone(&shared.backlog));
         let mut changes_max = shared.settings.batch_changes_max;
         if shared.shares_machine {
             let behind = pending.oldest_at_ms().map_or(Duration::ZERO, age);
-            changes_max = self.waits().transaction_changes(behind, changes_max);
+            changes_max = self.latencies().transaction_changes(behind, changes_max);
         }
-        let mut runs = pending.runs(place.applied_index, changes_max);
+        let mut runs = pending.runs(position.applied_index, changes_max);
         while let Some((changes, new_index)) = runs.next_run(shared.application.kind()) {
             let mut lease = acquire(&shared).await?;
             let started = Instant::now();
             let archiver = shared.log_archiver(runs.last_hash());
-            let write = place.write(
+            let write = position.write(
                 shared.application,
                 &mut lease,
                 &changes,
@@ -421,28 +426,28 @@ impl PartitionWriter {
             if changes.iter().any(|placed| affects_views(placed.change)) {
                 shared.units_changed.notify_one();
             }
-            self.confirmed_index = Some(place.applied_index);
-            self.note(place.applied_index, &written, took);
-            grid::trace::note_written(self.partition, place.applied_index);
+            self.confirmed_index = Some(position.applied_index);
+            self.record_write(position.applied_index, &written, took);
+            grid::trace::note_written(self.partition, position.applied_index);
             unwritten = unwritten.saturating_sub(changes.len());
             if !changes.is_empty() {
-                self.report.reportable_index = place.applied_index;
+                self.reporter.reportable_index = position.applied_index;
             }
-            self.report.send(&self.shared.client, self.partition);
+            self.reporter.send(&self.shared.client, self.partition);
             read?;
             let oldest_at_ms = runs.oldest_at_ms().or(ahead.oldest_at_ms());
             self.status
                 .send_modify(|status| status.oldest_unwritten_at_ms = oldest_at_ms);
             if shared.shares_machine {
                 let behind = oldest_at_ms.map_or(Duration::ZERO, age);
-                let ahead_max = match held.set(unwritten + ahead.changes) {
-                    HELD_CHANGES_MAX.. => 0,
+                let ahead_max = match backlog.set(unwritten + ahead.changes) {
+                    BUFFERED_CHANGES_MAX.. => 0,
                     _ => ahead_max,
                 };
                 let situation = PacingInput {
-                    waits: self.waits(),
+                    waits: self.latencies(),
                     took,
-                    writers: held.writers(),
+                    writers: backlog.writers(),
                     behind,
                 };
                 tracing::trace!(
@@ -453,7 +458,7 @@ impl PartitionWriter {
                 let time = situation.rest();
                 if !time.is_zero() {
                     self.status.send_modify(|status| status.resting = true);
-                    let is_over = || !self.waits().are_reason_to_rest(behind);
+                    let is_over = || !self.latencies().call_for_rest(behind);
                     let ahead = (&mut ahead, ahead_max);
                     let rested = rest(time, reader, ahead, is_over, stop).await;
                     self.status.send_modify(|status| status.resting = false);
@@ -466,14 +471,14 @@ impl PartitionWriter {
         Ok(ahead)
     }
 
-    fn waits(&self) -> Waits {
-        Waits {
+    fn latencies(&self) -> Latencies {
+        Latencies {
             entries: self.shared.client.commit_delay(self.partition),
             commands: self.shared.client.command_delay(),
         }
     }
 
-    fn note(&self, index: u64, written: &WriteOutcome, took: Duration) {
+    fn record_write(&self, index: u64, written: &WriteOutcome, took: Duration) {
         self.metrics.flush_seconds.record(took.as_secs_f64());
         self.metrics.flush_rows.record(written.rows as f64);
         self.metrics.dead_letters.increment(written.dead_lettered);

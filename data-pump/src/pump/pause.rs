@@ -42,17 +42,10 @@ pub(super) async fn wait_while_paused(
             () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
         let mut lease = acquire(shared).await?;
-        match within(POLL_TIMEOUT, is_paused(&mut lease, partition.0)).await {
-            Ok(true) => lease.release().await,
-            Ok(false) => {
-                lease.release().await;
-                status.send_modify(|status| status.paused = false);
-                return Ok(End::Resumed);
-            }
-            Err(error) => {
-                lease.discard();
-                return Err(WriteError::from(error).into());
-            }
+        let paused = within(POLL_TIMEOUT, is_paused(&mut lease, partition.0)).await;
+        if !lease.finish(paused).await.map_err(WriteError::from)? {
+            status.send_modify(|status| status.paused = false);
+            return Ok(End::Resumed);
         }
     }
 }

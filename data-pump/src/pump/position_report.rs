@@ -23,18 +23,18 @@ const REPORT_WAIT: Duration = Duration::from_secs(5);
 
 /// Tracks the database position that has been reported to the grid.
 #[derive(Default)]
-pub(super) struct Report {
+pub(super) struct PositionReporter {
     /// The last written index that has changes.
     pub(super) reportable_index: u64,
     reported_index: Arc<AtomicU64>,
     at: Option<Instant>,
     /// The start of the current period without reports. It uses the wall clock, as log retention does.
     last: Option<SystemTime>,
-    under_way: Option<JoinHandle<()>>,
-    is_over: bool,
+    in_flight: Option<JoinHandle<()>>,
+    is_closed: bool,
 }
 
-impl Report {
+impl PositionReporter {
     /// The number of written entries that have not been reported.
     pub(super) fn unreported(&self) -> u64 {
         self.reportable_index
@@ -45,10 +45,10 @@ impl Report {
     pub(super) fn include_idle_entries(&mut self, written_index: u64) {
         let now = SystemTime::now();
         let last = *self.last.get_or_insert(now);
-        let is_over = now
+        let is_due = now
             .duration_since(last)
             .is_ok_and(|passed| passed >= QUIET_INTERVAL);
-        if is_over {
+        if is_due {
             self.reportable_index = self.reportable_index.max(written_index);
         }
     }
@@ -58,11 +58,11 @@ impl Report {
         let unreported = self.unreported();
         let is_due = unreported >= REPORT_ENTRIES
             || self.at.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL);
-        let is_under_way = self
-            .under_way
+        let is_in_flight = self
+            .in_flight
             .as_ref()
             .is_some_and(|task| !task.is_finished());
-        if unreported == 0 || !is_due || is_under_way || self.is_over {
+        if unreported == 0 || !is_due || is_in_flight || self.is_closed {
             return;
         }
         self.at = Some(Instant::now());
@@ -70,7 +70,7 @@ impl Report {
         let client = client.clone();
         let index = self.reportable_index;
         let reported_index = Arc::clone(&self.reported_index);
-        self.under_way = Some(tokio::spawn(async move {
+        self.in_flight = Some(tokio::spawn(async move {
             let deadline = Instant::now() + REPORT_WAIT;
             match client.record_pumped(partition, index, deadline).await {
                 Ok(()) => {
@@ -85,10 +85,10 @@ impl Report {
 
     /// Stops reporting. Each report appends a log entry, so the writer could otherwise never finish draining.
     pub(super) async fn close(&mut self) {
-        self.is_over = true;
-        if let Some(telling) = self.under_way.take() {
+        self.is_closed = true;
+        if let Some(task) = self.in_flight.take() {
             // The outcome does not matter during shutdown.
-            let _ = telling.await;
+            let _ = task.await;
         }
     }
 }

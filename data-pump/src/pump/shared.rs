@@ -37,10 +37,10 @@ pub struct PumpContext {
     /// Whether writers throttle themselves while client latency is high.
     pub(super) shares_machine: bool,
     /// Counts the changes that writers buffer while they rest.
-    pub(super) held: Arc<NodeBacklog>,
+    pub(super) backlog: Arc<NodeBacklog>,
     pub settings: PumpSettings,
     /// The final positions of the writers that flushed everything at shutdown.
-    pub(super) drained: Arc<DrainedPlaces>,
+    pub(super) drained: DrainedPlaces,
     /// Encrypts the archived log.
     pub seal: Seal,
     pub(super) application: &'static dyn Application,
@@ -111,14 +111,8 @@ impl PumpContext {
             error = self.connections.silence(session) => Err(error.into()),
         };
         self.is_migrating.store(false, Ordering::Relaxed);
-        match made {
-            Ok(()) => lease.release().await,
-            // The session may still hold the migration lock.
-            Err(error) => {
-                lease.discard();
-                return Err(error);
-            }
-        }
+        // After an error, the session may still hold the migration lock.
+        lease.finish(made).await?;
         *is_schema_ready = true;
         self.reports_may_wait.store(true, Ordering::Relaxed);
         self.units_changed.notify_one();
@@ -176,11 +170,7 @@ pub(super) async fn settle<T>(
         Ok(written) => written.map_err(WriterFailure::from),
         Err(_) => Err(WriterFailure::TimedOut),
     };
-    match outcome {
-        Ok(_) => lease.release().await,
-        Err(_) => lease.discard(),
-    }
-    outcome
+    lease.finish(outcome).await
 }
 
 /// Milliseconds since the Unix epoch.

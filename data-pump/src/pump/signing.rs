@@ -38,8 +38,8 @@ impl RootSchedule {
     }
 
     /// Waits until a root is due. Never completes if there is nothing to sign.
-    pub(super) async fn due(&self, shared: &PumpContext, place: &WritePosition) {
-        let leaves = place.trail.head.leaves;
+    pub(super) async fn due(&self, shared: &PumpContext, position: &WritePosition) {
+        let leaves = position.trail.head.leaves;
         let has_unsigned = leaves > 0 && self.signed_leaves != Some(leaves);
         if shared.audit_key.is_none() || !has_unsigned {
             return std::future::pending().await;
@@ -58,7 +58,7 @@ impl RootSchedule {
     pub(super) async fn sign(
         &mut self,
         shared: &PumpContext,
-        place: &WritePosition,
+        position: &WritePosition,
         status: &watch::Sender<WriterStatus>,
     ) {
         self.next_at = Instant::now() + self.interval;
@@ -71,26 +71,26 @@ impl RootSchedule {
         };
         let leaves_max = i64::try_from(shared.settings.audit_root_leaves_max).unwrap_or(i64::MAX);
         let signing = Signing {
-            grid_id: place.grid_id,
-            partition: partition_number(place.partition),
-            genesis: place.trail.genesis,
+            grid_id: position.grid_id,
+            partition: partition_number(position.partition),
+            genesis: position.trail.genesis,
             key,
             leaves_max,
         };
-        let sign = signing.sign(&mut lease, &place.trail.head);
+        let sign = signing.sign(&mut lease, &position.trail.head);
         match tokio::time::timeout(WRITE_WAIT, sign).await {
             Ok(Ok(roots)) => {
                 lease.release().await;
-                self.signed_leaves = Some(place.trail.head.leaves);
+                self.signed_leaves = Some(position.trail.head.leaves);
                 self.has_failed = false;
-                let label = place.partition.to_string();
+                let label = position.partition.to_string();
                 metrics::counter!("pump_audit_roots_total", "partition" => label).increment(roots);
                 status.send_modify(|status| status.audit_trouble = None);
             }
             Ok(Err(SignError::Tampered(text))) => {
                 lease.release().await;
                 tracing::error!(
-                    partition = place.partition,
+                    partition = position.partition,
                     text,
                     "cannot sign the audit trail"
                 );
@@ -98,11 +98,14 @@ impl RootSchedule {
             }
             Ok(Err(SignError::Database(error))) => {
                 lease.discard();
-                tracing::warn!(partition = place.partition, %error, "no root could be signed now");
+                tracing::warn!(partition = position.partition, %error, "no root could be signed now");
             }
             Err(_) => {
                 lease.discard();
-                tracing::warn!(partition = place.partition, "signing a root took too long");
+                tracing::warn!(
+                    partition = position.partition,
+                    "signing a root took too long"
+                );
             }
         }
     }

@@ -30,13 +30,13 @@ const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
 /// A snapshot is also due after this many blocks of any size, because a restore reads them one by one.
 const BLOCKS_MAX: u64 = 200_000;
 /// A snapshot is also due this many times per retention period, even with little activity.
-const STATES_KEPT: u64 = 4;
+const SNAPSHOTS_PER_RETENTION: u64 = 4;
 /// The timeout for taking a requested snapshot.
 const SNAPSHOT_WAIT: Duration = Duration::from_secs(60);
 
-/// Why a partition's turn ended early. The next turn starts from the beginning.
+/// Why a partition's maintenance ended early. The next round starts from the beginning.
 #[derive(Debug, thiserror::Error)]
-enum TurnError {
+enum MaintenanceError {
     #[error(transparent)]
     Write(#[from] WriteError),
     #[error(transparent)]
@@ -47,7 +47,7 @@ enum TurnError {
     Read(#[from] BackupError),
 }
 
-impl From<std::io::Error> for TurnError {
+impl From<std::io::Error> for MaintenanceError {
     fn from(error: std::io::Error) -> Self {
         Self::Read(error.into())
     }
@@ -74,7 +74,7 @@ pub(super) async fn run(shared: Arc<PumpContext>) {
             tokio::select! {
                 biased;
                 _ = stop.wait_for(|stop| *stop) => return,
-                done = turn(&shared, partition, prunes, &mut readable) => {
+                done = maintain(&shared, partition, prunes, &mut readable) => {
                     if let Err(error) = done {
                         tracing::debug!(%partition, %error, "cannot archive or prune snapshots, and will retry");
                     }
@@ -91,9 +91,7 @@ pub(super) async fn mark_drained(shared: &PumpContext) -> Result<(), WriteError>
     }
     let mut lease = acquire(shared).await?;
     let (client, grid_id) = (&shared.client, shared.grid_id);
-    Arc::clone(&shared.drained)
-        .mark(&mut lease, client, grid_id)
-        .await?;
+    shared.drained.mark(&mut lease, client, grid_id).await?;
     lease.release().await;
     Ok(())
 }
@@ -111,12 +109,12 @@ fn owner(shared: &PumpContext, partition: PartitionId) -> Option<Owner> {
 
 /// Archives and prunes one partition, if this node leads it. `readable` maps each partition to the term in which this node
 /// verified that its key decrypts the archive.
-async fn turn(
+async fn maintain(
     shared: &PumpContext,
     partition: PartitionId,
     prunes: bool,
     readable: &mut BTreeMap<PartitionId, i64>,
-) -> Result<(), TurnError> {
+) -> Result<(), MaintenanceError> {
     let Some(owner) = owner(shared, partition) else {
         return Ok(());
     };
@@ -132,7 +130,9 @@ async fn turn(
         older_than: match keep_ms {
             0 => Timestamp::ZERO,
             // Without new snapshots, the data in an idle partition's last snapshot would never expire.
-            keep_ms => Timestamp::from_millis(now_ms.saturating_sub(keep_ms / STATES_KEPT)),
+            keep_ms => {
+                Timestamp::from_millis(now_ms.saturating_sub(keep_ms / SNAPSHOTS_PER_RETENTION))
+            }
         },
     };
     let mut lease = acquire(shared).await?;
@@ -150,7 +150,7 @@ async fn turn(
     }
     lease.release().await;
     if let Some(index_min) = due {
-        archive_state(shared, owner, index_min).await?;
+        archive_snapshot(shared, owner, index_min).await?;
     }
     let keep_from = Timestamp::from_millis(now_ms.saturating_sub(keep_ms));
     while prunes && keep_ms > 0 && !*shared.stop.borrow() {
@@ -168,11 +168,11 @@ async fn turn(
 }
 
 /// Writes the partition's newest snapshot, one at or after `index_min`, to the database.
-async fn archive_state(
+async fn archive_snapshot(
     shared: &PumpContext,
     owner: Owner,
     index_min: u64,
-) -> Result<(), TurnError> {
+) -> Result<(), MaintenanceError> {
     let partition = owner.partition;
     let client = &shared.client;
     let newest = client.newest_snapshot(partition);
@@ -191,7 +191,7 @@ async fn archive_state(
     let opening = tokio::task::spawn_blocking(move || {
         // An open file stays readable even after a newer snapshot replaces it.
         let file = File::open(&path)?;
-        Ok::<_, TurnError>((file, summarize_snapshot(&path, grid_id, partition)?))
+        Ok::<_, MaintenanceError>((file, summarize_snapshot(&path, grid_id, partition)?))
     });
     let Ok(opened) = opening.await else {
         return Ok(());
@@ -220,8 +220,8 @@ async fn archive_state(
         let Ok(read) = reading.await else {
             return Ok(());
         };
-        let (again, chunk) = read?;
-        file = again;
+        let (returned_file, chunk) = read?;
+        file = returned_file;
         let Some(chunk) = chunk else { break };
         let mut lease = acquire(shared).await?;
         let writing = bases::write_chunk(&mut lease, partition, index, chunks, &chunk);

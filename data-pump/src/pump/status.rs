@@ -54,17 +54,17 @@ pub struct FenceOutcomes {
 }
 
 impl FenceOutcomes {
-    /// Counts an open that found the checkpoint at `index`. `left_at` is this writer's last position, and `told` is the position
-    /// last reported to the grid. Returns the outcome's name.
+    /// Counts an open that found the checkpoint at `index`. `last_confirmed` is this writer's last position, and
+    /// `reported_index` is the position last reported to the grid. Returns the outcome's name.
     pub(super) fn count(
         &mut self,
         index: u64,
-        left_at: Option<u64>,
+        last_confirmed: Option<u64>,
         reported_index: u64,
     ) -> &'static str {
-        let (count, name) = if index < left_at.unwrap_or(0).max(reported_index) {
+        let (count, name) = if index < last_confirmed.unwrap_or(0).max(reported_index) {
             (&mut self.behind, "behind")
-        } else if left_at.is_some_and(|left_at| index > left_at) {
+        } else if last_confirmed.is_some_and(|last_confirmed| index > last_confirmed) {
             (&mut self.ahead, "ahead")
         } else {
             // Reports to the grid lag, so a new writer normally finds the checkpoint ahead of the reported position.
@@ -170,11 +170,11 @@ impl WriterStatus {
     /// Clears connection, access and transient errors after a successful open. Other errors are cleared only by a successful
     /// write, or if there is nothing to write.
     pub(super) fn opened(&mut self, has_everything: bool) {
-        let is_over = matches!(
+        let is_disproved = matches!(
             self.trouble,
             Some(WriterErrorKind::DatabaseUnreachable | WriterErrorKind::Passing)
         );
-        if is_over || self.access.is_some() || has_everything {
+        if is_disproved || self.access.is_some() || has_everything {
             self.clear_error();
         }
     }
@@ -215,7 +215,7 @@ mod tests {
     #[test]
     fn the_database_is_where_it_was_or_ahead_or_behind() {
         let mut fence = FenceOutcomes::default();
-        for (index, left_at, reported_index, name) in [
+        for (index, last_confirmed, reported_index, name) in [
             (0, None, 0, "equal"),
             (120, None, 100, "equal"),
             (120, Some(120), 100, "equal"),
@@ -223,7 +223,11 @@ mod tests {
             (110, Some(120), 100, "behind"),
             (90, None, 100, "behind"),
         ] {
-            assert_eq!(fence.count(index, left_at, reported_index), name, "{index}");
+            assert_eq!(
+                fence.count(index, last_confirmed, reported_index),
+                name,
+                "{index}"
+            );
         }
         let counts = (fence.equal, fence.ahead, fence.behind);
         assert_eq!(counts, (3, 1, 2));
@@ -231,15 +235,15 @@ mod tests {
 
     #[test]
     fn a_successful_open_clears_the_errors_that_it_disproves() {
-        let troubled = |trouble| WriterStatus {
-            last_error: Some("in its own words".to_owned()),
+        let failing = |trouble| WriterStatus {
+            last_error: Some("an error".to_owned()),
             trouble: Some(trouble),
             ..WriterStatus::new(PartitionId(0))
         };
-        let mut away = troubled(WriterErrorKind::DatabaseUnreachable);
-        away.opened(false);
-        assert_eq!((away.last_error, away.trouble), (None, None));
-        let mut changed = troubled(WriterErrorKind::SchemaChanged);
+        let mut outage = failing(WriterErrorKind::DatabaseUnreachable);
+        outage.opened(false);
+        assert_eq!((outage.last_error, outage.trouble), (None, None));
+        let mut changed = failing(WriterErrorKind::SchemaChanged);
         changed.opened(false);
         assert_eq!(changed.trouble, Some(WriterErrorKind::SchemaChanged));
         changed.opened(true);
@@ -260,7 +264,7 @@ mod tests {
         assert_eq!(writer.state(), WriterState::Filling);
         writer.paused = true;
         assert_eq!(writer.state(), WriterState::Paused);
-        writer.last_error = Some("in its own words".to_owned());
+        writer.last_error = Some("an error".to_owned());
         (writer.paused, writer.filling) = (false, false);
         assert_eq!(writer.state(), WriterState::WaitingForDatabase);
         writer.stuck = true;

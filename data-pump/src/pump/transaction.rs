@@ -14,16 +14,16 @@
 
 use grid_core::PartitionId;
 use sqlx::postgres::PgRow;
-use sqlx::{Connection, FromRow, PgConnection, PgTransaction, Row};
+use sqlx::{Connection, FromRow, PgConnection, Row};
 use uuid::Uuid;
 
 use super::claim::{check_owner, claim};
-use super::dead_letter_tracker::DeadLettering;
+use super::dead_letter_tracker::DeadLetterTracker;
 use super::error::WriteError;
 use super::trail::{Link, StoredTrail, Trail};
 use crate::application::Application;
 use crate::archive::LogArchiver;
-use crate::columns::{log_index, partition_number};
+use crate::columns::{index_of, log_index, partition_number};
 use crate::database::{Verdict, judge};
 use crate::projections::rows::WriteOutcome;
 use crate::projections::statement_builder::InsertMode;
@@ -49,34 +49,23 @@ pub struct WritePosition {
     pub trail: Trail,
 }
 
-/// The checkpoint row, as read when claiming it.
-#[derive(Debug)]
-struct ClaimedCheckpoint {
-    applied_index: i64,
-    is_paused: bool,
-    is_refill_asked: bool,
-    trail: StoredTrail,
-}
-
-impl FromRow<'_, PgRow> for ClaimedCheckpoint {
-    fn from_row(row: &PgRow) -> Result<Self, sqlx::Error> {
-        Ok(Self {
-            applied_index: row.try_get("applied_index")?,
-            is_paused: row.try_get("is_paused")?,
-            is_refill_asked: row.try_get("is_refill_asked")?,
-            trail: StoredTrail::from_row(row)?,
-        })
-    }
+/// The changes of one transaction, and the checkpoint that they lead to.
+struct Batch<'a> {
+    application: &'static dyn Application,
+    changes: &'a [PlacedChange<'a>],
+    new_index: u64,
+    link: Link,
+    archiver: &'a LogArchiver<'a>,
 }
 
 /// Claims a partition's checkpoint row, if it exists, belongs to this grid and has no newer term.
-async fn take(
+async fn claim_for_term(
     connection: &mut PgConnection,
     grid_id: Uuid,
     partition: u32,
     epoch: i64,
-) -> Result<Option<ClaimedCheckpoint>, sqlx::Error> {
-    sqlx::query_as(
+) -> Result<Option<PgRow>, sqlx::Error> {
+    sqlx::query(
         "UPDATE pump_checkpoint SET epoch = $3 WHERE partition = $1 AND grid_id = $2 AND epoch <= $3
          RETURNING applied_index, paused_at IS NOT NULL AS is_paused,
                    refill_asked_at IS NOT NULL AS is_refill_asked, audit_grid, audit_base,
@@ -97,21 +86,22 @@ impl WritePosition {
         partition: u32,
         epoch: i64,
     ) -> Result<Self, WriteError> {
-        let mut taken = take(connection, grid_id, partition, epoch).await?;
-        if taken.is_none() {
+        let mut claimed = claim_for_term(connection, grid_id, partition, epoch).await?;
+        if claimed.is_none() {
             claim(connection, grid_id, partition).await?;
-            taken = take(connection, grid_id, partition, epoch).await?;
+            claimed = claim_for_term(connection, grid_id, partition, epoch).await?;
         }
-        if let Some(opened) = taken {
+        if let Some(row) = claimed {
+            let trail = StoredTrail::from_row(&row)?;
             return Ok(Self {
                 grid_id,
                 partition,
                 epoch,
-                applied_index: u64::try_from(opened.applied_index).unwrap_or(0),
-                is_paused: opened.is_paused,
-                is_refill_asked: opened.is_refill_asked,
+                applied_index: index_of(row.try_get("applied_index")?),
+                is_paused: row.try_get("is_paused")?,
+                is_refill_asked: row.try_get("is_refill_asked")?,
                 dead_letters_max: DEAD_LETTERS_MAX,
-                trail: Trail::open(grid_id, partition_number(partition), &opened.trail),
+                trail: Trail::open(grid_id, partition_number(partition), &trail),
             });
         }
         check_owner(connection, grid_id).await?;
@@ -132,57 +122,38 @@ impl WritePosition {
         new_index: u64,
         archiver: &LogArchiver<'_>,
     ) -> Result<WriteOutcome, WriteError> {
-        let mut written = WriteOutcome::default();
+        let partition = partition_number(self.partition);
         let mut rows = application.plan(changes);
-        let link = self
-            .trail
-            .next(partition_number(self.partition), rows.changes());
+        let batch = Batch {
+            application,
+            changes,
+            new_index,
+            link: self.trail.next(partition, rows.changes()),
+            archiver,
+        };
         let mut transaction = connection.begin().await?;
-        let mut dead_lettering = self
-            .fence(
-                application,
-                &mut transaction,
-                changes,
-                new_index,
-                &link,
-                archiver,
-            )
-            .await?;
-        let (free, behind) = dead_lettering.split(changes);
-        if !behind.is_empty() {
+        let mut tracker = self.fence(&mut transaction, &batch).await?;
+        let (free, blocked) = tracker.split(changes);
+        if !blocked.is_empty() {
             rows = application.plan(&free);
         }
-        let partition = partition_number(self.partition);
-        match rows
-            .write(&mut transaction, partition, InsertMode::Fast)
-            .await
-        {
+        let writing = rows.write(&mut transaction, partition, InsertMode::Fast);
+        let written = match writing.await {
             Ok(applied) => {
-                dead_lettering
-                    .note(&mut transaction, &free, applied, &mut written)
+                tracker
+                    .add_applied(&mut transaction, &free, applied)
                     .await?;
-                dead_lettering.follow(&mut transaction, &behind).await?;
-                (written.dead_lettered, written.dead_lettered_in_all) =
-                    dead_lettering.close(&mut transaction).await?;
-                transaction.commit().await?;
+                tracker.add_blocked(&mut transaction, &blocked).await?;
+                tracker.commit(transaction).await?
             }
             Err(error) if judge(&error) == Verdict::DeadLetter => {
                 transaction.rollback().await?;
-                written = self
-                    .write_by_bisection(
-                        application,
-                        connection,
-                        changes,
-                        new_index,
-                        &link,
-                        archiver,
-                    )
-                    .await?;
+                self.write_by_bisection(connection, &batch).await?
             }
             Err(error) => return Err(WriteError::of(error)),
-        }
+        };
         self.applied_index = new_index;
-        self.trail.follow(&link);
+        self.trail.follow(&batch.link);
         Ok(written)
     }
 
@@ -190,52 +161,32 @@ impl WritePosition {
     /// dead-letters it together with its entity's later changes.
     async fn write_by_bisection(
         &self,
-        application: &'static dyn Application,
         connection: &mut PgConnection,
-        changes: &[PlacedChange<'_>],
-        new_index: u64,
-        link: &Link,
-        archiver: &LogArchiver<'_>,
+        batch: &Batch<'_>,
     ) -> Result<WriteOutcome, WriteError> {
         let partition = partition_number(self.partition);
-        let mut written = WriteOutcome::default();
         let mut transaction = connection.begin().await?;
-        let mut dead_lettering = self
-            .fence(
-                application,
-                &mut transaction,
-                changes,
-                new_index,
-                link,
-                archiver,
-            )
-            .await?;
-        let mut parts = vec![changes.to_vec()];
+        let mut tracker = self.fence(&mut transaction, batch).await?;
+        let mut parts = vec![batch.changes.to_vec()];
         while let Some(part) = parts.pop() {
             // Parts are processed in log order, so all changes dead-lettered so far precede this part.
-            let (mut free, behind) = dead_lettering.split(&part);
-            dead_lettering.follow(&mut transaction, &behind).await?;
+            let (mut free, blocked) = tracker.split(&part);
+            tracker.add_blocked(&mut transaction, &blocked).await?;
             if free.is_empty() {
                 continue;
             }
             let mut attempt = transaction.begin().await?;
-            let rows = application.plan(&free);
-            match rows
-                .write(&mut attempt, partition, InsertMode::Tolerant)
-                .await
-            {
+            let rows = batch.application.plan(&free);
+            let writing = rows.write(&mut attempt, partition, InsertMode::Tolerant);
+            match writing.await {
                 Ok(applied) => {
-                    dead_lettering
-                        .note(&mut attempt, &free, applied, &mut written)
-                        .await?;
+                    tracker.add_applied(&mut attempt, &free, applied).await?;
                     attempt.commit().await?;
                 }
                 Err(error) if judge(&error) == Verdict::DeadLetter => {
                     attempt.rollback().await?;
                     if let [change] = free.as_slice() {
-                        dead_lettering
-                            .reject(&mut transaction, change, &error)
-                            .await?;
+                        tracker.reject(&mut transaction, change, &error).await?;
                     } else {
                         let second = free.split_off(free.len() / 2);
                         parts.extend([second, free]);
@@ -244,39 +195,25 @@ impl WritePosition {
                 Err(error) => return Err(WriteError::of(error)),
             }
         }
-        (written.dead_lettered, written.dead_lettered_in_all) =
-            dead_lettering.close(&mut transaction).await?;
-        transaction.commit().await?;
-        Ok(written)
+        Ok(tracker.commit(transaction).await?)
     }
 
     /// Moves the checkpoint, archives the entries that it passes, and reads which of the changes must be
     /// dead-lettered.
     async fn fence(
         &self,
-        application: &'static dyn Application,
-        transaction: &mut PgTransaction<'_>,
-        changes: &[PlacedChange<'_>],
-        new_index: u64,
-        link: &Link,
-        archiver: &LogArchiver<'_>,
-    ) -> Result<DeadLettering, WriteError> {
-        let dead_lettered = self.move_checkpoint(transaction, new_index, link).await?;
+        connection: &mut PgConnection,
+        batch: &Batch<'_>,
+    ) -> Result<DeadLetterTracker, WriteError> {
+        let (index, archiver) = (batch.new_index, batch.archiver);
+        let count = self.move_checkpoint(connection, index, &batch.link).await?;
         let partition = PartitionId(self.partition);
-        archiver
-            .archive(transaction, partition, self.applied_index, new_index)
-            .await
-            .map_err(WriteError::of)?;
-        let dead_lettering = DeadLettering::open(
-            application,
-            transaction,
-            self.partition,
-            dead_lettered,
-            self.dead_letters_max,
-            changes,
-        )
-        .await?;
-        Ok(dead_lettering)
+        let archiving = archiver.archive(connection, partition, self.applied_index, index);
+        archiving.await.map_err(WriteError::of)?;
+        let mut tracker =
+            DeadLetterTracker::new(batch.application, self.partition, self.dead_letters_max);
+        tracker.load(connection, count, batch.changes).await?;
+        Ok(tracker)
     }
 
     /// The fence: moves the checkpoint if its grid, term and index still match this writer's and it is not paused. Returns the

@@ -31,7 +31,7 @@ pub(super) fn affects_views(change: &dyn AnyChange) -> bool {
 }
 
 pub(super) async fn run(shared: Arc<PumpContext>) {
-    let keeping = async {
+    let task = async {
         let (mut pause, mut retry_pause) = (CHECK_INTERVAL, FIRST_RETRY_PAUSE);
         let mut logged = BTreeSet::new();
         loop {
@@ -56,7 +56,7 @@ pub(super) async fn run(shared: Arc<PumpContext>) {
             };
         }
     };
-    shared.until_stopped(keeping).await;
+    shared.until_stopped(task).await;
 }
 
 /// Applies all steps, and returns whether each succeeded. `logged` holds the previous run's failures, which are not logged again.

@@ -6,11 +6,11 @@
 //! The comment on a view's rewrite rule holds the hashes of its file and of its stored definition. The second hash reveals a view
 //! that a node of an older build has replaced.
 
-use sqlx::{AssertSqlSafe, PgConnection};
+use sqlx::PgConnection;
 
 use super::role::{REPORT_ROLE, role_exists};
 use crate::application::{Application, SqlFile};
-use crate::database::sqlstate;
+use crate::database::{execute, sqlstate};
 use crate::sql_files;
 
 /// Precedes each statement whose wait for a lock would make new readers queue behind it.
@@ -94,9 +94,9 @@ async fn install(
     first: &str,
 ) -> Result<(), sqlx::Error> {
     let attempt = async {
-        execute(connection, format!("BEGIN; {LOCK_VIEWS}")).await?;
+        execute(connection, &format!("BEGIN; {LOCK_VIEWS}")).await?;
         let timeout = match is_current(connection, view, sql).await? {
-            Some(true) => return execute(connection, "COMMIT".to_owned()).await,
+            Some(true) => return execute(connection, "COMMIT").await,
             Some(false) => YIELD_TO_READERS,
             None => "",
         };
@@ -114,16 +114,11 @@ async fn install(
              END $$;
              COMMIT"
         );
-        execute(connection, statements).await
+        execute(connection, &statements).await
     };
     let installed = attempt.await;
     if installed.is_err() {
-        execute(connection, "ROLLBACK".to_owned()).await?;
+        execute(connection, "ROLLBACK").await?;
     }
     installed
-}
-
-async fn execute(connection: &mut PgConnection, sql: String) -> Result<(), sqlx::Error> {
-    let done = sqlx::raw_sql(AssertSqlSafe(sql)).execute(connection).await;
-    done.map(drop)
 }

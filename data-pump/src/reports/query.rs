@@ -3,14 +3,12 @@
 //! Both use PostgreSQL's simple query protocol, which returns every column as text, so amounts keep their exact digits. Only
 //! UUIDs and numbers are interpolated into statements, never user-supplied text.
 
-use std::fmt::Write as _;
 use std::io;
 
 use async_recursion::async_recursion;
 use futures_util::TryStreamExt;
 use sqlx::{
-    AssertSqlSafe, Column, Connection, Executor, PgConnection, Row, SqlSafeStr, Statement,
-    TypeInfo, ValueRef,
+    AssertSqlSafe, Column, Connection, Executor, PgConnection, Row, SqlSafeStr, Statement, TypeInfo,
 };
 use uuid::Uuid;
 
@@ -18,7 +16,7 @@ use super::catalogue::Report;
 use super::install::is_current;
 use super::plain_csv::PlainCsv;
 use crate::application::Application;
-use crate::database::{Address, explain};
+use crate::database::{connect_as, explain, sqlstate};
 
 /// The most rows in a [`ReportTable`]. For more, use CSV or query the view directly.
 pub const REPORT_ROWS_MAX: u32 = 20_000;
@@ -103,7 +101,7 @@ pub enum ReportError {
         known: Vec<&'static str>,
     },
     /// The report does not support this filter. The message lists the supported filters.
-    #[error("the report `{}` cannot be narrowed by {filter}: {}", .report.name, takes(.report))]
+    #[error("the report `{}` cannot be narrowed by {filter}: {}", .report.name, supported_filters(.report))]
     FilterNotTaken {
         report: &'static Report,
         /// The unsupported filter: an event, an auction, a sale or a time.
@@ -129,29 +127,21 @@ pub enum ReportError {
     Output(#[from] io::Error),
 }
 
-impl ReportError {
-    /// Whether a later retry may succeed without operator action.
-    #[must_use]
-    pub fn is_retryable(&self) -> bool {
-        matches!(self, Self::Database(_))
-    }
-}
-
-fn takes(report: &Report) -> String {
+fn supported_filters(report: &Report) -> String {
     let filters = [
         (report.by_event, "an event"),
         (report.by_auction, "an auction"),
         (report.by_sale, "a sale"),
         (report.time_column.is_some(), "a time"),
     ];
-    let taken: Vec<&str> = filters
+    let supported: Vec<&str> = filters
         .iter()
-        .filter_map(|(is_taken, name)| is_taken.then_some(*name))
+        .filter_map(|(is_supported, name)| is_supported.then_some(*name))
         .collect();
-    if taken.is_empty() {
+    if supported.is_empty() {
         "it has no filters".to_owned()
     } else {
-        format!("it takes {}", taken.join(" and "))
+        format!("it takes {}", supported.join(" and "))
     }
 }
 
@@ -167,28 +157,26 @@ pub fn statement(
         known: application.reports().map(|report| report.name).collect(),
     };
     let report = application.report(name).ok_or_else(unknown)?;
-    let refused = |filter| ReportError::FilterNotTaken { report, filter };
+    let unsupported = |filter| ReportError::FilterNotTaken { report, filter };
     let mut conditions = Vec::new();
-    if let Some(event_id) = selection.event_id {
-        if !report.by_event {
-            return Err(refused("an event"));
+    for (id, is_supported, column, filter) in [
+        (selection.event_id, report.by_event, "event_id", "an event"),
+        (
+            selection.auction_id,
+            report.by_auction,
+            "auction_id",
+            "an auction",
+        ),
+        (selection.sale_id, report.by_sale, "sale_id", "a sale"),
+    ] {
+        let Some(id) = id else { continue };
+        if !is_supported {
+            return Err(unsupported(filter));
         }
-        conditions.push(format!("event_id = '{event_id}'::uuid"));
-    }
-    if let Some(auction_id) = selection.auction_id {
-        if !report.by_auction {
-            return Err(refused("an auction"));
-        }
-        conditions.push(format!("auction_id = '{auction_id}'::uuid"));
-    }
-    if let Some(sale_id) = selection.sale_id {
-        if !report.by_sale {
-            return Err(refused("a sale"));
-        }
-        conditions.push(format!("sale_id = '{sale_id}'::uuid"));
+        conditions.push(format!("{column} = '{id}'::uuid"));
     }
     if let Some(since_ms) = selection.since_ms {
-        let column = report.time_column.ok_or_else(|| refused("a time"))?;
+        let column = report.time_column.ok_or_else(|| unsupported("a time"))?;
         let since = format!("'epoch'::timestamptz + {since_ms}::bigint * interval '1 millisecond'");
         // The views round these columns down, so the bound is rounded in the same way.
         conditions.push(match column {
@@ -199,13 +187,11 @@ pub fn statement(
         });
     }
     let mut sql = format!("SELECT * FROM {}", report.view());
-    for (place, condition) in conditions.iter().enumerate() {
-        let word = if place == 0 { "WHERE" } else { "AND" };
-        // Writing to a string cannot fail.
-        let _ = write!(sql, " {word} {condition}");
+    if !conditions.is_empty() {
+        sql += &format!(" WHERE {}", conditions.join(" AND "));
     }
     if let Some(limit) = limit {
-        let _ = write!(sql, " LIMIT {limit}");
+        sql += &format!(" LIMIT {limit}");
     }
     Ok((report, sql))
 }
@@ -213,8 +199,7 @@ pub fn statement(
 /// Opens a read-only session in UTC.
 #[async_recursion]
 pub async fn connect(database_url: &str) -> Result<PgConnection, sqlx::Error> {
-    let address = Address::parse(database_url)?;
-    let mut connection = address.connect("spacegrid-report").await?;
+    let mut connection = connect_as(database_url, "spacegrid-report").await?;
     connection.execute(SESSION).await?;
     Ok(connection)
 }
@@ -243,11 +228,7 @@ async fn connect_for(
 }
 
 fn unreadable(report: &Report, error: sqlx::Error) -> ReportError {
-    let code = match &error {
-        sqlx::Error::Database(error) => error.code().map(std::borrow::Cow::into_owned),
-        _ => None,
-    };
-    match code.as_deref() {
+    match sqlstate(&error).as_deref() {
         Some(UNDEFINED_TABLE) => ReportError::NotThere(report.view()),
         Some(INSUFFICIENT_PRIVILEGE) => ReportError::Forbidden(report.view()),
         _ => ReportError::Database(error),
@@ -303,12 +284,7 @@ async fn read(
     for row in found.iter().take(limit as usize) {
         let mut values = Vec::with_capacity(columns.len());
         for place in 0..row.len() {
-            let value = row.try_get_raw(place)?;
-            values.push(if value.is_null() {
-                None
-            } else {
-                Some(value.as_str().map_err(sqlx::Error::Decode)?.to_owned())
-            });
+            values.push(row.try_get_unchecked::<Option<String>, _>(place)?);
         }
         rows.push(values);
     }

@@ -3,9 +3,10 @@
 //! Roles belong to the server, not to one database, and the pump's user may lack the privilege to create one. That is not an
 //! error: the log shows the statement that an administrator must run, and the next start grants access to the views.
 
-use sqlx::{AssertSqlSafe, Connection, PgConnection};
+use sqlx::{Connection, PgConnection};
 
 use crate::application::Application;
+use crate::database::execute;
 
 /// Name of the read-only database role for reports.
 pub const REPORT_ROLE: &str = "grid_report";
@@ -43,11 +44,8 @@ pub(crate) async fn ensure_role(connection: &mut PgConnection) -> Result<bool, s
          COMMENT ON ROLE {REPORT_ROLE} IS 'may read the views report_… and those of deployed units, and nothing else'",
         create_statement()
     );
-    let made = sqlx::raw_sql(AssertSqlSafe(create))
-        .execute(&mut *attempt)
-        .await;
-    match made {
-        Ok(_) => {
+    match execute(&mut attempt, &create).await {
+        Ok(()) => {
             attempt.commit().await?;
             Ok(true)
         }
@@ -81,9 +79,9 @@ pub(crate) async fn role_exists(connection: &mut PgConnection) -> Result<bool, s
 pub(crate) async fn grant_views(
     application: &dyn Application,
     connection: &mut PgConnection,
-    is_there: bool,
+    has_role: bool,
 ) -> Result<RoleState, sqlx::Error> {
-    if !is_there {
+    if !has_role {
         return Ok(RoleState::Missing {
             statement: create_statement(),
         });
@@ -97,16 +95,14 @@ pub(crate) async fn grant_views(
         .fetch_all(&mut *connection)
         .await?;
     // Names are resolved through the search path, as in the migrations.
-    let mut granted = format!(
+    let mut grants = format!(
         "GRANT SELECT ON {}, deployed_units, unit_events TO {REPORT_ROLE}",
         views.join(", ")
     );
     for function in application.schema().report_functions {
-        granted += &format!("; GRANT EXECUTE ON FUNCTION {function} TO {REPORT_ROLE}");
+        grants += &format!("; GRANT EXECUTE ON FUNCTION {function} TO {REPORT_ROLE}");
     }
-    sqlx::raw_sql(AssertSqlSafe(granted))
-        .execute(&mut *connection)
-        .await?;
+    execute(connection, &grants).await?;
     // Before PostgreSQL 15, every user may create tables in the schema `public`.
     let (schema, can_create): (String, bool) = sqlx::query_as(
         "SELECT quote_ident(current_schema()), has_schema_privilege($1, current_schema(), 'CREATE')",

@@ -9,10 +9,11 @@
 //!
 //! Only `changes` is partitioned by month, because it grows with all activity. The other tables have keys without a time.
 
-use sqlx::{AssertSqlSafe, Connection, PgConnection};
+use sqlx::{Connection, PgConnection};
 
 use crate::audit::AuditKey;
 use crate::audit::cut::{CutError, cut_before};
+use crate::database::execute;
 use crate::reports::YIELD_TO_READERS;
 
 /// The advisory lock's key. It is arbitrary, but must be unique.
@@ -49,10 +50,7 @@ pub(crate) async fn make_first_months(connection: &mut PgConnection) -> Result<(
 /// Waits for the tables' writers and for autovacuum, with a lock that admits readers. Later locks yield to readers.
 async fn lock_out_writers(transaction: &mut PgConnection, tables: &str) -> Result<(), sqlx::Error> {
     let sql = format!("LOCK TABLE {tables} IN EXCLUSIVE MODE; {YIELD_TO_READERS}");
-    sqlx::raw_sql(AssertSqlSafe(sql))
-        .execute(transaction)
-        .await
-        .map(drop)
+    execute(transaction, &sql).await
 }
 
 /// Creates the tables for the current and upcoming months, unless another node holds the lock. Returns the number created.
@@ -115,9 +113,7 @@ pub async fn maintain_months(
     let quoted = |(name, _): &(String, i64)| format!("\"{}\"", name.replace('"', "\"\""));
     let tables = old.iter().map(quoted).collect::<Vec<_>>().join(", ");
     lock_out_writers(&mut transaction, &format!("ONLY changes, {tables}")).await?;
-    sqlx::query(AssertSqlSafe(format!("DROP TABLE {tables}")))
-        .execute(&mut *transaction)
-        .await?;
+    execute(&mut transaction, &format!("DROP TABLE {tables}")).await?;
     transaction.commit().await?;
     months.dropped = old.into_iter().map(|(name, _)| name).collect();
     Ok(months)

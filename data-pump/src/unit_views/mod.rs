@@ -19,10 +19,10 @@ use std::fmt;
 
 use processing_unit::units::Deployment;
 use processing_unit::units::manifest::Manifest;
-use sqlx::{AssertSqlSafe, Connection, PgConnection};
+use sqlx::{Connection, PgConnection};
 
 use crate::audit::sha256;
-use crate::database::{explain, sqlstate};
+use crate::database::{execute, explain, sqlstate};
 use crate::reports::{REPORT_ROLE, YIELD_TO_READERS};
 use columns::{Column, columns, identifier, literal};
 
@@ -184,11 +184,6 @@ pub(crate) async fn plan(connection: &mut PgConnection) -> Result<Vec<Step>, sql
     Ok(steps)
 }
 
-async fn execute(connection: &mut PgConnection, sql: String) -> Result<(), sqlx::Error> {
-    let done = sqlx::raw_sql(AssertSqlSafe(sql)).execute(connection).await;
-    done.map(drop)
-}
-
 impl Step {
     /// Applies the step in a transaction of its own. Applying it twice is harmless.
     pub(crate) async fn apply(&self, connection: &mut PgConnection) -> Result<(), StepError> {
@@ -203,9 +198,7 @@ impl Step {
     }
 
     async fn apply_within(&self, connection: &mut PgConnection) -> Result<(), StepError> {
-        sqlx::raw_sql(YIELD_TO_READERS)
-            .execute(&mut *connection)
-            .await?;
+        execute(connection, YIELD_TO_READERS).await?;
         let is_locked: bool = sqlx::query_scalar("SELECT pg_try_advisory_xact_lock($1)")
             .bind(UNIT_VIEWS_LOCK)
             .fetch_one(&mut *connection)
@@ -278,7 +271,7 @@ impl Step {
             statements.push(format!("GRANT USAGE ON SCHEMA {schema} TO {REPORT_ROLE}"));
             statements.push(format!("GRANT SELECT ON {view} TO {REPORT_ROLE}"));
         }
-        execute(connection, statements.join(";\n")).await?;
+        execute(connection, &statements.join(";\n")).await?;
         sqlx::query(
             "INSERT INTO unit_views VALUES ($1, $2, $3)
              ON CONFLICT (unit, name) DO UPDATE SET fingerprint = EXCLUDED.fingerprint",
@@ -294,7 +287,7 @@ impl Step {
     /// Drops the view. The last view of a removed unit takes the schema with it, unless that holds users' own objects.
     async fn remove(&self, connection: &mut PgConnection) -> Result<(), sqlx::Error> {
         let view = self.quoted_view();
-        execute(connection, format!("DROP VIEW IF EXISTS {view}")).await?;
+        execute(connection, &format!("DROP VIEW IF EXISTS {view}")).await?;
         let has_others: bool = sqlx::query_scalar(
             "WITH removed AS (DELETE FROM unit_views WHERE unit = $1 AND name = $2)
              SELECT EXISTS (SELECT FROM unit_views WHERE unit = $1 AND name <> $2)",
@@ -308,7 +301,7 @@ impl Step {
         }
         let schema = self.quoted_schema();
         let mut attempt = connection.begin().await?;
-        match execute(&mut attempt, format!("DROP SCHEMA IF EXISTS {schema}")).await {
+        match execute(&mut attempt, &format!("DROP SCHEMA IF EXISTS {schema}")).await {
             Ok(()) => attempt.commit().await,
             Err(error) => {
                 tracing::info!(schema, %error, "the schema of a removed unit stays");

@@ -32,7 +32,7 @@ async fn deploy(position: &mut WritePosition, sql: &mut PgConnection, state: &Va
 }
 
 async fn run(sql: &mut PgConnection, statements: &str) {
-    execute(sql, statements.to_owned()).await.expect(statements);
+    execute(sql, statements).await.expect(statements);
 }
 
 /// The view's columns after the three fixed ones, as `name type`.

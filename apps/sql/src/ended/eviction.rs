@@ -43,7 +43,7 @@ pub(super) async fn archive(
     age: Duration,
 ) -> Result<SkippedEntities, PackError> {
     let mut staying = SkippedEntities::new();
-    let mut packed = Packed::default();
+    let mut pending = PendingPacks::default();
     for entity in entities {
         let partition = shared.client.layout().partition_of(entity);
         let mut found = pack_of(shared, partition, entity).await?;
@@ -56,9 +56,9 @@ pub(super) async fn archive(
         }
         match found {
             (ended::Answer::Pack(bytes), at) => {
-                packed.bytes += bytes.len();
-                packed.packs.push((entity, bytes.into_vec()));
-                packed.positions.insert(partition, at);
+                pending.bytes += bytes.len();
+                pending.packs.push((entity, bytes.into_vec()));
+                pending.positions.insert(partition, at);
             }
             (ended::Answer::Stays(why), _) => staying.push((entity, why.to_string())),
             (ended::Answer::Outdated(_), _) => {
@@ -66,25 +66,26 @@ pub(super) async fn archive(
             }
             _ => {}
         }
-        if packed.bytes >= WRITE_BYTES {
-            staying.extend(std::mem::take(&mut packed).leave(shared, age).await?);
+        if pending.bytes >= WRITE_BYTES {
+            let full = std::mem::take(&mut pending);
+            staying.extend(full.store_and_evict(shared, age).await?);
         }
     }
-    staying.extend(packed.leave(shared, age).await?);
+    staying.extend(pending.store_and_evict(shared, age).await?);
     Ok(staying)
 }
 
 /// Packs that are not written yet.
 #[derive(Default)]
-struct Packed {
+struct PendingPacks {
     packs: Vec<(Uuid, Vec<u8>)>,
     bytes: usize,
     /// The log position of each partition's newest pack.
     positions: BTreeMap<PartitionId, Cursor>,
 }
 
-impl Packed {
-    async fn leave(
+impl PendingPacks {
+    async fn store_and_evict(
         self,
         shared: &Arc<Shared>,
         age: Duration,
@@ -113,13 +114,13 @@ impl Packed {
         });
         let owners = rows.iter().map(|row| row.owner).collect();
         let dead_lettered = tables::dead_lettered(shared, owners).await?;
-        let settled = tables::write(shared, &rows, age).await?;
+        let old_enough = tables::write(shared, &rows, age).await?;
         let mut ready: BTreeMap<PartitionId, Vec<PackRow>> = BTreeMap::new();
         for row in rows {
             let PackRow { pack, owner, .. } = row;
             let why = if dead_lettered.contains(&owner) {
                 "it has dead-lettered changes: see `grid pump dead-letters`"
-            } else if !settled.contains(&pack.entity) {
+            } else if !old_enough.contains(&pack.entity) {
                 "it waits for the database's next backup"
             } else {
                 let partition = shared.client.layout().partition_of(pack.entity);
@@ -128,22 +129,22 @@ impl Packed {
             };
             staying.push((pack.entity, why.to_owned()));
         }
-        let mut leaving = Vec::new();
+        let mut evictable = Vec::new();
         for (partition, rows) in ready {
             if age < BACKED_UP_AFTER
                 && let Err(why) = copies::create(shared, partition, &rows).await
             {
                 staying.extend(rows.iter().map(|row| (row.pack.entity, why.clone())));
             } else {
-                leaving.extend(rows.iter().map(|row| row.pack));
+                evictable.extend(rows.iter().map(|row| row.pack));
             }
         }
-        let mut orders = Vec::with_capacity(leaving.len());
-        for pack in &leaving {
-            orders.push(execute_command(shared, ended::Command::Leave(*pack)));
+        let mut commands = Vec::with_capacity(evictable.len());
+        for pack in &evictable {
+            commands.push(execute_command(shared, ended::Command::Leave(*pack)));
         }
-        for (pack, left) in leaving.iter().zip(join_all(orders).await) {
-            staying.extend(left.err().map(|why| (pack.entity, why.to_string())));
+        for (pack, result) in evictable.iter().zip(join_all(commands).await) {
+            staying.extend(result.err().map(|why| (pack.entity, why.to_string())));
         }
         Ok(staying)
     }
@@ -181,7 +182,7 @@ pub(super) async fn archive_by_age(shared: Arc<Shared>) {
     if days == 0 {
         return;
     }
-    let looking = async {
+    let task = async {
         let mut pause = FIRST_SCAN_AFTER;
         loop {
             tokio::time::sleep(pause).await;
@@ -195,7 +196,7 @@ pub(super) async fn archive_by_age(shared: Arc<Shared>) {
             };
         }
     };
-    shared.pump.until_stopped(looking).await;
+    shared.pump.until_stopped(task).await;
 }
 
 /// Runs one scan. Returns false if this node leads no partition or the feature level is too low.

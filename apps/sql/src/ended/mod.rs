@@ -15,7 +15,7 @@
 //! Pictures are never in the grid's memory, but are stored and read through this module too.
 
 mod commands;
-mod copies;
+pub(crate) mod copies;
 mod desks;
 mod encryption;
 mod error;
@@ -35,7 +35,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use app_rules::archive::inquiry::{Finding, Inquiry};
-use data_pump::pump::PumpContext;
+use data_pump::pump::{ApplicationTasks, PumpContext};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -54,11 +54,11 @@ const READS_QUEUED_MAX: usize = 256;
 const READER_IDLE_MAX: Duration = Duration::from_secs(30);
 
 /// Starts the tasks that archive, read, reload and purge ended entities. They run until the pump stops.
-pub(super) fn spawn_tasks(
+pub fn start_tasks(
     pump: Arc<PumpContext>,
     copies_directory: PathBuf,
     tasks: &mut JoinSet<()>,
-) -> Arc<Shared> {
+) -> Arc<dyn ApplicationTasks> {
     let shared = &Arc::new(Shared {
         client: pump.client.for_space(),
         copies: Copies::new(copies_directory, pump.settings.pack_copies_bytes_max),
@@ -72,12 +72,7 @@ pub(super) fn spawn_tasks(
     tasks.spawn(reload::reload_requested(Arc::clone(shared)));
     tasks.spawn(purge::purge_replaced_packs(Arc::clone(shared)));
     tasks.spawn(copies::maintain(Arc::clone(shared)));
-    Arc::clone(shared)
-}
-
-/// Sends this node's copies to the nodes that now hold their partitions.
-pub(super) async fn hand_over_copies(shared: &Shared) {
-    copies::hand_over(shared).await;
+    Arc::<Shared>::clone(shared)
 }
 
 /// Serves the archive requests of gateways and pumps until the pump stops.
@@ -96,8 +91,8 @@ async fn serve_requests(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<grid:
             match Inquiry::decode(&envelope.payload) {
                 Ok(Inquiry::Archive(entities)) if archive_requests.len() < ARCHIVE_REQUESTS_MAX => {
                     archive_requests.spawn(async move {
-                        let staying = eviction::archive(&shared, entities, Duration::ZERO).await;
-                        send_response(envelope, staying.map(Finding::Staying));
+                        let skipped = eviction::archive(&shared, entities, Duration::ZERO).await;
+                        send_response(envelope, skipped.map(Finding::Staying));
                     });
                 }
                 Ok(Inquiry::Copy(request)) if copy_requests.len() < COPY_REQUESTS_MAX => {
@@ -124,7 +119,7 @@ async fn serve_reads(shared: &Arc<Shared>, mut queued: mpsc::Receiver<(grid::Inq
             Ok(Some(next)) => next,
             Ok(None) => return,
             Err(_) => {
-                reader.forget();
+                reader.clear_cache();
                 continue;
             }
         };
@@ -141,7 +136,7 @@ async fn serve_reads(shared: &Arc<Shared>, mut queued: mpsc::Receiver<(grid::Inq
             } => reader.holdings(person, kind, limit).await,
             Inquiry::Sales(listing) => reader.sales(listing).await,
             Inquiry::FindLots(search) => reader.find_lots(&search.0).await,
-            Inquiry::KeepPicture(picture) => pictures::keep(shared, &picture).await,
+            Inquiry::KeepPicture(picture) => pictures::store(shared, &picture).await,
             Inquiry::Picture(id, size) => pictures::read(shared, id, size).await,
         };
         send_response(envelope, found);

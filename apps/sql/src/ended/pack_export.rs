@@ -43,9 +43,9 @@ pub(super) async fn pack_of(
     if shared.client.feature_level() < LEVEL_BUDGETS {
         return query_grid(shared, partition, ended::Query::Pack { entity, now }).await;
     }
-    let (mut whole, mut first_digest, mut preparations) = (Vec::new(), None, 0);
+    let (mut assembled, mut first_digest, mut preparations) = (Vec::new(), None, 0);
     loop {
-        let offset = whole.len() as u64;
+        let offset = assembled.len() as u64;
         let (answer, at) = query_grid(
             shared,
             partition,
@@ -62,16 +62,16 @@ pub(super) async fn pack_of(
                 length,
                 bytes,
             } if *first_digest.get_or_insert(digest) == digest => {
-                whole.extend_from_slice(&bytes);
-                if whole.len() as u64 >= length {
-                    return Ok((ended::Answer::Pack(whole.into()), at));
+                assembled.extend_from_slice(&bytes);
+                if assembled.len() as u64 >= length {
+                    return Ok((ended::Answer::Pack(assembled.into()), at));
                 }
             }
             ended::Answer::NotPrepared if preparations < PREPARATIONS_MAX => {
                 preparations += 1;
                 match execute_command(shared, ended::Command::Prepare { entity }).await {
-                    Err(PackError::Refused(refusal)) => {
-                        return Ok((ended::Answer::Stays(refusal), at));
+                    Err(PackError::Refused(rejection)) => {
+                        return Ok((ended::Answer::Stays(rejection), at));
                     }
                     prepared => prepared?,
                 };

@@ -10,7 +10,10 @@ use super::shared::Shared;
 use super::tables::{begin_durably, with_connection};
 
 /// Stores a picture durably, unless it already exists.
-pub(super) async fn keep(shared: &Arc<Shared>, picture: &NewPicture) -> Result<Finding, PackError> {
+pub(super) async fn store(
+    shared: &Arc<Shared>,
+    picture: &NewPicture,
+) -> Result<Finding, PackError> {
     let insert = sqlx::query(
         "INSERT INTO pictures (picture_id, sent_by, large, small) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING",
     );

@@ -40,34 +40,34 @@ struct CachedPack {
 pub(super) struct Reader {
     shared: Arc<Shared>,
     /// Most recently used first.
-    known: VecDeque<CachedPack>,
+    cache: VecDeque<CachedPack>,
 }
 
 impl Reader {
     pub(super) const fn new(shared: Arc<Shared>) -> Self {
-        let known = VecDeque::new();
-        Self { shared, known }
+        let cache = VecDeque::new();
+        Self { shared, cache }
     }
 
     /// Empties the cache.
-    pub(super) fn forget(&mut self) {
-        self.known.clear();
+    pub(super) fn clear_cache(&mut self) {
+        self.cache.clear();
     }
 
     async fn take(&mut self, pack: Away) -> Result<CachedPack, PackError> {
-        let mut known = self.take_cached_or_fetch(pack).await?;
-        if let Some(desk_id) = known.unpacked.desk_id() {
-            known
+        let mut cached = self.take_cached_or_fetch(pack).await?;
+        if let Some(desk_id) = cached.unpacked.desk_id() {
+            cached
                 .unpacked
                 .configure(desks::excerpt(&self.shared, desk_id, None).await?);
         }
-        Ok(known)
+        Ok(cached)
     }
 
     async fn take_cached_or_fetch(&mut self, pack: Away) -> Result<CachedPack, PackError> {
-        let place = self.known.iter().position(|known| known.pack == pack);
-        if let Some(known) = place.and_then(|place| self.known.remove(place)) {
-            return Ok(known);
+        let place = self.cache.iter().position(|cached| cached.pack == pack);
+        if let Some(cached) = place.and_then(|place| self.cache.remove(place)) {
+            return Ok(cached);
         }
         let packed = fetch(&self.shared, pack).await?;
         let bytes = packed.len();
@@ -82,15 +82,15 @@ impl Reader {
         }
     }
 
-    fn keep(&mut self, known: CachedPack) {
-        let mut bytes = known.bytes;
-        let fitting = self.known.iter().take_while(|older| {
+    fn put_back(&mut self, cached: CachedPack) {
+        let mut bytes = cached.bytes;
+        let fitting = self.cache.iter().take_while(|older| {
             bytes += older.bytes;
             bytes <= UNPACKED_BYTES_MAX
         });
         let fitting = fitting.count();
-        self.known.truncate(fitting.min(UNPACKED_MAX - 1));
-        self.known.push_front(known);
+        self.cache.truncate(fitting.min(UNPACKED_MAX - 1));
+        self.cache.push_front(cached);
     }
 
     /// Answers a query as the grid would have.
@@ -98,9 +98,9 @@ impl Reader {
         if let Some(finding) = desks::answer_over_packs(&self.shared, query).await? {
             return Ok(finding);
         }
-        let known = self.take(pack).await?;
-        let answer = known.unpacked.query(query);
-        self.keep(known);
+        let cached = self.take(pack).await?;
+        let answer = cached.unpacked.query(query);
+        self.put_back(cached);
         Ok(Finding::Answer(Box::new(answer)))
     }
 
@@ -112,14 +112,14 @@ impl Reader {
     ) -> Result<Finding, PackError> {
         let command = Unit::wire_codec().decode_command(command);
         let command = command.map_err(|_| PackError::Other("a command is of a newer build"))?;
-        let known = self.take(pack).await?;
-        let (rules, now) = (self.shared.client.feature_level(), wall_clock_ms());
-        match known
+        let cached = self.take(pack).await?;
+        let (level, now) = (self.shared.client.feature_level(), wall_clock_ms());
+        match cached
             .unpacked
-            .check_rejected(command, rules, Timestamp::from_millis(now))
+            .check_rejected(command, level, Timestamp::from_millis(now))
         {
             Some((reply, unpacked)) => {
-                self.keep(CachedPack { unpacked, ..known });
+                self.put_back(CachedPack { unpacked, ..cached });
                 Ok(Finding::Refusal(Box::new(reply)))
             }
             None => reload_entity(&self.shared, pack)
@@ -136,7 +136,8 @@ impl Reader {
         while Instant::now() < deadline {
             let candidates = tables::listed(&self.shared, listing, (after, batch)).await?;
             for candidate in &candidates {
-                let listed = Named(self.read(&candidate.listed, Part::Listed, Listed::decode)?);
+                let listed =
+                    Named(self.decrypt(&candidate.listed, Part::Listed, Listed::decode)?);
                 if candidate.is_filtered || matches_filter(listing, &listed.0) {
                     page.push(listed);
                 }
@@ -158,14 +159,14 @@ impl Reader {
         let rows = tables::sales(&self.shared, listing, &[]).await?;
         let listed = rows
             .iter()
-            .map(|row| self.read(row, Part::Listed, Listed::decode).map(Named));
+            .map(|row| self.decrypt(row, Part::Listed, Listed::decode).map(Named));
         listed.collect::<Result<_, _>>().map(Finding::Listed)
     }
 
     /// Searches the lots of the latest matching sales. The result is marked as partial if more sales match.
-    pub(super) async fn find_lots(&mut self, asked: &FindLots) -> Result<Finding, PackError> {
+    pub(super) async fn find_lots(&mut self, request: &FindLots) -> Result<Finding, PackError> {
         let mut search =
-            Search::new(asked).map_err(|_| PackError::Other("a search exceeds its limits"))?;
+            Search::new(request).map_err(|_| PackError::Other("a search exceeds its limits"))?;
         let deadline = Instant::now() + LOT_SEARCH_TIME_MAX;
         let listing = SaleListing {
             scope: SaleScope::Public,
@@ -179,24 +180,24 @@ impl Reader {
             if is_partial {
                 break;
             }
-            let known = self.take(pack).await?;
+            let cached = self.take(pack).await?;
             let mut next = Some(LookFrom::Sale(pack.entity, 0));
             while let Some(from @ LookFrom::Sale(..)) = next.take() {
                 let query = saleroom::Query::from(QueryKind::Find {
-                    asked: Box::new(asked.clone()),
+                    asked: Box::new(request.clone()),
                     from,
                 });
                 if let Answer::Domain(Named(domains::Answer::Saleroom(saleroom::Answer::Found(
                     part,
                     further,
-                )))) = known.unpacked.query(&Query::Domain(Named(query.into())))
+                )))) = cached.unpacked.query(&Query::Domain(Named(query.into())))
                 {
                     search.merge(part);
                     next = further;
                 }
                 tokio::task::yield_now().await;
             }
-            self.keep(known);
+            self.put_back(cached);
         }
         Ok(Finding::Lots(Named(FoundLots {
             is_partial,
@@ -219,7 +220,7 @@ impl Reader {
             if kind == Kind::Sale && bytes >= OWN_SALES_BYTES_MAX {
                 break;
             }
-            let (mut holding, length) = self.read(row, Part::Of(person), |bytes| {
+            let (mut holding, length) = self.decrypt(row, Part::Of(person), |bytes| {
                 Ok((Holding::decode(bytes)?, bytes.len()))
             })?;
             bytes += length;
@@ -234,7 +235,7 @@ impl Reader {
         Ok(Finding::Holdings(holdings))
     }
 
-    fn read<T>(
+    fn decrypt<T>(
         &self,
         (pack, sealed): &tables::Sealed,
         part: Part,
@@ -253,12 +254,12 @@ fn truncate<T>(items: &mut Vec<T>, room: &mut usize) {
 
 /// The same filter as for the entities in memory.
 fn matches_filter(listing: &Listing, listed: &Listed) -> bool {
-    let normal = match listed {
+    let normalise = match listed {
         Listed::Event(..) => app_rules::fold,
         _ => str::to_lowercase,
     };
-    let wanted = normal(listing.text.as_deref().unwrap_or_default());
-    let has_text = |text: &String| normal(text).contains(&wanted);
+    let wanted = normalise(listing.text.as_deref().unwrap_or_default());
+    let has_text = |text: &String| normalise(text).contains(&wanted);
     match listed {
         Listed::Event(event, _) => [&event.name, &event.artist, &event.venue]
             .into_iter()

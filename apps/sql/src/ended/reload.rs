@@ -24,29 +24,30 @@ const RETRY_PAUSE: Duration = Duration::from_secs(15);
 /// The most expired packs of a partition that one check reloads, so that waiting messages get their turn in between.
 const EXPIRED_AT_A_TIME_MAX: usize = 64;
 
-/// Reads and decrypts a pack, and verifies its digest.
-pub(super) async fn fetch(shared: &Arc<Shared>, pack: Away) -> Result<Vec<u8>, PackError> {
-    let lost = || PackError::Lost(pack.entity);
-    let mut sealed = tables::whole(shared, pack).await?;
+/// Reads and decrypts a column of a pack's row. A missing row is first repaired from the nodes' copies.
+async fn decrypt(
+    shared: &Arc<Shared>,
+    pack: Away,
+    (column, part): (&'static str, Part),
+) -> Result<Option<Vec<u8>>, PackError> {
+    let mut sealed = tables::read(shared, pack, column).await?;
     if sealed.is_none() {
         request_repair(shared, pack).await?;
-        sealed = tables::whole(shared, pack).await?;
+        sealed = tables::read(shared, pack, column).await?;
     }
-    let sealed = sealed.ok_or_else(lost)?;
-    let bytes = encryption::open(&shared.pump.seal, (pack, Part::Whole), &sealed);
+    Ok(sealed.and_then(|sealed| encryption::open(&shared.pump.seal, (pack, part), &sealed)))
+}
+
+/// Reads and decrypts a pack, and verifies its digest.
+pub(super) async fn fetch(shared: &Arc<Shared>, pack: Away) -> Result<Vec<u8>, PackError> {
+    let bytes = decrypt(shared, pack, ("pack", Part::Whole)).await?;
     let bytes = bytes.filter(|bytes| Digest::of(bytes) == pack.digest);
-    bytes.ok_or_else(lost)
+    bytes.ok_or(PackError::Lost(pack.entity))
 }
 
 /// Reads and decrypts a pack's summary.
 pub(super) async fn fetch_summary(shared: &Arc<Shared>, pack: Away) -> Result<Listed, PackError> {
-    let mut sealed = tables::summary(shared, pack).await?;
-    if sealed.is_none() {
-        request_repair(shared, pack).await?;
-        sealed = tables::summary(shared, pack).await?;
-    }
-    let bytes = sealed
-        .and_then(|sealed| encryption::open(&shared.pump.seal, (pack, Part::Listed), &sealed));
+    let bytes = decrypt(shared, pack, ("listed", Part::Listed)).await?;
     bytes
         .and_then(|bytes| Listed::decode(&bytes).ok())
         .ok_or(PackError::Lost(pack.entity))
@@ -62,13 +63,13 @@ pub(super) async fn reload_entity(shared: &Arc<Shared>, pack: Away) -> Result<()
         let rest = bytes.get(offset as usize..).unwrap_or_default();
         let piece = rest[..rest.len().min(PIECE_BYTES_MAX)].to_vec().into();
         let length = bytes.len() as u64;
-        let bring = Command::Bring {
+        let command = Command::Bring {
             pack,
             length,
             offset,
             piece,
         };
-        match execute_command(shared, bring).await? {
+        match execute_command(shared, command).await? {
             Done::Coming { offset: next } if next >= length => {
                 // The replicas decode a large pack in the background, and the next, empty piece must not wait for that in `apply`.
                 let (entity, layout) = (pack.entity, shared.client.layout());
@@ -97,10 +98,10 @@ pub(super) async fn reload_entity(shared: &Arc<Shared>, pack: Away) -> Result<()
 /// Reloads the packs that messages, job results or retention deadlines wait for, in the partitions that this node leads. Runs
 /// until the pump stops.
 pub(super) async fn reload_requested(shared: Arc<Shared>) {
-    let looking = async {
+    let task = async {
         loop {
             let mut pause = POLL_INTERVAL;
-            for pack in wanted(&shared) {
+            for pack in packs_to_reload(&shared) {
                 if let Err(trouble) = reload_entity(&shared, pack).await {
                     let entity = pack.entity;
                     tracing::warn!(%trouble, %entity, "cannot reload an archived entity");
@@ -110,10 +111,10 @@ pub(super) async fn reload_requested(shared: Arc<Shared>) {
             tokio::time::sleep(pause).await;
         }
     };
-    shared.pump.until_stopped(looking).await;
+    shared.pump.until_stopped(task).await;
 }
 
-fn wanted(shared: &Shared) -> Vec<Away> {
+fn packs_to_reload(shared: &Shared) -> Vec<Away> {
     let now = Timestamp::from_millis(wall_clock_ms());
     let of_unit = |unit: &Unit| {
         let ended = &unit.domains().ended;

@@ -7,14 +7,15 @@ use app_rules::UserId;
 use app_rules::archive::ended::{Away, Digest, Kind};
 use app_rules::archive::inquiry::{Listed, Listing, SaleListing, SaleScope};
 use app_rules::archive::pack_id;
-use app_rules::auctions::auction::Status;
 use data_pump::columns::{log_index, partition_number};
+use data_pump::projections::values;
 use data_pump::pump::WriterFailure;
 use grid_core::{Cursor, Timestamp};
 use sqlx::{Connection, PgConnection, PgTransaction};
 use uuid::Uuid;
 
 use super::shared::Shared;
+use crate::refill::status_name;
 
 /// The most rows that one query returns.
 pub(super) const ROWS_MAX: u32 = 1_000;
@@ -171,11 +172,11 @@ pub(super) async fn write(
         .bind(&digests)
         .bind(rows.iter().map(|row| row.kind.as_str()).collect::<Vec<_>>())
         .bind(ends.collect::<Vec<_>>());
-    let settled = sqlx::query_scalar(
+    let old_enough = sqlx::query_scalar(
         "SELECT entity FROM unnest($1::uuid[], $2::bytea[]) AS wanted (entity, digest) JOIN packs USING (entity, digest)
          WHERE $3 = 0 OR written_at <= now() - $3 * interval '1 second'",
     );
-    let settled = settled
+    let old_enough = old_enough
         .bind(&entities)
         .bind(&digests)
         .bind(log_index(age.as_secs()));
@@ -189,8 +190,8 @@ pub(super) async fn write(
         {
             set_columns(&mut transaction, row).await?;
         }
-        let settled = settled.fetch_all(&mut *transaction).await?;
-        transaction.commit().await.map(|()| settled)
+        let old_enough = old_enough.fetch_all(&mut *transaction).await?;
+        transaction.commit().await.map(|()| old_enough)
     })
     .await
 }
@@ -218,12 +219,14 @@ async fn set_columns(connection: &mut PgConnection, row: &PackRow) -> Result<(),
     query.execute(connection).await.map(drop)
 }
 
-/// Reads a pack's summary, still encrypted.
-pub(super) async fn summary(
+/// Reads the column `pack` or `listed` of a pack, still encrypted.
+pub(super) async fn read(
     shared: &Arc<Shared>,
     pack: Away,
+    column: &'static str,
 ) -> Result<Option<Vec<u8>>, WriterFailure> {
-    let query = sqlx::query_scalar("SELECT listed FROM packs WHERE entity = $1 AND digest = $2");
+    let sql = format!("SELECT {column} FROM packs WHERE entity = $1 AND digest = $2");
+    let query = sqlx::query_scalar(sqlx::AssertSqlSafe(sql));
     let query = query.bind(pack.entity).bind(pack.digest.0.to_vec());
     with_connection(shared, async |connection| {
         query.fetch_optional(connection).await
@@ -265,19 +268,6 @@ pub(super) async fn sales(
         .bind(words);
     let rows = with_connection(shared, async |connection| query.fetch_all(connection).await);
     Ok(rows.await?.into_iter().map(sealed).collect())
-}
-
-/// Reads a whole pack, still encrypted.
-pub(super) async fn whole(
-    shared: &Arc<Shared>,
-    pack: Away,
-) -> Result<Option<Vec<u8>>, WriterFailure> {
-    let query = sqlx::query_scalar("SELECT pack FROM packs WHERE entity = $1 AND digest = $2");
-    let query = query.bind(pack.entity).bind(pack.digest.0.to_vec());
-    with_connection(shared, async |connection| {
-        query.fetch_optional(connection).await
-    })
-    .await
 }
 
 /// A user's holdings in archived entities, the latest first.
@@ -335,24 +325,18 @@ pub(super) async fn listed(
              ORDER BY entity LIMIT $2"
         }
     });
-    let status = listing.status.map(|status| match status {
-        Status::Scheduled => "scheduled",
-        Status::Open => "open",
-        Status::Ended => "ended",
-        Status::Cancelled => "cancelled",
-    });
+    let status = listing.status.map(status_name);
     // PostgreSQL rejects NUL in text, so stored text has U+FFFD in its place.
-    let storable = |text: &str| text.replace('\0', "\u{fffd}");
     let text = listing.text.as_deref().unwrap_or_default();
     let text = match listing.kind {
         Kind::Event => app_rules::fold(text),
-        _ => storable(text),
+        _ => values::text(text),
     };
     let query = query
         .bind(after.unwrap_or_default())
         .bind(i64::from(limit))
         .bind(text)
-        .bind(listing.category.as_deref().map(storable))
+        .bind(listing.category.as_deref().map(values::text))
         .bind(status);
     let rows = with_connection(shared, async |connection| query.fetch_all(connection).await);
     let candidate = |(entity, digest, listed, is_filtered)| Candidate {
@@ -395,8 +379,8 @@ pub(super) async fn refill_if_missing(
         .bind(kind)
         .bind(owner)
         .bind(part);
-    let ordered = with_connection(shared, async |connection| query.execute(connection).await);
-    ordered.await.map(drop)
+    let requested = with_connection(shared, async |connection| query.execute(connection).await);
+    requested.await.map(drop)
 }
 
 fn sealed((entity, digest, sealed): (Uuid, Vec<u8>, Vec<u8>)) -> Sealed {

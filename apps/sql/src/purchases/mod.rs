@@ -25,14 +25,14 @@ use sqlx::PgConnection;
 
 pub use self::records::Purchase;
 use self::records::Records;
-use self::upload::{Destination, keep_purchases};
+use self::upload::{Destination, spool_and_upload};
 
 pub(crate) const DELETE_EXPIRED: &str =
     "DELETE FROM purchases WHERE at < now() - $1 * interval '1 day'";
 
 /// Spools records in `folder` while the database is unavailable. `take` returns the records since its previous call.
 pub fn uploader(folder: PathBuf, take: Box<dyn Fn() -> Vec<Purchase> + Send + Sync>) -> Uploader {
-    Box::new(|route, stop| Box::pin(keep_purchases(route, stop, folder, take)))
+    Box::new(|route, stop| Box::pin(spool_and_upload(route, stop, folder, take)))
 }
 
 /// Writes a standalone gateway's records. Returns any other deposit.

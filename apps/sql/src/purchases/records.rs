@@ -37,10 +37,6 @@ const fn once() -> u32 {
     1
 }
 
-#[expect(
-    clippy::trivially_copy_pass_by_ref,
-    reason = "serde passes a reference"
-)]
 const fn is_once(times: &u32) -> bool {
     *times == 1
 }

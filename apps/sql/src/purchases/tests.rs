@@ -86,7 +86,7 @@ async fn run(
 ) -> Vec<(u32, Purchase)> {
     let database = FakeDatabase::new(health);
     let (_stop, stopped) = watch::channel(false);
-    let task = keep_purchases(&database, stopped, spool.folder.clone(), take);
+    let task = spool_and_upload(&database, stopped, spool.folder.clone(), take);
     let ended = tokio::time::timeout(PERIOD * 100 + PERIOD / 2, task).await;
     ended.expect_err("the task runs until it is stopped");
     database.rows.into_inner()
@@ -155,7 +155,7 @@ async fn a_shutdown_uploads_the_last_records_or_keeps_them() {
         let (_directory, spool) = empty_spool();
         let database = FakeDatabase::new(health);
         let (_stop, stopped) = watch::channel(true);
-        keep_purchases(&database, stopped, spool.folder.clone(), || {
+        spool_and_upload(&database, stopped, spool.folder.clone(), || {
             vec![purchase(1)]
         })
         .await;
@@ -176,7 +176,7 @@ async fn a_shutdown_stops_uploading_at_the_first_failure() {
     }
     let database = FakeDatabase::new(Health::Down);
     let (_stop, stopped) = watch::channel(true);
-    keep_purchases(&database, stopped, spool.folder.clone(), Vec::new).await;
+    spool_and_upload(&database, stopped, spool.folder.clone(), Vec::new).await;
     assert_eq!((database.calls.get(), file_count(&spool)), (1, 3));
 }
 

@@ -32,7 +32,7 @@ enum OnFailure {
 }
 
 /// Spools and uploads records until `stop`, then flushes the rest. `take` returns the records since its previous call.
-pub(crate) async fn keep_purchases(
+pub(crate) async fn spool_and_upload(
     destination: impl Destination,
     mut stop: watch::Receiver<bool>,
     folder: PathBuf,

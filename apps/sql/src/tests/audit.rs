@@ -130,8 +130,8 @@ async fn a_history_that_was_written_anew_does_not_fit_roots_kept_elsewhere() {
     let Some((database, mut connection, _)) = audited().await else {
         return;
     };
-    let kept = newest_roots(&database.database.url).await.expect("read");
-    assert_eq!(kept.len(), 1);
+    let saved = newest_roots(&database.database.url).await.expect("read");
+    assert_eq!(saved.len(), 1);
     // Rewrite the whole history with one bid changed, and sign it with another key.
     execute(
         &mut connection,
@@ -152,12 +152,15 @@ async fn a_history_that_was_written_anew_does_not_fit_roots_kept_elsewhere() {
     assert_eq!(found(&database).await, [at(Fault::ForeignKey, "")]);
     // Keys read from the database prove nothing, and the report flags that they were used.
     let options = VerifyOptions::default();
-    let own_word = verify(&Apps, &database.database.url, options, |_| {})
+    let self_signed = verify(&Apps, &database.database.url, options, |_| {})
         .await
         .expect("can be read");
-    assert!(own_word.ok && own_word.keys_from_database, "{own_word:#?}");
+    assert!(
+        self_signed.ok && self_signed.keys_from_database,
+        "{self_signed:#?}"
+    );
     let options = VerifyOptions {
-        since_hashes: vec![kept[0].statement.hash()],
+        since_hashes: vec![saved[0].statement.hash()],
         ..VerifyOptions::default()
     };
     let by_hash = verify(&Apps, &database.database.url, options, |_| {})
@@ -165,10 +168,10 @@ async fn a_history_that_was_written_anew_does_not_fit_roots_kept_elsewhere() {
         .expect("can be read");
     assert_eq!(
         by_hash.roots_not_found,
-        [hex::encode(kept[0].statement.hash())]
+        [hex::encode(saved[0].statement.hash())]
     );
     let options = VerifyOptions {
-        since: kept,
+        since: saved,
         ..VerifyOptions::default()
     };
     let report = verify(&Apps, &database.database.url, options, |_| {})
@@ -290,12 +293,12 @@ async fn blocks_that_were_edited_before_they_were_signed_are_not_signed() {
         "UPDATE audit_block SET leaves = set_byte(leaves, 3, 255 - get_byte(leaves, 3)) WHERE number = 7",
     )
     .await;
-    let refused = signing(&key(7), &place, 1_000)
+    let rejected = signing(&key(7), &place, 1_000)
         .sign(&mut connection, &place.trail.head)
         .await;
     assert!(
-        matches!(refused, Err(SignError::Tampered(_))),
-        "{refused:?}"
+        matches!(rejected, Err(SignError::Tampered(_))),
+        "{rejected:?}"
     );
 }
 
@@ -314,7 +317,7 @@ async fn many_changes_are_split_among_several_roots() {
     let roots = sign(&mut connection, &place, 4).await;
     assert!(roots >= 3, "{roots}");
     assert_eq!(sign(&mut connection, &place, 4).await, 0, "nothing is new");
-    connection.close().await.expect("said goodbye");
+    connection.close().await.expect("closed");
     let report = report(&database).await;
     assert!(report.ok, "{report:#?}");
     assert_eq!(report.partitions[0].unsigned_facts, 0);
@@ -386,7 +389,7 @@ async fn rows_from_before_the_trail_are_counted_and_not_vouched_for() {
         .await
         .expect("written");
     sign(&mut connection, &place, 1_000).await;
-    connection.close().await.expect("said goodbye");
+    connection.close().await.expect("closed");
     let report = report(&database).await;
     assert!(report.ok, "{report:#?}");
     let partition = &report.partitions[0];
@@ -443,9 +446,9 @@ async fn a_restored_grid_goes_on_with_the_chain_and_signs_the_seam() {
         assert_eq!(sign(&mut connection, &place, 1_000).await, 1);
         before = to_grid;
     }
-    let whole = report(&database).await;
-    assert!(whole.ok, "{whole:#?}");
-    let partition = &whole.partitions[0];
+    let final_report = report(&database).await;
+    assert!(final_report.ok, "{final_report:#?}");
+    let partition = &final_report.partitions[0];
     assert_eq!(partition.unsigned_facts, 0);
     let seams = partition.seams.iter();
     let seams: Vec<_> = seams

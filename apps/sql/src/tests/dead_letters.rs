@@ -57,7 +57,7 @@ async fn dead_letter_count(connection: &mut PgConnection) -> i64 {
 }
 
 /// Removes the data that was written after the `sale` fixture.
-async fn forget_later(connection: &mut PgConnection) {
+async fn delete_later_rows(connection: &mut PgConnection) {
     execute(
         connection,
         "DELETE FROM changes WHERE log_index > 12; DELETE FROM bids WHERE log_index > 12;
@@ -73,8 +73,8 @@ async fn forget_later(connection: &mut PgConnection) {
 async fn undisturbed() -> Option<Vec<String>> {
     let database = TestDatabase::start().await?;
     let mut connection = database.migrated().await;
-    let mut place = open(&mut connection, 1).await.expect("first");
-    write(&mut place, &mut connection, &sale())
+    let mut position = open(&mut connection, 1).await.expect("first");
+    write(&mut position, &mut connection, &sale())
         .await
         .expect("written");
     Some(contents(&mut connection).await)
@@ -94,20 +94,20 @@ async fn a_refused_change_dead_letters_its_entity_and_the_rest_goes_on() {
         "ALTER TABLE bids ADD CONSTRAINT not_15000 CHECK (amount <> 15000)",
     )
     .await;
-    let mut place = open(&mut connection, 1).await.expect("first");
+    let mut position = open(&mut connection, 1).await.expect("first");
     let entries = sale();
     // The first batch includes the rejected bid and later changes. The next batch finds the entity already blocked.
-    let written = write(&mut place, &mut connection, &entries[..8])
+    let written = write(&mut position, &mut connection, &entries[..8])
         .await
         .expect("goes on");
     assert_eq!(counts(&written), (2, 2));
     let mut later = entries[8..].to_vec();
     later.push(entry(13, vec![seats_held(5, 24, &[5])]));
-    let written = write(&mut place, &mut connection, &later)
+    let written = write(&mut position, &mut connection, &later)
         .await
         .expect("goes on");
     assert_eq!(counts(&written), (2, 4));
-    assert_eq!(place.applied_index, 13);
+    assert_eq!(position.applied_index, 13);
 
     let mut operator = operator(&database).await;
     let queued = operator.dead_lettered(ALL, 10).await.expect("read");
@@ -171,14 +171,14 @@ async fn a_refused_change_dead_letters_its_entity_and_the_rest_goes_on() {
     // The entity is unblocked, and the tables look as if no change had been rejected.
     let mut expected = expected;
     let written = write(
-        &mut place,
+        &mut position,
         &mut connection,
         &[entry(14, vec![bid_placed(3, 14, 17_000, 3)])],
     )
     .await
     .expect("goes on");
     assert_eq!((written.dead_lettered, written.missing), (0, 0));
-    forget_later(&mut connection).await;
+    delete_later_rows(&mut connection).await;
     expected.sort();
     let mut found = contents(&mut connection).await;
     found.sort();
@@ -202,7 +202,7 @@ async fn a_number_out_of_range_dead_letters_and_a_nul_does_not() {
           ALTER TABLE bids ALTER COLUMN amount TYPE integer",
     )
     .await;
-    let mut place = open(&mut connection, 1).await.expect("first");
+    let mut position = open(&mut connection, 1).await.expect("first");
     let entries = [
         entry(
             1,
@@ -220,7 +220,7 @@ async fn a_number_out_of_range_dead_letters_and_a_nul_does_not() {
             ],
         ),
     ];
-    let written = write(&mut place, &mut connection, &entries)
+    let written = write(&mut position, &mut connection, &entries)
         .await
         .expect("goes on");
     assert_eq!(written.dead_lettered, 1);
@@ -249,8 +249,8 @@ async fn a_renamed_column_stops_the_writer_and_dead_letters_nothing() {
     };
     let mut connection = database.migrated().await;
     let entries = sale();
-    let mut place = open(&mut connection, 1).await.expect("first");
-    write(&mut place, &mut connection, &entries[..6])
+    let mut position = open(&mut connection, 1).await.expect("first");
+    write(&mut position, &mut connection, &entries[..6])
         .await
         .expect("written");
     execute(
@@ -258,7 +258,7 @@ async fn a_renamed_column_stops_the_writer_and_dead_letters_nothing() {
         "ALTER TABLE bids RENAME COLUMN amount TO sum",
     )
     .await;
-    let refused = write(&mut place, &mut connection, &entries[6..]).await;
+    let refused = write(&mut position, &mut connection, &entries[6..]).await;
     let Err(error @ WriteError::Schema { .. }) = refused else {
         panic!("not {refused:?}");
     };
@@ -267,7 +267,7 @@ async fn a_renamed_column_stops_the_writer_and_dead_letters_nothing() {
     assert!(text.contains("42703") && text.contains("bids"), "{text}");
     assert_eq!(
         (
-            place.applied_index,
+            position.applied_index,
             dead_letter_count(&mut connection).await
         ),
         (7, 0)
@@ -277,7 +277,7 @@ async fn a_renamed_column_stops_the_writer_and_dead_letters_nothing() {
         "ALTER TABLE bids RENAME COLUMN sum TO amount",
     )
     .await;
-    let written = write(&mut place, &mut connection, &entries[6..])
+    let written = write(&mut position, &mut connection, &entries[6..])
         .await
         .expect("goes on by itself");
     assert_eq!(written.dead_lettered, 0);
@@ -298,21 +298,21 @@ async fn dead_lettering_stops_at_its_limit() {
         "ALTER TABLE bids ADD CONSTRAINT none CHECK (amount < 0)",
     )
     .await;
-    let mut place = open(&mut connection, 1).await.expect("first");
-    place.dead_letters_max = 2;
+    let mut position = open(&mut connection, 1).await.expect("first");
+    position.dead_letters_max = 2;
     let entries = sale();
-    let written = write(&mut place, &mut connection, &entries[..7])
+    let written = write(&mut position, &mut connection, &entries[..7])
         .await
         .expect("two may be parked");
     assert_eq!(written.dead_lettered_in_all, 2);
-    let refused = write(&mut place, &mut connection, &entries[7..]).await;
+    let refused = write(&mut position, &mut connection, &entries[7..]).await;
     assert!(
         matches!(refused, Err(WriteError::TooManyDeadLetters { max: 2, .. })),
         "{refused:?}"
     );
     assert_eq!(
         (
-            place.applied_index,
+            position.applied_index,
             dead_letter_count(&mut connection).await
         ),
         (8, 2)
@@ -332,8 +332,8 @@ async fn dropped_dead_letters_are_recorded() {
         "ALTER TABLE bids ADD CONSTRAINT none CHECK (amount <> 15000)",
     )
     .await;
-    let mut place = open(&mut connection, 1).await.expect("first");
-    write(&mut place, &mut connection, &sale())
+    let mut position = open(&mut connection, 1).await.expect("first");
+    write(&mut position, &mut connection, &sale())
         .await
         .expect("goes on");
     let mut operator = operator(&database).await;
@@ -379,12 +379,12 @@ async fn a_paused_partition_stays_paused_under_a_new_leader() {
         return;
     };
     let mut connection = database.migrated().await;
-    let mut place = open(&mut connection, 1).await.expect("first");
+    let mut position = open(&mut connection, 1).await.expect("first");
     let entries = [
         entry(1, vec![event_created(5, 2)]),
         entry(2, vec![seats_held(5, 20, &[1])]),
     ];
-    write(&mut place, &mut connection, &entries[..1])
+    write(&mut position, &mut connection, &entries[..1])
         .await
         .expect("written");
     let mut operator = operator(&database).await;
@@ -398,7 +398,7 @@ async fn a_paused_partition_stays_paused_under_a_new_leader() {
         .await
         .expect("done");
     assert_eq!(again, [0; 0], "the first pause stays");
-    let refused = write(&mut place, &mut connection, &entries[1..]).await;
+    let refused = write(&mut position, &mut connection, &entries[1..]).await;
     assert!(
         matches!(refused, Err(WriteError::Paused { .. })),
         "{refused:?}"
@@ -427,14 +427,14 @@ async fn a_paused_partition_stays_paused_under_a_new_leader() {
 }
 
 #[tokio::test]
-async fn rows_that_were_edited_are_made_anew_from_the_changes() {
+async fn edited_rows_are_rebuilt_from_the_changes() {
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };
     let mut connection = database.migrated().await;
-    let mut place = open(&mut connection, 1).await.expect("first");
+    let mut position = open(&mut connection, 1).await.expect("first");
     for batch in &sale() {
-        write(&mut place, &mut connection, std::slice::from_ref(batch))
+        write(&mut position, &mut connection, std::slice::from_ref(batch))
             .await
             .expect("written");
     }
@@ -456,7 +456,7 @@ async fn rows_that_were_edited_are_made_anew_from_the_changes() {
     assert_eq!(contents(&mut connection).await, before);
     // The pump continues from its previous position.
     let next = entry(13, vec![seats_held(5, 24, &[5])]);
-    let written = write(&mut place, &mut connection, &[next])
+    let written = write(&mut position, &mut connection, &[next])
         .await
         .expect("goes on");
     assert_eq!((written.dead_lettered, written.missing), (0, 0));

@@ -68,7 +68,7 @@ async fn a_history_has_the_changes_of_one_auction_or_event() {
     write(&mut place, &mut connection, &sale())
         .await
         .expect("written");
-    connection.close().await.expect("said goodbye");
+    connection.close().await.expect("closed");
     for entity in [id(3), id(5)] {
         let changes = read(&database, entity).await;
         assert_eq!(changes, expected(&sale(), entity));
@@ -125,7 +125,7 @@ async fn a_history_includes_dead_lettered_and_dropped_changes() {
     .execute(&mut connection)
     .await
     .expect("dropped");
-    connection.close().await.expect("said goodbye");
+    connection.close().await.expect("closed");
     assert_eq!(read(&database, id(5)).await, expected(&entries, id(5)));
 }
 
@@ -462,7 +462,7 @@ async fn any_change_comes_back_from_the_database_as_it_was() {
         .map(|(index, changes)| entry(index, changes.to_vec()))
         .collect();
     insert(&mut connection, &drawn).await;
-    connection.close().await.expect("said goodbye");
+    connection.close().await.expect("closed");
     entries.extend(drawn);
     let expected = expected(&entries, id(1));
     assert_eq!(expected.len(), CHANGES + 1);

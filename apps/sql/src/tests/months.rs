@@ -23,16 +23,16 @@ async fn execute(connection: &mut PgConnection, sql: &str) {
         .expect("done");
 }
 
-async fn sign(connection: &mut PgConnection, place: &WritePosition) {
+async fn sign(connection: &mut PgConnection, position: &WritePosition) {
     let signing = Signing {
-        grid_id: place.grid_id,
+        grid_id: position.grid_id,
         partition: 0,
-        genesis: place.trail.genesis,
+        genesis: position.trail.genesis,
         key: &key(),
         leaves_max: 1_000,
     };
     signing
-        .sign(connection, &place.trail.head)
+        .sign(connection, &position.trail.head)
         .await
         .expect("signed");
 }
@@ -81,11 +81,11 @@ async fn the_table_of_an_older_build_becomes_a_partition_without_loss() {
          ALTER TABLE auctions ADD estimate_low bigint, ADD estimate_high bigint, ADD details jsonb",
     )
     .await;
-    let mut place = open(&mut connection, 1).await.expect("first");
-    write(&mut place, &mut connection, &sale())
+    let mut position = open(&mut connection, 1).await.expect("first");
+    write(&mut position, &mut connection, &sale())
         .await
         .expect("written");
-    sign(&mut connection, &place).await;
+    sign(&mut connection, &position).await;
     execute(&mut connection, "UPDATE auctions SET details = NULL").await;
     let before = contents(&mut connection).await;
     execute(
@@ -98,12 +98,12 @@ async fn the_table_of_an_older_build_becomes_a_partition_without_loss() {
 
     let mut connection = database.migrated().await;
     assert_eq!(contents(&mut connection).await, before);
-    let whole = number(&mut connection, "SELECT count(*) FROM changes_before").await;
-    assert_eq!(whole, 15);
+    let count = number(&mut connection, "SELECT count(*) FROM changes_before").await;
+    assert_eq!(count, 15);
     // The pump continues, and existing rows are still deduplicated.
-    let mut place = open(&mut connection, 1).await.expect("a newer build");
-    assert_eq!(place.applied_index, 12);
-    write(&mut place, &mut connection, &[later(13, 0)])
+    let mut position = open(&mut connection, 1).await.expect("a newer build");
+    assert_eq!(position.applied_index, 12);
+    write(&mut position, &mut connection, &[later(13, 0)])
         .await
         .expect("goes on");
     let twice = "INSERT INTO changes SELECT * FROM changes ON CONFLICT DO NOTHING";
@@ -121,17 +121,17 @@ async fn months_are_created_ahead_and_take_over_rows_of_the_default_table() {
         return;
     };
     let mut connection = database.migrated().await;
-    let mut place = open(&mut connection, 1).await.expect("first");
+    let mut position = open(&mut connection, 1).await.expect("first");
     let days = age_days(&mut connection).await;
-    write(&mut place, &mut connection, &[later(1, days)])
+    write(&mut position, &mut connection, &[later(1, days)])
         .await
         .expect("written");
     let waiting = "SELECT count(*) FROM changes_default";
     assert_eq!(number(&mut connection, waiting).await, 1);
-    let kept = maintain_months(&mut connection, 0, None)
+    let months = maintain_months(&mut connection, 0, None)
         .await
         .expect("maintained");
-    assert_eq!((kept.made, kept.dropped.len()), (3, 0));
+    assert_eq!((months.made, months.dropped.len()), (3, 0));
     assert_eq!(number(&mut connection, waiting).await, 0);
     assert_eq!(
         number(&mut connection, "SELECT count(*) FROM changes").await,
@@ -157,25 +157,25 @@ async fn expired_months_are_dropped_and_the_remaining_trail_verifies() {
          FOR VALUES FROM (MINVALUE) TO ('2025-11-01 00:00+00')",
     )
     .await;
-    let mut place = open(&mut connection, 1).await.expect("first");
-    write(&mut place, &mut connection, &sale())
+    let mut position = open(&mut connection, 1).await.expect("first");
+    write(&mut position, &mut connection, &sale())
         .await
         .expect("written");
-    sign(&mut connection, &place).await;
+    sign(&mut connection, &position).await;
     // One transaction, and so one block, with changes from both the old month and today.
     let days = age_days(&mut connection).await;
     maintain_months(&mut connection, 0, None)
         .await
         .expect("maintained");
     write(
-        &mut place,
+        &mut position,
         &mut connection,
         &[later(13, 0), later(14, days)],
     )
     .await
     .expect("written");
-    sign(&mut connection, &place).await;
-    write(&mut place, &mut connection, &[later(15, days)])
+    sign(&mut connection, &position).await;
+    write(&mut position, &mut connection, &[later(15, days)])
         .await
         .expect("written");
     let before = report(&database).await;
@@ -187,10 +187,10 @@ async fn expired_months_are_dropped_and_the_remaining_trail_verifies() {
         number(&mut connection, "SELECT count(*) FROM changes").await,
         18
     );
-    let kept = maintain_months(&mut connection, 1, Some(&key()))
+    let months = maintain_months(&mut connection, 1, Some(&key()))
         .await
         .expect("maintained");
-    assert_eq!(kept.dropped, ["changes_before"]);
+    assert_eq!(months.dropped, ["changes_before"]);
     assert_eq!(
         number(&mut connection, "SELECT count(*) FROM changes").await,
         2
@@ -208,10 +208,10 @@ async fn expired_months_are_dropped_and_the_remaining_trail_verifies() {
         .await
         .expect("connects");
     let bids = number(&mut connection, "SELECT count(*) FROM bids").await;
-    let refused = rebuild_entity(&mut operator, EntityKind::Auction, id(3)).await;
+    let rejected = rebuild_entity(&mut operator, EntityKind::Auction, id(3)).await;
     assert!(
-        matches!(refused, Err(OperatorError::Incomplete)),
-        "{refused:?}"
+        matches!(rejected, Err(OperatorError::Incomplete)),
+        "{rejected:?}"
     );
     assert_eq!(
         number(&mut connection, "SELECT count(*) FROM bids").await,

@@ -97,7 +97,7 @@ impl TestPartition {
     }
 
     /// Executes a command as the host, who is also a manager. All commands except those for artists get the event's ID.
-    fn order(&mut self, (domain, name): (&str, &str), mut fields: Value) -> Done {
+    fn execute(&mut self, (domain, name): (&str, &str), mut fields: Value) -> Done {
         if fields.get("artist_id").is_none() {
             fields["event_id"] = json!(EVENT);
         }
@@ -112,7 +112,7 @@ impl TestPartition {
 
     /// Edits the hall, then applies a tick, which handles the buyers whose seats were removed.
     fn edit_hall(&mut self, edit: &Value, buyers: &str) {
-        self.order(
+        self.execute(
             ("Show", "EditHall"),
             json!({"edit": edit, "buyers": buyers}),
         );
@@ -142,7 +142,7 @@ impl TestPartition {
 
     fn at_counter(&mut self, buyer: u128, way: &str, wish: &Value, groups: &Value) -> Order {
         let fields = json!({"buyer": id(buyer), "way": way, "wish": wish, "groups": groups});
-        match self.order(("Tickets", "SellAtCounter"), fields) {
+        match self.execute(("Tickets", "SellAtCounter"), fields) {
             Done::Tickets(order::Done::Counter(sale)) => *sale.order.expect("sold"),
             other => panic!("{other:?}"),
         }
@@ -164,7 +164,7 @@ impl TestPartition {
             uses: [2, 3].map(|place| (place, SeatUse::HeldBack)).into(),
             ..plain(4)
         };
-        let standing = RowPlan {
+        let expected = RowPlan {
             kind: RowKind::Standing,
             ..plain(3)
         };
@@ -180,7 +180,7 @@ impl TestPartition {
             hold_ms: 3_000_000,
             sections: vec![
                 section("Stalls", 3_000, vec![("1", front), ("2", back)]),
-                section("Pit", 1_999, vec![("GA", standing)]),
+                section("Pit", 1_999, vec![("GA", expected)]),
             ],
         });
         partition.office(box_office::Command::CreateEvent { host: HOST, event });
@@ -189,7 +189,7 @@ impl TestPartition {
 
     fn sell_and_edit(&mut self) {
         let about = json!({"name": "Trio", "kind": "band", "genre": "jazz"});
-        self.order(
+        self.execute(
             ("Show", "KeepArtist"),
             json!({"artist_id": id(9), "about": about}),
         );
@@ -199,9 +199,9 @@ impl TestPartition {
             "codes": [{"code": "SESAME", "off": {"percent": 10}}],
             "billing": {"issuer": {"name": "The House", "address": "2 Quay"}, "tax": "7.7"},
             "share": {"fee": euros("1.25"), "commission": "12.5"}});
-        self.order(("Show", "Edit"), edit);
+        self.execute(("Show", "Edit"), edit);
         let moved = json!({"starts_at": "2025-11-01T19:00:00Z", "venue": "New Hall"});
-        self.order(("Tickets", "Move"), moved);
+        self.execute(("Tickets", "Move"), moved);
 
         // These seats are held at the old price, and paid for after a price increase.
         let pair = self.hold(21, &["Stalls-1-1", "Stalls-1-2"]);
@@ -221,19 +221,19 @@ impl TestPartition {
         let wish = json!({"seats": ["Stalls-2-3", "Stalls-2-4"], "code": "sesame"});
         let family = self.at_counter(23, "cash", &wish, &json!([{"group": "Children"}]));
         let to = json!({"name": "Ann", "address": "1 Harbour Lane"});
-        self.order(
+        self.execute(
             ("Show", "Invoice"),
             json!({"order_id": family.order_id, "to": to}),
         );
         let back = json!({"order_id": family.order_id, "tickets": [family.tickets[1].ticket_id]});
-        self.order(("Tickets", "GiveBack"), back);
+        self.execute(("Tickets", "GiveBack"), back);
         // The family's order keeps its rates, and the later orders get the new ones.
         let rates =
             json!({"billing": {"tax": "19"}, "share": {"fee": euros("2.00"), "commission": "5"}});
-        self.order(("Show", "Edit"), rates);
-        let standing = self.at_counter(24, "terminal", &json!({"seats": ["Pit-GA-1"]}), &json!([]));
-        let part = json!({"order_id": standing.order_id, "money": euros("19.00")});
-        self.order(("Tickets", "RefundOrder"), part);
+        self.execute(("Show", "Edit"), rates);
+        let expected = self.at_counter(24, "terminal", &json!({"seats": ["Pit-GA-1"]}), &json!([]));
+        let part = json!({"order_id": expected.order_id, "money": euros("19.00")});
+        self.execute(("Tickets", "RefundOrder"), part);
         self.at_counter(25, "terminal", &json!({"seats": ["Pit-GA-2"]}), &json!([]));
         self.hold(26, &["Stalls-1-4"]);
 
@@ -250,7 +250,7 @@ impl TestPartition {
         };
         let ticket = tickets.last().expect("sold");
         let again = json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat, "to": "Stalls-2-1"});
-        self.order(("Tickets", "MoveTicket"), again);
+        self.execute(("Tickets", "MoveTicket"), again);
         self.hold(27, &["Stalls-2-2"]);
     }
 
@@ -265,7 +265,7 @@ impl TestPartition {
     fn settlement(&self) -> String {
         let domain_query = json!({"Show": {"wanted": {"Figures": {"event_id": EVENT}},
             "by": {"user": HOST, "is_manager": true}}});
-        let domain_query = serde_json::from_value(domain_query).expect("a question");
+        let domain_query = serde_json::from_value(domain_query).expect("a query");
         let answer = self
             .state
             .space()
@@ -386,14 +386,14 @@ async fn an_edited_hall_has_the_same_rows_from_the_log_and_from_memory() {
         panic!("there is the event");
     };
     let mut connection = database.migrated().await;
-    let mut story = StateRows::new(partition.state);
+    let mut state_rows = StateRows::new(partition.state);
     let mut from_memory = Vec::new();
-    while let Some(batch) = story.next_batch(1) {
+    while let Some(batch) = state_rows.next_batch(1) {
         let filling = batch.rows.write(&mut connection, 0, InsertMode::Replace);
         assert_eq!(filling.await.expect("filled").missing, 0);
         from_memory.push(batch);
     }
-    let standing = texts(&mut connection, CURRENT_ROWS).await;
+    let expected = texts(&mut connection, CURRENT_ROWS).await;
 
     for entries_at_a_time in [1, 2, 3, 5, partition.log.len()] {
         connection.execute(EMPTY).await.expect("emptied");
@@ -404,35 +404,35 @@ async fn an_edited_hall_has_the_same_rows_from_the_log_and_from_memory() {
             assert_eq!((written.dead_lettered, written.missing), (0, 0));
         }
         let written = texts(&mut connection, CURRENT_ROWS).await;
-        assert_eq!(written, standing, "{entries_at_a_time} at a time");
+        assert_eq!(written, expected, "{entries_at_a_time} at a time");
         check_reports(&mut connection, &settlement).await;
     }
 
-    let spoil = "UPDATE seats SET price = 1, kept = 'held_back'; UPDATE events SET seats = 1";
-    connection.execute(spoil).await.expect("spoilt");
+    let corrupt = "UPDATE seats SET price = 1, kept = 'held_back'; UPDATE events SET seats = 1";
+    connection.execute(corrupt).await.expect("spoilt");
     for batch in &from_memory {
         let filling = batch.rows.write(&mut connection, 0, InsertMode::Replace);
         filling.await.expect("filled");
     }
-    assert_eq!(texts(&mut connection, CURRENT_ROWS).await, standing);
+    assert_eq!(texts(&mut connection, CURRENT_ROWS).await, expected);
     check_reports(&mut connection, &settlement).await;
-    connection.execute(spoil).await.expect("spoilt");
+    connection.execute(corrupt).await.expect("spoilt");
     connection.close().await.expect("closed");
 
     let url = &database.database.url;
     let mut operator = PumpOperator::connect(url).await.expect("answers");
-    let remade = rebuild_entity(&mut operator, EntityKind::Event, EVENT.0).await;
-    remade.expect("made anew");
+    let rebuilt = rebuild_entity(&mut operator, EntityKind::Event, EVENT.0).await;
+    rebuilt.expect("made anew");
     operator.close().await;
     let mut verifier = Verifier::connect(url).await.expect("answers");
     let states = verify::seat_states(&mut verifier, EVENT.0)
         .await
         .expect("read");
     assert_eq!(states, seats.states);
-    let facts = verify::sale_totals(&mut verifier, EVENT.0)
+    let totals = verify::sale_totals(&mut verifier, EVENT.0)
         .await
         .expect("read");
-    assert!(facts.is_whole(), "{facts:?}");
+    assert!(totals.is_whole(), "{totals:?}");
     assert_eq!(
         verify::seats_sold_twice(&mut verifier, EVENT.0)
             .await
@@ -441,5 +441,5 @@ async fn an_edited_hall_has_the_same_rows_from_the_log_and_from_memory() {
     );
     verifier.pause().await;
     let mut connection = database.connect().await;
-    assert_eq!(texts(&mut connection, CURRENT_ROWS).await, standing);
+    assert_eq!(texts(&mut connection, CURRENT_ROWS).await, expected);
 }

@@ -44,8 +44,8 @@ async fn a_migration_may_take_longer_than_other_statements() {
     });
     let waits = "SELECT count(*) FROM pg_stat_activity
          WHERE wait_event_type = 'Lock' AND clock_timestamp() - query_start > interval '700 ms'";
-    let mut looker = database.connect().await;
-    while number(&mut looker, waits).await == 0 {
+    let mut observer = database.connect().await;
+    while number(&mut observer, waits).await == 0 {
         assert!(!migrating.is_finished(), "it waits for the table");
         tokio::time::sleep(std::time::Duration::from_millis(20)).await;
     }
@@ -55,7 +55,7 @@ async fn a_migration_may_take_longer_than_other_statements() {
 }
 
 #[tokio::test]
-async fn a_migration_that_the_database_refuses_is_no_other_builds_schema() {
+async fn a_failed_migration_is_not_reported_as_another_builds_schema() {
     let Some(database) = TestDatabase::start_empty().await else {
         return;
     };

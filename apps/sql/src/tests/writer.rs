@@ -47,20 +47,20 @@ async fn first_starts_at_the_same_time_make_one_schema() {
 }
 
 #[tokio::test]
-async fn a_sale_is_written_as_it_went() {
+async fn the_tables_match_the_changes_of_an_event_and_an_auction() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };
     let mut connection = database.migrated().await;
-    let mut place = open(&mut connection, 1).await.expect("first");
-    let written = write(&mut place, &mut connection, &sale())
+    let mut position = open(&mut connection, 1).await.expect("first");
+    let written = write(&mut position, &mut connection, &sale())
         .await
         .expect("written");
     assert_eq!((written.dead_lettered, written.missing), (0, 0));
     let changes = number(&mut connection, "SELECT count(*) FROM changes").await;
     assert_eq!(changes, 15);
 
-    connection.close().await.expect("said goodbye");
+    connection.close().await.expect("closed");
     let mut verifier = Verifier::connect(&database.database.url)
         .await
         .expect("answers");
@@ -112,19 +112,7 @@ async fn a_sale_is_written_as_it_went() {
             winning_amount: Some(15_000),
         })
     );
-    let bids = verify::bids(&mut verifier, id(3)).await.expect("read");
-    let standing = bids.iter().filter(|bid| !bid.withdrawn);
-    assert_eq!(standing.map(|bid| bid.amount).max(), Some(15_000));
-    let bids: Vec<_> = bids
-        .iter()
-        .map(|bid| (bid.bid_id, bid.alias, bid.amount, bid.withdrawn))
-        .collect();
-    let expected = [
-        (id(11), 5, 10_000, false),
-        (id(12), 6, 15_000, false),
-        (id(13), 7, 16_000, true),
-    ];
-    assert_eq!(bids, expected);
+    check_bids(&mut verifier).await;
     let seats = verify::seats(&mut verifier, id(5)).await.expect("read");
     let last = seats
         .last()
@@ -158,6 +146,22 @@ async fn a_sale_is_written_as_it_went() {
     );
 }
 
+async fn check_bids(verifier: &mut Verifier) {
+    let bids = verify::bids(verifier, id(3)).await.expect("read");
+    let standing = bids.iter().filter(|bid| !bid.withdrawn);
+    assert_eq!(standing.map(|bid| bid.amount).max(), Some(15_000));
+    let bids: Vec<_> = bids
+        .iter()
+        .map(|bid| (bid.bid_id, bid.alias, bid.amount, bid.withdrawn))
+        .collect();
+    let expected = [
+        (id(11), 5, 10_000, false),
+        (id(12), 6, 15_000, false),
+        (id(13), 7, 16_000, true),
+    ];
+    assert_eq!(bids, expected);
+}
+
 #[tokio::test]
 async fn of_two_writers_one_wins() {
     let Some(database) = TestDatabase::start_for_several().await else {
@@ -181,8 +185,11 @@ async fn of_two_writers_one_wins() {
     assert_eq!(newer.applied_index, 2);
     let deposed = write(&mut first, &mut connection, &entries[2..]).await;
     assert!(matches!(deposed, Err(WriteError::CheckpointMoved { .. })));
-    let refused = open(&mut connection, 3).await;
-    assert!(matches!(refused, Err(WriteError::Deposed { epoch: 4, .. })));
+    let rejected = open(&mut connection, 3).await;
+    assert!(matches!(
+        rejected,
+        Err(WriteError::Deposed { epoch: 4, .. })
+    ));
     let foreign = WritePosition::open(&mut connection, id(78), 0, 9).await;
     assert!(matches!(foreign, Err(WriteError::ForeignGrid { .. })));
     assert_eq!(
@@ -207,11 +214,15 @@ async fn two_grids_never_share_a_database() {
         );
     }
     let claims = claims.join_all().await;
-    let refused = |claim: &&Result<WritePosition, WriteError>| {
+    let rejected = |claim: &&Result<WritePosition, WriteError>| {
         matches!(claim, Err(WriteError::ForeignGrid { .. }))
     };
-    assert_eq!(claims.iter().filter(refused).count(), 4, "{claims:?}");
-    let owners: BTreeSet<Uuid> = claims.iter().flatten().map(|place| place.grid_id).collect();
+    assert_eq!(claims.iter().filter(rejected).count(), 4, "{claims:?}");
+    let owners: BTreeSet<Uuid> = claims
+        .iter()
+        .flatten()
+        .map(|position| position.grid_id)
+        .collect();
     assert_eq!(owners.len(), 1);
 }
 
@@ -222,8 +233,8 @@ async fn a_batch_that_is_written_twice_is_stored_once() {
     };
     let mut connection = database.migrated().await;
     let entries = sale();
-    let mut place = open(&mut connection, 1).await.expect("first");
-    write(&mut place, &mut connection, &entries)
+    let mut position = open(&mut connection, 1).await.expect("first");
+    write(&mut position, &mut connection, &entries)
         .await
         .expect("written");
     let before = contents(&mut connection).await;
@@ -232,10 +243,10 @@ async fn a_batch_that_is_written_twice_is_stored_once() {
         .execute(&mut connection)
         .await
         .expect("moved");
-    let mut place = open(&mut connection, 1).await.expect("opened anew");
-    assert_eq!(place.applied_index, 0);
+    let mut position = open(&mut connection, 1).await.expect("opened anew");
+    assert_eq!(position.applied_index, 0);
     for batch in &entries {
-        write(&mut place, &mut connection, std::slice::from_ref(batch))
+        write(&mut position, &mut connection, std::slice::from_ref(batch))
             .await
             .expect("written again");
     }
@@ -248,14 +259,14 @@ async fn a_hold_that_is_lengthened_and_paid_for_in_one_batch_has_both() {
         return;
     };
     let mut connection = database.migrated().await;
-    let mut place = open(&mut connection, 1).await.expect("first");
+    let mut position = open(&mut connection, 1).await.expect("first");
     let made = entry(1, vec![event_created(5, 2), seats_held(5, 21, &[0, 1])]);
     let paid = [
         entry(2, vec![hold_lengthened(5, 21)]),
         entry(3, vec![seats_sold(5, 21, &[0, 1], "pay-1")]),
     ];
     for entries in [&[made][..], &paid] {
-        let written = write(&mut place, &mut connection, entries).await;
+        let written = write(&mut position, &mut connection, entries).await;
         let written = written.expect("written");
         assert_eq!((written.dead_lettered, written.missing), (0, 0));
     }
@@ -270,8 +281,8 @@ async fn a_large_batch_that_is_there_already_is_neither_doubled_nor_dead_lettere
     };
     let mut connection = database.migrated().await;
     let entries = catching_up::bids(256, 0);
-    let mut place = open(&mut connection, 1).await.expect("first");
-    write(&mut place, &mut connection, &entries)
+    let mut position = open(&mut connection, 1).await.expect("first");
+    write(&mut position, &mut connection, &entries)
         .await
         .expect("copied");
     let before = contents(&mut connection).await;
@@ -279,11 +290,11 @@ async fn a_large_batch_that_is_there_already_is_neither_doubled_nor_dead_lettere
         .execute(&mut connection)
         .await
         .expect("moved");
-    let mut place = open(&mut connection, 1).await.expect("opened anew");
-    let written = write(&mut place, &mut connection, &entries[1..])
+    let mut position = open(&mut connection, 1).await.expect("opened anew");
+    let written = write(&mut position, &mut connection, &entries[1..])
         .await
         .expect("found there");
-    assert_eq!((written.dead_lettered, place.applied_index), (0, 5));
+    assert_eq!((written.dead_lettered, position.applied_index), (0, 5));
     assert_eq!(contents(&mut connection).await, before);
 }
 
@@ -306,8 +317,8 @@ async fn a_killed_server_loses_and_doubles_nothing() {
     let record = database.folder.path().join("postgres/data/postmaster.pid");
     let deadline = Instant::now() + Duration::from_secs(120);
     let mut kills = 0;
-    let mut place = None;
-    while place.is_none_or(|place: WritePosition| place.applied_index < ENTRIES) {
+    let mut position = None;
+    while position.is_none_or(|position: WritePosition| position.applied_index < ENTRIES) {
         assert!(Instant::now() < deadline, "written in the end");
         let Ok(mut connection) = PgConnection::connect(&database.database.url).await else {
             tokio::time::sleep(Duration::from_millis(20)).await;
@@ -335,7 +346,7 @@ async fn a_killed_server_loses_and_doubles_nothing() {
                 break;
             }
         }
-        place = Some(opened);
+        position = Some(opened);
     }
     assert_eq!(kills, KILLS);
     let mut connection = database.connect().await;
@@ -358,14 +369,14 @@ async fn a_seat_sold_twice_is_seen() {
         return;
     };
     let mut connection = database.migrated().await;
-    let mut place = open(&mut connection, 1).await.expect("first");
+    let mut position = open(&mut connection, 1).await.expect("first");
     let mut entries = sale();
     entries.push(entry(13, vec![seats_sold(5, 23, &[1, 4, 0], "pay-2")]));
-    let written = write(&mut place, &mut connection, &entries)
+    let written = write(&mut position, &mut connection, &entries)
         .await
         .expect("goes on");
     assert_eq!(written.dead_lettered, 1);
-    connection.close().await.expect("said goodbye");
+    connection.close().await.expect("closed");
     let mut verifier = Verifier::connect(&database.database.url)
         .await
         .expect("answers");
@@ -448,7 +459,7 @@ async fn the_embedded_database_serves_writers_and_reports_in_turns() {
     assert!(database.database.single_connection && !database.database.durable);
     let url = database.database.url.clone();
     let migrated = database.migrated().await;
-    migrated.close().await.expect("said goodbye");
+    migrated.close().await.expect("closed");
 
     let connections = Connections::new(&url, true, 1).expect("a URL");
     let mut writers = tokio::task::JoinSet::new();
@@ -457,10 +468,10 @@ async fn the_embedded_database_serves_writers_and_reports_in_turns() {
         writers.spawn(async move {
             for batch in bids(2_000, partition) {
                 let mut lease = connections.acquire().await.expect("answers");
-                let mut place = WritePosition::open(&mut lease, GRID, partition, 1)
+                let mut position = WritePosition::open(&mut lease, GRID, partition, 1)
                     .await
                     .expect("opened");
-                write(&mut place, &mut lease, &[batch])
+                write(&mut position, &mut lease, &[batch])
                     .await
                     .expect("written");
                 lease.release().await;
@@ -485,6 +496,6 @@ async fn the_embedded_database_serves_writers_and_reports_in_turns() {
     let mut connection = PgConnection::connect(&database.url).await.expect("answers");
     let bids = number(&mut connection, "SELECT count(*) FROM bids").await;
     assert_eq!(bids, i64::from(WRITERS) * 2_048);
-    connection.close().await.expect("said goodbye");
+    connection.close().await.expect("closed");
     database.stop().await.expect("stops");
 }

@@ -7,9 +7,8 @@ use serde::Serialize;
 use uuid::Uuid;
 
 read_by_name! {
-    /// A row of `auctions`, with the number of its bids.
+    /// A row of `auctions`, with the number of its bids. Amounts are in minor units.
     #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-    #[expect(missing_docs, reason = "plain names; amounts in minor units")]
     pub struct WrittenAuction {
         pub auction_id: Uuid,
         pub item_id: Uuid,
@@ -79,7 +78,7 @@ pub async fn auction(
     verifier: &mut Verifier,
     auction_id: Uuid,
 ) -> Result<Option<WrittenAuction>, sqlx::Error> {
-    sqlx::query_as(
+    let sql =
         "SELECT a.auction_id, a.item_id, a.host, a.title, a.category, a.currency, a.starting_price,
                 a.status, a.bids AS standing, a.current_price, a.minimum_next,
                 a.estimate_low, a.estimate_high, a.details,
@@ -89,11 +88,8 @@ pub async fn auction(
                 count(b.bid_id) AS bids
          FROM auctions a LEFT JOIN bids b USING (auction_id)
          WHERE a.auction_id = $1
-         GROUP BY a.auction_id",
-    )
-    .bind(auction_id)
-    .fetch_optional(verifier.connection().await?)
-    .await
+         GROUP BY a.auction_id";
+    Ok(verifier.rows_of(sql, auction_id).await?.pop())
 }
 
 /// An item, or `None` if it is not in the database.
@@ -102,14 +98,10 @@ pub async fn item(
     verifier: &mut Verifier,
     item_id: Uuid,
 ) -> Result<Option<WrittenItem>, sqlx::Error> {
-    sqlx::query_as(
-        "SELECT owner, name, description, category,
+    let sql = "SELECT owner, name, description, category,
                 ARRAY(SELECT jsonb_array_elements_text(images)) AS images
-         FROM items WHERE item_id = $1",
-    )
-    .bind(item_id)
-    .fetch_optional(verifier.connection().await?)
-    .await
+         FROM items WHERE item_id = $1";
+    Ok(verifier.rows_of(sql, item_id).await?.pop())
 }
 
 /// An auction's bids in the order in which they were accepted.
@@ -118,11 +110,7 @@ pub async fn bids(
     verifier: &mut Verifier,
     auction_id: Uuid,
 ) -> Result<Vec<WrittenBid>, sqlx::Error> {
-    sqlx::query_as(
-        "SELECT bid_id, bidder, alias, amount, (extract(epoch FROM at) * 1000)::bigint AS at_ms, withdrawn
-         FROM bids WHERE auction_id = $1 ORDER BY log_index, seq",
-    )
-    .bind(auction_id)
-    .fetch_all(verifier.connection().await?)
-    .await
+    let sql = "SELECT bid_id, bidder, alias, amount, (extract(epoch FROM at) * 1000)::bigint AS at_ms, withdrawn
+         FROM bids WHERE auction_id = $1 ORDER BY log_index, seq";
+    verifier.rows_of(sql, auction_id).await
 }

@@ -60,13 +60,13 @@ enum Seat {
 
 /// Replays change events in log order.
 #[derive(Debug, Default)]
-struct Chain {
+struct Replay {
     totals: SaleTotals,
     /// Seats that are not free.
     seats: BTreeMap<u32, Seat>,
 }
 
-impl Chain {
+impl Replay {
     /// Moves a seat from `from` to `to`, where `None` means available. Records a contradiction if the seat was not in `from`.
     fn step(
         &mut self,
@@ -172,7 +172,7 @@ pub async fn sale_totals(
     verifier: &mut Verifier,
     event_id: Uuid,
 ) -> Result<SaleTotals, sqlx::Error> {
-    let mut chain = Chain::default();
+    let mut replay = Replay::default();
     {
         let connection = verifier.connection().await?;
         let mut rows = sqlx::query_as::<_, (i64, i32, String)>(
@@ -187,12 +187,12 @@ pub async fn sale_totals(
             let change =
                 decode_change(&payload).map_err(|error| sqlx::Error::Decode(Box::new(error)))?;
             if let Change::BoxOffice(change) = &change {
-                chain.add((log_index, seq), change);
+                replay.add((log_index, seq), change);
             }
         }
     }
     let rows = seat_states(verifier, event_id).await?;
-    Ok(chain.close(&rows))
+    Ok(replay.close(&rows))
 }
 
 #[cfg(test)]
@@ -243,15 +243,15 @@ mod tests {
     }
 
     fn check(changes: &[BoxOfficeChange], rows: &[u8]) -> SaleTotals {
-        let mut chain = Chain::default();
+        let mut replay = Replay::default();
         for (place, change) in (1..).zip(changes) {
-            chain.add((place, 0), change);
+            replay.add((place, 0), change);
         }
-        chain.close(rows)
+        replay.close(rows)
     }
 
     #[test]
-    fn a_chain_that_can_have_happened_is_whole() {
+    fn valid_transitions_have_no_contradictions() {
         let changes = [
             held(1, 0),
             released(1, 0),
@@ -259,9 +259,9 @@ mod tests {
             sold(2, 0),
             held(3, 1),
         ];
-        let whole = check(&changes, b"sha");
-        assert!(whole.is_whole(), "{whole:?}");
-        let counts = (whole.holds, whole.releases, whole.sales, whole.tickets);
+        let totals = check(&changes, b"sha");
+        assert!(totals.is_whole(), "{totals:?}");
+        let counts = (totals.holds, totals.releases, totals.sales, totals.tickets);
         assert_eq!(counts, (3, 1, 1, 1));
         assert_eq!(check(&changes, b"sHa").other_rows, 1);
     }
@@ -283,8 +283,8 @@ mod tests {
             left: 0,
         };
         let changes = [held(1, 0), sold(1, 0), ended, held(2, 0), sold(2, 0)];
-        let whole = check(&changes, b"s");
-        assert!(whole.is_whole() && whole.ended == 1, "{whole:?}");
+        let totals = check(&changes, b"s");
+        assert!(totals.is_whole() && totals.ended == 1, "{totals:?}");
         let without = [&changes[..2], &changes[3..]].concat();
         assert!(!check(&without, b"s").is_whole());
     }

@@ -73,9 +73,8 @@ read_by_name! {
 }
 
 read_by_name! {
-    /// A row of `tickets`.
+    /// A row of `tickets`. The price is in minor units.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-    #[expect(missing_docs, reason = "plain names; the price in minor units")]
     pub struct WrittenTicket {
         pub seat_index: i32,
         pub ticket_id: Uuid,
@@ -102,13 +101,9 @@ pub async fn seats(
     verifier: &mut Verifier,
     event_id: Uuid,
 ) -> Result<Vec<WrittenSeat>, sqlx::Error> {
-    sqlx::query_as(
-        "SELECT state, kept, section, label, price, buyer, hold_id FROM seats
-         WHERE event_id = $1 ORDER BY seat_index",
-    )
-    .bind(event_id)
-    .fetch_all(verifier.connection().await?)
-    .await
+    let sql = "SELECT state, kept, section, label, price, buyer, hold_id FROM seats
+         WHERE event_id = $1 ORDER BY seat_index";
+    verifier.rows_of(sql, event_id).await
 }
 
 /// An event, or `None` if it is not in the database.
@@ -117,15 +112,11 @@ pub async fn event(
     verifier: &mut Verifier,
     event_id: Uuid,
 ) -> Result<Option<WrittenEvent>, sqlx::Error> {
-    sqlx::query_as(
-        "SELECT name, artist, venue, host, (extract(epoch FROM starts_at) * 1000)::bigint AS starts_ms,
+    let sql = "SELECT name, artist, venue, host, (extract(epoch FROM starts_at) * 1000)::bigint AS starts_ms,
                 (extract(epoch FROM on_sale_at) * 1000)::bigint AS on_sale_ms, currency,
                 max_seats_per_buyer::bigint, hold_ms, seats
-         FROM events WHERE event_id = $1",
-    )
-    .bind(event_id)
-    .fetch_optional(verifier.connection().await?)
-    .await
+         FROM events WHERE event_id = $1";
+    Ok(verifier.rows_of(sql, event_id).await?.pop())
 }
 
 /// An event's active and paid holds.
@@ -134,14 +125,10 @@ pub async fn holds(
     verifier: &mut Verifier,
     event_id: Uuid,
 ) -> Result<Vec<WrittenHold>, sqlx::Error> {
-    sqlx::query_as(
-        "SELECT hold_id, buyer, seats, payment_reference,
+    let sql = "SELECT hold_id, buyer, seats, payment_reference,
                 CASE state WHEN 'held' THEN (extract(epoch FROM expires_at) * 1000)::bigint END AS expires_ms
-         FROM holds WHERE event_id = $1 AND state IN ('held', 'confirmed')",
-    )
-    .bind(event_id)
-    .fetch_all(verifier.connection().await?)
-    .await
+         FROM holds WHERE event_id = $1 AND state IN ('held', 'confirmed')";
+    verifier.rows_of(sql, event_id).await
 }
 
 /// Counts an event's seats by state.
@@ -180,13 +167,9 @@ pub async fn tickets(
     verifier: &mut Verifier,
     event_id: Uuid,
 ) -> Result<Vec<WrittenTicket>, sqlx::Error> {
-    sqlx::query_as(
-        "SELECT seat_index, ticket_id, buyer, price FROM tickets
-         WHERE event_id = $1 ORDER BY seat_index",
-    )
-    .bind(event_id)
-    .fetch_all(verifier.connection().await?)
-    .await
+    let sql = "SELECT seat_index, ticket_id, buyer, price FROM tickets
+         WHERE event_id = $1 ORDER BY seat_index";
+    verifier.rows_of(sql, event_id).await
 }
 
 /// Counts an event's seats that have more than one valid ticket. The count comes from `changes`, not from the projected
@@ -213,10 +196,6 @@ pub async fn seats_sold_twice(verifier: &mut Verifier, event_id: Uuid) -> Result
 /// The orders of an event.
 #[async_recursion]
 pub async fn orders(verifier: &mut Verifier, event_id: Uuid) -> Result<Vec<OrderRow>, sqlx::Error> {
-    sqlx::query_as(
-        "SELECT order_id, stage, total::text, refunded::text, good_tickets FROM orders WHERE event_id = $1",
-    )
-    .bind(event_id)
-    .fetch_all(verifier.connection().await?)
-    .await
+    let sql = "SELECT order_id, stage, total::text, refunded::text, good_tickets FROM orders WHERE event_id = $1";
+    verifier.rows_of(sql, event_id).await
 }

@@ -48,15 +48,19 @@ async fn controls(database: &Database) -> Vec<PartitionControl> {
     controls
 }
 
-async fn wait_until(what: &str, mut is_so: impl AsyncFnMut() -> bool) {
+async fn wait_until(what: &str, mut condition: impl AsyncFnMut() -> bool) {
     let deadline = Instant::now() + TIMEOUT;
-    while !is_so().await {
+    while !condition().await {
         assert!(Instant::now() < deadline, "{what}");
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }
 
-async fn bid(client: &GridClient<Unit>, key: u128, command: auction::Command) -> auction::Reply {
+async fn execute_auction(
+    client: &GridClient<Unit>,
+    key: u128,
+    command: auction::Command,
+) -> auction::Reply {
     let entity = match &command {
         auction::Command::CreateItem { item, .. } => item.item_id.0,
         auction::Command::CreateAuction { auction, .. } => auction.auction_id.0,
@@ -72,8 +76,8 @@ async fn bid(client: &GridClient<Unit>, key: u128, command: auction::Command) ->
         command: Command::Auction(command),
     };
     let partition = client.layout().partition_of(entity);
-    let carried = client.execute(partition, request, Instant::now() + TIMEOUT);
-    match carried.await.expect("carried out").reply {
+    let executed = client.execute(partition, request, Instant::now() + TIMEOUT);
+    match executed.await.expect("executed").reply {
         Reply::Auction(Ok(reply)) => reply,
         other => panic!("{other:?}"),
     }
@@ -114,7 +118,7 @@ async fn auctions(client: &GridClient<Unit>) {
             host: by.user,
             auction: Box::new(auction),
         };
-        bid(client, key(0), create).await;
+        execute_auction(client, key(0), create).await;
         let mut last = None;
         let bidder = |step: u128| UserId(Uuid::from_u128(10 + step));
         for step in 1..=3 {
@@ -123,7 +127,8 @@ async fn auctions(client: &GridClient<Unit>) {
                 bidder: bidder(step),
                 amount: i64::try_from(1_000 * step).expect("small"),
             };
-            let auction::Reply::BidPlaced { bid_id, .. } = bid(client, key(step), place).await
+            let auction::Reply::BidPlaced { bid_id, .. } =
+                execute_auction(client, key(step), place).await
             else {
                 panic!("placed");
             };
@@ -134,9 +139,9 @@ async fn auctions(client: &GridClient<Unit>) {
             bid_id: last.expect("placed"),
             by: Actor::new(bidder(3), false),
         };
-        bid(client, key(4), withdraw).await;
+        execute_auction(client, key(4), withdraw).await;
         if number == 1 {
-            bid(client, key(5), auction::Command::Close { auction_id, by }).await;
+            execute_auction(client, key(5), auction::Command::Close { auction_id, by }).await;
         }
     }
 }
@@ -163,10 +168,10 @@ async fn cut_off(running: &Pump) -> Vec<u32> {
     cut_off
 }
 
-async fn order(database: &Database, partitions: &[u32]) {
+async fn request_refill(database: &Database, partitions: &[u32]) {
     let mut operator = operator(database).await;
-    let ordered = operator.refill(partitions).await.expect("ordered");
-    assert_eq!(ordered.len(), partitions.len());
+    let requested = operator.refill(partitions).await.expect("ordered");
+    assert_eq!(requested.len(), partitions.len());
     operator.close().await;
 }
 
@@ -184,26 +189,26 @@ async fn a_database_from_before_the_log_is_filled_while_people_buy() {
     let Some(database) = database(&folder).await else {
         return;
     };
-    let node = node(&folder, forgetful()).await;
+    let node = node(&folder, short_log_settings()).await;
     let client = node.client();
     let running = pump(&client, &database);
     auctions(&client).await;
-    sell_until_the_log_goes(&client).await;
+    sell_until_log_is_truncated(&client).await;
     compare(&client, &database).await;
-    falls_silent(&client).await;
+    wait_for_idle_log(&client).await;
     let before = rows(&database).await;
-    set_back(&database).await;
+    reset_database(&database).await;
     let cut_off = cut_off(&running).await;
 
     // Refill all partitions, including those that caught up from the log.
     let partitions = client.layout().iter();
     let partitions: Vec<u32> = partitions.map(|partition| partition.0).collect();
-    order(&database, &partitions).await;
+    request_refill(&database, &partitions).await;
     await_filled(&database).await;
     assert_eq!(rows(&database).await, before);
 
-    set_back(&database).await;
-    order(&database, &partitions).await;
+    reset_database(&database).await;
+    request_refill(&database, &partitions).await;
     sell(&client, 5).await;
     await_filled(&database).await;
     compare(&client, &database).await;
@@ -243,14 +248,14 @@ async fn a_refill_goes_on_after_its_connections_and_its_pump_are_killed() {
     let Some(database) = database(&folder).await else {
         return;
     };
-    let node = node(&folder, forgetful()).await;
+    let node = node(&folder, short_log_settings()).await;
     let client = node.client();
     let running = pump(&client, &database);
-    sell_until_the_log_goes(&client).await;
+    sell_until_log_is_truncated(&client).await;
     compare(&client, &database).await;
-    falls_silent(&client).await;
+    wait_for_idle_log(&client).await;
     let before = rows(&database).await;
-    set_back(&database).await;
+    reset_database(&database).await;
     let cut_off = cut_off(&running).await;
     running.shutdown().await;
 
@@ -266,7 +271,7 @@ async fn a_refill_goes_on_after_its_connections_and_its_pump_are_killed() {
         .execute(&mut *lock)
         .await
         .expect("locked");
-    order(&database, &cut_off).await;
+    request_refill(&database, &cut_off).await;
     wait_until("a part is filled", async || {
         controls(&database)
             .await
@@ -279,10 +284,10 @@ async fn a_refill_goes_on_after_its_connections_and_its_pump_are_killed() {
     operator.close().await;
     running.shutdown().await;
     let controls = controls(&database).await;
-    let ordered = controls
+    let requested = controls
         .iter()
         .filter(|row| row.refill_asked_at_ms.is_some());
-    assert_eq!(ordered.count(), cut_off.len(), "{controls:?}");
+    assert_eq!(requested.count(), cut_off.len(), "{controls:?}");
     lock.rollback().await.expect("let go");
 
     let running = pump(&client, &database);

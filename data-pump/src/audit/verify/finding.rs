@@ -78,15 +78,15 @@ pub struct Finding {
 /// Collects a partition's first findings, and counts all of them.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
-    kept: Vec<Finding>,
+    listed: Vec<Finding>,
     pub(super) in_all: u64,
 }
 
 impl Findings {
     pub(super) fn push(&mut self, finding: Finding) {
         self.in_all += 1;
-        if self.kept.len() < FINDINGS_MAX {
-            self.kept.push(finding);
+        if self.listed.len() < FINDINGS_MAX {
+            self.listed.push(finding);
         }
     }
 
@@ -104,8 +104,8 @@ impl Findings {
 
     /// Sorts the findings in log order. At the same position, findings about a change come before those about a block.
     pub(super) fn sorted(mut self) -> Vec<Finding> {
-        self.kept
+        self.listed
             .sort_by_key(|finding| (finding.order, finding.place.is_none(), finding.fault));
-        self.kept
+        self.listed
     }
 }

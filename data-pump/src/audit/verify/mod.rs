@@ -10,8 +10,8 @@ mod partition;
 mod roots;
 mod rows;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 
 use async_recursion::async_recursion;
 use grid_core::PartitionId;
@@ -26,14 +26,14 @@ use super::statement::SignedRoot;
 use super::tables::newest_root;
 use crate::application::Application;
 use crate::archive::{ArchiveError, ArchiveKey, ArchiveReader};
-use crate::database::{Address, explain};
+use crate::database::{Address, connect_as, explain, has_table};
 use finding::Findings;
 pub use finding::{Fault, Finding};
 
 /// Maximum number of partitions that are verified concurrently.
 const WORKERS_MAX: usize = 4;
 /// The `application_name` of the verifier's database sessions.
-const APPLICATION: &str = "spacegrid-audit";
+const SESSION_NAME: &str = "spacegrid-audit";
 /// The largest number of partitions that a grid can have.
 const PARTITIONS_MAX: i32 = 256;
 
@@ -52,18 +52,6 @@ pub enum AuditError {
     /// A verification task panicked or was cancelled.
     #[error("the verification was interrupted: {0}")]
     Stopped(#[from] tokio::task::JoinError),
-}
-
-impl AuditError {
-    /// Whether a later retry may succeed without operator action.
-    #[must_use]
-    pub fn is_retryable(&self) -> bool {
-        match self {
-            Self::Database(_) => true,
-            Self::Archive(error) => error.is_retryable(),
-            Self::NoTrail | Self::Stopped(_) => false,
-        }
-    }
 }
 
 /// The scope of a verification, and the keys and roots that it trusts.
@@ -99,10 +87,6 @@ pub struct Report {
 
 /// Identifies a signed root.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[expect(
-    missing_docs,
-    reason = "plain names; times in milliseconds since the Unix epoch"
-)]
 pub struct RootName {
     pub number: i64,
     pub hash: String,
@@ -169,7 +153,7 @@ pub struct PartitionReport {
     pub unopened_parts: u64,
     /// The hashes in [`VerifyOptions::since_hashes`] that match a root of this partition.
     #[serde(skip)]
-    met_hashes: Vec<Hash>,
+    found_hashes: Vec<Hash>,
     /// Total number of findings, including those omitted from `findings`.
     pub findings_in_all: u64,
     /// The first findings, in log order.
@@ -188,11 +172,8 @@ pub async fn verify(
     progress: impl Fn(Progress) + Send + Sync + 'static,
 ) -> Result<Report, AuditError> {
     let address = Address::parse(database_url)?;
-    let mut connection = address.connect(APPLICATION).await?;
-    let has_trail: bool = sqlx::query_scalar("SELECT to_regclass('audit_block') IS NOT NULL")
-        .fetch_one(&mut connection)
-        .await?;
-    if !has_trail {
+    let mut connection = address.connect(SESSION_NAME).await?;
+    if !has_table(&mut connection, "audit_block").await? {
         return Err(AuditError::NoTrail);
     }
     let partitions = partitions(&mut connection, options.partition).await?;
@@ -211,11 +192,10 @@ pub async fn verify(
     };
     connection.close().await?;
 
-    let shared = Arc::new(Work {
+    let shared = Arc::new(Verification {
         application,
         address,
         next: AtomicUsize::new(0),
-        reports: Mutex::new(Vec::with_capacity(partitions.len())),
         partitions,
         keys,
         options,
@@ -226,23 +206,23 @@ pub async fn verify(
         let shared = Arc::clone(&shared);
         workers.spawn(async move { shared.run().await });
     }
-    while let Some(ended) = workers.join_next().await {
-        ended??;
+    let mut partitions: Vec<PartitionReport> = Vec::new();
+    while let Some(reports) = workers.join_next().await {
+        partitions.extend(reports??);
     }
-    let mut partitions = std::mem::take(&mut *shared.reports());
     partitions.sort_by_key(|report| report.partition);
     if !shared.options.archive_keys.is_empty() {
         check_archive(database_url, Arc::clone(&shared), &mut partitions).await?;
     }
-    let is_met = |hash: &Hash| {
-        let mut met = partitions.iter().flat_map(|report| &report.met_hashes);
-        met.any(|other| other == hash)
+    let is_found = |hash: &Hash| {
+        let mut found = partitions.iter().flat_map(|report| &report.found_hashes);
+        found.any(|other| other == hash)
     };
     let roots_not_found: Vec<String> = shared
         .options
         .since_hashes
         .iter()
-        .filter(|hash| !is_met(hash))
+        .filter(|hash| !is_found(hash))
         .map(hex::encode)
         .collect();
     Ok(Report {
@@ -258,20 +238,20 @@ pub async fn verify(
 /// Checks the log archive, and adds any damage to the reports as findings.
 async fn check_archive(
     database_url: &str,
-    work: Arc<Work>,
+    verification: Arc<Verification>,
     reports: &mut [PartitionReport],
 ) -> Result<(), ArchiveError> {
-    let keys = work.options.archive_keys.clone();
-    let mut reader = ArchiveReader::connect(work.application, database_url, keys).await?;
+    let keys = verification.options.archive_keys.clone();
+    let mut reader = ArchiveReader::connect(verification.application, database_url, keys).await?;
     let mut total = 0;
-    for partition in &work.partitions {
+    for partition in &verification.partitions {
         total += reader
             .stored_bytes(PartitionId(partition.unsigned_abs()), None)
             .await?;
     }
-    (work.progress)(Progress::ArchiveTotal(total));
+    (verification.progress)(Progress::ArchiveTotal(total));
     let mut reader =
-        reader.with_progress(move |bytes| (work.progress)(Progress::ArchiveBytes(bytes)));
+        reader.with_progress(move |bytes| (verification.progress)(Progress::ArchiveBytes(bytes)));
     for report in reports {
         let partition = PartitionId(report.partition.unsigned_abs());
         let integrity = reader.check_integrity(partition).await?;
@@ -302,54 +282,34 @@ pub enum Progress {
 }
 
 /// State shared by the worker tasks.
-struct Work {
+struct Verification {
     application: &'static dyn Application,
     address: Address,
     partitions: Vec<i32>,
     next: AtomicUsize,
     keys: Vec<AuditPublicKey>,
     options: VerifyOptions,
-    reports: Mutex<Vec<PartitionReport>>,
     progress: Box<dyn Fn(Progress) + Send + Sync>,
 }
 
-impl Work {
-    fn reports(&self) -> std::sync::MutexGuard<'_, Vec<PartitionReport>> {
-        // Ignore poisoning: a worker's panic is reported when it is joined, and the other workers' reports remain valid.
-        self.reports
-            .lock()
-            .unwrap_or_else(std::sync::PoisonError::into_inner)
-    }
-
+impl Verification {
     /// Verifies partitions until none is left. If the database serves one connection at a time, a worker connects only after the
     /// previous worker has finished all remaining partitions.
-    async fn run(&self) -> Result<(), AuditError> {
-        let mut connection = None;
-        loop {
-            let number = self.next.fetch_add(1, Ordering::Relaxed);
-            let Some(partition) = self.partitions.get(number).copied() else {
-                break;
-            };
+    async fn run(&self) -> Result<Vec<PartitionReport>, AuditError> {
+        let (mut connection, mut reports) = (None, Vec::new());
+        let next = || self.next.fetch_add(1, Ordering::Relaxed);
+        while let Some(&partition) = self.partitions.get(next()) {
             let open = match connection.take() {
                 Some(open) => open,
-                None => self.address.connect(APPLICATION).await?,
+                None => self.address.connect(SESSION_NAME).await?,
             };
             let open = connection.insert(open);
-            let report = partition::verify_partition(
-                self.application,
-                open,
-                partition,
-                &self.keys,
-                &self.options,
-                &|facts| (self.progress)(Progress::Facts(facts)),
-            )
-            .await?;
-            self.reports().push(report);
+            reports.push(partition::verify_partition(self, open, partition).await?);
         }
         if let Some(connection) = connection {
             connection.close().await?;
         }
-        Ok(())
+        Ok(reports)
     }
 }
 
@@ -390,12 +350,8 @@ async fn known_keys(connection: &mut PgConnection) -> Result<Vec<AuditPublicKey>
 /// [`AuditError::Database`], [`AuditError::NoTrail`].
 #[async_recursion]
 pub async fn newest_roots(database_url: &str) -> Result<Vec<SignedRoot>, AuditError> {
-    let address = Address::parse(database_url)?;
-    let mut connection = address.connect(APPLICATION).await?;
-    let has_trail: bool = sqlx::query_scalar("SELECT to_regclass('audit_root') IS NOT NULL")
-        .fetch_one(&mut connection)
-        .await?;
-    if !has_trail {
+    let mut connection = connect_as(database_url, SESSION_NAME).await?;
+    if !has_table(&mut connection, "audit_root").await? {
         return Err(AuditError::NoTrail);
     }
     let mut newest = Vec::new();

@@ -10,7 +10,7 @@ use super::finding::{Fault, Findings};
 use super::missing_names::name_missing;
 use super::roots::Roots;
 use super::rows::{ChangePosition, Comparison};
-use super::{Gap, PartitionReport, RootName, VerifyOptions};
+use super::{Gap, PartitionReport, Progress, RootName, Verification};
 use crate::application::Application;
 use crate::audit::block::Head;
 use crate::audit::cut::{Cut, read_cut};
@@ -35,18 +35,14 @@ read_by_name! {
     }
 }
 
-/// Verifies a partition. `progress` receives the number of changes in each block that is read.
 pub(super) async fn verify_partition(
-    application: &'static dyn Application,
+    verification: &Verification,
     connection: &mut PgConnection,
     partition: i32,
-    keys: &[AuditPublicKey],
-    options: &VerifyOptions,
-    progress: &(dyn Fn(u64) + Send + Sync),
 ) -> Result<PartitionReport, sqlx::Error> {
     let mut transaction = connection.begin().await?;
     sqlx::raw_sql(SESSION).execute(&mut *transaction).await?;
-    let mut walk = Walk::start(application, &mut transaction, partition, keys, options).await?;
+    let mut walk = Walk::start(verification, &mut transaction, partition).await?;
     loop {
         let page = blocks_after(&mut transaction, partition, walk.head.blocks).await?;
         if page.is_empty() {
@@ -55,9 +51,9 @@ pub(super) async fn verify_partition(
         for block in page {
             let rows = block.block.rows();
             walk.block(&mut transaction, block).await?;
-            progress(u64::try_from(rows).unwrap_or(0));
+            (verification.progress)(Progress::Facts(rows.unsigned_abs()));
         }
-        walk.rows(&mut transaction).await?;
+        walk.compare_rows(&mut transaction).await?;
     }
     let report = walk.finish(&mut transaction).await?;
     transaction.rollback().await?;
@@ -65,7 +61,7 @@ pub(super) async fn verify_partition(
 }
 
 /// Returns the partition's cut, if it can be trusted, and the root that the cut kept.
-async fn cut_of(
+async fn trusted_cut(
     connection: &mut PgConnection,
     partition: i32,
     keys: &[AuditPublicKey],
@@ -76,11 +72,11 @@ async fn cut_of(
     };
     let has_roots = newest_root(connection, partition).await?.is_some();
     // A grid without an audit key has no roots, and its cuts are accepted unsigned.
-    let is_right = match has_roots {
+    let is_trusted = match has_roots {
         true => cut.is_signed_by(keys),
         false => cut.root_number == 0,
     };
-    if !is_right {
+    if !is_trusted {
         let detail =
             "the record of the changes that retention dropped is not signed by a trusted key";
         findings.general(Fault::CutAltered, i64::MIN, detail.to_owned());
@@ -125,12 +121,11 @@ struct Walk<'a> {
 
 impl<'a> Walk<'a> {
     async fn start(
-        application: &'static dyn Application,
+        verification: &'a Verification,
         connection: &mut PgConnection,
         partition: i32,
-        keys: &'a [AuditPublicKey],
-        options: &'a VerifyOptions,
     ) -> Result<Self, sqlx::Error> {
+        let (application, keys) = (verification.application, &verification.keys);
         let mut findings = Findings::default();
         let checkpoint: Option<Checkpoint> = sqlx::query_as(
             "SELECT grid_id, applied_index, audit_grid, audit_base, audit_blocks, audit_chain
@@ -150,7 +145,7 @@ impl<'a> Walk<'a> {
             .and_then(|row| row.audit_grid)
             .or(grid_id);
         let mut head = Head::genesis(first_grid.unwrap_or_default(), partition, base_index);
-        let cut = cut_of(connection, partition, keys, &mut findings).await?;
+        let cut = trusted_cut(connection, partition, keys, &mut findings).await?;
         let dropped_index = cut.as_ref().map_or(0, |(cut, _)| cut.last_index);
         let anchor = cut.and_then(|(_, root)| root).map(|root| root.statement);
         if let Some(anchor) = &anchor {
@@ -199,7 +194,7 @@ impl<'a> Walk<'a> {
                 (grid_id, first_grid),
                 partition,
                 keys,
-                options,
+                &verification.options,
                 anchor.as_ref(),
             ),
             findings,
@@ -217,7 +212,7 @@ impl<'a> Walk<'a> {
         let order = block.first_index;
         let is_later = block.first_index > self.last_index;
         if !is_later || number != self.head.blocks.saturating_add(1) {
-            self.rows(connection).await?;
+            self.compare_rows(connection).await?;
         }
         if number != self.head.blocks.saturating_add(1) {
             self.gap(number, block.first_index);
@@ -262,7 +257,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Compares the rows of all pending blocks with their hashes, in one batch.
-    async fn rows(&mut self, connection: &mut PgConnection) -> Result<(), sqlx::Error> {
+    async fn compare_rows(&mut self, connection: &mut PgConnection) -> Result<(), sqlx::Error> {
         let expected = std::mem::take(&mut self.expected);
         let range = (self.compared_index, self.last_index);
         self.compared_index = self.last_index;
@@ -345,18 +340,18 @@ impl<'a> Walk<'a> {
             partition: self.partition,
             from_index: self.from_index,
             to_index: self.last_index,
-            facts: compared.facts,
+            facts: compared.matching,
             dead_lettered_facts: compared.dead_lettered.saturating_sub(left_out_facts),
             left_out_facts,
             dropped_index: self.dropped_index,
             expired_facts: compared.expired,
-            met_hashes: self.roots.met_hashes,
+            found_hashes: self.roots.found_hashes,
             earlier_facts: u64::try_from(self.earlier_facts).unwrap_or(0),
             gaps: self.gaps,
             seams: self.roots.seams,
             unsigned_facts: u64::try_from(unsigned).unwrap_or(0),
             blocks: self.blocks,
-            roots: self.roots.met,
+            roots: self.roots.checked,
             archived_parts: 0,
             unopened_parts: 0,
             newest_root: self.roots.newest.as_ref().map(|root| RootName {

@@ -1,6 +1,7 @@
 //! Verifies a partition's signed roots in order, while its blocks are read.
 
 use std::collections::VecDeque;
+use std::ops::RangeBounds;
 
 use sqlx::PgConnection;
 use uuid::Uuid;
@@ -25,12 +26,12 @@ pub(super) struct Roots<'a> {
     partition: i32,
     keys: &'a [AuditPublicKey],
     /// Externally saved roots that must be in the database and have not been seen yet.
-    awaited: Vec<&'a SignedRoot>,
+    saved: Vec<&'a SignedRoot>,
     /// Hashes of externally saved roots, for all partitions.
-    awaited_hashes: &'a [Hash],
-    pub(super) met_hashes: Vec<Hash>,
+    saved_hashes: &'a [Hash],
+    pub(super) found_hashes: Vec<Hash>,
     page: VecDeque<StoredRoot>,
-    is_read_through: bool,
+    is_exhausted: bool,
     /// The number of the last root read from the database.
     read_number: i64,
     /// The number of the last root checked.
@@ -39,7 +40,7 @@ pub(super) struct Roots<'a> {
     previous: Option<Hash>,
     /// The tree over the changes since that root; `None` if blocks are missing.
     tree: Option<Frontier>,
-    pub(super) met: u64,
+    pub(super) checked: u64,
     pub(super) newest: Option<Statement>,
     /// Number of changes covered by roots with a trusted signature.
     pub(super) signed_leaves: i64,
@@ -61,39 +62,42 @@ impl<'a> Roots<'a> {
             seams: Vec::new(),
             partition,
             keys,
-            awaited: options
+            saved: options
                 .since
                 .iter()
                 .filter(|root| {
                     root.statement.partition == partition && root.statement.number > number
                 })
                 .collect(),
-            awaited_hashes: &options.since_hashes,
-            met_hashes: Vec::new(),
+            saved_hashes: &options.since_hashes,
+            found_hashes: Vec::new(),
             page: VecDeque::new(),
-            is_read_through: false,
+            is_exhausted: false,
             read_number: number,
             number,
             previous: Some(anchor.map_or([0; 32], Statement::hash)),
             tree: Some(Frontier::default()),
-            met: 0,
+            checked: 0,
             newest: anchor.cloned(),
             signed_leaves: anchor.map_or(0, |root| root.first_leaf.saturating_add(root.leaves)),
         }
     }
 
-    async fn next(
+    /// Takes the next root if its last block is in `blocks`.
+    async fn next_in(
         &mut self,
         connection: &mut PgConnection,
-    ) -> Result<Option<&StoredRoot>, sqlx::Error> {
-        if self.page.is_empty() && !self.is_read_through {
+        blocks: impl RangeBounds<i64>,
+    ) -> Result<Option<StoredRoot>, sqlx::Error> {
+        if self.page.is_empty() && !self.is_exhausted {
             self.page = roots_after(connection, self.partition, self.read_number)
                 .await?
                 .into();
-            self.is_read_through = self.page.is_empty();
+            self.is_exhausted = self.page.is_empty();
             self.read_number = self.page.back().map_or(self.read_number, |root| root.0);
         }
-        Ok(self.page.front())
+        let is_due = matches!(self.page.front(), Some((_, last, _)) if blocks.contains(last));
+        Ok(if is_due { self.page.pop_front() } else { None })
     }
 
     /// Adds a block's hashes to the tree, and checks the roots that end at this block. `head` is the chain's head after the
@@ -107,27 +111,16 @@ impl<'a> Roots<'a> {
         findings: &mut Findings,
     ) -> Result<(), sqlx::Error> {
         // Handle roots whose last block is missing. The next root may begin with this block.
-        while let Some((_, last_block, _)) = self.next(connection).await?
-            && *last_block < number
-        {
-            let is_before = *last_block == number - 1;
-            let Some((root_number, _, root)) = self.page.pop_front() else {
-                break;
-            };
-            self.tree = is_before.then(Frontier::default);
-            self.meet(root_number, root, None, last_index, findings);
+        while let Some((root_number, last, root)) = self.next_in(connection, ..number).await? {
+            self.tree = (last == number - 1).then(Frontier::default);
+            self.check_root(root_number, root, None, last_index, findings);
         }
         if let Some(tree) = &mut self.tree {
             hashes.for_each(|leaf| tree.push(leaf));
         }
-        while let Some((_, last_block, _)) = self.next(connection).await?
-            && *last_block == number
-        {
-            let Some((root_number, _, root)) = self.page.pop_front() else {
-                break;
-            };
+        while let Some((root_number, _, root)) = self.next_in(connection, number..=number).await? {
             let computed = self.tree.replace(Frontier::default());
-            self.meet(root_number, root, computed.zip(head), last_index, findings);
+            self.check_root(root_number, root, computed.zip(head), last_index, findings);
         }
         Ok(())
     }
@@ -145,11 +138,8 @@ impl<'a> Roots<'a> {
         findings: &mut Findings,
     ) -> Result<(), sqlx::Error> {
         let mut is_reported = false;
-        while self.next(connection).await?.is_some() {
-            let Some((number, last_block, root)) = self.page.pop_front() else {
-                break;
-            };
-            self.meet(number, root, None, i64::MAX, findings);
+        while let Some((number, last_block, root)) = self.next_in(connection, ..).await? {
+            self.check_root(number, root, None, i64::MAX, findings);
             if !is_reported {
                 is_reported = true;
                 let detail = format!(
@@ -159,7 +149,7 @@ impl<'a> Roots<'a> {
             }
         }
         self.follow_restore(connection, findings).await?;
-        for root in &self.awaited {
+        for root in &self.saved {
             let detail = format!(
                 "root {} of partition {}, which was kept elsewhere, is not here: the changes that it covers were cut off or replaced",
                 root.statement.number, self.partition
@@ -175,23 +165,23 @@ impl<'a> Roots<'a> {
         connection: &mut PgConnection,
         findings: &mut Findings,
     ) -> Result<(), sqlx::Error> {
-        let Some((writer, present)) = self.writer.zip(self.grid_id) else {
+        let Some((writer, owner)) = self.writer.zip(self.grid_id) else {
             return Ok(());
         };
-        if writer == present {
+        if writer == owner {
             return Ok(());
         }
         let is_known: bool = sqlx::query_scalar(
             "SELECT EXISTS (SELECT FROM grid_restores WHERE to_grid = $1 AND continued)",
         )
-        .bind(present)
+        .bind(owner)
         .fetch_one(connection)
         .await?;
         match is_known {
-            true => self.seam(present, false),
+            true => self.record_takeover(owner, false),
             false => {
                 let detail = format!(
-                    "the chain is of grid {writer}, the database of grid {present}, and no restore is written down"
+                    "the chain is of grid {writer}, the database of grid {owner}, and no restore is written down"
                 );
                 findings.general(Fault::RootAltered, i64::MAX, detail);
             }
@@ -200,7 +190,7 @@ impl<'a> Roots<'a> {
     }
 
     /// Records a takeover if `to_grid` differs from the previous writer.
-    fn seam(&mut self, to_grid: Uuid, is_signed: bool) {
+    fn record_takeover(&mut self, to_grid: Uuid, is_signed: bool) {
         if let Some(from_grid) = self.writer.replace(to_grid)
             && from_grid != to_grid
         {
@@ -213,7 +203,7 @@ impl<'a> Roots<'a> {
         }
     }
 
-    fn meet(
+    fn check_root(
         &mut self,
         number: i64,
         root: Option<SignedRoot>,
@@ -221,7 +211,7 @@ impl<'a> Roots<'a> {
         order: i64,
         findings: &mut Findings,
     ) {
-        self.met += 1;
+        self.checked += 1;
         let mut previous = self.previous.take();
         let expected = self.number.saturating_add(1);
         self.number = number;
@@ -238,17 +228,16 @@ impl<'a> Roots<'a> {
         };
         let hash = root.statement.hash();
         self.previous = Some(hash);
-        if self.awaited_hashes.contains(&hash) {
-            self.met_hashes.push(hash);
+        if self.saved_hashes.contains(&hash) {
+            self.found_hashes.push(hash);
         }
-        self.awaited
-            .retain(|awaited| awaited.statement.hash() != hash);
+        self.saved.retain(|saved| saved.statement.hash() != hash);
         if let Some((fault, detail)) = self.first_fault(&root, previous, computed) {
             findings.general(fault, order, format!("root {number}: {detail}"));
             return;
         }
         let statement = root.statement;
-        self.seam(statement.grid_id, true);
+        self.record_takeover(statement.grid_id, true);
         self.signed_leaves = statement.first_leaf.saturating_add(statement.leaves);
         self.newest = Some(statement);
     }

@@ -18,7 +18,7 @@ use crate::audit::hash::Hash;
 use crate::audit::tables::Micros;
 
 /// Maximum number of holes, and of strays, that are kept for matching.
-const KEPT_MAX: usize = 64;
+const UNMATCHED_MAX: usize = 64;
 const US_PER_MS: i64 = 1_000;
 
 /// A change's log index, and its sequence number within the entry.
@@ -76,8 +76,8 @@ struct Hole {
 #[derive(Debug, Default)]
 pub(super) struct ComparisonTotals {
     /// Changes that match their hashes.
-    pub(super) facts: u64,
-    /// How many of `facts` are dead-lettered, or were dropped from the dead-letter queue.
+    pub(super) matching: u64,
+    /// How many of `matching` are dead-lettered, or were dropped from the dead-letter queue.
     pub(super) dead_lettered: u64,
     /// Changes that retention has dropped.
     pub(super) expired: u64,
@@ -139,32 +139,28 @@ impl Comparison {
         let mut expected = expected.iter().peekable();
         while let Some(row) = rows.try_next().await? {
             while let Some((place, leaf)) = expected.next_if(|(place, _)| *place < row.place()) {
-                self.absent(*place, *leaf, &dead_lettered);
+                self.check_absent(*place, *leaf, &dead_lettered);
             }
             match expected.next_if(|(place, _)| *place == row.place()) {
                 Some((_, leaf)) if row.leaf(self.partition) == Some(*leaf) => {
-                    self.compared.facts += 1
+                    self.compared.matching += 1
                 }
-                Some((place, leaf)) => {
-                    let hole = Hole {
-                        place: *place,
-                        leaf: *leaf,
-                        found: Some(row),
-                    };
-                    self.keep_hole(hole, findings);
+                Some(&(place, leaf)) => {
+                    let found = Some(row);
+                    self.keep_hole(Hole { place, leaf, found }, findings);
                 }
                 None => self.keep_stray(row, findings),
             }
         }
         for (place, leaf) in expected {
-            self.absent(*place, *leaf, &dead_lettered);
+            self.check_absent(*place, *leaf, &dead_lettered);
         }
         // Report excess holes now, to bound memory.
         self.spill(findings);
         Ok(())
     }
 
-    fn absent(
+    fn check_absent(
         &mut self,
         place: ChangePosition,
         leaf: Hash,
@@ -172,7 +168,7 @@ impl Comparison {
     ) {
         match dead_lettered.get(&place) {
             Some(row) if row.leaf(self.partition) == Some(leaf) => {
-                self.compared.facts += 1;
+                self.compared.matching += 1;
                 self.compared.dead_lettered += 1;
             }
             found => {
@@ -190,27 +186,27 @@ impl Comparison {
     }
 
     fn keep_hole(&mut self, hole: Hole, findings: &mut Findings) {
-        if self.holes.len() < KEPT_MAX {
+        if self.holes.len() < UNMATCHED_MAX {
             self.holes.push(hole);
         } else {
-            let finding = self.alone(&hole);
+            let finding = self.altered_or_missing(&hole);
             findings.push(finding);
         }
     }
 
     fn keep_stray(&mut self, row: Row, findings: &mut Findings) {
-        if self.strays.len() < KEPT_MAX {
+        if self.strays.len() < UNMATCHED_MAX {
             self.strays.push(row);
         } else {
             findings.push(self.added(&row));
         }
     }
 
-    /// Reports the holes beyond `KEPT_MAX` without matching them. A long run of missing rows can exceed the limit.
+    /// Reports the holes beyond `UNMATCHED_MAX` without matching them. A long run of missing rows can exceed the limit.
     fn spill(&mut self, findings: &mut Findings) {
-        if self.holes.len() > KEPT_MAX {
-            for hole in self.holes.split_off(KEPT_MAX) {
-                findings.push(self.alone(&hole));
+        if self.holes.len() > UNMATCHED_MAX {
+            for hole in self.holes.split_off(UNMATCHED_MAX) {
+                findings.push(self.altered_or_missing(&hole));
             }
         }
     }
@@ -231,7 +227,7 @@ impl Comparison {
             });
             findings.push(match from {
                 Some(row) => self.reordered(hole, row),
-                None => self.alone(hole),
+                None => self.altered_or_missing(hole),
             });
         }
         for (row, is_explained) in strays.iter().zip(is_explained) {
@@ -248,15 +244,15 @@ impl Comparison {
         let Some(payload) = canonical_json(&row.payload) else {
             return false;
         };
-        let mut tries = vec![row.clone()];
+        let mut candidates = vec![row.clone()];
         if let Some(found) = &hole.found {
-            tries.push(Row {
+            candidates.push(Row {
                 at: found.at,
                 ..row.clone()
             });
-            tries.push(found.clone());
+            candidates.push(found.clone());
         }
-        tries
+        candidates
             .iter()
             .any(|row| row.leaf_at(self.partition, hole.place, &payload) == Some(hole.leaf))
     }
@@ -278,7 +274,7 @@ impl Comparison {
         }
     }
 
-    fn alone(&self, hole: &Hole) -> Finding {
+    fn altered_or_missing(&self, hole: &Hole) -> Finding {
         match &hole.found {
             Some(row) => {
                 let detail = self.altered_column(row, &hole.leaf);

@@ -41,7 +41,7 @@ impl PartitionWriter {
     /// Runs a requested refill of the partition's tables.
     pub(super) async fn refill(
         &mut self,
-        mut place: WritePosition,
+        mut position: WritePosition,
         term: u64,
         leadership: &watch::Receiver<Leadership>,
         stop: &mut watch::Receiver<bool>,
@@ -58,17 +58,18 @@ impl PartitionWriter {
         };
         let index = state.applied_index();
         let mut state_rows = self.shared.application.refill(state);
-        if index < place.applied_index {
+        if index < position.applied_index {
             return Err(WriterFailure::DatabaseAhead);
         }
-        self.advance_to(&mut place, index, stop).await?;
+        self.advance_to(&mut position, index, stop).await?;
         let total = state_rows.total();
         let shared = Arc::clone(&self.shared);
         if let Some(end) = interrupted(term, leadership, stop) {
             return Ok(end);
         }
         let mut lease = acquire(&shared).await?;
-        let begun = tokio::time::timeout(WRITE_WAIT, place.begin_refill(&mut lease, total)).await;
+        let begun =
+            tokio::time::timeout(WRITE_WAIT, position.begin_refill(&mut lease, total)).await;
         settle(lease, begun).await?;
         while let Some(batch) = state_rows.next_batch(shared.settings.batch_changes_max) {
             if let Some(end) = interrupted(term, leadership, stop) {
@@ -76,7 +77,7 @@ impl PartitionWriter {
             }
             let started = Instant::now();
             let mut lease = acquire(&shared).await?;
-            let filling = place.fill(&mut lease, &batch, total);
+            let filling = position.fill(&mut lease, &batch, total);
             let filled = tokio::time::timeout(WRITE_WAIT, filling).await;
             settle(lease, filled).await?;
             if shared.shares_machine {
@@ -87,10 +88,10 @@ impl PartitionWriter {
             return Ok(end);
         }
         let mut lease = acquire(&shared).await?;
-        let ending = place.end_refill(&mut lease, total);
+        let ending = position.end_refill(&mut lease, total);
         let ended = tokio::time::timeout(WRITE_WAIT, ending).await;
         settle(lease, ended).await?;
-        self.report.reportable_index = place.applied_index;
+        self.reporter.reportable_index = position.applied_index;
         self.status.send_modify(|status| status.filling = false);
         Ok(End::Filled)
     }
@@ -98,40 +99,40 @@ impl PartitionWriter {
     /// Advances the database to a log index. Replays the log if it still has the entries, and otherwise records a gap.
     async fn advance_to(
         &mut self,
-        place: &mut WritePosition,
+        position: &mut WritePosition,
         index: u64,
         stop: &mut watch::Receiver<bool>,
     ) -> Result<(), WriterFailure> {
-        let from = Cursor::after_entry(self.partition, place.applied_index);
+        let from = Cursor::after_entry(self.partition, position.applied_index);
         let mut reader = Reader::new(&self.shared, from);
-        let mut pending = Pending::new(place.applied_index);
-        while place.applied_index < index && !*stop.borrow() {
-            if pending.upto_index <= place.applied_index {
+        let mut pending = Pending::new(position.applied_index);
+        while position.applied_index < index && !*stop.borrow() {
+            if pending.upto_index <= position.applied_index {
                 match reader.next().await {
                     Ok(slice) => pending.add(slice),
-                    Err(FeedError::CursorTooOld) => return self.skip_to(place, index).await,
+                    Err(FeedError::CursorTooOld) => return self.skip_to(position, index).await,
                     Err(error) => return Err(error.into()),
                 }
             }
             pending.cut(index);
-            pending = self.flush(place, pending, &mut reader, stop).await?;
+            pending = self.flush(position, pending, &mut reader, stop).await?;
         }
         Ok(())
     }
 
     async fn skip_to(
         &mut self,
-        place: &mut WritePosition,
+        position: &mut WritePosition,
         index: u64,
     ) -> Result<(), WriterFailure> {
-        let (partition, left) = (self.partition, place.applied_index);
+        let (partition, left) = (self.partition, position.applied_index);
         tracing::warn!(%partition, left, index, "the changes in the gap will not be in the database");
         let shared = &self.shared;
         let mut lease = acquire(shared).await?;
         let archiver = shared.log_archiver(None);
-        let skipping = place.skip_to(&mut lease, index, &archiver);
-        let leapt = tokio::time::timeout(WRITE_WAIT, skipping).await;
-        settle(lease, leapt).await?;
+        let skipping = position.skip_to(&mut lease, index, &archiver);
+        let skipped = tokio::time::timeout(WRITE_WAIT, skipping).await;
+        settle(lease, skipped).await?;
         self.confirmed_index = Some(index);
         self.status
             .send_modify(|status| status.checkpoint_index = Some(index));

@@ -20,7 +20,7 @@ const MARK_PROGRESS: &str =
 const AGE_UNIT_RECORDS: &str = "UPDATE records SET version = $2 - 1
      WHERE partition = $1 AND version >= $2 AND kind = ANY($3)";
 /// Deletes the unit records that the refill at log index `$2` has not written, because the grid has deleted them.
-const OTHER_UNIT_RECORDS: &str =
+const DELETE_STALE_UNIT_RECORDS: &str =
     "DELETE FROM records WHERE partition = $1 AND version < $2 AND kind = ANY($3)";
 
 impl WritePosition {
@@ -63,28 +63,28 @@ impl WritePosition {
         connection: &mut PgConnection,
         total: u64,
     ) -> Result<(), WriteError> {
-        let mut transaction = connection.begin().await?;
-        self.mark(&mut transaction, MARK_PROGRESS, (0, total))
-            .await?;
-        self.change_unit_records(&mut transaction, AGE_UNIT_RECORDS)
-            .await?;
-        transaction.commit().await?;
-        Ok(())
+        let statements = (MARK_PROGRESS, AGE_UNIT_RECORDS);
+        self.change_units(connection, statements, (0, total)).await
     }
 
-    async fn change_unit_records(
+    /// Updates the progress and the records of units, with one statement each, in one transaction.
+    async fn change_units(
         &self,
         connection: &mut PgConnection,
-        statement: &'static str,
+        (mark, statement): (&'static str, &'static str),
+        progress: (u64, u64),
     ) -> Result<(), WriteError> {
+        let mut transaction = connection.begin().await?;
+        self.update_progress(&mut transaction, mark, progress)
+            .await?;
         sqlx::query(statement)
             .bind(partition_number(self.partition))
             .bind(log_index(self.applied_index))
             .bind(UNIT_RECORD_KINDS.as_slice())
-            .execute(connection)
+            .execute(&mut *transaction)
             .await
-            .map_err(refused)?;
-        Ok(())
+            .map_err(refill_error)?;
+        Ok(transaction.commit().await?)
     }
 
     /// Writes rows with the state at the current position, overwriting existing rows.
@@ -95,21 +95,21 @@ impl WritePosition {
         total: u64,
     ) -> Result<(), WriteError> {
         let mut transaction = connection.begin().await?;
-        self.mark(&mut transaction, MARK_PROGRESS, (batch.rows_done, total))
+        self.update_progress(&mut transaction, MARK_PROGRESS, (batch.rows_done, total))
             .await?;
         let partition = partition_number(self.partition);
         batch
             .rows
             .write(&mut transaction, partition, InsertMode::Replace)
             .await
-            .map_err(refused)?;
+            .map_err(refill_error)?;
         for (statement, entities) in &batch.cleanups {
             sqlx::query(*statement)
                 .bind(entities)
                 .bind(log_index(self.applied_index))
                 .execute(&mut *transaction)
                 .await
-                .map_err(refused)?;
+                .map_err(refill_error)?;
         }
         transaction.commit().await?;
         Ok(())
@@ -121,24 +121,17 @@ impl WritePosition {
         connection: &mut PgConnection,
         total: u64,
     ) -> Result<(), WriteError> {
-        let mut transaction = connection.begin().await?;
-        self.mark(
-            &mut transaction,
-            "UPDATE pump_checkpoint
+        let mark_done = "UPDATE pump_checkpoint
              SET refill_asked_at = NULL, refill_done = $5, refill_total = $6, updated_at = now()
              WHERE partition = $1 AND grid_id = $2 AND epoch = $3 AND applied_index = $4
-                   AND paused_at IS NULL",
-            (total, total),
-        )
-        .await?;
-        self.change_unit_records(&mut transaction, OTHER_UNIT_RECORDS)
-            .await?;
-        transaction.commit().await?;
-        Ok(())
+                   AND paused_at IS NULL";
+        let statements = (mark_done, DELETE_STALE_UNIT_RECORDS);
+        self.change_units(connection, statements, (total, total))
+            .await
     }
 
     /// Updates the checkpoint row if its grid, term and index still match this writer's.
-    async fn mark(
+    async fn update_progress(
         &self,
         transaction: &mut PgTransaction<'_>,
         statement: &'static str,
@@ -162,7 +155,7 @@ impl WritePosition {
 }
 
 /// Classifies a refill error. A refill has no change to dead-letter, so rejected rows stop it.
-fn refused(error: sqlx::Error) -> WriteError {
+fn refill_error(error: sqlx::Error) -> WriteError {
     match judge(&error) {
         Verdict::DeadLetter => WriteError::FillRefused {
             sqlstate: sqlstate(&error).unwrap_or_default(),

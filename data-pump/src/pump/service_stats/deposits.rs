@@ -30,18 +30,18 @@ const KIND_BYTES_MAX: usize = 32;
 /// The largest count in one entry, so that sums over many days do not overflow in the database.
 const REQUESTS_MAX: u64 = 1 << 40;
 /// This bit is set in the IDs of standalone gateways, so that they cannot overwrite a node's totals.
-const OF_ITS_OWN: u64 = 1 << 63;
+const STANDALONE_BIT: u64 = 1 << 63;
 
 /// A gateway's statistics for one hour.
 #[derive(Debug, Serialize, Deserialize)]
-struct ServedHour {
+struct HourReport {
     started_ms: u64,
     objectives: ObjectiveSettings,
     begins_ms: u64,
     kinds: Vec<RequestStats>,
 }
 
-impl ServedHour {
+impl HourReport {
     fn is_plausible(&self, now_ms: u64) -> bool {
         let latest_ms = now_ms.saturating_add(HOUR_MS);
         let earliest_ms = now_ms.saturating_sub((HOURS_MAX as u64 + 1) * HOUR_MS);
@@ -51,18 +51,18 @@ impl ServedHour {
             && self.begins_ms.is_multiple_of(HOUR_MS)
             && latencies_ms.contains(&self.objectives.latency_ms)
             && self.kinds.len() <= ENTRIES_MAX
-            && self.kinds.iter().all(|served| {
-                let mut name = served.kind.bytes();
-                let mut steps = served.answered.iter();
-                served.kind.len() <= KIND_BYTES_MAX
+            && self.kinds.iter().all(|stats| {
+                let mut name = stats.kind.bytes();
+                let mut buckets = stats.answered.iter();
+                stats.kind.len() <= KIND_BYTES_MAX
                     && name.all(|byte| byte.is_ascii_lowercase() || byte == b'_')
-                    && served.failed <= REQUESTS_MAX
-                    && served.answered.len() <= ENTRIES_MAX
-                    && served.answered.is_sorted_by(|one, next| one.0 < next.0)
-                    && steps.all(|(upto_ms, sum)| {
+                    && stats.failed <= REQUESTS_MAX
+                    && stats.answered.len() <= ENTRIES_MAX
+                    && stats.answered.is_sorted_by(|one, next| one.0 < next.0)
+                    && buckets.all(|(upto_ms, sum)| {
                         latencies_ms.contains(upto_ms) && *sum <= REQUESTS_MAX
                     })
-                    && served.requests() > 0
+                    && stats.requests() > 0
             })
     }
 }
@@ -78,11 +78,11 @@ pub(crate) async fn deposit(
         let Some((begins_ms, _)) = rows.first() else {
             continue;
         };
-        let hour = ServedHour {
+        let hour = HourReport {
             started_ms,
             objectives: objectives.clone(),
             begins_ms: *begins_ms,
-            kinds: rows.iter().map(|(_, served)| served.clone()).collect(),
+            kinds: rows.iter().map(|(_, stats)| stats.clone()).collect(),
         };
         let Ok(payload) = serde_json::to_vec(&hour) else {
             return false;
@@ -101,25 +101,25 @@ pub(in crate::pump) async fn store_deposits(
     tasks: Option<Arc<dyn ApplicationTasks>>,
     mut deposits: mpsc::Receiver<Deposit>,
 ) {
-    let keeping = async {
+    let task = async {
         while let Some(deposit) = deposits.recv().await {
             let unclaimed = match &tasks {
                 Some(tasks) => tasks.store_deposit(deposit).await,
                 None => Some(deposit),
             };
             let Some(deposit) = unclaimed else { continue };
-            let hour = serde_json::from_slice::<ServedHour>(&deposit.payload).ok();
+            let hour = serde_json::from_slice::<HourReport>(&deposit.payload).ok();
             let Some(hour) = hour.filter(|hour| hour.is_plausible(wall_clock_ms())) else {
                 let gateway = deposit.gateway;
                 tracing::warn!(gateway, "a gateway's request statistics are invalid");
                 continue;
             };
             let gateway = Gateway {
-                node: deposit.gateway | OF_ITS_OWN,
+                node: deposit.gateway | STANDALONE_BIT,
                 started_ms: hour.started_ms,
             };
             let kinds = hour.kinds.into_iter();
-            let rows: Vec<_> = kinds.map(|served| (hour.begins_ms, served)).collect();
+            let rows: Vec<_> = kinds.map(|stats| (hour.begins_ms, stats)).collect();
             let writing = write_rows(&shared, gateway, &hour.objectives, &rows);
             match tokio::time::timeout(WRITE_WAIT, writing).await {
                 Ok(Ok(())) => deposit.kept(),
@@ -130,7 +130,7 @@ pub(in crate::pump) async fn store_deposits(
             }
         }
     };
-    shared.until_stopped(keeping).await;
+    shared.until_stopped(task).await;
 }
 
 /// Reports a standalone gateway's request statistics to the database through the nodes.
@@ -150,8 +150,8 @@ impl StatsReporter {
         read: impl Fn() -> Vec<RequestStats> + Send + Sync + 'static,
     ) -> Self {
         let (stop, stopped) = watch::channel(false);
-        let keeping = record_request_stats(DatabaseRoute::Nodes(client), stopped, objectives, read);
-        let tasks = vec![tokio::spawn(keeping)];
+        let task = record_request_stats(DatabaseRoute::Nodes(client), stopped, objectives, read);
+        let tasks = vec![tokio::spawn(task)];
         Self { stop, tasks }
     }
 
@@ -180,8 +180,8 @@ mod tests {
 
     const NOW_MS: u64 = 1_760_000_400_000;
 
-    fn hour() -> ServedHour {
-        ServedHour {
+    fn hour() -> HourReport {
+        HourReport {
             started_ms: NOW_MS,
             objectives: ObjectiveSettings::default(),
             begins_ms: NOW_MS,
@@ -196,11 +196,11 @@ mod tests {
     #[test]
     fn implausible_statistics_are_rejected() {
         let written = serde_json::to_vec(&hour()).expect("plain");
-        let read: ServedHour = serde_json::from_slice(&written).expect("the same");
+        let read: HourReport = serde_json::from_slice(&written).expect("the same");
         assert!(read.is_plausible(NOW_MS));
         assert!(read.is_plausible(NOW_MS + HOURS_MAX as u64 * HOUR_MS));
 
-        type Edit = fn(&mut ServedHour);
+        type Edit = fn(&mut HourReport);
         let wrong: [(&str, Edit); 13] = [
             ("started later", |hour| hour.started_ms = u64::MAX),
             ("of the future", |hour| hour.begins_ms += 2 * HOUR_MS),

@@ -37,7 +37,7 @@ impl RequestStats {
 
     /// The difference from earlier totals with the same bucket bounds. Empty buckets are omitted.
     fn since(&self, earlier: Option<&Self>) -> Self {
-        let before = |place: usize| earlier.and_then(|sums| sums.answered.get(place));
+        let before = |place: usize| earlier.and_then(|totals| totals.answered.get(place));
         let answered = self.answered.iter().enumerate();
         let answered = answered.map(|(place, (upto_ms, sum))| {
             let before = before(place).map_or(0, |(_, sum)| *sum);
@@ -47,7 +47,7 @@ impl RequestStats {
             kind: self.kind.clone(),
             failed: self
                 .failed
-                .saturating_sub(earlier.map_or(0, |sums| sums.failed)),
+                .saturating_sub(earlier.map_or(0, |totals| totals.failed)),
             answered: answered.filter(|(_, sum)| *sum > 0).collect(),
         }
     }
@@ -64,12 +64,12 @@ struct Hour {
 
 /// The current hour and all unwritten hours.
 #[derive(Debug)]
-pub(crate) struct ServedHours {
+pub(crate) struct HourlyStats {
     /// Oldest first. The last element is the current hour.
     hours: VecDeque<Hour>,
 }
 
-impl ServedHours {
+impl HourlyStats {
     /// Starts counting for a gateway that has just started.
     pub(crate) fn new(now_ms: u64) -> Self {
         let hour = Hour {
@@ -85,16 +85,16 @@ impl ServedHours {
 
     /// Records the current totals. The increase since the previous reading counts towards the hour of that reading. Returns the
     /// number of unwritten hours that were dropped.
-    pub(crate) fn read(&mut self, now_ms: u64, sums: Vec<RequestStats>) -> u64 {
+    pub(crate) fn read(&mut self, now_ms: u64, totals: Vec<RequestStats>) -> u64 {
         let begins_ms = now_ms - now_ms % HOUR_MS;
         let Some(running) = self.hours.back_mut() else {
             return 0;
         };
-        running.is_written &= running.upto == sums;
+        running.is_written &= running.upto == totals;
         // If the clock jumps back, do not reopen an earlier hour: it may already be written and discarded.
         let is_over = begins_ms > running.begins_ms;
-        let from = is_over.then(|| sums.clone());
-        running.upto = sums;
+        let from = is_over.then(|| totals.clone());
+        running.upto = totals;
         if let Some(from) = from {
             self.hours.push_back(Hour {
                 begins_ms,
@@ -117,15 +117,15 @@ impl ServedHours {
         let hours = self.hours.iter().filter(|hour| !hour.is_written);
         hours.flat_map(|hour| {
             let kinds = hour.upto.iter().enumerate();
-            let kinds = kinds.map(|(place, sums)| sums.since(hour.from.get(place)));
+            let kinds = kinds.map(|(place, totals)| totals.since(hour.from.get(place)));
             kinds
-                .filter(|served| served.requests() > 0)
-                .map(|served| (hour.begins_ms, served))
+                .filter(|stats| stats.requests() > 0)
+                .map(|stats| (hour.begins_ms, stats))
         })
     }
 
-    /// Marks all rows of [`ServedHours::unwritten`] as written.
-    pub(crate) fn written(&mut self) {
+    /// Marks all rows of [`HourlyStats::unwritten`] as written.
+    pub(crate) fn mark_written(&mut self) {
         self.hours.drain(..self.hours.len().saturating_sub(1));
         if let Some(running) = self.hours.back_mut() {
             running.is_written = true;
@@ -139,7 +139,7 @@ mod tests {
 
     const MINUTE_MS: u64 = 60_000;
 
-    fn sums(failed: u64, fast: u64, slow: u64) -> Vec<RequestStats> {
+    fn totals(failed: u64, fast: u64, slow: u64) -> Vec<RequestStats> {
         vec![
             RequestStats {
                 kind: "place_bid".to_owned(),
@@ -157,43 +157,43 @@ mod tests {
     /// The hour's number, the failure count and the latency histogram.
     type Hour = (u64, u64, Vec<(u32, u64)>);
 
-    fn unwritten(hours: &ServedHours) -> Vec<Hour> {
+    fn unwritten(hours: &HourlyStats) -> Vec<Hour> {
         let unwritten = hours.unwritten();
-        let rows = unwritten.map(|(at_ms, served)| {
-            assert_eq!(served.kind, "place_bid", "there were no requests for seats");
-            (at_ms / HOUR_MS, served.failed, served.answered)
+        let rows = unwritten.map(|(at_ms, stats)| {
+            assert_eq!(stats.kind, "place_bid", "there were no requests for seats");
+            (at_ms / HOUR_MS, stats.failed, stats.answered)
         });
         rows.collect()
     }
 
     #[test]
     fn an_hour_counts_the_requests_since_its_start() {
-        let mut hours = ServedHours::new(7 * HOUR_MS + 58 * MINUTE_MS);
+        let mut hours = HourlyStats::new(7 * HOUR_MS + 58 * MINUTE_MS);
         assert_eq!(unwritten(&hours), []);
-        hours.read(7 * HOUR_MS + 59 * MINUTE_MS, sums(1, 5, 0));
+        hours.read(7 * HOUR_MS + 59 * MINUTE_MS, totals(1, 5, 0));
         assert_eq!(unwritten(&hours), [(7, 1, vec![(10, 5)])]);
-        hours.written();
+        hours.mark_written();
         assert_eq!(unwritten(&hours), []);
         // The last minute of the hour is read when the next has begun.
-        hours.read(8 * HOUR_MS, sums(1, 7, 1));
+        hours.read(8 * HOUR_MS, totals(1, 7, 1));
         assert_eq!(unwritten(&hours), [(7, 1, vec![(10, 7), (250, 1)])]);
-        hours.read(8 * HOUR_MS + MINUTE_MS, sums(3, 7, 4));
+        hours.read(8 * HOUR_MS + MINUTE_MS, totals(3, 7, 4));
         let both = [(7, 1, vec![(10, 7), (250, 1)]), (8, 2, vec![(250, 3)])];
         assert_eq!(unwritten(&hours), both);
-        hours.written();
-        hours.read(8 * HOUR_MS + 2 * MINUTE_MS, sums(3, 7, 4));
+        hours.mark_written();
+        hours.read(8 * HOUR_MS + 2 * MINUTE_MS, totals(3, 7, 4));
         assert_eq!(unwritten(&hours), [], "nothing is new");
         // After the clock jumps back, the current hour's row is rewritten in full.
-        hours.read(7 * HOUR_MS, sums(3, 8, 4));
+        hours.read(7 * HOUR_MS, totals(3, 8, 4));
         assert_eq!(unwritten(&hours), [(8, 2, vec![(10, 1), (250, 3)])]);
     }
 
     #[test]
     fn the_number_of_unwritten_hours_is_bounded() {
-        let mut hours = ServedHours::new(0);
+        let mut hours = HourlyStats::new(0);
         let mut dropped = 0;
         for hour in 1..=HOURS_MAX as u64 + 9 {
-            dropped += hours.read(hour * HOUR_MS, sums(hour, 0, 0));
+            dropped += hours.read(hour * HOUR_MS, totals(hour, 0, 0));
         }
         assert_eq!((dropped, hours.hours.len()), (10, HOURS_MAX));
         let waiting = unwritten(&hours);

@@ -29,13 +29,13 @@ use super::connections::WRITE_WAIT;
 use super::error::{WriteError, WriterFailure};
 use super::shared::{PumpContext, settle, wall_clock_ms};
 use deposits::deposit;
-use hours::{RequestStats, ServedHours};
+use hours::{HourlyStats, RequestStats};
 
 /// How often the totals are read and written, aligned to full minutes.
 const PERIOD_MS: u64 = 60_000;
 
 /// How long a shutdown waits for the last totals to be written.
-const LAST_WAIT: Duration = Duration::from_secs(2);
+const STOP_WAIT: Duration = Duration::from_secs(2);
 
 /// Identifies the gateway process that the totals belong to.
 #[derive(Clone, Copy, Debug)]
@@ -83,13 +83,13 @@ impl DatabaseRoute {
 
 /// Writes the statistics every minute until `stop`, then flushes the rest.
 pub(super) async fn record_request_stats(
-    way: DatabaseRoute,
+    route: DatabaseRoute,
     mut stop: watch::Receiver<bool>,
     objectives: ObjectiveSettings,
     read: impl Fn() -> Vec<RequestStats>,
 ) {
     let started_ms = wall_clock_ms();
-    let mut hours = ServedHours::new(started_ms);
+    let mut hours = HourlyStats::new(started_ms);
     let mut has_written = false;
     loop {
         let pause_ms = PERIOD_MS - wall_clock_ms() % PERIOD_MS;
@@ -109,10 +109,10 @@ pub(super) async fn record_request_stats(
         }
         let rows: Vec<_> = hours.unwritten().collect();
         if !rows.is_empty() {
-            let wait = if is_stopping { LAST_WAIT } else { WRITE_WAIT };
-            let writing = way.write(started_ms, &objectives, &rows);
+            let wait = if is_stopping { STOP_WAIT } else { WRITE_WAIT };
+            let writing = route.write(started_ms, &objectives, &rows);
             if tokio::time::timeout(wait, writing).await == Ok(true) {
-                hours.written();
+                hours.mark_written();
                 has_written = true;
             }
         }
@@ -146,8 +146,8 @@ pub async fn write(
     let mut transaction = connection.begin().await?;
     check_owner(&mut transaction, grid_id).await?;
     let percent = |percent: Percent| i32::try_from(percent.thousandths()).unwrap_or(i32::MAX);
-    for (hour_ms, served) in rows {
-        let (upto_ms, answered): (Vec<i32>, Vec<i64>) = served
+    for (hour_ms, stats) in rows {
+        let (upto_ms, answered): (Vec<i32>, Vec<i64>) = stats
             .answered
             .iter()
             .map(|(upto_ms, sum)| (upto_ms.cast_signed(), sum.cast_signed()))
@@ -162,11 +162,11 @@ pub async fn write(
              WHERE served_requests.requests < excluded.requests",
         )
         .bind(hour_ms.cast_signed())
-        .bind(&served.kind)
+        .bind(&stats.kind)
         .bind(gateway.node.cast_signed())
         .bind(gateway.started_ms.cast_signed())
-        .bind(served.requests().cast_signed())
-        .bind(served.failed.cast_signed())
+        .bind(stats.requests().cast_signed())
+        .bind(stats.failed.cast_signed())
         .bind(upto_ms)
         .bind(answered)
         .bind(percent(objectives.available_percent))

@@ -1,11 +1,13 @@
-//! Deleting the records of deployed units: in batches, and in retries of dead letters.
+//! Deleting the records of deployed units: in batches, in retries of dead letters, and in a restore.
 
+use grid_core::PartitionId;
 use processing_unit::units::{self, Address, Deployment, Json, Row};
 use processing_unit::{Change, NoApps};
 use serde_json::{Value, json};
 use sqlx::{Executor, PgConnection};
 
 use super::fixtures::{TestDatabase, entry, id, open, write};
+use crate::Application as _;
 use crate::pump::{DeadLetterFilter, PumpOperator, WritePosition};
 use crate::verify::stored_json;
 
@@ -112,4 +114,21 @@ async fn the_last_change_of_a_key_wins_however_it_reaches_the_database() {
         assert_eq!((retried.written, retried.left), (9, 0));
         assert_eq!(texts(sql, ROWS).await, expected);
     }
+}
+
+#[tokio::test]
+async fn a_restore_deletes_the_records_of_the_entries_that_it_leaves_out() {
+    let Some(database) = TestDatabase::start().await else {
+        return;
+    };
+    let sql = &mut database.migrated().await;
+    let position = &mut open(sql, 1).await.expect("opened");
+    write_next(position, sql, vec![stored("a", Some("1"))]).await;
+    assert_eq!(texts(sql, ROWS).await, ["a=1"]);
+    let empty = NoApps.kind().space().begin(PartitionId(0));
+    NoApps
+        .revert_rows(sql, 0, 0, empty)
+        .await
+        .expect("reverted");
+    assert_eq!(texts(sql, ROWS).await, [""; 0]);
 }

@@ -82,7 +82,7 @@ pub(crate) fn plan_box_office(
             ..
         } => {
             let expires_at = Some(millis(*expires_at));
-            lengthen_hold(rows, (event_id.0, hold_id.0), expires_at, version);
+            extend_hold(rows, (event_id.0, hold_id.0), expires_at, version);
         }
         C::TicketsEnded {
             event_id,
@@ -173,7 +173,7 @@ fn available(version: i64) -> SeatUpdate {
     }
 }
 
-fn lengthen_hold(rows: &mut RowSets, key: (Uuid, Uuid), expires_at: Option<i64>, version: i64) {
+fn extend_hold(rows: &mut RowSets, key: (Uuid, Uuid), expires_at: Option<i64>, version: i64) {
     match rows.holds.get_mut(&key) {
         Some(hold) => (hold.expires_at, hold.version) = (expires_at, version),
         None => {
@@ -214,8 +214,8 @@ fn end_tickets(
 }
 
 fn end_ticket(rows: &mut RowSets, key: (Uuid, Uuid), ended: TicketEnded) {
-    let is_it = |ticket: &TicketRow| (ticket.event_id, ticket.ticket_id) == key;
-    match rows.tickets.iter().position(is_it) {
+    let has_key = |ticket: &TicketRow| (ticket.event_id, ticket.ticket_id) == key;
+    match rows.tickets.iter().position(has_key) {
         Some(place) => {
             let ticket = rows.tickets.remove(place);
             rows.brief_tickets.push((ticket, ended));
@@ -281,9 +281,7 @@ fn held_or_sold(
         buyer: Some(buyer),
         hold_id: Some(hold_id),
         ticket_id,
-        kept: None,
-        was_available: false,
-        version,
+        ..available(version)
     }
 }
 

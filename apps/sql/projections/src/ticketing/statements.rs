@@ -30,22 +30,17 @@ pub(crate) fn event_updates(sets: &RowSets) -> Option<Statement> {
         .key("event_id", |(event_id, _)| *event_id)
         .time("starts_at", |(_, row)| row.starts_at)
         .column("venue", |(_, row)| row.venue.as_str())
-        .column("name", |(_, row)| Some(row.edit.as_ref()?.name.as_str()))
-        .on_conflict(OnConflict::IfKnown)
-        .column("artist", |(_, row)| {
+        .if_known("name", |(_, row)| Some(row.edit.as_ref()?.name.as_str()))
+        .if_known("artist", |(_, row)| {
             Some(row.edit.as_ref()?.artist.as_str())
         })
-        .on_conflict(OnConflict::IfKnown)
         .time("on_sale_at", |(_, row)| Some(row.edit.as_ref()?.on_sale_at))
         .on_conflict(OnConflict::IfKnown)
-        .column("max_seats_per_buyer", |(_, row)| {
+        .if_known("max_seats_per_buyer", |(_, row)| {
             Some(row.edit.as_ref()?.max_seats_per_buyer)
         })
-        .on_conflict(OnConflict::IfKnown)
-        .column("hold_ms", |(_, row)| Some(row.edit.as_ref()?.hold_ms))
-        .on_conflict(OnConflict::IfKnown)
-        .column("seats", |(_, row)| Some(row.edit.as_ref()?.seats))
-        .on_conflict(OnConflict::IfKnown)
+        .if_known("hold_ms", |(_, row)| Some(row.edit.as_ref()?.hold_ms))
+        .if_known("seats", |(_, row)| Some(row.edit.as_ref()?.seats))
         .column("version", |(_, row)| row.version);
     Some(columns.update("events"))
 }
@@ -134,8 +129,7 @@ pub(crate) fn hold_changes(sets: &RowSets) -> Option<Statement> {
         .key("hold_id", |(key, _)| key.1)
         .time("expires_at", |(_, row)| row.expires_at)
         .on_conflict(OnConflict::IfKnown)
-        .column("seats", |(_, row)| row.seats)
-        .on_conflict(OnConflict::IfKnown)
+        .if_known("seats", |(_, row)| row.seats)
         .sql("state", STATE)
         .column("version", |(_, row)| row.version);
     Some(columns.update("holds"))

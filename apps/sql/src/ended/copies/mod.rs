@@ -26,7 +26,8 @@ use grid::NodeId;
 use super::error::PackError;
 use super::shared::Shared;
 pub(super) use repair::request_repair;
-pub(super) use replication::{create, hand_over};
+pub(super) use replication::create;
+pub(crate) use replication::hand_over;
 
 /// After this long, a nightly database backup includes a pack.
 pub(super) const BACKED_UP_AFTER: Duration = Duration::from_secs(25 * 3_600);

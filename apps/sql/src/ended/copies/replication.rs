@@ -191,7 +191,7 @@ pub(super) async fn run(shared: &Shared) {
 }
 
 /// Finishes sending the copies of partitions that this node no longer holds.
-pub(in crate::ended) async fn hand_over(shared: &Shared) {
+pub(crate) async fn hand_over(shared: &Shared) {
     let sending = async {
         let mut copies = shared.copies.with_store(Store::list).await?;
         copies.retain(|copy| !is_holder(shared, *copy));

@@ -127,7 +127,7 @@ async fn shills_and_rings_are_flagged_with_their_replays_and_keen_bidders_are_no
     connection.close().await.expect("closed");
 
     let found = rows(&database, "shills_and_rings", &Selection::default()).await;
-    let told = |row: &String| {
+    let summary = |row: &String| {
         let cells: Vec<&str> = row.split('|').collect();
         [&cells[..2], &cells[4..8]].concat().join("|")
     };
@@ -152,7 +152,7 @@ async fn shills_and_rings_are_flagged_with_their_replays_and_keen_bidders_are_no
              withdrawn|#104|#12||grid replay {first} --lot 13 --private"
         ),
     ];
-    assert_eq!(found.iter().map(told).collect::<Vec<_>>(), expected);
+    assert_eq!(found.iter().map(summary).collect::<Vec<_>>(), expected);
     let of_second = Selection {
         sale_id: Some(second),
         ..Selection::default()

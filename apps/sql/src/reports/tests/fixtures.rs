@@ -484,17 +484,17 @@ pub(crate) fn history() -> Vec<Entry> {
 
 /// Writes two days of request statistics for the gateways of nodes 1 and 2.
 pub(crate) async fn serve(connection: &mut PgConnection) {
-    let promised = ObjectiveSettings::default();
+    let objectives = ObjectiveSettings::default();
     let quicker = ObjectiveSettings {
         latency_ms: 100,
         in_time_percent: 90.0.try_into().expect("a percentage"),
-        ..promised.clone()
+        ..objectives.clone()
     };
     let bids = [(10, 600), (30, 380), (250, 10), (300, 9)];
-    let wrote = [
+    let writes = [
         (
             1,
-            &promised,
+            &objectives,
             vec![
                 served(-10, "place_bid", 0, &[(100, 90), (250, 8)]),
                 served(0, "place_bid", 1, &bids[..2]),
@@ -503,7 +503,7 @@ pub(crate) async fn serve(connection: &mut PgConnection) {
         (2, &quicker, vec![served(-10, "place_bid", 0, &[(500, 2)])]),
         (
             2,
-            &promised,
+            &objectives,
             vec![
                 served(0, "place_bid", 0, &[(10, 400), (30, 600)]),
                 served(1, "hold_seats", 2, &[(100, 998)]),
@@ -511,14 +511,14 @@ pub(crate) async fn serve(connection: &mut PgConnection) {
             ],
         ),
         // A later update in the same hour rewrites the row.
-        (1, &promised, vec![served(0, "place_bid", 1, &bids)]),
+        (1, &objectives, vec![served(0, "place_bid", 1, &bids)]),
     ];
-    for (node, promised, rows) in wrote {
+    for (node, objectives, rows) in writes {
         let gateway = Gateway {
             node,
             started_ms: NINE_MS,
         };
-        write_request_stats(connection, id(77), gateway, promised, &rows)
+        write_request_stats(connection, id(77), gateway, objectives, &rows)
             .await
             .expect("written");
     }

@@ -122,7 +122,7 @@ pub(crate) fn expected() -> BTreeMap<&'static str, Vec<&'static str>> {
         .reports()
         .filter(|report| report.by_sale && !report.by_auction);
     rows.extend(of_sales.map(|report| (report.name, Vec::new())));
-    // Refunds, fees and tax are in `pump::refill::tests`.
+    // Refunds, fees and tax are in `crate::tests::refill`.
     rows.insert(
         "counter_sales",
         vec!["2025-10-09|#2|Autumn concert|cash|1|1|45.00|0.00|0.00|EUR|#5"],
@@ -391,16 +391,16 @@ async fn every_report_has_the_expected_rows() {
             Some(expected) => assert_eq!(&found, expected, "{}", report.name),
             None => {
                 assert_eq!(report.name, "pump_lag", "no rows are expected of it");
-                lag_is_right(&database, &found);
+                check_lag(&found);
             }
         }
     }
-    narrowed(&database, &expected).await;
-    as_csv(&database).await;
+    check_filters(&database, &expected).await;
+    check_csv(&database).await;
 }
 
 /// Ignores the columns that vary: the time of the last write, and its age.
-fn lag_is_right(_: &TestDatabase, found: &[String]) {
+fn check_lag(found: &[String]) {
     let [row] = found else {
         panic!("a row a partition: {found:?}");
     };
@@ -413,7 +413,7 @@ fn lag_is_right(_: &TestDatabase, found: &[String]) {
 }
 
 /// Checks each filter of each report against the unfiltered rows.
-async fn narrowed(database: &TestDatabase, expected: &BTreeMap<&str, Vec<&str>>) {
+async fn check_filters(database: &TestDatabase, expected: &BTreeMap<&str, Vec<&str>>) {
     let by_event = Selection {
         event_id: Some(id(5)),
         ..Selection::default()
@@ -480,13 +480,13 @@ async fn narrowed(database: &TestDatabase, expected: &BTreeMap<&str, Vec<&str>>)
         .await
         .expect("read");
     assert_eq!((table.rows.len(), table.is_cut), (3, true));
-    let refused = run(&Apps, &database.database.url, "pump_lag", &by_event).await;
-    assert!(matches!(refused, Err(ReportError::FilterNotTaken { .. })));
+    let rejected = run(&Apps, &database.database.url, "pump_lag", &by_event).await;
+    assert!(matches!(rejected, Err(ReportError::FilterNotTaken { .. })));
     let unknown = run(&Apps, &database.database.url, "nothing", &cut).await;
     assert!(matches!(unknown, Err(ReportError::Unknown { .. })));
 }
 
-async fn as_csv(database: &TestDatabase) {
+async fn check_csv(database: &TestDatabase) {
     let mut csv = Vec::new();
     let by_event = Selection {
         event_id: Some(id(6)),

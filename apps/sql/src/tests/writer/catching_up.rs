@@ -12,7 +12,7 @@ use crate::tests::fixtures::{
 };
 
 /// How fast a pump that is behind catches up; run it alone, in a release build:
-/// `cargo test --release -p data-pump catching_up -- --ignored --nocapture`.
+/// `cargo test --release -p app-sql catching_up -- --ignored --nocapture`.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "measures"]
 async fn catching_up() {
