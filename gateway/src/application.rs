@@ -3,12 +3,14 @@
 use std::any::{Any, TypeId};
 use std::fmt::Debug;
 use std::sync::Arc;
+use std::time::Instant;
 
 use axum::Router;
 use axum::http::HeaderMap;
 use axum::response::Response;
+use grid::Read;
 use grid_config::GatewaySettings;
-use grid_core::Cursor;
+use grid_core::{Cursor, PartitionId};
 use processing_unit::{AnyChange, UserId};
 use serde_json::value::RawValue;
 use uuid::Uuid;
@@ -53,6 +55,18 @@ pub trait Application: Debug + Send + Sync {
     /// Its codes of the kind [`ErrorCode::Application`], by position.
     fn error_codes(&self) -> &'static [ErrorCode] {
         &[]
+    }
+
+    /// A linearizable read, which proves that the partition has a quorum. During a rolling upgrade, nodes of older releases must be
+    /// able to answer it.
+    fn probe<'a>(
+        &'a self,
+        grid: &'a Grid,
+        partition: PartitionId,
+        deadline: Instant,
+    ) -> Pending<'a, ()> {
+        let read = grid.position(partition, Read::Linearizable, deadline);
+        Box::pin(async { read.await.map(drop) })
     }
 
     /// Starts its background tasks.

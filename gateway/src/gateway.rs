@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+// Used only to box futures; no function here is recursive.
 use async_recursion::async_recursion;
 use grid::{GridClient, RoutingClient};
 use grid_config::GatewaySettings;
@@ -36,8 +37,6 @@ use crate::shared::Shared;
 use crate::tasks::Tasks;
 use crate::topics::Hub;
 use crate::units::Catalog;
-
-// Used only to box futures; no function here is recursive.
 
 /// The target rate at which a draining gateway disconnects clients.
 const DISCONNECTS_PER_S: u64 = 1_000;
@@ -99,22 +98,17 @@ impl Gateway {
     /// # Errors
     /// See [`GatewayError`].
     pub fn start(options: GatewayOptions) -> Result<Self, GatewayError> {
-        let GatewayOptions {
-            settings,
-            ticket_key,
-            mode,
-            ..
-        } = options;
-        let door = open(options.listener, None, &mode)?;
-        let sealed = match options.tls {
+        let (settings, mode) = (options.settings, options.mode);
+        let bound = open(options.listener, None, &mode)?;
+        let tls_listener = match options.tls {
             None => None,
             Some(tls) => {
                 let encryption = Encryption::new(tls.certificate_file, tls.key_file)?;
                 Some(open(tls.listener, Some(encryption), &mode)?)
             }
         };
-        let address = door.address;
-        let tls_address = sealed.as_ref().map(|door| door.address);
+        let address = bound.address;
+        let tls_address = tls_listener.as_ref().map(|bound| bound.address);
         let addresses = [Some(address), tls_address];
         let mut addresses = addresses.iter().flatten();
         let is_loopback = addresses.all(|address| address.ip().is_loopback());
@@ -122,24 +116,23 @@ impl Gateway {
             Home::Node {
                 client,
                 admin_token,
-            } => {
-                let routing = client.routing();
-                (routing, Some(AdminAccess::new(client, admin_token)))
-            }
+            } => (
+                client.routing(),
+                Some(AdminAccess::new(client, admin_token)),
+            ),
             Home::Alone { client } => (client, None),
         };
         let random = |error: getrandom::Error| GatewayError::Io {
             what: "random bytes",
             source: std::io::Error::other(error.to_string()),
         };
-        let mut seed = [0; 8];
-        getrandom::fill(&mut seed).map_err(random)?;
-        let keys = CommandKeys::new(&ticket_key).map_err(random)?;
+        let seed = getrandom::u64().map_err(random)?;
+        let keys = CommandKeys::new(&options.ticket_key).map_err(random)?;
         let grid = Arc::new(Grid::new(client, keys, settings.request_timeout_ms));
         let app = (options.application)(&Setup {
             settings: &settings,
             mode: &mode,
-            ticket_key: &ticket_key,
+            ticket_key: &options.ticket_key,
             grid: &grid,
             web_files: &options.web_files,
         })?;
@@ -149,7 +142,7 @@ impl Gateway {
         let identity = Identity::new(&mode, &settings, identity, &grid)?;
         let metrics_token = settings.metrics_token_file.as_deref();
         let metrics_token = metrics_token.map(read_metrics_token).transpose()?;
-        let edge = Arc::new(Edge::new(&settings, u64::from_le_bytes(seed)));
+        let edge = Arc::new(Edge::new(&settings, seed));
         let calls: Vec<_> = table.iter().map(|call| (call.name, call.is_flat)).collect();
         let metrics = Arc::new(Metrics::new(
             &settings.objectives,
@@ -159,7 +152,7 @@ impl Gateway {
         let tasks = Tasks::default();
         let interval_ms = settings.seat_update_interval_ms;
         let hub = Hub::new((&grid, &edge, &metrics), &tasks, topics, interval_ms);
-        let places = Arc::new(Semaphore::new(settings.connections_max));
+        let permits = Arc::new(Semaphore::new(settings.connections_max));
         let shared = Arc::new(Shared {
             units: Catalog::new(grid.layout),
             response_cache: ResponseCache::default(),
@@ -179,15 +172,15 @@ impl Gateway {
             connections: Connections::default(),
             admission: Admission::new(settings.work_max, settings.work_bytes_max),
             body_budget: BodyBudget::new(settings.body_memory_bytes_max),
-            quotas: Quotas::new(u64::from_le_bytes(seed)),
+            quotas: Quotas::new(seed),
             readiness: Readiness::default(),
             job_progress: OnceLock::new(),
             web_files: options.web_files,
             settings,
         });
-        run(&shared);
-        for door in std::iter::once(door).chain(sealed) {
-            let serving = door.serve(Arc::clone(&shared), Arc::clone(&places));
+        spawn_background_tasks(&shared);
+        for bound in std::iter::once(bound).chain(tls_listener) {
+            let serving = bound.serve(Arc::clone(&shared), Arc::clone(&permits));
             shared.tasks.spawn(serving);
         }
         Ok(Self {
@@ -218,7 +211,7 @@ impl Gateway {
     #[must_use]
     pub fn is_ready(&self) -> bool {
         let mut partitions = self.shared.grid.layout.iter();
-        partitions.all(|partition| self.shared.is_ready_for(partition))
+        partitions.all(|partition| self.shared.grid.client.is_ready_for(partition))
     }
 
     /// Makes `/ready` report "not ready" while `is_held` is set, for example during a startup check. Requests are still served.
@@ -241,8 +234,8 @@ impl Gateway {
     pub async fn send_away(&self) {
         self.shared.tasks.closing.cancel();
         let numbers = self.shared.connections.numbers();
-        for some in numbers.chunks(disconnect_batch_size(numbers.len())) {
-            self.shared.connections.send_away(some);
+        for batch in numbers.chunks(disconnect_batch_size(numbers.len())) {
+            self.shared.connections.send_away(batch);
             tokio::time::sleep(Duration::from_millis(DISCONNECT_PAUSE_MS)).await;
         }
     }
@@ -292,26 +285,29 @@ impl Gateway {
     }
 
     /// Sets the source of the outbox progress that admin routes show.
-    pub fn set_job_progress(&self, how: JobProgressSource) {
+    pub fn set_job_progress(&self, source: JobProgressSource) {
         // Only the first call counts: the outbox runner does not change at run time.
-        let _ = self.shared.job_progress.set(how);
+        let _ = self.shared.job_progress.set(source);
     }
 }
 
 /// Spawns the gateway's background tasks.
-fn run(shared: &Arc<Shared>) {
+fn spawn_background_tasks(shared: &Arc<Shared>) {
     shared.hub.follow_all();
-    outbox::provide_failing(shared);
-    outbox_retry::provide_failed(shared);
+    outbox::provide(shared, outbox::FAILING, outbox::failing_jobs);
+    outbox::provide(shared, outbox_retry::FAILED, outbox_retry::failed_jobs);
     let tasks = &shared.tasks;
-    let one = Arc::clone(shared);
-    tasks.spawn_until_stop(async move { one.identity.keep_refreshing_keys().await });
-    let one = Arc::clone(shared);
-    tasks.spawn_until_stop(async move { one.connections.close_revoked(&one.identity).await });
-    let one = Arc::clone(shared);
-    tasks.spawn_until_stop(async move { one.connections.keep_reporting(&one.grid.client).await });
-    let one = Arc::clone(shared);
-    tasks.spawn_until_stop(async move { one.readiness.keep_polling(&one.grid).await });
+    let task = Arc::clone(shared);
+    tasks.spawn_until_stop(async move { task.identity.keep_refreshing_keys().await });
+    let task = Arc::clone(shared);
+    tasks.spawn_until_stop(async move { task.connections.close_revoked(&task.identity).await });
+    let task = Arc::clone(shared);
+    tasks.spawn_until_stop(async move { task.connections.keep_reporting(&task.grid.client).await });
+    let task = Arc::clone(shared);
+    tasks.spawn_until_stop(async move {
+        let probe = |partition, deadline| task.app.probe(&task.grid, partition, deadline);
+        task.readiness.keep_polling(task.grid.layout, probe).await;
+    });
     shared.app.start(shared);
 }
 
@@ -320,15 +316,15 @@ fn open(
     encryption: Option<Encryption>,
     mode: &Mode,
 ) -> Result<Listener, GatewayError> {
-    let door = Listener::open(listener, encryption).map_err(|source| GatewayError::Io {
+    let bound = Listener::open(listener, encryption).map_err(|source| GatewayError::Io {
         what: "the gateway's socket",
         source,
     })?;
     match mode {
-        Mode::Trusted if !door.address.ip().is_loopback() => {
-            Err(GatewayError::NotLoopback(door.address))
+        Mode::Trusted if !bound.address.ip().is_loopback() => {
+            Err(GatewayError::NotLoopback(bound.address))
         }
-        _ => Ok(door),
+        _ => Ok(bound),
     }
 }
 
@@ -344,9 +340,9 @@ fn read_metrics_token(path: &Path) -> Result<AdminToken, GatewayError> {
 
 /// The batch size for disconnecting `clients` connections.
 fn disconnect_batch_size(clients: usize) -> usize {
-    let at_leisure = DISCONNECTS_PER_S * DISCONNECT_PAUSE_MS / 1_000;
-    let in_time = (clients as u64).div_ceil(DISCONNECT_MS_MAX / DISCONNECT_PAUSE_MS);
-    at_leisure.max(in_time).max(1) as usize
+    let by_rate = DISCONNECTS_PER_S * DISCONNECT_PAUSE_MS / 1_000;
+    let by_deadline = (clients as u64).div_ceil(DISCONNECT_MS_MAX / DISCONNECT_PAUSE_MS);
+    by_rate.max(by_deadline).max(1) as usize
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
 use async_recursion::async_recursion;
-use grid::{Answered, Read, RoutingClient};
+use grid::{Read, RoutingClient};
 use grid_core::{Cursor, PartitionId, SlotLayout};
 use processing_unit::messages::{Answer, DomainQuery};
 use processing_unit::{Platform, Query, UserId};
@@ -70,18 +70,13 @@ impl Grid {
         read: Read,
         deadline: Instant,
     ) -> Result<(Answer, Reflected), Failure> {
-        let response = self
-            .client
-            .query(partition, Query::new(query), read, deadline);
-        let Answered {
-            answer,
-            position,
-            age,
-        } = response.await?;
-        Ok((answer.into_content(), Reflected { position, age }))
+        let query = Query::new(query);
+        let response = self.client.query(partition, query, read, deadline).await?;
+        let (position, age) = (response.position, response.age);
+        Ok((response.answer.into_content(), Reflected { position, age }))
     }
 
-    /// The position of the partition's log that a read reflects, found with a cheap query that every space answers.
+    /// The position of the partition's log that a read reflects, found with a cheap query. Nodes of the first releases cannot answer it.
     #[async_recursion]
     pub async fn position(
         &self,

@@ -3,9 +3,9 @@
 use std::any::{Any, TypeId};
 use std::sync::{Arc, OnceLock};
 
+use axum::extract::State;
 use grid::GridClient;
 use grid_config::GatewaySettings;
-use grid_core::PartitionId;
 use processing_unit::{Platform, UnitKind};
 
 use crate::admin::AdminAccess;
@@ -26,6 +26,9 @@ use crate::response_cache::ResponseCache;
 use crate::tasks::Tasks;
 use crate::topics::Hub;
 use crate::units::Catalog;
+
+/// Extracts the components in an HTTP handler.
+pub(crate) type SharedState = State<Arc<Shared>>;
 
 /// One instance per gateway, behind an `Arc`.
 #[derive(Debug)]
@@ -83,10 +86,5 @@ impl Shared {
     /// See [`Self::node`].
     pub fn admin(&self) -> Result<&AdminAccess, Failure> {
         self.admin.as_ref().ok_or_else(Failure::wrong_gateway)
-    }
-
-    /// Whether clients of a partition can be served.
-    pub(crate) fn is_ready_for(&self, partition: PartitionId) -> bool {
-        self.grid.client.is_ready_for(partition)
     }
 }

@@ -4,7 +4,6 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use axum::extract::Request;
-use axum::http::HeaderMap;
 use grid::GridClient;
 use parking_lot::Mutex;
 use processing_unit::Platform;
@@ -12,7 +11,6 @@ use tokio::sync::Semaphore;
 
 use super::extension::ConsoleBackend;
 use super::token::AdminToken;
-use crate::people::Bearer;
 
 /// History requests that one node serves concurrently. Further requests are rejected with `overloaded`.
 const HISTORIES_MAX: usize = 1;
@@ -26,13 +24,13 @@ const LOG_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub struct AdminAccess {
     pub(crate) node: GridClient<Platform>,
-    token: AdminToken,
+    pub(crate) token: AdminToken,
     /// When a rejected request was last logged.
     last_logged: Mutex<Option<Instant>>,
     /// One permit per concurrent history request.
-    pub(super) history_turn: Arc<Semaphore>,
+    pub(super) history_permits: Arc<Semaphore>,
     pub(crate) console: OnceLock<ConsoleBackend>,
-    pub(crate) console_places: Semaphore,
+    pub(crate) console_permits: Semaphore,
 }
 
 impl AdminAccess {
@@ -41,20 +39,10 @@ impl AdminAccess {
             node,
             token,
             last_logged: Mutex::new(None),
-            history_turn: Arc::new(Semaphore::new(HISTORIES_MAX)),
+            history_permits: Arc::new(Semaphore::new(HISTORIES_MAX)),
             console: OnceLock::new(),
-            console_places: Semaphore::new(CONSOLES_MAX),
+            console_permits: Semaphore::new(CONSOLES_MAX),
         }
-    }
-
-    /// Whether the request's bearer token is the admin token.
-    pub(crate) fn admits(&self, headers: &HeaderMap) -> bool {
-        let shown = Bearer::of(headers).token();
-        shown.is_some_and(|token| self.token.matches(token))
-    }
-
-    pub(crate) fn is_token(&self, text: &str) -> bool {
-        self.token.matches(text)
     }
 
     /// Counts a rejected request, and logs it at most once per [`LOG_INTERVAL`].

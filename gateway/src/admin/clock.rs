@@ -1,14 +1,10 @@
 //! The admin route with which an operator confirms a clock that the grid distrusts.
 
-use std::sync::Arc;
-
-use axum::extract::State;
-use axum::response::Response;
 use grid::NodeId;
 use serde::Serialize;
 
-use crate::connection::http::{AuthenticatedCaller, Problem, ok};
-use crate::shared::Shared;
+use crate::connection::http::{AuthenticatedCaller, HttpResult, ok};
+use crate::shared::SharedState;
 
 #[derive(Serialize)]
 struct Confirmed {
@@ -23,11 +19,8 @@ struct NodeClock {
     clock_ms: Option<u64>,
 }
 
-pub(super) async fn confirm(
-    State(shared): State<Arc<Shared>>,
-    known: AuthenticatedCaller,
-) -> Result<Response, Problem> {
-    known.must_manage("only a manager can confirm the clock")?;
+pub(super) async fn confirm(shared: SharedState, operator: AuthenticatedCaller) -> HttpResult {
+    operator.must_manage("only a manager can confirm the clock")?;
     let clocks = shared.node()?.confirm_clocks(shared.grid.deadline()).await;
     let nodes = clocks.into_iter().map(|(node_id, time)| NodeClock {
         node_id,

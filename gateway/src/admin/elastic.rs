@@ -1,19 +1,15 @@
 //! Admin routes for the autoscaler and the placement policy, which also holds the decisions about halted partitions.
 
-use std::sync::Arc;
-
-use axum::extract::{Path, State};
-use axum::response::Response;
+use axum::extract::Path;
 use grid::elastic::{LeaderPreferences, ScalingSettings};
 use grid::{GridError, NodeId, Rejection, Remedy};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::guard;
-use super::members::membership_refused;
-use crate::connection::http::{self, AuthenticatedCaller, Body, Problem, ok};
+use crate::connection::http::{self, AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
-use crate::shared::Shared;
+use crate::shared::SharedState;
 
 /// The body of `POST /admin/v1/scale`.
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
@@ -33,30 +29,30 @@ pub struct PlacementBody {
     dry_run: bool,
 }
 
-fn decided<T>(result: Result<Result<T, Rejection>, GridError>) -> Result<T, Failure> {
+fn or_failure<T>(result: Result<Result<T, Rejection>, GridError>) -> Result<T, Failure> {
     result?.map_err(|rejection| match rejection {
         Rejection::Policy { mistake } => Failure::bad_request(mistake),
-        rejection => membership_refused(&rejection),
+        rejection => rejection.into(),
     })
 }
 
-pub(super) async fn scale(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
-    ok(&decided(
+pub(super) async fn scale(shared: SharedState) -> HttpResult {
+    ok(&or_failure(
         shared.node()?.scale(None, shared.grid.deadline()).await,
     )?)
 }
 
 pub(super) async fn set_scale(
-    State(shared): State<Arc<Shared>>,
-    known: AuthenticatedCaller,
+    shared: SharedState,
+    operator: AuthenticatedCaller,
     body: Body,
-) -> Result<Response, Problem> {
-    known.must_manage("only a manager can configure the autoscaler")?;
+) -> HttpResult {
+    operator.must_manage("only a manager can configure the autoscaler")?;
     let ScaleBody { settings: changes } = body.json().await?;
     let node = shared.node()?;
-    let before = decided(node.scale(None, shared.grid.deadline()).await)?;
+    let before = or_failure(node.scale(None, shared.grid.deadline()).await)?;
     let settings = changed(before.policy.scaling, changes)?;
-    ok(&decided(
+    ok(&or_failure(
         node.scale(Some(settings), shared.grid.deadline()).await,
     )?)
 }
@@ -77,24 +73,20 @@ fn changed(
     Ok(settings)
 }
 
-pub(super) async fn placement(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
-    ok(&decided(
-        shared
-            .node()?
-            .placement(None, false, shared.grid.deadline())
-            .await,
-    )?)
+pub(super) async fn placement(shared: SharedState) -> HttpResult {
+    let (node, deadline) = (shared.node()?, shared.grid.deadline());
+    ok(&or_failure(node.placement(None, false, deadline).await)?)
 }
 
 pub(super) async fn set_placement(
-    State(shared): State<Arc<Shared>>,
-    known: AuthenticatedCaller,
+    shared: SharedState,
+    operator: AuthenticatedCaller,
     body: Body,
-) -> Result<Response, Problem> {
-    known.must_manage("only a manager can change the placement")?;
+) -> HttpResult {
+    operator.must_manage("only a manager can change the placement")?;
     let body: PlacementBody = body.json().await?;
     let node = shared.node()?;
-    let before = decided(node.scale(None, shared.grid.deadline()).await)?
+    let before = or_failure(node.scale(None, shared.grid.deadline()).await)?
         .policy
         .leaders;
     let leaders = LeaderPreferences {
@@ -106,22 +98,21 @@ pub(super) async fn set_placement(
             .map_or(before.never, FromIterator::from_iter),
     };
     let plan = node.placement(Some(leaders), body.dry_run, shared.grid.deadline());
-    Ok(guard::marked(ok(&decided(plan.await)?)?, body.dry_run))
+    Ok(guard::mark_dry_run(
+        ok(&or_failure(plan.await)?)?,
+        body.dry_run,
+    ))
 }
 
 pub(super) async fn release(
-    State(shared): State<Arc<Shared>>,
-    known: AuthenticatedCaller,
+    shared: SharedState,
+    operator: AuthenticatedCaller,
     Path(id): Path<String>,
-) -> Result<Response, Problem> {
-    known.must_manage("only a manager can release a partition")?;
+) -> HttpResult {
+    operator.must_manage("only a manager can release a partition")?;
     let entity = http::id(&id)?;
-    match decided(
-        shared
-            .node()?
-            .release_partition(entity, shared.grid.deadline())
-            .await,
-    )? {
+    let (node, deadline) = (shared.node()?, shared.grid.deadline());
+    match or_failure(node.release_partition(entity, deadline).await)? {
         true => ok(&json!({"released": entity})),
         false => Err(Failure::not_found(
             "no partition is reserved for that sale; `grid placement` lists the reservations",
@@ -132,9 +123,9 @@ pub(super) async fn release(
 
 /// The whole decision is in the path, which the audit log records.
 pub(super) async fn resolve_halt(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     Path((partition, index, action)): Path<(String, String, String)>,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let partition = http::partition(&partition)?;
     let index = index.parse().map_err(|_| {
         Failure::bad_request("the entry must be a log index, as `grid doctor` shows it")
@@ -154,10 +145,7 @@ pub(super) async fn resolve_halt(
             .into());
         }
     };
-    ok(&decided(
-        shared
-            .node()?
-            .resolve_halt(partition, index, remedy, shared.grid.deadline())
-            .await,
-    )?)
+    let node = shared.node()?;
+    let resolving = node.resolve_halt(partition, index, remedy, shared.grid.deadline());
+    ok(&or_failure(resolving.await)?)
 }

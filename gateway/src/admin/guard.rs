@@ -1,9 +1,8 @@
 //! Middleware that requires the admin token on admin routes, and records their changes in the audit log.
 
 use std::net::IpAddr;
-use std::sync::Arc;
 
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
@@ -13,7 +12,7 @@ use crate::failure::Failure;
 use crate::people::audit::AUDIT_LOG;
 use crate::people::{Bearer, PeerAddress};
 use crate::protocol::code::ErrorCode;
-use crate::shared::Shared;
+use crate::shared::SharedState;
 
 /// A longer path is truncated in the audit log.
 const PATH_CHARS_MAX: usize = 200;
@@ -22,7 +21,7 @@ const PATH_CHARS_MAX: usize = 200;
 #[derive(Clone, Copy)]
 struct DryRun;
 
-pub(super) fn marked(mut response: Response, is_dry_run: bool) -> Response {
+pub(super) fn mark_dry_run(mut response: Response, is_dry_run: bool) -> Response {
     if is_dry_run {
         response.extensions_mut().insert(DryRun);
     }
@@ -39,13 +38,7 @@ struct AuditRecord {
 
 impl Drop for AuditRecord {
     fn drop(&mut self) {
-        let Self {
-            action,
-            address,
-            via,
-            outcome,
-        } = &*self;
-        tracing::info!(target: AUDIT_LOG, event = "admin", action, outcome, via, %address);
+        tracing::info!(target: AUDIT_LOG, event = "admin", action = self.action, outcome = self.outcome, via = self.via, address = %self.address);
     }
 }
 
@@ -73,11 +66,7 @@ async fn audited(address: IpAddr, request: Request, next: Next) -> Response {
 
 /// Rejects an admin request with `401 unauthenticated` if it lacks the token. A standalone gateway rejects all admin requests
 /// with `421 wrong_gateway`.
-pub(crate) async fn guard(
-    State(shared): State<Arc<Shared>>,
-    request: Request,
-    next: Next,
-) -> Response {
+pub(crate) async fn guard(shared: SharedState, request: Request, next: Next) -> Response {
     if !request.uri().path().starts_with(GUARDED) {
         return next.run(request).await;
     }
@@ -85,16 +74,15 @@ pub(crate) async fn guard(
         return Problem::from(Failure::wrong_gateway()).into_response();
     };
     let peer = request.extensions().get::<PeerAddress>().copied();
-    if admin.admits(request.headers()) {
+    let address = shared.identity.address_of(peer, request.headers());
+    let token = Bearer::of(request.headers()).token();
+    if token.is_some_and(|token| admin.token.matches(token)) {
         return match request.method().is_safe() {
             true => next.run(request).await,
-            false => {
-                let address = shared.identity.address_of(peer, request.headers());
-                Box::pin(audited(address, request, next)).await
-            }
+            false => Box::pin(audited(address, request, next)).await,
         };
     }
-    let (reason, message) = match Bearer::of(request.headers()).token() {
+    let (reason, message) = match token {
         Some(_) => ("wrong_token", "that is not this grid's admin token"),
         None => (
             "no_token",
@@ -103,8 +91,6 @@ pub(crate) async fn guard(
         ),
     };
     admin.refused(reason, &request);
-    shared
-        .identity
-        .refused_operator(peer, request.headers(), reason);
+    shared.identity.audit.refused_operator(address, reason);
     Problem::from(Failure::new(ErrorCode::Unauthenticated, message)).into_response()
 }

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Body;
-use axum::extract::{Path, State};
-use axum::http::{HeaderValue, Uri, header};
-use axum::response::{IntoResponse, Response};
+use axum::extract::Path;
+use axum::http::{Uri, header};
+use axum::response::IntoResponse;
 use bytes::Bytes;
 use grid::{FeedError, Read};
 use grid_core::{Cursor, PartitionId};
@@ -18,10 +18,10 @@ use tokio::sync::mpsc;
 use uuid::Uuid;
 
 use super::history_line::{HistoryChange, HistoryEnd, HistoryLine};
-use crate::connection::http::{self, Problem};
+use crate::connection::http::{self, HttpResult};
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
-use crate::shared::Shared;
+use crate::shared::{Shared, SharedState};
 
 /// The approximate size of a response chunk.
 const HISTORY_CHUNK_BYTES: usize = 64 << 10;
@@ -33,11 +33,7 @@ const HISTORY_STALL_TIMEOUT_MS: u64 = 30_000;
 /// Streams the change events of an entity after the log index `?after=`, or from the start. `?facts=all` includes those
 /// of its orders, check-ins and sale rules. With `?of=unit` the ID is the partition key of a unit's entity, which need not exist
 /// any more.
-pub(super) async fn history(
-    State(shared): State<Arc<Shared>>,
-    Path(id): Path<String>,
-    uri: Uri,
-) -> Result<Response, Problem> {
+pub(super) async fn history(shared: SharedState, Path(id): Path<String>, uri: Uri) -> HttpResult {
     let id = http::id(&id)?;
     let after = after_index(uri.query().unwrap_or_default())?;
     let has = |wanted| {
@@ -45,8 +41,8 @@ pub(super) async fn history(
             .is_some_and(|query| query.split('&').any(|pair| pair == wanted))
     };
     let is_of_unit = has("of=unit");
-    let has_all = is_of_unit || has("facts=all");
-    let Ok(turn) = Arc::clone(&shared.admin()?.history_turn).try_acquire_owned() else {
+    let includes_domains = is_of_unit || has("facts=all");
+    let Ok(permit) = Arc::clone(&shared.admin()?.history_permits).try_acquire_owned() else {
         let text = "this node is busy reading other histories: try again shortly";
         let retry_after_ms = shared.edge.rng.retry_after_ms();
         return Err(Failure::later(ErrorCode::Overloaded, text, retry_after_ms).into());
@@ -60,12 +56,12 @@ pub(super) async fn history(
     let (sender, receiver) = mpsc::channel(HISTORY_CHUNKS_MAX);
     let job = Arc::clone(&shared);
     shared.tasks.spawn_until_stop(async move {
-        let _turn = turn;
+        let _permit = permit;
         let chunks = Chunks {
             sender,
             lines: Vec::new(),
         };
-        if write_lines(&job, (id, has_all), after, upto, chunks)
+        if write_lines(&job, (id, includes_domains), after, upto, chunks)
             .await
             .is_none()
         {
@@ -76,10 +72,8 @@ pub(super) async fn history(
         let chunk: Bytes = receiver.recv().await?;
         Some((Ok::<_, std::io::Error>(chunk), receiver))
     });
-    let mut response = Body::from_stream(body).into_response();
-    let lines = HeaderValue::from_static("application/x-ndjson");
-    response.headers_mut().insert(header::CONTENT_TYPE, lines);
-    Ok(response)
+    let content_type = [(header::CONTENT_TYPE, "application/x-ndjson")];
+    Ok((content_type, Body::from_stream(body)).into_response())
 }
 
 fn after_index(query: &str) -> Result<u64, Failure> {
@@ -122,7 +116,7 @@ impl Chunks {
 /// Returns `None` if the client has disconnected or stalled.
 async fn write_lines(
     shared: &Shared,
-    about: (Uuid, bool),
+    filter: (Uuid, bool),
     after_index: u64,
     upto: Cursor,
     mut chunks: Chunks,
@@ -157,7 +151,7 @@ async fn write_lines(
                 continue;
             }
             for (seq, change) in (0u32..).zip(shared.kind.changes(&**batch)) {
-                if let Some(json) = shared.app.history_json(change, about) {
+                if let Some(json) = shared.app.history_json(change, filter) {
                     let log = |error: &_| tracing::error!(%error, "a change cannot be serialised");
                     let line = HistoryLine::Change(Box::new(HistoryChange {
                         index: batch.index(),

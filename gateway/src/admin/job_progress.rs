@@ -6,7 +6,7 @@ use std::time::Duration;
 use grid_core::PartitionId;
 
 /// The retry state of an outbox job.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JobProgress {
     /// The number of attempts since this node became the partition's leader.
     pub tries: u32,
@@ -24,6 +24,6 @@ pub struct JobProgressSource(
 
 impl fmt::Debug for JobProgressSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("KnowsErrands")
+        f.write_str("JobProgressSource")
     }
 }

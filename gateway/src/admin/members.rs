@@ -1,9 +1,6 @@
 //! Admin routes for membership: list the nodes and planned moves, change a node, set the replica count.
 
-use std::sync::Arc;
-
-use axum::extract::{Path, State};
-use axum::response::Response;
+use axum::extract::Path;
 use grid::{
     META, MemberAction, MemberChange, MembershipStatus, Move, MoveReason, NodeId, NodeState,
     Rejection,
@@ -12,10 +9,11 @@ use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 
 use super::guard;
-use crate::connection::http::{AuthenticatedCaller, Body, Problem, ok};
+use super::operate::node_id;
+use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::{Detail, Failure};
 use crate::protocol::code::ErrorCode;
-use crate::shared::Shared;
+use crate::shared::{Shared, SharedState};
 
 #[derive(Serialize)]
 struct Members {
@@ -126,11 +124,11 @@ fn group(partition: PartitionId) -> Group {
 }
 
 fn moves(moves: Vec<Move>) -> Vec<MoveView> {
-    let view = |made: Move| MoveView {
-        partition: group(made.partition),
-        from: made.from,
-        to: made.to,
-        reason: made.reason,
+    let view = |planned: Move| MoveView {
+        partition: group(planned.partition),
+        from: planned.from,
+        to: planned.to,
+        reason: planned.reason,
     };
     moves.into_iter().map(view).collect()
 }
@@ -179,34 +177,28 @@ fn members(grid_id: String, status: MembershipStatus) -> Members {
     }
 }
 
-pub(super) async fn list(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+pub(super) async fn list(shared: SharedState) -> HttpResult {
     let node = shared.node()?;
     let status = node.membership(shared.grid.deadline()).await?;
     ok(&members(node.status().grid_id, status))
 }
 
 pub(super) async fn change(
-    State(shared): State<Arc<Shared>>,
-    known: AuthenticatedCaller,
+    shared: SharedState,
+    operator: AuthenticatedCaller,
     Path((node, action)): Path<(String, String)>,
     body: Body,
-) -> Result<Response, Problem> {
-    known.must_manage("only a manager can change the grid's membership")?;
-    let node: NodeId = node
-        .parse()
-        .map_err(|_| Failure::bad_request("the node ID must be a number"))?;
-    let MemberBody {
-        dry_run,
-        fewer_copies,
-        drain,
-        with,
-    } = body.json().await?;
-    let action = match (action.as_str(), with) {
+) -> HttpResult {
+    operator.must_manage("only a manager can change the grid's membership")?;
+    let node = node_id(&node)?;
+    let options: MemberBody = body.json().await?;
+    let (dry_run, fewer_copies) = (options.dry_run, options.fewer_copies);
+    let action = match (action.as_str(), options.with) {
         ("drain", None) => MemberAction::Drain { node, fewer_copies },
         ("activate", None) => MemberAction::Activate { node },
         ("remove", None) => MemberAction::Remove {
             node,
-            drain,
+            drain: options.drain,
             fewer_copies,
         },
         ("replace", Some(with)) => MemberAction::Replace { node, with },
@@ -220,30 +212,28 @@ pub(super) async fn change(
 }
 
 pub(super) async fn set_replicas(
-    State(shared): State<Arc<Shared>>,
-    known: AuthenticatedCaller,
+    shared: SharedState,
+    operator: AuthenticatedCaller,
     body: Body,
-) -> Result<Response, Problem> {
-    known.must_manage("only a manager can change the replica count")?;
+) -> HttpResult {
+    operator.must_manage("only a manager can change the replica count")?;
     let ReplicasBody { replicas, dry_run } = body.json().await?;
     let action = MemberAction::SetReplicas { replicas };
     submit(&shared, MemberChange { action, dry_run }).await
 }
 
-async fn submit(shared: &Shared, change: MemberChange) -> Result<Response, Problem> {
+async fn submit(shared: &Shared, change: MemberChange) -> HttpResult {
     let node = shared.node()?;
     let before = node.membership(shared.grid.deadline()).await?;
     let changing = node.change_members(change.clone(), shared.grid.deadline());
-    let plan = changing
-        .await?
-        .map_err(|rejection| membership_refused(&rejection))?;
+    let plan = changing.await??;
     let response = ok(&MembershipChange {
         dry_run: change.dry_run,
         epoch: plan.epoch,
         warnings: warnings(&before, &change.action, &plan.moves),
         moves: moves(plan.moves),
     })?;
-    Ok(guard::marked(response, change.dry_run))
+    Ok(guard::mark_dry_run(response, change.dry_run))
 }
 
 fn warnings(before: &MembershipStatus, action: &MemberAction, moves: &[Move]) -> Vec<Warning> {
@@ -265,10 +255,10 @@ fn warnings(before: &MembershipStatus, action: &MemberAction, moves: &[Move]) ->
     zones.chain(single).collect()
 }
 
-/// The error for a rejected membership change.
-pub(super) fn membership_refused(rejection: &Rejection) -> Failure {
-    let reason = Detail::Reason {
-        reason: rejection.code(),
-    };
-    Failure::new(ErrorCode::MembershipRefused, rejection.to_string()).with(reason)
+impl From<Rejection> for Failure {
+    fn from(rejection: Rejection) -> Self {
+        let reason = rejection.code();
+        Self::new(ErrorCode::MembershipRefused, rejection.to_string())
+            .with(Detail::Reason { reason })
+    }
 }

@@ -1,18 +1,16 @@
 //! Admin routes for cross-partition messages that wait for an operator's decision or for a higher feature level.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use axum::extract::{Path, State};
-use axum::response::Response;
+use axum::extract::Path;
 use futures_util::future::join_all;
 use grid::Read;
 use grid_core::PartitionId;
 use processing_unit::messages::{Answer, DomainQuery, UnreadMessages};
 use serde::Serialize;
 
-use crate::connection::http::{self, Problem, ok};
-use crate::shared::Shared;
+use crate::connection::http::{self, HttpResult, ok};
+use crate::shared::SharedState;
 
 #[derive(Serialize)]
 struct Disagreement {
@@ -24,7 +22,7 @@ struct Disagreement {
 
 /// Lists the pairs of partitions between which delivery is suspended, because one was restored to a different point in time.
 /// Covers only senders that this node leads.
-pub(super) async fn list(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+pub(super) async fn list(shared: SharedState) -> HttpResult {
     let node = shared.node()?;
     let partitions = node.local_partitions();
     let all: Vec<_> = partitions
@@ -38,9 +36,9 @@ pub(super) async fn list(State(shared): State<Arc<Shared>>) -> Result<Response, 
 
 /// Resumes delivery between two such partitions.
 pub(super) async fn settle(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     Path((partition, with)): Path<(String, String)>,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let node = shared.node()?;
     let (partition, with) = (http::partition(&partition)?, http::partition(&with)?);
     let settled = node.settle_messages(partition, with, shared.grid.deadline());
@@ -59,7 +57,7 @@ struct Unread {
 pub const PARTITION_WAIT: Duration = Duration::from_secs(2);
 
 /// Lists the messages that partitions keep until they can decode them.
-pub(super) async fn unread(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+pub(super) async fn unread(shared: SharedState) -> HttpResult {
     let (grid, deadline) = (&shared.grid, Instant::now() + PARTITION_WAIT);
     let found = grid.layout.iter().map(async |partition| {
         let response = grid.query(partition, DomainQuery::Unread, Read::Stale, deadline);

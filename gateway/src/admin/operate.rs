@@ -1,29 +1,28 @@
 //! Admin routes for this node's status, and for rebuilding a replica, moving a leader, and taking or downloading a snapshot.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::body::Body;
-use axum::extract::{Path, State};
-use axum::http::{HeaderValue, StatusCode, Uri, header};
-use axum::response::{IntoResponse, Response};
+use axum::extract::Path;
+use axum::http::{HeaderName, Uri, header};
+use axum::response::IntoResponse;
 use grid::{LeaderOrder, NodeId, NodeStatus, OperationError};
 use grid_core::{PartitionId, Timestamp};
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncReadExt;
 
 use crate::calls::RawRequest;
-use crate::connection::http::{self, Problem, ok};
+use crate::connection::http::{self, HttpResult, ok};
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
-use crate::shared::Shared;
+use crate::shared::SharedState;
 
 /// How long a request waits for the outcome of an operation. The operation itself ends sooner if it makes no progress.
 const OPERATION_TIMEOUT_MS: u64 = 6 * 3_600_000;
 /// The chunk size of a snapshot download.
 const SNAPSHOT_CHUNK_BYTES: usize = 256 << 10;
 
-const SNAPSHOT_INDEX: &str = "x-snapshot-index";
+const SNAPSHOT_INDEX: HeaderName = HeaderName::from_static("x-snapshot-index");
 
 #[derive(Serialize)]
 struct OwnNode {
@@ -45,17 +44,24 @@ struct SnapshotTaken {
     index: u64,
 }
 
-pub(super) fn refused(error: &OperationError) -> Failure {
-    let code = match error {
-        OperationError::NotHeld => ErrorCode::NotFound,
-        OperationError::Leads | OperationError::Diverged => ErrorCode::BadRequest,
-        OperationError::Failed(_) => ErrorCode::Internal,
-        OperationError::NoLeader
-        | OperationError::Busy
-        | OperationError::Unreachable { .. }
-        | OperationError::TimedOut => ErrorCode::Unavailable,
-    };
-    Failure::new(code, error.to_string())
+impl From<OperationError> for Failure {
+    fn from(error: OperationError) -> Self {
+        let code = match error {
+            OperationError::NotHeld => ErrorCode::NotFound,
+            OperationError::Leads | OperationError::Diverged => ErrorCode::BadRequest,
+            OperationError::Failed(_) => ErrorCode::Internal,
+            OperationError::NoLeader
+            | OperationError::Busy
+            | OperationError::Unreachable { .. }
+            | OperationError::TimedOut => ErrorCode::Unavailable,
+        };
+        Self::new(code, error.to_string())
+    }
+}
+
+pub(super) fn node_id(text: &str) -> Result<NodeId, Failure> {
+    text.parse()
+        .map_err(|_| Failure::bad_request("the node ID must be a number"))
 }
 
 /// Parses the target replica: the partition from the path, and the node from the body.
@@ -70,7 +76,7 @@ fn deadline() -> Instant {
 }
 
 /// This node's own status. It contacts no peers, so it also works when the node is isolated.
-pub(super) async fn node(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+pub(super) async fn node(shared: SharedState) -> HttpResult {
     let node = shared.node()?;
     ok(&OwnNode {
         node_id: node.node_id(),
@@ -80,51 +86,43 @@ pub(super) async fn node(State(shared): State<Arc<Shared>>) -> Result<Response, 
 
 /// Rebuilds a replica from its leader.
 pub(super) async fn rebuild(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     Path(id): Path<String>,
     body: http::Body,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let (partition, node) = replica(&id, body).await?;
-    let rebuilt = shared
-        .node()?
-        .rebuild(node, partition, deadline())
-        .await
-        .map_err(|error| refused(&error))?;
-    ok(&rebuilt)
+    ok(&shared.node()?.rebuild(node, partition, deadline()).await?)
 }
 
 /// Transfers a partition's leadership to a node.
 pub(super) async fn move_leader(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     Path((id, node)): Path<(String, String)>,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let partition = http::partition(&id)?;
-    let node = node
-        .parse()
-        .map_err(|_| Failure::bad_request("the node ID must be a number"))?;
+    let node = node_id(&node)?;
     let order = LeaderOrder::TransferTo(node);
     let moving = shared
         .node()?
         .order_leader(partition, order, shared.grid.deadline());
     moving.await.map_err(|error| match error {
         OperationError::Failed(reason) => Failure::bad_request(reason),
-        error => refused(&error),
+        error => error.into(),
     })?;
     ok(&serde_json::json!({"partition": partition, "leader": node}))
 }
 
 /// Takes a snapshot of a replica, unless one exists at its current position.
 pub(super) async fn take_snapshot(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     Path(id): Path<String>,
     body: http::Body,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let (partition, node) = replica(&id, body).await?;
     let index = shared
         .node()?
         .take_snapshot(node, partition, deadline())
-        .await
-        .map_err(|error| refused(&error))?;
+        .await?;
     ok(&SnapshotTaken {
         partition,
         node_id: node,
@@ -141,18 +139,15 @@ pub(super) struct Moment {
 
 /// Downloads a snapshot file of this node's replica: the newest, or the one for the time `?at=`.
 pub(super) async fn fetch_snapshot(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     Path(id): Path<String>,
     uri: Uri,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let moment: Moment = RawRequest::Query(&uri).read_described()?;
     let partition = http::partition(&id)?;
     let node = shared.node()?;
-    let (index, path) = match moment.at {
-        Some(at) => {
-            let lookup = node.snapshot_of_moment(partition, Timestamp::from_millis(at));
-            lookup.await.map_err(|error| refused(&error))?
-        }
+    let (index, path) = match moment.at.map(Timestamp::from_millis) {
+        Some(at) => node.snapshot_of_moment(partition, at).await?,
         None => node
             .newest_snapshot(partition)
             .ok_or_else(|| Failure::not_found("this node has no snapshot of the partition"))?,
@@ -165,15 +160,12 @@ pub(super) async fn fetch_snapshot(
     };
     let file = tokio::fs::File::open(path).await.map_err(unreadable)?;
     let bytes = file.metadata().await.map_err(unreadable)?.len();
-    let mut response = (StatusCode::OK, Body::from_stream(chunks(file))).into_response();
-    let headers = response.headers_mut();
-    headers.insert(
-        header::CONTENT_TYPE,
-        HeaderValue::from_static("application/octet-stream"),
-    );
-    headers.insert(header::CONTENT_LENGTH, HeaderValue::from(bytes));
-    headers.insert(SNAPSHOT_INDEX, HeaderValue::from(index));
-    Ok(response)
+    let headers = [
+        (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
+        (header::CONTENT_LENGTH, bytes.to_string()),
+        (SNAPSHOT_INDEX, index.to_string()),
+    ];
+    Ok((headers, Body::from_stream(chunks(file))).into_response())
 }
 
 /// Streams a file in chunks, which are read on demand.

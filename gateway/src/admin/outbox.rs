@@ -3,8 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use axum::extract::{Path, Query, State};
-use axum::response::Response;
+use axum::extract::{Path, Query};
 use futures_util::future::join_all;
 use grid::{GridClient, LeaderOrder};
 use grid_core::relay::outbox::JobUpdate;
@@ -15,22 +14,22 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use uuid::Uuid;
 
-use super::operate::refused;
-use crate::connection::http::{self, Problem, ok};
+use super::job_progress::JobProgress;
+use crate::connection::http::{self, HttpResult, ok};
 use crate::convert;
 use crate::failure::Failure;
-use crate::shared::Shared;
+use crate::shared::{Shared, SharedState};
 
 /// Of each partition, this many failed jobs and this many others are listed: the oldest.
 const LISTED_MAX: usize = 1_000;
 /// The limit on failing jobs per node. Jobs that wait for an operator come first.
 const FAILING_MAX: usize = 100;
-const FAILING: &str = "failing_jobs";
+pub(crate) const FAILING: &str = "failing_jobs";
 /// The jobs of a slower node are left out.
 const NODE_WAIT: Duration = Duration::from_secs(2);
 
 #[derive(Serialize)]
-struct OpenJob {
+pub(crate) struct OpenJob {
     partition: PartitionId,
     number: u64,
     /// The entity that created the job.
@@ -60,10 +59,7 @@ pub(super) struct ListOptions {
 
 /// Lists the open jobs of the partitions that this node leads. With `?failing=true`, lists the jobs of all reachable nodes that
 /// have failed or whose last attempt did.
-pub(super) async fn list(
-    State(shared): State<Arc<Shared>>,
-    Query(options): Query<ListOptions>,
-) -> Result<Response, Problem> {
+pub(super) async fn list(shared: SharedState, Query(options): Query<ListOptions>) -> HttpResult {
     let node = shared.node()?;
     if !options.failing {
         return ok(&open_jobs(&shared, node));
@@ -76,19 +72,31 @@ pub(super) async fn list(
     ok(&lists.flatten().collect::<Vec<_>>())
 }
 
-/// Lets other nodes fetch this node's failing jobs.
-pub(crate) fn provide_failing(shared: &Arc<Shared>) {
+/// Lets other nodes fetch a list of this node's jobs, as JSON.
+pub(crate) fn provide<T: Default + Serialize + 'static>(
+    shared: &Arc<Shared>,
+    name: &'static str,
+    list: fn(&Shared, &GridClient<Platform>) -> T,
+) {
     let Ok(node) = shared.node() else { return };
     let shared = Arc::downgrade(shared);
-    node.provide(FAILING, move || {
+    node.provide(name, move || {
         let shared = shared.upgrade();
-        let jobs = shared.and_then(|shared| Some(open_jobs(&shared, shared.node().ok()?)));
-        let mut jobs = jobs.unwrap_or_default();
-        jobs.retain(|job| job.last_error.is_some());
-        jobs.sort_by_key(|job| job.given_up.is_none());
-        jobs.truncate(FAILING_MAX);
-        serde_json::to_vec(&jobs).unwrap_or_default()
+        let jobs = shared.and_then(|shared| Some(list(&shared, shared.node().ok()?)));
+        serde_json::to_vec(&jobs.unwrap_or_default()).unwrap_or_default()
     });
+}
+
+pub(crate) fn failing_jobs(shared: &Shared, node: &GridClient<Platform>) -> Vec<OpenJob> {
+    let mut jobs = open_jobs(shared, node);
+    jobs.retain(|job| job.last_error.is_some());
+    jobs.sort_by_key(|job| job.given_up.is_none());
+    jobs.truncate(FAILING_MAX);
+    jobs
+}
+
+fn progress_of(shared: &Shared, partition: PartitionId, number: u64) -> Option<JobProgress> {
+    (shared.job_progress.get()?.0)(partition, number)
 }
 
 fn open_jobs(shared: &Shared, node: &GridClient<Platform>) -> Vec<OpenJob> {
@@ -106,17 +114,11 @@ fn open_jobs(shared: &Shared, node: &GridClient<Platform>) -> Vec<OpenJob> {
             *count <= LISTED_MAX
         });
         all.extend(listed.map(|job| {
-            let known = shared.job_progress.get();
-            let job_progress = known.and_then(|known| (known.0)(partition, job.number));
-            let next_in = job_progress.as_ref().and_then(|progress| progress.next_in);
-            let next_at = next_in.map(|next_in| {
+            let progress = progress_of(shared, partition, job.number).unwrap_or_default();
+            let next_at = progress.next_in.map(|next_in| {
                 let next_ms = now_ms.saturating_add(next_in.as_millis() as u64);
                 convert::time(Timestamp::from_millis(next_ms))
             });
-            let tries = job_progress
-                .as_ref()
-                .map_or(0, |job_progress| job_progress.tries);
-            let last_error = job_progress.and_then(|job_progress| job_progress.last_error);
             OpenJob {
                 partition,
                 number: job.number,
@@ -125,8 +127,8 @@ fn open_jobs(shared: &Shared, node: &GridClient<Platform>) -> Vec<OpenJob> {
                 given_up: job.given_up.clone(),
                 is_held,
                 kind: shared.kind.job_kind(&job.body),
-                tries,
-                last_error: last_error.or_else(|| job.given_up.clone()),
+                tries: progress.tries,
+                last_error: progress.last_error.or_else(|| job.given_up.clone()),
                 next_try_at: next_at,
             }
         }));
@@ -136,18 +138,15 @@ fn open_jobs(shared: &Shared, node: &GridClient<Platform>) -> Vec<OpenJob> {
 
 /// Retries, suspends or drops one job, or releases all jobs that a copied grid holds in the partition.
 pub(super) async fn step(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     Path((partition, number, step)): Path<(String, u64, String)>,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let node = shared.node()?;
     let partition = http::partition(&partition)?;
     let update = match step.as_str() {
         "retry" => JobUpdate::Retry { number },
         "suspend" => {
-            let progress = shared
-                .job_progress
-                .get()
-                .and_then(|source| (source.0)(partition, number));
+            let progress = progress_of(&shared, partition, number);
             let reason = match progress.and_then(|progress| progress.last_error) {
                 Some(error) => format!("suspended by an operator after this error: {error}"),
                 None => "suspended by an operator".to_owned(),
@@ -164,6 +163,6 @@ pub(super) async fn step(
     };
     let order = LeaderOrder::UpdateJob(update);
     let ordered = node.order_leader(partition, order, shared.grid.deadline());
-    ordered.await.map_err(|error| refused(&error))?;
+    ordered.await?;
     ok(&serde_json::json!({}))
 }

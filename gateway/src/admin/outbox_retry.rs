@@ -1,51 +1,38 @@
 //! The admin route that retries the failed outbox jobs of all nodes.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use axum::extract::{Query, State};
-use axum::response::Response;
+use axum::extract::Query;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use grid::{GridClient, LeaderOrder};
 use grid_core::PartitionId;
 use grid_core::relay::outbox::JobUpdate;
 use processing_unit::messages::JobKind;
-use processing_unit::{LEVEL_ELASTIC, Platform, UnitKind};
+use processing_unit::{LEVEL_ELASTIC, Platform};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::operate::refused;
-use crate::connection::http::{Problem, ok};
+use crate::connection::http::{HttpResult, ok};
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
-use crate::shared::Shared;
+use crate::shared::{Shared, SharedState};
 
 /// The name under which a node provides its [`FailedJobs`].
-const FAILED: &str = "failed_jobs";
+pub(crate) const FAILED: &str = "failed_jobs";
 /// One request retries at most this many jobs of each kind and node.
 const BATCH_MAX: usize = 2_048;
 const RETRIES_AT_A_TIME: usize = 128;
 
 type FailedJobs = BTreeMap<JobKind, Vec<(PartitionId, u64)>>;
 
-/// Lets other nodes fetch the failed jobs of the partitions that this node leads.
-pub(crate) fn provide_failed(shared: &Arc<Shared>) {
-    let Ok(node) = shared.node() else { return };
-    let shared = Arc::downgrade(shared);
-    node.provide(FAILED, move || {
-        let shared = shared.upgrade();
-        let failed = shared.and_then(|shared| Some(failed_jobs(shared.kind, shared.node().ok()?)));
-        serde_json::to_vec(&failed.unwrap_or_default()).unwrap_or_default()
-    });
-}
-
-fn failed_jobs(kind: &dyn UnitKind, node: &GridClient<Platform>) -> FailedJobs {
+/// The failed jobs of the partitions that this node leads.
+pub(crate) fn failed_jobs(shared: &Shared, node: &GridClient<Platform>) -> FailedJobs {
     let mut failed = FailedJobs::new();
     for partition in node.local_partitions() {
         let open = node.jobs_after(partition, 0).into_iter();
         for job in open.flat_map(|open| open.errands) {
             if job.given_up.is_some() {
-                let batch = failed.entry(kind.job_kind(&job.body)).or_default();
+                let batch = failed.entry(shared.kind.job_kind(&job.body)).or_default();
                 batch.extend((batch.len() < BATCH_MAX).then_some((partition, job.number)));
             }
         }
@@ -58,10 +45,7 @@ pub(super) struct RetryOptions {
     kind: Option<JobKind>,
 }
 
-pub(super) async fn retry(
-    State(shared): State<Arc<Shared>>,
-    Query(options): Query<RetryOptions>,
-) -> Result<Response, Problem> {
+pub(super) async fn retry(shared: SharedState, Query(options): Query<RetryOptions>) -> HttpResult {
     let node = shared.node()?;
     if node.feature_level() < LEVEL_ELASTIC {
         return Err(Failure::needs_upgrade("retrying jobs in bulk").into());
@@ -89,7 +73,6 @@ pub(super) async fn retry(
         node.order_leader(partition, order, shared.grid.deadline())
     });
     let results = retries.buffer_unordered(RETRIES_AT_A_TIME);
-    let done = results.try_for_each(async |_| Ok(())).await;
-    done.map_err(|error| refused(&error))?;
+    results.try_for_each(async |_| Ok(())).await?;
     ok(&json!({"retried": retried, "has_more": has_more}))
 }

@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{Path, State};
-use axum::response::Response;
+use axum::extract::Path;
 use axum::routing::get;
 use grid::Read;
 use processing_unit::domain::message::Record as _;
@@ -13,11 +12,11 @@ use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use uuid::Uuid;
 
-use crate::connection::http::{self, Listing, Problem, ok_at};
+use crate::connection::http::{self, HttpResult, Listing, ok_at};
 use crate::failure::Failure;
 use crate::grid::Reflected;
 use crate::protocol::page::Page;
-use crate::shared::Shared;
+use crate::shared::{Shared, SharedState};
 
 /// A state record of a declared domain, as also stored in SQL.
 #[derive(Serialize)]
@@ -44,7 +43,7 @@ pub fn record_page(
     rows: Vec<(RecordKey, serde_json::Result<Box<RawValue>>)>,
     next: Option<(u16, u64)>,
     reflected: Reflected,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let mut items = Vec::new();
     for (key, data) in rows {
         items.push(RecordView {
@@ -67,10 +66,10 @@ pub(crate) fn platform_records_route() -> Router<Arc<Shared>> {
 }
 
 async fn records(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     Path(partition): Path<String>,
     Listing(list): Listing,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let RecordCursor(first, skip) = list.after.get()?.unwrap_or(RecordCursor(0, 0));
     let (grid, partition) = (&shared.grid, http::partition(&partition)?);
     let query = DomainQuery::RecordPage { first, skip };

@@ -1,16 +1,13 @@
 //! The state of every node, and the state hashes of a partition's replicas.
 
-use std::sync::Arc;
-
-use axum::extract::{Path, State};
-use axum::response::Response;
+use axum::extract::Path;
 use grid::health::GridHealth;
 use grid::{NodeId, NodeReport, ReplicaDigest};
 use grid_core::PartitionId;
 use serde::Serialize;
 
-use crate::connection::http::{self, Problem, ok};
-use crate::shared::Shared;
+use crate::connection::http::{self, HttpResult, ok};
+use crate::shared::SharedState;
 
 #[derive(Serialize)]
 struct Nodes {
@@ -36,7 +33,7 @@ struct DigestEntry {
     digest: Option<String>,
 }
 
-pub(super) async fn status(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+pub(super) async fn status(shared: SharedState) -> HttpResult {
     let node = shared.node()?;
     let nodes = node.cluster_status(shared.grid.deadline()).await;
     ok(&Nodes {
@@ -46,10 +43,7 @@ pub(super) async fn status(State(shared): State<Arc<Shared>>) -> Result<Response
     })
 }
 
-pub(super) async fn digests(
-    State(shared): State<Arc<Shared>>,
-    Path(partition): Path<String>,
-) -> Result<Response, Problem> {
+pub(super) async fn digests(shared: SharedState, Path(partition): Path<String>) -> HttpResult {
     let partition = http::partition(&partition)?;
     let replicas = shared
         .node()?

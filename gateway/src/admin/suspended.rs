@@ -1,11 +1,9 @@
 //! Admin routes for the deadlines, messages and job results that are suspended after a skip.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::http::Uri;
-use axum::response::Response;
 use futures_util::future::join_all;
 use grid::Read;
 use grid_core::PartitionId;
@@ -15,9 +13,9 @@ use processing_unit::suspension::{self, Command, Listing};
 use serde::Serialize;
 
 use crate::calls::{Operation, Untagged};
-use crate::connection::http::{self, AuthenticatedCaller, Problem, ok};
+use crate::connection::http::{self, AuthenticatedCaller, HttpResult, ok};
 use crate::failure::Failure;
-use crate::shared::Shared;
+use crate::shared::{Shared, SharedState};
 
 /// A slower partition is reported as unreachable.
 const LIST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -36,7 +34,7 @@ struct PartitionWork {
 }
 
 /// With `?read=stale`, partitions without a leader answer too.
-pub(super) async fn list(State(shared): State<Arc<Shared>>, uri: Uri) -> Result<Response, Problem> {
+pub(super) async fn list(shared: SharedState, uri: Uri) -> HttpResult {
     let read = match uri.query() {
         None | Some("") => Read::Linearizable,
         Some("read=stale") => Read::Stale,
@@ -65,49 +63,35 @@ pub(super) async fn list(State(shared): State<Arc<Shared>>, uri: Uri) -> Result<
 }
 
 pub(super) async fn resume(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     Path(entity): Path<String>,
     operator: AuthenticatedCaller,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let entity = http::id(&entity)?;
-    execute(
-        &shared,
-        &operator,
-        &format!("resume_work {entity}"),
-        Command::Resume { entity },
-    )
-    .await
+    execute(&shared, &operator, Command::Resume { entity }).await
 }
 
 pub(super) async fn discard(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     Path((entity, id)): Path<(String, String)>,
     operator: AuthenticatedCaller,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let (entity, id) = (http::id(&entity)?, http::id(&id)?);
-    execute(
-        &shared,
-        &operator,
-        &format!("discard_work {id}"),
-        Command::Discard { entity, id },
-    )
-    .await
+    execute(&shared, &operator, Command::Discard { entity, id }).await
 }
 
-/// `name` becomes part of the request's fingerprint.
-async fn execute(
-    shared: &Shared,
-    operator: &AuthenticatedCaller,
-    name: &str,
-    command: Command,
-) -> Result<Response, Problem> {
+async fn execute(shared: &Shared, operator: &AuthenticatedCaller, command: Command) -> HttpResult {
     let grid = &shared.grid;
     if grid.client.feature_level() < LEVEL_CONTAINMENT {
         return Err(Failure::needs_upgrade("resuming or discarding suspended work").into());
     }
     let key = operator.requester().key(grid)?;
-    let (Command::Resume { entity } | Command::Discard { entity, .. }) = command;
-    let operation = Operation::create(grid, key, name, entity, "");
+    // The name is part of the request's fingerprint.
+    let (entity, name) = match command {
+        Command::Resume { entity } => (entity, format!("resume_work {entity}")),
+        Command::Discard { entity, id } => (entity, format!("discard_work {id}")),
+    };
+    let operation = Operation::create(grid, key, &name, entity, "");
     let by = operator.caller.actor();
     let done = operation.execute(grid, by, command.into()).await?;
     ok(&Untagged(done))

@@ -3,6 +3,7 @@
 use subtle::ConstantTimeEq;
 
 const DIGITS: usize = 64;
+const HEX: &[u8; 16] = b"0123456789abcdef";
 
 /// 256 random bits, written as 64 hexadecimal digits. Its text is never printed or logged.
 #[derive(Clone)]
@@ -29,8 +30,8 @@ impl AdminToken {
         getrandom::fill(&mut bytes).map_err(|error| std::io::Error::other(error.to_string()))?;
         let mut digits = [0; DIGITS];
         for (place, byte) in bytes.into_iter().enumerate() {
-            digits[2 * place] = digit(byte >> 4);
-            digits[2 * place + 1] = digit(byte & 15);
+            digits[2 * place] = HEX[usize::from(byte >> 4)];
+            digits[2 * place + 1] = HEX[usize::from(byte & 15)];
         }
         Ok(Self(digits))
     }
@@ -62,14 +63,6 @@ impl AdminToken {
     #[must_use]
     pub fn matches(&self, text: &str) -> bool {
         Self::parse(text).is_ok_and(|other| self.0.ct_eq(&other.0).into())
-    }
-}
-
-/// The hexadecimal digit of a nibble.
-fn digit(half: u8) -> u8 {
-    match half {
-        0..=9 => b'0' + half,
-        _ => b'a' + half - 10,
     }
 }
 

@@ -18,16 +18,16 @@ use crate::shared::Shared;
 const PARAMETER: &str = "read";
 
 /// Splits `read` off a request, and returns whether it is `stale`. `None` if the request does not have it.
-pub(super) fn split(sent: RawRequest<'_>) -> Result<Option<(bool, Rest)>, Failure> {
+pub(super) fn split(raw: RawRequest<'_>) -> Result<Option<(bool, Rest)>, Failure> {
     #[derive(Deserialize)]
     struct Parameter {
         read: Option<String>,
     }
 
-    let Some(rest) = without(sent, PARAMETER)? else {
+    let Some(rest) = without(raw, PARAMETER)? else {
         return Ok(None);
     };
-    match sent
+    match raw
         .read::<Parameter>()
         .map(|given| given.read)
         .as_ref()
@@ -42,13 +42,13 @@ pub(super) fn split(sent: RawRequest<'_>) -> Result<Option<(bool, Rest)>, Failur
 /// Serves a request from the cache, or else by `run`.
 pub(super) async fn serve<'a>(
     (shared, by): (&Shared, Requester<'a>),
-    (name, sent): (&str, RawRequest<'_>),
+    (name, raw): (&str, RawRequest<'_>),
     run: impl Fn(Requester<'a>) -> Result<Work<'a>, Failure>,
 ) -> Result<CallResult, Failure> {
     let (cache, arrived_at) = (&shared.response_cache, Instant::now());
-    let request = match sent {
+    let request = match raw {
         RawRequest::Query(uri) => format!("{name} {uri}"),
-        _ => format!("{name} {}", sent.json()),
+        _ => format!("{name} {}", raw.json()),
     };
     let hit = || {
         let json = cache.get(&request, arrived_at)?;
@@ -59,12 +59,12 @@ pub(super) async fn serve<'a>(
             unread: Vec::new(),
         })
     };
-    if let Some(answered) = hit() {
-        return Ok(answered);
+    if let Some(response) = hit() {
+        return Ok(response);
     }
     let lock = cache.lock(&request).await;
-    if let Some(answered) = hit() {
-        return Ok(answered);
+    if let Some(response) = hit() {
+        return Ok(response);
     }
     let visitor = Caller::guest(Uuid::from_u128(shared.edge.rng.unique()), by.caller.address);
     let queried_at = Instant::now();
@@ -73,8 +73,8 @@ pub(super) async fn serve<'a>(
         key: None,
     })?
     .await;
-    if let Ok(answered) = &public {
-        cache.insert(request, &answered.json, queried_at);
+    if let Ok(response) = &public {
+        cache.insert(request, &response.json, queried_at);
     }
     drop(lock);
     match public {

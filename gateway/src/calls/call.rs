@@ -289,7 +289,7 @@ impl Call {
 
     /// The call's WebSocket message has its fields beside `type`.
     pub const fn flat(mut self) -> Self {
-        // Only calls of `Self::new` have path parameters, and only their reader knows flat messages.
+        // The call's reader must accept flat messages, as `Self::read` does.
         assert!(!self.address.is_empty(), "a flat call names its entity");
         self.is_flat = true;
         self
@@ -479,7 +479,7 @@ impl Call {
                 }
             }));
         }
-        let whole = sent;
+        let original = sent;
         let split = match self.takes_partial {
             true => partial::split(sent)?,
             false => None,
@@ -507,6 +507,10 @@ impl Call {
             return Ok(work);
         }
         let quota = self.quota.unwrap_or(Quota::Commands);
-        Ok(quotas::metered((shared, by.caller), (quota, whole), work))
+        Ok(quotas::metered(
+            (shared, by.caller),
+            (quota, original),
+            work,
+        ))
     }
 }

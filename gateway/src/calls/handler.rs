@@ -71,11 +71,11 @@ impl Call {
         serve: impl for<'a> Serve<'a, I, S, A>,
         read: fn(&Self, RawRequest<'_>) -> Decoded<S>,
     ) -> Self {
-        let begin: Box<Begin> = Box::new(move |call, context, address, sent| {
+        let begin: Box<Begin> = Box::new(move |call, context, address, raw| {
             let ids = I::read(address).ok_or_else(|| call.invalid_id(address))?;
-            let decoded = read(call, sent);
+            let decoded = read(call, raw);
             let ignored = decoded.as_ref().ok().map(|(_, ignored)| ignored);
-            call.check_decoded(context.by, (address, sent), ignored)?;
+            call.check_decoded(context.by, (address, raw), ignored)?;
             let (request, ignored) = decoded?;
             // An `async` block that awaits it would have room for it twice.
             let work = serve(context, ids, request);
@@ -86,31 +86,31 @@ impl Call {
         Self::erased(name, route, who, Signature::of::<S, A>(), begin)
     }
 
-    pub fn read<S: Input>(&self, sent: RawRequest<'_>) -> Decoded<S> {
-        let sent = match sent {
+    pub fn read<S: Input>(&self, raw: RawRequest<'_>) -> Decoded<S> {
+        let raw = match raw {
             _ if !self.takes_input() => RawRequest::Data("null"),
-            RawRequest::Query(_) | RawRequest::Message(_) => sent,
-            _ => return sent.read_all(self.purpose, &self.address),
+            RawRequest::Query(_) | RawRequest::Message(_) => raw,
+            _ => return raw.read_all(self.purpose, &self.address),
         };
-        Ok((sent.read_described()?, Vec::new()))
+        Ok((raw.read_described()?, Vec::new()))
     }
 
     /// [`Self::read`] for a command that is not flat: its fields are in a body or in a message's `data`.
-    pub fn read_command<S: Input>(&self, sent: RawRequest<'_>) -> Decoded<S> {
-        let sent = match self.takes_input() {
-            true => sent,
+    pub fn read_command<S: Input>(&self, raw: RawRequest<'_>) -> Decoded<S> {
+        let raw = match self.takes_input() {
+            true => raw,
             false => RawRequest::Data("null"),
         };
-        sent.read_all(self.purpose, &self.address)
+        raw.read_all(self.purpose, &self.address)
     }
 
     /// [`Self::read`] for a query that is not flat: its fields are in a query string or in a message's `data`.
-    pub fn read_query<S: Input>(&self, sent: RawRequest<'_>) -> Decoded<S> {
-        match sent {
+    pub fn read_query<S: Input>(&self, raw: RawRequest<'_>) -> Decoded<S> {
+        match raw {
             RawRequest::Query(uri) if self.takes_input() => {
                 Ok((query_fields(uri, schema_of::<S>)?, Vec::new()))
             }
-            _ => self.read_command(sent),
+            _ => self.read_command(raw),
         }
     }
 }

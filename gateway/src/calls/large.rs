@@ -110,11 +110,11 @@ impl LargeRequest {
         work.await.ok().flatten().ok_or_else(stopped)?
     }
 
-    async fn work(&self, sent: RawRequest<'_>) -> Result<CallResult, Failure> {
+    async fn work(&self, raw: RawRequest<'_>) -> Result<CallResult, Failure> {
         let address = self.address.each_ref();
         let address = address.map(|part| part.as_deref().map(|part| Text(part.into())));
         let by = (&*self.shared, self.requester());
-        let work = self.call.begin(by, (&address, sent), Read::Linearizable);
+        let work = self.call.begin(by, (&address, raw), Read::Linearizable);
         work?.await
     }
 

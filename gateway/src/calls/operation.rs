@@ -11,7 +11,7 @@ use processing_unit::messages::{Command, Done, Issued, Rejection};
 use processing_unit::{Actor, Envelope, UserId, budget};
 use serde::Serialize;
 use uuid::Uuid;
-use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::failure::Failure;
 use crate::grid::{CommandKey, Grid};
@@ -47,9 +47,7 @@ impl Requester<'_> {
 
 /// An id that follows from the command's key: a retry mints the same one.
 pub fn minted(key: CommandKey, purpose: &[u8]) -> u128 {
-    let mut input = key.key.0.to_le_bytes().to_vec();
-    input.extend_from_slice(purpose);
-    xxh3_128(&input)
+    key.of_part(purpose).key.0
 }
 
 pub fn minted_id(key: CommandKey, purpose: &[u8]) -> Uuid {

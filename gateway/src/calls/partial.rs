@@ -1,6 +1,7 @@
 //! The `partial` parameter of lists that query every partition, and its schemas.
 //!
-//! A call takes the parameter if its function returns [`Partial`]. The parameter is removed before the call's own fields are
+//! A call takes the parameter if its function returns [`Partial`](crate::grid::scatter::Partial).
+//! The parameter is removed before the call's own fields are
 //! parsed, because those types are also queries to the grid, and many reject unknown fields.
 
 use axum::http::Uri;
@@ -29,8 +30,8 @@ impl Rest {
 }
 
 /// A request's other fields; `None` if it does not have `parameter`.
-pub(super) fn without(sent: RawRequest<'_>, parameter: &str) -> Result<Option<Rest>, Failure> {
-    let rest = if let RawRequest::Query(uri) = sent {
+pub(super) fn without(raw: RawRequest<'_>, parameter: &str) -> Result<Option<Rest>, Failure> {
+    let rest = if let RawRequest::Query(uri) = raw {
         let pairs = uri.query().unwrap_or_default().split('&');
         let (own, others): (Vec<_>, Vec<_>) =
             pairs.partition(|pair| pair.split('=').next() == Some(parameter));
@@ -41,7 +42,7 @@ pub(super) fn without(sent: RawRequest<'_>, parameter: &str) -> Result<Option<Re
         Rest::Query(uri.map_err(|_| Failure::bad_request("the query string is malformed"))?)
     } else {
         // The call's own parser reports malformed JSON.
-        let mut fields: Map<String, Value> = serde_json::from_str(sent.json()).unwrap_or_default();
+        let mut fields: Map<String, Value> = serde_json::from_str(raw.json()).unwrap_or_default();
         if fields.remove(parameter).is_none() {
             return Ok(None);
         }
@@ -51,17 +52,17 @@ pub(super) fn without(sent: RawRequest<'_>, parameter: &str) -> Result<Option<Re
 }
 
 /// Splits `partial` off a request. `None` if the request does not have it.
-pub(super) fn split(sent: RawRequest<'_>) -> Result<Option<(Coverage, Rest)>, Failure> {
+pub(super) fn split(raw: RawRequest<'_>) -> Result<Option<(Coverage, Rest)>, Failure> {
     #[derive(Deserialize)]
     struct Parameter {
         partial: Option<bool>,
     }
 
-    let Some(rest) = without(sent, PARAMETER)? else {
+    let Some(rest) = without(raw, PARAMETER)? else {
         return Ok(None);
     };
     let invalid = |_| Failure::bad_request("`partial` is true or false");
-    let coverage = match sent.read::<Parameter>().map_err(invalid)?.partial {
+    let coverage = match raw.read::<Parameter>().map_err(invalid)?.partial {
         Some(true) => Coverage::partial(),
         Some(false) | None => Coverage::Complete,
     };

@@ -17,7 +17,7 @@ use crate::protocol::unknown_fields::{self, Purpose, schema_of};
 /// The source of a call's fields. Its JSON has a safe [shape](crate::protocol::shape).
 #[derive(Clone, Copy, Debug)]
 pub enum RawRequest<'a> {
-    /// In an address's query.
+    /// In a URL's query string.
     Query(&'a Uri),
     /// In a body.
     Body(&'a str),
@@ -130,7 +130,7 @@ pub(super) fn query_fields<T: DeserializeOwned>(
     }
 }
 
-/// The parts of an address, of which none has more than two.
+/// The values of a route's path parameters. No route has more than two.
 pub type Parts<'a> = [Option<Text<'a>>; 2];
 
 /// Takes some fields of an object, without allocating: it runs for every hot call.
@@ -162,7 +162,7 @@ impl<'a> Visitor<'a> for FieldPicker<'a, '_> {
 
 /// The parameters in the braces of a call's route, in order.
 pub trait Address: Sized + 'static {
-    /// `None` where an id is none.
+    /// `None` if a parameter is missing, or an ID is not a UUID.
     fn read(parts: &[Option<Text<'_>>]) -> Option<Self>;
 }
 

@@ -23,7 +23,7 @@ use super::tls::{self, Encryption};
 use super::upgrade::ConnectionPermit;
 use crate::edge::exchange::{Exchanges, TimedSocket};
 use crate::edge::handshakes::Handshake;
-use crate::edge::{PLACE_RETRY_AFTER_MS, Peer};
+use crate::edge::{Peer, SLOT_RETRY_AFTER_MS};
 use crate::failure::{Detail, Failure};
 use crate::people::PeerAddress;
 use crate::protocol::code::ErrorCode;
@@ -64,10 +64,10 @@ impl Listener {
     }
 
     /// Accepts connections until the gateway closes its listeners.
-    pub(crate) async fn serve(self, shared: Arc<Shared>, places: Arc<Semaphore>) {
+    pub(crate) async fn serve(self, shared: Arc<Shared>, permits: Arc<Semaphore>) {
         tokio::select! {
             () = shared.tasks.closing.cancelled() => {}
-            () = self.accept(&shared, &places) => {}
+            () = self.accept(&shared, &permits) => {}
             () = self.keep_current(&shared) => {}
         }
     }
@@ -81,7 +81,7 @@ impl Listener {
         }
     }
 
-    async fn accept(&self, shared: &Arc<Shared>, places: &Arc<Semaphore>) {
+    async fn accept(&self, shared: &Arc<Shared>, permits: &Arc<Semaphore>) {
         let router = router::router(Arc::clone(shared));
         // HSTS applies to all ports of a host name, so on loopback it would affect other local services.
         let is_public = !self.address.ip().is_loopback();
@@ -99,12 +99,12 @@ impl Listener {
                 }
             };
             let peer = peer.ip();
-            let admitted = match Arc::clone(places).try_acquire_owned() {
+            let admitted = match Arc::clone(permits).try_acquire_owned() {
                 Ok(permit) => shared.edge.connect(peer).map(|peer| (permit, peer)),
                 Err(_) => {
                     shared.metrics.refused_connections.increment(1);
                     let (code, text) = (ErrorCode::Overloaded, "too many connections");
-                    Err(Failure::later(code, text, PLACE_RETRY_AFTER_MS))
+                    Err(Failure::later(code, text, SLOT_RETRY_AFTER_MS))
                 }
             };
             let (permit, peer) = match admitted {
@@ -145,7 +145,7 @@ fn rejection_response(failure: &Failure) -> String {
     let (status, body) = problem::document(failure);
     let wait_ms = match failure.detail {
         Some(Detail::RetryAfter { retry_after_ms }) => retry_after_ms,
-        _ => PLACE_RETRY_AFTER_MS,
+        _ => SLOT_RETRY_AFTER_MS,
     };
     format!(
         "HTTP/1.1 {status}\r\ncontent-type: application/problem+json\r\ncontent-length: {}\r\n\
@@ -162,11 +162,11 @@ async fn serve_tls(
     router: Router,
     stream: TcpStream,
     encryption: &Encryption,
-    places: (ConnectionPermit, Peer),
+    permits: (ConnectionPermit, Peer),
 ) {
     let handshake = shared.edge.handshakes.begin();
     let timeout = Duration::from_millis(shared.settings.edge.header_timeout_ms);
-    let sealing = async {
+    let accepting = async {
         if !tls::is_tls(&stream).await? {
             let failure = Failure::bad_request("this port speaks https and wss");
             refuse(stream, &failure).await;
@@ -174,14 +174,14 @@ async fn serve_tls(
         }
         encryption.accept(stream).await.map(Some)
     };
-    let sealed = tokio::select! {
-        sealed = tokio::time::timeout(timeout, sealing) => sealed,
+    let accepted = tokio::select! {
+        accepted = tokio::time::timeout(timeout, accepting) => accepted,
         () = handshake.displaced() => return,
         () = shared.tasks.stopping.cancelled() => return,
     };
-    let failed = match sealed {
+    let failed = match accepted {
         Ok(Ok(Some(stream))) => {
-            return serve(shared, router, stream, handshake, places).await;
+            return serve(shared, router, stream, handshake, permits).await;
         }
         Ok(Ok(None)) => "the client sent plain text".to_owned(),
         Ok(Err(error)) => error.to_string(),
@@ -210,10 +210,10 @@ async fn serve<I>(
         false => header_timeout_ms,
     };
     let router = TowerToHyperService::new(router);
-    let is_through = AtomicBool::new(false);
+    let has_request = AtomicBool::new(false);
     let exchanges = Exchanges::of(&peer);
     let service = service_fn(|request: hyper::Request<Incoming>| {
-        if !is_through.swap(true, Ordering::Relaxed) {
+        if !has_request.swap(true, Ordering::Relaxed) {
             handshake.finish();
         }
         let mut request = request.map(Body::new);
@@ -221,14 +221,14 @@ async fn serve<I>(
         request.extensions_mut().insert(PeerAddress(peer.address));
         request.extensions_mut().insert(peer.clone());
         let exchanges = Arc::clone(&exchanges);
-        let has_place = exchanges.begin();
-        let answering = hyper::service::Service::call(&router, request);
+        let has_slot = exchanges.begin();
+        let responding = hyper::service::Service::call(&router, request);
         async move {
-            if !has_place {
+            if !has_slot {
                 // The request raced with the connection's eviction. Clients retry it on another connection.
                 std::future::pending::<()>().await;
             }
-            answering.await.map(|response| exchanges.answer(response))
+            responding.await.map(|response| exchanges.answer(response))
         }
     });
     let answer_timeout = Duration::from_millis(shared.settings.edge.answer_timeout_ms);
@@ -242,16 +242,16 @@ async fn serve<I>(
         .serve_connection(TokioIo::new(stream), service)
         .with_upgrades();
     let mut connection = std::pin::pin!(connection);
-    let first_is_late = async {
+    let first_request_timeout = async {
         tokio::time::sleep(Duration::from_millis(header_timeout_ms)).await;
-        if is_through.load(Ordering::Relaxed) {
+        if has_request.load(Ordering::Relaxed) {
             std::future::pending::<()>().await;
         }
     };
     let result = tokio::select! {
         result = connection.as_mut() => result,
         () = handshake.displaced() => return,
-        () = first_is_late => return,
+        () = first_request_timeout => return,
         () = exchanges.evicted() => {
             connection.as_mut().graceful_shutdown();
             // The replacing connection is already open, so skip the graceful shutdown if it would block.

@@ -60,13 +60,13 @@ impl Admission {
         bytes: usize,
     ) -> Result<WorkPermit, Failure> {
         let requests = self.requests.fetch_add(1, Ordering::Relaxed);
-        let present = self.bytes.fetch_add(bytes, Ordering::Relaxed);
+        let bytes_before = self.bytes.fetch_add(bytes, Ordering::Relaxed);
         let permit = WorkPermit {
             admission: Arc::clone(self),
             bytes,
         };
         let fits = requests < class.share(self.requests_max)
-            && present.saturating_add(bytes) <= class.share(self.bytes_max);
+            && bytes_before.saturating_add(bytes) <= class.share(self.bytes_max);
         if fits || requests == 0 {
             return Ok(permit);
         }

@@ -5,13 +5,10 @@
 //! blocks the admin routes blocks it too.
 
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Body;
-use axum::extract::State;
 use axum::http::Request;
-use axum::response::Response;
 use futures_util::{SinkExt, StreamExt};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::timeout;
@@ -19,12 +16,12 @@ use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig};
 
-use super::http::Problem;
+use super::http::HttpResult;
 use super::transport::Transport;
 use super::upgrade::{self, ConnectionPermit};
 use crate::edge::Peer;
 use crate::people::PeerAddress;
-use crate::shared::Shared;
+use crate::shared::{Shared, SharedState};
 
 /// How long a client may take to send the token, or to read an overview.
 const CLIENT_WAIT: Duration = Duration::from_secs(10);
@@ -33,10 +30,7 @@ const MESSAGE_BYTES_MAX: usize = 256;
 const WRONG_TOKEN: (u16, &str) = (4_401, "that is not this grid's admin token");
 const TRY_AGAIN: u16 = 1_013;
 
-pub(crate) async fn upgrade(
-    State(shared): State<Arc<Shared>>,
-    mut request: Request<Body>,
-) -> Result<Response, Problem> {
+pub(crate) async fn upgrade(shared: SharedState, mut request: Request<Body>) -> HttpResult {
     shared.admin()?;
     let accept = upgrade::check(&shared, &request)?;
     let peer = request.extensions().get::<PeerAddress>().copied();
@@ -53,7 +47,7 @@ pub(crate) async fn upgrade(
             Some((Transport::Plain(stream), read)) => {
                 Box::pin(run(&shared, stream, read, address)).await
             }
-            Some((Transport::Sealed(stream), read)) => {
+            Some((Transport::Tls(stream), read)) => {
                 Box::pin(run(&shared, stream, read, address)).await
             }
             None => {}
@@ -74,7 +68,7 @@ async fn run<S: AsyncRead + AsyncWrite + Unpin>(
         .max_frame_size(Some(MESSAGE_BYTES_MAX));
     let mut socket =
         WebSocketStream::from_partially_read(stream, read, Role::Server, Some(config)).await;
-    if let Some((code, reason)) = converse(shared, &mut socket, address).await {
+    if let Some((code, reason)) = send_overviews(shared, &mut socket, address).await {
         let frame = CloseFrame {
             code: code.into(),
             reason: reason.into(),
@@ -85,22 +79,24 @@ async fn run<S: AsyncRead + AsyncWrite + Unpin>(
 }
 
 /// Returns the close code and its reason, or `None` if the client has left.
-async fn converse<S: AsyncRead + AsyncWrite + Unpin>(
+async fn send_overviews<S: AsyncRead + AsyncWrite + Unpin>(
     shared: &Shared,
     socket: &mut WebSocketStream<S>,
     address: IpAddr,
 ) -> Option<(u16, &'static str)> {
     let admin = shared.admin.as_ref()?;
     let first = timeout(CLIENT_WAIT, socket.next()).await.ok()??.ok()?;
-    let is_admitted = first.to_text().is_ok_and(|token| admin.is_token(token));
-    shared.identity.console_login(address, is_admitted);
+    let is_admitted = first
+        .to_text()
+        .is_ok_and(|token| admin.token.matches(token));
+    shared.identity.audit.console_login(address, is_admitted);
     if !is_admitted {
         return Some(WRONG_TOKEN);
     }
     let Some(backend) = admin.console.get() else {
         return Some((TRY_AGAIN, "the node is starting"));
     };
-    let Ok(_place) = admin.console_places.try_acquire() else {
+    let Ok(_permit) = admin.console_permits.try_acquire() else {
         return Some((
             TRY_AGAIN,
             "this node has reached its limit of consoles; use another node",

@@ -81,16 +81,23 @@ impl Session {
                 topic: topic.of(self.caller.user.0),
                 options: None,
             }),
-            Request::Call(called) => {
-                let permit = match self.shared.admission.admit(called.call.class, text.len()) {
+            Request::Call(call_message) => {
+                let permit = match self
+                    .shared
+                    .admission
+                    .admit(call_message.call.class, text.len())
+                {
                     Ok(permit) => permit,
                     Err(failure) => return self.refuse(kind, envelope.id, failure),
                 };
-                if let Some(new_inbox) = called.call.inbox {
+                if let Some(new_inbox) = call_message.call.inbox {
                     let inbox = self.inbox.get_or_insert_with(|| new_inbox(&self.shared));
-                    inbox.enter(called.sent(), (self.caller.user, self.number));
+                    inbox.enter(call_message.sent(), (self.caller.user, self.number));
                 }
-                let (shared, call) = (Arc::clone(&self.shared), OwnedCall::new(&envelope, called));
+                let (shared, call) = (
+                    Arc::clone(&self.shared),
+                    OwnedCall::new(&envelope, call_message),
+                );
                 let work = work::command(shared, self.caller, call, permit, self.last_received);
                 self.in_flight.push(Box::pin(work));
             }
@@ -109,8 +116,8 @@ impl Session {
 
     /// Checks the rate limits of the IP address and the user, and authorises the request.
     fn admit_request(&self, request: &Request<'_>) -> Result<(), Failure> {
-        let (action, called) = match request {
-            Request::Call(called) => (called.call.action, Some(called)),
+        let (action, call_message) = match request {
+            Request::Call(call_message) => (call_message.call.action, Some(call_message)),
             Request::Subscribe { topic, .. }
                 if topic.is_own() && !topic.id().is_nil() && topic.id() != self.caller.user.0 =>
             {
@@ -139,15 +146,17 @@ impl Session {
             | Request::Authenticate { .. }
             | Request::Batch(_) => (Action::KEEP_CONNECTION, None),
         };
-        let price = called.map_or(1, |called| called.call.price.of(called.sent()));
+        let price = call_message.map_or(1, |call_message| {
+            call_message.call.price.of(call_message.sent())
+        });
         self.shared.edge.message(&self.quota, price)?;
         let (caller, address) = (Some(&self.caller), self.caller.address);
         let allowed = self.shared.identity.authorise(caller, address, action);
         allowed.inspect_err(|failure| {
-            if let Some(called) = called {
+            if let Some(call_message) = call_message {
                 self.shared
                     .app
-                    .note_denial(caller, action, called.sent(), failure);
+                    .note_denial(caller, action, call_message.sent(), failure);
             }
         })
     }
@@ -159,14 +168,14 @@ impl Session {
     ) -> Result<OwnedCall, Bytes> {
         let refuse = |id: Option<&str>, failure| message::error(id, &failure);
         let envelope = call.map_err(|bad| refuse(bad.id, Failure::bad_request(bad.reason)))?;
-        let Request::Call(called) = envelope.request else {
+        let Request::Call(call_message) = envelope.request else {
             return Err(refuse(
                 envelope.id,
                 Failure::unexpected("a call was expected"),
             ));
         };
         match self.admit_request(&envelope.request) {
-            Ok(()) => Ok(OwnedCall::new(&envelope, called)),
+            Ok(()) => Ok(OwnedCall::new(&envelope, call_message)),
             Err(failure) => Err(refuse(envelope.id, failure)),
         }
     }
@@ -217,15 +226,14 @@ impl Session {
     }
 
     fn reply(&mut self, kind: RequestKind, id: Option<&str>, data: &impl Serialize) {
-        let result = Ok::<_, Failure>(());
-        self.shared.metrics.finished(kind, &result, Duration::ZERO);
-        self.socket.say(&message::reply(id, data));
+        self.shared.metrics.count(kind, None, Duration::ZERO);
+        self.socket.push_text(&message::reply(id, data));
     }
 
     pub(super) fn refuse(&mut self, kind: RequestKind, id: Option<&str>, failure: Failure) {
         let reply = message::error(id, &failure);
         let result = Err::<(), _>(failure);
         self.shared.metrics.finished(kind, &result, Duration::ZERO);
-        self.socket.say(&reply);
+        self.socket.push_text(&reply);
     }
 }

@@ -180,9 +180,9 @@ mod tests {
             [&whole[..], &whole].concat(),
         ];
         let parts = (0..whole.len()).map(|bytes| whole[..bytes].to_vec());
-        for came in others.into_iter().chain(parts) {
-            let mut bytes = came.clone();
-            assert_eq!(whole_text(&mut bytes, 7), Err(&came[..]));
+        for received in others.into_iter().chain(parts) {
+            let mut bytes = received.clone();
+            assert_eq!(whole_text(&mut bytes, 7), Err(&received[..]));
         }
     }
 }

@@ -103,7 +103,7 @@ impl Ending {
 
 /// Closes the connection within a bounded time. `frames` are sent before the goodbye. The first of them is the remainder of a
 /// partially written frame, or empty.
-pub(crate) async fn say(
+pub(crate) async fn close(
     mut socket: WebSocketStream<LibrarySocket>,
     ending: Ending,
     frames: VecDeque<Bytes>,

@@ -14,11 +14,10 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use grid::Read;
-use grid_core::PartitionId;
+use grid_core::{PartitionId, SlotLayout};
 use parking_lot::Mutex;
 
-use crate::grid::Grid;
+use crate::failure::Pending;
 
 /// How long the gateway stays ready without a response from any partition. Longer than several elections, and shorter than the
 /// request timeout.
@@ -36,7 +35,7 @@ const OTHERS_WAIT: Duration = Duration::from_millis(3_000);
 
 #[derive(Debug, Default)]
 pub(crate) struct Readiness {
-    has_begun: AtomicBool,
+    was_ready: AtomicBool,
     /// When a partition last answered a probe.
     answered: Mutex<Option<Instant>>,
     /// Whether start-up checks still keep the gateway out of service.
@@ -46,13 +45,13 @@ pub(crate) struct Readiness {
 }
 
 impl Readiness {
-    /// Applies the module's readiness rule. `is_whole` is whether every partition currently has a leader.
-    pub(crate) fn is_ready(&self, is_whole: bool, now: Instant) -> bool {
+    /// Applies the module's readiness rule. `all_have_leaders` is whether every partition currently has a leader.
+    pub(crate) fn is_ready(&self, all_have_leaders: bool, now: Instant) -> bool {
         let answered = *self.answered.lock();
         if answered.is_none_or(|at| now.saturating_duration_since(at) > SILENCE_MAX) {
             return false;
         }
-        self.has_begun.fetch_or(is_whole, Ordering::Relaxed) || is_whole
+        self.was_ready.fetch_or(all_have_leaders, Ordering::Relaxed) || all_have_leaders
     }
 
     fn note_answer(&self, now: Instant) {
@@ -60,13 +59,17 @@ impl Readiness {
     }
 
     /// Probes the partitions for the lifetime of the gateway.
-    pub(crate) async fn keep_polling(&self, grid: &Grid) {
-        let others = OTHERS_MAX.min(grid.layout.partitions() as usize);
-        let partitions: Vec<PartitionId> = grid.layout.iter().collect();
+    pub(crate) async fn keep_polling<'a>(
+        &self,
+        layout: SlotLayout,
+        probe: impl Fn(PartitionId, Instant) -> Pending<'a, ()>,
+    ) {
+        let others = OTHERS_MAX.min(layout.partitions() as usize);
+        let partitions: Vec<PartitionId> = layout.iter().collect();
         let mut turns = partitions.iter().copied().cycle();
         loop {
-            let is_answered = does_any_answer(grid, turns.by_ref().take(1), ONE_WAIT).await
-                || does_any_answer(grid, turns.by_ref().take(others), OTHERS_WAIT).await;
+            let is_answered = does_any_answer(&probe, turns.by_ref().take(1), ONE_WAIT).await
+                || does_any_answer(&probe, turns.by_ref().take(others), OTHERS_WAIT).await;
             if is_answered {
                 self.note_answer(Instant::now());
             }
@@ -75,13 +78,13 @@ impl Readiness {
     }
 }
 
-async fn does_any_answer(
-    grid: &Grid,
+async fn does_any_answer<'a>(
+    probe: &impl Fn(PartitionId, Instant) -> Pending<'a, ()>,
     targets: impl Iterator<Item = PartitionId>,
     wait: Duration,
 ) -> bool {
     let deadline = Instant::now() + wait;
-    let query = |partition| grid.position(partition, Read::Linearizable, deadline);
+    let query = |partition| probe(partition, deadline);
     let probes: FuturesUnordered<_> = targets.map(query).collect();
     let answers = probes.filter(|answer| std::future::ready(answer.is_ok()));
     let mut answers = std::pin::pin!(answers);

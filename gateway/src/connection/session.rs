@@ -90,12 +90,12 @@ fn open(shared: &Shared, transport: Transport) -> (Arc<Outlet>, ConnectionSocket
     let waiting = shared.metrics.waiting_events.clone();
     match transport {
         Transport::Plain(stream) => {
-            let outlet = Arc::new(Outlet::new(stream, maxima, waiting));
+            let outlet = Arc::new(Outlet::new(Some(stream), maxima, waiting));
             (Arc::clone(&outlet), ConnectionSocket::Shared(outlet))
         }
-        Transport::Sealed(stream) => (
+        Transport::Tls(stream) => (
             Arc::new(Outlet::apart(maxima, waiting)),
-            ConnectionSocket::Sealed(stream),
+            ConnectionSocket::Tls(stream),
         ),
     }
 }
@@ -181,7 +181,7 @@ pub(super) async fn run(
     let goodbye = message::goodbye(ending.reason(), retry_after_ms, &cursors);
     let (stream, unsent) = socket.end(ending);
     // Boxed, so that the session's future does not reserve this memory for its whole lifetime.
-    Box::pin(goodbye::say(stream, ending, unsent, goodbye)).await;
+    Box::pin(goodbye::close(stream, ending, unsent, goodbye)).await;
 }
 
 impl Session {
@@ -200,7 +200,7 @@ impl Session {
                 return Poll::Ready(Ending::of_reason(reason));
             }
             let is_draining = ended.is_some();
-            let mut moved = false;
+            let mut progressed = false;
             if now >= self.timer_due
                 && let Poll::Ready(ending) = self.poll_timer(cx)
             {
@@ -209,13 +209,13 @@ impl Session {
             if !is_draining && !has_no_input {
                 match self.poll_requests(cx, &mut has_no_input) {
                     // If the socket is empty, no further pass is needed: new requests are polled below, and wake this task.
-                    Ok(took) => moved |= took && !has_no_input,
+                    Ok(took) => progressed |= took && !has_no_input,
                     Err(ending) => return Poll::Ready(ending),
                 }
             }
             let mut has_reply = false;
             while let Some(done) = self.in_flight.take_done(cx) {
-                moved = true;
+                progressed = true;
                 has_reply = true;
                 self.finish(done);
             }
@@ -225,10 +225,10 @@ impl Session {
             while self.socket.blocked.is_none()
                 && let Some(message) = self.inbox.as_ref().and_then(|inbox| inbox.take())
             {
-                moved = true;
-                self.socket.say(&message);
+                progressed = true;
+                self.socket.push_text(&message);
             }
-            moved |= self.take_events();
+            progressed |= self.take_events();
             // An entry completes many requests at once. All of their replies are built before the first is written, because each
             // write evicts this code from the processor's caches.
             if has_reply && !is_resumed {
@@ -242,8 +242,8 @@ impl Session {
                 Poll::Ready(Ok(())) => {
                     self.socket.blocked = None;
                     // A draining session keeps write ownership of the socket, and waits only for in-flight requests.
-                    let may_rest = self.outlet.release_writer();
-                    moved |= was_blocked || !(may_rest || is_draining);
+                    let is_released = self.outlet.release_writer();
+                    progressed |= was_blocked || !(is_released || is_draining);
                     if is_draining && self.in_flight.len() == 0 && self.socket.waiting() == 0 {
                         return Poll::Ready(Ending::Draining);
                     }
@@ -255,7 +255,7 @@ impl Session {
             }
             // Only a read that finds the socket empty registers a wake-up. If reading stopped for lack of capacity instead, it
             // must resume here.
-            if !moved && (has_no_input || is_draining || !self.can_take_request()) {
+            if !progressed && (has_no_input || is_draining || !self.can_take_request()) {
                 return Poll::Pending;
             }
             now = now.max(self.last_received);
@@ -398,7 +398,7 @@ impl Session {
                 if let Some(caller) = caller {
                     self.renewed(caller);
                 }
-                return self.socket.say(&reply);
+                return self.socket.push_text(&reply);
             }
             WorkOutcome::Opened { topic, result } => (topic, result),
         };
@@ -408,7 +408,7 @@ impl Session {
                 self.drain_queue();
                 let due = self.outlet.opened(topic, opening.live_after);
                 for message in &opening.messages {
-                    self.socket.say(message);
+                    self.socket.push_text(message);
                 }
                 for event in due.iter().flatten() {
                     self.socket.push(event.frame.wire().clone());
@@ -416,7 +416,7 @@ impl Session {
             }
             Err(reply) => {
                 self.unsubscribe(topic);
-                self.socket.say(&reply);
+                self.socket.push_text(&reply);
             }
         }
         self.resume_topic_requests();
@@ -432,7 +432,7 @@ impl Session {
         while let Some(topic) = self.outlet.behind() {
             took = true;
             match self.shared.hub.catch_up(topic, &self.outlet) {
-                Some(update) => self.socket.say(&update),
+                Some(update) => self.socket.push_text(&update),
                 None => {
                     // The hub no longer has the topic, so the client must resync.
                     self.outlet.end(EndReason::Resync);

@@ -76,9 +76,9 @@ impl Socket {
 
     /// Whether [`Self::poll_next`] is certain to find nothing. The task is then woken when data arrives.
     pub(super) fn has_no_input(&self, cx: &mut Context<'_>) -> bool {
-        let lent = self.stream.get_ref();
-        match &lent.socket {
-            ConnectionSocket::Shared(outlet) if lent.is_between_messages() => outlet
+        let inner = self.stream.get_ref();
+        match &inner.socket {
+            ConnectionSocket::Shared(outlet) if inner.is_between_messages() => outlet
                 .stream()
                 .is_ok_and(|stream| stream.poll_read_ready(cx).is_pending()),
             _ => false,
@@ -91,14 +91,14 @@ impl Socket {
         cx: &mut Context<'_>,
         room: &'a mut [u8; SHORT_FRAME_BYTES_MAX],
     ) -> Poll<Result<Option<Incoming<'a>>, Error>> {
-        let lent = self.stream.get_mut();
-        if lent.is_between_messages() {
+        let inner = self.stream.get_mut();
+        if inner.is_between_messages() {
             let mut buffer = ReadBuf::new(room);
-            ready!(Pin::new(&mut lent.socket).poll_read(cx, &mut buffer))?;
+            ready!(Pin::new(&mut inner.socket).poll_read(cx, &mut buffer))?;
             let bytes = buffer.filled().len();
             match whole_text(&mut room[..bytes], self.message_bytes_max) {
                 Ok(text) => return Poll::Ready(Ok(Some(Incoming::Text(text)))),
-                Err(read) => lent.hand_over(read),
+                Err(read) => inner.hand_over(read),
             }
         }
         self.is_library_writing = true;
@@ -115,7 +115,7 @@ impl Socket {
     }
 
     /// Frames a text message and queues it.
-    pub(super) fn say(&mut self, text: &[u8]) {
+    pub(super) fn push_text(&mut self, text: &[u8]) {
         self.push(Frame::text(text).into_wire());
     }
 

@@ -8,9 +8,9 @@ use crate::units;
 /// Rejects the [misplaced](crate::protocol::misplaced) fields of the JSON object `stray`.
 pub(super) async fn check(
     (shared, by): (&Shared, Requester<'_>),
-    (call, address, sent): (&Call, &Parts<'_>, RawRequest<'_>),
+    (call, address, raw): (&Call, &Parts<'_>, RawRequest<'_>),
     stray: &str,
 ) -> Result<(), Failure> {
-    call.check_stray(by, (address, sent), stray)?;
-    Box::pin(units::check_stray((shared, by), (call, sent), stray)).await
+    call.check_stray(by, (address, raw), stray)?;
+    Box::pin(units::check_stray((shared, by), (call, raw), stray)).await
 }

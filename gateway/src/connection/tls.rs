@@ -92,7 +92,7 @@ impl ResolvesServerCert for CurrentCertificate {
 
 pub(crate) struct Encryption {
     acceptor: TlsAcceptor,
-    shown: Arc<CurrentCertificate>,
+    presented: Arc<CurrentCertificate>,
     certificate_file: PathBuf,
     key_file: PathBuf,
     /// The hashes of the files as read at start-up.
@@ -107,24 +107,21 @@ impl std::fmt::Debug for Encryption {
 
 impl Encryption {
     /// Loads the certificate and its key.
-    ///
-    /// # Errors
-    /// See [`TlsError`].
     pub(crate) fn new(certificate_file: PathBuf, key_file: PathBuf) -> Result<Self, TlsError> {
         let texts = read(&certificate_file, &key_file)?;
         let certified = certified(&texts, &certificate_file, &key_file)?;
-        let shown = Arc::new(CurrentCertificate(RwLock::new(Arc::new(certified))));
+        let presented = Arc::new(CurrentCertificate(RwLock::new(Arc::new(certified))));
         let provider = Arc::new(ring::default_provider());
         let mut config = rustls::ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])
             .map_err(TlsError::Unavailable)?
             .with_no_client_auth()
-            .with_cert_resolver(Arc::<CurrentCertificate>::clone(&shown));
+            .with_cert_resolver(Arc::<CurrentCertificate>::clone(&presented));
         config.alpn_protocols = vec![b"http/1.1".to_vec()];
         config.ticketer = ring::Ticketer::new().map_err(TlsError::Unavailable)?;
         Ok(Self {
             acceptor: TlsAcceptor::from(Arc::new(config)),
-            shown,
+            presented,
             certificate_file,
             key_file,
             loaded: digest(&texts),
@@ -142,7 +139,7 @@ impl Encryption {
     /// Reloads the certificate whenever its files change. Never returns.
     pub(crate) async fn keep_current(&self, interval: Duration) {
         // Log each version of the files only once, whether or not it is valid.
-        let mut looked_at = Some(self.loaded);
+        let mut last_digest = Some(self.loaded);
         loop {
             tokio::time::sleep(interval).await;
             let files = (self.certificate_file.clone(), self.key_file.clone());
@@ -151,7 +148,7 @@ impl Encryption {
                 continue;
             };
             let digest = found.as_ref().ok().map(digest);
-            if std::mem::replace(&mut looked_at, digest) != digest {
+            if std::mem::replace(&mut last_digest, digest) != digest {
                 self.reload(found);
             }
         }
@@ -161,7 +158,7 @@ impl Encryption {
         let (certificate_file, key_file) = (&self.certificate_file, &self.key_file);
         match found.and_then(|texts| certified(&texts, certificate_file, key_file)) {
             Ok(certified) => {
-                *self.shown.0.write() = Arc::new(certified);
+                *self.presented.0.write() = Arc::new(certified);
                 metrics::counter!("gateway_tls_reloads_total").increment(1);
                 tracing::info!(file = %certificate_file.display(), "reloaded the TLS certificate for new connections");
             }
@@ -209,12 +206,9 @@ fn certified(
         file: file.clone(),
         what,
     };
-    let chain: Vec<_> = CertificateDer::pem_slice_iter(&texts.certificate)
-        .collect::<Result<_, _>>()
-        .map_err(|_| empty(certificate_file, "certificate"))?;
-    if chain.is_empty() {
-        return Err(empty(certificate_file, "certificate"));
-    }
+    let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&texts.certificate).collect();
+    let chain = chain.ok().filter(|chain| !chain.is_empty());
+    let chain = chain.ok_or_else(|| empty(certificate_file, "certificate"))?;
     let key =
         PrivateKeyDer::from_pem_slice(&texts.key).map_err(|_| empty(key_file, "secret key"))?;
     let unfit = |source| TlsError::Unfit {
@@ -247,7 +241,7 @@ mod tests {
     }
 
     /// The certificate that is presented to a client with this TLS version.
-    async fn shown(
+    async fn presented(
         encryption: &Encryption,
         trusted: &CertificateDer<'static>,
         version: &'static rustls::SupportedProtocolVersion,
@@ -289,7 +283,7 @@ mod tests {
         let first = issue(directory.path());
         let encryption = encryption(directory.path()).expect("it fits");
         for version in [&rustls::version::TLS12, &rustls::version::TLS13] {
-            let seen = shown(&encryption, &first, version).await;
+            let seen = presented(&encryption, &first, version).await;
             assert_eq!(seen.expect("trusted"), first);
         }
         let interval = Duration::from_millis(5);
@@ -299,10 +293,10 @@ mod tests {
             let path = directory.path();
             std::fs::write(path.join("key"), "half").expect("written");
             tokio::time::sleep(interval * 4).await;
-            let seen = shown(&encryption, &first, &rustls::version::TLS13).await;
+            let seen = presented(&encryption, &first, &rustls::version::TLS13).await;
             assert_eq!(seen.expect("still trusted"), first);
             let second = issue(path);
-            while shown(&encryption, &second, &rustls::version::TLS13)
+            while presented(&encryption, &second, &rustls::version::TLS13)
                 .await
                 .is_err()
             {

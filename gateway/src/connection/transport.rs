@@ -17,14 +17,14 @@ use crate::topics::Outlet;
 #[derive(Debug)]
 pub(super) enum Transport {
     Plain(TcpStream),
-    Sealed(Box<TlsStream<TcpStream>>),
+    Tls(Box<TlsStream<TcpStream>>),
 }
 
 #[derive(Debug)]
 pub(super) enum ConnectionSocket {
     /// The outlet owns the stream.
     Shared(Arc<Outlet>),
-    Sealed(Box<TlsStream<TcpStream>>),
+    Tls(Box<TlsStream<TcpStream>>),
 }
 
 impl AsyncRead for ConnectionSocket {
@@ -35,7 +35,7 @@ impl AsyncRead for ConnectionSocket {
     ) -> Poll<io::Result<()>> {
         let outlet = match self.get_mut() {
             Self::Shared(outlet) => outlet,
-            Self::Sealed(stream) => return Pin::new(stream).poll_read(cx, buffer),
+            Self::Tls(stream) => return Pin::new(stream).poll_read(cx, buffer),
         };
         let stream = outlet.stream()?;
         loop {
@@ -79,14 +79,14 @@ impl AsyncWrite for ConnectionSocket {
     ) -> Poll<io::Result<usize>> {
         match self.get_mut() {
             Self::Shared(outlet) => outlet.poll_write(cx, bytes),
-            Self::Sealed(stream) => Pin::new(stream).poll_write(cx, bytes),
+            Self::Tls(stream) => Pin::new(stream).poll_write(cx, bytes),
         }
     }
 
     fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
             Self::Shared(outlet) => outlet.poll_partial_write(cx),
-            Self::Sealed(stream) => Pin::new(stream).poll_flush(cx),
+            Self::Tls(stream) => Pin::new(stream).poll_flush(cx),
         }
     }
 
@@ -97,7 +97,7 @@ impl AsyncWrite for ConnectionSocket {
                 let stream = outlet.stream()?;
                 Poll::Ready(SockRef::from(stream).shutdown(std::net::Shutdown::Write))
             }
-            Self::Sealed(stream) => Pin::new(stream).poll_shutdown(cx),
+            Self::Tls(stream) => Pin::new(stream).poll_shutdown(cx),
         }
     }
 }

@@ -64,14 +64,8 @@ pub(crate) async fn upgrade(
         };
         session::run(shared, transport, read, (caller, quota)).await;
     });
-    let mut response = switching(&accept);
-    if offers_subprotocol {
-        response.headers_mut().insert(
-            header::SEC_WEBSOCKET_PROTOCOL,
-            header::HeaderValue::from_static(SUBPROTOCOL),
-        );
-    }
-    Ok(response)
+    let protocol = offers_subprotocol.then_some([(header::SEC_WEBSOCKET_PROTOCOL, SUBPROTOCOL)]);
+    Ok((protocol, switching(&accept)).into_response())
 }
 
 pub(super) fn switching(accept: &str) -> Response {
@@ -94,7 +88,7 @@ pub(super) fn transport(upgraded: Upgraded) -> Option<(Transport, Vec<u8>)> {
     };
     let parts = upgraded.downcast::<TokioIo<TimedSocket<TlsStream<TcpStream>>>>();
     let parts = parts.ok()?;
-    let transport = Transport::Sealed(Box::new(parts.io.into_inner().into_inner()));
+    let transport = Transport::Tls(Box::new(parts.io.into_inner().into_inner()));
     Some((transport, parts.read_buf.to_vec()))
 }
 
@@ -105,9 +99,7 @@ pub(super) fn check(shared: &Shared, request: &Request<Body>) -> Result<String, 
         && has_token(headers, &header::CONNECTION, "upgrade")
         && has_token(headers, &header::UPGRADE, "websocket");
     if !is_upgrade {
-        let failure = Failure::bad_request("this route needs a WebSocket upgrade");
-        let response = problem(StatusCode::UPGRADE_REQUIRED, &failure);
-        return Err(Problem::other(with_upgrade_headers(response)));
+        return Err(upgrade_required("this route needs a WebSocket upgrade"));
     }
     let peer = request.extensions().get::<PeerAddress>().copied();
     if !shared.identity.admits_origin(peer, headers) {
@@ -122,9 +114,7 @@ pub(super) fn check(shared: &Shared, request: &Request<Body>) -> Result<String, 
         .map(|v| v.as_bytes())
         != Some(b"13")
     {
-        let failure = Failure::bad_request("the WebSocket version must be 13");
-        let response = problem(StatusCode::UPGRADE_REQUIRED, &failure);
-        return Err(Problem::other(with_upgrade_headers(response)));
+        return Err(upgrade_required("the WebSocket version must be 13"));
     }
     if headers.contains_key(header::SEC_WEBSOCKET_PROTOCOL)
         && !has_token(headers, &header::SEC_WEBSOCKET_PROTOCOL, SUBPROTOCOL)
@@ -137,17 +127,13 @@ pub(super) fn check(shared: &Shared, request: &Request<Body>) -> Result<String, 
     Ok(derive_accept_key(key.as_bytes()))
 }
 
-fn with_upgrade_headers(mut response: Response) -> Response {
-    let headers = response.headers_mut();
-    headers.insert(
-        header::UPGRADE,
-        header::HeaderValue::from_static("websocket"),
-    );
-    headers.insert(
-        header::SEC_WEBSOCKET_VERSION,
-        header::HeaderValue::from_static("13"),
-    );
-    response
+fn upgrade_required(reason: &'static str) -> Problem {
+    let headers = [
+        (header::UPGRADE, "websocket"),
+        (header::SEC_WEBSOCKET_VERSION, "13"),
+    ];
+    let response = problem(StatusCode::UPGRADE_REQUIRED, &Failure::bad_request(reason));
+    Problem::other((headers, response).into_response())
 }
 
 fn has_token(headers: &HeaderMap, name: &header::HeaderName, token: &str) -> bool {

@@ -50,7 +50,7 @@ pub(crate) fn kind_of(request: &Request<'_>) -> RequestKind {
         Request::Unsubscribe { .. } => RequestKind::Unsubscribe,
         Request::Ping => RequestKind::Ping,
         Request::Authenticate { .. } => RequestKind::Authenticate,
-        Request::Call(called) => RequestKind::Call(called.call.number),
+        Request::Call(call_message) => RequestKind::Call(call_message.call.number),
         Request::Batch(_) => RequestKind::Batch,
     }
 }
@@ -103,9 +103,8 @@ pub(crate) async fn batch(
         });
         answers.extend(futures_util::future::join_all(part).await);
     }
-    let result = Ok::<_, Failure>(());
     let took = started.elapsed();
-    shared.metrics.finished(RequestKind::Batch, &result, took);
+    shared.metrics.count(RequestKind::Batch, None, took);
     WorkOutcome::Reply(message::answers(id.as_deref(), &answers))
 }
 
@@ -132,16 +131,16 @@ fn reply(
 ) -> Frame {
     let (id, call) = (request.id(), request.message().call);
     let kind = RequestKind::Call(call.number);
-    let result = result.and_then(|answered| {
-        if answered.json.len() > LONG_ANSWER_BYTES_MAX && call.may_have_long_response() {
+    let result = result.and_then(|response| {
+        if response.json.len() > LONG_ANSWER_BYTES_MAX && call.may_have_long_response() {
             let text = "the answer is too long for a message: ask for less, or over HTTP";
             return Err(Failure::new(ErrorCode::MessageTooLarge, text));
         }
-        Ok(answered)
+        Ok(response)
     });
     shared.metrics.finished(kind, &result, started.elapsed());
     match &result {
-        Ok(answered) => message::reply_of(id, &answered.json),
+        Ok(response) => message::reply_of(id, &response.json),
         Err(failure) => Frame::pooled(&[&message::error(id, failure)]),
     }
 }
@@ -183,20 +182,20 @@ fn begin_with_strays<'a>(shared: &'a Arc<Shared>, caller: Caller, call: &'a Owne
 fn begin<'a>(
     shared: &'a Arc<Shared>,
     (caller, key): (&Caller, Option<&'a str>),
-    called: CallMessage<'a>,
+    call_message: CallMessage<'a>,
 ) -> Result<Work<'a>, Failure> {
-    let (call, sent, caller) = (called.call, called.sent(), *caller);
+    let (call, raw, caller) = (call_message.call, call_message.sent(), *caller);
 
     let by = Requester { caller, key };
-    let json = sent.json().as_bytes();
+    let json = raw.json().as_bytes();
     // `begin` rejects a message that is too long for its call without parsing it.
     if json.len() <= SMALL_BYTES_MAX || json.len() > call.bytes_max {
         let mut buffer = [0; _];
-        let address = called.address(&mut buffer)?;
-        return call.begin((shared, by), (&address, sent), Read::Linearizable);
+        let address = call_message.address(&mut buffer)?;
+        return call.begin((shared, by), (&address, raw), Read::Linearizable);
     }
-    let address = call.address_in(sent)?;
-    let form: fn(&str) -> RawRequest<'_> = match sent {
+    let address = call.address_in(raw)?;
+    let form: fn(&str) -> RawRequest<'_> = match raw {
         RawRequest::Message(_) => |json| RawRequest::Message(json),
         _ => |json| RawRequest::Data(json),
     };

@@ -2,7 +2,7 @@
 //! same IP address, and a response that the client does not read times out.
 //!
 //! ```text
-//!   request ─► Exchanges::begin ─► busy ─► response complete (Answer) ──► and written (TimedSocket) ─► idle
+//!   request ─► Exchanges::begin ─► busy ─► response complete (body)   ──► and written (TimedSocket) ─► idle
 //!                                                                      └► not read in time: the connection closes
 //! ```
 //!
@@ -39,49 +39,49 @@ enum Stage {
 
 #[derive(Debug)]
 pub(crate) struct Exchanges {
-    place: Option<Arc<OpenConnection>>,
+    slot: Option<Arc<OpenConnection>>,
     stage: Mutex<Stage>,
-    wanted: Arc<Notify>,
+    eviction: Arc<Notify>,
 }
 
 impl Exchanges {
     /// The state of a new connection.
     pub(crate) fn of(peer: &Peer) -> Arc<Self> {
         Arc::new(Self {
-            place: peer.place.clone(),
+            slot: peer.slot.clone(),
             stage: Mutex::new(Stage::Busy),
-            wanted: Arc::default(),
+            eviction: Arc::default(),
         })
     }
 
     /// Marks the start of a request. Returns false if the connection was evicted and is about to close.
     pub(crate) fn begin(&self) -> bool {
         let stage = std::mem::replace(&mut *self.stage.lock(), Stage::Busy);
-        match (stage, &self.place) {
-            (Stage::Idle(number), Some(place)) => place.mark_busy(number),
+        match (stage, &self.slot) {
+            (Stage::Idle(number), Some(slot)) => slot.mark_busy(number),
             _ => true,
         }
     }
 
     /// Wraps a response to detect its end. An upgrade is not tracked, because the connection stops being HTTP.
-    pub(crate) fn answer(self: Arc<Self>, response: Response<Body>) -> Response<Answer> {
+    pub(crate) fn answer(self: Arc<Self>, response: Response<Body>) -> Response<TrackedBody> {
         let is_upgrade = response.status() == StatusCode::SWITCHING_PROTOCOLS;
         let exchanges = (!is_upgrade).then_some(self);
-        response.map(|body| Answer { body, exchanges })
+        response.map(|body| TrackedBody { body, exchanges })
     }
 
     /// Completes when the idle connection is evicted and must close.
     pub(crate) async fn evicted(&self) {
-        self.wanted.notified().await;
+        self.eviction.notified().await;
     }
 
     /// Marks the connection idle once its response is flushed.
     fn written(&self) {
         let mut stage = self.stage.lock();
         if *stage == Stage::Answered
-            && let Some(place) = &self.place
+            && let Some(slot) = &self.slot
         {
-            *stage = Stage::Idle(place.leave(&self.wanted));
+            *stage = Stage::Idle(slot.mark_idle(&self.eviction));
         }
     }
 }
@@ -94,12 +94,12 @@ impl Drop for Exchanges {
 
 /// A response body that records when it is dropped.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct TrackedBody {
     body: Body,
     exchanges: Option<Arc<Exchanges>>,
 }
 
-impl HttpBody for Answer {
+impl HttpBody for TrackedBody {
     type Data = Bytes;
     type Error = axum::Error;
 
@@ -119,7 +119,7 @@ impl HttpBody for Answer {
     }
 }
 
-impl Drop for Answer {
+impl Drop for TrackedBody {
     fn drop(&mut self) {
         if let Some(exchanges) = &self.exchanges {
             *exchanges.stage.lock() = Stage::Answered;
@@ -134,7 +134,7 @@ pub(crate) struct TimedSocket<I> {
     exchanges: Arc<Exchanges>,
     timeout: Duration,
     /// Runs from the first blocked write until the next successful flush.
-    late: Option<Pin<Box<Sleep>>>,
+    write_timer: Option<Pin<Box<Sleep>>>,
 }
 
 impl<I> TimedSocket<I> {
@@ -143,7 +143,7 @@ impl<I> TimedSocket<I> {
             inner,
             exchanges,
             timeout,
-            late: None,
+            write_timer: None,
         }
     }
 
@@ -153,7 +153,7 @@ impl<I> TimedSocket<I> {
     }
 
     /// Turns a pending operation into an error once the deadline has passed.
-    fn in_time<T>(
+    fn with_timeout<T>(
         &mut self,
         cx: &mut Context<'_>,
         outcome: Poll<io::Result<T>>,
@@ -162,10 +162,11 @@ impl<I> TimedSocket<I> {
             return outcome;
         }
         let timeout = self.timeout;
-        let late = self
-            .late
+        let write_timer = self
+            .write_timer
             .get_or_insert_with(|| Box::pin(tokio::time::sleep(timeout)));
-        late.as_mut()
+        write_timer
+            .as_mut()
             .poll(cx)
             .map(|()| Err(io::ErrorKind::TimedOut.into()))
     }
@@ -188,7 +189,7 @@ impl<I: AsyncWrite + Unpin> AsyncWrite for TimedSocket<I> {
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.inner).poll_write(cx, bytes);
-        self.in_time(cx, written)
+        self.with_timeout(cx, written)
     }
 
     fn poll_write_vectored(
@@ -197,7 +198,7 @@ impl<I: AsyncWrite + Unpin> AsyncWrite for TimedSocket<I> {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.inner).poll_write_vectored(cx, slices);
-        self.in_time(cx, written)
+        self.with_timeout(cx, written)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -207,15 +208,15 @@ impl<I: AsyncWrite + Unpin> AsyncWrite for TimedSocket<I> {
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let flushed = Pin::new(&mut self.inner).poll_flush(cx);
         if matches!(flushed, Poll::Ready(Ok(()))) {
-            self.late = None;
+            self.write_timer = None;
             self.exchanges.written();
         }
-        self.in_time(cx, flushed)
+        self.with_timeout(cx, flushed)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let shut = Pin::new(&mut self.inner).poll_shutdown(cx);
-        self.in_time(cx, shut)
+        self.with_timeout(cx, shut)
     }
 }
 
@@ -231,7 +232,7 @@ mod tests {
     async fn a_response_to_a_trickling_reader_times_out() {
         let peer = Peer {
             address: IpAddr::V4(Ipv4Addr::LOCALHOST),
-            place: None,
+            slot: None,
         };
         let (near, mut far) = tokio::io::duplex(16);
         let mut socket = TimedSocket::new(near, Exchanges::of(&peer), Duration::from_secs(5));

@@ -12,18 +12,13 @@ use metrics::Counter;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
+#[derive(Debug)]
 pub(crate) struct Handshakes {
     /// Keyed by sequence number, so the first is the oldest.
     waiting: Mutex<BTreeMap<u64, Arc<Notify>>>,
     next: AtomicU64,
     max: usize,
     displaced: Counter,
-}
-
-impl std::fmt::Debug for Handshakes {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Handshakes(at most {})", self.max)
-    }
 }
 
 /// A connection's entry in the set, until it is finished or dropped.

@@ -15,11 +15,11 @@
 //! The address is the connection's peer, or the one that trusted proxies report. In IPv6 it is a /64, the allocation
 //! of one subscriber. Messages of anonymous callers count against their address.
 //!
-//! Invariants: every table is bounded; charging a message needs no lock and no lookup; every rejection has a retry
+//! Invariants: every table is bounded; charging a message needs no lock and no lookup; every rejection is `rate_limited` with a retry
 //! delay. Exempt addresses (this machine's by default) have none of these limits.
 //!
 //! This module does not limit the gateway's total load (see `admission` and `connections_max`) or the traffic of one
-//! connection (see `ws`).
+//! connection (see `connection::session`).
 
 pub(crate) mod exchange;
 pub(crate) mod handshakes;
@@ -40,10 +40,10 @@ use crate::protocol::code::ErrorCode;
 use handshakes::Handshakes;
 pub(crate) use rate::{Rate, RateLimit};
 pub(crate) use rng::Rng;
-use table::{Account, OpenConnection, Table};
+use table::{Limiters, OpenConnection, Table};
 
 /// The retry delay for an address or user with too many connections. One may have closed by then.
-pub(crate) const PLACE_RETRY_AFTER_MS: u64 = 1_000;
+pub(crate) const SLOT_RETRY_AFTER_MS: u64 = 1_000;
 /// The burst of log replays that one address may cause.
 const ADDRESS_REPLAYS_MAX: u64 = 16;
 /// After the burst, an address gets one replay per interval.
@@ -134,15 +134,15 @@ impl ExceededLimit {
 #[derive(Clone, Debug)]
 pub struct Peer {
     pub address: IpAddr,
-    place: Option<Arc<OpenConnection>>,
+    slot: Option<Arc<OpenConnection>>,
 }
 
 /// The rate limit that one WebSocket's messages count against, and the connection slots that it holds.
 #[derive(Debug, Default)]
 pub struct Quota {
     /// Held only to be released on drop.
-    _places: [Option<OpenConnection>; 2],
-    draws_on: Option<(Arc<Account>, RateLimit, ExceededLimit)>,
+    _slots: [Option<OpenConnection>; 2],
+    charged_to: Option<(Arc<Limiters>, RateLimit, ExceededLimit)>,
 }
 
 pub struct Edge {
@@ -228,184 +228,129 @@ impl Edge {
     }
 
     /// Takes a connection slot of an address, subject to its connect rate.
-    fn place(&self, address: IpAddr) -> Result<OpenConnection, Failure> {
+    fn slot(&self, address: IpAddr) -> Result<OpenConnection, Failure> {
         let now_ns = self.now_ns();
-        let account = self.addresses.account(key_of(address), now_ns);
-        account
+        let limiters = self.addresses.limiters(key_of(address), now_ns);
+        limiters
             .connects
             .take(self.address_connects, now_ns)
             .map_err(|wait_ms| self.refuse(ExceededLimit::AddressConnects, wait_ms))?;
-        let place = account.open(self.address_connections_max);
-        place.ok_or_else(|| self.refuse(ExceededLimit::AddressConnections, PLACE_RETRY_AFTER_MS))
+        let slot = limiters.open(self.address_connections_max);
+        slot.ok_or_else(|| self.refuse(ExceededLimit::AddressConnections, SLOT_RETRY_AFTER_MS))
     }
 
     /// Admits a connection. A client behind a trusted proxy is counted later, when a request gives its address.
-    ///
-    /// # Errors
-    /// `rate_limited`, with a retry delay.
     pub(crate) fn connect(&self, address: IpAddr) -> Result<Peer, Failure> {
         let address = address.to_canonical();
-        let place = if self.is_proxy(address) || self.is_exempt(address) {
+        let slot = if self.is_proxy(address) || self.is_exempt(address) {
             None
         } else {
-            Some(Arc::new(self.place(address)?))
+            Some(Arc::new(self.slot(address)?))
         };
-        Ok(Peer { address, place })
+        Ok(Peer { address, slot })
     }
 
     /// Charges `price` requests to the client's address.
-    ///
-    /// # Errors
-    /// `rate_limited`, with a retry delay.
     pub fn request(&self, peer: &Peer, client: IpAddr, price: u64) -> Result<(), Failure> {
-        let now_ns = self.now_ns();
-        let taken = match &peer.place {
-            Some(place) => {
-                let requests = &place.account().requests;
-                requests.take_many(price, self.address_requests, now_ns)
-            }
-            // An exempt client is not charged.
-            None if self.is_exempt(client) => return Ok(()),
-            None => {
-                let account = self.addresses.account(key_of(client), now_ns);
-                let requests = &account.requests;
-                requests.take_many(price, self.address_requests, now_ns)
-            }
+        let Some(slot) = &peer.slot else {
+            return self.extra_requests(client, price);
         };
+        let requests = &slot.limiters().requests;
+        let taken = requests.take_many(price, self.address_requests, self.now_ns());
         taken.map_err(|wait_ms| self.refuse(ExceededLimit::AddressRequests, wait_ms))
     }
 
     /// Charges `price` requests to the user.
-    ///
-    /// # Errors
-    /// `rate_limited`, with a retry delay.
     pub(crate) fn user_request(&self, caller: &Caller, price: u64) -> Result<(), Failure> {
         if self.is_exempt(caller.address) {
             return Ok(());
         }
         let now_ns = self.now_ns();
-        let account = self.users.account(caller.user.0.as_u128(), now_ns);
-        let taken = account
+        let limiters = self.users.limiters(caller.user.0.as_u128(), now_ns);
+        let taken = limiters
             .requests
             .take_many(price, self.user_requests, now_ns);
         taken.map_err(|wait_ms| self.refuse(ExceededLimit::UserRequests, wait_ms))
     }
 
     /// Charges the client's address for work that a request causes beyond its price.
-    ///
-    /// # Errors
-    /// `rate_limited`, with a retry delay.
     pub fn extra_requests(&self, client: IpAddr, count: u64) -> Result<(), Failure> {
-        let peer = Peer {
-            address: client,
-            place: None,
-        };
-        self.request(&peer, client, count)
+        self.charge(client, count, ExceededLimit::AddressRequests)
     }
 
     /// Charges a logout to the caller's address.
-    ///
-    /// # Errors
-    /// `rate_limited`, with a retry delay.
     pub fn logout(&self, caller: &Caller) -> Result<(), Failure> {
-        let excess = ExceededLimit::AddressLogouts;
-        self.draw(caller.address, |account| &account.logouts, LOGOUTS, excess)
+        self.charge(caller.address, 1, ExceededLimit::AddressLogouts)
     }
 
     /// Charges the sending of a one-time code to the caller's address.
-    ///
-    /// # Errors
-    /// `rate_limited`, with a retry delay.
     pub fn code(&self, caller: &Caller) -> Result<(), Failure> {
-        let excess = ExceededLimit::AddressCodes;
-        self.draw(
-            caller.address,
-            |account| &account.codes,
-            self.address_codes,
-            excess,
-        )
+        self.charge(caller.address, 1, ExceededLimit::AddressCodes)
     }
 
     /// Charges a login attempt, an account change or an account lookup to the caller's address.
-    ///
-    /// # Errors
-    /// `rate_limited`, with a retry delay.
     pub fn guess(&self, caller: &Caller) -> Result<(), Failure> {
-        let excess = ExceededLimit::AddressGuesses;
-        self.draw(
-            caller.address,
-            |account| &account.guesses,
-            self.address_logins,
-            excess,
-        )
+        self.charge(caller.address, 1, ExceededLimit::AddressGuesses)
     }
 
     /// Charges a log replay, for a client that resumes from an old cursor, to its address.
-    ///
-    /// # Errors
-    /// `rate_limited`, with a retry delay.
     pub fn replay(&self, client: IpAddr) -> Result<(), Failure> {
-        let excess = ExceededLimit::AddressReplays;
-        self.draw(client, |account| &account.replays, ADDRESS_REPLAYS, excess)
+        self.charge(client, 1, ExceededLimit::AddressReplays)
     }
 
-    /// Takes one token from one of an address's buckets.
-    fn draw(
-        &self,
-        client: IpAddr,
-        rate: impl Fn(&Account) -> &Rate,
-        limit: RateLimit,
-        excess: ExceededLimit,
-    ) -> Result<(), Failure> {
+    /// Takes tokens from the address's bucket for a rate limit.
+    fn charge(&self, client: IpAddr, count: u64, excess: ExceededLimit) -> Result<(), Failure> {
         if self.is_exempt(client) {
             return Ok(());
         }
         let now_ns = self.now_ns();
-        let account = self.addresses.account(key_of(client), now_ns);
-        let taken = rate(&account).take(limit, now_ns);
+        let limiters = self.addresses.limiters(key_of(client), now_ns);
+        let (rate, limit) = match excess {
+            ExceededLimit::AddressLogouts => (&limiters.logouts, LOGOUTS),
+            ExceededLimit::AddressCodes => (&limiters.codes, self.address_codes),
+            ExceededLimit::AddressGuesses => (&limiters.guesses, self.address_logins),
+            ExceededLimit::AddressReplays => (&limiters.replays, ADDRESS_REPLAYS),
+            _ => (&limiters.requests, self.address_requests),
+        };
+        let taken = rate.take_many(count, limit, now_ns);
         taken.map_err(|wait_ms| self.refuse(excess, wait_ms))
     }
 
     /// Admits a WebSocket.
-    ///
-    /// # Errors
-    /// `rate_limited`, with a retry delay.
     pub(crate) fn socket(&self, peer: &Peer, caller: &Caller) -> Result<Quota, Failure> {
-        if peer.place.is_none() && self.is_exempt(caller.address) {
+        if peer.slot.is_none() && self.is_exempt(caller.address) {
             return Ok(Quota::default());
         }
-        let forwarded = match &peer.place {
+        let forwarded = match &peer.slot {
             Some(_) => None,
-            None => Some(self.place(caller.address)?),
+            None => Some(self.slot(caller.address)?),
         };
         if caller.is_guest {
-            let place = forwarded.as_ref().or(peer.place.as_deref());
-            let account = place.map(|place| Arc::clone(place.account()));
+            let slot = forwarded.as_ref().or(peer.slot.as_deref());
+            let limiters = slot.map(|slot| Arc::clone(slot.limiters()));
             let limit = self.address_requests;
             return Ok(Quota {
-                draws_on: account.map(|account| (account, limit, ExceededLimit::AddressRequests)),
-                _places: [forwarded, None],
+                charged_to: limiters
+                    .map(|limiters| (limiters, limit, ExceededLimit::AddressRequests)),
+                _slots: [forwarded, None],
             });
         }
-        let account = self.users.account(caller.user.0.as_u128(), self.now_ns());
-        let place = account
+        let limiters = self.users.limiters(caller.user.0.as_u128(), self.now_ns());
+        let slot = limiters
             .open(self.user_sockets_max)
-            .ok_or_else(|| self.refuse(ExceededLimit::UserSockets, PLACE_RETRY_AFTER_MS))?;
+            .ok_or_else(|| self.refuse(ExceededLimit::UserSockets, SLOT_RETRY_AFTER_MS))?;
         Ok(Quota {
-            _places: [forwarded, Some(place)],
-            draws_on: Some((account, self.user_requests, ExceededLimit::UserRequests)),
+            _slots: [forwarded, Some(slot)],
+            charged_to: Some((limiters, self.user_requests, ExceededLimit::UserRequests)),
         })
     }
 
     /// Charges a WebSocket message as `price` requests.
-    ///
-    /// # Errors
-    /// `rate_limited`, with a retry delay.
     pub fn message(&self, quota: &Quota, price: u64) -> Result<(), Failure> {
-        let Some((account, limit, excess)) = &quota.draws_on else {
+        let Some((limiters, limit, excess)) = &quota.charged_to else {
             return Ok(());
         };
-        let taken = account.requests.take_many(price, *limit, self.now_ns());
+        let taken = limiters.requests.take_many(price, *limit, self.now_ns());
         taken.map_err(|wait_ms| self.refuse(*excess, wait_ms))
     }
 }
@@ -428,8 +373,8 @@ mod tests {
 
     #[test]
     fn the_order_of_the_counters_is_that_of_the_enum() {
-        for (place, (excess, ..)) in ExceededLimit::ALL.into_iter().enumerate() {
-            assert_eq!(excess as usize, place);
+        for (slot, (excess, ..)) in ExceededLimit::ALL.into_iter().enumerate() {
+            assert_eq!(excess as usize, slot);
         }
     }
 

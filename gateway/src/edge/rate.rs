@@ -59,23 +59,13 @@ impl Rate {
     /// The time in ms until enough tokens are available.
     pub(crate) fn take_many(&self, count: u64, limit: RateLimit, now_ns: u64) -> Result<(), u64> {
         let price_ns = limit.price_ns.saturating_mul(count).min(limit.burst_ns);
-        let mut full_at_ns = self.full_at_ns.load(Ordering::Relaxed);
-        loop {
-            let next_ns = full_at_ns.max(now_ns).saturating_add(price_ns);
-            let ahead_ns = next_ns.saturating_sub(now_ns);
-            if ahead_ns > limit.burst_ns {
-                return Err((ahead_ns - limit.burst_ns).div_ceil(1_000_000));
-            }
-            match self.full_at_ns.compare_exchange_weak(
-                full_at_ns,
-                next_ns,
-                Ordering::Relaxed,
-                Ordering::Relaxed,
-            ) {
-                Ok(_) => return Ok(()),
-                Err(changed) => full_at_ns = changed,
-            }
-        }
+        let next_ns = |full_at_ns: u64| full_at_ns.max(now_ns).saturating_add(price_ns);
+        let excess_ns = |full_at_ns| (next_ns(full_at_ns) - now_ns).saturating_sub(limit.burst_ns);
+        let take = |full_at_ns| (excess_ns(full_at_ns) == 0).then(|| next_ns(full_at_ns));
+        self.full_at_ns
+            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, take)
+            .map(drop)
+            .map_err(|full_at_ns| excess_ns(full_at_ns).div_ceil(1_000_000))
     }
 
     /// Whether the bucket is full, and so equivalent to a new one.

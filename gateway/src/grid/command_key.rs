@@ -82,9 +82,14 @@ impl CommandKeys {
     ///
     /// # Errors
     /// `bad_request` for a key that is empty or too long.
-    pub fn make(&self, rules: u16, user: UserId, key: Option<&str>) -> Result<CommandKey, Failure> {
+    pub fn make(
+        &self,
+        feature_level: u16,
+        user: UserId,
+        key: Option<&str>,
+    ) -> Result<CommandKey, Failure> {
         key.map_or(Ok(()), check_key)?;
-        let is_bound = rules >= LEVEL_2026;
+        let is_bound = feature_level >= LEVEL_2026;
         let key = match key {
             None => {
                 let number = self.counter.fetch_add(1, Ordering::Relaxed);

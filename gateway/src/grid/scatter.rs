@@ -136,7 +136,7 @@ where
     F: Future<Output = Result<Vec<T>, Failure>>,
 {
     let share = share_of(limit, first_round.len());
-    let given = (0..)
+    let fetched = (0..)
         .zip(first_round)
         .map(|(partition, rows)| PartitionRows {
             partition: PartitionId(partition),
@@ -144,42 +144,46 @@ where
             rows: rows.unwrap_or_default(),
             is_missing: false,
         });
-    let mut all: Vec<PartitionRows<T>> = given.collect();
+    let mut all: Vec<PartitionRows<T>> = fetched.collect();
     loop {
-        let mut keys: Vec<K> = all.iter().flat_map(|given| &given.rows).map(&key).collect();
+        let mut keys: Vec<K> = all
+            .iter()
+            .flat_map(|fetched| &fetched.rows)
+            .map(&key)
+            .collect();
         let last = (keys.len() >= limit).then(|| {
             keys.select_nth_unstable(limit - 1);
             keys.swap_remove(limit - 1)
         });
         // The page's last key is unknown until every partition has been asked for its share.
-        let is_first_round = all.iter().any(|given| given.requested == 0);
-        let may_have_more = |given: &&mut PartitionRows<T>| {
-            if is_first_round && given.requested > 0 {
+        let is_first_round = all.iter().any(|fetched| fetched.requested == 0);
+        let may_have_more = |fetched: &&mut PartitionRows<T>| {
+            if is_first_round && fetched.requested > 0 {
                 return false;
             }
-            let is_within = match (&last, given.rows.last()) {
+            let is_within = match (&last, fetched.rows.last()) {
                 (Some(last), Some(row)) => key(row) <= *last,
                 _ => true,
             };
-            !given.is_missing
-                && given.rows.len() >= given.requested
-                && given.requested < limit
+            !fetched.is_missing
+                && fetched.rows.len() >= fetched.requested
+                && fetched.requested < limit
                 && is_within
         };
-        let queries = all.iter_mut().filter(may_have_more).map(|given| {
-            given.requested = (given.requested * GROWTH).clamp(share, limit);
-            let response = query(given.partition, given.requested);
+        let queries = all.iter_mut().filter(may_have_more).map(|fetched| {
+            fetched.requested = (fetched.requested * GROWTH).clamp(share, limit);
+            let response = query(fetched.partition, fetched.requested);
             async move {
                 match coverage.wait(response).await? {
-                    Some(rows) => given.rows = rows,
-                    None => given.is_missing = true,
+                    Some(rows) => fetched.rows = rows,
+                    None => fetched.is_missing = true,
                 }
                 Ok::<(), Failure>(())
             }
         });
         if try_join_all(queries).await?.is_empty() {
-            let missing = all.iter().filter(|given| given.is_missing).count();
-            let rows = all.into_iter().flat_map(|given| given.rows);
+            let missing = all.iter().filter(|fetched| fetched.is_missing).count();
+            let rows = all.into_iter().flat_map(|fetched| fetched.rows);
             return Ok(Partial::new(rows.collect(), missing));
         }
     }

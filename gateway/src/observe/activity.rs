@@ -18,7 +18,7 @@ pub struct Activity {
     pub failed: u64,
     /// The requests since the start that were rejected for another reason, such as a conflict or a rate limit.
     pub rejected: u64,
-    /// The latency histogram of all requests since the start that did not fail, as in [`super::ServedRequests::answered`].
+    /// The latency histogram of all requests since the start that did not fail, as in [`crate::ServedRequests::answered`].
     pub answered: Vec<(u32, u64)>,
     /// The open WebSocket connections.
     pub connections: u64,

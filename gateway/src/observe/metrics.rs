@@ -46,6 +46,7 @@ pub enum ResumedFrom {
     Snapshot,
 }
 
+#[derive(Debug)]
 struct PerKind {
     ok: Counter,
     failed: Vec<Counter>,
@@ -63,6 +64,7 @@ impl PerKind {
     }
 }
 
+#[derive(Debug)]
 pub struct Metrics {
     pub(crate) connections: Gauge,
     pub(crate) slow_disconnects: Counter,
@@ -74,12 +76,6 @@ pub struct Metrics {
     kinds: Vec<(&'static str, OnceLock<PerKind>)>,
     pub(crate) served: Arc<Served>,
     codes: Vec<ErrorCode>,
-}
-
-impl std::fmt::Debug for Metrics {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("Metrics")
-    }
 }
 
 impl Metrics {
@@ -125,11 +121,8 @@ impl Metrics {
         result: &Result<T, Failure>,
         took: Duration,
     ) {
-        self.count(
-            kind,
-            result.as_ref().err().map(|failure| failure.code),
-            took,
-        );
+        let code = result.as_ref().err().map(|failure| failure.code);
+        self.count(kind, code, took);
     }
 
     /// Counts a finished request by its error code, if any.

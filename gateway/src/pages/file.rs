@@ -25,15 +25,15 @@ pub struct File {
     /// The content hash, in hexadecimal.
     pub tag: String,
     /// The gzipped content, computed on first use. `None` if it is not shorter.
-    packed: OnceLock<Option<Bytes>>,
+    gzipped: OnceLock<Option<Bytes>>,
 }
 
 /// Compresses with gzip. Returns `None` if the result is not shorter.
 pub fn pack(bytes: &[u8]) -> Option<Bytes> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
     encoder.write_all(bytes).ok()?;
-    let packed = encoder.finish().ok()?;
-    (packed.len() < bytes.len()).then(|| packed.into())
+    let gzipped = encoder.finish().ok()?;
+    (gzipped.len() < bytes.len()).then(|| gzipped.into())
 }
 
 /// Whether `Accept-Encoding` allows gzip.
@@ -49,7 +49,7 @@ pub fn takes_gzip(request: &HeaderMap) -> bool {
         })
 }
 
-fn kind_of(name: &str) -> &'static str {
+fn content_type_of(name: &str) -> &'static str {
     match name.rsplit_once('.').map_or("", |(_, ending)| ending) {
         "html" => "text/html; charset=utf-8",
         "css" => "text/css; charset=utf-8",
@@ -68,33 +68,33 @@ impl File {
     /// The extension of `name` determines the content type.
     pub fn new(name: &str, bytes: Bytes) -> Self {
         Self {
-            kind: kind_of(name),
+            kind: content_type_of(name),
             tag: format!("{:032x}", xxh3_128(&bytes)),
             bytes,
-            packed: OnceLock::new(),
+            gzipped: OnceLock::new(),
         }
     }
 
     /// Responds with the file, or with 304 if the browser has it cached. `version` is the content hash in the URL.
     pub fn answer(&self, request: &HeaderMap, version: Option<&str>) -> Response {
-        let packed = match takes_gzip(request) {
-            true => self.packed.get_or_init(|| pack(&self.bytes)).as_ref(),
+        let gzipped = match takes_gzip(request) {
+            true => self.gzipped.get_or_init(|| pack(&self.bytes)).as_ref(),
             false => None,
         };
         // RFC 9110 requires a distinct ETag for each encoding.
-        let form = packed.map_or("", |_| "-gzip");
+        let form = gzipped.map_or("", |_| "-gzip");
         let etag = format!("\"{}{form}\"", self.tag);
-        let mut response = if is_known(request, &etag) {
+        let mut response = if matches_etag(request, &etag) {
             StatusCode::NOT_MODIFIED.into_response()
         } else {
-            packed.unwrap_or(&self.bytes).clone().into_response()
+            gzipped.unwrap_or(&self.bytes).clone().into_response()
         };
-        let is_whole = response.status() == StatusCode::OK;
+        let has_body = response.status() == StatusCode::OK;
         let headers = response.headers_mut();
-        if is_whole {
+        if has_body {
             headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(self.kind));
         }
-        if is_whole && packed.is_some() {
+        if has_body && gzipped.is_some() {
             headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
         }
         if let Ok(etag) = HeaderValue::from_str(&etag) {
@@ -111,7 +111,7 @@ impl File {
 }
 
 /// Whether `If-None-Match` matches the tag, by the weak comparison that RFC 9110 requires.
-fn is_known(request: &HeaderMap, etag: &str) -> bool {
+fn matches_etag(request: &HeaderMap, etag: &str) -> bool {
     let tags = request.get_all(header::IF_NONE_MATCH).iter();
     tags.filter_map(|value| value.to_str().ok())
         .flat_map(|value| value.split(','))

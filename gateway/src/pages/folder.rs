@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 
-/// In a debug build, this variable names a folder that is read again for each request, so that edits need no compiling.
+/// In a debug build, this variable lists folders that are read again for each request, so that edits need no compiling.
 const EDITED_VARIABLE: &str = "GRID_WEB_FOLDER";
 
 /// The files of the `web` crate.
@@ -76,7 +76,7 @@ impl WebFiles {
         read_folder(folder, "", &mut files).map(|()| Self(files))
     }
 
-    /// Reads the current contents of the folder that [`EDITED_VARIABLE`] names.
+    /// Reads the current contents of the folders that [`EDITED_VARIABLE`] lists.
     pub fn being_edited() -> Option<Self> {
         if !cfg!(debug_assertions) {
             return None;

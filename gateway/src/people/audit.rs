@@ -64,14 +64,15 @@ impl Audit {
         Some(std::mem::take(&mut window.left_out))
     }
 
-    /// Records an invalid token or WebSocket ticket.
-    pub(super) fn refused_token(&self, address: IpAddr, error: &TokenError) {
+    /// Records an invalid token or WebSocket ticket, and returns the error for the client.
+    pub(super) fn reject_token(&self, address: IpAddr, error: TokenError) -> Failure {
         metrics::counter!("gateway_identity_refused_total", "reason" => error.reason())
             .increment(1);
         if let Some(left_out) = self.admit_rejection(Instant::now()) {
             let reason = error.reason();
             tracing::info!(target: AUDIT_LOG, event = "login", outcome = "refused", reason, %address, left_out);
         }
+        error.failure()
     }
 
     /// Records a rejected request.
@@ -100,37 +101,20 @@ impl Audit {
     }
 
     /// Records a request to an admin route without the admin token.
-    pub(super) fn refused_operator(&self, address: IpAddr, reason: &'static str) {
+    pub(crate) fn refused_operator(&self, address: IpAddr, reason: &'static str) {
         if let Some(left_out) = self.admit_rejection(Instant::now()) {
             tracing::info!(target: AUDIT_LOG, event = "refusal", action = "admin", outcome = reason, %address, left_out);
         }
     }
 
     /// Records that a console has connected, or has shown a wrong token.
-    pub(super) fn console_login(&self, address: IpAddr, is_admitted: bool) {
+    pub(crate) fn console_login(&self, address: IpAddr, is_admitted: bool) {
         match is_admitted {
             true => {
                 tracing::info!(target: AUDIT_LOG, event = "login", outcome = "console_opened", %address)
             }
             false => self.refused_operator(address, "wrong_token"),
         }
-    }
-
-    pub(super) fn ticket_issued(&self, caller: &Caller) {
-        login("ticket_issued", caller);
-    }
-
-    pub(super) fn session_opened(&self, caller: &Caller) {
-        login("session_opened", caller);
-    }
-
-    pub(super) fn session_renewed(&self, caller: &Caller) {
-        login("session_renewed", caller);
-    }
-
-    /// Records a logout by the user.
-    pub(crate) fn logged_out(&self, caller: &Caller) {
-        login("logged_out", caller);
     }
 
     /// Records a login to an account or a change of it, successful or not.
@@ -141,7 +125,7 @@ impl Audit {
         outcome: Result<UserId, &Failure>,
     ) {
         match outcome {
-            Ok(user) => login(action, &Caller { user, ..*caller }),
+            Ok(user) => record_login(action, &Caller { user, ..*caller }),
             Err(failure) => self.record_rejection(Some(caller), caller.address, action, failure),
         }
     }
@@ -152,7 +136,7 @@ impl Audit {
     }
 }
 
-fn login(outcome: &'static str, caller: &Caller) {
+pub(super) fn record_login(outcome: &'static str, caller: &Caller) {
     tracing::info!(
         target: AUDIT_LOG,
         event = "login",

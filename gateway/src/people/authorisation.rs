@@ -1,6 +1,6 @@
 //! Role-based authorisation.
 //!
-//! Each call declares [`Permission`] may use it in the table of calls; the few routes that are not calls are listed here. The
+//! Each call declares its [`Permission`] in the call table; the few routes that are not calls are listed here. The
 //! domain then checks ownership.
 //!
 //! Invariant: a route without a row is rejected. A test checks that every route under `/v1/` has one.
@@ -122,7 +122,7 @@ pub fn allows(action: Action, caller: Option<&Caller>, guests_may_watch: bool) -
 }
 
 /// The routes under `/v1/` that are not calls.
-static ADDRESSES: &[RouteRule] = &[
+static ROUTE_RULES: &[RouteRule] = &[
     (Method::GET, "/v1/login", Action::SEE_PUBLIC),
     (Method::POST, "/v1/login/tokens", Action::SEE_PUBLIC),
     (Method::POST, "/v1/ws-tickets", Action::OWN_SESSION),
@@ -162,7 +162,7 @@ pub fn route_permission(method: &Method, pattern: &str, more: &[RouteRule]) -> R
         row.strip_suffix('*')
             .is_some_and(|start| pattern.starts_with(start))
     };
-    let mut rows = ADDRESSES
+    let mut rows = ROUTE_RULES
         .iter()
         .chain(more)
         .filter(|(_, row, _)| *row == pattern || is_below(row))

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::address::{self, PeerAddress};
-use super::audit::Audit;
+use super::audit::{Audit, record_login};
 use super::authorisation::{self, Action};
 use super::bearer::Bearer;
 use super::caller::Caller;
@@ -32,18 +32,12 @@ use crate::protocol::code::ErrorCode;
 /// How far in the future an account's token may be dated.
 const ISSUED_AHEAD_S_MAX: u64 = 5;
 
-/// Parts of mode `token`.
-#[derive(Debug)]
-struct Tokens {
-    verifier: Verifier,
-    /// The pages' OAuth client, if it has a secret.
-    client: Option<ConfidentialClient>,
-}
-
 #[derive(Debug)]
 pub struct Identity {
     /// `None` in mode `trusted`.
-    tokens: Option<Tokens>,
+    verifier: Option<Verifier>,
+    /// The pages' OAuth client, if it has a secret.
+    client: Option<ConfidentialClient>,
     sessions: Option<Arc<dyn SessionTokens>>,
     /// Empty in mode `trusted`, where callers name their own roles.
     pub second_factor: Policy,
@@ -56,7 +50,7 @@ pub struct Identity {
     /// Whether pages on `localhost` and loopback addresses are allowed too.
     is_loopback: bool,
     proxies: Vec<Network>,
-    audit: Audit,
+    pub(crate) audit: Audit,
 }
 
 impl Identity {
@@ -77,20 +71,25 @@ impl Identity {
             .as_deref()
             .is_some_and(origin::is_loopback_origin);
         let login = Login::new(mode, settings, issuers.restricted.is_some());
-        let tokens = match mode {
-            Mode::Trusted => None,
-            Mode::Token { own_key } => Some(Tokens {
-                verifier: Verifier::new(settings, own_key.as_ref(), issuers.restricted)?,
-                client: ConfidentialClient::new(settings)?,
-            }),
+        let (verifier, client) = match mode {
+            Mode::Trusted => (None, None),
+            Mode::Token { own_key } => (
+                Some(Verifier::new(
+                    settings,
+                    own_key.as_ref(),
+                    issuers.restricted,
+                )?),
+                ConfidentialClient::new(settings)?,
+            ),
         };
         let proxies = settings.trusted_proxies.iter();
         Ok(Self {
-            second_factor: match tokens {
+            second_factor: match verifier {
                 Some(_) => Policy::new(&settings.second_factor_roles),
                 None => Policy::default(),
             },
-            tokens,
+            verifier,
+            client,
             sessions: issuers.sessions,
             tickets: WsTickets::new(settings.ticket_life_s),
             revocations: RevocationList::new(grid, settings),
@@ -108,7 +107,7 @@ impl Identity {
 
     /// Whether callers name themselves without authentication (mode `trusted`).
     pub fn is_trusted(&self) -> bool {
-        self.tokens.is_none()
+        self.verifier.is_none()
     }
 
     /// In mode `trusted`, admits only local requests.
@@ -116,7 +115,7 @@ impl Identity {
     /// # Errors
     /// `forbidden` in mode `trusted`, for a request with a foreign host name or through a proxy.
     pub(crate) fn check_local(&self, uri: &Uri, headers: &HeaderMap) -> Result<(), Failure> {
-        match self.tokens {
+        match self.verifier {
             Some(_) => Ok(()),
             None => loopback::check(uri, headers)
                 .map_err(|stranger| Failure::new(ErrorCode::Forbidden, stranger.text())),
@@ -133,10 +132,7 @@ impl Identity {
     /// # Errors
     /// `bad_request` if no client secret is configured; otherwise the provider's error.
     pub(crate) async fn redeem(&self, grant: &Grant) -> Result<ProviderTokens, Failure> {
-        let client = self
-            .tokens
-            .as_ref()
-            .and_then(|tokens| tokens.client.as_ref());
+        let client = self.client.as_ref();
         let text = "this gateway fetches no tokens: ask the identity provider";
         let client = client.ok_or_else(|| Failure::bad_request(text))?;
         client.redeem(grant).await
@@ -144,8 +140,8 @@ impl Identity {
 
     /// Refreshes the provider's keys periodically. Returns at once if there is no provider.
     pub(crate) async fn keep_refreshing_keys(&self) {
-        if let Some(tokens) = &self.tokens {
-            tokens.verifier.keep_refreshing_keys().await;
+        if let Some(verifier) = &self.verifier {
+            verifier.keep_refreshing_keys().await;
         }
     }
 
@@ -197,25 +193,10 @@ impl Identity {
     }
 
     fn origins(&self) -> &[String] {
-        match self.tokens {
+        match self.verifier {
             Some(_) => &self.allowed_origins,
             None => &[],
         }
-    }
-
-    /// Records a request to an admin route without the admin token.
-    pub(crate) fn refused_operator(
-        &self,
-        peer: Option<PeerAddress>,
-        headers: &HeaderMap,
-        reason: &'static str,
-    ) {
-        self.audit
-            .refused_operator(self.address_of(peer, headers), reason);
-    }
-
-    pub(crate) fn console_login(&self, address: IpAddr, is_admitted: bool) {
-        self.audit.console_login(address, is_admitted);
     }
 
     /// Authenticates an HTTP request. Returns `None` for an anonymous caller.
@@ -239,11 +220,7 @@ impl Identity {
                     false => caller,
                 }))
             }
-            Bearer::Unreadable => {
-                let error = TokenError::Malformed;
-                self.audit.refused_token(address, &error);
-                Err(error.failure())
-            }
+            Bearer::Unreadable => Err(self.audit.reject_token(address, TokenError::Malformed)),
         }
     }
 
@@ -278,18 +255,14 @@ impl Identity {
                     |caller: &Caller| by_header.is_some_and(|other| other.user != caller.user);
                 match caller.filter(|caller| !is_of_other(caller)) {
                     Some(caller) => Some(Caller { address, ..caller }),
-                    None => {
-                        let error = TokenError::Ticket;
-                        self.audit.refused_token(address, &error);
-                        return Err(error.failure());
-                    }
+                    None => return Err(self.audit.reject_token(address, TokenError::Ticket)),
                 }
             }
             None => by_header,
         };
         match caller {
             Some(caller) => {
-                self.audit.session_opened(&caller);
+                record_login("session_opened", &caller);
                 Ok(caller)
             }
             None if self.guests_may_watch => Ok(Caller::guest(Uuid::from_u128(random()?), address)),
@@ -302,9 +275,9 @@ impl Identity {
     /// # Errors
     /// As for [`Self::of_request`].
     pub(crate) async fn of_token(&self, token: &str, address: IpAddr) -> Result<Caller, Failure> {
-        let verified = match &self.tokens {
+        let verified = match &self.verifier {
             _ if let Some(issuer) = self.session_issuer(token) => issuer.verify(token, address),
-            Some(tokens) => tokens.verifier.verify(token, now_s()).await,
+            Some(verifier) => verifier.verify(token, now_s()).await,
             None => {
                 let text = "this gateway runs in mode `trusted`, which has no tokens";
                 return Err(Failure::bad_request(text));
@@ -316,10 +289,7 @@ impl Identity {
         };
         verified
             .map(|caller| self.second_factor.restrict(Caller { address, ..caller }))
-            .map_err(|error| {
-                self.audit.refused_token(address, &error);
-                error.failure()
-            })
+            .map_err(|error| self.audit.reject_token(address, error))
     }
 
     /// Verifies a new token for an open connection. It must belong to the same user.
@@ -335,7 +305,7 @@ impl Identity {
                 .record_rejection(Some(&caller), caller.address, "authenticate", &failure);
             return Err(failure);
         }
-        self.audit.session_renewed(&renewed);
+        record_login("session_renewed", &renewed);
         Ok(match self.is_trusted() {
             true => renewed.with_claimed_roles(&HeaderMap::new()),
             false => renewed,
@@ -344,7 +314,7 @@ impl Identity {
 
     /// The name and email address from the user's provider token, if cached.
     pub fn introduction(&self, user: UserId) -> Option<Introduction> {
-        self.tokens.as_ref()?.verifier.introduction(user)
+        self.verifier.as_ref()?.introductions.of(user)
     }
 
     /// Whether the caller's token has been revoked.
@@ -410,7 +380,7 @@ impl Identity {
                 Failure::new(ErrorCode::Forbidden, text).with(Detail::Reason { reason })
             }
         };
-        if self.tokens.is_some() {
+        if self.verifier.is_some() {
             self.audit
                 .record_rejection(caller, address, action.name, &failure);
         }
@@ -425,7 +395,7 @@ impl Identity {
     pub(crate) fn issue_ticket(&self, caller: &Caller) -> Result<IssuedTicket, Failure> {
         self.check_session(caller)?;
         let issued = self.tickets.issue(caller, Instant::now())?;
-        self.audit.ticket_issued(caller);
+        record_login("ticket_issued", caller);
         Ok(issued)
     }
 
@@ -456,11 +426,11 @@ impl Identity {
 
     /// The audit log; `None` in mode `trusted`, where identities are not verified.
     pub fn audit(&self) -> Option<&Audit> {
-        self.tokens.as_ref().map(|_| &self.audit)
+        self.verifier.as_ref().map(|_| &self.audit)
     }
 
     fn unauthenticated(&self) -> Failure {
-        match self.tokens {
+        match self.verifier {
             None => Failure::unauthenticated(),
             Some(_) => Failure::new(
                 ErrorCode::Unauthenticated,

@@ -24,7 +24,7 @@ pub struct Introduction {
 }
 
 #[derive(Debug)]
-pub(super) struct Introductions(Cache<UserId, Introduction>);
+pub(crate) struct Introductions(Cache<UserId, Introduction>);
 
 impl Default for Introductions {
     fn default() -> Self {

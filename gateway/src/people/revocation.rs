@@ -25,7 +25,7 @@ pub(super) struct RevocationList {
     /// Waited on by one task.
     updates: tokio::sync::Mutex<watch::Receiver<Arc<Revocations>>>,
     /// How long a revocation is kept: the longest token lifetime, plus leeway.
-    remembered_s: u64,
+    retention_s: u64,
 }
 
 impl RevocationList {
@@ -34,7 +34,7 @@ impl RevocationList {
         Self {
             updates: tokio::sync::Mutex::new(known.clone()),
             known,
-            remembered_s: settings.token_life_max_s.max(TOKEN_LIFE_S) + 2 * settings.leeway_s,
+            retention_s: settings.token_life_max_s.max(TOKEN_LIFE_S) + 2 * settings.leeway_s,
         }
     }
 
@@ -65,12 +65,14 @@ impl RevocationList {
         (now_s, newest_s): (u64, u64),
     ) -> Result<u64, GridError> {
         let not_before_s = now_s.max(newest_s) + 1;
-        let order = Revocation {
+        let revocation = Revocation {
             subject: user.0.as_u128(),
             not_before_s,
-            forget_at_s: not_before_s + self.remembered_s,
+            forget_at_s: not_before_s + self.retention_s,
         };
-        grid.client.revoke(order, now_s, grid.deadline()).await?;
+        grid.client
+            .revoke(revocation, now_s, grid.deadline())
+            .await?;
         Ok(not_before_s)
     }
 
@@ -82,11 +84,11 @@ impl RevocationList {
         now_s: u64,
     ) -> Result<(), GridError> {
         let not_before_s = now_s + ISSUING_S_MAX;
-        let order = Revocation {
+        let revocation = Revocation {
             subject: id.as_u128(),
             not_before_s,
             forget_at_s: not_before_s + TOKEN_LIFE_S + ISSUING_S_MAX,
         };
-        grid.client.revoke(order, now_s, grid.deadline()).await
+        grid.client.revoke(revocation, now_s, grid.deadline()).await
     }
 }

@@ -3,15 +3,14 @@
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::State;
-use axum::response::Response;
 use axum::routing::post;
 use processing_unit::UserId;
 
-use crate::connection::http::{AuthenticatedCaller, Body, Problem, created, ok};
+use super::audit::record_login;
+use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, created, ok};
 use crate::failure::Failure;
 use crate::protocol::message::Empty;
-use crate::shared::Shared;
+use crate::shared::{Shared, SharedState};
 
 /// The routes that start, use and end sessions.
 pub(crate) fn routes() -> Router<Arc<Shared>> {
@@ -22,17 +21,14 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
 }
 
 /// Fetches the provider's tokens for a page that completes or renews its login.
-async fn tokens(State(shared): State<Arc<Shared>>, body: Body) -> Result<Response, Problem> {
+async fn tokens(shared: SharedState, body: Body) -> HttpResult {
     let grant = body.json().await?;
     ok(&shared.identity.redeem(&grant).await?)
 }
 
 /// A ticket with which the caller opens one WebSocket at this gateway.
-async fn ticket(
-    State(shared): State<Arc<Shared>>,
-    known: AuthenticatedCaller,
-) -> Result<Response, Problem> {
-    created(&shared.identity.issue_ticket(&known.caller)?)
+async fn ticket(shared: SharedState, request: AuthenticatedCaller) -> HttpResult {
+    created(&shared.identity.issue_ticket(&request.caller)?)
 }
 
 /// Revokes a user's tokens, sessions and emailed links. `newest_s` is the issue time of their newest token, if known.
@@ -49,16 +45,13 @@ pub(crate) async fn end_everywhere(
 }
 
 /// Logs the caller out everywhere: revokes their tokens and emailed links, and closes their WebSockets.
-async fn logout(
-    State(shared): State<Arc<Shared>>,
-    known: AuthenticatedCaller,
-) -> Result<Response, Problem> {
-    let caller = known.caller;
+async fn logout(shared: SharedState, request: AuthenticatedCaller) -> HttpResult {
+    let caller = request.caller;
     shared.edge.logout(&caller)?;
     shared.identity.check_session(&caller)?;
     end_everywhere(&shared, caller.user, caller.issued_at_s).await?;
-    if let Some(audit) = shared.identity.audit() {
-        audit.logged_out(&caller);
+    if !shared.identity.is_trusted() {
+        record_login("logged_out", &caller);
     }
     ok(&Empty {})
 }

@@ -50,7 +50,7 @@ impl TicketStore {
         Some((caller, until))
     }
 
-    fn drop_old(&mut self, now: Instant) {
+    fn drop_expired(&mut self, now: Instant) {
         while let Some((until, secret)) = self.order.front().copied() {
             if until > now && self.waiting.contains_key(&secret) {
                 return;
@@ -63,7 +63,7 @@ impl TicketStore {
 
 #[derive(Debug)]
 pub(super) struct WsTickets {
-    book: Mutex<TicketStore>,
+    store: Mutex<TicketStore>,
     life: Duration,
 }
 
@@ -77,7 +77,7 @@ pub(crate) struct IssuedTicket {
 impl WsTickets {
     pub(super) fn new(life_s: u64) -> Self {
         Self {
-            book: Mutex::default(),
+            store: Mutex::default(),
             life: Duration::from_secs(life_s),
         }
     }
@@ -90,26 +90,21 @@ impl WsTickets {
         let mut secret = [0; SECRET_BYTES];
         getrandom::fill(&mut secret)
             .map_err(|_| Failure::new(ErrorCode::Internal, "the system has no random bytes"))?;
-        let mut book = self.book.lock();
-        book.drop_old(now);
-        let has = book.of_user.get(&caller.user).copied().unwrap_or(0);
-        let refused = if has >= TICKETS_PER_USER_MAX {
+        let mut store = self.store.lock();
+        store.drop_expired(now);
+        let unused = store.of_user.get(&caller.user).copied().unwrap_or(0);
+        let full = |code, text| Err(Failure::later(code, text, FULL_RETRY_AFTER_MS));
+        if unused >= TICKETS_PER_USER_MAX {
             let text = "you have too many unused WebSocket tickets";
-            Some((ErrorCode::RateLimited, text))
-        } else if book.waiting.len() >= TICKETS_MAX || book.order.len() >= 2 * TICKETS_MAX {
-            Some((
-                ErrorCode::Overloaded,
-                "the gateway has too many unused WebSocket tickets",
-            ))
-        } else {
-            None
-        };
-        if let Some((code, text)) = refused {
-            return Err(Failure::later(code, text, FULL_RETRY_AFTER_MS));
+            return full(ErrorCode::RateLimited, text);
         }
-        book.waiting.insert(secret, (*caller, now + self.life));
-        book.order.push_back((now + self.life, secret));
-        *book.of_user.entry(caller.user).or_default() += 1;
+        if store.waiting.len() >= TICKETS_MAX || store.order.len() >= 2 * TICKETS_MAX {
+            let text = "the gateway has too many unused WebSocket tickets";
+            return full(ErrorCode::Overloaded, text);
+        }
+        store.waiting.insert(secret, (*caller, now + self.life));
+        store.order.push_back((now + self.life, secret));
+        *store.of_user.entry(caller.user).or_default() += 1;
         Ok(IssuedTicket {
             ticket: URL_SAFE_NO_PAD.encode(secret),
             expires_in_ms: u64::try_from(self.life.as_millis()).unwrap_or(u64::MAX),
@@ -119,7 +114,7 @@ impl WsTickets {
     /// Consumes a ticket, and returns its caller unless it has expired.
     pub(super) fn redeem(&self, text: &str, now: Instant) -> Option<Caller> {
         let secret: Secret = URL_SAFE_NO_PAD.decode(text).ok()?.try_into().ok()?;
-        let (caller, until) = self.book.lock().take(&secret)?;
+        let (caller, until) = self.store.lock().take(&secret)?;
         (until > now).then_some(caller)
     }
 }
@@ -171,15 +166,15 @@ mod tests {
             }
         };
         assert_eq!(refused.code, ErrorCode::Overloaded);
-        assert_eq!(tickets.book.lock().waiting.len(), TICKETS_MAX);
+        assert_eq!(tickets.store.lock().waiting.len(), TICKETS_MAX);
         let now = now + Duration::from_secs(31);
         tickets
             .issue(&caller(1), now)
             .map(drop)
             .expect("room again");
-        let book = tickets.book.lock();
+        let store = tickets.store.lock();
         assert_eq!(
-            (book.waiting.len(), book.order.len(), book.of_user.len()),
+            (store.waiting.len(), store.order.len(), store.of_user.len()),
             (1, 1, 1)
         );
     }

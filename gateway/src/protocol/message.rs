@@ -7,7 +7,7 @@ use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;
 
 use super::frame::Frame;
-use super::topic::{Fields, Topic};
+use super::topic::{Topic, TopicFields};
 use crate::failure::{Detail, Failure};
 
 /// The initial buffer capacity, chosen so that a typical reply reallocates at most once.
@@ -40,14 +40,8 @@ struct TopicMessage<'a, T> {
     kind: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
     id: Option<&'a RawValue>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    auction_id: Option<uuid::Uuid>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    event_id: Option<uuid::Uuid>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    topic: Option<&'static str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    topic_id: Option<uuid::Uuid>,
+    #[serde(flatten)]
+    topic: TopicFields,
     data: &'a T,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[serde(serialize_with = "cursor_text")]
@@ -88,14 +82,8 @@ struct Goodbye {
 /// The cursor from which a subscription can be resumed.
 #[derive(Serialize)]
 struct Resume {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    auction_id: Option<uuid::Uuid>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    event_id: Option<uuid::Uuid>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    topic: Option<&'static str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    topic_id: Option<uuid::Uuid>,
+    #[serde(flatten)]
+    topic: TopicFields,
     from: String,
 }
 
@@ -147,20 +135,11 @@ pub(crate) fn answers(id: Option<&str>, answers: &[Bytes]) -> Frame {
 }
 
 /// A topic message without any of the optional metadata.
-fn about<'a, T>(kind: &'static str, topic: Topic, data: &'a T) -> TopicMessage<'a, T> {
-    let Fields {
-        auction_id,
-        event_id,
-        topic,
-        topic_id,
-    } = topic.fields();
+fn topic_message<'a, T>(kind: &'static str, topic: Topic, data: &'a T) -> TopicMessage<'a, T> {
     TopicMessage {
         kind,
         id: None,
-        auction_id,
-        event_id,
-        topic,
-        topic_id,
+        topic: topic.fields(),
         data,
         cursor: None,
         timestamp: None,
@@ -180,7 +159,7 @@ pub fn topic<T: Serialize>(
     bytes(&TopicMessage {
         cursor,
         timestamp,
-        ..about(kind, topic, data)
+        ..topic_message(kind, topic, data)
     })
 }
 
@@ -197,7 +176,7 @@ pub fn snapshot<T: Serialize>(
         timestamp: Some(timestamp),
         epoch: Some(head.epoch),
         updates_per_s: head.updates_per_s,
-        ..about("snapshot", head.topic, data)
+        ..topic_message("snapshot", head.topic, data)
     })
 }
 
@@ -207,7 +186,7 @@ pub(crate) fn resumed(head: SubscribedHead<'_>, mode: &'static str) -> Bytes {
         id: raw(head.id),
         epoch: Some(head.epoch),
         updates_per_s: head.updates_per_s,
-        ..about("resumed", head.topic, &Mode { mode })
+        ..topic_message("resumed", head.topic, &Mode { mode })
     })
 }
 
@@ -219,12 +198,8 @@ pub(crate) fn goodbye(
     cursors: &[(Topic, Option<Cursor>)],
 ) -> Bytes {
     let resume = cursors.iter().filter_map(|(topic, cursor)| {
-        let fields = topic.fields();
         Some(Resume {
-            auction_id: fields.auction_id,
-            event_id: fields.event_id,
-            topic: fields.topic,
-            topic_id: fields.topic_id,
+            topic: topic.fields(),
             from: (*cursor)?.to_string(),
         })
     });

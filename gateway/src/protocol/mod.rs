@@ -1,6 +1,6 @@
 //! The wire protocol, version 1: the types of requests, responses and events.
 //!
-//! The modules under `api` convert between these types and the domains' types. Fields may be added to requests and
+//! Handlers convert between these types and the domains' types. Fields may be added to requests and
 //! responses, but are never renamed or removed.
 
 pub mod code;

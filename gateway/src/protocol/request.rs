@@ -144,16 +144,11 @@ impl<'a> Envelope<'a> {
                 .and_then(|raw| echoable(raw).ok().flatten());
             BadMessage { id, reason }
         })?;
-        let id = match fields.id.map(echoable) {
-            None => None,
-            Some(Ok(id)) => id,
-            Some(Err(reason)) => {
-                return Err(BadMessage {
-                    id: None,
-                    reason: reason.to_owned(),
-                });
-            }
-        };
+        let id = fields.id.map_or(Ok(None), echoable);
+        let id = id.map_err(|reason| BadMessage {
+            id: None,
+            reason: reason.to_owned(),
+        })?;
         let request = fields
             .request(text, table)
             .map_err(|reason| BadMessage { id, reason })?;
@@ -175,7 +170,7 @@ impl<'a> Envelope<'a> {
 /// numbers that overflow and lone surrogates.
 fn echoable(raw: &RawValue) -> Result<Option<&str>, &'static str> {
     let json = raw.get();
-    let is_whole = json.len() <= ID_BYTES_MAX
+    let is_valid = json.len() <= ID_BYTES_MAX
         && match json.as_bytes().first() {
             Some(b'n') => return Ok(None),
             Some(b'"') => serde_json::from_str::<Text<'_>>(json).is_ok(),
@@ -183,7 +178,7 @@ fn echoable(raw: &RawValue) -> Result<Option<&str>, &'static str> {
             Some(b'0'..=b'9' | b'-') => json.parse::<f64>().is_ok_and(f64::is_finite),
             _ => false,
         };
-    if is_whole {
+    if is_valid {
         Ok(Some(json))
     } else {
         Err("`id` must be a number or a short string")
@@ -217,8 +212,8 @@ impl<'a> Fields<'a> {
             "batch" => Request::Batch(self.batch(message, table)?),
             name => {
                 let call = table.named(name).ok_or("unknown `type`")?;
-                let names_its_own = self.auction_id.or(self.event_id).is_some();
-                let is_flat = call.is_flat && (names_its_own || self.data.is_none());
+                let has_entity_id = self.auction_id.or(self.event_id).is_some();
+                let is_flat = call.is_flat && (has_entity_id || self.data.is_none());
                 let entity = match call.address.as_slice() {
                     [field] if is_flat && field == "auction_id" => self.auction_id,
                     [field] if is_flat && field == "event_id" => self.event_id,

@@ -28,9 +28,6 @@ pub(crate) enum ShapeError {
 }
 
 /// Rejects excessive nesting and overlong numbers.
-///
-/// # Errors
-/// See [`ShapeError`].
 pub(crate) fn check(json: &[u8]) -> Result<(), ShapeError> {
     let (mut depth, mut digits) = (0_usize, 0_usize);
     let mut bytes = json.iter();

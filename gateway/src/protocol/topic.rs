@@ -1,5 +1,6 @@
 //! The topics that clients subscribe to.
 
+use serde::Serialize;
 use uuid::Uuid;
 
 /// The topic kind for a user's private events.
@@ -15,11 +16,13 @@ pub enum Topic {
 }
 
 /// The message fields that identify a topic. `own` has no ID, because released clients expect none.
-pub struct Fields {
-    pub auction_id: Option<Uuid>,
-    pub event_id: Option<Uuid>,
-    pub topic: Option<&'static str>,
-    pub(super) topic_id: Option<Uuid>,
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(super) enum TopicFields {
+    Auction { auction_id: Uuid },
+    Event { event_id: Uuid },
+    Own { topic: &'static str },
+    Declared { topic: &'static str, topic_id: Uuid },
 }
 
 impl Topic {
@@ -43,18 +46,12 @@ impl Topic {
         }
     }
 
-    pub fn fields(self) -> Fields {
-        let (auction_id, event_id, topic, topic_id) = match self {
-            Self::Auction(id) => (Some(id), None, None, None),
-            Self::Event(id) => (None, Some(id), None, None),
-            Self::Declared(OWN, _) => (None, None, Some(OWN), None),
-            Self::Declared(kind, id) => (None, None, Some(kind), Some(id)),
-        };
-        Fields {
-            auction_id,
-            event_id,
-            topic,
-            topic_id,
+    pub(super) fn fields(self) -> TopicFields {
+        match self {
+            Self::Auction(auction_id) => TopicFields::Auction { auction_id },
+            Self::Event(event_id) => TopicFields::Event { event_id },
+            Self::Declared(OWN, _) => TopicFields::Own { topic: OWN },
+            Self::Declared(topic, topic_id) => TopicFields::Declared { topic, topic_id },
         }
     }
 }

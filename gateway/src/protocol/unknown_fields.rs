@@ -57,8 +57,8 @@ pub fn read<T: DeserializeOwned + JsonSchema>(
         value = Some(T::deserialize(parser)?);
         Ok(())
     };
-    let unread = read_with(json, (&mut decode, schema_of::<T>), purpose, is_expected)?;
-    Ok((value.expect("decoded without an error"), unread))
+    let ignored = read_with(json, (&mut decode, schema_of::<T>), purpose, is_expected)?;
+    Ok((value.expect("decoded without an error"), ignored))
 }
 
 /// The one deserialiser of all JSON requests, so that types which several requests contain are compiled once.
@@ -75,27 +75,27 @@ fn read_with(
 ) -> Result<Vec<String>, String> {
     let decode = RefCell::new(decode);
     let parse = |json: &str| -> serde_json::Result<bool> {
-        let mut has_unread = false;
+        let mut has_ignored = false;
         let mut parser = JsonParser::from_str(json);
         let mut note: &mut dyn FnMut(Path<'_>) = &mut |path| {
-            has_unread |=
+            has_ignored |=
                 !matches!(&path, Path::Map { parent: Path::Root, key } if is_expected(key));
         };
         decode.borrow_mut()(Parser::new(&mut parser, &mut note))?;
-        parser.end().map(|()| has_unread)
+        parser.end().map(|()| has_ignored)
     };
-    let has_unread = parse(json).map_err(|error| {
+    let has_ignored = parse(json).map_err(|error| {
         let fails = |prefix: &str| parse(prefix).is_err_and(|error| error.is_data());
         type_errors::in_json(&error.to_string(), (json, &schema()), &fails)
     })?;
-    let mut unread = BTreeSet::new();
-    if has_unread {
+    let mut ignored = BTreeSet::new();
+    if has_ignored {
         let mut given: Map<String, Value> =
             serde_json::from_str(json).map_err(|error| shape::reason(&error))?;
         given.retain(|name, _| !is_expected(name));
-        collect_unknown((&given.into(), &schema()), "", purpose, &mut unread)?;
+        collect_unknown((&given.into(), &schema()), "", purpose, &mut ignored)?;
     }
-    Ok(unread.into_iter().collect())
+    Ok(ignored.into_iter().collect())
 }
 
 /// Cached per type, because some clients send an extra field with every request.
@@ -114,13 +114,13 @@ fn collect_unknown(
     (value, schema): (&Value, &Value),
     path: &str,
     purpose: Purpose,
-    unread: &mut BTreeSet<String>,
+    ignored: &mut BTreeSet<String>,
 ) -> Result<(), String> {
     if let Value::Array(items) = value {
         let path = format!("{path}[]");
         let mut items = items.iter();
         return items.try_for_each(|item| {
-            collect_unknown((item, &schema["items"]), &path, purpose, unread)
+            collect_unknown((item, &schema["items"]), &path, purpose, ignored)
         });
     }
     let (Value::Object(given), Value::Object(known)) = (value, &schema["properties"]) else {
@@ -131,15 +131,15 @@ fn collect_unknown(
         let shown = &name[..name.floor_char_boundary(NAME_BYTES_MAX)];
         let path = format!("{path}{dot}{shown}");
         if let Some(schema) = known.get(name) {
-            collect_unknown((value, schema), &path, purpose, unread)?;
-        } else if unread.len() < NAMED_MAX && !unread.contains(&path) {
+            collect_unknown((value, schema), &path, purpose, ignored)?;
+        } else if ignored.len() < NAMED_MAX && !ignored.contains(&path) {
             let lacking = known.keys().filter(|field| {
                 !given.contains_key(*field) && !NEWER_FIELDS.contains(&field.as_str())
             });
             if let Some(rejection_reason) = rejection_reason(name, lacking, purpose) {
                 return Err(format!("`{path}` {rejection_reason}"));
             }
-            unread.insert(path);
+            ignored.insert(path);
         }
     }
     Ok(())
@@ -174,8 +174,8 @@ pub fn resembles(one: &str, other: &str) -> bool {
         _ => 2,
     };
     let has_all = |some: &[String], all: &[String]| {
-        let says_something = |word: &String| !GENERIC_WORDS.contains(&word.as_str());
-        some.iter().all(|word| all.contains(word)) && some.iter().any(says_something)
+        let is_specific = |word: &String| !GENERIC_WORDS.contains(&word.as_str());
+        some.iter().all(|word| all.contains(word)) && some.iter().any(is_specific)
     };
     strsim::damerau_levenshtein(&letters.0, &letters.1) <= edits_max
         || has_all(&one, &other)

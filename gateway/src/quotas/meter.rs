@@ -34,13 +34,13 @@ pub enum Quota {
 /// Runs a command's work, which has not started yet, within the caller's quotas.
 pub(crate) fn metered<'a>(
     (shared, caller): (&'a Shared, Caller),
-    (quota, sent): (Quota, RawRequest<'a>),
+    (quota, raw): (Quota, RawRequest<'a>),
     work: Work<'a>,
 ) -> Work<'a> {
     async move {
         // A rejected command is a log entry too, so these two are not refunded once the work has started.
         let command = charge(shared, caller, Usage::one(Meter::Commands)).await?;
-        let bytes = sent.json().len().saturating_sub(FREE_BYTES);
+        let bytes = raw.json().len().saturating_sub(FREE_BYTES);
         let bytes = charge(shared, caller, Usage::of(Meter::CommandBytes, bytes));
         let bytes = command.settle(bytes.await)?;
         let result = match quota {
@@ -49,7 +49,7 @@ pub(crate) fn metered<'a>(
                 Ok(charge) => charge.settle(work.await),
                 Err(failure) => Err(failure),
             },
-            Quota::Custom(wrap) => wrap(shared, caller, sent, work).await,
+            Quota::Custom(wrap) => wrap(shared, caller, raw, work).await,
         };
         // A caller who is over one quota must not drain the others for the rest of their class.
         if matches!(&result, Err(failure) if failure.code == ErrorCode::RateLimited) {

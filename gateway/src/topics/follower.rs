@@ -42,17 +42,17 @@ impl Hub {
         let (client, keys) = (&self.grid.client, &self.partition(partition).keys);
         let mut feed = client.follow_keys(partition, None, keys);
         let space = self.source.codec().kind().space();
-        let mut timetable = Timetable::new(self.state_interval_ms);
+        let mut throttle = Throttle::new(self.state_interval_ms);
         let mut eviction = tokio::time::interval(Duration::from_millis(EVICTION_PERIOD_MS));
         let (mut has_begun, mut ahead_since) = (false, None);
         while !keys.is_empty() {
             client.bring_filtered_home(&mut feed);
             let start = feed.position();
-            // `feed.next()` is cancel-safe.
+            // `next_erased` is cancel-safe.
             let next = tokio::select! {
                 biased;
-                pace = timetable.due() => {
-                    self.publish(partition, pace, &mut timetable).await;
+                pace = throttle.due() => {
+                    self.publish(partition, pace, &mut throttle).await;
                     continue;
                 }
                 _ = eviction.tick() => {
@@ -71,7 +71,7 @@ impl Hub {
                     self.dispatch(partition, &slice).await;
                     let mut registry = self.registry(partition);
                     registry.advance(slice.upto_index);
-                    registry.pending().for_each(|pace| timetable.want(pace));
+                    registry.pending().for_each(|pace| throttle.schedule(pace));
                     keys.confirm(slice.serial);
                     continue;
                 }
@@ -91,11 +91,11 @@ impl Hub {
         }
     }
 
-    async fn publish(&self, partition: PartitionId, pace: Pace, timetable: &mut Timetable) {
+    async fn publish(&self, partition: PartitionId, pace: Pace, throttle: &mut Throttle) {
         let dispatches = {
             let mut registry = self.registry(partition);
             registry.publish(pace);
-            registry.pending().for_each(|pace| timetable.want(pace));
+            registry.pending().for_each(|pace| throttle.schedule(pace));
             registry.take_dispatches()
         };
         self.deliver(dispatches).await;
@@ -123,37 +123,32 @@ fn is_recent(since: Instant) -> bool {
 }
 
 /// Throttles merged updates for each pace: the first is sent immediately, and later ones at most once per interval.
-struct Timetable([PaceTimer; Pace::COUNT]);
+struct Throttle([PaceTimer; Pace::COUNT]);
 
-#[derive(Clone, Copy)]
 struct PaceTimer {
     pause: Duration,
     next: Option<Instant>,
-    rests_until: Instant,
+    not_before: Instant,
 }
 
-impl Timetable {
+impl Throttle {
     fn new(state_interval_ms: u64) -> Self {
-        let mut timetable = Self(
-            [PaceTimer {
-                pause: Duration::from_millis(state_interval_ms),
+        let mut paces = Pace::all();
+        Self(std::array::from_fn(|_| {
+            let interval_ms = paces.next().and_then(Pace::interval_ms);
+            PaceTimer {
+                pause: Duration::from_millis(interval_ms.unwrap_or(state_interval_ms)),
                 next: None,
-                rests_until: Instant::now(),
-            }; Pace::COUNT],
-        );
-        for pace in Pace::all() {
-            if let Some(interval_ms) = pace.interval_ms() {
-                timetable.0[pace.place()].pause = Duration::from_millis(interval_ms);
+                not_before: Instant::now(),
             }
-        }
-        timetable
+        }))
     }
 
-    fn want(&mut self, pace: Pace) {
+    fn schedule(&mut self, pace: Pace) {
         let timer = &mut self.0[pace.place()];
         timer
             .next
-            .get_or_insert_with(|| timer.rests_until.max(Instant::now()));
+            .get_or_insert_with(|| timer.not_before.max(Instant::now()));
     }
 
     /// Waits until a pace is due, and starts its next interval.
@@ -165,7 +160,7 @@ impl Timetable {
         tokio::time::sleep_until(at).await;
         let timer = &mut self.0[pace.place()];
         timer.next = None;
-        timer.rests_until = Instant::now() + timer.pause;
+        timer.not_before = Instant::now() + timer.pause;
         pace
     }
 }

@@ -71,18 +71,9 @@ pub struct Outlet {
 }
 
 impl Outlet {
-    /// The connection's task starts with write ownership, until it calls [`Self::release_writer`].
-    pub(crate) fn new(
-        stream: TcpStream,
-        (subscriptions_max, queue_max): (usize, usize),
-        waiting: Gauge,
-    ) -> Self {
-        Self::over(Some(stream), (subscriptions_max, queue_max), waiting)
-    }
-
     /// An outlet without access to the socket, which only the connection's task writes to.
     pub fn apart(maxima: (usize, usize), waiting: Gauge) -> Self {
-        Self::over(None, maxima, waiting)
+        Self::new(None, maxima, waiting)
     }
 
     #[cfg(test)]
@@ -90,7 +81,8 @@ impl Outlet {
         Self::apart((16, queue_max), Gauge::noop())
     }
 
-    fn over(
+    /// The connection's task starts with write ownership, until it calls [`Self::release_writer`].
+    pub(crate) fn new(
         stream: Option<TcpStream>,
         (subscriptions_max, queue_max): (usize, usize),
         waiting: Gauge,
@@ -201,13 +193,13 @@ impl Outlet {
         let mut state = self.state.lock();
         let is_free = state.queue.is_empty()
             && state.rest.is_empty()
-            && !state.subscriptions.is_behind()
+            && state.subscriptions.behind().is_none()
             && state.ended.is_none();
         state.task_writes = !is_free;
         is_free
     }
 
-    /// Begins to open a subscription; `None` when there are too many.
+    /// Begins to open a subscription; false if there are too many.
     pub fn begin(&self, topic: Topic) -> bool {
         self.state.lock().subscriptions.begin(topic)
     }
@@ -460,7 +452,7 @@ mod tests {
     async fn an_event_goes_straight_to_a_socket_that_takes_it() {
         let (near, mut far) = pair().await;
         near.writable().await.expect("open");
-        let outlet = Outlet::new(near, (16, 16), Gauge::noop());
+        let outlet = Outlet::new(Some(near), (16, 16), Gauge::noop());
         subscribe(&outlet);
         outlet.push(&delivery(1, "first"));
         assert_eq!(
@@ -480,7 +472,7 @@ mod tests {
     async fn messages_of_the_hub_and_of_the_task_do_not_mix() {
         let (near, mut far) = pair().await;
         near.writable().await.expect("open");
-        let outlet = Arc::new(Outlet::new(near, (16, 64), Gauge::noop()));
+        let outlet = Arc::new(Outlet::new(Some(near), (16, 64), Gauge::noop()));
         subscribe(&outlet);
         assert!(outlet.release_writer());
         // Far more than the socket's buffers hold, so the hub's write is partial.

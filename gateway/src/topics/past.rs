@@ -58,7 +58,7 @@ pub enum Past {
 pub struct ClientCursor {
     pub upto: Cursor,
     /// Whether the client sent this grid's epoch with the cursor.
-    is_of_this_history: bool,
+    has_current_epoch: bool,
 }
 
 impl ResumeRequest {
@@ -72,15 +72,12 @@ impl ResumeRequest {
         }
         let partition = grid.layout.partition_of(topic.id());
         let cursor = from.parse::<Cursor>().ok();
-        cursor
-            .filter(|cursor| cursor.partition == partition)
-            .map(|upto| {
-                Past::Since(ClientCursor {
-                    upto,
-                    is_of_this_history: self.epoch.is_some(),
-                })
-            })
-            .ok_or_else(|| Failure::bad_request("`from` is not a cursor of this topic"))
+        let upto = cursor.filter(|cursor| cursor.partition == partition);
+        Ok(Past::Since(ClientCursor {
+            upto: upto
+                .ok_or_else(|| Failure::bad_request("`from` is not a cursor of this topic"))?,
+            has_current_epoch: self.epoch.is_some(),
+        }))
     }
 }
 
@@ -99,19 +96,19 @@ pub enum NoReplay {
 pub type Missed = (Vec<Bytes>, Cursor);
 
 impl Hub {
-    /// Finds the events after a client's cursor: in the gateway's cache through `known`, or else in the grid through `read`.
+    /// Finds the events after a client's cursor: in the gateway's cache through `cached`, or else in the grid through `read`.
     pub async fn find_missed<F>(
         &self,
         (topic, address): (Topic, IpAddr),
         (seen, registered): (ClientCursor, Cursor),
-        known: impl Fn() -> Option<Missed>,
+        cached: impl Fn() -> Option<Missed>,
         read: impl Fn(Reach) -> F,
     ) -> Result<Missed, NoReplay>
     where
         F: Future<Output = Result<Missed, NoReplay>>,
     {
-        if let Some(known) = known() {
-            return Ok(known);
+        if let Some(cached) = cached() {
+            return Ok(cached);
         }
         // Handled before taking a lock, so that a cursor from the future blocks no other client.
         if seen.upto.index > registered.index {
@@ -120,9 +117,9 @@ impl Hub {
             return Ok((Vec::new(), live_after));
         }
         {
-            let _turn = self.query_lock_of(topic.id()).await;
-            if let Some(known) = known() {
-                return Ok(known);
+            let _guard = self.query_lock_of(topic.id()).await;
+            if let Some(cached) = cached() {
+                return Ok(cached);
             }
             match read(Reach::Memory).await {
                 Err(NoReplay::Forgotten) => {}
@@ -130,14 +127,14 @@ impl Hub {
             }
         }
         let reading = async {
-            let _turn = self
+            let _guard = self
                 .partition(registered.partition)
                 .reading_log
                 .lock()
                 .await;
             // The previous lock holder may have cached the range.
-            if let Some(known) = known() {
-                return Ok(known);
+            if let Some(cached) = cached() {
+                return Ok(cached);
             }
             self.edge.replay(address).map_err(NoReplay::Later)?;
             read(Reach::Log).await
@@ -160,14 +157,14 @@ impl Hub {
         let from = seen.upto;
         let query = |read| {
             let deadline = Instant::now() + Duration::from_millis(CATCH_UP_TIMEOUT_MS);
-            self.grid.position(from.partition, read, deadline)
+            self.source.position(self, from.partition, read, deadline)
         };
         if query(Read::AtLeast(from)).await.is_ok() {
             return Ok(from);
         }
         match query(Read::Linearizable).await {
             Ok(position) if position >= from => Ok(from),
-            Ok(_) if !seen.is_of_this_history => Err(NoReplay::Lost),
+            Ok(_) if !seen.has_current_epoch => Err(NoReplay::Lost),
             // The leader may apply an entry later than the replica from which the client received it.
             Ok(_) | Err(_) => Err(NoReplay::Later(self.behind())),
         }
@@ -215,8 +212,8 @@ pub async fn replay(
                         index: batch.index(),
                         seq: u32::try_from(seq).unwrap_or(u32::MAX),
                     };
-                    let is_asked_for = cursor > from && cursor <= registered;
-                    if is_asked_for && !visit(cursor, &**batch, change) {
+                    let is_in_range = cursor > from && cursor <= registered;
+                    if is_in_range && !visit(cursor, &**batch, change) {
                         return Err(NoReplay::Lost);
                     }
                 }

@@ -11,6 +11,7 @@ mod merged_updates;
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -21,7 +22,7 @@ use processing_unit::{AnyChange, Currency, UserId, units};
 use uuid::Uuid;
 
 use super::codec::{EventCodec, EventContext, NumberedBatch};
-use super::outlet::{EndReason, Outlet};
+use super::outlet::Outlet;
 use super::ring::{Ring, RingEvent, as_delivered};
 use super::state::StateTopic;
 use super::stream::{Snapshot, Stream};
@@ -35,6 +36,8 @@ use crate::protocol::topic::Topic;
 const IDLE_TOPICS_MAX: usize = 64;
 /// How long a topic without subscribers is retained.
 const IDLE_TOPIC_MS_MAX: u64 = 120_000;
+const UNIT_TOPICS: RangeInclusive<Topic> =
+    Topic::Declared(units::TOPIC, Uuid::nil())..=Topic::Declared(units::TOPIC, Uuid::max());
 
 /// A message and its audience.
 #[derive(Debug)]
@@ -57,9 +60,9 @@ pub struct Registry {
     states: BTreeMap<Topic, Box<dyn StateTopic>>,
     codec: &'static dyn EventCodec,
     keys: Arc<FeedKeys>,
-    /// One for each entry of `streams` and `events`.
+    /// One for each entry of `streams` and `states`.
     leases: BTreeMap<Topic, KeyLease>,
-    /// The topics among those whose event is known to be published.
+    /// The topics among those whose entity is known to be published.
     public: BTreeSet<Topic>,
     /// The index of the last entry that edited a draft. It may not be dispatched yet.
     draft_edited_at: u64,
@@ -115,13 +118,11 @@ impl Registry {
 
     /// Resets the registry after a gap in the feed. All cached state is dropped, and every subscriber must resume.
     pub fn restart(&mut self, index: u64) {
-        let streams = std::mem::take(&mut self.streams).into_values();
-        let states = std::mem::take(&mut self.states).into_values();
-        let all = streams
-            .map(|topic| topic.subscribers)
-            .chain(states.map(|mut state| std::mem::take(state.subscribers())));
-        for outlet in all.flat_map(Subscribers::into_outlets) {
-            outlet.end(EndReason::Resync);
+        for mut stream in std::mem::take(&mut self.streams).into_values() {
+            stream.subscribers.disconnect_unless(|_| false);
+        }
+        for mut state in std::mem::take(&mut self.states).into_values() {
+            state.subscribers().disconnect_unless(|_| false);
         }
         self.leases.clear();
         self.public.clear();
@@ -206,7 +207,7 @@ impl Registry {
             .map(|(of, state)| (*of, &*state.subscribers()));
         let idle = streams
             .chain(states)
-            .filter_map(|(of, those)| Some((those.idle_since()?, of)));
+            .filter_map(|(of, subscribers)| Some((subscribers.idle_since()?, of)));
         let mut idle: Vec<(Instant, Topic)> = idle.collect();
         idle.sort_unstable();
         let too_many = idle.len().saturating_sub(IDLE_TOPICS_MAX);
@@ -226,12 +227,12 @@ impl Registry {
         from: Cursor,
         (user, pace): (UserId, Pace),
     ) -> Option<(Vec<Bytes>, Cursor)> {
-        let present = self.cursor();
-        if from > present {
+        let position = self.cursor();
+        if from > position {
             return None;
         }
         let ring = &self.streams.get(&topic)?.ring;
-        Some((as_delivered(ring.since(from)?, (user, pace)), present))
+        Some((as_delivered(ring.since(from)?, (user, pace)), position))
     }
 
     /// Caches a replay from the grid, which must have every event of the topic after `from` and up to `upto`.
@@ -265,7 +266,7 @@ impl Registry {
         (!self.public.contains(&topic)).then(|| Cursor::after_entry(self.partition, index))
     }
 
-    /// Caches the result of a check at `position`, unless the event may have been unpublished meanwhile.
+    /// Caches the result of a check at `position`, unless the entity may have been unpublished meanwhile.
     pub fn mark_public(&mut self, topic: Topic, position: Cursor) {
         if self.draft_edited_at <= position.index && self.leases.contains_key(&topic) {
             self.public.insert(topic);
@@ -315,9 +316,12 @@ impl Registry {
         let topic = |key| Topic::Declared(units::TOPIC, key);
         let affected = match change {
             units::Change::Activated(activation) if activation.changes_watchers => {
-                return self.end_unit_subscriptions();
+                for (_, stream) in self.streams.range_mut(UNIT_TOPICS) {
+                    stream.subscribers.disconnect_unless(|_| false);
+                }
+                return;
             }
-            units::Change::Activated(_) => topic(Uuid::nil())..=topic(Uuid::max()),
+            units::Change::Activated(_) => UNIT_TOPICS,
             units::Change::Stored(row) => topic(row.of.key)..=topic(row.of.key),
             units::Change::Event(_) | units::Change::Deployed(_) => return,
         };
@@ -350,11 +354,9 @@ impl Registry {
         &mut self,
         is_wanted: impl Fn(&Topic) -> bool,
     ) -> Vec<(Topic, Vec<Check>)> {
-        let [first, last] =
-            [Uuid::nil(), Uuid::max()].map(|key| Topic::Declared(units::TOPIC, key));
         let streams = self
             .streams
-            .range_mut(first..=last)
+            .range_mut(UNIT_TOPICS)
             .filter(|(topic, _)| is_wanted(topic));
         streams
             .filter_map(|(topic, stream)| {
@@ -368,26 +370,9 @@ impl Registry {
 
     pub(super) fn disconnect(&mut self, topic: Topic, keys: &BTreeSet<SubscriberKey>) {
         if let Some(stream) = self.streams.get_mut(&topic) {
-            for outlet in stream
+            stream
                 .subscribers
-                .take_out_others(|key| !keys.contains(key))
-            {
-                outlet.end(EndReason::Resync);
-            }
-        }
-    }
-
-    /// Disconnects all subscribers of unit topics. Their clients resume, and so are authorised again.
-    fn end_unit_subscriptions(&mut self) {
-        let is_of_unit = |topic: &Topic| matches!(topic, Topic::Declared(units::TOPIC, _));
-        for (_, stream) in self
-            .streams
-            .iter_mut()
-            .filter(|(topic, _)| is_of_unit(topic))
-        {
-            for outlet in stream.subscribers.take_out_others(|_| false) {
-                outlet.end(EndReason::Resync);
-            }
+                .disconnect_unless(|key| !keys.contains(key));
         }
     }
 
@@ -418,22 +403,22 @@ impl Registry {
             cursor,
             at_ms,
         };
-        let Some(delivered) = self.codec.ring_event(change, at) else {
+        let Some(event) = self.codec.ring_event(change, at) else {
             return;
         };
-        let merges = delivered.update.is_some();
-        let waiting = topic.merged_before(of, &delivered, &mut self.pending);
+        let merges = event.update.is_some();
+        let waiting = topic.merged_before(of, &event, &mut self.pending);
         self.dispatches.extend(waiting);
         if self.codec.ends_replay(change) {
             topic.ring = Ring::new(cursor);
         } else if !of.is_own() {
-            topic.push(delivered.clone());
+            topic.push(event.clone());
         }
         if topic.subscribers.idle_since().is_some() {
             return;
         }
         // The user's private version goes first. The public one has the same cursor, so that user's subscriptions then skip it.
-        if let Some((owner, Some(own))) = &delivered.own {
+        if let Some((owner, Some(own))) = &event.own {
             self.dispatches.push(Dispatch {
                 delivery: Arc::clone(own),
                 audience: topic.subscribers.of(*owner, Pace::all()),
@@ -448,8 +433,8 @@ impl Registry {
                 continue;
             }
             self.dispatches.push(Dispatch {
-                delivery: Arc::clone(&delivered.shared),
-                audience: match delivered.own {
+                delivery: Arc::clone(&event.shared),
+                audience: match event.own {
                     Some((user, None)) => topic.subscribers.except(user, pace),
                     _ => topic.subscribers.at(pace),
                 },

@@ -81,15 +81,15 @@ impl Ring {
     }
 
     /// Appends an event, and evicts the oldest ones if the ring is full.
-    pub(super) fn push(&mut self, delivered: RingEvent) {
-        self.bytes += delivered.bytes();
+    pub(super) fn push(&mut self, event: RingEvent) {
+        self.bytes += event.bytes();
         while (self.events.len() >= RING_EVENTS_MAX || self.bytes > RING_BYTES_MAX)
             && let Some(oldest) = self.events.pop_front()
         {
             self.bytes -= oldest.bytes();
             self.from = oldest.cursor();
         }
-        self.events.push_back(delivered);
+        self.events.push_back(event);
     }
 
     /// Whether the ring has every event after `from`.
@@ -99,9 +99,7 @@ impl Ring {
 
     /// The events after a cursor; `None` when some of them are missing.
     pub(super) fn since(&self, from: Cursor) -> Option<impl Iterator<Item = &RingEvent>> {
-        let first = self
-            .events
-            .partition_point(|delivered| delivered.cursor() <= from);
+        let first = self.events.partition_point(|event| event.cursor() <= from);
         self.reaches(from).then(|| self.events.range(first..))
     }
 
@@ -110,18 +108,16 @@ impl Ring {
         if upto < self.from || from >= self.from {
             return;
         }
-        for delivered in older.iter().rev() {
-            if delivered.cursor() > self.from {
+        for event in older.iter().rev() {
+            if event.cursor() > self.from {
                 continue;
             }
-            if self.events.len() >= RING_EVENTS_MAX
-                || self.bytes + delivered.bytes() > RING_BYTES_MAX
-            {
-                self.from = delivered.cursor();
+            if self.events.len() >= RING_EVENTS_MAX || self.bytes + event.bytes() > RING_BYTES_MAX {
+                self.from = event.cursor();
                 return;
             }
-            self.bytes += delivered.bytes();
-            self.events.push_front(delivered.clone());
+            self.bytes += event.bytes();
+            self.events.push_front(event.clone());
         }
         self.from = from;
     }
@@ -133,9 +129,7 @@ pub(super) fn as_delivered<'a>(
     (user, pace): (UserId, Pace),
 ) -> Vec<Bytes> {
     match pace {
-        Pace::Immediate => past
-            .filter_map(|delivered| delivered.payload_for(user))
-            .collect(),
+        Pace::Immediate => past.filter_map(|event| event.payload_for(user)).collect(),
         Pace::Merged(_) => merged(past, user),
     }
 }
@@ -148,14 +142,14 @@ fn merged<'a>(past: impl Iterator<Item = &'a RingEvent>, user: UserId) -> Vec<By
         let delivery = &last.shared;
         update.message(delivery.topic, delivery.cursor)
     };
-    for delivered in past {
-        match &delivered.update {
-            Some(update) if !delivered.is_of(user) => {
-                latest = Some((update.merge(latest.map(|(earlier, _)| earlier)), delivered));
+    for event in past {
+        match &event.update {
+            Some(update) if !event.is_of(user) => {
+                latest = Some((update.merge(latest.map(|(earlier, _)| earlier)), event));
             }
             _ => {
                 messages.extend(latest.take().map(message));
-                messages.extend(delivered.payload_for(user));
+                messages.extend(event.payload_for(user));
             }
         }
     }
@@ -185,7 +179,7 @@ mod tests {
 
     fn since(ring: &Ring, from: u64) -> Option<Vec<u64>> {
         let events = ring.since(at(from))?;
-        Some(events.map(|delivered| delivered.cursor().index).collect())
+        Some(events.map(|event| event.cursor().index).collect())
     }
 
     #[test]

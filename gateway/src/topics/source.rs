@@ -1,10 +1,12 @@
 //! The seam between the hub and the application's topics.
 
 use std::fmt::Debug;
+use std::time::Instant;
 
 use futures_util::future::BoxFuture;
-use grid_core::PartitionId;
+use grid::Read;
 use grid_core::erased::Batch;
+use grid_core::{Cursor, PartitionId};
 use processing_unit::NoApps;
 
 use super::codec::EventCodec;
@@ -25,6 +27,17 @@ pub trait TopicSource: Debug + Send + Sync {
         topic: Topic,
         past: Past,
     ) -> Pending<'a, Opening>;
+
+    /// The log position that a read reflects. During a rolling upgrade, nodes of older releases must be able to answer the query.
+    fn position<'a>(
+        &'a self,
+        hub: &'a Hub,
+        partition: PartitionId,
+        read: Read,
+        deadline: Instant,
+    ) -> Pending<'a, Cursor> {
+        hub.grid.position(partition, read, deadline)
+    }
 
     /// Work that must end before the batch is dispatched, such as disconnecting subscribers who may no longer see a topic.
     fn before_dispatch<'a>(

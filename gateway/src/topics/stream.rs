@@ -7,7 +7,6 @@ use std::sync::Arc;
 use grid_core::Cursor;
 use processing_unit::{AnyChange, Currency};
 
-use super::outlet::EndReason;
 use super::ring::{Mergeable, Ring, RingEvent};
 use super::subscribers::{SubscriberKey, Subscribers};
 use super::units::Watchers;
@@ -56,18 +55,16 @@ impl Stream {
             && let Some(staff) = domain_change.staff()
         {
             let by_login = &self.by_login;
-            let may = |key: &SubscriberKey| staff.contains(&key.0) || by_login.contains(key);
-            for outlet in self.subscribers.take_out_others(may) {
-                outlet.end(EndReason::Resync);
-            }
+            let may_stay = |key: &SubscriberKey| staff.contains(&key.0) || by_login.contains(key);
+            self.subscribers.disconnect_unless(may_stay);
         }
     }
 
     /// Appends an event to the ring, and updates the merged update.
-    pub(super) fn push(&mut self, delivered: RingEvent) {
-        let (earlier, update) = (self.merged.take().unzip().0, delivered.update.as_ref());
-        self.merged = update.map(|update| (update.merge(earlier), delivered.cursor()));
-        self.ring.push(delivered);
+    pub(super) fn push(&mut self, event: RingEvent) {
+        let (earlier, update) = (self.merged.take().unzip().0, event.update.as_ref());
+        self.merged = update.map(|update| (update.merge(earlier), event.cursor()));
+        self.ring.push(event);
     }
 
     /// Caches a snapshot, unless the cached one is at least as new.

@@ -173,10 +173,10 @@ impl Hub {
     ) -> Result<Missed, NoReplay> {
         let from = seen.upto;
         let reader = (subscriber.user(), subscriber.pace);
-        let known = || {
-            let known = self.registry_of(topic.id()).since(topic, from, reader)?;
+        let cached = || {
+            let cached = self.registry_of(topic.id()).since(topic, from, reader)?;
             self.metrics.resumed(ResumedFrom::Gateway);
-            Some(known)
+            Some(cached)
         };
         let read = |reach| async move {
             let (mut events, codec) = (Vec::new(), self.source.codec());
@@ -202,7 +202,7 @@ impl Hub {
             Ok((as_delivered(events.iter(), reader), live_after))
         };
         let requester = (topic, subscriber.address);
-        self.find_missed(requester, (seen, registered), known, read)
+        self.find_missed(requester, (seen, registered), cached, read)
             .await
     }
 
@@ -213,16 +213,16 @@ impl Hub {
         topic: Topic,
         read: impl Future<Output = Result<(T, Cursor), Failure>>,
     ) -> Result<(Arc<T>, Cursor), Failure> {
-        let known = || {
+        let cached = || {
             let (snapshot, position) = self.registry_of(topic.id()).snapshot(topic)?;
             Some((snapshot.downcast().ok()?, position))
         };
-        if let Some(known) = known() {
-            return Ok(known);
+        if let Some(cached) = cached() {
+            return Ok(cached);
         }
-        let _turn = self.query_lock_of(topic.id()).await;
-        if let Some(known) = known() {
-            return Ok(known);
+        let _guard = self.query_lock_of(topic.id()).await;
+        if let Some(cached) = cached() {
+            return Ok(cached);
         }
         let (snapshot, position) = read.await?;
         let snapshot = Arc::new(snapshot);

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use processing_unit::UserId;
 
-use super::outlet::Outlet;
+use super::outlet::{EndReason, Outlet};
 use crate::protocol::pace::Pace;
 
 /// A user ID and a connection number.
@@ -91,21 +91,14 @@ impl Subscribers {
         others.map(|(_, outlet)| Arc::clone(outlet)).collect()
     }
 
-    /// Removes and returns the subscribers for which `may` is false.
-    pub(super) fn take_out_others(
-        &mut self,
-        may: impl Fn(&SubscriberKey) -> bool,
-    ) -> Vec<Arc<Outlet>> {
-        let mut gone = Vec::new();
+    /// Removes the other subscribers and closes their connections. Their clients resume, and so are authorised again.
+    pub(super) fn disconnect_unless(&mut self, may_stay: impl Fn(&SubscriberKey) -> bool) {
         for group in &mut self.groups {
-            let leaving = group.outlets.extract_if(.., |key, _| !may(key));
-            let before = gone.len();
-            gone.extend(leaving.map(|(_, outlet)| outlet));
-            if gone.len() > before {
+            for (_, outlet) in group.outlets.extract_if(.., |key, _| !may_stay(key)) {
+                outlet.end(EndReason::Resync);
                 group.audience = None;
             }
         }
-        gone
     }
 
     /// All subscribers of a pace.
@@ -117,11 +110,6 @@ impl Subscribers {
 
     pub(super) fn outlets(&self) -> impl Iterator<Item = &Arc<Outlet>> {
         self.groups.iter().flat_map(|group| group.outlets.values())
-    }
-
-    pub(super) fn into_outlets(self) -> impl Iterator<Item = Arc<Outlet>> {
-        let groups = self.groups.into_iter();
-        groups.flat_map(|group| group.outlets.into_values())
     }
 }
 

@@ -206,11 +206,6 @@ impl Subscriptions {
         }
     }
 
-    /// Whether any subscription has skipped updates.
-    pub(crate) fn is_behind(&self) -> bool {
-        self.behind().is_some()
-    }
-
     /// A topic with skipped updates, if any.
     pub(crate) fn behind(&self) -> Option<Topic> {
         let behind = |entry: &&Entry| {

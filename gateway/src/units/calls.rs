@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::Method;
-use grid::Read;
 use processing_unit::messages::Done;
 use processing_unit::units::limits::PAYLOAD_BYTES_MAX;
 use processing_unit::units::{self, Address, Called, Json, Kind, Outcome, Reply, Roles};
@@ -15,7 +14,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 use uuid::Uuid;
 
-use super::catalog::{KnownUnit, query};
+use super::catalog::{KnownUnit, query_latest};
 use super::outcomes::{busy, denied, output_of};
 use crate::calls::{Call, CallContext, CallResponse, Operation, Permission, RawRequest, Requester};
 use crate::convert::now;
@@ -29,8 +28,8 @@ use crate::shared::Shared;
 pub(super) const COMMAND: &str = "unit_command";
 pub(super) const QUERY: &str = "unit_query";
 
-/// A call with unknown fields refreshes the cached manifest if it is older than this.
-const MANIFEST_AGE_MAX: Duration = Duration::from_secs(1);
+/// A call with unknown fields or a query string refreshes the cached manifest if it is older than this.
+pub(super) const MANIFEST_AGE_MAX: Duration = Duration::from_secs(1);
 /// The most unknown fields that a response lists.
 const IGNORED_FIELDS_MAX: usize = 16;
 
@@ -74,22 +73,16 @@ fn read(_: &Call, sent: RawRequest<'_>) -> Result<(UnitCall, Vec<String>), Failu
     if !matches!(sent, RawRequest::Query(_)) {
         return Ok((sent.read_described()?, Vec::new()));
     }
-    let InUrl {
-        entity,
-        name,
-        input,
-    } = sent.read()?;
-    let input = input.map(RawValue::from_string).transpose();
+    let in_url: InUrl = sent.read()?;
+    let input = in_url.input.map(RawValue::from_string).transpose();
     let input = input
         .map_err(|error| Failure::bad_request(format!("`input`: {}", shape::reason(&error))))?;
-    Ok((
-        UnitCall {
-            entity,
-            name,
-            input,
-        },
-        Vec::new(),
-    ))
+    let call = UnitCall {
+        entity: in_url.entity,
+        name: in_url.name,
+        input,
+    };
+    Ok((call, Vec::new()))
 }
 
 /// A handler's output.
@@ -229,21 +222,18 @@ async fn admit(
         roles,
     };
 
-    if let Some(unit) = shared.units.cached(&call.to.unit)
+    let (unit, ignored) = if let Some(unit) = shared.units.cached(&call.to.unit)
         && let Ok(ignored) = check(&unit, kind, &call, &input)
         && (ignored.is_empty() || unit.checked_at.lock().elapsed() < MANIFEST_AGE_MAX)
     {
-        return Ok(Admitted {
-            call,
-            unit,
-            input,
-            ignored,
-        });
-    }
-    // A rejection needs the current version.
-    let partition = shared.grid.layout.partition_of(call.to.key);
-    let unit = Box::pin(shared.units.fetch(&shared.grid, &call.to.unit, partition)).await?;
-    let ignored = check(&unit, kind, &call, &input)?;
+        (unit, ignored)
+    } else {
+        // A rejection needs the current version.
+        let partition = shared.grid.layout.partition_of(call.to.key);
+        let unit = Box::pin(shared.units.fetch(&shared.grid, &call.to.unit, partition)).await?;
+        let ignored = check(&unit, kind, &call, &input)?;
+        (unit, ignored)
+    };
     Ok(Admitted {
         call,
         unit,
@@ -266,13 +256,8 @@ fn finish(
         let input = (admitted.call.input.as_str(), admitted.input_schema(kind)?);
         *message = type_errors::in_json(message, input, &|_| false);
     }
-    let Admitted {
-        call,
-        unit,
-        ignored,
-        ..
-    } = admitted;
-    unit.count(kind, &called);
+    let (call, ignored) = (admitted.call, admitted.ignored);
+    admitted.unit.count(kind, &called.outcome, called.fuel);
     // The partition has refused the call without running the module, so the cached version is out of date.
     if called.fuel == 0
         && matches!(
@@ -314,15 +299,7 @@ async fn command(context: CallContext<'_>, (): (), sent: UnitCall) -> Result<Out
     }
     let partition = grid.layout.partition_of(call.to.key);
     if let Some(wait_ms) = unit.throttled_ms(partition) {
-        let outcome = Outcome::Busy(String::new());
-        unit.count(
-            Kind::Command,
-            &Called {
-                outcome,
-                fuel: 0,
-                wait_ms,
-            },
-        );
+        unit.count(Kind::Command, &Outcome::Busy(String::new()), 0);
         return Err(busy(
             "the unit has used up its share of the partition's time",
             wait_ms,
@@ -355,10 +332,7 @@ async fn run_query(context: CallContext<'_>, (): (), sent: UnitCall) -> Result<O
         kind: Kind::Query,
         now: now(),
     };
-    let units::Answer::Call(called) = query(&context.shared.grid, request, Read::Linearizable)
-        .await?
-        .0
-    else {
+    let units::Answer::Call(called) = query_latest(&context.shared.grid, request).await? else {
         return Err(Failure::unexpected("a unit's output was expected"));
     };
     finish(context.shared, admitted, Kind::Query, called)

@@ -13,7 +13,7 @@ use processing_unit::LEVEL_UNITS;
 use processing_unit::messages::{Answer, DomainQuery};
 use processing_unit::units::limits::UNITS_MAX;
 use processing_unit::units::manifest::{ItemManifest, Manifest};
-use processing_unit::units::{self, Address, Called, Interface, Json, Kind, Query, VersionInfo};
+use processing_unit::units::{self, Address, Interface, Json, Kind, Outcome, Query, VersionInfo};
 use uuid::Uuid;
 
 use super::outcomes::{OUTCOMES, outcome_index};
@@ -45,6 +45,16 @@ pub(crate) async fn query(
     }
 }
 
+/// A linearizable [`query`].
+pub(crate) async fn query_latest(grid: &Grid, request: Query) -> Result<units::Answer, Failure> {
+    Ok(query(grid, request, Read::Linearizable).await?.0)
+}
+
+pub(crate) fn manifest_of(version: &VersionInfo) -> Result<Manifest, Failure> {
+    Manifest::parse(&version.manifest)
+        .map_err(|_| Failure::unexpected("a stored manifest is invalid"))
+}
+
 /// A unit's active version, as some partition has reported it.
 #[derive(Debug)]
 pub(super) struct KnownUnit {
@@ -63,8 +73,7 @@ pub(super) struct KnownUnit {
 
 impl KnownUnit {
     fn new(active: VersionInfo, layout: SlotLayout, checked_at: Instant) -> Result<Self, Failure> {
-        let manifest = Manifest::parse(&active.manifest)
-            .map_err(|_| Failure::unexpected("a stored manifest is invalid"))?;
+        let manifest = manifest_of(&active)?;
         let unit = &manifest.name;
         let counter = |kind: Kind, outcome| metrics::counter!("grid_unit_calls_total", "unit" => unit.clone(), "kind" => kind.name(), "outcome" => outcome);
         Ok(Self {
@@ -112,20 +121,19 @@ impl KnownUnit {
         *self.throttles[partition.0 as usize].lock() = until;
     }
 
-    pub(super) fn count(&self, kind: Kind, called: &Called) {
-        self.calls[usize::from(kind != Kind::Command)][outcome_index(&called.outcome)].increment(1);
-        self.fuel.increment(called.fuel);
+    pub(super) fn count(&self, kind: Kind, outcome: &Outcome, fuel: u64) {
+        self.calls[usize::from(kind != Kind::Command)][outcome_index(outcome)].increment(1);
+        self.fuel.increment(fuel);
     }
 }
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct Catalog {
     /// See [`units::homes`].
     pub(crate) homes: Vec<Uuid>,
     known: RwLock<BTreeMap<String, Arc<KnownUnit>>>,
     /// One lookup at a time in each partition, so that a crowd causes few queries.
-    turns: Vec<tokio::sync::Mutex<()>>,
+    lookup_locks: Vec<tokio::sync::Mutex<()>>,
     /// One upload at a time is read and compiled.
     pub(crate) uploads: Arc<tokio::sync::Mutex<()>>,
 }
@@ -135,7 +143,7 @@ impl Catalog {
         Self {
             homes: units::homes(layout),
             known: RwLock::default(),
-            turns: layout.iter().map(|_| Default::default()).collect(),
+            lookup_locks: layout.iter().map(|_| Default::default()).collect(),
             uploads: Arc::default(),
         }
     }
@@ -156,9 +164,9 @@ impl Catalog {
         partition: PartitionId,
     ) -> Result<Arc<KnownUnit>, Failure> {
         let wanted_at = Instant::now();
-        let turn = self.turns[partition.0 as usize].lock();
-        let turn = tokio::time::timeout_at(grid.deadline().into(), turn).await;
-        let _turn = turn.map_err(|_| Failure::from(grid::GridError::Unavailable))?;
+        let lock = self.lookup_locks[partition.0 as usize].lock();
+        let lock = tokio::time::timeout_at(grid.deadline().into(), lock).await;
+        let _guard = lock.map_err(|_| Failure::from(grid::GridError::Unavailable))?;
         let cached = self.cached(unit);
         if let Some(known) = cached
             .as_ref()
@@ -171,8 +179,7 @@ impl Catalog {
             home,
             unit: unit.to_owned(),
         };
-        let units::Answer::Describe(found) = query(grid, describe, Read::Linearizable).await?.0
-        else {
+        let units::Answer::Describe(found) = query_latest(grid, describe).await? else {
             return Err(Failure::unexpected("a unit's description was expected"));
         };
         let Some(active) = found.and_then(|found| found.active) else {

@@ -13,7 +13,7 @@ use processing_unit::units::manifest::{EntityManifest, ItemManifest, Manifest};
 use processing_unit::units::{Kind, Role};
 use serde_json::{Value, json};
 
-pub(crate) use http::openapi;
+pub(crate) use http::{openapi, takes_text};
 pub(crate) use socket::asyncapi;
 
 const IDEMPOTENCY_KEY: &str =

@@ -1,4 +1,4 @@
-//! The API of deployed units: their commands and queries, and their descriptions. `admin/units.rs` deploys them.
+//! The API of deployed units: their commands and queries, and their descriptions. `admin/units` deploys them.
 
 mod calls;
 mod catalog;
@@ -8,6 +8,6 @@ pub(crate) mod routes;
 
 pub use calls::calls;
 pub(crate) use calls::{check_stray, subscription};
-pub(crate) use catalog::{Catalog, query};
+pub(crate) use catalog::{Catalog, manifest_of, query, query_latest};
 pub use outcomes::CODES;
 pub(crate) use outcomes::{DEPLOYMENT_REFUSED, output_of};

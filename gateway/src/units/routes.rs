@@ -2,35 +2,33 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::Router;
+use axum::extract::Path;
 use axum::extract::rejection::PathRejection;
-use axum::extract::{Path, State};
 use axum::http::{Method, Uri};
-use axum::response::Response;
 use axum::routing::get;
-use grid::Read;
 use grid_core::PartitionId;
 use processing_unit::LEVEL_UNITS;
 use processing_unit::units::{self, Address, Json, Kind, Query};
 use serde::Serialize;
+use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
-use serde_json::{Value, json};
 
-use super::calls::{COMMAND, QUERY, UnitCall};
-use super::catalog::{KnownUnit, query};
-use super::documents;
+use super::calls::{COMMAND, MANIFEST_AGE_MAX, QUERY, UnitCall};
+use super::catalog::{KnownUnit, query_latest};
+use super::documents::{self, takes_text};
 use crate::calls::{Call, CallTable};
-use crate::connection::http::{Problem, ok};
+use crate::connection::http::{HttpResult, ok};
 use crate::failure::Failure;
 use crate::protocol::shape;
-use crate::shared::Shared;
+use crate::shared::{Shared, SharedState};
 
 /// The path of every unit's commands (`POST`) and queries (`GET`). The call table's routes serve it.
 pub(crate) const HANDLER_PATH: &str = "/v1/units/{unit}/{entity}/{entity_id}/{name}";
-/// The types of a query string's values come from a manifest of at most this age.
-const MANIFEST_AGE_MAX: Duration = Duration::from_secs(1);
+
+/// The name of a unit. One that is not UTF-8 is rejected like any other invalid name.
+type UnitPath = Result<Path<String>, PathRejection>;
 
 pub(crate) fn routes() -> Router<Arc<Shared>> {
     Router::new()
@@ -116,26 +114,13 @@ async fn typed_fields(
     Ok(input)
 }
 
-fn takes_text(schema: &Value) -> bool {
-    let mut alternatives = ["anyOf", "oneOf"]
-        .into_iter()
-        .filter_map(|keyword| schema[keyword].as_array())
-        .flatten();
-    let is_listed = schema["type"]
-        .as_array()
-        .is_some_and(|types| types.contains(&json!("string")));
-    schema["type"] == "string" || is_listed || alternatives.any(takes_text)
-}
-
-async fn list(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+async fn list(shared: SharedState) -> HttpResult {
     let mut found = Vec::new();
     if shared.grid.client.feature_level() >= LEVEL_UNITS {
         let status = Query::Status {
             home: shared.units.homes[0],
         };
-        if let (units::Answer::Status(all), _) =
-            query(&shared.grid, status, Read::Linearizable).await?
-        {
+        if let units::Answer::Status(all) = query_latest(&shared.grid, status).await? {
             found = all;
         }
     }
@@ -145,10 +130,7 @@ async fn list(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
     ok(&json!({"units": active.collect::<Vec<_>>()}))
 }
 
-async fn current(
-    shared: &Shared,
-    unit: Result<Path<String>, PathRejection>,
-) -> Result<Arc<KnownUnit>, Failure> {
+async fn current(shared: &Shared, unit: UnitPath) -> Result<Arc<KnownUnit>, Failure> {
     let unit = unit.map(|Path(unit)| unit).unwrap_or_default();
     units::check_name(&unit).map_err(Failure::bad_request)?;
     shared
@@ -157,10 +139,7 @@ async fn current(
         .await
 }
 
-async fn describe(
-    State(shared): State<Arc<Shared>>,
-    unit: Result<Path<String>, PathRejection>,
-) -> Result<Response, Problem> {
+async fn describe(shared: SharedState, unit: UnitPath) -> HttpResult {
     #[derive(Serialize)]
     struct Described<'a> {
         unit: &'a str,
@@ -176,18 +155,12 @@ async fn describe(
     })
 }
 
-async fn openapi(
-    State(shared): State<Arc<Shared>>,
-    unit: Result<Path<String>, PathRejection>,
-) -> Result<Response, Problem> {
+async fn openapi(shared: SharedState, unit: UnitPath) -> HttpResult {
     let unit = current(&shared, unit).await?;
     ok(&documents::openapi(&unit.manifest, unit.version))
 }
 
-async fn asyncapi(
-    State(shared): State<Arc<Shared>>,
-    unit: Result<Path<String>, PathRejection>,
-) -> Result<Response, Problem> {
+async fn asyncapi(shared: SharedState, unit: UnitPath) -> HttpResult {
     let unit = current(&shared, unit).await?;
     ok(&documents::asyncapi(&unit.manifest, unit.version))
 }

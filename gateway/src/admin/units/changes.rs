@@ -4,9 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::http::Uri;
-use axum::response::Response;
 use futures_util::future::try_join_all;
 use processing_unit::LEVEL_UNITS;
 use processing_unit::messages::Done;
@@ -21,12 +20,11 @@ use serde_json::json;
 
 use super::{description, existing, statuses};
 use crate::calls::Operation;
-use crate::connection::http::{AuthenticatedCaller, Body, Problem, ok};
+use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
-use crate::grid::CommandKey;
 use crate::protocol::code::ErrorCode;
-use crate::shared::Shared;
-use crate::units::DEPLOYMENT_REFUSED;
+use crate::shared::{Shared, SharedState};
+use crate::units::{DEPLOYMENT_REFUSED, manifest_of};
 
 const URL_BYTES_MAX: usize = 2_000;
 /// The limit on breaking changes that a rejection lists.
@@ -62,7 +60,7 @@ struct Started {
 }
 
 /// Rejects a deployment or rollback that has breaking changes, unless it is forced.
-fn allow(mut breaks: Vec<String>, force: bool) -> Result<Vec<String>, Failure> {
+fn check_breaks(mut breaks: Vec<String>, force: bool) -> Result<Vec<String>, Failure> {
     if breaks.len() > BREAKS_LISTED_MAX {
         let more = breaks.split_off(BREAKS_LISTED_MAX).len();
         breaks.push(format!("and {more} more"));
@@ -86,11 +84,6 @@ async fn compare(
     off_thread(move || check(&old, &new)).await
 }
 
-pub(super) fn manifest_of(version: &VersionInfo) -> Result<Manifest, Failure> {
-    Manifest::parse(&version.manifest)
-        .map_err(|_| Failure::unexpected("a stored manifest is invalid"))
-}
-
 async fn off_thread<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Failure> {
@@ -101,9 +94,10 @@ async fn off_thread<T: Send + 'static>(
 pub(super) async fn execute(
     shared: &Shared,
     operator: &AuthenticatedCaller,
-    (key, fingerprint): (CommandKey, &str),
+    fingerprint: &str,
     command: Command,
 ) -> Result<Reply, Failure> {
+    let key = operator.requester().key(&shared.grid)?;
     let operation = Operation::create(&shared.grid, key, "change_unit", command.key(), fingerprint);
     let by = operator.caller.actor();
     match operation.execute(&shared.grid, by, command.into()).await? {
@@ -131,15 +125,8 @@ async fn start(
         action,
         by: operator.caller.user.0,
     };
-    let key = operator.requester().key(&shared.grid)?;
-    match execute(
-        shared,
-        operator,
-        (key, &fingerprint),
-        Command::Change(Box::new(request)),
-    )
-    .await?
-    {
+    let command = Command::Change(Box::new(request));
+    match execute(shared, operator, &fingerprint, command).await? {
         Reply::Started { epoch } => Ok(epoch),
         Reply::Refused(reason) => Err(refused(reason)),
         Reply::Called(_) | Reply::Found(_) => {
@@ -206,23 +193,25 @@ fn assign_webhooks(
 
 /// Repeating a deployment is harmless: the same module is recognised while it is pending, and once it is active.
 pub(crate) async fn deploy(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     operator: AuthenticatedCaller,
     uri: Uri,
     body: Body,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     check_operator(&shared, &operator)?;
     let (force, webhooks) = deploy_options(&uri)?;
-    let turn = Arc::clone(&shared.units.uploads).lock_owned().await;
+    let upload_lock = Arc::clone(&shared.units.uploads).lock_owned().await;
     let file = body.bytes(FILE_BYTES_MAX).await?;
-    let prepared = off_thread(move || (units::module::prepare(&file), turn))
+    let prepared = off_thread(move || (units::module::prepare(&file), upload_lock))
         .await?
         .0;
     let (mut release, manifest) = prepared.map_err(refused)?;
     let unit = manifest.name.clone();
     let (epoch, active, pending) = description(&shared, &unit)
         .await?
-        .map_or((0, None, None), |now| (now.epoch, now.active, now.pending));
+        .map_or((0, None, None), |current| {
+            (current.epoch, current.active, current.pending)
+        });
     assign_webhooks(&mut release, webhooks, active.as_ref())?;
     let mut started = Started {
         unit,
@@ -248,8 +237,9 @@ pub(crate) async fn deploy(
             });
         }
         (None, Some(active)) => {
-            started.forced = allow(compare(active, manifest, deployment_breaks).await?, force)?;
-            check_room(&shared, &started.unit).await?;
+            started.forced =
+                check_breaks(compare(active, manifest, deployment_breaks).await?, force)?;
+            check_module_limit(&shared, &started.unit).await?;
         }
     }
     started.epoch = start(
@@ -263,7 +253,7 @@ pub(crate) async fn deploy(
 }
 
 /// A partition keeps old modules while entities need their migrations.
-async fn check_room(shared: &Shared, unit: &str) -> Result<(), Failure> {
+async fn check_module_limit(shared: &Shared, unit: &str) -> Result<(), Failure> {
     let (units, _) = statuses(shared).await;
     match units.get(unit).map(|listed| &listed.status) {
         Some(status) if status.modules >= MODULES_MAX as u64 => Err(refused(format!(
@@ -284,11 +274,11 @@ pub struct Options {
 }
 
 pub(crate) async fn change(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     Path((unit, action)): Path<(String, String)>,
     operator: AuthenticatedCaller,
     body: Body,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     check_operator(&shared, &operator)?;
     let Options { epoch, force } = body.json().await?;
     let action = match action.as_str() {
@@ -303,16 +293,19 @@ pub(crate) async fn change(
             );
         }
     };
-    let now = match epoch {
+    let current = match epoch {
         Some(_) => description(&shared, &unit).await?,
         None => Some(existing(&shared, &unit).await?),
     };
-    let expected = epoch.or(now.as_ref().map(|now| now.epoch)).unwrap_or(0);
+    let expected = epoch
+        .or(current.as_ref().map(|current| current.epoch))
+        .unwrap_or(0);
     let mut forced = Vec::new();
-    if let Some(now) = now.filter(|now| action == Action::Rollback && now.epoch == expected)
-        && let Some((active, previous)) = now.active.zip(now.previous)
+    if let Some(current) =
+        current.filter(|current| action == Action::Rollback && current.epoch == expected)
+        && let Some((active, previous)) = current.active.zip(current.previous)
     {
-        forced = allow(
+        forced = check_breaks(
             compare(&active, manifest_of(&previous)?, rollback_breaks).await?,
             force,
         )?;
@@ -331,19 +324,16 @@ async fn resolve_failed(
     operator: &AuthenticatedCaller,
     unit: &str,
     discard: bool,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     existing(shared, unit).await?;
-    let (key, fingerprint) = (
-        operator.requester().key(&shared.grid)?,
-        format!("{unit} {discard}"),
-    );
+    let fingerprint = format!("{unit} {discard}");
     let commands = shared.units.homes.iter().map(|home| {
         let command = Command::Failed {
             home: *home,
             unit: unit.to_owned(),
             discard,
         };
-        execute(shared, operator, (key, &fingerprint), command)
+        execute(shared, operator, &fingerprint, command)
     });
     let count = |reply| match reply {
         Reply::Found(count) => count,

@@ -1,22 +1,19 @@
 //! Lists a unit's entities and failed tasks page by page, and reads one entity.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::http::Uri;
-use axum::response::Response;
-use grid::Read;
 use processing_unit::LEVEL_CONTAINMENT;
 use processing_unit::units::limits::PAGE_ITEMS_MAX;
 use processing_unit::units::{Address, Answer, EntityDetails, FailedTask, Page, Query, TaskId};
 use uuid::Uuid;
 
 use super::{existing, query_all};
-use crate::connection::http::{Problem, ok};
+use crate::connection::http::{HttpResult, ok};
 use crate::failure::Failure;
-use crate::shared::Shared;
-use crate::units::{DEPLOYMENT_REFUSED, query};
+use crate::shared::{Shared, SharedState};
+use crate::units::{DEPLOYMENT_REFUSED, query_latest};
 
 /// The nodes of an older build cannot decode these queries and commands.
 pub(super) fn check_level(shared: &Shared) -> Result<(), Failure> {
@@ -63,10 +60,10 @@ fn page<T>(mut items: Vec<T>, unreachable: Vec<u32>, cursor: impl Fn(&T) -> Stri
 }
 
 pub(super) async fn entities(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     Path(unit): Path<String>,
     uri: Uri,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     check_level(&shared)?;
     let [after] = parameters(&uri, ["after"])?;
     let after = after
@@ -95,24 +92,13 @@ pub(super) async fn stored(
     shared: &Shared,
     of: &Address,
 ) -> Result<Option<Box<EntityDetails>>, Failure> {
-    match query(
-        &shared.grid,
-        Query::Entity { key: of.key },
-        Read::Linearizable,
-    )
-    .await?
-    .0
-    {
+    match query_latest(&shared.grid, Query::Entity { key: of.key }).await? {
         Answer::Entity(found) => Ok(found),
         _ => Err(Failure::unexpected("a unit's entity was expected")),
     }
 }
 
-pub(super) async fn entity(
-    State(shared): State<Arc<Shared>>,
-    Path(unit): Path<String>,
-    uri: Uri,
-) -> Result<Response, Problem> {
+pub(super) async fn entity(shared: SharedState, Path(unit): Path<String>, uri: Uri) -> HttpResult {
     check_level(&shared)?;
     let [entity] = parameters(&uri, ["entity"])?;
     let of = address(&unit, &entity.unwrap_or_default())?;
@@ -134,11 +120,7 @@ fn successor(cursor: &str) -> Option<(Uuid, TaskId)> {
     Some((key.parse().ok()?, task))
 }
 
-pub(super) async fn failed(
-    State(shared): State<Arc<Shared>>,
-    Path(unit): Path<String>,
-    uri: Uri,
-) -> Result<Response, Problem> {
+pub(super) async fn failed(shared: SharedState, Path(unit): Path<String>, uri: Uri) -> HttpResult {
     check_level(&shared)?;
     let [entity, after] = parameters(&uri, ["entity", "after"])?;
     let only = entity
@@ -156,12 +138,7 @@ pub(super) async fn failed(
     };
     let (answers, unreachable) = match only {
         Some(key) => (
-            vec![(
-                0,
-                query(&shared.grid, request(key), Read::Linearizable)
-                    .await?
-                    .0,
-            )],
+            vec![(0, query_latest(&shared.grid, request(key)).await?)],
             Vec::new(),
         ),
         None => query_all(&shared, request).await,

@@ -9,20 +9,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use axum::extract::{Path, State};
-use axum::response::Response;
+use axum::extract::Path;
 use axum::routing::{get, post};
 use futures_util::future::join_all;
-use grid::Read;
 use processing_unit::LEVEL_UNITS;
 use processing_unit::units::{self, Answer, Description, LogLine, Progress, Query, UnitStatus};
 use serde::Serialize;
 use uuid::Uuid;
 
-use crate::connection::http::{Problem, ok};
+use crate::connection::http::{HttpResult, ok};
 use crate::failure::Failure;
-use crate::shared::Shared;
-use crate::units::query;
+use crate::shared::{Shared, SharedState};
+use crate::units::query_latest;
 
 /// A partition that takes longer is reported as unreachable.
 const PARTITION_WAIT: Duration = Duration::from_secs(3);
@@ -44,16 +42,12 @@ pub(super) fn routes() -> Router<Arc<Shared>> {
 
 /// Sends a query to every partition. Returns the answers with their partitions' numbers, and the numbers of the others.
 async fn query_all(shared: &Shared, to: impl Fn(Uuid) -> Query) -> (Vec<(u32, Answer)>, Vec<u32>) {
-    let ask = |home: &Uuid| {
-        tokio::time::timeout(
-            PARTITION_WAIT,
-            query(&shared.grid, to(*home), Read::Linearizable),
-        )
-    };
+    let query_one =
+        |home: &Uuid| tokio::time::timeout(PARTITION_WAIT, query_latest(&shared.grid, to(*home)));
     let (mut answers, mut unreachable) = (Vec::new(), Vec::new());
-    for (partition, result) in (0..).zip(join_all(shared.units.homes.iter().map(ask)).await) {
+    for (partition, result) in (0..).zip(join_all(shared.units.homes.iter().map(query_one)).await) {
         match result {
-            Ok(Ok((answer, _))) => answers.push((partition, answer)),
+            Ok(Ok(answer)) => answers.push((partition, answer)),
             _ => unreachable.push(partition),
         }
     }
@@ -64,14 +58,8 @@ async fn query_all(shared: &Shared, to: impl Fn(Uuid) -> Query) -> (Vec<(u32, An
 async fn description(shared: &Shared, unit: &str) -> Result<Option<Description>, Failure> {
     units::check_name(unit).map_err(Failure::bad_request)?;
     let (home, unit) = (shared.units.homes[0], unit.to_owned());
-    match query(
-        &shared.grid,
-        Query::Describe { home, unit },
-        Read::Linearizable,
-    )
-    .await?
-    {
-        (Answer::Describe(found), _) => Ok(found.map(|found| *found)),
+    match query_latest(&shared.grid, Query::Describe { home, unit }).await? {
+        Answer::Describe(found) => Ok(found.map(|found| *found)),
         _ => Err(Failure::unexpected("a unit's description was expected")),
     }
 }
@@ -86,15 +74,15 @@ async fn existing(shared: &Shared, unit: &str) -> Result<Description, Failure> {
 }
 
 #[derive(Default, Serialize)]
-struct Listed {
+struct UnitSummary {
     /// Summed over the partitions that have answered.
     status: UnitStatus,
     fullest_partition_bytes: u64,
     pending: Option<Progress>,
 }
 
-async fn statuses(shared: &Shared) -> (BTreeMap<String, Listed>, Vec<u32>) {
-    let mut units: BTreeMap<String, Listed> = BTreeMap::new();
+async fn statuses(shared: &Shared) -> (BTreeMap<String, UnitSummary>, Vec<u32>) {
+    let mut units: BTreeMap<String, UnitSummary> = BTreeMap::new();
     if shared.grid.client.feature_level() < LEVEL_UNITS {
         return (units, Vec::new());
     }
@@ -114,10 +102,10 @@ async fn statuses(shared: &Shared) -> (BTreeMap<String, Listed>, Vec<u32>) {
     (units, unreachable)
 }
 
-pub(super) async fn list(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+pub(super) async fn list(shared: SharedState) -> HttpResult {
     #[derive(Serialize)]
     struct List {
-        units: Vec<Listed>,
+        units: Vec<UnitSummary>,
         unreachable: Vec<u32>,
     }
 
@@ -135,17 +123,11 @@ pub(super) async fn list(State(shared): State<Arc<Shared>>) -> Result<Response, 
     })
 }
 
-pub(super) async fn describe(
-    State(shared): State<Arc<Shared>>,
-    Path(unit): Path<String>,
-) -> Result<Response, Problem> {
+pub(super) async fn describe(shared: SharedState, Path(unit): Path<String>) -> HttpResult {
     ok(&existing(&shared, &unit).await?)
 }
 
-pub(super) async fn logs(
-    State(shared): State<Arc<Shared>>,
-    Path(unit): Path<String>,
-) -> Result<Response, Problem> {
+pub(super) async fn logs(shared: SharedState, Path(unit): Path<String>) -> HttpResult {
     #[derive(Serialize)]
     struct Logs {
         /// Each with its partition's number, oldest first.

@@ -2,12 +2,9 @@
 //! schema first, so that a typo does not make an entity unreadable.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use axum::extract::{Path, State};
-use axum::response::Response;
+use axum::extract::Path;
 use futures_util::future::try_join_all;
-use grid::Read;
 use processing_unit::units::compatibility::check_value;
 use processing_unit::units::limits::{
     KEY_BYTES_MAX, PAGE_ITEMS_MAX, PAYLOAD_BYTES_MAX, TASK_BYTES_MAX, VALUE_BYTES_MAX,
@@ -20,13 +17,13 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::changes::{check_operator, execute, manifest_of, refused};
+use super::changes::{check_operator, execute, refused};
 use super::existing;
 use super::inspection::{address, check_level, stored};
-use crate::connection::http::{AuthenticatedCaller, Body, Problem, ok};
+use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
-use crate::shared::Shared;
-use crate::units::query;
+use crate::shared::{Shared, SharedState};
+use crate::units::{manifest_of, query_latest};
 
 /// Values are JSON in strings, as in the listings.
 #[derive(Deserialize, JsonSchema)]
@@ -112,11 +109,7 @@ async fn run(
     operator: &AuthenticatedCaller,
     command: Command,
 ) -> Result<u64, Failure> {
-    let (key, fingerprint) = (
-        operator.requester().key(&shared.grid)?,
-        format!("{command:?}"),
-    );
-    match execute(shared, operator, (key, &fingerprint), command).await? {
+    match execute(shared, operator, &format!("{command:?}"), command).await? {
         Reply::Found(count) => Ok(count),
         Reply::Refused(reason) => Err(refused(reason)),
         Reply::Called(_) | Reply::Started { .. } => {
@@ -126,11 +119,11 @@ async fn run(
 }
 
 pub(super) async fn edit(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     Path((unit, action)): Path<(String, String)>,
     operator: AuthenticatedCaller,
     body: Body,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     check_operator(&shared, &operator)?;
     check_level(&shared)?;
     let EditRequest {
@@ -196,7 +189,7 @@ async fn checked_input(
         unit: of.unit.clone(),
         first: (of.key, task.clone()),
     };
-    let Answer::Failed(tasks) = query(&shared.grid, request, Read::Linearizable).await?.0 else {
+    let Answer::Failed(tasks) = query_latest(&shared.grid, request).await? else {
         return Err(Failure::unexpected("a unit's failed tasks were expected"));
     };
     let failed = tasks
@@ -226,11 +219,11 @@ async fn checked_input(
 }
 
 pub(super) async fn resolve(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     Path((unit, action)): Path<(String, String)>,
     operator: AuthenticatedCaller,
     body: Body,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     check_operator(&shared, &operator)?;
     check_level(&shared)?;
     let ResolveRequest {

@@ -14,13 +14,13 @@ const POSITION_HEADER: &str = "grid-position";
 /// The maximum age of the data returned by a bounded-staleness read, in milliseconds.
 const AGE_HEADER: &str = "grid-age-ms";
 
-fn written(value: &impl Serialize) -> Result<Vec<u8>, Failure> {
+fn serialise(value: &impl Serialize) -> Result<Vec<u8>, Failure> {
     serde_json::to_vec(value)
         .map_err(|_| Failure::new(ErrorCode::Internal, "the response could not be serialised"))
 }
 
 pub(super) fn json<T: Serialize>(status: StatusCode, value: &T) -> Result<Response, Problem> {
-    Ok(answered(status, written(value)?, None))
+    Ok(json_response(status, serialise(value)?, None))
 }
 
 pub fn ok<T: Serialize>(value: &T) -> Result<Response, Problem> {
@@ -29,7 +29,11 @@ pub fn ok<T: Serialize>(value: &T) -> Result<Response, Problem> {
 
 /// Like [`ok`], with headers for the log position and age of the data.
 pub fn ok_at<T: Serialize>(value: &T, reflected: Reflected) -> Result<Response, Problem> {
-    Ok(answered(StatusCode::OK, written(value)?, Some(reflected)))
+    Ok(json_response(
+        StatusCode::OK,
+        serialise(value)?,
+        Some(reflected),
+    ))
 }
 
 pub fn created<T: Serialize>(value: &T) -> Result<Response, Problem> {
@@ -37,7 +41,7 @@ pub fn created<T: Serialize>(value: &T) -> Result<Response, Problem> {
 }
 
 /// Builds a response from JSON that is already serialised.
-pub(super) fn answered(
+pub(super) fn json_response(
     status: StatusCode,
     body: Vec<u8>,
     reflected: Option<Reflected>,

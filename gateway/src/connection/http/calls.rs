@@ -11,8 +11,8 @@ use grid::Read;
 use processing_unit::units::limits::PAYLOAD_BYTES_MAX;
 use uuid::Uuid;
 
-use super::answer::answered;
-use super::extract::{Body, fresh, idempotency_key, identified};
+use super::answer::json_response;
+use super::extract::{Body, idempotency_key, identified, read_consistency};
 use super::problem::{Problem, no_method};
 use crate::calls::large::LargeRequest;
 use crate::calls::{Call, CallTable, Parts, Price, RawRequest, Requester};
@@ -48,7 +48,7 @@ pub(super) fn call_of(table: &'static CallTable, request: &Request) -> Option<&'
     if pattern == HANDLER_PATH {
         return routes::call_of(table, request.method());
     }
-    let is_its = |call: &&Call| match *request.method() {
+    let has_method = |call: &&Call| match *request.method() {
         Method::HEAD => call.method == Method::GET,
         Method::PUT => call.takes_put,
         ref method => call.method == method,
@@ -56,7 +56,7 @@ pub(super) fn call_of(table: &'static CallTable, request: &Request) -> Option<&'
     table
         .iter()
         .filter(|call| call.has_path(pattern))
-        .find(is_its)
+        .find(has_method)
 }
 
 /// A request's cost against the rate limits of its IP address and its user.
@@ -118,10 +118,10 @@ async fn serve_unit(
         ))
         .await?;
     }
-    let sent = (&Parts::default(), RawRequest::Data(&json));
-    let done = call.begin((&shared, by), sent, Read::Linearizable)?.await?;
+    let raw = (&Parts::default(), RawRequest::Data(&json));
+    let done = call.begin((&shared, by), raw, Read::Linearizable)?.await?;
     unread.note(done.unread);
-    Ok(answered(call.status, done.json, None))
+    Ok(json_response(call.status, done.json, None))
 }
 
 async fn serve(
@@ -132,7 +132,7 @@ async fn serve(
     let (mut parts, body) = request.into_parts();
     let (caller, key) = caller_and_key(&shared, call, &parts)?;
     let read = match call.is_positioned {
-        true => fresh(&parts.uri)?,
+        true => read_consistency(&parts.uri)?,
         false => Read::Linearizable,
     };
     let address = RawPathParams::from_request_parts(&mut parts, &()).await;
@@ -146,7 +146,7 @@ async fn serve(
         caller,
         key: key.as_deref(),
     };
-    let begin = |sent| call.begin((&shared, by), (&address, sent), read);
+    let begin = |raw| call.begin((&shared, by), (&address, raw), read);
     let query = uri.query().map(|query| query_as_json(Some(query)));
     let json;
     let done = if call.is_command() && call.takes_input() {
@@ -156,36 +156,28 @@ async fn serve(
             let request = Box::pin(admitted).await?;
             let body = reader.finish().await?;
             if let Some(query) = &query {
-                let sent = RawRequest::Body(str::from_utf8(&body).unwrap_or_default());
-                strays::check((&shared, by), (call, &address, sent), query).await?;
+                let raw = RawRequest::Body(str::from_utf8(&body).unwrap_or_default());
+                strays::check((&shared, by), (call, &address, raw), query).await?;
             }
             Box::pin(request.run(body, |json| RawRequest::Body(json))).await?
         } else {
             json = checked_text(reader.finish().await?)?;
+            let raw = RawRequest::Body(&json);
             if let Some(query) = &query {
-                strays::check(
-                    (&shared, by),
-                    (call, &address, RawRequest::Body(&json)),
-                    query,
-                )
-                .await?;
+                strays::check((&shared, by), (call, &address, raw), query).await?;
             }
-            begin(RawRequest::Body(&json))?.await?
+            begin(raw)?.await?
         }
     } else {
+        let raw = RawRequest::Query(&uri);
         if let Some(query) = &query {
-            call.check_stray(by, (&address, RawRequest::Query(&uri)), query)?;
+            call.check_stray(by, (&address, raw), query)?;
         }
         if let Some(stray) = body.stray().await? {
-            strays::check(
-                (&shared, by),
-                (call, &address, RawRequest::Query(&uri)),
-                &stray,
-            )
-            .await?;
+            strays::check((&shared, by), (call, &address, raw), &stray).await?;
         }
-        begin(RawRequest::Query(&uri))?.await?
+        begin(raw)?.await?
     };
     unread.note(done.unread);
-    Ok(answered(call.status, done.json, done.reflected))
+    Ok(json_response(call.status, done.json, done.reflected))
 }

@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use super::problem::Problem;
 use super::reader::BodyReader;
-use super::unread::Unread;
+use super::unread::IgnoredFields;
 use crate::body_budget::{Lane, SMALL_BYTES_MAX, parsing_bytes};
 use crate::calls::{RawRequest, Requester};
 use crate::failure::Failure;
@@ -103,7 +103,7 @@ impl<S: Sync> FromRequestParts<S> for Listing {
 
 /// Parses the read consistency: `?read=stale`, optionally with `&max_age_ms=500`, or `?read=CURSOR`. The default is a
 /// linearizable read.
-pub(super) fn fresh(uri: &Uri) -> Result<Read, Failure> {
+pub(super) fn read_consistency(uri: &Uri) -> Result<Read, Failure> {
     let query = uri.query().unwrap_or_default();
     let value = |name| query.split('&').find_map(|pair| pair.strip_prefix(name));
     // A cursor's colons may be percent-encoded.
@@ -138,7 +138,7 @@ pub fn partition(text: &str) -> Result<PartitionId, Failure> {
 #[derive(Debug)]
 pub struct Body {
     body: axum::body::Body,
-    unread: Unread,
+    unread: IgnoredFields,
     shared: Arc<Shared>,
 }
 
@@ -146,7 +146,7 @@ impl FromRequest<Arc<Shared>> for Body {
     type Rejection = Infallible;
 
     async fn from_request(request: Request, shared: &Arc<Shared>) -> Result<Self, Infallible> {
-        let unread = request.extensions().get::<Unread>().cloned();
+        let unread = request.extensions().get::<IgnoredFields>().cloned();
         Ok(Self {
             body: request.into_body(),
             unread: unread.unwrap_or_default(),
@@ -156,7 +156,7 @@ impl FromRequest<Arc<Shared>> for Body {
 }
 
 impl Body {
-    pub(super) fn unread(&self) -> Unread {
+    pub(super) fn unread(&self) -> IgnoredFields {
         self.unread.clone()
     }
 
@@ -227,7 +227,7 @@ mod tests {
 
     fn read(query: &str) -> Result<Read, ErrorCode> {
         let uri = format!("/?{query}").parse().expect("an address");
-        fresh(&uri).map_err(|failure| failure.code)
+        read_consistency(&uri).map_err(|failure| failure.code)
     }
 
     #[test]

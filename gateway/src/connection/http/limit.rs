@@ -1,9 +1,7 @@
 //! The outermost middleware: checks the host name and proxy headers, rate-limits by IP address, and adds default security
 //! headers.
 
-use std::sync::Arc;
-
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
@@ -14,7 +12,7 @@ use super::problem::Problem;
 use crate::edge::Peer;
 use crate::failure::Failure;
 use crate::people::PeerAddress;
-use crate::shared::Shared;
+use crate::shared::{Shared, SharedState};
 
 /// Defaults for every response: browsers must treat it as data, not as a page, and must not frame it.
 const HEADERS: [(HeaderName, HeaderValue); 5] = [
@@ -38,11 +36,7 @@ const HEADERS: [(HeaderName, HeaderValue); 5] = [
 ];
 
 /// Forwards the request, or responds with `forbidden` or `rate_limited`.
-pub(super) async fn limit(
-    State(shared): State<Arc<Shared>>,
-    request: Request,
-    next: Next,
-) -> Response {
+pub(super) async fn limit(shared: SharedState, request: Request, next: Next) -> Response {
     let request = discard::on_rejection(request);
     let mut response = match admit(&shared, &request) {
         Ok(()) => next.run(request).await,

@@ -18,4 +18,4 @@ mod unread;
 
 pub use answer::{created, ok, ok_at};
 pub use extract::{AuthenticatedCaller, Body, Listing, id, partition};
-pub use problem::Problem;
+pub use problem::{HttpResult, Problem};

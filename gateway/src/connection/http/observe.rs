@@ -1,9 +1,8 @@
 //! Middleware for API requests, but not pages: request IDs, admission control, metrics and common response headers.
 
-use std::sync::Arc;
 use std::time::Instant;
 
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
@@ -12,7 +11,7 @@ use tracing::Instrument;
 
 use super::calls::call_of;
 use super::problem::Problem;
-use super::unread::Unread;
+use super::unread::IgnoredFields;
 use crate::body_budget::SMALL_BYTES_MAX;
 use crate::connection::admission::WorkPermit;
 use crate::failure::Failure;
@@ -20,7 +19,7 @@ use crate::observe::RequestKind;
 use crate::observe::tracer::RequestSpan;
 use crate::people::PeerAddress;
 use crate::protocol::code::ErrorCode;
-use crate::shared::Shared;
+use crate::shared::{Shared, SharedState};
 
 /// The maximum length of a client-supplied request ID. A longer one is replaced.
 const REQUEST_ID_BYTES_MAX: usize = 128;
@@ -28,14 +27,10 @@ const REQUEST_ID_BYTES_MAX: usize = 128;
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
 /// Checks the request's origin, applies admission control, records metrics and adds the common response headers.
-pub(super) async fn observe(
-    State(shared): State<Arc<Shared>>,
-    mut request: Request,
-    next: Next,
-) -> Response {
+pub(super) async fn observe(shared: SharedState, mut request: Request, next: Next) -> Response {
     let started = Instant::now();
     let kind = match *request.method() {
-        _ if !is_of_clients(request.uri().path()) => RequestKind::HttpOperator,
+        _ if !is_client_api(request.uri().path()) => RequestKind::HttpOperator,
         Method::GET | Method::HEAD => RequestKind::HttpRead,
         _ => RequestKind::HttpWrite,
     };
@@ -49,7 +44,7 @@ pub(super) async fn observe(
     );
     let peer = request.extensions().get::<PeerAddress>().copied();
     let traced = start_span(&shared, kind, &request);
-    let unread = Unread::default();
+    let unread = IgnoredFields::default();
     if matches!(*request.method(), Method::POST | Method::PUT) {
         request.extensions_mut().insert(unread.clone());
     }
@@ -104,11 +99,11 @@ fn start_span(
 
 /// The client's request ID if it is safe to log, otherwise a new one.
 fn request_id(shared: &Shared, headers: &HeaderMap) -> HeaderValue {
-    let is_fit = |value: &&HeaderValue| {
+    let is_loggable = |value: &&HeaderValue| {
         (1..=REQUEST_ID_BYTES_MAX).contains(&value.len())
             && value.as_bytes().iter().all(u8::is_ascii_graphic)
     };
-    if let Some(given) = headers.get(REQUEST_ID).filter(is_fit) {
+    if let Some(given) = headers.get(REQUEST_ID).filter(is_loggable) {
         return given.clone();
     }
     HeaderValue::from_str(&format!("{:032x}", shared.edge.rng.unique()))
@@ -116,7 +111,7 @@ fn request_id(shared: &Shared, headers: &HeaderMap) -> HeaderValue {
 }
 
 /// Whether a path belongs to the client API, as opposed to the routes for operators and their tools.
-fn is_of_clients(path: &str) -> bool {
+fn is_client_api(path: &str) -> bool {
     path.starts_with("/v1/")
 }
 
@@ -124,7 +119,7 @@ fn is_of_clients(path: &str) -> bool {
 /// under overload.
 fn admit(shared: &Shared, request: &Request) -> Result<Option<WorkPermit>, Failure> {
     let path = request.uri().path();
-    if !is_of_clients(path) {
+    if !is_client_api(path) {
         return Ok(None);
     }
     let call = call_of(shared.calls, request);

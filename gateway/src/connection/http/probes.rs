@@ -5,30 +5,24 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use axum::Router;
-use axum::extract::State;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use axum::routing::get;
 use grid_core::PartitionId;
 use serde::Serialize;
 
 use super::answer::{json, ok};
-use super::problem::Problem;
+use super::problem::HttpResult;
 use crate::failure::Failure;
 use crate::people::Bearer;
 use crate::protocol::code::ErrorCode;
-use crate::shared::Shared;
+use crate::shared::{Shared, SharedState};
 
 pub(super) fn routes() -> Router<Arc<Shared>> {
     Router::new()
         .route("/health", get(health))
         .route("/ready", get(ready))
         .route("/metrics", get(metrics))
-}
-
-#[derive(Serialize)]
-struct Health {
-    status: &'static str,
 }
 
 #[derive(Serialize)]
@@ -43,21 +37,21 @@ struct Ready {
     clock: Option<String>,
 }
 
-async fn health() -> Result<Response, Problem> {
-    ok(&Health { status: "ok" })
+async fn health() -> HttpResult {
+    ok(&serde_json::json!({"status": "ok"}))
 }
 
-async fn ready(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+async fn ready(shared: SharedState) -> HttpResult {
     let node = shared.node().ok();
     let partitions = || shared.grid.layout.iter();
-    let is_whole = partitions().all(|partition| shared.is_ready_for(partition));
-    let is_served = shared.readiness.is_ready(is_whole, Instant::now());
+    let all_have_leaders = partitions().all(|partition| shared.grid.client.is_ready_for(partition));
+    let is_served = shared.readiness.is_ready(all_have_leaders, Instant::now());
     // Every partition has a known leader but none responds, so all have lost their quorum.
-    let are_all_lost = is_whole && !is_served;
+    let are_all_lost = all_have_leaders && !is_served;
     let without_leader = partitions()
         .filter(|partition| {
             are_all_lost
-                || !shared.is_ready_for(*partition)
+                || !shared.grid.client.is_ready_for(*partition)
                 || node.is_some_and(|node| node.has_lost_leader(*partition))
         })
         .collect();
@@ -86,26 +80,14 @@ async fn ready(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
 
 /// In mode `trusted` any local request may read the metrics; otherwise the admin or metrics token is needed.
 fn may_read_metrics(shared: &Shared, headers: &HeaderMap) -> bool {
-    let is_operator = || {
-        let admin = shared.admin.as_ref();
-        admin.is_some_and(|admin| admin.admits(headers))
-    };
-    let is_collector = || {
-        let token = shared.metrics_token.as_ref();
-        token.is_some_and(|token| {
-            Bearer::of(headers)
-                .token()
-                .is_some_and(|text| token.matches(text))
-        })
-    };
-    shared.identity.is_trusted() || is_operator() || is_collector()
+    let admin_token = shared.admin.as_ref().map(|admin| &admin.token);
+    let mut tokens = admin_token.into_iter().chain(&shared.metrics_token);
+    let is_valid = |text| tokens.any(|token| token.matches(text));
+    shared.identity.is_trusted() || Bearer::of(headers).token().is_some_and(is_valid)
 }
 
 /// Serves the metrics in the Prometheus text format.
-async fn metrics(
-    State(shared): State<Arc<Shared>>,
-    headers: HeaderMap,
-) -> Result<Response, Problem> {
+async fn metrics(shared: SharedState, headers: HeaderMap) -> HttpResult {
     if !may_read_metrics(&shared, &headers) {
         let text = "metrics are for operators: header `Authorization: Bearer …`, with the token of \
                     gateway.metrics_token_file or the admin token";

@@ -20,6 +20,8 @@ struct Document<'a> {
     data: Option<&'a Detail>,
 }
 
+pub type HttpResult = Result<Response, Problem>;
+
 #[derive(Debug)]
 pub struct Problem(Box<Response>);
 
@@ -67,16 +69,12 @@ fn body(status: StatusCode, failure: &Failure) -> Vec<u8> {
 
 /// Builds a failure's problem response with an explicit status.
 pub(crate) fn problem(status: StatusCode, failure: &Failure) -> Response {
-    let mut response = (status, body(status, failure)).into_response();
+    let content_type = HeaderValue::from_static("application/problem+json");
+    let headers = [(header::CONTENT_TYPE, content_type)];
+    let mut response = (status, headers, body(status, failure)).into_response();
     let headers = response.headers_mut();
-    headers.insert(
-        header::CONTENT_TYPE,
-        HeaderValue::from_static("application/problem+json"),
-    );
-    if let Some(Detail::RetryAfter { retry_after_ms }) = failure.detail
-        && let Ok(seconds) = HeaderValue::from_str(&retry_after_ms.div_ceil(1_000).to_string())
-    {
-        headers.insert(header::RETRY_AFTER, seconds);
+    if let Some(Detail::RetryAfter { retry_after_ms }) = failure.detail {
+        headers.insert(header::RETRY_AFTER, retry_after_ms.div_ceil(1_000).into());
     }
     if status == StatusCode::UNAUTHORIZED {
         headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));

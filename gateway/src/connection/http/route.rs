@@ -8,20 +8,18 @@
 //! Loopback and unspecified addresses are returned only to clients on this machine.
 
 use std::net::IpAddr;
-use std::sync::Arc;
 
-use axum::extract::{Extension, Query, State};
+use axum::extract::{Extension, Query};
 use axum::http::{HeaderMap, Uri};
-use axum::response::Response;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::answer::ok;
-use super::problem::Problem;
+use super::problem::HttpResult;
 use crate::failure::Failure;
 use crate::people::PeerAddress;
-use crate::shared::Shared;
+use crate::shared::SharedState;
 
 /// The maximum number of gateways in a response.
 const ROUTE_GATEWAYS_MAX: usize = 16;
@@ -29,7 +27,7 @@ const ROUTE_GATEWAYS_MAX: usize = 16;
 /// The entity that the client is about to use.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct About {
+pub(super) struct RouteQuery {
     auction_id: Option<Uuid>,
     event_id: Option<Uuid>,
     sale_id: Option<Uuid>,
@@ -75,15 +73,15 @@ fn is_remotely_reachable(url: &str) -> bool {
 }
 
 pub(super) async fn route(
-    State(shared): State<Arc<Shared>>,
+    shared: SharedState,
     peer: Option<Extension<PeerAddress>>,
     headers: HeaderMap,
-    about: Result<Query<About>, axum::extract::rejection::QueryRejection>,
-) -> Result<Response, Problem> {
-    let Query(about) = about.map_err(|_| {
+    query: Result<Query<RouteQuery>, axum::extract::rejection::QueryRejection>,
+) -> HttpResult {
+    let Query(query) = query.map_err(|_| {
         Failure::bad_request("`auction_id`, `event_id` or `sale_id` may be given, as a UUID")
     })?;
-    let mut topics = [about.auction_id, about.event_id, about.sale_id]
+    let mut topics = [query.auction_id, query.event_id, query.sale_id]
         .into_iter()
         .flatten();
     let topic = topics.next();

@@ -13,9 +13,9 @@ const ANSWER_BYTES_MAX: usize = 1 << 20;
 
 /// The ignored fields of one request, recorded when its body is parsed and added to its response.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Unread(Arc<Mutex<Vec<String>>>);
+pub(crate) struct IgnoredFields(Arc<Mutex<Vec<String>>>);
 
-impl Unread {
+impl IgnoredFields {
     pub(super) fn note(&self, fields: Vec<String>) {
         if !fields.is_empty() {
             *self.0.lock() = fields;

@@ -52,10 +52,10 @@ impl Claims {
     /// The user ID: the subject if it is a UUID, or else a UUID derived from the subject and the issuer, so that equal
     /// names at different issuers are different users.
     pub(crate) fn user(&self) -> UserId {
-        let as_it_is = Some(&self.sub)
+        let verbatim = Some(&self.sub)
             .filter(|sub| sub.len() == UUID_BYTES)
             .and_then(|sub| Uuid::try_parse(sub).ok());
-        UserId(as_it_is.unwrap_or_else(|| {
+        UserId(verbatim.unwrap_or_else(|| {
             let issuer = Uuid::new_v5(&Uuid::NAMESPACE_URL, self.iss.as_bytes());
             Uuid::new_v5(&issuer, self.sub.as_bytes())
         }))
@@ -132,11 +132,11 @@ mod tests {
         named.iss = "https://b".to_owned();
         assert_ne!(annas, named.user(), "the same subject at another issuer");
         named.sub = id.to_owned();
-        let as_it_is = UserId(Uuid::parse_str(id).expect("a UUID"));
-        assert_eq!(named.user(), as_it_is);
+        let verbatim = UserId(Uuid::parse_str(id).expect("a UUID"));
+        assert_eq!(named.user(), verbatim);
         // Other spellings of the same UUID are other subjects.
         named.sub = id.replace('-', "");
-        assert_ne!(named.user(), as_it_is);
+        assert_ne!(named.user(), verbatim);
     }
 
     #[test]

@@ -22,7 +22,7 @@ const REQUESTS_MAX: usize = 256;
 /// The retry delay after `overloaded` or `unavailable`.
 const RETRY_AFTER_MS: u64 = 2_000;
 /// The path of the discovery document, below the provider's URL.
-const DESCRIPTION: &str = "/.well-known/openid-configuration";
+const DISCOVERY_PATH: &str = "/.well-known/openid-configuration";
 /// The provider's error codes that mean the user must log in again.
 const LOGIN_OVER: [&str; 4] = [
     "invalid_grant",
@@ -70,10 +70,10 @@ pub(crate) struct ConfidentialClient {
     secret: String,
     scope: String,
     provider: ProviderClient,
-    description: Uri,
+    discovery: Uri,
     /// Cached from the discovery document.
     token_endpoint: OnceCell<Uri>,
-    places: Semaphore,
+    permits: Semaphore,
 }
 
 impl std::fmt::Debug for ConfidentialClient {
@@ -95,16 +95,16 @@ impl ConfidentialClient {
         }
         let address = settings.login_url.as_ref().or(settings.issuer.as_ref());
         let address = address.map_or("", |address| address.trim_end_matches('/'));
-        let (provider, description) = ProviderClient::new(&format!("{address}{DESCRIPTION}"))
+        let (provider, discovery) = ProviderClient::new(&format!("{address}{DISCOVERY_PATH}"))
             .map_err(|error| unusable(format!("the request to {address} failed: {error}")))?;
         Ok(Some(Self {
             id: id.clone(),
             secret: secret.trim().to_owned(),
             scope: settings.login_scope.clone(),
             provider,
-            description,
+            discovery,
             token_endpoint: OnceCell::new(),
-            places: Semaphore::new(REQUESTS_MAX),
+            permits: Semaphore::new(REQUESTS_MAX),
         }))
     }
 
@@ -114,7 +114,7 @@ impl ConfidentialClient {
     /// `unauthenticated` if the user must log in again; `overloaded` or `unavailable` if a retry may succeed.
     pub(crate) async fn redeem(&self, grant: &Grant) -> Result<ProviderTokens, Failure> {
         let again = |code, text| Failure::later(code, text, RETRY_AFTER_MS);
-        let Ok(_place) = self.places.try_acquire() else {
+        let Ok(_permit) = self.permits.try_acquire() else {
             let text = "too many logins are in progress; try again";
             return Err(again(ErrorCode::Overloaded, text));
         };
@@ -150,10 +150,10 @@ impl ConfidentialClient {
             .body(self.form(grant))
             .map_err(|error| error.to_string())?;
         let (status, text) = self.provider.send(request).await?;
-        let unread = |error: serde_json::Error| format!("the answer is {status}: {error}");
+        let unreadable = |error: serde_json::Error| format!("the answer is {status}: {error}");
         match status {
-            StatusCode::OK => serde_json::from_slice(&text).map(Ok).map_err(unread),
-            _ => serde_json::from_slice(&text).map(Err).map_err(unread),
+            StatusCode::OK => serde_json::from_slice(&text).map(Ok).map_err(unreadable),
+            _ => serde_json::from_slice(&text).map(Err).map_err(unreadable),
         }
     }
 
@@ -181,13 +181,13 @@ impl ConfidentialClient {
 
     async fn find_token_endpoint(&self) -> Result<Uri, String> {
         #[derive(Deserialize)]
-        struct Description {
+        struct Discovery {
             token_endpoint: String,
         }
-        let text = self.provider.get(&self.description).await?;
-        let description: Description = serde_json::from_slice(&text)
+        let text = self.provider.get(&self.discovery).await?;
+        let discovery: Discovery = serde_json::from_slice(&text)
             .map_err(|error| format!("the provider's description: {error}"))?;
-        let address = description.token_endpoint;
+        let address = discovery.token_endpoint;
         address
             .parse()
             .map_err(|_| format!("the provider's token endpoint is not a valid URL: {address}"))

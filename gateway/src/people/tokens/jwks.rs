@@ -6,7 +6,6 @@
 //! valid.
 
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Bytes;
@@ -44,37 +43,23 @@ enum KeyLocation {
 /// The keys, and where to fetch them again.
 #[derive(Debug)]
 pub(crate) struct KeySource {
-    place: KeyLocation,
-    present: RwLock<Option<Arc<KeySet>>>,
+    location: KeyLocation,
+    cached: RwLock<Option<KeySet>>,
     /// When the last fetch began; held during one.
     fetching: tokio::sync::Mutex<Option<Instant>>,
     refresh: Duration,
     refresh_min: Duration,
 }
 
-/// Why there is no key for a token.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Missing {
-    /// The provider has no such key.
-    Unknown,
-    /// The token's key is for another algorithm.
-    OtherAlgorithm,
-    /// No fetch has succeeded yet.
-    NotFetched,
-}
-
 impl KeySource {
     /// A source that fetches from the provider's URL.
-    pub(crate) fn url(
-        url: &str,
-        (refresh, refresh_min): (Duration, Duration),
-    ) -> Result<Self, KeysError> {
+    pub(crate) fn url(url: &str, times: (Duration, Duration)) -> Result<Self, KeysError> {
         let (client, uri) = ProviderClient::new(url).map_err(|error| match error {
             ProviderUrlError::Insecure => KeysError::Insecure(url.to_owned()),
             ProviderUrlError::NoAuthorities(error) => KeysError::NoAuthorities(error),
         })?;
-        let place = KeyLocation::Web(Box::new(client), uri);
-        Ok(Self::new(place, None, (refresh, refresh_min)))
+        let location = KeyLocation::Web(Box::new(client), uri);
+        Ok(Self::new(location, None, times))
     }
 
     /// From a file, which must be readable now.
@@ -89,13 +74,13 @@ impl KeySource {
     }
 
     fn new(
-        place: KeyLocation,
+        location: KeyLocation,
         keys: Option<KeySet>,
         (refresh, refresh_min): (Duration, Duration),
     ) -> Self {
         Self {
-            place,
-            present: RwLock::new(keys.map(Arc::new)),
+            location,
+            cached: RwLock::new(keys),
             fetching: tokio::sync::Mutex::new(None),
             refresh,
             refresh_min,
@@ -103,23 +88,19 @@ impl KeySource {
     }
 
     /// Finds a token's key, and refetches the keys if it is unknown.
-    pub(crate) async fn key(&self, id: Option<&str>, algorithm: Algorithm) -> Result<Key, Missing> {
-        match self.present_key(id, algorithm) {
-            Err(Missing::Unknown | Missing::NotFetched) => {}
+    pub(crate) async fn key(&self, id: Option<&str>, algorithm: Algorithm) -> Result<Key, NoKey> {
+        match self.cached_key(id, algorithm) {
+            Err(NoKey::Unknown | NoKey::NotFetched) => {}
             found => return found,
         }
         self.fetch_unless_younger(self.refresh_min).await;
-        self.present_key(id, algorithm)
+        self.cached_key(id, algorithm)
     }
 
-    fn present_key(&self, id: Option<&str>, algorithm: Algorithm) -> Result<Key, Missing> {
-        let present = self.present.read();
-        let keys = present.as_ref().ok_or(Missing::NotFetched)?;
-        match keys.find(id, algorithm) {
-            Ok(key) => Ok(key.clone()),
-            Err(NoKey::Unknown) => Err(Missing::Unknown),
-            Err(NoKey::OtherAlgorithm) => Err(Missing::OtherAlgorithm),
-        }
+    fn cached_key(&self, id: Option<&str>, algorithm: Algorithm) -> Result<Key, NoKey> {
+        let cached = self.cached.read();
+        let keys = cached.as_ref().ok_or(NoKey::NotFetched)?;
+        keys.find(id, algorithm).cloned()
     }
 
     /// Refetches the keys periodically. Never returns, so spawn it.
@@ -137,15 +118,12 @@ impl KeySource {
             return;
         }
         *last = Some(Instant::now());
-        match self.fetch().await {
-            Ok(keys) => {
-                metrics::counter!("gateway_identity_key_fetches_total", "result" => "ok")
-                    .increment(1);
-                *self.present.write() = Some(Arc::new(keys));
-            }
+        let fetched = self.fetch().await;
+        let result = if fetched.is_ok() { "ok" } else { "failed" };
+        metrics::counter!("gateway_identity_key_fetches_total", "result" => result).increment(1);
+        match fetched {
+            Ok(keys) => *self.cached.write() = Some(keys),
             Err(error) => {
-                metrics::counter!("gateway_identity_key_fetches_total", "result" => "failed")
-                    .increment(1);
                 tracing::warn!(
                     error,
                     "the identity provider's keys cannot be fetched; the cached keys stay in use"
@@ -155,7 +133,7 @@ impl KeySource {
     }
 
     async fn fetch(&self) -> Result<KeySet, String> {
-        let text = match &self.place {
+        let text = match &self.location {
             KeyLocation::Web(client, uri) => client.get(uri).await?,
             KeyLocation::File(path) => {
                 let read = tokio::fs::read(path).await;

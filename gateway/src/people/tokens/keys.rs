@@ -46,6 +46,8 @@ pub(crate) enum NoKey {
     Unknown,
     /// There is such a key, for another algorithm.
     OtherAlgorithm,
+    /// No fetch has succeeded yet.
+    NotFetched,
 }
 
 /// The text is not a JWKS document.

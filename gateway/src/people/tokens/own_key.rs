@@ -38,7 +38,7 @@ pub struct IdentityPublicKeyError;
 
 impl std::fmt::Display for IdentityPublicKey {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.components())
+        f.write_str(&URL_SAFE_NO_PAD.encode(self.key.as_bytes()))
     }
 }
 
@@ -55,11 +55,6 @@ impl std::str::FromStr for IdentityPublicKey {
 }
 
 impl IdentityPublicKey {
-    /// In base64url, as a JWK has it.
-    pub(crate) fn components(&self) -> String {
-        URL_SAFE_NO_PAD.encode(self.key.as_bytes())
-    }
-
     /// The key ID (`kid`) in tokens, which distinguishes the keys of different grids.
     pub fn id(&self) -> String {
         format!("grid-{:016x}", xxh3_64(self.key.as_bytes()))

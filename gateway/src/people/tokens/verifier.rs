@@ -11,15 +11,15 @@ use std::time::Duration;
 use grid_config::{DefaultRole, IdentitySettings, LoginToken, TokenAlgorithm};
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::{Algorithm, DecodingKey, Validation, decode, decode_header};
-use processing_unit::UserId;
 
 use super::claims::{ACCESS_TYPES, Claims, ID_TYPES};
 use super::issuers::RestrictedKey;
-use super::jwks::{KeySource, KeysError, Missing};
+use super::jwks::{KeySource, KeysError};
+use super::keys::NoKey;
 use super::own_key::{IdentityPublicKey, OWN_AUDIENCE, OWN_ISSUER};
 use crate::failure::{Detail, Failure};
 use crate::people::caller::Caller;
-use crate::people::introductions::{Introduction, Introductions};
+use crate::people::introductions::Introductions;
 use crate::people::roles::{Role, Roles};
 use crate::protocol::code::ErrorCode;
 
@@ -111,7 +111,7 @@ impl TokenError {
 
 /// The claims that a trust root's tokens must have, and where their roles are.
 #[derive(Debug)]
-struct Terms {
+struct ClaimRules {
     issuers: Vec<String>,
     audience: String,
     /// Accepted values of the claim `typ`.
@@ -126,7 +126,7 @@ struct Terms {
 struct OwnIssuer {
     key_id: String,
     key: DecodingKey,
-    terms: Terms,
+    rules: ClaimRules,
     /// Set for the guests' key, which may sign only guests' tokens.
     restricted: Option<Arc<dyn RestrictedKey>>,
 }
@@ -139,7 +139,7 @@ impl std::fmt::Debug for OwnIssuer {
 
 #[derive(Debug)]
 struct Provider {
-    terms: Terms,
+    rules: ClaimRules,
     has_tenants: bool,
     second_factor_amr: Vec<String>,
     keys: KeySource,
@@ -153,10 +153,10 @@ pub(crate) struct Verifier {
     algorithms: Vec<Algorithm>,
     leeway_s: u64,
     life_max_s: u64,
-    introductions: Introductions,
+    pub(crate) introductions: Introductions,
 }
 
-impl Terms {
+impl ClaimRules {
     fn own() -> Self {
         Self {
             issuers: vec![OWN_ISSUER.to_owned()],
@@ -207,23 +207,23 @@ impl Verifier {
             (None, Some(path)) => Some(KeySource::file(path.clone(), times)?),
             (None, None) => None,
         };
-        let houses = own_key.map(|key| (key.clone(), None));
+        let grid_key = own_key.map(|key| (key.clone(), None));
         let restricted = restricted.map(|restricted| (restricted.public(), Some(restricted)));
-        let own = houses
+        let own = grid_key
             .into_iter()
             .chain(restricted)
             .filter_map(|(own, restricted)| {
                 Some(OwnIssuer {
                     key_id: own.id(),
-                    key: DecodingKey::from_ed_components(&own.components()).ok()?,
-                    terms: Terms::own(),
+                    key: DecodingKey::from_ed_components(&own.to_string()).ok()?,
+                    rules: ClaimRules::own(),
                     restricted,
                 })
             });
         Ok(Self {
             own: own.collect(),
             provider: keys.map(|keys| Provider {
-                terms: Terms::of_provider(settings),
+                rules: ClaimRules::of_provider(settings),
                 has_tenants: !settings.tenants.is_empty(),
                 second_factor_amr: settings.second_factor_amr.clone(),
                 keys,
@@ -272,8 +272,8 @@ impl Verifier {
             if header.alg != Algorithm::EdDSA {
                 return Err(TokenError::Algorithm);
             }
-            let claims = self.check(token, (&own.key, Algorithm::EdDSA), &own.terms, now_s)?;
-            let caller = caller(&claims, &own.terms);
+            let claims = self.check(token, (&own.key, Algorithm::EdDSA), &own.rules, now_s)?;
+            let caller = caller(&claims, &own.rules);
             return match &own.restricted {
                 Some(restricted) if !restricted.may_sign_for(&caller) => Err(TokenError::Claims),
                 // The operator issues tokens of the grid's own key, mostly to machines and door scanners.
@@ -289,43 +289,38 @@ impl Verifier {
         let provider = self.provider.as_ref().ok_or(TokenError::UnknownKey)?;
         let key = provider.keys.key(key_id, header.alg).await;
         let key = key.map_err(|missing| match missing {
-            Missing::Unknown => TokenError::UnknownKey,
-            Missing::OtherAlgorithm => TokenError::Algorithm,
-            Missing::NotFetched => TokenError::KeysAway,
+            NoKey::Unknown => TokenError::UnknownKey,
+            NoKey::OtherAlgorithm => TokenError::Algorithm,
+            NoKey::NotFetched => TokenError::KeysAway,
         })?;
-        let terms = &provider.terms;
-        let claims = self.check(token, (&key.decoding, key.algorithm), terms, now_s)?;
+        let rules = &provider.rules;
+        let claims = self.check(token, (&key.decoding, key.algorithm), rules, now_s)?;
         if provider.has_tenants && !key.may_sign_for(&claims.iss) {
             return Err(TokenError::Issuer);
         }
-        let mut caller = caller(&claims, terms);
+        let mut caller = caller(&claims, rules);
         caller.has_second_factor = claims.has_method(&provider.second_factor_amr);
         self.introductions.remember(caller.user, claims.others());
         Ok(caller)
-    }
-
-    /// The name and email address from the user's token, if this gateway has seen it recently.
-    pub(crate) fn introduction(&self, user: UserId) -> Option<Introduction> {
-        self.introductions.of(user)
     }
 
     fn check(
         &self,
         token: &str,
         (key, algorithm): (&DecodingKey, Algorithm),
-        terms: &Terms,
+        rules: &ClaimRules,
         now_s: u64,
     ) -> Result<Claims, TokenError> {
         let mut validation = Validation::new(algorithm);
         validation.leeway = self.leeway_s;
         validation.validate_nbf = true;
-        validation.set_issuer(&terms.issuers);
-        validation.set_audience(&[&terms.audience]);
+        validation.set_issuer(&rules.issuers);
+        validation.set_audience(&[&rules.audience]);
         validation.set_required_spec_claims(&["exp", "iss", "aud", "sub"]);
         let claims = decode::<Claims>(token, key, &validation)
             .map_err(|error| TokenError::of(error.kind()))?
             .claims;
-        if claims.sub.is_empty() || !claims.is_of(terms.types) {
+        if claims.sub.is_empty() || !claims.is_of(rules.types) {
             return Err(TokenError::Claims);
         }
         if claims.iat > now_s.saturating_add(self.leeway_s) {
@@ -339,11 +334,11 @@ impl Verifier {
 }
 
 /// The caller of a token, with an unspecified IP address.
-fn caller(claims: &Claims, terms: &Terms) -> Caller {
-    let roles = claims.roles(&terms.roles_claim, &terms.client);
+fn caller(claims: &Claims, rules: &ClaimRules) -> Caller {
+    let roles = claims.roles(&rules.roles_claim, &rules.client);
     Caller::known(
         claims.user(),
-        roles.and(terms.default_roles),
+        roles.and(rules.default_roles),
         claims.iat,
         Some(claims.exp),
         IpAddr::V4(Ipv4Addr::UNSPECIFIED),

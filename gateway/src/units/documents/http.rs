@@ -137,7 +137,7 @@ fn query_parameters(input: &Value, schemas: &Schemas) -> Vec<Value> {
 }
 
 /// Whether a string is among the schema's alternatives. The gateway then reads the value as text, without JSON's quotes.
-fn takes_text(schema: &Value) -> bool {
+pub(crate) fn takes_text(schema: &Value) -> bool {
     let lists = ["anyOf", "oneOf"].map(|keyword| schema[keyword].as_array());
     let mut kinds = schema["type"].as_array().into_iter().flatten();
     schema["type"] == "string"
