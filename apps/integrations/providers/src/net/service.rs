@@ -7,6 +7,7 @@ use std::time::Duration;
 use axum::body::Bytes;
 use axum::http::request::Builder;
 use axum::http::{HeaderMap, Request, Response, StatusCode, header};
+use futures_util::TryFutureExt as _;
 use http_client::BoundedClient;
 use outbox::{outages, retry_after};
 use serde::de::DeserializeOwned;
@@ -87,7 +88,7 @@ pub(crate) struct Service {
     client: BoundedClient,
     /// The rate limit, shared by all clones.
     budget: Option<Arc<Budget>>,
-    urgency: Urgency,
+    pub(crate) urgency: Urgency,
 }
 
 /// Omits the credentials.
@@ -122,14 +123,6 @@ impl Service {
     pub(crate) fn with_limits(mut self, limits: Limits) -> Self {
         self.budget = Some(Arc::new(Budget::new(limits)));
         self
-    }
-
-    /// A handle to the same service whose requests have this priority.
-    pub(crate) fn with_urgency(&self, urgency: Urgency) -> Self {
-        Self {
-            urgency,
-            ..self.clone()
-        }
     }
 
     pub(crate) fn budget(&self) -> Option<&Budget> {
@@ -234,19 +227,14 @@ impl Service {
     ) -> Result<(StatusCode, Bytes), RequestError> {
         let request = request.body(Bytes::from(body));
         let request = request.map_err(|error| RequestError::Retryable(error.to_string()))?;
+        let exchange = |request| self.exchange(request).map_err(RequestError::Retryable);
         let Some(budget) = self.budget() else {
-            let response = self
-                .exchange(request)
-                .await
-                .map_err(RequestError::Retryable)?;
+            let response = exchange(request).await?;
             return Ok((response.status(), response.into_body()));
         };
         for _ in 0..TRIES_WHEN_BUSY {
             let permit = budget.acquire(endpoint, self.urgency).await;
-            let response = self
-                .exchange(request.clone())
-                .await
-                .map_err(RequestError::Retryable)?;
+            let response = exchange(request.clone()).await?;
             drop(permit);
             if response.status() == StatusCode::SERVICE_UNAVAILABLE
                 && let Some(pause) = retry_after(response.headers()).filter(|it| !it.is_zero())

@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::net::budget::{Budget, Limits, Urgency};
+use crate::net::budget::Limits;
 use crate::net::service::{RequestError, Service};
 use crate::payments::providers::{
     CheckoutPage, HoldEnd, NewPayment, NewRefund, PaymentIds, PaymentOwner, PaymentStatus,
@@ -80,14 +80,7 @@ pub(crate) struct DisputeResponse {
 /// A provider without this list responds with 404.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Changes {
-    pub(crate) payments: Vec<ChangedPayment>,
-}
-
-/// A payment's owner, as the grid sent it when it opened the payment.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct ChangedPayment {
-    pub(crate) entity: Uuid,
-    pub(crate) payment_id: Uuid,
+    pub(crate) payments: Vec<PaymentOwner>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -140,7 +133,9 @@ const LIMITS: Limits = Limits {
 
 /// The client of a provider that implements the plain protocol.
 #[derive(Clone, Debug)]
-pub(crate) struct Plain(Service);
+pub(crate) struct Plain {
+    pub(super) service: Service,
+}
 
 fn reason(answer: &serde_json::Value) -> Option<&str> {
     answer["error"].as_str()
@@ -158,20 +153,8 @@ fn money(amount: &str, currency: &str) -> Result<Money, RequestError> {
 
 impl Plain {
     pub(crate) fn new(url: &str) -> std::io::Result<Self> {
-        let service = Service::new(url, None, reason)?;
-        Ok(Self(service.with_limits(LIMITS)))
-    }
-
-    pub(crate) fn with_urgency(&self, urgency: Urgency) -> Self {
-        Self(self.0.with_urgency(urgency))
-    }
-
-    pub(crate) fn budget(&self) -> Option<&Budget> {
-        self.0.budget()
-    }
-
-    pub(crate) fn host(&self) -> String {
-        self.0.host()
+        let service = Service::new(url, None, reason)?.with_limits(LIMITS);
+        Ok(Self { service })
     }
 
     fn payment_request(ids: PaymentIds<'_>, money: Money, what: &str) -> PaymentRequest {
@@ -196,8 +179,8 @@ impl Plain {
             hold: new_payment.is_hold,
             ..Self::payment_request(new_payment.ids, new_payment.money, new_payment.what)
         };
-        let request = self.0.post("/payments");
-        let response: PaymentResponse = self.0.call_json("open", request, &body).await?;
+        let request = self.service.post("/payments");
+        let response: PaymentResponse = self.service.call_json("open", request, &body).await?;
         // The user may have paid since an earlier attempt, so the status is fetched next.
         Ok(CheckoutPage {
             reference: response.reference,
@@ -206,8 +189,8 @@ impl Plain {
     }
 
     async fn fetch_payment(&self, reference: &str) -> Result<PaymentResponse, RequestError> {
-        let request = self.0.get(&format!("/payments/{reference}"));
-        self.0.call("payment", request, String::new()).await
+        let request = self.service.get(&format!("/payments/{reference}"));
+        self.service.call("payment", request, String::new()).await
     }
 
     pub(crate) async fn status(&self, reference: &str) -> Result<PaymentStatus, RequestError> {
@@ -215,8 +198,8 @@ impl Plain {
     }
 
     async fn post_action(&self, reference: &str, what: &'static str) -> Result<(), RequestError> {
-        let request = self.0.post(&format!("/payments/{reference}/{what}"));
-        let _: PaymentResponse = self.0.call(what, request, String::new()).await?;
+        let request = self.service.post(&format!("/payments/{reference}/{what}"));
+        let _: PaymentResponse = self.service.call(what, request, String::new()).await?;
         Ok(())
     }
 
@@ -247,8 +230,8 @@ impl Plain {
             amount: currency.format_amount(minor),
         };
         let path = format!("/payments/{}/refunds", new_refund.reference);
-        let request = self.0.post(&path);
-        let response: PaymentResponse = self.0.call_json("refund", request, &body).await?;
+        let request = self.service.post(&path);
+        let response: PaymentResponse = self.service.call_json("refund", request, &body).await?;
         Ok(response.state.into())
     }
 
@@ -281,8 +264,8 @@ impl Plain {
 
     /// The payments that have changed since a Unix time; empty if the provider has no such list.
     pub(crate) async fn changes(&self, since_s: i64) -> Result<Vec<PaymentOwner>, RequestError> {
-        let request = self.0.get(&format!("/changes?since={since_s}"));
-        let (status, body) = self.0.call_any_status("changes", request).await?;
+        let request = self.service.get(&format!("/changes?since={since_s}"));
+        let (status, body) = self.service.call_any_status("changes", request).await?;
         let changes: Changes = match status {
             StatusCode::OK => serde_json::from_slice(&body).map_err(|error| {
                 RequestError::Retryable(format!("an unexpected answer: {error}"))
@@ -299,13 +282,7 @@ impl Plain {
                 )));
             }
         };
-        let changed = changes.payments.into_iter();
-        Ok(changed
-            .map(|payment| PaymentOwner {
-                entity: payment.entity,
-                payment_id: payment.payment_id,
-            })
-            .collect())
+        Ok(changes.payments)
     }
 
     pub(crate) async fn pay_out(
@@ -314,8 +291,8 @@ impl Plain {
         money: Money,
     ) -> Result<PaymentStatus, RequestError> {
         let body = Self::payment_request(ids, money, "Payout");
-        let request = self.0.post("/payouts");
-        let response: PaymentResponse = self.0.call_json("payout", request, &body).await?;
+        let request = self.service.post("/payouts");
+        let response: PaymentResponse = self.service.call_json("payout", request, &body).await?;
         Ok(response.state.into())
     }
 }

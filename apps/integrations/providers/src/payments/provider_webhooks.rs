@@ -162,10 +162,7 @@ impl ConfiguredProvider {
         let (now, now_s) = (Instant::now(), jiff::Timestamp::now().as_second());
         // Overlaps by a second, because times are rounded to seconds.
         let since_s = last.map_or(now_s - CHANGES_S, |(_, at_s)| at_s - 1);
-        let changed = provider
-            .with_urgency(Urgency::Review)
-            .changes(since_s)
-            .await?;
+        let changed = provider.changes(since_s).await?;
         *last = Some((now, now_s));
         Ok(changed)
     }
@@ -183,7 +180,7 @@ impl ConfiguredProvider {
             Subject::MaybeOwnRefund(payment) if self.has_updates_for(payment).await? => payment,
             Subject::MaybeOwnRefund(_) => return Ok(Vec::new()),
         };
-        match &self.provider {
+        match &self.provider.with_urgency(Urgency::Review) {
             Provider::Plain(provider) => self.changed(provider).await,
             _ => Ok(self.owner_of(payment).await?.into_iter().collect()),
         }

@@ -10,6 +10,7 @@ use app_rules::{Currency, Money};
 use grid_config::PaymentSettings;
 use grid_core::Timestamp;
 use outbox::outages::{MonitoredService, Outages, RequestOutcome};
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -18,7 +19,7 @@ use crate::net::service::{RESPONSE_TIMEOUT, RequestError};
 use crate::payments::open_payments::OpenPayments;
 use crate::payments::plain::Plain;
 use crate::payments::provider_webhooks::LookupCache;
-use crate::payments::stripe::{self, Stripe};
+use crate::payments::stripe::{Stripe, amounts};
 use crate::payments::yookassa::YooKassa;
 
 /// The outcome of one attempt.
@@ -136,7 +137,7 @@ pub(crate) struct NewRefund<'a> {
 }
 
 /// The owner of a payment, as the grid stated it when opening the payment.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct PaymentOwner {
     /// An event, a sale, or a user who tops up their wallet.
     pub entity: Uuid,
@@ -186,15 +187,13 @@ pub(crate) use dispatch;
 impl Provider {
     /// A handle to the same provider whose requests have this priority.
     pub(crate) fn with_urgency(&self, urgency: Urgency) -> Self {
-        match self {
-            Self::Plain(provider) => Self::Plain(provider.with_urgency(urgency)),
-            Self::Stripe(provider) => Self::Stripe(provider.with_urgency(urgency)),
-            Self::YooKassa(provider) => Self::YooKassa(provider.with_urgency(urgency)),
-        }
+        let mut provider = self.clone();
+        dispatch!(&mut provider, api => api.service.urgency = urgency);
+        provider
     }
 
     fn budget(&self) -> Option<&Budget> {
-        dispatch!(self, provider => provider.budget())
+        dispatch!(self, api => api.service.budget())
     }
 
     /// Whether the rate limit allows querying one payment without waiting.
@@ -374,7 +373,7 @@ impl Providers {
     /// A message that suggests a valid price.
     pub fn can_charge(&self, money: Money) -> Result<(), String> {
         match self.for_currency(money.currency).map(|one| &one.provider) {
-            Some(Provider::Stripe(_)) if money.minor > 0 => stripe::can_charge(money),
+            Some(Provider::Stripe(_)) if money.minor > 0 => amounts::check_price(money),
             _ => Ok(()),
         }
     }
@@ -390,7 +389,7 @@ impl Providers {
     pub(crate) fn monitored(&self) -> impl Iterator<Item = MonitoredService> {
         self.all.iter().map(|entry| MonitoredService {
             name: entry.display_name(),
-            host: dispatch!(&entry.provider, api => api.host()),
+            host: dispatch!(&entry.provider, api => api.service.host()),
             outages: Arc::clone(&entry.outages),
         })
     }

@@ -12,7 +12,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
-use mail_parser::{Message, MessageParser, MimeHeaders, PartType};
+use mail_parser::{Message, MessageParser, MimeHeaders};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
@@ -143,10 +143,7 @@ async fn file(
     let mail = mails.get(number).and_then(|bytes| parser.parse(bytes));
     let mail = mail.ok_or(StatusCode::NOT_FOUND)?;
     let part = mail.attachments().nth(index).ok_or(StatusCode::NOT_FOUND)?;
-    let bytes = match &part.body {
-        PartType::Binary(bytes) | PartType::InlineBinary(bytes) => bytes.to_vec(),
-        _ => part.contents().to_vec(),
-    };
+    let bytes = part.contents().to_vec();
     let is_pdf = part
         .content_type()
         .is_some_and(|kind| kind.c_subtype.as_deref() == Some("pdf"));

@@ -1,7 +1,7 @@
 //! The sandbox's pages: the payment page, the list of payments, and their common frame.
 
 use app_rules::payments::payment::DisputeState;
-use axum::http::{HeaderValue, header};
+use axum::http::header;
 use axum::response::{Html, IntoResponse, Response};
 use serde::Serialize;
 
@@ -138,16 +138,13 @@ pub(super) fn html_page(title: &str, hint: &str, main: &str) -> Response {
          <title>{title}</title><style>{STYLE}</style></head><body><main>\
          <p class=\"hint\">{hint}</p>{main}</main></body></html>"
     );
-    let mut response = Html(page).into_response();
     let policy =
         "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'";
-    let headers = response.headers_mut();
-    headers.insert(
-        header::CONTENT_SECURITY_POLICY,
-        HeaderValue::from_static(policy),
-    );
-    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    response
+    let headers = [
+        (header::CONTENT_SECURITY_POLICY, policy),
+        (header::CACHE_CONTROL, "no-store"),
+    ];
+    (headers, Html(page)).into_response()
 }
 
 /// A text as paragraphs, with links that can be followed.

@@ -16,7 +16,8 @@ use uuid::Uuid;
 
 use super::Provider;
 use super::book::{ScheduledState, StoredDispute, StoredPayment, StoredRefund, now_ms};
-use crate::payments::plain::{ChangedPayment, Changes, RefundRequest, State};
+use crate::payments::plain::{Changes, RefundRequest, State};
+use crate::payments::providers::PaymentOwner;
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -134,7 +135,7 @@ pub(super) async fn changes(
     let changed = book.payments().filter(|(_, stored)| {
         stored.went_back_at_ms > 0 && stored.went_back_at_ms / 1_000 >= since
     });
-    let payments = changed.map(|(_, stored)| ChangedPayment {
+    let payments = changed.map(|(_, stored)| PaymentOwner {
         entity: stored.entity,
         payment_id: stored.payment_id,
     });
@@ -151,23 +152,18 @@ impl Provider {
         params: &DashboardAction,
     ) -> Result<StoredPayment, StatusCode> {
         let refund = format!("refund-{}", Uuid::new_v4());
-        let (stored, is_refundable) = self.change(reference, |stored| {
-            let amount = refundable_amount(stored, params.amount.as_deref());
-            let is_refundable = amount.is_some();
-            if let Some(amount) = amount {
-                stored.add_refund(StoredRefund {
-                    reference: refund.clone(),
-                    refund_id: None,
-                    amount,
-                    state: SentBackState::Sent,
-                    next: Vec::new(),
-                });
-            }
-            is_refundable
+        let (stored, refunded) = self.change(reference, |stored| {
+            let amount = refundable_amount(stored, params.amount.as_deref())?;
+            stored.add_refund(StoredRefund {
+                reference: refund.clone(),
+                refund_id: None,
+                amount,
+                state: SentBackState::Sent,
+                next: Vec::new(),
+            });
+            Some(())
         })?;
-        if !is_refundable {
-            return Err(StatusCode::CONFLICT);
-        }
+        refunded.ok_or(StatusCode::CONFLICT)?;
         self.send_refund_webhooks(reference, &refund, true);
         Ok(stored)
     }

@@ -55,7 +55,7 @@ fn rounded_up(Money { minor, currency }: Money) -> i64 {
 }
 
 /// Checks that a price can be charged exactly.
-pub(super) fn check_price(money: Money) -> Result<(), String> {
+pub(crate) fn check_price(money: Money) -> Result<(), String> {
     let Money { minor, currency } = money;
     let above = rounded_up(money);
     if above != minor {

@@ -9,16 +9,16 @@
 //! - A card hold lasts seven days, for some cards four days and 18 hours, and then the intent is cancelled. The session's
 //!   `payment_status` during a hold is undocumented, so only the intent's status is used for holds.
 
-mod amounts;
+pub(super) mod amounts;
 mod refunds;
 
-use app_rules::{Currency, Money};
+use app_rules::Currency;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::net::budget::{Budget, Limits, Urgency};
+use crate::net::budget::Limits;
 use crate::net::service::{RequestError, Service, unknown_status};
 use crate::payments::providers::{
     CheckoutPage, HOLD_MARK, HoldEnd, NewPayment, PaymentIds, PaymentStatus,
@@ -51,7 +51,7 @@ const CARD: &str = "card";
 /// The client of one Stripe account.
 #[derive(Clone, Debug)]
 pub(crate) struct Stripe {
-    service: Service,
+    pub(super) service: Service,
     /// The payment methods offered when seats cannot wait for a bank's confirmation.
     payment_methods: Vec<String>,
 }
@@ -122,21 +122,6 @@ impl Stripe {
             service: service.with_limits(limits),
             payment_methods: payment_methods.to_vec(),
         })
-    }
-
-    pub(crate) fn with_urgency(&self, urgency: Urgency) -> Self {
-        Self {
-            service: self.service.with_urgency(urgency),
-            payment_methods: self.payment_methods.clone(),
-        }
-    }
-
-    pub(crate) fn budget(&self) -> Option<&Budget> {
-        self.service.budget()
-    }
-
-    pub(crate) fn host(&self) -> String {
-        self.service.host()
     }
 
     async fn get<T: DeserializeOwned>(
@@ -333,9 +318,4 @@ impl Stripe {
             Err(error) => Err(error),
         }
     }
-}
-
-/// Checks that an amount can be charged. The error suggests a valid one.
-pub(crate) fn can_charge(money: Money) -> Result<(), String> {
-    amounts::check_price(money)
 }

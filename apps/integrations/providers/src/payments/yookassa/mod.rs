@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::net::budget::{Budget, Limits, Urgency};
+use crate::net::budget::Limits;
 use crate::net::service::{RequestError, Service, unknown_status};
 use crate::payments::providers::{
     Change, CheckoutPage, HOLD_MARK, HoldEnd, NewPayment, NewRefund, PaymentIds, PaymentOwner,
@@ -45,7 +45,7 @@ const CARD: &str = "bank_card";
 /// The client of one YooKassa shop.
 #[derive(Clone, Debug)]
 pub(crate) struct YooKassa {
-    service: Service,
+    pub(super) service: Service,
     /// The payment method to use when the seats cannot wait for a slow one.
     way: Option<String>,
     receipts: Option<ReceiptSettings>,
@@ -189,21 +189,6 @@ impl YooKassa {
             way: settings.way.clone(),
             receipts: settings.receipts.clone(),
         })
-    }
-
-    pub(crate) fn with_urgency(&self, urgency: Urgency) -> Self {
-        Self {
-            service: self.service.with_urgency(urgency),
-            ..self.clone()
-        }
-    }
-
-    pub(crate) fn budget(&self) -> Option<&Budget> {
-        self.service.budget()
-    }
-
-    pub(crate) fn host(&self) -> String {
-        self.service.host()
     }
 
     /// Whether the shop issues receipts, and so needs the buyer's address.
