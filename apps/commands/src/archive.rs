@@ -15,7 +15,7 @@ use serde_json::json;
 use uuid::Uuid;
 
 /// The number of events or sales in one request. Each may have tens of thousands of tickets or bids.
-const EVENTS_AT_A_TIME: usize = 16;
+const BATCH_SIZE: usize = 16;
 /// The most entities that are listed as not archived; `--json` has all.
 const STAYING_SHOWN_MAX: usize = 20;
 
@@ -49,11 +49,11 @@ pub(crate) enum DeskCommand {
 }
 
 fn seconds(text: &str) -> Result<u64, String> {
-    let wrong = || "an age in weeks, days or hours, such as 30d".to_owned();
-    let span: Span = text.parse().map_err(|_| wrong())?;
+    let expected = || "an age in weeks, days or hours, such as 30d".to_owned();
+    let span: Span = text.parse().map_err(|_| expected())?;
     let seconds = span.total((Unit::Second, SpanRelativeTo::days_are_24_hours()));
     let seconds = seconds.ok().filter(|seconds| *seconds >= 0.0);
-    seconds.map(|seconds| seconds as u64).ok_or_else(wrong)
+    seconds.map(|seconds| seconds as u64).ok_or_else(expected)
 }
 
 #[derive(Debug, Default, Deserialize, Serialize)]
@@ -80,15 +80,15 @@ pub(crate) async fn archive(
         true => pack_ids(&api, kind, args.ids).await?,
         false => ended(&api, kind, args.older_than.unwrap_or(0)).await?,
     };
-    let (at_a_time, what) = match kind {
-        Kind::Event => (EVENTS_AT_A_TIME, "events"),
+    let (batch_size, noun) = match kind {
+        Kind::Event => (BATCH_SIZE, "events"),
         Kind::Auction => (ARCHIVED_AT_A_TIME_MAX, "auctions"),
-        Kind::Sale => (EVENTS_AT_A_TIME, "sales"),
-        Kind::Requests => (EVENTS_AT_A_TIME, "blocks of requests"),
+        Kind::Sale => (BATCH_SIZE, "sales"),
+        Kind::Requests => (BATCH_SIZE, "blocks of requests"),
     };
-    let bar = context.output.bar(ids.len() as u64, what);
+    let bar = context.output.bar(ids.len() as u64, noun);
     let mut outcome = ArchiveOutcome::default();
-    for ids in ids.chunks(at_a_time) {
+    for ids in ids.chunks(batch_size) {
         let body = json!({ "ids": ids });
         let done: ArchiveOutcome = api.operate("/admin/v1/archive", &body).await?;
         outcome.archived += done.archived;
@@ -96,11 +96,11 @@ pub(crate) async fn archive(
         bar.inc(ids.len() as u64);
     }
     bar.finish_and_clear();
-    context.output.result(&outcome, || text(&outcome, what))?;
+    context.output.result(&outcome, || text(&outcome, noun))?;
     Failure::reported_unless(!is_named || outcome.staying.is_empty())
 }
 
-/// The packs of the entities that the operator named.
+/// The IDs of the archive records (packs) of the entities that the operator named.
 async fn pack_ids(api: &Api, kind: Kind, mut named: Vec<Uuid>) -> anyhow::Result<Vec<Uuid>> {
     match kind {
         Kind::Event | Kind::Auction => Ok(named),
@@ -128,15 +128,15 @@ async fn pack_ids(api: &Api, kind: Kind, mut named: Vec<Uuid>) -> anyhow::Result
 async fn ended(api: &Api, kind: Kind, older_than_s: u64) -> anyhow::Result<Vec<Uuid>> {
     let mut ids = Vec::new();
     for partition in ClusterStatus::fetch(api).await?.partitions() {
-        let which = format!("kind={}&older_than_s={older_than_s}", kind.as_str());
-        let list = format!("/admin/v1/partitions/{partition}/ended?{which}");
+        let filter = format!("kind={}&older_than_s={older_than_s}", kind.as_str());
+        let list = format!("/admin/v1/partitions/{partition}/ended?{filter}");
         ids.extend(api.list::<Uuid>(&list).await?);
     }
     Ok(ids)
 }
 
-fn text(ArchiveOutcome { archived, staying }: &ArchiveOutcome, what: &str) -> String {
-    let archived = format!("{what} archived: {}", grouped(*archived));
+fn text(ArchiveOutcome { archived, staying }: &ArchiveOutcome, noun: &str) -> String {
+    let archived = format!("{noun} archived: {}", grouped(*archived));
     if staying.is_empty() {
         return archived;
     }

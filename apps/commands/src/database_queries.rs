@@ -10,7 +10,7 @@ use app_sql::resync::EntityKind;
 use app_sql::verify;
 use cli_platform::commands::sql::database;
 use cli_platform::common::cause::Cause;
-use cli_platform::comparison::{await_written, database as unreadable};
+use cli_platform::comparison::{await_written, database};
 use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::{ErrorReport, Failure, error_report};
@@ -19,7 +19,6 @@ use data_pump::bare_rate;
 use data_pump::database::{Hidden, PrivateServer};
 use data_pump::pump::PumpOperator;
 use data_pump::verify::{DatabaseError, Verifier};
-use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use uuid::Uuid;
@@ -57,34 +56,30 @@ pub(crate) async fn run(context: &Context) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn places(rows: impl IntoIterator<Item = (i32, i64)>) -> Places {
-    rows.into_iter().collect()
-}
-
 fn count(number: i64) -> u64 {
     u64::try_from(number).unwrap_or_default()
 }
 
 /// Converts a database error to the command's failure.
-fn read<T>(result: Result<T, DatabaseError>) -> Result<T, Failure> {
-    result.map_err(|error| unreadable(&error))
+fn sql<T>(result: Result<T, DatabaseError>) -> Result<T, Failure> {
+    result.map_err(|error| database(&error))
 }
 
 impl QueryHandler<'_> {
     async fn answer(&mut self, query: DatabaseQuery) -> anyhow::Result<Value> {
-        match query {
+        Ok(match query {
             DatabaseQuery::AwaitWritten { patience } => {
                 let output = self.context.output;
                 let (api, verifier) = self.verifier().await?;
                 await_written(output, api, verifier, Instant::now() + patience).await?;
-                Ok(Value::Null)
+                Value::Null
             }
             DatabaseQuery::Sale { event_id, patience } => {
-                done(self.sale(event_id, patience).await?)
+                json!(self.sale(event_id, patience).await?)
             }
             DatabaseQuery::Orders { event_id } => {
                 let (_, verifier) = self.verifier().await?;
-                let rows = read(verify::orders(verifier, event_id).await)?;
+                let rows = sql(verify::orders(verifier, event_id).await)?;
                 let orders = rows.into_iter().map(|row| WrittenOrder {
                     order_id: row.order_id,
                     stage: row.stage,
@@ -92,14 +87,14 @@ impl QueryHandler<'_> {
                     refunded: row.refunded,
                     good_tickets: row.good_tickets,
                 });
-                done(orders.collect::<Vec<_>>())
+                json!(orders.collect::<Vec<_>>())
             }
             DatabaseQuery::HeldSeats { event_id, patience } => {
                 let sale = (EntityKind::Event, event_id);
                 let differences = self.compare(sale, patience).await?;
                 let (_, verifier) = self.verifier().await?;
-                let count = count(read(verify::seat_counts(verifier, event_id).await)?.held);
-                done(ComparisonResult { differences, count })
+                let count = count(sql(verify::seat_counts(verifier, event_id).await)?.held);
+                json!(ComparisonResult { differences, count })
             }
             DatabaseQuery::Bids {
                 auction_id,
@@ -108,51 +103,52 @@ impl QueryHandler<'_> {
                 let auction = (EntityKind::Auction, auction_id);
                 let differences = self.compare(auction, patience).await?;
                 let (_, verifier) = self.verifier().await?;
-                let written = read(verify::auction(verifier, auction_id).await)?;
+                let written = sql(verify::auction(verifier, auction_id).await)?;
                 let count = written.map_or(0, |auction| count(auction.bids));
-                done(ComparisonResult { differences, count })
+                json!(ComparisonResult { differences, count })
             }
             DatabaseQuery::PausePumps => {
                 let mut operator = self.operator().await?;
                 let pausing = operator.pause(None, "grid load", "measured without the pump");
                 pausing.await.map_err(Cause::failure)?;
                 operator.close().await;
-                Ok(Value::Null)
+                Value::Null
             }
             DatabaseQuery::ResumePumps => {
                 let mut operator = self.operator().await?;
                 operator.resume(None).await.map_err(Cause::failure)?;
                 operator.close().await;
-                Ok(Value::Null)
+                Value::Null
             }
-            DatabaseQuery::ServerProcess => done(self.server()?.and_then(|server| server.pid())),
-            DatabaseQuery::HideServer => done(self.hide().await?),
+            DatabaseQuery::ServerProcess => json!(self.server()?.and_then(|server| server.pid())),
+            DatabaseQuery::HideServer => json!(self.hide().await?),
             DatabaseQuery::ShowServer => {
                 self.hidden = None;
-                Ok(Value::Null)
+                Value::Null
             }
             DatabaseQuery::Checkpoints => {
                 let (_, verifier) = self.verifier().await?;
-                let rows = read(verifier.checkpoints().await)?.into_iter();
-                done(places(rows.map(|row| (row.partition, row.applied_index))))
+                let rows = sql(verifier.checkpoints().await)?.into_iter();
+                let indexes = rows.map(|row| (row.partition, row.applied_index));
+                json!(Places::from_iter(indexes))
             }
             DatabaseQuery::LastChanges => {
                 let (_, verifier) = self.verifier().await?;
-                done(places(read(verifier.last_changes().await)?))
+                json!(Places::from_iter(sql(verifier.last_changes().await)?))
             }
             DatabaseQuery::ChangesAfter(from) => {
                 let (_, verifier) = self.verifier().await?;
                 let from: Vec<(i32, i64)> = from.into_iter().collect();
-                done(read(verifier.changes_after(&from).await)?)
+                json!(sql(verifier.changes_after(&from).await)?)
             }
             DatabaseQuery::BareRate {
                 connections,
                 duration,
             } => {
                 let rate = bare_rate::measure(&self.url()?, connections, duration).await;
-                done(read(rate)?)
+                json!(sql(rate)?)
             }
-        }
+        })
     }
 
     fn url(&self) -> anyhow::Result<String> {
@@ -164,7 +160,7 @@ impl QueryHandler<'_> {
     async fn verifier(&mut self) -> anyhow::Result<(&Api, &mut Verifier)> {
         let verifier = match self.verifier.take() {
             Some(verifier) => verifier,
-            None => read(Verifier::connect_lazily(&self.url()?).await)?,
+            None => sql(Verifier::connect_lazily(&self.url()?).await)?,
         };
         Ok((&self.api, self.verifier.insert(verifier)))
     }
@@ -177,19 +173,19 @@ impl QueryHandler<'_> {
     async fn compare(
         &mut self,
         entity: (EntityKind, Uuid),
-        patience: Duration,
+        timeout: Duration,
     ) -> anyhow::Result<Vec<String>> {
         let (api, verifier) = self.verifier().await?;
-        compare(api, verifier, entity, Instant::now() + patience).await
+        compare(api, verifier, entity, Instant::now() + timeout).await
     }
 
-    async fn sale(&mut self, event_id: Uuid, patience: Duration) -> anyhow::Result<WrittenSale> {
+    async fn sale(&mut self, event_id: Uuid, timeout: Duration) -> anyhow::Result<WrittenSale> {
         let sale = (EntityKind::Event, event_id);
-        let differences = self.compare(sale, patience).await?;
+        let differences = self.compare(sale, timeout).await?;
         let (_, verifier) = self.verifier().await?;
-        let sold_twice = count(read(verify::seats_sold_twice(verifier, event_id).await)?);
-        let tickets = read(verify::tickets(verifier, event_id).await)?;
-        let totals = read(verify::sale_totals(verifier, event_id).await)?;
+        let sold_twice = count(sql(verify::seats_sold_twice(verifier, event_id).await)?);
+        let tickets = sql(verify::tickets(verifier, event_id).await)?;
+        let totals = sql(verify::sale_totals(verifier, event_id).await)?;
         Ok(WrittenSale {
             differences,
             tickets: tickets.iter().map(|ticket| ticket.ticket_id).collect(),
@@ -197,7 +193,7 @@ impl QueryHandler<'_> {
             holds: totals.holds,
             contradictions: totals.examples,
             other_seats: totals.other_rows,
-            torn_entries: count(read(verifier.torn_entries().await)?),
+            torn_entries: count(sql(verifier.torn_entries().await)?),
         })
     }
 
@@ -216,10 +212,6 @@ impl QueryHandler<'_> {
         let rows = operator.partitions().await.map_err(Cause::failure)?;
         operator.close().await;
         let rows = rows.iter();
-        Ok(places(rows.map(|row| (row.partition, row.applied_index))))
+        Ok(rows.map(|row| (row.partition, row.applied_index)).collect())
     }
-}
-
-fn done(answer: impl Serialize) -> anyhow::Result<Value> {
-    Ok(json!(answer))
 }

@@ -6,6 +6,7 @@ mod auctions;
 #[cfg(test)]
 mod chart_tests;
 mod cli;
+mod client;
 mod comparison;
 mod database_queries;
 mod demo;

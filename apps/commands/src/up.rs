@@ -74,12 +74,12 @@ pub(crate) async fn start(startup: Startup<'_>) -> anyhow::Result<Box<dyn Extens
 
 /// Starts the demo's payment provider. A provider in the environment or the configuration takes precedence.
 async fn start_sandbox(context: &Context) -> anyhow::Result<Sandbox> {
-    let book = context.data_dir.path().join("sandbox-payments.jsonl");
-    let started = app_providers::sandbox::start(&book).await;
+    let ledger = context.data_dir.path().join("sandbox-payments.jsonl");
+    let started = app_providers::sandbox::start(&ledger).await;
     started.with_context(|| {
         format!(
             "the sandbox for payments cannot start with {}",
-            book.display()
+            ledger.display()
         )
     })
 }
@@ -110,16 +110,16 @@ impl Extension for Services {
             let Some(sandbox) = &self.sandbox else {
                 return Ok(());
             };
-            let stage = demo::Stage {
-                mails: format!("{}/mail", sandbox.url),
+            let options = demo::DemoOptions {
+                mailbox_url: format!("{}/mail", sandbox.url),
                 sandbox_pays: self.sandbox_pays,
-                pictured: match database {
+                pictures_max: match database {
                     DatabaseState::Running { .. } | DatabaseState::Starting => self.demo_pictures,
                     DatabaseState::None | DatabaseState::Failed(_) => 0,
                 },
                 is_showcase: self.showcase.is_some(),
             };
-            let demo = Box::pin(demo::create(&context.api()?, &context.data_dir, stage)).await?;
+            let demo = Box::pin(demo::create(&context.api()?, &context.data_dir, options)).await?;
             self.demo.get_or_init(|| demo);
             Ok(())
         })

@@ -8,10 +8,11 @@ use std::path::PathBuf;
 use anyhow::Context as _;
 use clap::Subcommand;
 use cli_shared::context::Context;
-use serde_json::{Value, json};
+use serde_json::json;
 use uuid::Uuid;
 
 use super::personal_data::export;
+use crate::client::submit;
 
 /// `grid person …`
 #[derive(Debug, Subcommand)]
@@ -44,10 +45,10 @@ pub(crate) async fn run(context: &Context, command: PersonCommand) -> anyhow::Re
             out,
             database_url,
         } => {
-            let all = export(context, user, database_url.as_deref()).await?;
-            let text = serde_json::to_string_pretty(&all)?;
+            let data = export(context, user, database_url.as_deref()).await?;
+            let text = serde_json::to_string_pretty(&data)?;
             let Some(path) = out else {
-                return context.output.result(&all, || text);
+                return context.output.result(&data, || text);
             };
             let mut options = OpenOptions::new();
             let file = options
@@ -64,9 +65,8 @@ pub(crate) async fn run(context: &Context, command: PersonCommand) -> anyhow::Re
                 .result(&json!({"file": path}), || path.clone())
         }
         PersonCommand::Erase { person: user } => {
-            let wanted = json!({"user": user});
-            let api = context.api()?;
-            let _: Value = api.post("/v1/person/forget", &wanted, None).await?;
+            let body = json!({"user": user});
+            submit(&context.api()?, "/v1/person/forget", &body).await?;
             let done = json!({"forgotten": user});
             context.output.result(&done, || {
                 format!(

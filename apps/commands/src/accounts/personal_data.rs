@@ -13,6 +13,8 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use crate::client::get_optional;
+
 const NO_DATABASE: &str = "the database's rows, paddles, auction invoices, consignors' details and all archived data: \
                            no database was found; name it with --database-url";
 const OLD_GATEWAY: &str = "notifications, gifts, marks and the name at the desk: the gateway is an older release; \
@@ -29,20 +31,21 @@ pub(super) async fn export(
         database_url: context.database_url(database_url)?,
         missing: BTreeSet::new(),
     };
-    let mut all = collector.of_user(user).await?;
-    if let Some(account) = collector.find(&format!("/v1/account?user={user}")).await? {
+    let mut export = collector.collect_user(user).await?;
+    let path = format!("/v1/account?user={user}");
+    if let Some(account) = get_optional::<Value>(&collector.api, &path).await? {
         let mut merged = Vec::new();
         for id in list(&account["moved_in"]) {
-            merged.push(collector.of_user(Uuid::deserialize(id)?).await?);
+            merged.push(collector.collect_user(Uuid::deserialize(id)?).await?);
         }
-        all["merged"] = merged.into();
-        all["account"] = account;
+        export["merged"] = merged.into();
+        export["account"] = account;
     }
     for part in &collector.missing {
         tracing::warn!("the export lacks {part}");
     }
-    all["missing"] = json!(collector.missing);
-    Ok(all)
+    export["missing"] = json!(collector.missing);
+    Ok(export)
 }
 
 fn list(array: &Value) -> impl Iterator<Item = &Value> {
@@ -69,16 +72,9 @@ struct Collector {
 }
 
 impl Collector {
-    async fn find(&self, path: &str) -> anyhow::Result<Option<Value>> {
-        match self.api.get(path).await {
-            Err(error) if Failure::is_not_found(&error) => Ok(None),
-            found => found.map(Some),
-        }
-    }
-
     /// Gets a document that a row refers to. After a restore, the database may know one that the grid has lost.
     async fn document(&mut self, path: &str) -> anyhow::Result<Option<Value>> {
-        let found = self.find(path).await?;
+        let found = get_optional::<Value>(&self.api, path).await?;
         if found.is_none() {
             self.missing
                 .insert(format!("{path}: the grid does not have it"));
@@ -86,9 +82,10 @@ impl Collector {
         Ok(found)
     }
 
-    async fn of_user(&mut self, user: Uuid) -> anyhow::Result<Value> {
+    async fn collect_user(&mut self, user: Uuid) -> anyhow::Result<Value> {
         let person: Value = self.api.get(&format!("/v1/person?user={user}")).await?;
-        let state = self.find(&format!("/v1/person/data?user={user}")).await?;
+        let state =
+            get_optional::<Value>(&self.api, &format!("/v1/person/data?user={user}")).await?;
         if state.is_none() {
             self.missing.insert(OLD_GATEWAY.to_owned());
         }
@@ -98,17 +95,17 @@ impl Collector {
         let invoiced = rows("orders").filter(|order| !order["invoice"].is_null());
         let invoiced = queries(invoiced, &["event_id", "order_id"]);
         let requests = queries(rows("requests"), &["desk_id", "request_id"]);
-        let mut all = json!({"user": user, "person": person});
-        all["ticket_invoices"] = self.ticket_invoices(invoiced).await?.into();
-        all["requests"] = self.requests(requests).await?.into();
-        all["billing"] = self.billing(&tables).await?.into();
-        all["consignments"] = self.consignments(user, &tables).await?.into();
+        let mut export = json!({"user": user, "person": person});
+        export["ticket_invoices"] = self.ticket_invoices(invoiced).await?.into();
+        export["requests"] = self.requests(requests).await?.into();
+        export["billing"] = self.billing(&tables).await?.into();
+        export["consignments"] = self.consignments(user, &tables).await?.into();
         for (name, part) in [("state", state), ("database", tables)] {
             if !part.is_null() {
-                all[name] = part;
+                export[name] = part;
             }
         }
-        Ok(all)
+        Ok(export)
     }
 
     async fn tables(&mut self, user: Uuid) -> anyhow::Result<Value> {
@@ -209,7 +206,7 @@ impl Collector {
         let mut after = 0;
         loop {
             let path = format!("/v1/saleroom/consignors?sale_id={sale_id}&after={after}");
-            let page = match self.find(&path).await {
+            let page = match get_optional::<Value>(&self.api, &path).await {
                 // Below feature level 20, sales have no consignors.
                 Err(error) if error.to_string().contains("grid upgrade finish") => return Ok(None),
                 // A discarded draft is not found, and has erased its consignors.

@@ -4,16 +4,16 @@ use anyhow::Context as _;
 use app_rules::Currency;
 use app_rules::archive::ended::Kind;
 use clap::{Args, Subcommand};
-use cli_shared::api::{Money, escape};
+use cli_shared::api::escape;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::output::table;
 use jiff::{SignedDuration, Timestamp};
-use serde::Deserialize;
 use serde_json::{Value, json};
 use sheets::amount;
 
 use crate::archive::{ArchiveArgs, archive};
+use crate::client::{Auction, Bid, Estimate};
 
 /// `grid auction …`
 #[derive(Debug, Subcommand)]
@@ -96,37 +96,6 @@ pub(crate) struct CreateArgs {
     key: Option<String>,
 }
 
-#[derive(Debug, Deserialize)]
-struct Auction {
-    auction_id: String,
-    title: String,
-    category: String,
-    status: String,
-    starting_price: Money,
-    current_price: Option<Money>,
-    minimum_next: Money,
-    estimate: Option<Estimate>,
-    bids: u64,
-    leader: Option<String>,
-    end_time: String,
-    outcome: Option<Value>,
-}
-
-#[derive(Debug, Deserialize)]
-struct Estimate {
-    low: Money,
-    high: Money,
-}
-
-#[derive(Debug, Deserialize)]
-struct Bid {
-    number: u64,
-    user_id: String,
-    amount: Money,
-    at: String,
-    withdrawn: bool,
-}
-
 pub(crate) async fn run(context: &Context, command: AuctionCommand) -> anyhow::Result<()> {
     match command {
         AuctionCommand::Create(args) => create(context, args).await,
@@ -135,16 +104,15 @@ pub(crate) async fn run(context: &Context, command: AuctionCommand) -> anyhow::R
             category,
             query,
         } => {
-            list(
-                context,
-                &[("status", status), ("category", category), ("q", query)],
-            )
-            .await
+            let filters = [("status", status), ("category", category), ("q", query)];
+            list(context, &filters).await
         }
         AuctionCommand::Show { auction_id } => show(context, &auction_id).await,
-        AuctionCommand::Start { auction_id } => step(context, &auction_id, "start").await,
-        AuctionCommand::Close { auction_id } => step(context, &auction_id, "close").await,
-        AuctionCommand::Cancel { auction_id } => step(context, &auction_id, "cancel").await,
+        AuctionCommand::Start { auction_id } => change_status(context, &auction_id, "start").await,
+        AuctionCommand::Close { auction_id } => change_status(context, &auction_id, "close").await,
+        AuctionCommand::Cancel { auction_id } => {
+            change_status(context, &auction_id, "cancel").await
+        }
         AuctionCommand::Archive(args) => archive(context, Kind::Auction, args).await,
     }
 }
@@ -210,7 +178,7 @@ async fn list(context: &Context, filters: &[(&str, Option<String>)]) -> anyhow::
                 .as_ref()
                 .unwrap_or(&auction.starting_price);
             rows.add_row([
-                auction.auction_id.clone(),
+                auction.auction_id.to_string(),
                 auction.title.clone(),
                 auction.category.clone(),
                 auction.status.clone(),
@@ -240,11 +208,7 @@ async fn show(context: &Context, auction_id: &str) -> anyhow::Result<()> {
                 bid.user_id.clone(),
                 bid.amount.to_string(),
                 bid.at.clone(),
-                if bid.withdrawn {
-                    "withdrawn".to_owned()
-                } else {
-                    String::new()
-                },
+                if bid.withdrawn { "withdrawn" } else { "" }.to_owned(),
             ]);
         }
         let mut text = format!("{}: {}", auction.title, auction.status);
@@ -266,11 +230,11 @@ async fn show(context: &Context, auction_id: &str) -> anyhow::Result<()> {
     })
 }
 
-async fn step(context: &Context, auction_id: &str, step: &str) -> anyhow::Result<()> {
-    let path = format!("/v1/auctions/{}/{step}", escape(auction_id));
-    let done: Value = context.api()?.post(&path, &json!({}), None).await?;
-    context.output.result(&done, || {
-        format!("auction {auction_id} is {}", text_of(&done["status"]))
+async fn change_status(context: &Context, auction_id: &str, action: &str) -> anyhow::Result<()> {
+    let path = format!("/v1/auctions/{}/{action}", escape(auction_id));
+    let response: Value = context.api()?.post(&path, &json!({}), None).await?;
+    context.output.result(&response, || {
+        format!("auction {auction_id} is {}", text_of(&response["status"]))
     })
 }
 

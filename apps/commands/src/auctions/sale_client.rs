@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use crate::client::submit;
+
 /// The largest JSON size of one batch, in bytes. A gateway accepts requests of up to 256 KiB.
 const LOTS_BYTES_MAX: usize = 200 << 10;
 
@@ -16,9 +18,9 @@ pub(crate) enum UploadOutcome {
     /// The new picture's ID.
     New(String),
     /// The ID of a picture that the grid already had.
-    Known(String),
+    AlreadyStored(String),
     /// Why the gateway rejected the file.
-    Unfit(String),
+    Rejected(String),
 }
 
 pub(crate) async fn has_picture(api: &Api, id: &str) -> anyhow::Result<bool> {
@@ -29,7 +31,7 @@ pub(crate) async fn has_picture(api: &Api, id: &str) -> anyhow::Result<bool> {
 pub(crate) async fn send_picture(api: &Api, file: &[u8]) -> anyhow::Result<UploadOutcome> {
     let id = pictures::written(pictures::id_of(file));
     if has_picture(api, &id).await? {
-        return Ok(UploadOutcome::Known(id));
+        return Ok(UploadOutcome::AlreadyStored(id));
     }
     let Err(error) = api.send::<Value>("/v1/pictures", file).await else {
         return Ok(UploadOutcome::New(id));
@@ -38,7 +40,7 @@ pub(crate) async fn send_picture(api: &Api, file: &[u8]) -> anyhow::Result<Uploa
         Some(Failure::Refused { code, message })
             if matches!(code.as_str(), "bad_request" | "message_too_large") =>
         {
-            Ok(UploadOutcome::Unfit(message.clone()))
+            Ok(UploadOutcome::Rejected(message.clone()))
         }
         _ => Err(error),
     }
@@ -86,7 +88,7 @@ pub(crate) async fn post_in_batches<T: Serialize, R: DeserializeOwned>(
     for batch in batches(entries)? {
         body[format!("{kind}s")] = json!(batch);
         let response = api.post(path, &body, None).await;
-        let name_at = |place: usize| batch.get(place).map(name_of);
+        let name_at = |index: usize| batch.get(index).map(name_of);
         responses.push(response.map_err(|error| with_entry_name(error, kind, name_at))?);
     }
     Ok(responses)
@@ -106,10 +108,10 @@ fn with_entry_name<'a>(
     name_at: impl Fn(usize) -> Option<&'a String>,
 ) -> anyhow::Error {
     if let Some(Failure::Refused { message, .. }) = error.downcast_mut()
-        && let Some((place, why)) = message
+        && let Some((index, why)) = message
             .strip_prefix(&format!("{kind}s["))
             .and_then(|rest| rest.split_once("]."))
-        && let Some(name) = place.parse().ok().and_then(name_at)
+        && let Some(name) = index.parse().ok().and_then(name_at)
     {
         *message = format!("{kind} {name}, {why}");
     }
@@ -119,7 +121,5 @@ fn with_entry_name<'a>(
 /// Publishes a draft.
 pub(crate) async fn publish(api: &Api, sale_id: Uuid) -> anyhow::Result<()> {
     let body = json!({"sale_id": sale_id});
-    api.post::<Value>("/v1/saleroom/publish", &body, None)
-        .await
-        .map(drop)
+    submit(api, "/v1/saleroom/publish", &body).await
 }

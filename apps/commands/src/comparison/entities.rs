@@ -52,11 +52,8 @@ pub(crate) async fn for_each_entity(
                         EntityKind::Auction => listed.auction_id,
                         EntityKind::Item => listed.item_id,
                     };
-                    visit((
-                        kind,
-                        id.with_context(|| format!("{path} lists an entity without an ID"))?,
-                    ))
-                    .await?;
+                    let id = id.with_context(|| format!("{path} lists an entity without an ID"))?;
+                    visit((kind, id)).await?;
                 }
             }
         }

@@ -12,9 +12,8 @@ use cli_platform::comparison::{
     ComparedCounts, Differences, EXAMPLES_MAX, RETRY_PAUSE, Verification, database, different,
     untimed,
 };
-use cli_shared::api::{Api, Money};
+use cli_shared::api::Api;
 use data_pump::verify::Verifier;
-use serde::Deserialize;
 use uuid::Uuid;
 
 use entities::for_each_entity;
@@ -26,28 +25,6 @@ const LOST_PACKS_MAX: i64 = 100;
 
 /// How long the nodes get to write lost packs again from their copies.
 const PACK_REPAIR_WAIT: Duration = Duration::from_secs(4);
-
-#[derive(Debug, Deserialize)]
-struct BidView {
-    bid_id: Uuid,
-    /// The bidder's alias.
-    user_id: String,
-    amount: Money,
-    at: String,
-    withdrawn: bool,
-}
-
-#[derive(Debug, Deserialize)]
-struct TicketView {
-    ticket_id: Uuid,
-    seat_index: u32,
-    buyer_id: Uuid,
-    price: Money,
-}
-
-async fn tickets(api: &Api, event_id: Uuid) -> anyhow::Result<Vec<TicketView>> {
-    api.list(&format!("/v1/events/{event_id}/tickets")).await
-}
 
 /// Compares an event, auction or item in the database with the grid, retrying until each field has matched or the deadline
 /// passes. Returns the differences.

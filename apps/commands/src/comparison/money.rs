@@ -17,8 +17,8 @@ struct Sums {
 
 pub(crate) async fn check(run: &mut Verification<'_>) -> anyhow::Result<Totals> {
     let added = add_up(&mut run.verifier, run.deadline).await;
-    let (sums, wrong) = added.map_err(|error| database(&error))?;
-    run.differences.extend(wrong);
+    let (sums, discrepancies) = added.map_err(|error| database(&error))?;
+    run.differences.extend(discrepancies);
     Ok(Totals {
         document: serde_json::value::to_raw_value(&sums)?,
         text: format!("money: {sums}\n"),
@@ -41,13 +41,13 @@ async fn add_up(
         tokio::time::sleep(RETRY_PAUSE).await;
     };
     let currencies = verify::money(verifier).await?;
-    let wrong = currencies
+    let discrepancies = currencies
         .iter()
-        .filter(|of| !of.is_zero || of.wallets_off > 0);
-    let wrong = wrong.map(|of| {
+        .filter(|total| !total.is_zero || total.wallets_off > 0);
+    let discrepancies = discrepancies.map(|total| {
         format!(
             "money in {} adds up to {}, and {} wallets do not match their postings: see `grid report trial_balance`",
-            of.currency, of.sum, of.wallets_off
+            total.currency, total.sum, total.wallets_off
         )
     });
     let sales = sales.iter().map(|sale| {
@@ -56,17 +56,17 @@ async fn add_up(
             sale.sale_id, sale.off
         )
     });
-    let mut wrong: Vec<String> = wrong.chain(sales).collect();
-    let adds_up = Some(wrong.is_empty()).filter(|is_right| *is_right || !has_gap);
+    let mut discrepancies: Vec<String> = discrepancies.chain(sales).collect();
+    let adds_up = Some(discrepancies.is_empty()).filter(|is_right| *is_right || !has_gap);
     if adds_up.is_none() {
-        wrong.clear();
+        discrepancies.clear();
     }
     Ok((
         Sums {
             adds_up,
             currencies,
         },
-        wrong,
+        discrepancies,
     ))
 }
 
@@ -77,11 +77,11 @@ impl std::fmt::Display for Sums {
             Some(false) => "does NOT add up",
             None => "cannot be added up: the tables were filled from memory, and lack the postings from before",
         })?;
-        self.currencies.iter().try_for_each(|of| {
+        self.currencies.iter().try_for_each(|total| {
             write!(
                 f,
                 "\n  {}: {} in wallets, {} in the operator's accounts",
-                of.currency, of.wallets, of.house
+                total.currency, total.wallets, total.house
             )
         })
     }

@@ -10,10 +10,10 @@ use app_rules::{LEVEL_DOMAINS, LEVEL_HALLS, LEVEL_ORDERS, LEVEL_SALEROOM};
 use cli_platform::commands::cluster::members;
 use cli_shared::api::Api;
 use cli_shared::data_dir::DataDir;
-use cli_shared::failure::Failure;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use crate::client::{CreatedEvent, get_optional, submit};
 use crate::sample::{self, programme};
 use sales::Sale;
 use shows::Show;
@@ -45,17 +45,17 @@ const RATES: [(&str, &str); 5] = [
 const RATES_DATE: &str = "2025-01-02";
 
 /// Refund tiers: the minimum hours before the event starts, and the percentage of the ticket price that is refunded.
-const RETURNS: [(u32, u8); 3] = [(240, 100), (120, 50), (72, 30)];
+const REFUND_TIERS: [(u32, u8); 3] = [(240, 100), (120, 50), (72, 30)];
 
 /// The demo's environment and options.
 #[derive(Debug)]
-pub(crate) struct Stage {
+pub(crate) struct DemoOptions {
     /// The location of the demo's mailbox, which captures emails instead of delivering them.
-    pub(crate) mails: String,
+    pub(crate) mailbox_url: String,
     /// Whether the sandbox handles payments, so that no real provider would be charged.
     pub(crate) sandbox_pays: bool,
     /// How many shows, and lots of each sale, get pictures.
-    pub(crate) pictured: usize,
+    pub(crate) pictures_max: usize,
     /// Whether the demo has a live sale, and an arena with a drawn plan.
     pub(crate) is_showcase: bool,
 }
@@ -67,25 +67,20 @@ pub(crate) struct Demo {
     seats: u64,
     /// The first is the arena's.
     pub(crate) shows: Vec<Show>,
-    pub(crate) auctions: Vec<(String, &'static str)>,
+    /// The IDs of [`AUCTIONS`].
+    pub(crate) auctions: Vec<String>,
     /// `None` below feature level 14, as is `charity`.
     sale: Option<Sale>,
     charity: Option<Sale>,
     pub(crate) live: Option<Sale>,
-    pub(crate) stage: Stage,
+    pub(crate) options: DemoOptions,
     /// Whether the gateways require tokens.
-    pub(crate) wants_token: bool,
+    pub(crate) requires_token: bool,
 }
 
 #[derive(Deserialize)]
 struct Login {
     mode: String,
-}
-
-#[derive(Deserialize)]
-struct CreatedEvent {
-    event_id: String,
-    seats: u64,
 }
 
 #[derive(Deserialize)]
@@ -95,15 +90,11 @@ struct CreatedAuction {
 
 /// Sets the sample exchange rates, unless the grid already has rates.
 async fn set_rates(api: &Api) -> anyhow::Result<()> {
-    let Err(error) = api.get::<Value>("/v1/rates").await else {
+    if get_optional::<Value>(api, "/v1/rates").await?.is_some() {
         return Ok(());
-    };
-    if !matches!(error.downcast_ref(), Some(Failure::Refused { code, .. }) if code == "not_found") {
-        return Err(error);
     }
     let rates = json!({"base": "EUR", "date": RATES_DATE, "rates": BTreeMap::from(RATES)});
-    let _: Value = api.post("/v1/rates", &rates, None).await?;
-    Ok(())
+    submit(api, "/v1/rates", &rates).await
 }
 
 async fn create_events(
@@ -113,7 +104,7 @@ async fn create_events(
     level: u16,
 ) -> anyhow::Result<(CreatedEvent, Vec<Show>)> {
     let now = jiff::Zoned::now();
-    let mut venue: Value = serde_json::from_str(&sample::venue()?)?;
+    let mut venue: Value = serde_json::from_str(sample::ARENA)?;
     let mut concert = programme::concert(&now)?;
     if is_showcase {
         let mut hall = sample::arena_plan();
@@ -122,13 +113,13 @@ async fn create_events(
     }
     venue["on_sale_at"] = json!(now.timestamp());
     let (days, time) = programme::CONCERT;
-    venue["starts_at"] = json!(programme::evening(&now, days, time)?);
+    venue["starts_at"] = json!(programme::local_time(&now, days, time)?);
     let event: CreatedEvent = api
         .post("/v1/events", &venue, None)
         .await
         .context("the demo's sale")?;
     data_dir.remember_event(&event.event_id);
-    let returns = json!({"event_id": event.event_id, "steps": RETURNS.map(|(hours_before, percent)| {
+    let returns = json!({"event_id": event.event_id, "steps": REFUND_TIERS.map(|(hours_before, percent)| {
         json!({"hours_before": hours_before, "percent": percent})
     })});
     let returns = api.post::<Value>("/v1/sales/returns", &returns, None);
@@ -181,31 +172,32 @@ pub(crate) async fn create_auction(
     Ok(created.auction_id)
 }
 
-async fn create_auctions(
-    api: &Api,
-    is_showcase: bool,
-) -> anyhow::Result<Vec<(String, &'static str)>> {
-    let mut auctions = Vec::new();
+async fn create_auctions(api: &Api, is_showcase: bool) -> anyhow::Result<Vec<String>> {
+    let mut ids = Vec::new();
     for auction in AUCTIONS {
-        auctions.push((create_auction(api, auction, is_showcase).await?, auction.1));
+        ids.push(create_auction(api, auction, is_showcase).await?);
     }
-    Ok(auctions)
+    Ok(ids)
 }
 
 /// Creates the sales, the auctions and the exchange rates.
-pub(crate) async fn create(api: &Api, data_dir: &DataDir, stage: Stage) -> anyhow::Result<Demo> {
+pub(crate) async fn create(
+    api: &Api,
+    data_dir: &DataDir,
+    options: DemoOptions,
+) -> anyhow::Result<Demo> {
     let login: Login = api.get("/v1/login").await?;
     let level = members::read(api).await?.0.rules;
     let has_lots = level >= LEVEL_SALEROOM;
-    let charity = Sale::for_charity(api, stage.sandbox_pays);
+    let charity = Sale::for_charity(api, options.sandbox_pays);
     let ((event, shows), auctions, sale, charity, _) = tokio::try_join!(
-        Box::pin(create_events(api, data_dir, stage.is_showcase, level)),
-        create_auctions(api, stage.is_showcase),
+        Box::pin(create_events(api, data_dir, options.is_showcase, level)),
+        create_auctions(api, options.is_showcase),
         optional_part("lots", has_lots, Box::pin(Sale::of_auction_house(api))),
         optional_part("silent lots", has_lots, Box::pin(charity)),
         optional_part("exchange rates", level >= LEVEL_DOMAINS, set_rates(api)),
     )?;
-    let live = match stage.is_showcase {
+    let live = match options.is_showcase {
         true => Some(Sale::live(api).await.context("the showcase's live sale")?),
         false => None,
     };
@@ -217,34 +209,34 @@ pub(crate) async fn create(api: &Api, data_dir: &DataDir, stage: Stage) -> anyho
         auctions,
         sale,
         charity,
-        stage,
-        wants_token: login.mode == "token",
+        options,
+        requires_token: login.mode == "token",
     })
 }
 
 impl Demo {
     /// Adds pictures and the promoter's budget after the grid is ready. Failures are only logged.
     pub(crate) async fn complete(&self, api: &Api) {
-        tokio::join!(self.fund(api), self.illustrate(api));
+        tokio::join!(self.fund_promoter(api), self.add_pictures(api));
     }
 
-    pub(crate) async fn fund(&self, api: &Api) {
-        if self.stage.sandbox_pays
+    pub(crate) async fn fund_promoter(&self, api: &Api) {
+        if self.options.sandbox_pays
             && let Some(charity) = &self.charity
-            && let Err(error) = charity.fund(api).await
+            && let Err(error) = charity.fund_promoter(api).await
         {
             tracing::warn!("the demo's promoter has no money: {error:#}");
         }
     }
 
-    pub(crate) async fn illustrate(&self, api: &Api) {
-        for show in self.shows.iter().take(self.stage.pictured) {
-            if let Err(error) = show.illustrate(api).await {
+    pub(crate) async fn add_pictures(&self, api: &Api) {
+        for show in self.shows.iter().take(self.options.pictures_max) {
+            if let Err(error) = show.add_pictures(api).await {
                 tracing::warn!("a show of the demo stays without its poster: {error:#}");
             }
         }
         for sale in self.charity.iter().chain(&self.sale) {
-            if let Err(error) = sale.illustrate(api, self.stage.pictured).await {
+            if let Err(error) = sale.add_pictures(api, self.options.pictures_max).await {
                 return tracing::warn!("lots of the demo stay without pictures: {error:#}");
             }
         }
@@ -252,18 +244,17 @@ impl Demo {
 
     /// The demo's part of the `--json` output.
     pub(crate) fn document(&self) -> Value {
-        let auctions: Vec<&str> = self.auctions.iter().map(|(id, _)| id.as_str()).collect();
         let shows = self.shows.iter().skip(1);
         let shows = shows.map(|show| json!({"name": show.name, "event_ids": show.event_ids}));
         json!({
             "shows": shows.collect::<Vec<_>>(),
             "event_id": self.event_id,
             "seats": self.seats,
-            "auctions": auctions,
+            "auctions": self.auctions,
             "sale_id": self.sale.as_ref().map(|sale| sale.id),
             "charity_sale_id": self.charity.as_ref().map(|sale| sale.id),
             "live_sale_id": self.live.as_ref().map(|sale| sale.id),
-            "mails": self.stage.mails,
+            "mails": self.options.mailbox_url,
         })
     }
 
@@ -275,7 +266,7 @@ impl Demo {
             let ids = show.event_ids.join(" ");
             text.push_str(&format!("A show: {ids}  {}\n", show.name));
         }
-        for (id, title) in &self.auctions {
+        for (id, (_, title, ..)) in self.auctions.iter().zip(AUCTIONS) {
             text.push_str(&format!("An auction: {id}  {title}\n"));
         }
         for Sale { id, title, samples } in self.sale.iter().chain(&self.charity) {
@@ -292,10 +283,10 @@ impl Demo {
                  \x20 the big screen  {gateway}/screen/{id}\n\n"
             ));
         }
-        text.push_str(&format!("Sent emails: {}\n", self.stage.mails));
-        let auction = self.auctions.first().map_or("", |(id, _)| id.as_str());
+        text.push_str(&format!("Sent emails: {}\n", self.options.mailbox_url));
+        let auction = self.auctions.first().map_or("", String::as_str);
         // The role `cashier` lets the buyer confirm their own payment.
-        let buyer = match self.wants_token {
+        let buyer = match self.requires_token {
             true => {
                 "-H \"Authorization: Bearer $(grid token issue --user 11111111-1111-4111-8111-111111111111 \
                  --roles bidder,cashier)\""

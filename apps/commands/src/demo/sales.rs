@@ -8,10 +8,11 @@ use app_rules::auctions::saleroom::NewLot;
 use cli_shared::api::Api;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
+use sheets::catalogue::sale::moment;
 use uuid::Uuid;
 
 use crate::auctions::sale_client::{self, UploadOutcome};
-use crate::parsers::lots::moment;
+use crate::client::submit;
 use crate::sample::{self, Sample};
 
 /// When the first lot of each sale ends.
@@ -78,13 +79,8 @@ impl Sale {
             terms["promoter"] =
                 json!({"every_s": 60, "one_in": 2, "most": euros("200"), "budget": euros(BUDGET)});
         }
-        Self::create(
-            api,
-            "Silent auction for the children's library",
-            terms,
-            sample::charity(),
-        )
-        .await
+        let title = "Silent auction for the children's library";
+        Self::create(api, title, terms, sample::charity()).await
     }
 
     /// Live lots that any visitor can win: without a deposit, a limit or reserves.
@@ -98,16 +94,14 @@ impl Sale {
     }
 
     /// Tops up the host's wallet with the promoter's budget, through the sandbox's payment page.
-    pub(crate) async fn fund(&self, api: &Api) -> anyhow::Result<()> {
+    pub(crate) async fn fund_promoter(&self, api: &Api) -> anyhow::Result<()> {
         let money = json!({"money": euros(BUDGET)});
-        api.post::<Value>("/v1/wallets/top-up", &money, None)
-            .await?;
+        submit(api, "/v1/wallets/top-up", &money).await?;
         let browser = http_client::plain();
         for _ in 0..POLLS_MAX {
             let wallets: Value = api.get("/v1/wallets").await?;
-            let payments = wallets["payments"].as_array().into_iter().flatten();
-            let Some(payment) = { payments }.find(|payment| payment["money"] == money["money"])
-            else {
+            let mut payments = wallets["payments"].as_array().into_iter().flatten();
+            let Some(payment) = payments.find(|payment| payment["money"] == money["money"]) else {
                 return sale_client::publish(api, self.id).await;
             };
             if let Some(page) = payment["url"].as_str() {
@@ -121,7 +115,7 @@ impl Sale {
     }
 
     /// Gives the first `count` lots their pictures.
-    pub(crate) async fn illustrate(&self, api: &Api, count: usize) -> anyhow::Result<()> {
+    pub(crate) async fn add_pictures(&self, api: &Api, count: usize) -> anyhow::Result<()> {
         let (mut uploaded, mut lots) = (BTreeMap::new(), Vec::new());
         for sample in self.samples.iter().take(count) {
             let mut lot = sample.lot();
@@ -141,7 +135,7 @@ impl Sale {
 /// Returns the picture's ID.
 pub(crate) async fn upload_picture(api: &Api, file: &[u8]) -> anyhow::Result<String> {
     match sale_client::send_picture(api, file).await? {
-        UploadOutcome::New(id) | UploadOutcome::Known(id) => Ok(id),
-        UploadOutcome::Unfit(why) => bail!(why),
+        UploadOutcome::New(id) | UploadOutcome::AlreadyStored(id) => Ok(id),
+        UploadOutcome::Rejected(why) => bail!(why),
     }
 }

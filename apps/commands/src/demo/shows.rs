@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::sales::upload_picture;
 use crate::sample;
-use crate::sample::programme::{self, Bill, Motif};
+use crate::sample::programme::{self, Motif, SampleShow};
 
 #[derive(Debug)]
 pub(crate) struct Show {
@@ -31,18 +31,20 @@ fn id_of(event: &Value) -> anyhow::Result<String> {
 pub(crate) async fn create(
     api: &Api,
     now: &Zoned,
-    (concert, concert_id): (Bill, &str),
+    (concert, concert_id): (SampleShow, &str),
 ) -> anyhow::Result<Vec<Show>> {
     let concert = (concert, Some(concert_id));
-    let others = programme::bills(now)?.into_iter().map(|bill| (bill, None));
-    let bills = [concert].into_iter().chain(others);
-    try_join_all(bills.map(|(bill, event_id)| Show::create(api, bill, event_id))).await
+    let others = programme::other_shows(now)?
+        .into_iter()
+        .map(|show| (show, None));
+    let shows = [concert].into_iter().chain(others);
+    try_join_all(shows.map(|(show, event_id)| Show::create(api, show, event_id))).await
 }
 
 impl Show {
-    async fn create(api: &Api, bill: Bill, event_id: Option<&str>) -> anyhow::Result<Self> {
-        let mut event = bill.event;
-        let about = json!({"about": bill.artist});
+    async fn create(api: &Api, show: SampleShow, event_id: Option<&str>) -> anyhow::Result<Self> {
+        let mut event = show.event;
+        let about = json!({"about": show.artist});
         let artist: Value = api.post("/v1/artists/set", &about, None).await?;
         event["about"]["artist_id"] = artist["artist_id"].clone();
         let path = match event_id {
@@ -54,12 +56,12 @@ impl Show {
         };
         let first = id_of(&api.post(path, &event, None).await?)?;
         let mut event_ids = vec![first.clone()];
-        for starts_at in bill.dates {
+        for starts_at in show.dates {
             let date = json!({"event_id": first, "starts_at": starts_at});
             event_ids.push(id_of(&api.post("/v1/shows/add-date", &date, None).await?)?);
         }
         Ok(Self {
-            motif: bill.motif,
+            motif: show.motif,
             artist,
             name: event["name"].as_str().unwrap_or_default().to_owned(),
             event_ids,
@@ -67,7 +69,7 @@ impl Show {
     }
 
     /// Uploads the show's poster, and sets it on its events and its artist. Edits that users made in the meantime are kept.
-    pub(crate) async fn illustrate(&self, api: &Api) -> anyhow::Result<()> {
+    pub(crate) async fn add_pictures(&self, api: &Api) -> anyhow::Result<()> {
         let picture = upload_picture(api, sample::pictures::poster(self.motif)).await?;
         for event_id in &self.event_ids {
             let mut show: Value = api
@@ -77,7 +79,7 @@ impl Show {
             edit["about"]["pictures"] = json!([picture]);
             let _: Value = api.post("/v1/shows/edit", &edit, None).await?;
         }
-        let Self { artist, .. } = self;
+        let artist = &self.artist;
         let mut edit = json!({"artist_id": artist["artist_id"], "version": artist["version"], "about": artist["about"]});
         edit["about"]["picture"] = json!(picture);
         let _: Value = api.post("/v1/artists/set", &edit, None).await?;

@@ -16,10 +16,11 @@ use sheets::amount;
 use uuid::Uuid;
 
 use super::sale::{self, SaleArgs};
-use super::{LOTS_SHOWN_MAX, TableArgs, lines, refuse};
+use super::{LOTS_SHOWN_MAX, TableArgs, invalid_file, lines};
+use crate::client::{Auction, Item, rejection_code, submit};
 use crate::parsers::date;
-use crate::parsers::existing_lots::{self, Auction, Item};
-use crate::parsers::lots::{self, Defaults, Hours, Lot};
+use crate::parsers::existing_lots;
+use crate::parsers::lots::{self, Defaults, Lot, Schedule};
 use crate::parsers::table::{self, Table};
 use crate::parsers::{Mistake, file};
 
@@ -75,7 +76,7 @@ pub(crate) struct LotsArgs {
 }
 
 impl LotsArgs {
-    fn hours(&self, now: Timestamp) -> anyhow::Result<Hours> {
+    fn schedule(&self, now: Timestamp) -> anyhow::Result<Schedule> {
         let time = |option: &str, text: &Option<String>| {
             let zone = self.table.time_zone.as_ref();
             let read = text.as_deref().map(|text| date::read(text, zone));
@@ -89,7 +90,7 @@ impl LotsArgs {
                 .checked_add(self.duration.unwrap_or(SignedDuration::from_hours(24)))
                 .map_err(|_| Failure::Usage("--duration is too long".to_owned()))?,
         };
-        Ok(Hours {
+        Ok(Schedule {
             start,
             end,
             stagger: self.pace.unwrap_or(self.stagger),
@@ -102,7 +103,7 @@ impl LotsArgs {
             starting_price: self.starting_price.clone(),
             decimal: self.table.decimal,
             zone: self.table.time_zone.clone(),
-            is_for_sale: self.sale.is_wanted(),
+            is_for_sale: self.sale.is_requested(),
         }
     }
 
@@ -119,13 +120,13 @@ impl LotsArgs {
 enum LotOutcome {
     Created(String),
     Replaced(String),
-    Known,
+    Unchanged,
     /// Its auction differs from the file.
     Changed(Value),
 }
 
 /// A lot, its request, and the auction that an earlier import made of it.
-struct Task<'a> {
+struct LotImport<'a> {
     lot: &'a Lot,
     request: &'a Value,
     earlier: Option<&'a Auction>,
@@ -135,15 +136,15 @@ struct Task<'a> {
 pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::Result<()> {
     let now = Timestamp::now();
     let bytes = file::read(&args.file)?;
-    let is_sale = args.sale.is_wanted();
+    let is_sale = args.sale.is_requested();
     let fields = if is_sale {
         &sheets::catalogue::sale::FIELDS[..]
     } else {
         lots::FIELDS
     };
     let columns = args.table.columns(fields, lots::REPEATED)?;
-    let refuse = |input_errors: Vec<Mistake>| refuse(&args.file, &input_errors);
-    let mut table = table::read(&bytes, args.table.format(), &columns).map_err(refuse)?;
+    let invalid_file = |input_errors: Vec<Mistake>| invalid_file(&args.file, &input_errors);
+    let mut table = table::read(&bytes, args.table.format(), &columns).map_err(invalid_file)?;
     let mut notes = std::mem::take(&mut table.notes);
     let mut defaults = args.defaults();
     let target = match is_sale {
@@ -153,22 +154,22 @@ pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::R
     defaults.currency = defaults
         .currency
         .or(target.as_ref().and_then(sale::Target::currency));
-    let lots = lots::read(&table, &defaults, &mut notes).map_err(refuse)?;
+    let lots = lots::read(&table, &defaults, &mut notes).map_err(invalid_file)?;
     table.notes = notes;
     if let Some(target) = target {
         let read = sale::ParsedFile {
             path: &args.file,
             table,
             lots,
-            hours: args.hours(now)?,
+            schedule: args.schedule(now)?,
             has_times: args.start.is_some() || args.end.is_some() || args.duration.is_some(),
             pace: args.pace.or(Some(args.stagger).filter(|it| !it.is_zero())),
         };
         return sale::import(context, &args.sale, read, target, args.dry_run).await;
     }
-    let requests = lots::requests(&lots, args.hours(now)?, now).map_err(refuse)?;
+    let requests = lots::requests(&lots, args.schedule(now)?, now).map_err(invalid_file)?;
     if args.dry_run {
-        return show(context, &table, &requests);
+        return print_dry_run(context, &table, &requests);
     }
     let api = context.api()?;
     // A named batch is recognised by its idempotency keys alone.
@@ -181,7 +182,7 @@ pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::R
     let bar = context.output.bar(lots.len() as u64, "lots");
     let tasks = lots.iter().zip(&requests).zip(earlier);
     let importing = tasks.map(|((lot, request), earlier)| {
-        let task = Task {
+        let task = LotImport {
             lot,
             request,
             earlier,
@@ -216,27 +217,26 @@ async fn own_auctions(api: &Api, user: Uuid) -> anyhow::Result<Vec<Auction>> {
     Ok(auctions)
 }
 
-impl Task<'_> {
+impl LotImport<'_> {
     async fn import(&self, api: &Api, may_replace: bool) -> anyhow::Result<LotOutcome> {
         let Some(earlier) = self.earlier else {
             let created = self.create(api, &self.key).await?;
-            return Ok(created.map_or(LotOutcome::Known, LotOutcome::Created));
+            return Ok(created.map_or(LotOutcome::Unchanged, LotOutcome::Created));
         };
         let item: Item = api.get(&format!("/v1/items/{}", earlier.item_id)).await?;
         let fields = existing_lots::differences(self.request, earlier, &item);
         if fields.is_empty() {
-            return Ok(LotOutcome::Known);
+            return Ok(LotOutcome::Unchanged);
         }
         let path = format!("/v1/auctions/{}", earlier.auction_id);
-        if may_replace && earlier.is_on() {
-            let now: Auction = api.get(&path).await?;
-            if now.is_on() && now.bids == 0 {
-                api.post::<Value>(&format!("{path}/cancel"), &json!({}), None)
-                    .await?;
+        if may_replace && earlier.can_still_sell() {
+            let current: Auction = api.get(&path).await?;
+            if current.can_still_sell() && current.bids == 0 {
+                submit(api, &format!("{path}/cancel"), &json!({})).await?;
                 // A separate key, so that importing the earlier file again reverts the correction.
                 let key = format!("{}{}", self.key, earlier.auction_id.simple());
                 let created = self.create(api, &key).await?;
-                return Ok(created.map_or(LotOutcome::Known, LotOutcome::Replaced));
+                return Ok(created.map_or(LotOutcome::Unchanged, LotOutcome::Replaced));
             }
         }
         let changed = json!({
@@ -256,21 +256,14 @@ impl Task<'_> {
                 let id = created["auction_id"].as_str().unwrap_or_default();
                 Ok(Some(id.to_owned()))
             }
-            Err(error) if is_conflict(&error) => Ok(None),
+            Err(error) if rejection_code(&error) == Some("idempotency_conflict") => Ok(None),
             Err(error) => Err(error),
         }
     }
 }
 
-fn is_conflict(error: &anyhow::Error) -> bool {
-    matches!(
-        error.downcast_ref::<Failure>(),
-        Some(Failure::Refused { code, .. }) if code == "idempotency_conflict"
-    )
-}
-
 /// Prints how a file is parsed.
-fn show(context: &Context, table: &Table, requests: &[Value]) -> anyhow::Result<()> {
+fn print_dry_run(context: &Context, table: &Table, requests: &[Value]) -> anyhow::Result<()> {
     let columns: Value = table.layout.known().collect();
     let document = json!({
         "lots": requests.len(), "dry_run": true, "columns": columns, "notes": table.notes,
@@ -316,7 +309,7 @@ fn report(context: &Context, table: &Table, imported: &[LotOutcome]) -> anyhow::
             LotOutcome::Created(id) => created.push(id),
             LotOutcome::Replaced(id) => replaced.push(id),
             LotOutcome::Changed(what) => changed.push(what),
-            LotOutcome::Known => {}
+            LotOutcome::Unchanged => {}
         }
     }
     let all = imported.len();

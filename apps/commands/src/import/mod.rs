@@ -126,7 +126,7 @@ fn lines(notes: &[String]) -> String {
 }
 
 /// Builds the failure that lists a file's errors in order.
-fn refuse(path: &Path, input_errors: &[Mistake]) -> Failure {
+fn invalid_file(path: &Path, input_errors: &[Mistake]) -> Failure {
     let count = input_errors.len();
     let mut text = format!(
         "{}: {count} error{}; nothing was imported",

@@ -14,7 +14,8 @@ use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use sheets::amount;
 
-use super::{TableArgs, refuse, unless_unreachable};
+use super::{TableArgs, invalid_file, unless_unreachable};
+use crate::client::get_optional;
 use crate::parsers::date;
 use crate::parsers::file;
 use crate::parsers::rates::{self, FIELDS, RateOptions};
@@ -54,7 +55,7 @@ pub(crate) struct RatesArgs {
 
 /// Parses a percentage into hundredths of a percent.
 fn margin(text: &str) -> Result<u32, String> {
-    let wrong = || "a percentage with at most two decimals, such as 1.5".to_owned();
+    let invalid = || "a percentage with at most two decimals, such as 1.5".to_owned();
     let text = text
         .trim()
         .trim_end_matches('%')
@@ -67,24 +68,24 @@ fn margin(text: &str) -> Result<u32, String> {
         || !is_number(fraction)
         || fraction.len() > MARGIN_DIGITS
     {
-        return Err(wrong());
+        return Err(invalid());
     }
     format!("{whole}{fraction:0<MARGIN_DIGITS$}")
         .parse()
-        .map_err(|_| wrong())
+        .map_err(|_| invalid())
 }
 
 pub(super) async fn import_rates(context: &Context, args: &RatesArgs) -> anyhow::Result<()> {
     let bytes = file::read(&args.file)?;
     let columns = args.table.columns(&FIELDS, &[])?;
-    let given = RateOptions {
+    let options = RateOptions {
         base: args.base,
         prices_in: args.prices_in,
         date: args.date,
         decimal: args.table.decimal,
     };
-    let read = rates::read(&bytes, args.table.format(), &columns, given);
-    let listed = read.map_err(|input_errors| refuse(&args.file, &input_errors))?;
+    let read = rates::read(&bytes, args.table.format(), &columns, options);
+    let listed = read.map_err(|input_errors| invalid_file(&args.file, &input_errors))?;
     let mut new_rates = SetRates {
         base: listed.base,
         date: listed.date.to_string(),
@@ -94,11 +95,7 @@ pub(super) async fn import_rates(context: &Context, args: &RatesArgs) -> anyhow:
     };
     let mut notes = listed.notes;
     let reached = unless_unreachable(context, args.dry_run, async |api| {
-        match api.get::<Rates>("/v1/rates").await {
-            Ok(current) => Ok(Some(current)),
-            Err(error) if Failure::is_not_found(&error) => Ok(None),
-            Err(error) => Err(error),
-        }
+        get_optional::<Rates>(api, "/v1/rates").await
     });
     let (api, current) = reached.await?.unzip();
     let current = current.flatten();
@@ -135,11 +132,9 @@ fn check(current: Option<&Rates>, new_rates: &SetRates) -> Result<(), Failure> {
     if new_rates.anyway {
         warnings.push(format!("{} is in the future", new_rates.date));
     }
-    warnings.extend(
-        current
-            .map(|current| large_changes(current, new_rates))
-            .unwrap_or_default(),
-    );
+    if let Some(current) = current {
+        warnings.extend(large_changes(current, new_rates));
+    }
     match warnings.is_empty() {
         true => Ok(()),
         false => Err(Failure::BadInput(format!(
@@ -228,9 +223,9 @@ mod tests {
             )),
             [""; 0]
         );
-        let turned = large_changes(rates("EUR", &[("USD", "0.91"), ("JPY", "17000")]));
+        let changes = large_changes(rates("EUR", &[("USD", "0.91"), ("JPY", "17000")]));
         assert_eq!(
-            turned,
+            changes,
             [
                 "JPY: 17000 for one EUR, and 170 so far",
                 "USD: 0.91 for one EUR, and 1.1 so far"
@@ -250,8 +245,8 @@ mod tests {
         for (text, hundredths) in [("1.5", 150), ("0,25 %", 25), ("2", 200), ("0", 0)] {
             assert_eq!(margin(text), Ok(hundredths), "{text}");
         }
-        for wrong in ["", "-1", "1.555", "much", "99999999999"] {
-            assert!(margin(wrong).is_err(), "{wrong}");
+        for invalid in ["", "-1", "1.555", "much", "99999999999"] {
+            assert!(margin(invalid).is_err(), "{invalid}");
         }
     }
 }

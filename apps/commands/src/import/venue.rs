@@ -8,11 +8,11 @@ use cli_shared::context::Context;
 use cli_shared::output::{grouped, plain, table};
 use jiff::Timestamp;
 use plans::{ImportOptions, Plan, Source};
-use serde::Deserialize;
 use serde_json::{Value, json};
 use sheets::amount;
 
-use super::{TableArgs, refuse};
+use super::{TableArgs, invalid_file};
+use crate::client::CreatedEvent;
 use crate::parsers::{Mistake, file, venue};
 
 /// The largest plan file, in bytes. Other products write several hundred bytes per seat.
@@ -72,12 +72,6 @@ fn price(text: &str) -> Result<(String, String), String> {
     Ok((category.trim().to_owned(), amount.to_owned()))
 }
 
-#[derive(Debug, Deserialize)]
-struct CreatedEvent {
-    event_id: String,
-    seats: u64,
-}
-
 impl VenueArgs {
     /// The arguments for importing `file` with default options.
     pub(crate) fn plain(file: PathBuf) -> Self {
@@ -90,8 +84,8 @@ impl VenueArgs {
     /// Reads the seating plan, and the event's terms from the file and the options.
     fn read(&self) -> anyhow::Result<(Plan, venue::Terms)> {
         let bytes = file::read_within(&self.file, PLAN_BYTES_MAX)?;
-        let refuse = |input_errors: Vec<Mistake>| refuse(&self.file, &input_errors);
-        let source = Source::of(&bytes, self.table.format()).map_err(refuse)?;
+        let invalid_file = |input_errors: Vec<Mistake>| invalid_file(&self.file, &input_errors);
+        let source = Source::of(&bytes, self.table.format()).map_err(invalid_file)?;
         let import_options = ImportOptions {
             currency: self.currency,
             prices: self.price.clone(),
@@ -101,7 +95,7 @@ impl VenueArgs {
             decimal: self.table.decimal,
             only_open: self.only_open,
         };
-        let with = venue::Overrides {
+        let overrides = venue::Overrides {
             name: self.event_name.clone(),
             starts_at: self.starts_at,
             on_sale_at: self.on_sale_at,
@@ -109,8 +103,13 @@ impl VenueArgs {
             hold_seconds: self.hold_seconds,
         };
         let columns = self.table.columns(plans::FIELDS, &[])?;
-        let read = venue::read(&source, columns, (&import_options, &with), Timestamp::now());
-        Ok(read.map_err(refuse)?)
+        let read = venue::read(
+            &source,
+            columns,
+            (&import_options, &overrides),
+            Timestamp::now(),
+        );
+        Ok(read.map_err(invalid_file)?)
     }
 }
 
@@ -139,7 +138,7 @@ pub(crate) async fn import_venue(context: &Context, args: &VenueArgs) -> anyhow:
     }
     let file_name = args.file.file_stem().unwrap_or_default().to_string_lossy();
     let body = terms.body(&plan, &file_name);
-    let mut body = body.map_err(|input_errors| refuse(&args.file, &input_errors))?;
+    let mut body = body.map_err(|input_errors| invalid_file(&args.file, &input_errors))?;
     if args.dedicated {
         body["dedicated"] = true.into();
     }

@@ -6,54 +6,16 @@
 use std::collections::BTreeMap;
 
 use cli_shared::api::Money;
-use jiff::{SignedDuration, Timestamp};
-use serde::Deserialize;
+use jiff::SignedDuration;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 use super::lots::Lot;
+use crate::client::{Auction, Item};
 
 /// The minimum similarity, from 0 to 1, of two titles that differ only by a typo.
 const TITLE_SIMILARITY_MIN: f64 = 0.85;
 /// The tolerance for the start times of lots from the same import.
-const OPENS_TOGETHER: SignedDuration = SignedDuration::from_mins(1);
-
-/// An auction as the list API returns it to its host.
-#[derive(Clone, Debug, Deserialize)]
-pub(crate) struct Auction {
-    pub(crate) auction_id: Uuid,
-    pub(crate) item_id: Uuid,
-    pub(crate) host_id: Uuid,
-    pub(crate) title: String,
-    pub(crate) category: String,
-    pub(crate) currency: String,
-    pub(crate) status: String,
-    pub(crate) bids: u64,
-    pub(crate) start_time: Timestamp,
-    pub(crate) starting_price: Money,
-    pub(crate) reserve_price: Option<Money>,
-    pub(crate) estimate: Option<Estimate>,
-}
-
-/// The range of the expected hammer price.
-#[derive(Clone, Debug, Deserialize)]
-pub(crate) struct Estimate {
-    pub(crate) low: Money,
-    pub(crate) high: Money,
-}
-
-#[derive(Clone, Debug, Deserialize)]
-pub(crate) struct Item {
-    pub(crate) description: String,
-    pub(crate) images: Vec<String>,
-}
-
-impl Auction {
-    /// Whether the auction can still sell.
-    pub(crate) fn is_on(&self) -> bool {
-        matches!(self.status.as_str(), "scheduled" | "open")
-    }
-}
+const START_TOLERANCE: SignedDuration = SignedDuration::from_mins(1);
 
 /// For each lot, the auction that an earlier import of the same sale created, if any.
 pub(crate) fn find<'a>(lots: &[Lot], auctions: &'a [Auction]) -> Vec<Option<&'a Auction>> {
@@ -77,18 +39,14 @@ pub(crate) fn find<'a>(lots: &[Lot], auctions: &'a [Auction]) -> Vec<Option<&'a 
             let similarity = |name: &str| strsim::normalized_damerau_levenshtein(name, &lot.name);
             candidates(lot)
                 .iter()
-                .map(|(name, auction)| (similarity(name), auction.is_on(), *auction))
+                .map(|(name, auction)| (similarity(name), auction.can_still_sell(), *auction))
                 .filter(|(similarity, ..)| *similarity >= TITLE_SIMILARITY_MIN)
-                .max_by(|one, other| {
-                    (one.0, one.1)
-                        .partial_cmp(&(other.0, other.1))
-                        .unwrap_or(std::cmp::Ordering::Equal)
-                })
+                .max_by(|one, other| one.0.total_cmp(&other.0).then(one.1.cmp(&other.1)))
                 .map(|(.., auction)| auction)
         })
         .collect();
     let known: Vec<&Auction> = found.iter().flatten().copied().collect();
-    if known.len() * 2 < lots.len() || !known.iter().any(|auction| auction.is_on()) {
+    if known.len() * 2 < lots.len() || !known.iter().any(|auction| auction.can_still_sell()) {
         return vec![None; lots.len()];
     }
     let opened = known.iter().map(|auction| auction.start_time);
@@ -96,8 +54,8 @@ pub(crate) fn find<'a>(lots: &[Lot], auctions: &'a [Auction]) -> Vec<Option<&'a 
         return found;
     };
     let is_of_the_sale = |auction: &Auction| {
-        first.duration_since(auction.start_time) <= OPENS_TOGETHER
-            && auction.start_time.duration_since(last) <= OPENS_TOGETHER
+        first.duration_since(auction.start_time) <= START_TOLERANCE
+            && auction.start_time.duration_since(last) <= START_TOLERANCE
     };
     for (lot, found) in lots.iter().zip(&mut found) {
         if found.is_none() {
@@ -139,6 +97,9 @@ pub(crate) fn differences(request: &Value, auction: &Auction, item: &Item) -> Ve
 
 #[cfg(test)]
 mod tests {
+    use jiff::Timestamp;
+    use uuid::Uuid;
+
     use super::*;
     use crate::parsers::columns::Columns;
     use crate::parsers::lots::{Defaults, FIELDS, REPEATED, read};
@@ -151,7 +112,7 @@ mod tests {
         }
         let columns = Columns::new(FIELDS, REPEATED, &[], &[]).expect("known fields");
         let table = table::read(text.as_bytes(), Format::default(), &columns).expect("a table");
-        read(&table, &Defaults::default(), &mut Vec::new()).expect("right")
+        read(&table, &Defaults::default(), &mut Vec::new()).expect("valid")
     }
 
     /// Builds auctions from their title, status and start time in Unix seconds.
@@ -162,7 +123,7 @@ mod tests {
             serde_json::from_value(json!({
                 "auction_id": Uuid::nil(), "item_id": Uuid::nil(), "host_id": Uuid::nil(), "title": title,
                 "category": "", "currency": "EUR", "status": status, "bids": 0, "start_time": start,
-                "starting_price": price,
+                "starting_price": price, "minimum_next": price, "end_time": start, "extensions": 0,
             }))
             .expect("an auction")
         };
@@ -189,7 +150,7 @@ mod tests {
         let [clock, chair, figure, bowl] = found(&names, &sale).try_into().expect("four");
         assert_eq!(clock.as_deref(), Some("Lot 1: Clock"));
         assert_eq!(chair.as_deref(), Some("Lot 2: Oak chiar"));
-        assert_eq!(figure.as_deref(), Some("Lot 3: Thing"), "written anew");
+        assert_eq!(figure.as_deref(), Some("Lot 3: Thing"), "a new title");
         assert_eq!(bowl, None, "a cancelled lot can be imported again");
     }
 

@@ -13,12 +13,12 @@ pub(crate) fn read(path: &Path) -> anyhow::Result<Vec<u8>> {
 
 /// Like [`read`], with a custom size limit.
 pub(crate) fn read_within(path: &Path, bytes_max: u64) -> anyhow::Result<Vec<u8>> {
-    let wrong = |why: String| Failure::BadInput(format!("{}: {why}", path.display()));
+    let bad_input = |why: String| Failure::BadInput(format!("{}: {why}", path.display()));
     let length = std::fs::metadata(path)
-        .map_err(|error| wrong(error.to_string()))?
+        .map_err(|error| bad_input(error.to_string()))?
         .len();
     if length > bytes_max {
-        return Err(wrong(format!("larger than {} MiB", bytes_max >> 20)).into());
+        return Err(bad_input(format!("larger than {} MiB", bytes_max >> 20)).into());
     }
-    Ok(std::fs::read(path).map_err(|error| wrong(error.to_string()))?)
+    Ok(std::fs::read(path).map_err(|error| bad_input(error.to_string()))?)
 }

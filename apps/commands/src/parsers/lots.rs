@@ -6,30 +6,15 @@ use app_rules::auctions::auction::{
 use app_rules::{AuctionId, ItemId};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
+use sheets::catalogue::sale::moment;
 use uuid::Uuid;
 
 use super::{Mistake, unless};
-pub(crate) use sheets::catalogue::{Defaults, FIELDS, Lot, REPEATED, euro, read};
-
-/// Parses a time in the same way as for sales.
-pub(crate) use sheets::catalogue::sale::moment;
-
-/// The columns that `grid sample lots` writes, except for images.
-pub(crate) const COLUMNS: &[&str] = &[
-    "lot",
-    "title",
-    "category",
-    "description",
-    "estimate_low",
-    "estimate_high",
-    "starting_price",
-    "reserve",
-    "currency",
-];
+pub(crate) use sheets::catalogue::{Defaults, FIELDS, Lot, REPEATED, read};
 
 /// The default schedule for lots without their own times.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Hours {
+pub(crate) struct Schedule {
     pub(crate) start: Timestamp,
     /// The end of the first auction.
     pub(crate) end: Timestamp,
@@ -43,7 +28,7 @@ pub(crate) fn title(lot: &Lot) -> String {
 }
 
 /// Appends the condition to the description, because auctions have no condition field.
-fn described(lot: &Lot) -> String {
+fn full_description(lot: &Lot) -> String {
     let condition = lot.condition.as_ref();
     let condition = condition.map(|condition| format!("\n\nCondition: {condition}"));
     let text = lot.description.clone() + &condition.unwrap_or_default();
@@ -54,7 +39,7 @@ fn described(lot: &Lot) -> String {
 fn body(lot: &Lot, start: Timestamp, end: Timestamp) -> Value {
     let mut body = json!({
         "item": {
-            "name": lot.name, "description": described(lot), "category": lot.category,
+            "name": lot.name, "description": full_description(lot), "category": lot.category,
             "images": lot.images,
         },
         "title": title(lot),
@@ -76,14 +61,10 @@ fn body(lot: &Lot, start: Timestamp, end: Timestamp) -> Value {
 
 /// The equivalent of [`body`] as a domain type, for local validation.
 fn terms(lot: &Lot, start: Timestamp, end: Timestamp) -> NewAuction {
-    let at = |time: Timestamp| {
-        let millis = u64::try_from(time.as_millisecond()).unwrap_or(0);
-        grid_core::Timestamp::from_millis(millis)
-    };
     let item = NewItem {
         item_id: ItemId(Uuid::nil()),
         name: lot.name.clone(),
-        description: described(lot),
+        description: full_description(lot),
         category: lot.category.clone(),
         images: lot.images.clone(),
     };
@@ -99,8 +80,8 @@ fn terms(lot: &Lot, start: Timestamp, end: Timestamp) -> NewAuction {
             from_price: 0,
             increment: 1,
         }],
-        start_time: at(start),
-        end_time: at(end),
+        start_time: moment(start).0,
+        end_time: moment(end).0,
         soft_close: None,
         withdrawal: WithdrawalPolicy::Forbidden,
     }
@@ -109,24 +90,23 @@ fn terms(lot: &Lot, start: Timestamp, end: Timestamp) -> NewAuction {
 /// Builds the request for each lot, or returns the errors if any lot is invalid.
 pub(crate) fn requests(
     lots: &[Lot],
-    hours: Hours,
+    schedule: Schedule,
     now: Timestamp,
 ) -> Result<Vec<Value>, Vec<Mistake>> {
     let mut input_errors = Vec::new();
     let mut bodies = Vec::with_capacity(lots.len());
-    let mut later = SignedDuration::ZERO;
-    let today = u64::try_from(now.as_millisecond()).unwrap_or(0);
+    let mut delay = SignedDuration::ZERO;
     for lot in lots {
-        let start = lot.start.unwrap_or(hours.start);
-        let end = lot.end.or_else(|| hours.end.checked_add(later).ok());
-        later = later.saturating_add(hours.stagger);
+        let start = lot.start.unwrap_or(schedule.start);
+        let end = lot.end.or_else(|| schedule.end.checked_add(delay).ok());
+        delay = delay.saturating_add(schedule.stagger);
         let Some(end) = end else {
             let reason = "the end is too far away: see --stagger";
             input_errors.push(Mistake::of_line(lot.line, reason));
             continue;
         };
         let terms = terms(lot, start, end);
-        match terms.check(grid_core::Timestamp::from_millis(today)) {
+        match terms.check(moment(now).0) {
             Ok(()) => bodies.push(body(lot, start, end)),
             Err(rejection) => input_errors.push(Mistake::of_line(lot.line, rejection.to_string())),
         }
@@ -180,7 +160,7 @@ mod tests {
             "{HEADER}7,\"Clock, brass\",clocks,Ticks,100.00,200.00,50.00,80.00,,a.jpg\n\
              8,A,c,d,,9.00,1.00,,,\n9,B,c,d,,,1.00,0.00,,\n"
         );
-        let lots = bodies(&read_text(&text).expect("right"));
+        let lots = bodies(&read_text(&text).expect("valid"));
         assert_eq!(lots[0]["title"], "Lot 7: Clock, brass");
         assert_eq!(lots[0]["reserve_price"], "80.00");
         assert_eq!(lots[0]["item"]["description"], "Ticks");
@@ -207,7 +187,7 @@ mod tests {
              8,F,c,d,,,-1,,EUR,\n\
              9,G,c,d,$9,,10,,EUR,\n"
         );
-        let input_errors = read_text(&text).expect_err("wrong");
+        let input_errors = read_text(&text).expect_err("invalid");
         assert_eq!(
             places(&input_errors),
             [
@@ -228,7 +208,7 @@ mod tests {
             ("1,A,c,d,,,1.00,,EUR,a.jpg,more\n", 2),
             ("1,\"A,c,d,,,1.00,,EUR,\n2,\"B\",c,d,,,1.00,,EUR,\n", 2),
         ] {
-            let input_errors = read_text(&format!("{HEADER}{rows}")).expect_err("wrong");
+            let input_errors = read_text(&format!("{HEADER}{rows}")).expect_err("invalid");
             assert_eq!(places(&input_errors), [(line, "")], "{rows}");
         }
     }
@@ -260,7 +240,7 @@ mod tests {
             "{HEADER}1,\"Clock, brass\",clocks,Ticks,1100.00,1500.00,1050.00,,EUR,\n\
              2,Vase,,\"Blue\nand white\",40.00,60.00,20.50,,EUR,\n"
         );
-        let expected = bodies(&read_text(&plain).expect("right"));
+        let expected = bodies(&read_text(&plain).expect("valid"));
         let german = "lot;title;category;description;estimate_low;estimate_high;starting_price\r\n\
                       1;Clock, brass;clocks;Ticks;1.100,00 €;1.500,00 €;1.050,00 €\r\n\
                       2;Vase;;\"Blue\r\nand white\";40,00 €;60,00 €;20,50 €\r\n";
@@ -285,7 +265,7 @@ mod tests {
     fn unambiguous_amounts_with_extra_text_are_parsed() {
         let text = "lot,title,estimate_low,estimate_high,starting_price,reserve\n\
                     1,Clock,about 100,c. €150,50,NaN\n";
-        let lots = bodies(&read_text(text).expect("right"));
+        let lots = bodies(&read_text(text).expect("valid"));
         assert_eq!(
             lots[0]["estimate"],
             json!({"low": "100.00", "high": "150.00"})
@@ -301,11 +281,11 @@ mod tests {
     #[test]
     fn missing_titles_are_taken_from_descriptions() {
         let text = "lot,description,starting_price\n1,Silver teapot<br>London 1790,50\n";
-        let lots = read_text(text).expect("right");
+        let lots = read_text(text).expect("valid");
         assert_eq!(title(&lots[0]), "Lot 1: Silver teapot");
         assert_eq!(lots[0].description, "Silver teapot\nLondon 1790");
         let emptied = "lot,title,description,starting_price\n1,,Teapot,50\n";
-        assert_eq!(read_text(emptied).expect("right")[0].name, "Teapot");
+        assert_eq!(read_text(emptied).expect("valid")[0].name, "Teapot");
         // A missing title, and a title under an unknown heading.
         for wrong in [
             "lot,title,description,starting_price\n1,Pot,Tea,50\n2,,Teapot,50\n",
@@ -322,7 +302,7 @@ mod tests {
                     1,Clock,5,Ticks,https://a.example/2.jpg,https://a.example/3.jpg\n\
                     ,,,Needs winding,,\n\
                     2,Vase,5,Blue,https://a.example/4.jpg;https://a.example/5.jpg,\n";
-        let lots = read_text(text).expect("right");
+        let lots = read_text(text).expect("valid");
         assert_eq!(lots.len(), 2);
         assert_eq!(lots[0].images.len(), 3, "{lots:?}");
         assert_eq!(lots[0].description, "Ticks\nNeeds winding");
@@ -349,13 +329,13 @@ mod tests {
             zone: date::zone("Europe/Zurich").ok(),
             ..Defaults::default()
         };
-        let lots = read_with(text.as_bytes(), &map, &defaults).expect("right");
+        let lots = read_with(text.as_bytes(), &map, &defaults).expect("valid");
         assert_eq!(
             (lots[0].starting_price, lots[0].currency.code()),
             (Some(125_000), "CHF")
         );
         assert_eq!(lots[0].end, "2026-10-25T19:00:00Z".parse().ok());
-        let pounds = read_text("lot,title,Starting price (£)\n1,Clock,5\n").expect("right");
+        let pounds = read_text("lot,title,Starting price (£)\n1,Clock,5\n").expect("valid");
         assert_eq!(pounds[0].currency.code(), "GBP");
     }
 
@@ -365,23 +345,22 @@ mod tests {
         let text = format!("{HEADER}1,A,c,d,,,1.00,,,\n2,{long},c,d,,,1.00,,,\n");
         let lots = read_text(&text).expect("well-formed");
         let now = Timestamp::from_second(1_800_000_000).expect("a time");
-        let hours = |end| Hours {
+        let schedule = |end| Schedule {
             start: now,
             end: now + SignedDuration::from_hours(end),
             stagger: SignedDuration::ZERO,
         };
-        let input_errors = requests(&lots, hours(1), now).expect_err("too long");
+        let input_errors = requests(&lots, schedule(1), now).expect_err("too long");
         assert_eq!(places(&input_errors), [(3, "")], "{input_errors:?}");
-        assert!(requests(&lots[..1], hours(1), now).is_ok());
+        assert!(requests(&lots[..1], schedule(1), now).is_ok());
         assert!(
-            requests(&lots[..1], hours(-1), now).is_err(),
+            requests(&lots[..1], schedule(-1), now).is_err(),
             "over already"
         );
     }
 
     #[test]
     fn the_sample_catalogue_is_valid() {
-        let sample = crate::sample::lots().expect("made");
-        assert_eq!(read_text(&sample).expect("right").len(), 500);
+        assert_eq!(read_text(crate::sample::LOTS).expect("valid").len(), 500);
     }
 }

@@ -32,7 +32,7 @@ const DIGITS_MAX: usize = 8;
 /// The minimum number of significant digits that must remain after rounding.
 const DIGITS_LEFT_MIN: usize = 4;
 /// Placeholders for a missing rate.
-const NONE: [&str; 5] = ["", "-", "–", "N/A", "n/a"];
+const MISSING: [&str; 5] = ["", "-", "–", "N/A", "n/a"];
 /// The quantities that a column may quote a price for, as in `100HUF`.
 const UNITS: [u32; 7] = [1, 10, 100, 1_000, 10_000, 100_000, 1_000_000];
 /// Labels the row of units below the National Bank of Poland's table. Its headings have the same units.
@@ -126,7 +126,7 @@ pub(super) struct Day {
 
 impl Day {
     /// Adds a rate, keeping only the rates of the newest date.
-    pub(super) fn take(&mut self, date: Option<Date>, entry: Entry) {
+    pub(super) fn add(&mut self, date: Option<Date>, entry: Entry) {
         if date > self.date {
             self.date = date;
             self.entries.clear();
@@ -142,24 +142,19 @@ pub(crate) fn read(
     bytes: &[u8],
     format: Format<'_>,
     columns: &Columns,
-    given: RateOptions,
+    options: RateOptions,
 ) -> Result<RateList, Vec<Mistake>> {
     let bytes = unpacked(bytes).map_err(|input_error| vec![input_error])?;
     let encoding = format.encoding.or_else(|| likely_encoding(&bytes));
     let format = Format { encoding, ..format };
-    let is_xml = |text: &str| text.trim_start().starts_with('<');
-    let day = match is_workbook(&bytes) {
-        false => {
-            let decoded =
-                decode(&bytes, format.encoding).map_err(|input_error| vec![input_error])?;
-            match is_xml(&decoded.text) {
-                true => rates_xml::read(&decoded.text).map_err(|input_error| vec![input_error])?,
-                false => of_table(&table::read(&bytes, format, columns)?)?,
-            }
+    if !is_workbook(&bytes) {
+        let text = decode(&bytes, encoding).map_err(|error| vec![error])?.text;
+        if text.trim_start().starts_with('<') {
+            let day = rates_xml::read(&text).map_err(|error| vec![error])?;
+            return rate_list(day, options);
         }
-        true => of_table(&table::read(&bytes, format, columns)?)?,
-    };
-    listed(day, given)
+    }
+    rate_list(newest_day(&table::read(&bytes, format, columns)?)?, options)
 }
 
 /// Guesses the encoding of non-UTF-8 text. Currency codes and numbers are the same in all candidate encodings.
@@ -242,12 +237,12 @@ fn day_above(rows: &[Row]) -> Option<Date> {
 fn is_remark(row: &Row, columns: &[(&str, Option<u32>, usize)]) -> bool {
     let is_word = |(_, _, place): &(&str, Option<u32>, usize)| {
         let cell = row.cell(*place);
-        !NONE.contains(&cell) && !cell.contains(|c: char| c.is_ascii_digit())
+        !MISSING.contains(&cell) && !cell.contains(|c: char| c.is_ascii_digit())
     };
     row.cell(0) == UNITS_BELOW || (!columns.is_empty() && columns.iter().all(is_word))
 }
 
-fn of_table(table: &Table) -> Result<Day, Vec<Mistake>> {
+fn newest_day(table: &Table) -> Result<Day, Vec<Mistake>> {
     let mut day = Day {
         notes: table.notes.clone(),
         ..Day::default()
@@ -306,30 +301,30 @@ fn of_table(table: &Table) -> Result<Day, Vec<Mistake>> {
                 unit,
                 text: row.cell(rate).to_owned(),
             };
-            day.take(date, entry);
+            day.add(date, entry);
         }
     }
     day.above = day_above(&table.above);
     unless(day, input_errors)
 }
 
-fn listed(mut day: Day, given: RateOptions) -> Result<RateList, Vec<Mistake>> {
+fn rate_list(mut day: Day, options: RateOptions) -> Result<RateList, Vec<Mistake>> {
     day.entries
-        .retain(|entry| !NONE.contains(&entry.text.as_str()));
+        .retain(|entry| !MISSING.contains(&entry.text.as_str()));
     let first = day.entries.first().map_or(1, |entry| entry.line);
-    let of_file = |reason: &str| vec![Mistake::of_line(first, reason)];
+    let file_error = |reason: &str| vec![Mistake::of_line(first, reason)];
     if day.entries.is_empty() {
-        return Err(of_file("the file has no rates"));
+        return Err(file_error("the file has no rates"));
     }
-    let date = day.date.or(given.date).or(day.above);
-    let date = date.ok_or_else(|| of_file("the file has no date: give it with --date"))?;
+    let date = day.date.or(options.date).or(day.above);
+    let date = date.ok_or_else(|| file_error("the file has no date: give it with --date"))?;
     let texts = || day.entries.iter().map(|entry| entry.text.as_str());
-    let decimal = given.decimal.or_else(|| decimal_sign(texts));
+    let decimal = options.decimal.or_else(|| decimal_sign(texts));
     let decimal = decimal.ok_or_else(|| {
-        of_file("the decimal separator may be a comma or a point: choose one with --decimal")
+        file_error("the decimal separator may be a comma or a point: choose one with --decimal")
     })?;
-    if given.prices_in.is_none() && day.entries.iter().any(|entry| entry.unit.is_some()) {
-        return Err(of_file(
+    if options.prices_in.is_none() && day.entries.iter().any(|entry| entry.unit.is_some()) {
+        return Err(file_error(
             "the list has a price for each currency, but not the currency of those prices: name it with \
              --prices-in, such as --prices-in CZK",
         ));
@@ -338,16 +333,16 @@ fn listed(mut day: Day, given: RateOptions) -> Result<RateList, Vec<Mistake>> {
     let mut input_errors = Vec::new();
     let mut unknown = Vec::new();
     for entry in day.entries {
-        let mut wrong =
+        let mut reject =
             |reason: &str| input_errors.push(Mistake::at(entry.line, &entry.code, reason));
-        let Some(worth) = worth(&entry.text, decimal) else {
-            wrong("no rate such as 1.0843");
+        let Some(worth) = parse_rate(&entry.text, decimal) else {
+            reject("no rate such as 1.0843");
             continue;
         };
         match Currency::from_code(&entry.code) {
             None => unknown.push(entry.code),
             Some(currency) if prices.iter().any(|known| known.currency == currency) => {
-                wrong("appears twice for one day");
+                reject("appears twice for one day");
             }
             Some(currency) => prices.push(Price {
                 line: entry.line,
@@ -362,13 +357,13 @@ fn listed(mut day: Day, given: RateOptions) -> Result<RateList, Vec<Mistake>> {
             .push(format!("unknown currencies: {}", unknown.join(", ")));
     }
     if prices.is_empty() && input_errors.is_empty() {
-        return Err(of_file("the file has no rates of known currencies"));
+        return Err(file_error("the file has no rates of known currencies"));
     }
-    let (base, rates) = match given.prices_in {
-        Some(home) => rates_prices::inverted(&prices, home, given.base, &mut input_errors),
+    let (base, rates) = match options.prices_in {
+        Some(home) => rates_prices::inverted(&prices, home, options.base, &mut input_errors),
         None => {
-            let base = given.base.or(Currency::from_code("EUR"));
-            let base = base.ok_or_else(|| of_file("name a --base"))?;
+            let base = options.base.or(Currency::from_code("EUR"));
+            let base = base.ok_or_else(|| file_error("name a --base"))?;
             (base, quoted_rates(&prices, base, &mut input_errors))
         }
     };
@@ -391,19 +386,13 @@ fn quoted_rates(
     input_errors: &mut Vec<Mistake>,
 ) -> BTreeMap<String, Worth> {
     let mut rates = BTreeMap::new();
-    for Price {
-        line,
-        currency,
-        worth,
-        ..
-    } in listed
-    {
-        if *currency != base {
-            rates.insert(currency.code().to_owned(), *worth);
-        } else if worth.to_string() != "1" {
+    for price in listed {
+        if price.currency != base {
+            rates.insert(price.currency.code().to_owned(), price.worth);
+        } else if price.worth.to_string() != "1" {
             let reason = "is quoted against another currency: if the rates are prices, name their \
                           currency with --prices-in; otherwise name the base currency with --base";
-            input_errors.push(Mistake::at(*line, base.code(), reason));
+            input_errors.push(Mistake::at(price.line, base.code(), reason));
         }
     }
     rates
@@ -416,15 +405,16 @@ fn decimal_sign<'a, T: Iterator<Item = &'a str>>(texts: impl Fn() -> T) -> Optio
         (DecimalSign::Comma, ',', '.'),
     ];
     // A sign is decimal if it follows the other sign, or is the only one and is not followed by exactly three digits.
-    let shows = |text: &str, sign: char, other: char| {
+    let is_decimal_in = |text: &str, sign: char, other: char| {
         text.split_once(sign).is_some_and(|(before, behind)| {
             let is_last = !behind.contains([sign, other]);
             is_last && (before.contains(other) || behind.len() != 3)
         })
     };
-    let shown = signs.map(|(_, sign, other)| texts().any(|text| shows(text, sign, other)));
+    let is_decimal =
+        signs.map(|(_, sign, other)| texts().any(|text| is_decimal_in(text, sign, other)));
     let occurs = signs.map(|(_, sign, _)| texts().any(|text| text.contains(sign)));
-    match (shown, occurs) {
+    match (is_decimal, occurs) {
         ([true, false], _) | ([false, false], [_, false]) => Some(DecimalSign::Point),
         ([false, true], _) | ([false, false], [false, true]) => Some(DecimalSign::Comma),
         _ => None,
@@ -432,7 +422,7 @@ fn decimal_sign<'a, T: Iterator<Item = &'a str>>(texts: impl Fn() -> T) -> Optio
 }
 
 /// Parses a rate. Excess decimal places are rounded, provided enough significant digits remain.
-fn worth(text: &str, decimal: DecimalSign) -> Option<Worth> {
+fn parse_rate(text: &str, decimal: DecimalSign) -> Option<Worth> {
     let (point, thousands) = match decimal {
         DecimalSign::Point => ('.', ','),
         DecimalSign::Comma => (',', '.'),
@@ -443,22 +433,22 @@ fn worth(text: &str, decimal: DecimalSign) -> Option<Worth> {
     let Some((whole, fraction)) = text.split_once('.') else {
         return Worth::read(&text);
     };
-    let Some((kept, lost)) = fraction
+    let Some((retained, excess)) = fraction
         .split_at_checked(DIGITS_MAX)
-        .filter(|(_, lost)| !lost.is_empty())
+        .filter(|(_, excess)| !excess.is_empty())
     else {
         return Worth::read(&text);
     };
-    let digits = format!("{whole}{kept}");
+    let digits = format!("{whole}{retained}");
     let digits = digits.trim_start_matches('0');
     let is_number = |c: char| c.is_ascii_digit();
     if digits.len() < DIGITS_LEFT_MIN
         || !digits.chars().all(is_number)
-        || !lost.chars().all(is_number)
+        || !excess.chars().all(is_number)
     {
         return None;
     }
-    let rounded = digits.parse::<u64>().ok()? + u64::from(lost.as_bytes()[0] >= b'5');
+    let rounded = digits.parse::<u64>().ok()? + u64::from(excess.as_bytes()[0] >= b'5');
     let digits = format!("{rounded:0width$}", width = DIGITS_MAX + 1);
     let (whole, fraction) = digits.split_at(digits.len() - DIGITS_MAX);
     Worth::read(&format!("{whole}.{fraction}"))
@@ -477,9 +467,9 @@ mod tests {
         <Cube currency='USD' rate='1.0843'/>\n<Cube currency='JPY' rate='168.93'/>\n\
         <Cube currency='IDR' rate='17234.5'/>\n</Cube>\n</Cube>\n</gesmes:Envelope>";
 
-    fn read_with(bytes: &[u8], given: RateOptions) -> Result<RateList, Vec<String>> {
+    fn read_with(bytes: &[u8], options: RateOptions) -> Result<RateList, Vec<String>> {
         let columns = Columns::new(&FIELDS, &[], &[], &[]).expect("no options");
-        let read = read(bytes, Format::default(), &columns, given);
+        let read = read(bytes, Format::default(), &columns, options);
         read.map_err(|input_errors| input_errors.iter().map(Mistake::to_string).collect())
     }
 
@@ -491,9 +481,9 @@ mod tests {
         format!("{date} {}{}", base.code(), rates.collect::<String>())
     }
 
-    fn refused(text: &str) -> String {
-        let refused = read_with(text.as_bytes(), RateOptions::default());
-        refused.expect_err("wrong").join("; ")
+    fn errors(text: &str) -> String {
+        let errors = read_with(text.as_bytes(), RateOptions::default());
+        errors.expect_err("wrong").join("; ")
     }
 
     fn prices_in(code: &str) -> RateOptions {
@@ -557,15 +547,15 @@ mod tests {
                 messages.len() == 1 && messages[0].contains("--prices-in"),
                 "{text}: {messages:?}"
             );
-            let mut right = [("USD", "1.25"), ("JPY", "156.25"), (home, "25")];
-            right.sort_unstable();
-            let right: String = right
+            let mut expected = [("USD", "1.25"), ("JPY", "156.25"), (home, "25")];
+            expected.sort_unstable();
+            let expected: String = expected
                 .iter()
                 .map(|(code, worth)| format!(" {code}={worth}"))
                 .collect();
             assert_eq!(
                 inverted(bytes, home),
-                format!("2026-12-18 EUR{right}"),
+                format!("2026-12-18 EUR{expected}"),
                 "{text}"
             );
         }
@@ -579,23 +569,23 @@ mod tests {
             "2026-12-18 CZK IDR=800 USD=0.05"
         );
         let base = Currency::from_code("USD");
-        let given = RateOptions {
+        let options = RateOptions {
             base,
             ..prices_in("CZK")
         };
-        let listed = read_with(list.as_bytes(), given).expect("readable");
+        let listed = read_with(list.as_bytes(), options).expect("readable");
         assert_eq!(listed.rates["IDR"].to_string(), "16000");
         assert_eq!(listed.rates["CZK"].to_string(), "20");
         let base = Currency::from_code("GBP");
-        let given = RateOptions {
+        let options = RateOptions {
             base,
             ..prices_in("CZK")
         };
-        let refused = read_with(list.as_bytes(), given).expect_err("not in the list");
-        assert!(refused[0].contains("--base"), "{refused:?}");
+        let errors = read_with(list.as_bytes(), options).expect_err("not in the list");
+        assert!(errors[0].contains("--base"), "{errors:?}");
         let nothing = list.replace("1000,", "0,");
-        let refused = read_with(nothing.as_bytes(), prices_in("CZK")).expect_err("of nothing");
-        assert!(refused[0].contains("price of nothing"), "{refused:?}");
+        let errors = read_with(nothing.as_bytes(), prices_in("CZK")).expect_err("of nothing");
+        assert!(errors[0].contains("price of nothing"), "{errors:?}");
     }
 
     fn zipped(name: &str, content: &str) -> Vec<u8> {
@@ -624,12 +614,12 @@ mod tests {
              2026-12-18,JPY,168.93\n2026-12-18,IDR,17234.5\n"
                 .to_owned(),
         ] {
-            let right = "2026-12-18 EUR IDR=17234.5 JPY=168.93 USD=1.0843";
-            assert_eq!(rates(text.as_bytes()), right, "{text}");
+            let expected = "2026-12-18 EUR IDR=17234.5 JPY=168.93 USD=1.0843";
+            assert_eq!(rates(text.as_bytes()), expected, "{text}");
         }
-        let right = rates(daily.as_bytes());
-        assert_eq!(rates(&zipped("eurofxref.csv", daily)), right);
-        assert_eq!(rates(&zipped("eurofxref-daily.xml", XML)), right);
+        let expected = rates(daily.as_bytes());
+        assert_eq!(rates(&zipped("eurofxref.csv", daily)), expected);
+        assert_eq!(rates(&zipped("eurofxref-daily.xml", XML)), expected);
     }
 
     #[test]
@@ -657,14 +647,14 @@ mod tests {
                 "twice",
             ),
         ] {
-            let refused = refused(text);
-            assert!(refused.contains(reason), "{text}: {refused}");
+            let errors = errors(text);
+            assert!(errors.contains(reason), "{text}: {errors}");
         }
     }
 
     #[test]
     fn long_rates_are_rounded_if_enough_digits_remain() {
-        let read = |text| worth(text, DecimalSign::Point).map(|worth| worth.to_string());
+        let read = |text| parse_rate(text, DecimalSign::Point).map(|worth| worth.to_string());
         assert_eq!(read("1.084300000000001").as_deref(), Some("1.0843"));
         assert_eq!(read("0.000057215").as_deref(), Some("0.00005722"));
         assert_eq!(read("0.999999999").as_deref(), Some("1"));

@@ -21,12 +21,12 @@ pub(super) struct Price {
     pub(super) worth: Worth,
 }
 
-/// Converts prices in `home` to units of each currency per unit of a base currency. The base is `wanted`, else the euro (as at
+/// Converts prices in `home` to units of each currency per unit of a base currency. The base is `requested`, else the euro (as at
 /// the European Central Bank) if it is listed, else `home`.
 pub(super) fn inverted(
     prices: &[Price],
     home: Currency,
-    wanted: Option<Currency>,
+    requested: Option<Currency>,
     input_errors: &mut Vec<Mistake>,
 ) -> (Currency, BTreeMap<String, Worth>) {
     let euro = Currency::from_code("EUR");
@@ -38,7 +38,7 @@ pub(super) fn inverted(
             false => listed,
         }
     };
-    let base = wanted.or(euro.filter(|euro| price_of(*euro).is_some()));
+    let base = requested.or(euro.filter(|euro| price_of(*euro).is_some()));
     let base = base.unwrap_or(home);
     let Some((base_costs, base_unit)) = price_of(base) else {
         let line = prices.first().map_or(1, |price| price.line);
@@ -53,21 +53,21 @@ pub(super) fn inverted(
         let Some((costs, unit)) = price_of(currency).filter(|_| currency != base) else {
             continue;
         };
-        let mut wrong =
+        let mut reject =
             |reason: &str| input_errors.push(Mistake::at(line, currency.code(), reason));
-        let above = u128::from(base_costs) * u128::from(unit) * u128::from(RATE_SCALE);
-        let below = u128::from(costs) * u128::from(base_unit);
-        if below == 0 || above == 0 {
-            wrong("the price of nothing: an amount such as 1 or 100");
+        let numerator = u128::from(base_costs) * u128::from(unit) * u128::from(RATE_SCALE);
+        let denominator = u128::from(costs) * u128::from(base_unit);
+        if denominator == 0 || numerator == 0 {
+            reject("the price of nothing: an amount such as 1 or 100");
             continue;
         }
-        let scaled = (above + below / 2) / below;
+        let scaled = (numerator + denominator / 2) / denominator;
         let worth = u64::try_from(scaled).ok().and_then(Worth::of_scaled);
         match worth.filter(|_| scaled >= SCALED_MIN) {
             Some(worth) => {
                 rates.insert(currency.code().to_owned(), worth);
             }
-            None => wrong(
+            None => reject(
                 "is worth too much or too little relative to the other currencies: name another --base",
             ),
         }

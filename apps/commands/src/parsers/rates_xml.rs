@@ -30,7 +30,7 @@ struct Element {
 }
 
 impl Element {
-    fn take(&mut self, name: &str, text: &str) {
+    fn set_field(&mut self, name: &str, text: &str) {
         if CODES.contains(&name) {
             let (code, unit) = currency_in(text);
             // A currency's name may appear alongside its code; skip the name.
@@ -99,7 +99,7 @@ pub(super) fn read(text: &str) -> Result<Day, Mistake> {
                 if let [.., parent, element] = open.as_mut_slice()
                     && !text.is_empty()
                 {
-                    parent.take(&element.name, text);
+                    parent.set_field(&element.name, text);
                     if DATES.contains(&element.name.as_str()) {
                         date = Some(read_date(line, text)?);
                     }
@@ -115,7 +115,7 @@ pub(super) fn read(text: &str) -> Result<Day, Mistake> {
             _ => None,
         };
         if let Some(entry) = ended.and_then(|element| element.entry(line)) {
-            day.take(date, entry);
+            day.add(date, entry);
         }
     }
     match day.entries.is_empty() {
@@ -132,7 +132,7 @@ fn start_element(
     line: u64,
     date: &mut Option<Date>,
 ) -> Result<Element, Mistake> {
-    let mut begun = Element {
+    let mut started = Element {
         name: element.local_name().as_ref().to_lowercase(),
         ..Element::default()
     };
@@ -141,9 +141,9 @@ fn start_element(
         if DATES.contains(&name.as_str()) {
             *date = Some(read_date(line, &attribute.value)?);
         }
-        begun.take(&name, &attribute.value);
+        started.set_field(&name, &attribute.value);
     }
-    Ok(begun)
+    Ok(started)
 }
 
 fn read_date(line: u64, text: &str) -> Result<Date, Mistake> {

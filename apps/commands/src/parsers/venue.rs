@@ -56,14 +56,14 @@ pub(crate) struct Terms(Value);
 pub(crate) fn read(
     source: &Source<'_>,
     columns: Columns,
-    (options, with): (&ImportOptions, &Overrides),
+    (options, overrides): (&ImportOptions, &Overrides),
     now: Timestamp,
 ) -> Result<(Plan, Terms), Vec<Mistake>> {
     let mut notes = Vec::new();
     let (mut document, root) = Document::parse(source.venue().unwrap_or("{}"))?;
     let fields = document.object(&root);
     let terms = fields.map(|fields| {
-        if source.venue().is_some() && with.name.is_none() {
+        if source.venue().is_some() && overrides.name.is_none() {
             document.required(&fields, "name");
         }
         let (remarks, others): (Vec<_>, Vec<_>) =
@@ -72,7 +72,7 @@ pub(crate) fn read(
         for field in &others {
             document.unknown(field, EVENT_FIELDS);
         }
-        terms(&mut document, &fields, with, now)
+        terms(&mut document, &fields, overrides, now)
     });
     match (source.read(columns, options), document.finish(terms)) {
         (Ok(mut plan), Ok(terms)) => {
@@ -95,7 +95,7 @@ pub(crate) fn read(
 fn terms<'a>(
     document: &mut Document<'a>,
     fields: &Fields<'a>,
-    with: &Overrides,
+    overrides: &Overrides,
     now: Timestamp,
 ) -> Terms {
     let mut body = json!({});
@@ -105,7 +105,7 @@ fn terms<'a>(
         }
     };
     for (field, given) in [
-        ("name", with.name.clone()),
+        ("name", overrides.name.clone()),
         ("artist", None),
         ("venue", None),
         ("time_zone", None),
@@ -115,8 +115,8 @@ fn terms<'a>(
     }
     let later = now + SignedDuration::from_hours(STARTS_IN_HOURS);
     for (field, given, default) in [
-        ("starts_at", with.starts_at, Some(later)),
-        ("on_sale_at", with.on_sale_at, Some(now)),
+        ("starts_at", overrides.starts_at, Some(later)),
+        ("on_sale_at", overrides.on_sale_at, Some(now)),
         ("off_sale_at", None, None),
     ] {
         let time = given.or_else(|| time(document, &fields.get(field)?));
@@ -125,41 +125,32 @@ fn terms<'a>(
     for (field, given) in [
         (
             "max_seats_per_buyer",
-            with.max_seats_per_buyer.map(u64::from),
+            overrides.max_seats_per_buyer.map(u64::from),
         ),
-        ("hold_seconds", with.hold_seconds),
+        ("hold_seconds", overrides.hold_seconds),
     ] {
         let number = given.or_else(|| document.number(&fields.get(field)?, 1));
         set(field, number.map(Value::from));
     }
-    set("about", checked::<AboutEvent>(document, fields, "about"));
-    set(
-        "phases",
-        checked::<Vec<PricePhase>>(document, fields, "phases"),
-    );
-    set(
-        "groups",
-        checked::<Vec<PriceGroup>>(document, fields, "groups"),
-    );
-    set(
-        "codes",
-        checked::<Vec<PriceCode>>(document, fields, "codes"),
-    );
-    set(
-        "billing",
-        checked::<EventBilling>(document, fields, "billing"),
-    );
+    copy_valid::<AboutEvent>(document, fields, "about", &mut body);
+    copy_valid::<Vec<PricePhase>>(document, fields, "phases", &mut body);
+    copy_valid::<Vec<PriceGroup>>(document, fields, "groups", &mut body);
+    copy_valid::<Vec<PriceCode>>(document, fields, "codes", &mut body);
+    copy_valid::<EventBilling>(document, fields, "billing", &mut body);
     Terms(body)
 }
 
-/// Validates a field by parsing it with the type that the grid uses.
-fn checked<'a, T: DeserializeOwned + Serialize>(
+/// Copies a field into the body, if it parses as the type that the grid uses.
+fn copy_valid<'a, T: DeserializeOwned + Serialize>(
     document: &mut Document<'a>,
     fields: &Fields<'a>,
     name: &str,
-) -> Option<Value> {
-    let read: T = document.typed(&fields.get(name)?)?;
-    Some(json!(read))
+    body: &mut Value,
+) {
+    let value: Option<T> = fields.get(name).and_then(|field| document.typed(&field));
+    if let Some(value) = value {
+        body[name] = json!(value);
+    }
 }
 
 impl Terms {
@@ -231,8 +222,8 @@ mod tests {
         Ok((terms.body(&plan, "file")?, plan.notes))
     }
 
-    fn read(text: &str, with: &Overrides) -> Result<Value, Vec<Mistake>> {
-        read_with(text, (&ImportOptions::default(), with)).map(|(body, _)| body)
+    fn read(text: &str, overrides: &Overrides) -> Result<Value, Vec<Mistake>> {
+        read_with(text, (&ImportOptions::default(), overrides)).map(|(body, _)| body)
     }
 
     fn now() -> Timestamp {
@@ -243,11 +234,11 @@ mod tests {
     fn options_and_defaults_complete_a_venue() {
         let text = r#"{"name":"Arena","currency":"EUR",
             "sections":[{"name":"A-1","price":"50.00","rows":[{"name":"1","seats":2},{"name":"2","seats":["a","b"]}]}]}"#;
-        let with = Overrides {
+        let overrides = Overrides {
             name: Some("Tour".to_owned()),
             ..Overrides::default()
         };
-        let body = read(text, &with).expect("right");
+        let body = read(text, &overrides).expect("valid");
         assert_eq!(body["name"], "Tour");
         assert_eq!(body["on_sale_at"], now().to_string());
         assert_eq!(body["max_seats_per_buyer"], 8);
@@ -264,7 +255,7 @@ mod tests {
             "billing": {"tax": "13"},
             "sections": [{"name": "Tables", "price": "90.00", "rows": [{"name": "T-1", "seats": 10, "table": true}]}],
         });
-        let body = read(&venue.to_string(), &Overrides::default()).expect("right");
+        let body = read(&venue.to_string(), &Overrides::default()).expect("valid");
         for (field, value) in venue.as_object().expect("fields") {
             assert_eq!(&body[field], value, "{field}");
         }
@@ -289,7 +280,7 @@ mod tests {
         options
             .prices
             .push(("House hold".to_owned(), "0".to_owned()));
-        let (body, _) = read(&options).expect("right");
+        let (body, _) = read(&options).expect("valid");
         assert_eq!(body["name"], "The Lantern");
         assert_eq!(body["about"]["landmarks"][0]["label"], "Stage");
     }
@@ -308,7 +299,7 @@ mod tests {
         );
         let right = text.replace("5 // 6", "5");
         let (body, notes) =
-            read_with(&right, (&ImportOptions::default(), &Overrides::default())).expect("right");
+            read_with(&right, (&ImportOptions::default(), &Overrides::default())).expect("valid");
         assert_eq!(notes, ["not used: remarks"]);
         assert_eq!(body["currency"], "EUR");
         assert_eq!(body["max_seats_per_buyer"], 4);
@@ -349,9 +340,9 @@ mod tests {
 
     #[test]
     fn the_sample_is_sent_as_it_is_written() {
-        let sample = crate::sample::venue().expect("made");
-        let body = read(&sample, &Overrides::default()).expect("right");
-        let written: Value = serde_json::from_str(&sample).expect("JSON");
+        let sample = crate::sample::ARENA;
+        let body = read(sample, &Overrides::default()).expect("valid");
+        let written: Value = serde_json::from_str(sample).expect("JSON");
         assert_eq!(body["sections"], written["sections"]);
     }
 }

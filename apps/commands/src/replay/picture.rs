@@ -4,15 +4,16 @@
 //!
 //! Memory is bounded regardless of the history's length: excess points are downsampled evenly.
 
+mod animation;
 mod auction;
 mod downsample;
 mod event;
-mod film;
 
 use std::io::Write;
 
 use app_rules::Change;
 use cli_shared::failure::Failure;
+use cli_shared::svg::{Anchor, FAINT_INK, INK, Svg};
 
 use super::lot::of_sale;
 use super::{Entry, Renderer};
@@ -24,7 +25,7 @@ pub(crate) struct Picture<W> {
     /// Whether to show data that is restricted to the host and staff.
     is_private: bool,
     out: W,
-    of: Option<EntityPicture>,
+    entity: Option<EntityPicture>,
     rendered_count: u64,
 }
 
@@ -38,7 +39,7 @@ impl<W: Write> Picture<W> {
         Self {
             is_private,
             out,
-            of: None,
+            entity: None,
             rendered_count: 0,
         }
     }
@@ -46,17 +47,17 @@ impl<W: Write> Picture<W> {
 
 impl<W: Write> Renderer<Change> for Picture<W> {
     fn entry(&mut self, entry: &Entry, is_shown: bool) -> anyhow::Result<()> {
-        use app_rules::auctions::auction::Change as A;
-        use app_rules::ticketing::box_office::Change as B;
+        use app_rules::auctions::auction::Change as AuctionChange;
+        use app_rules::ticketing::box_office::Change as EventChange;
 
         for (_, change) in &entry.changes {
-            match (change, &mut self.of) {
-                (Change::Auction(A::AuctionCreated { auction, .. }), of) => {
+            match (change, &mut self.entity) {
+                (Change::Auction(AuctionChange::AuctionCreated { auction, .. }), entity) => {
                     let picture = AuctionPicture::new(auction, self.is_private);
-                    *of = Some(EntityPicture::Auction(Box::new(picture)));
+                    *entity = Some(EntityPicture::Auction(Box::new(picture)));
                 }
-                (Change::BoxOffice(B::EventCreated { event, .. }), of) => {
-                    *of = Some(EntityPicture::Event(Box::new(EventPicture::new(event))));
+                (Change::BoxOffice(EventChange::EventCreated { event, .. }), entity) => {
+                    *entity = Some(EntityPicture::Event(Box::new(EventPicture::new(event))));
                 }
                 (Change::Auction(change), Some(EntityPicture::Auction(picture))) => {
                     picture.step(entry.at, change, is_shown);
@@ -80,7 +81,7 @@ impl<W: Write> Renderer<Change> for Picture<W> {
     }
 
     fn finish(&mut self) -> anyhow::Result<u64> {
-        let drawn = match self.of.take() {
+        let drawn = match self.entity.take() {
             Some(EntityPicture::Auction(picture)) => picture.draw(),
             Some(EntityPicture::Event(picture)) => picture.draw(),
             None => return Err(app_api::MissingCreation.into()),
@@ -91,6 +92,11 @@ impl<W: Write> Renderer<Change> for Picture<W> {
     }
 }
 
+fn draw_heading(svg: &mut Svg, title: &str, summary: &str) {
+    svg.text((18.0, 32.0), Anchor::Start, (INK, 20), title);
+    svg.text((18.0, 54.0), Anchor::Start, (FAINT_INK, 13), summary);
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -99,7 +105,7 @@ mod tests {
     fn drawn(history: &[Entry], is_private: bool) -> String {
         let mut picture = Picture::new(is_private, Vec::new());
         for entry in history {
-            picture.entry(entry, true).expect("taken");
+            picture.entry(entry, true).expect("a valid entry");
         }
         picture.finish().expect("drawn");
         String::from_utf8(picture.out).expect("text")
@@ -143,7 +149,7 @@ mod tests {
 
     #[test]
     fn picture_size_is_bounded_for_a_long_history() {
-        use app_rules::auctions::auction::Change as A;
+        use app_rules::auctions::auction::Change as AuctionChange;
 
         let mut history = sample::auction();
         let bid = history[2].clone();
@@ -152,7 +158,8 @@ mod tests {
             let mut entry = bid.clone();
             entry.index += number;
             entry.at = entry.at + number * 100;
-            if let (_, Change::Auction(A::BidPlaced { amount, alias, .. })) = &mut entry.changes[0]
+            if let (_, Change::Auction(AuctionChange::BidPlaced { amount, alias, .. })) =
+                &mut entry.changes[0]
             {
                 *amount += i64::try_from(number).expect("small") * 500;
                 *alias = u32::try_from(number % 90).expect("small") + 1;

@@ -9,7 +9,7 @@ pub(super) enum SeatState {
     Held,
     Sold,
     /// Held back from sale, or removed.
-    Kept,
+    NotForSale,
 }
 
 /// The number of seats in each state.
@@ -18,7 +18,7 @@ pub(super) struct SeatCounts {
     pub(super) free: u32,
     pub(super) held: u32,
     pub(super) sold: u32,
-    pub(super) kept: u32,
+    pub(super) not_for_sale: u32,
 }
 
 impl SeatCounts {
@@ -27,7 +27,7 @@ impl SeatCounts {
             SeatState::Free => &mut self.free,
             SeatState::Held => &mut self.held,
             SeatState::Sold => &mut self.sold,
-            SeatState::Kept => &mut self.kept,
+            SeatState::NotForSale => &mut self.not_for_sale,
         }
     }
 }
@@ -62,12 +62,7 @@ impl SeatBoard {
         }
     }
 
-    /// Applies a change without recording its time.
-    pub(super) fn apply(&mut self, change: &Change) {
-        self.apply_at(change, Timestamp::ZERO);
-    }
-
-    pub(super) fn apply_at(&mut self, change: &Change, at: Timestamp) {
+    pub(super) fn apply(&mut self, change: &Change, at: Timestamp) {
         match change {
             Change::EventCreated { .. }
             | Change::HoldLengthened { .. }
@@ -77,7 +72,9 @@ impl SeatBoard {
                 seats, seat_use, ..
             } => match seat_use {
                 SeatUse::OnSale => self.set_all(seats, SeatState::Free, at),
-                SeatUse::HeldBack | SeatUse::TakenOut => self.set_all(seats, SeatState::Kept, at),
+                SeatUse::HeldBack | SeatUse::TakenOut => {
+                    self.set_all(seats, SeatState::NotForSale, at)
+                }
             },
             Change::SeatsHeld { seats, .. } => self.set_all(seats, SeatState::Held, at),
             Change::SeatsReleased { seats, .. } => self.set_all(seats, SeatState::Free, at),

@@ -27,7 +27,7 @@ pub(crate) struct Text<W> {
     is_private: bool,
     is_of_one_lot: bool,
     out: W,
-    of: Option<EntityText>,
+    entity: Option<EntityText>,
     /// Built from the entity's creation, and printed above the first line.
     heading: String,
     rendered_count: u64,
@@ -45,7 +45,7 @@ impl<W: Write> Text<W> {
             is_private,
             is_of_one_lot: false,
             out,
-            of: None,
+            entity: None,
             heading: String::new(),
             rendered_count: 0,
         }
@@ -62,11 +62,11 @@ impl<W: Write> Text<W> {
         entry: &Entry,
         sale_change: &saleroom::Change,
     ) -> anyhow::Result<Option<String>> {
-        match (sale_change, &mut self.of) {
+        match (sale_change, &mut self.entity) {
             (saleroom::Change::Set(sale), None) if sale.stage == SaleStage::Draft => {
                 let text = SaleText::new(self.is_private, self.is_of_one_lot);
                 self.heading = text.heading(sale);
-                self.of = Some(EntityText::Sale(Box::new(text)));
+                self.entity = Some(EntityText::Sale(Box::new(text)));
                 Ok(None)
             }
             (_, None) => Err(app_api::MissingCreation.into()),
@@ -79,23 +79,23 @@ impl<W: Write> Text<W> {
     }
 
     fn line(&mut self, entry: &Entry, change: &Change) -> anyhow::Result<Option<String>> {
-        use app_rules::auctions::auction::Change as A;
-        use app_rules::ticketing::box_office::Change as B;
+        use app_rules::auctions::auction::Change as AuctionChange;
+        use app_rules::ticketing::box_office::Change as EventChange;
 
         if let Some(sale_change) = of_sale(change) {
             return self.sale_line(entry, sale_change);
         }
-        match (change, &mut self.of) {
-            (Change::Auction(A::AuctionCreated { host, auction, .. }), of) => {
+        match (change, &mut self.entity) {
+            (Change::Auction(AuctionChange::AuctionCreated { host, auction, .. }), entity) => {
                 let text = AuctionText::new(auction, self.is_private);
                 self.heading = text.heading(*host);
-                *of = Some(EntityText::Auction(Box::new(text)));
+                *entity = Some(EntityText::Auction(Box::new(text)));
                 Ok(None)
             }
-            (Change::BoxOffice(B::EventCreated { host, event }), of) => {
+            (Change::BoxOffice(EventChange::EventCreated { host, event }), entity) => {
                 let text = EventText::new(event, self.is_private);
                 self.heading = text.heading(*host);
-                *of = Some(EntityText::Event(Box::new(text)));
+                *entity = Some(EntityText::Event(Box::new(text)));
                 Ok(None)
             }
             (Change::Auction(change), Some(EntityText::Auction(text))) => {

@@ -9,7 +9,7 @@ use super::{Entry, Renderer};
 
 /// Writes messages to `out`.
 pub(crate) struct Wire<W> {
-    retelling: EventReplay,
+    replay: EventReplay,
     out: W,
     rendered_count: u64,
 }
@@ -18,7 +18,7 @@ impl<W: Write> Wire<W> {
     /// Renders the messages as `viewer` received them, or without a viewer as an uninvolved subscriber did.
     pub(crate) fn new(viewer: Option<UserId>, out: W) -> Self {
         Self {
-            retelling: EventReplay::new(viewer),
+            replay: EventReplay::new(viewer),
             out,
             rendered_count: 0,
         }
@@ -29,7 +29,7 @@ impl<W: Write> Renderer<Change> for Wire<W> {
     fn entry(&mut self, entry: &Entry, is_shown: bool) -> anyhow::Result<()> {
         let changes = entry.changes.iter().map(|(seq, change)| (*seq, change));
         let place = (entry.partition, entry.index);
-        let messages = self.retelling.entry(place, entry.at, changes)?;
+        let messages = self.replay.entry(place, entry.at, changes)?;
         if is_shown {
             for message in messages {
                 self.out.write_all(&message)?;

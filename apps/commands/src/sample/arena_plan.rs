@@ -146,7 +146,7 @@ fn sections() -> Vec<Section> {
     let mut all: Vec<Section> = floor()
         .chain(RINGS.iter().flat_map(Ring::sections))
         .collect();
-    // The last rows behind the stage give way, until the total is round.
+    // The last rows behind the stage are shortened or removed, until the total is `SEATS`.
     let mut surplus = all
         .iter()
         .flat_map(|section| &section.rows)

@@ -1,4 +1,4 @@
-//! `grid sample`: regenerates the files under `samples/`.
+//! `grid sample`: prints sample files for `grid import`.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -45,10 +45,10 @@ fn with_pictures(output: Output, folder: &Path, first: Option<usize>) -> anyhow:
 /// Prints the sample. `--json` has no effect.
 pub(crate) fn run(output: Output, command: SampleCommand) -> anyhow::Result<()> {
     let text = match command {
-        SampleCommand::Venue => sample::venue()?,
+        SampleCommand::Venue => sample::ARENA.to_owned(),
         SampleCommand::Lots { pictures, first } => match pictures {
             Some(folder) => with_pictures(output, &folder, first)?,
-            None => sample::lots()?,
+            None => sample::LOTS.to_owned(),
         },
     };
     std::io::stdout().lock().write_all(text.as_bytes())?;

@@ -1,6 +1,5 @@
-//! Generates the sample files, so that they are reproducible.
+//! The venues, lots, shows and pictures of `grid sample` and the demo.
 
-mod arena;
 mod arena_plan;
 mod catalogue;
 pub(crate) mod command;
@@ -9,30 +8,44 @@ pub(crate) mod programme;
 mod sale;
 mod theatre;
 
-pub(crate) use arena::venue;
 pub(crate) use arena_plan::arena_plan;
-pub(crate) use catalogue::{Sample, lots};
+pub(crate) use catalogue::Sample;
 pub(crate) use sale::{charity, live, sale, table};
 
+/// The request body for an arena of exactly 20,000 seats: a floor, a lower bowl, club boxes, an upper bowl.
+pub(crate) const ARENA: &str = include_str!("../../../../samples/arena.json");
+pub(crate) const LOTS: &str = include_str!("../../../../samples/lots.csv");
 /// A hand-written seats.io chart of a club with a standing floor, tables and a gallery.
 pub(crate) const CLUB: &str = include_str!("../../../../samples/club.seatsio.json");
 
 #[cfg(test)]
 mod tests {
-    use std::path::Path;
+    use serde_json::Value;
+
+    use super::*;
 
     #[test]
-    fn the_committed_samples_match_the_generator() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../samples");
-        for (name, made) in [
-            ("arena.json", super::venue().expect("made")),
-            ("lots.csv", super::lots().expect("made")),
-        ] {
-            let committed = std::fs::read_to_string(folder.join(name)).expect("committed");
-            assert!(
-                committed == made,
-                "regenerate samples/{name} with `grid sample`"
-            );
-        }
+    fn the_arena_has_its_seats() {
+        let venue: Value = serde_json::from_str(ARENA).expect("JSON");
+        let sections = venue["sections"].as_array().expect("sections");
+        let rows: Vec<&Value> = sections
+            .iter()
+            .flat_map(|section| section["rows"].as_array().expect("rows"))
+            .collect();
+        let seats: u64 = rows
+            .iter()
+            .map(|row| row["seats"].as_u64().expect("a number"))
+            .sum();
+        assert_eq!(seats, 20_000);
+        let longest = rows.iter().filter_map(|row| row["seats"].as_u64()).max();
+        assert!(longest.is_some_and(|seats| seats <= 40), "{longest:?}");
+    }
+
+    #[test]
+    fn each_sale_has_its_lots() {
+        assert_eq!(
+            [sale(), charity(), live()].map(|lots| lots.len()),
+            [500, 8, 16]
+        );
     }
 }

@@ -13,7 +13,7 @@ macro_rules! jpeg {
 pub(crate) fn of_lot(lot: &Sample) -> &'static [&'static [u8]] {
     macro_rules! by_category {
         ($($category:literal)+) => {
-            match lot.category {
+            match lot.category.as_str() {
                 $($category => &[jpeg!($category, "-1"), jpeg!($category, "-2")],)+
                 _ => &[],
             }

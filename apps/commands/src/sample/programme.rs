@@ -31,18 +31,18 @@ pub(crate) enum Motif {
 
 /// A show and its artist.
 #[derive(Debug)]
-pub(crate) struct Bill {
+pub(crate) struct SampleShow {
     pub(crate) motif: Motif,
     /// The `about` of `set_artist`.
     pub(crate) artist: Value,
-    /// The body of `create_event`. The arena's event is created separately, so its bill has only `about`.
+    /// The body of `create_event`. The arena's event is created separately, so it has only `about`.
     pub(crate) event: Value,
     /// The dates after the first performance.
     pub(crate) dates: Vec<Timestamp>,
 }
 
 /// The given local time, `days` days from now.
-pub(crate) fn evening(
+pub(crate) fn local_time(
     now: &Zoned,
     days: i64,
     (hour, minute): (i8, i8),
@@ -58,8 +58,8 @@ pub(crate) fn evening(
 pub(crate) const CONCERT: (i64, (i8, i8)) = (30, (20, 0));
 
 /// The arena's concert.
-pub(crate) fn concert(now: &Zoned) -> anyhow::Result<Bill> {
-    Ok(Bill {
+pub(crate) fn concert(now: &Zoned) -> anyhow::Result<SampleShow> {
+    Ok(SampleShow {
         motif: Motif::Aurora,
         artist: json!({
             "name": "The Northern Lights", "kind": "band", "genre": "Indie rock",
@@ -71,7 +71,7 @@ pub(crate) fn concert(now: &Zoned) -> anyhow::Result<Bill> {
         event: json!({"about": {
             "description": "The band comes home, with the new album, all the old songs, and a ceiling of light as wide as \
                 the arena.\n\nTwo and a half hours, no interval. The last trams wait for the encore.",
-            "doors_at": evening(now, CONCERT.0, (18, 30))?,
+            "doors_at": local_time(now, CONCERT.0, (18, 30))?,
             "address": "1 Pier Road\nHarbour Town",
         }}),
         dates: Vec::new(),
@@ -79,12 +79,12 @@ pub(crate) fn concert(now: &Zoned) -> anyhow::Result<Bill> {
 }
 
 /// The other shows. They are scheduled after the concert, so that it stays first in every list.
-pub(crate) fn bills(now: &Zoned) -> anyhow::Result<Vec<Bill>> {
+pub(crate) fn other_shows(now: &Zoned) -> anyhow::Result<Vec<SampleShow>> {
     Ok(vec![jazz(now)?, dance(now)?, strings(now)?])
 }
 
 /// Adds a hall and the settings that all shows share to an event.
-fn staged(mut event: Value, mut hall: Value) -> Value {
+fn with_hall(mut event: Value, mut hall: Value) -> Value {
     event["sections"] = hall["sections"].take();
     event["about"]["landmarks"] = hall["landmarks"].take();
     event["currency"] = json!("EUR");
@@ -110,20 +110,20 @@ fn club() -> anyhow::Result<Value> {
     Ok(json!(plan.context("the sample club")?))
 }
 
-fn jazz(now: &Zoned) -> anyhow::Result<Bill> {
+fn jazz(now: &Zoned) -> anyhow::Result<SampleShow> {
     let event = json!({
         "name": "After Midnight", "artist": "Ida Marlowe Quartet", "venue": "The Lantern",
-        "starts_at": evening(now, 33, (21, 30))?, "on_sale_at": now.timestamp(),
+        "starts_at": local_time(now, 33, (21, 30))?, "on_sale_at": now.timestamp(),
         "about": {
             "description": "One trumpet, three old friends, and no list of songs: they play until the room has had \
                 enough, which has not happened yet.\n\nStand by the stage, look down from the gallery, or take a \
                 table for four.",
-            "doors_at": evening(now, 33, (20, 30))?, "least_age": 18,
+            "doors_at": local_time(now, 33, (20, 30))?, "least_age": 18,
             "address": "The cellar of 17 Ropemakers' Lane\nHarbour Town",
         },
         "codes": [{"code": "FRIENDS", "off": {"percent": 20}, "seats_max": 40}],
     });
-    Ok(Bill {
+    Ok(SampleShow {
         motif: Motif::Trumpet,
         artist: json!({
             "name": "Ida Marlowe Quartet", "kind": "band", "genre": "Jazz",
@@ -131,28 +131,28 @@ fn jazz(now: &Zoned) -> anyhow::Result<Bill> {
                 her bassist and her drummer as passengers, and none of them has quite gone ashore since.",
             "works": ["Night Crossing", "Blue Hour, Live at the Lantern"],
         }),
-        event: staged(event, club()?),
+        event: with_hall(event, club()?),
         dates: Vec::new(),
     })
 }
 
-fn dance(now: &Zoned) -> anyhow::Result<Bill> {
+fn dance(now: &Zoned) -> anyhow::Result<SampleShow> {
     let event = json!({
         "name": "The Paper Moon", "artist": "Halcyon Dance Company", "venue": THEATRE,
-        "starts_at": evening(now, 40, (19, 30))?, "on_sale_at": now.timestamp(),
+        "starts_at": local_time(now, 40, (19, 30))?, "on_sale_at": now.timestamp(),
         "about": {
             "description": "A girl cuts a moon out of paper, and it rises. Nine dancers, a string trio and eleven metres \
                 of silk follow it across one night.\n\nFor everybody from six. An hour and forty minutes, with an interval.",
-            "doors_at": evening(now, 40, (18, 45))?, "ends_at": evening(now, 40, (21, 10))?, "least_age": 6,
+            "doors_at": local_time(now, 40, (18, 45))?, "ends_at": local_time(now, 40, (21, 10))?, "least_age": 6,
             "address": THEATRE_ADDRESS,
         },
-        "phases": [{"name": "Early bird", "until": evening(now, 5, (23, 59))?, "off": {"percent": 15}}],
+        "phases": [{"name": "Early bird", "until": local_time(now, 5, (23, 59))?, "off": {"percent": 15}}],
         "groups": [
             {"name": "Children", "off": {"percent": 50}, "proof": "Up to 14 years"},
             {"name": "Students", "off": {"percent": 25}, "proof": "A student's card"},
         ],
     });
-    Ok(Bill {
+    Ok(SampleShow {
         motif: Motif::Moon,
         artist: json!({
             "name": "Halcyon Dance Company", "kind": "company", "genre": "Dance",
@@ -160,24 +160,27 @@ fn dance(now: &Zoned) -> anyhow::Result<Bill> {
                 build its stage themselves, and try it out on the children of their street first.",
             "works": ["The Paper Moon", "Low Tide", "A House of Stairs"],
         }),
-        event: staged(event, theatre::hall()),
-        dates: vec![evening(now, 41, (19, 30))?, evening(now, 42, (15, 0))?],
+        event: with_hall(event, theatre::hall()),
+        dates: vec![
+            local_time(now, 41, (19, 30))?,
+            local_time(now, 42, (15, 0))?,
+        ],
     })
 }
 
-fn strings(now: &Zoned) -> anyhow::Result<Bill> {
+fn strings(now: &Zoned) -> anyhow::Result<SampleShow> {
     let event = json!({
         "name": "Seasons by Candlelight", "artist": "Camerata Aurelia", "venue": THEATRE,
-        "starts_at": evening(now, 37, (20, 0))?, "on_sale_at": evening(now, 10, (10, 0))?,
+        "starts_at": local_time(now, 37, (20, 0))?, "on_sale_at": local_time(now, 10, (10, 0))?,
         "about": {
             "description": "Vivaldi's Four Seasons, played standing and by heart, among a thousand candles.\n\nFriends of \
                 the house book before the sale opens, with the code CANDLE.",
-            "doors_at": evening(now, 37, (19, 15))?,
+            "doors_at": local_time(now, 37, (19, 15))?,
             "address": THEATRE_ADDRESS,
         },
         "codes": [{"code": "CANDLE", "early": true}],
     });
-    Ok(Bill {
+    Ok(SampleShow {
         motif: Motif::Candles,
         artist: json!({
             "name": "Camerata Aurelia", "kind": "orchestra", "genre": "Baroque",
@@ -185,7 +188,7 @@ fn strings(now: &Zoned) -> anyhow::Result<Bill> {
                 the tune leads.",
             "works": ["The Four Seasons", "Venetian Evenings"],
         }),
-        event: staged(event, theatre::hall()),
+        event: with_hall(event, theatre::hall()),
         dates: Vec::new(),
     })
 }

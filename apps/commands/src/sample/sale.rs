@@ -2,10 +2,10 @@
 
 use app_rules::auctions::saleroom::{Closing, NewLot, TaxRule};
 use app_rules::{Money, UserId};
+use sheets::catalogue::euro;
 use uuid::Uuid;
 
 use super::catalogue::{Sample, samples};
-use crate::parsers::lots::{COLUMNS, euro};
 
 /// The sections in sale order, each with its categories and its shipping cost per lot, in euros.
 const SECTIONS: [(&str, &[&str], Option<u64>); 6] = [
@@ -35,7 +35,7 @@ const CONDITIONS: [&str; 5] = [
     "Excellent. No damage was found.",
 ];
 /// The objects donated to the charity.
-const GIFTS: [&str; 8] = [
+const DONATIONS: [&str; 8] = [
     "match shirt",
     "six bottles",
     "archtop guitar",
@@ -46,7 +46,7 @@ const GIFTS: [&str; 8] = [
     "pearl necklace",
 ];
 /// The starting bid for a donated lot, in euros.
-const GIFT_START: u64 = 10;
+const DONATION_START: u64 = 10;
 /// The live sale has one in this many lots.
 const LIVE_EVERY: usize = 32;
 
@@ -65,12 +65,15 @@ pub(crate) fn sale() -> Vec<Sample> {
 /// A few donated lots for a silent auction.
 pub(crate) fn charity() -> Vec<Sample> {
     let lots = samples();
-    let gift = |thing: &&str| lots.iter().find(|lot| lot.thing == *thing);
-    numbered(GIFTS.iter().filter_map(gift).map(|lot| Sample {
-        start: GIFT_START,
+    let first_lot_of = |object: &&str| {
+        lots.iter()
+            .find(|lot| lot.title.ends_with(&format!(", {object}")))
+    };
+    numbered(DONATIONS.iter().filter_map(first_lot_of).map(|lot| Sample {
+        start: DONATION_START,
         reserve: None,
-        is_gift: true,
-        ..*lot
+        is_donated: true,
+        ..lot.clone()
     }))
 }
 
@@ -86,7 +89,7 @@ pub(crate) fn live() -> Vec<Sample> {
 impl Sample {
     fn section(&self) -> Option<usize> {
         let mut sections = SECTIONS.iter();
-        sections.position(|(_, categories, _)| categories.contains(&self.category))
+        sections.position(|(_, categories, _)| categories.contains(&self.category.as_str()))
     }
 
     /// Builds the lot, without pictures.
@@ -97,19 +100,19 @@ impl Sample {
         };
         let one_of = |count: usize| self.seed as usize % count;
         let section = self.section().map(|place| SECTIONS[place]);
-        let seller = SELLERS[one_of(SELLERS.len())].filter(|_| !self.is_gift);
+        let seller = SELLERS[one_of(SELLERS.len())].filter(|_| !self.is_donated);
         NewLot {
-            description: Some(self.description()),
+            description: Some(self.description.clone()),
             condition: Some(CONDITIONS[one_of(CONDITIONS.len())].to_owned()),
-            category: Some(self.category.to_owned()),
+            category: Some(self.category.clone()),
             section: section
-                .filter(|_| !self.is_gift)
+                .filter(|_| !self.is_donated)
                 .map(|(name, ..)| name.to_owned()),
             estimate_low: Some(euros(self.low)),
             estimate_high: Some(euros(self.high)),
             reserve: self.reserve.map(euros),
             seller: seller.map(|id| UserId(Uuid::from_u128(id))),
-            closing: if self.is_gift {
+            closing: if self.is_donated {
                 Closing::Silent
             } else if self.is_live {
                 Closing::Live
@@ -118,31 +121,40 @@ impl Sample {
             },
             shipping: section.and_then(|(.., shipping)| shipping).map(euros),
             tax_rule: (seller.is_some() && one_of(3) == 0).then_some(TaxRule::Margin),
-            ..NewLot::new(self.number.to_string(), self.title(), euros(self.start))
+            ..NewLot::new(
+                self.number.to_string(),
+                self.title.clone(),
+                euros(self.start),
+            )
         }
     }
 }
 
 /// Lots of [`sale`] in CSV.
 pub(crate) fn table(lots: &[Sample]) -> anyhow::Result<String> {
+    let heading = "lot,title,category,description,estimate_low,estimate_high,starting_price,reserve,currency,\
+                   section,condition,seller,shipping,tax_rule";
     let mut writer = csv::Writer::from_writer(Vec::new());
-    let more = ["section", "condition", "seller", "shipping", "tax_rule"];
-    writer.write_record(COLUMNS.iter().chain(&more))?;
-    for sample in lots {
-        let lot = sample.lot();
-        let more = [
+    writer.write_record(heading.split(','))?;
+    let amount = |money: Money| euro().format_amount(money.minor);
+    for lot in lots.iter().map(Sample::lot) {
+        let cells = [
+            Some(lot.label),
+            Some(lot.title),
+            lot.category,
+            lot.description,
+            lot.estimate_low.map(amount),
+            lot.estimate_high.map(amount),
+            Some(amount(lot.start)),
+            lot.reserve.map(amount),
+            Some("EUR".to_owned()),
             lot.section,
             lot.condition,
             lot.seller.map(|seller| seller.0.to_string()),
-            lot.shipping.map(|money| euro().format_amount(money.minor)),
+            lot.shipping.map(amount),
             lot.tax_rule.map(|_| "margin".to_owned()),
         ];
-        writer.write_record(
-            sample
-                .cells()
-                .into_iter()
-                .chain(more.map(Option::unwrap_or_default)),
-        )?;
+        writer.write_record(cells.map(Option::unwrap_or_default))?;
     }
     Ok(String::from_utf8(writer.into_inner()?)?)
 }

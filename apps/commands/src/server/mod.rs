@@ -19,7 +19,7 @@ use gateway::Gateway;
 use grid_config::Settings;
 use outbox::JobRunner;
 
-use payment_providers::{for_gateway, take_payments};
+use payment_providers::{configure_payments, for_gateway};
 
 struct Services {
     providers: Providers,
@@ -35,7 +35,7 @@ pub(crate) fn node_services(settings: &Settings) -> anyhow::Result<Box<dyn NodeS
 
 impl NodeServices for Services {
     fn configure(&self, gateway: &Gateway, settings: &Settings) -> anyhow::Result<()> {
-        take_payments(gateway, &settings.payments, Some(self.providers.clone()))
+        configure_payments(gateway, &settings.payments, Some(self.providers.clone()))
     }
 
     fn job_runner(
@@ -44,11 +44,11 @@ impl NodeServices for Services {
         settings: &Settings,
         ticket_key: &[u8; SECRET_BYTES],
     ) -> anyhow::Result<Arc<dyn JobRunner>> {
-        let own_pages = settings.gateway.public_url.clone();
-        let own_pages = own_pages.unwrap_or_else(|| format!("http://{}", gateway.address()));
+        let pages_url = settings.gateway.public_url.clone();
+        let pages_url = pages_url.unwrap_or_else(|| format!("http://{}", gateway.address()));
         enable_wallet_registration(gateway);
         let mail_content = Arc::new(gateway.mail_content_source());
-        let mailer = Mailer::new(&settings.mail, &own_pages, mail_content)
+        let mailer = Mailer::new(&settings.mail, &pages_url, mail_content)
             .map_err(|error| Failure::Usage(format!("emails cannot be sent: {error}")))?;
         let services = settings.gateway.identity.push_services.clone();
         let pushes = PushSender::new(app_api::push_key(ticket_key), services);
@@ -62,7 +62,7 @@ impl NodeServices for Services {
 }
 
 pub(crate) fn configure_standalone(gateway: &Gateway, settings: &Settings) -> anyhow::Result<()> {
-    take_payments(gateway, &settings.payments, for_gateway(&settings.payments))?;
+    configure_payments(gateway, &settings.payments, for_gateway(&settings.payments))?;
     enable_wallet_registration(gateway);
     Ok(())
 }
@@ -82,8 +82,8 @@ fn pass_updater(gateway: &Gateway) -> PassUpdater {
 
 /// Lets a gateway register an event with Google Wallet before a user saves a ticket for it.
 fn enable_wallet_registration(gateway: &Gateway) {
-    let introduce = |class| Box::pin(app_providers::register_google_event(class)) as _;
-    gateway.set_event_publisher(EventPublisher(Box::new(introduce)));
+    let register = |class| Box::pin(app_providers::register_google_event(class)) as _;
+    gateway.set_event_publisher(EventPublisher(Box::new(register)));
 }
 
 /// Converts the gateway's purchase records to the pump's types.

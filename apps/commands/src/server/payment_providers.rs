@@ -1,13 +1,12 @@
 //! Sets up payment providers: gateways receive the providers' webhooks, and nodes call their APIs.
 
-use std::future::Future;
-use std::pin::Pin;
 use std::sync::Arc;
 
 use anyhow::Context as _;
 use app_api::{AffectedPayments, GatewayExt as _, PaymentSetup, ProviderQueries};
 use app_providers::Providers;
 use app_rules::Money;
+use futures_util::future::BoxFuture;
 use gateway::Gateway;
 use grid_config::PaymentSettings;
 use serde_json::Value;
@@ -21,18 +20,10 @@ impl ProviderQueries for ProviderLookup {
         &'a self,
         provider: &'a str,
         webhook: &'a Value,
-    ) -> Pin<Box<dyn Future<Output = Option<AffectedPayments>> + Send + 'a>> {
+    ) -> BoxFuture<'a, Option<AffectedPayments>> {
         Box::pin(async move {
-            let concerned = self
-                .0
-                .affected_payments(provider, webhook)
-                .await?
-                .into_iter();
-            Some(
-                concerned
-                    .map(|whose| (whose.entity, whose.payment_id))
-                    .collect(),
-            )
+            let owners = self.0.affected_payments(provider, webhook).await?;
+            Some(owners.iter().map(|it| (it.entity, it.payment_id)).collect())
         })
     }
 
@@ -42,7 +33,7 @@ impl ProviderQueries for ProviderLookup {
 }
 
 /// Configures the gateway's payment providers, if there are any.
-pub(crate) fn take_payments(
+pub(crate) fn configure_payments(
     gateway: &Gateway,
     settings: &PaymentSettings,
     providers: Option<Providers>,
@@ -60,7 +51,7 @@ pub(crate) fn take_payments(
     gateway.set_payments(PaymentSetup {
         stripe_secret: secret.map(|secret| secret.trim().to_owned()),
         needs_mail: settings.needs_mail(),
-        lacks_payouts: settings.has_provider() && settings.provider_url.is_none(),
+        lacks_payouts: settings.provider_url.is_none(),
         providers: providers
             .map(|providers| Arc::new(ProviderLookup(providers)) as Arc<dyn ProviderQueries>),
     });

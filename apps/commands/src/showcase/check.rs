@@ -3,48 +3,33 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use anyhow::{bail, ensure};
+use anyhow::ensure;
 use cli_platform::commands::up::database::DatabaseState;
 use cli_shared::output::grouped;
 use data_pump::reports::{self, Selection};
-use serde::Deserialize;
 use uuid::Uuid;
 
 use super::progress::Progress;
 use super::world::{Arena, Purchase, World};
+use crate::client::Holder;
 
 /// How long the database may take to catch up. Another scenario may keep it stopped for a part of that time.
 const PUMP_WAIT: Duration = Duration::from_secs(120);
 const POLL_PAUSE: Duration = Duration::from_secs(1);
 
-#[derive(Debug, Deserialize)]
-struct Holder {
-    hold_id: Uuid,
-    buyer_id: Uuid,
-    seats: Vec<u32>,
-    payment_reference: Option<String>,
-}
-
 fn compare(ledger: &[Purchase], holders: &[Holder]) -> anyhow::Result<()> {
     // Open holds come and go between the pages of the list, so only sold seats can be compared.
-    let sold = || {
-        holders
-            .iter()
-            .filter(|holder| holder.payment_reference.is_some())
-    };
+    let sold = holders.iter().filter(|it| it.payment_reference.is_some());
     let mut seats = BTreeSet::new();
-    if let Some(seat) = sold()
-        .flat_map(|holder| &holder.seats)
-        .find(|seat| !seats.insert(**seat))
-    {
-        bail!("seat {seat} was sold twice");
+    for seat in sold.clone().flat_map(|holder| &holder.seats) {
+        ensure!(seats.insert(seat), "seat {seat} was sold twice");
     }
-    let by_hold: BTreeMap<_, _> = sold()
+    let by_hold: BTreeMap<_, _> = sold
         .map(|holder| (holder.hold_id, (holder.buyer_id, holder.seats.len())))
         .collect();
-    let lost = ledger
-        .iter()
-        .filter(|one| by_hold.get(&one.hold_id) != Some(&(one.buyer, one.seats)));
+    let lost = ledger.iter().filter(|purchase| {
+        by_hold.get(&purchase.hold_id) != Some(&(purchase.buyer, purchase.seats))
+    });
     let lost = lost.count();
     ensure!(
         lost == 0,
@@ -71,7 +56,7 @@ async fn missing_in_sql(url: &str, event_id: Uuid, ledger: &[Purchase]) -> anyho
     }
     Ok(ledger
         .iter()
-        .filter(|one| tickets.get(&one.hold_id) != Some(&one.seats))
+        .filter(|purchase| tickets.get(&purchase.hold_id) != Some(&purchase.seats))
         .count())
 }
 
@@ -92,7 +77,7 @@ pub(super) async fn run(
         .await?;
     compare(&ledger, &holders)?;
     let deadline = Instant::now() + PUMP_WAIT;
-    let places = loop {
+    let stores = loop {
         let state = world.switches.database.borrow().clone();
         let problem = match state {
             DatabaseState::None | DatabaseState::Failed(_) => break "the grid",
@@ -109,7 +94,7 @@ pub(super) async fn run(
         tokio::time::sleep(POLL_PAUSE).await;
     };
     Ok(format!(
-        "Nothing was lost: all {purchases} purchases are in {places}, and no seat was sold twice."
+        "Nothing was lost: all {purchases} purchases are in {stores}, and no seat was sold twice."
     ))
 }
 
@@ -129,6 +114,7 @@ mod tests {
             hold_id: id(hold),
             buyer_id: id(buyer),
             seats: vec![seat],
+            expires_at: None,
             payment_reference: is_paid.then(String::new),
         };
         let verdict = |second| {

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use app_rules::auctions::saleroom::{ClerkAction, LivePhase, LotNow, RingStatus, Rings};
 use cli_shared::api::Api;
-use cli_shared::failure::Failure;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use crate::client::rejection_code;
 use crate::demo::sales::Sale;
 
 /// The time between two actions of the clerk.
@@ -105,31 +105,29 @@ impl Clerk<'_> {
             match self.act(&paddles).await {
                 Ok(Some(end)) => return Ok(end),
                 Ok(None) => {}
-                Err(error) => match error.downcast_ref() {
-                    Some(Failure::Refused { code, .. }) if code == "sale_not_open" => {
-                        return Ok(End::TakenOver);
-                    }
-                    // An online bid came first, or a node is restarting. The next turn reads the ring again.
-                    _ => tracing::debug!("the scripted clerk's action failed: {error:#}"),
-                },
+                Err(error) if rejection_code(&error) == Some("sale_not_open") => {
+                    return Ok(End::TakenOver);
+                }
+                // An online bid came first, or a node is restarting. The next turn reads the ring again.
+                Err(error) => tracing::debug!("the scripted clerk's action failed: {error:#}"),
             }
         }
     }
 }
 
-/// Conducts `first`, then one new sale after another. `pictured` is the number of lots that get pictures.
+/// Conducts `first`, then one new sale after another. `pictures_max` is the number of lots that get pictures.
 pub(super) async fn run(
     api: &Api,
     user: Uuid,
     first: &Sale,
-    pictured: usize,
+    pictures_max: usize,
     announce: impl Fn(Uuid),
 ) -> anyhow::Result<()> {
-    let mut later = None;
+    let mut successor = None;
     for _ in 0..SALES_MAX {
-        let sale = later.as_ref().unwrap_or(first);
+        let sale = successor.as_ref().unwrap_or(first);
         announce(sale.id);
-        if let Err(error) = sale.illustrate(api, pictured).await {
+        if let Err(error) = sale.add_pictures(api, pictures_max).await {
             tracing::warn!("the live lots have no pictures: {error:#}");
         }
         let clerk = Clerk {
@@ -139,7 +137,7 @@ pub(super) async fn run(
         };
         match clerk.conduct().await? {
             End::TakenOver => return clerk.call("announce", json!({})).await.map(drop),
-            End::SaleEnded => later = Some(Sale::live(api).await?),
+            End::SaleEnded => successor = Some(Sale::live(api).await?),
         }
         clerk.call("announce", json!({"text": FAREWELL})).await?;
     }

@@ -2,15 +2,14 @@
 
 use std::time::Duration;
 
-use cli_shared::api::Money;
 use futures_util::future::join_all;
 use jiff::{SignedDuration, Timestamp};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::world::{World, simulated_user};
+use crate::client::{Auction, submit};
 use crate::demo::sales::Sale;
 use crate::demo::{AUCTIONS, Demo, create_auction};
 
@@ -22,15 +21,8 @@ const BIDDERS_PER_AUCTION: usize = 3;
 /// A little less than the 500 lots of the catalogue take.
 const CATALOGUE_PAUSE: Duration = Duration::from_hours(4);
 
-#[derive(Deserialize)]
-struct Auction {
-    status: String,
-    end_time: Timestamp,
-    minimum_next: Option<Money>,
-}
-
 /// A failure is expected while a scenario runs, and the next turn tries again.
-fn ignore(outcome: anyhow::Result<()>) {
+fn log_failure(outcome: anyhow::Result<()>) {
     if let Err(error) = outcome {
         tracing::debug!("a simulated user's request failed: {error:#}");
     }
@@ -40,10 +32,7 @@ fn ignore(outcome: anyhow::Result<()>) {
 pub(super) async fn named_user(world: &World, role: &str) -> anyhow::Result<Uuid> {
     let user = simulated_user()?;
     let name = json!({"name": format!("Simulated {role} {:04x}", user.as_u128() as u16)});
-    world
-        .client(user)
-        .post::<Value>("/v1/person/set", &name, None)
-        .await?;
+    submit(&world.client(user), "/v1/person/set", &name).await?;
     Ok(user)
 }
 
@@ -57,43 +46,34 @@ async fn purchase(world: &World) -> anyhow::Result<()> {
 /// One of the demo's auctions, and its successors.
 struct AuctionSlot {
     id: String,
-    place: usize,
+    index: usize,
     bidders: Vec<Uuid>,
 }
 
 impl AuctionSlot {
-    async fn turn(&mut self, world: &World) -> anyhow::Result<()> {
+    async fn bid_or_replace(&mut self, world: &World) -> anyhow::Result<()> {
         let auction: Auction = world.api.get(&format!("/v1/auctions/{}", self.id)).await?;
-        if !matches!(auction.status.as_str(), "open" | "scheduled") {
-            self.id = create_auction(&world.api, &AUCTIONS[self.place], true).await?;
+        if !auction.can_still_sell() {
+            self.id = create_auction(&world.api, &AUCTIONS[self.index], true).await?;
             return Ok(());
         }
-        let is_early = Timestamp::now() + LAST_BID < auction.end_time;
-        let Some(minimum) = auction
-            .minimum_next
-            .filter(|_| is_early && world.can_simulate)
-        else {
+        let end_time: Timestamp = auction.end_time.parse()?;
+        if !world.can_simulate || Timestamp::now() + LAST_BID >= end_time {
             return Ok(());
-        };
+        }
         while self.bidders.len() < BIDDERS_PER_AUCTION {
             self.bidders.push(named_user(world, "bidder").await?);
         }
         self.bidders.rotate_left(1);
-        let (path, bid) = (
-            format!("/v1/auctions/{}/bids", self.id),
-            json!({"amount": minimum.amount}),
-        );
-        world
-            .client(self.bidders[0])
-            .post::<Value>(&path, &bid, None)
-            .await
-            .map(drop)
+        let path = format!("/v1/auctions/{}/bids", self.id);
+        let bid = json!({"amount": auction.minimum_next.amount});
+        submit(&world.client(self.bidders[0]), &path, &bid).await
     }
 
     async fn run(mut self, world: &World) {
-        sleep(BID_PAUSE * self.place as u32 / AUCTIONS.len() as u32).await;
+        sleep(BID_PAUSE * self.index as u32 / AUCTIONS.len() as u32).await;
         loop {
-            ignore(self.turn(world).await);
+            log_failure(self.bid_or_replace(world).await);
             sleep(BID_PAUSE).await;
         }
     }
@@ -103,16 +83,16 @@ pub(super) async fn run(world: &World, demo: &Demo) {
     let buying = async {
         if world.can_simulate {
             loop {
-                ignore(purchase(world).await);
+                log_failure(purchase(world).await);
                 sleep(PURCHASE_PAUSE).await;
             }
         }
     };
     let slots = demo.auctions.iter().enumerate();
-    let slots = slots.map(|(place, (id, _))| {
+    let slots = slots.map(|(index, id)| {
         AuctionSlot {
             id: id.clone(),
-            place,
+            index,
             bidders: Vec::new(),
         }
         .run(world)
@@ -121,7 +101,10 @@ pub(super) async fn run(world: &World, demo: &Demo) {
         loop {
             sleep(CATALOGUE_PAUSE).await;
             match Sale::of_auction_house(&world.api).await {
-                Ok(sale) => ignore(sale.illustrate(&world.api, demo.stage.pictured).await),
+                Ok(sale) => log_failure(
+                    sale.add_pictures(&world.api, demo.options.pictures_max)
+                        .await,
+                ),
                 Err(error) => tracing::warn!("the showcase has no new catalogue: {error:#}"),
             }
         }

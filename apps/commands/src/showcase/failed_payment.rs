@@ -10,40 +10,31 @@ use serde_json::{Value, json};
 
 use super::crowd::named_user;
 use super::world::World;
+use crate::client::submit;
 
 const POLL_PAUSE: Duration = Duration::from_millis(200);
 const POLLS_MAX: u32 = 150;
 
-pub(super) async fn stage(world: &World) -> anyhow::Result<()> {
+pub(super) async fn create(world: &World) -> anyhow::Result<()> {
     let behaviour = format!("{}/behaviour", world.mailbox_url.trim_end_matches("/mail"));
     let http = http_client::plain();
     let outage = json!({"away_ms": (POLL_PAUSE * POLLS_MAX).as_millis()});
-    http.post(&behaviour)
-        .json(&outage)
-        .send()
-        .await?
-        .error_for_status()?;
-    let staged = top_up_and_suspend(world).await;
-    http.post(&behaviour)
-        .json(&json!({}))
-        .send()
-        .await?
-        .error_for_status()?;
-    staged
+    let set_behaviour = |body: &Value| http.post(&behaviour).json(body).send();
+    set_behaviour(&outage).await?.error_for_status()?;
+    let outcome = top_up_and_suspend(world).await;
+    set_behaviour(&json!({})).await?.error_for_status()?;
+    outcome
 }
 
 async fn top_up_and_suspend(world: &World) -> anyhow::Result<()> {
     let buyer = named_user(world, "buyer").await?;
     let money = json!({"money": {"amount": "25.00", "currency": "EUR"}});
-    world
-        .client(buyer)
-        .post::<Value>("/v1/wallets/top-up", &money, None)
-        .await?;
+    submit(&world.client(buyer), "/v1/wallets/top-up", &money).await?;
+    let api = &world.api;
     for _ in 0..POLLS_MAX {
         // Only the partition's leader knows the error, and adds it to the reason.
-        for gateway in world.api.gateways() {
-            let jobs = world
-                .api
+        for gateway in api.gateways() {
+            let jobs = api
                 .get_once::<Vec<Value>>(gateway, "/admin/v1/outbox", POLL_PAUSE * 10)
                 .await;
             let mut jobs = jobs.unwrap_or_default().into_iter();
@@ -54,12 +45,7 @@ async fn top_up_and_suspend(world: &World) -> anyhow::Result<()> {
                     "/admin/v1/outbox/{}/{}/suspend",
                     job["partition"], job["number"]
                 );
-                if world
-                    .api
-                    .post_once(gateway, &path, POLL_PAUSE * 50)
-                    .await
-                    .is_ok()
-                {
+                if api.post_once(gateway, &path, POLL_PAUSE * 50).await.is_ok() {
                     return Ok(());
                 }
             }

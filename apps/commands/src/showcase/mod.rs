@@ -1,4 +1,4 @@
-//! `grid up --showcase`: a demo that lives, and three scenarios that the console starts.
+//! `grid up --showcase`: a demo with simulated users, and three scenarios that the console starts.
 //!
 //! ```text
 //!   console ─► node ─ admin token ─► this module's server, on loopback ─► scenario ─► load, supervisor, database
@@ -94,10 +94,10 @@ impl Showcase {
             .take()
             .context("the showcase runs already")?;
         let world = Arc::new(World::new(api, demo, self.switches.clone())?);
-        let (api, pictured) = (&world.api, demo.stage.pictured);
+        let (api, pictures_max) = (&world.api, demo.options.pictures_max);
         let conducting = async {
             if let Some(live) = &demo.live
-                && let Err(error) = clerk::run(api, context.user, live, pictured, |sale| {
+                && let Err(error) = clerk::run(api, context.user, live, pictures_max, |sale| {
                     *world.live_sale.lock() = sale
                 })
                 .await
@@ -106,10 +106,10 @@ impl Showcase {
             }
         };
         let paying = async {
-            demo.fund(api).await;
-            if demo.stage.sandbox_pays
+            demo.fund_promoter(api).await;
+            if demo.options.sandbox_pays
                 && world.can_simulate
-                && let Err(error) = failed_payment::stage(&world).await
+                && let Err(error) = failed_payment::create(&world).await
             {
                 tracing::warn!("the showcase has no failed payment job: {error:#}");
             }
@@ -122,7 +122,7 @@ impl Showcase {
             ),
             Box::pin(conducting),
             Box::pin(paying),
-            Box::pin(demo.illustrate(api)),
+            Box::pin(demo.add_pictures(api)),
             Box::pin(crowd::run(&world, demo)),
         );
         served

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, bail, ensure};
 use cli_platform::commands::up::database::DatabaseState;
 use cli_platform::status::cluster::ClusterStatus;
-use cli_shared::failure::Failure;
 use cli_shared::output::grouped;
 use grid::health::PartitionHealth;
 use grid_core::SlotLayout;
@@ -18,6 +17,7 @@ use uuid::Uuid;
 use super::check;
 use super::progress::Progress;
 use super::world::{Arena, World, simulated_user};
+use crate::client::rejection_code;
 
 const RUSH_TIME: Duration = Duration::from_secs(45);
 const RUSH_TICK: Duration = Duration::from_millis(10);
@@ -84,7 +84,8 @@ impl Scenario {
 
 /// Whether the grid gave a definite answer, such as "sold out".
 fn is_rejection(error: &anyhow::Error) -> bool {
-    matches!(error.downcast_ref(), Some(Failure::Refused { code, .. }) if !matches!(code.as_str(), "unavailable" | "overloaded" | "internal"))
+    rejection_code(error)
+        .is_some_and(|code| !matches!(code, "unavailable" | "overloaded" | "internal"))
 }
 
 async fn rush_buyer(
@@ -94,7 +95,7 @@ async fn rush_buyer(
     pays: bool,
 ) -> anyhow::Result<()> {
     let buyer = simulated_user()?;
-    // Half of the others look at the smaller shows.
+    // Half of the buyers who do not pay browse the smaller shows.
     let others = &world.other_events;
     let other = others
         .get((number / 2) as usize % others.len().max(1))
@@ -135,15 +136,15 @@ async fn offer_load(world: &Arc<World>, arena: &Arc<Arena>) -> (u64, u64) {
 }
 
 /// Reports each change in the number of running nodes.
-async fn follow_size(world: &World, progress: &Progress) -> std::convert::Infallible {
-    let mut most = None;
+async fn report_growth(world: &World, progress: &Progress) -> std::convert::Infallible {
+    let mut nodes_max = None;
     loop {
         if let Ok(cluster) = ClusterStatus::fetch(&world.api).await {
             let nodes = cluster.nodes.len();
-            if most.is_some_and(|most| nodes > most) {
+            if nodes_max.is_some_and(|nodes_max| nodes > nodes_max) {
                 progress.step(format!("The autoscaler has grown the grid to {nodes} nodes, and replicas move to the new ones."));
             }
-            most = most.max(Some(nodes));
+            nodes_max = nodes_max.max(Some(nodes));
         }
         sleep(2 * POLL_PAUSE).await;
     }
@@ -159,7 +160,7 @@ async fn rush(world: &Arc<World>, arena: &Arc<Arena>, progress: &Progress) -> an
     ));
     let (arrived, failed) = tokio::select! {
         counts = offer_load(world, arena) => counts,
-        never = follow_size(world, progress) => match never {},
+        never = report_growth(world, progress) => match never {},
     };
     progress.step(format!(
         "The rush is over: {} buyers came, and {failed} of them got no answer.",
@@ -171,7 +172,7 @@ async fn rush(world: &Arc<World>, arena: &Arc<Arena>, progress: &Progress) -> an
 /// Polls the status until `extract` finds something in it.
 async fn await_status<T>(
     world: &World,
-    missing: &str,
+    timeout_message: &str,
     extract: impl Fn(&ClusterStatus) -> Option<T>,
 ) -> anyhow::Result<T> {
     let deadline = Instant::now() + STATUS_TIMEOUT;
@@ -187,7 +188,7 @@ async fn await_status<T>(
         sleep(POLL_PAUSE).await;
     }
     bail!(
-        "{missing} within {} s; see the doctor's findings",
+        "{timeout_message} within {} s; see the doctor's findings",
         STATUS_TIMEOUT.as_secs()
     )
 }
@@ -199,7 +200,7 @@ fn partition_of(cluster: &ClusterStatus, event_id: Uuid) -> Option<&PartitionHea
 }
 
 /// The arena's partition and its leader, once that is another node than the console's.
-async fn victim(
+async fn leader_to_kill(
     world: &World,
     arena: &Arena,
     progress: &Progress,
@@ -248,7 +249,7 @@ async fn kill_leader(
     progress: &Progress,
     console: u64,
 ) -> anyhow::Result<()> {
-    let (partition, node) = victim(world, arena, progress, console).await?;
+    let (partition, node) = leader_to_kill(world, arena, progress, console).await?;
     let is_up = |cluster: &ClusterStatus| cluster.statuses().any(|status| status.node_id == node);
     world.switches.kill.send_replace(node);
     let killed = Instant::now();
@@ -283,7 +284,7 @@ async fn kill_leader(
 
 async fn stop_database(world: &World, arena: &Arena, progress: &Progress) -> anyhow::Result<()> {
     let mut database = world.switches.database.clone();
-    let mut becomes = async move |is_running: bool| {
+    let mut await_running = async move |is_running: bool| {
         let waiting =
             database.wait_for(|state| matches!(state, DatabaseState::Running { .. }) == is_running);
         matches!(
@@ -291,9 +292,9 @@ async fn stop_database(world: &World, arena: &Arena, progress: &Progress) -> any
             Ok(Ok(_))
         )
     };
-    ensure!(becomes(true).await, "PostgreSQL has not started yet");
+    ensure!(await_running(true).await, "PostgreSQL has not started yet");
     world.switches.pause_database.send_replace(true);
-    if becomes(false).await {
+    if await_running(false).await {
         progress.step(format!(
             "PostgreSQL is stopped for {} seconds. Sales go on, and the pump's lag grows.",
             DATABASE_OUTAGE.as_secs()
@@ -308,7 +309,7 @@ async fn stop_database(world: &World, arena: &Arena, progress: &Progress) -> any
     }
     world.switches.pause_database.send_replace(false);
     ensure!(
-        becomes(true).await,
+        await_running(true).await,
         "PostgreSQL did not start again; see the output of `grid up`"
     );
     progress.step("PostgreSQL runs again, and the pump writes the backlog from the nodes' logs.");

@@ -49,12 +49,12 @@ pub(super) async fn serve(
 }
 
 impl Server {
-    fn admit(&self, headers: &HeaderMap) -> Result<(), Rejection> {
-        let shown = headers
+    fn authorize(&self, headers: &HeaderMap) -> Result<(), Rejection> {
+        let bearer = headers
             .get(header::AUTHORIZATION)
             .and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
-        let is_admitted = shown.is_some_and(|token| self.token.matches(token));
-        is_admitted.then_some(()).ok_or((
+        let is_admin = bearer.is_some_and(|token| self.token.matches(token));
+        is_admin.then_some(()).ok_or((
             StatusCode::UNAUTHORIZED,
             "this address needs the admin token",
         ))
@@ -65,7 +65,7 @@ async fn list(
     State(server): State<Arc<Server>>,
     headers: HeaderMap,
 ) -> Result<Json<Value>, Rejection> {
-    server.admit(&headers)?;
+    server.authorize(&headers)?;
     let listed = server.scenarios.iter().map(|(scenario, progress)| {
         json!({"name": scenario.name(), "obstacle": scenario.obstacle(&server.world), "run": progress.read()})
     });
@@ -77,7 +77,7 @@ async fn start(
     headers: HeaderMap,
     Json(start): Json<Start>,
 ) -> Result<(), Rejection> {
-    server.admit(&headers)?;
+    server.authorize(&headers)?;
     let found = server
         .scenarios
         .iter()

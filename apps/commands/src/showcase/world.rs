@@ -40,7 +40,7 @@ pub(super) struct Purchase {
     pub(super) seats: usize,
 }
 
-/// One date of the arena's concert. Its seats bound the ledger.
+/// One date of the arena's concert. The ledger cannot outgrow its seats.
 pub(super) struct Arena {
     pub(super) event_id: Uuid,
     pub(super) ledger: Mutex<Vec<Purchase>>,
@@ -49,7 +49,7 @@ pub(super) struct Arena {
 pub(super) struct World {
     /// The operator's client.
     pub(super) api: Api,
-    /// One client per gateway, which each prefers.
+    /// One client per gateway; each tries its own gateway first.
     clients: Vec<Api>,
     pub(super) switches: Switches,
     /// Simulated users state their own IDs, which only mode `trusted` accepts.
@@ -98,8 +98,8 @@ impl World {
                 .map(client)
                 .collect::<Result<_, _>>()?,
             switches,
-            can_simulate: !demo.wants_token,
-            mailbox_url: demo.stage.mails.clone(),
+            can_simulate: !demo.requires_token,
+            mailbox_url: demo.options.mailbox_url.clone(),
             live_sale: Mutex::new(demo.live.as_ref().map(|sale| sale.id).unwrap_or_default()),
             other_events: others.filter_map(|id| id.parse().ok()).collect(),
             arena: Mutex::new(Arena::new(demo.event_id.parse()?)),
@@ -116,7 +116,7 @@ impl World {
         self.clients[user.as_bytes()[15] as usize % self.clients.len()].as_user(user)
     }
 
-    /// Adds a date to the concert if the present one is nearly sold out.
+    /// Adds a date to the concert if the current one is nearly sold out.
     pub(super) async fn keep_seats_on_sale(&self) -> anyhow::Result<()> {
         let arena = self.arena();
         let sold: usize = arena
@@ -148,8 +148,8 @@ impl World {
         let holds = format!("/v1/events/{}/holds", arena.event_id);
         let section = &self.sections
             [usize::from(u16::from_be_bytes([bytes[12], bytes[13]])) % self.sections.len()];
-        let wanted = json!({"quantity": 1 + bytes[14] % 3, "section": section});
-        let hold: Hold = client.post(&holds, &wanted, None).await?;
+        let request = json!({"quantity": 1 + bytes[14] % 3, "section": section});
+        let hold: Hold = client.post(&holds, &request, None).await?;
         let payment = json!({"payment_reference": "simulated"});
         client
             .post::<Value>(&format!("{holds}/{}/confirm", hold.hold_id), &payment, None)

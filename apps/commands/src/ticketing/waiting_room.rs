@@ -81,8 +81,8 @@ pub(crate) struct CreateArgs {
     commitment: Option<String>,
 }
 
-fn path(event_id: &str, step: &str) -> String {
-    format!("/v1/events/{}/waiting-room{step}", escape(event_id))
+fn path(event_id: &str, suffix: &str) -> String {
+    format!("/v1/events/{}/waiting-room{suffix}", escape(event_id))
 }
 
 pub(crate) async fn run(context: &Context, command: WaitingRoomCommand) -> anyhow::Result<()> {
@@ -93,24 +93,24 @@ pub(crate) async fn run(context: &Context, command: WaitingRoomCommand) -> anyho
             print(context, &value)
         }
         WaitingRoomCommand::Pause { event_id } => {
-            step(context, &event_id, "/pause", json!({})).await
+            control(context, &event_id, "/pause", json!({})).await
         }
         WaitingRoomCommand::Resume { event_id } => {
-            step(context, &event_id, "/resume", json!({})).await
+            control(context, &event_id, "/resume", json!({})).await
         }
         WaitingRoomCommand::Rate {
             event_id,
             rate_per_minute,
         } => {
             let body = json!({"rate_per_minute": rate_per_minute});
-            step(context, &event_id, "/rate", body).await
+            control(context, &event_id, "/rate", body).await
         }
         WaitingRoomCommand::Open { event_id, secret } => {
             let body = match secret {
                 Some(secret) => json!({"secret": secret}),
                 None => json!({}),
             };
-            step(context, &event_id, "/open", body).await
+            control(context, &event_id, "/open", body).await
         }
         WaitingRoomCommand::Proof { event_id } => proof(context, &event_id).await,
         WaitingRoomCommand::Commitment { secret } => {
@@ -138,9 +138,14 @@ async fn create(context: &Context, args: CreateArgs) -> anyhow::Result<()> {
     print(context, &created)
 }
 
-async fn step(context: &Context, event_id: &str, step: &str, body: Value) -> anyhow::Result<()> {
+async fn control(
+    context: &Context,
+    event_id: &str,
+    suffix: &str,
+    body: Value,
+) -> anyhow::Result<()> {
     let api = context.api()?;
-    let _: Value = api.post(&path(event_id, step), &body, None).await?;
+    let _: Value = api.post(&path(event_id, suffix), &body, None).await?;
     let value: Value = api.get(&path(event_id, "")).await?;
     print(context, &value)
 }

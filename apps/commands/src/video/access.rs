@@ -50,22 +50,22 @@ impl Attempt {
     }
 
     /// `None` if the parameter is missing, or repeated: MediaMTX might then use another value than the checked one.
-    fn only<T: FromStr>(&self, name: &str) -> Option<T> {
+    fn single_parameter<T: FromStr>(&self, name: &str) -> Option<T> {
         let mut values = self.parameters(name);
         let value = values.next()?.parse().ok();
         value.filter(|_| values.next().is_none())
     }
 
     fn clip(&self) -> Option<Clip> {
-        let seconds = self.only("duration");
+        let seconds = self.single_parameter("duration");
         let seconds: f64 = seconds.filter(|seconds| (0.0..=CLIP_S_MAX).contains(seconds))?;
-        let start: Timestamp = self.only("start")?;
+        let start: Timestamp = self.single_parameter("start")?;
         let end = start.checked_add(Duration::from_secs_f64(seconds)).ok()?;
         let whole_ms = |at: Timestamp| Timestamp::from_millisecond(at.as_millisecond()).ok();
         Some(Clip {
             from: whole_ms(start)?,
             to: whole_ms(end)?,
-            lot: self.only("lot"),
+            lot: self.single_parameter("lot"),
         })
     }
 
@@ -82,7 +82,7 @@ impl Attempt {
     }
 
     /// Requests for a player's page or for ICE servers have no ID.
-    fn needs_viewer_place(&self) -> bool {
+    fn counts_as_viewer(&self) -> bool {
         self.action == "read" && self.protocol != "hls" && self.id.is_some()
     }
 }
@@ -129,7 +129,7 @@ impl Access<'_> {
             tracing::info!(path, "a publisher is rejected, because another is on air");
             return false;
         }
-        !attempt.needs_viewer_place() || self.streams.admit_viewer(path)
+        !attempt.counts_as_viewer() || self.streams.admit_viewer(path)
     }
 
     async fn check_key(&self, attempt: &Attempt) -> Option<()> {

@@ -22,10 +22,8 @@ pub(crate) struct VideoArgs {
 }
 
 pub(crate) async fn run(context: &Context, args: VideoArgs) -> anyhow::Result<()> {
-    let (mut terminate, mut interrupt) = (
-        signal(SignalKind::terminate())?,
-        signal(SignalKind::interrupt())?,
-    );
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
     let settings = grid_config::load(args.config.as_deref())
         .map_err(|error| Failure::Usage(error.to_string()))?;
     let Some(origins) = settings.video.origins() else {
@@ -41,7 +39,7 @@ pub(crate) async fn run(context: &Context, args: VideoArgs) -> anyhow::Result<()
         tracing::warn!("{warning}");
     }
     tracing::info!(
-        version = %server.version(),
+        version = %server.version,
         origins.webrtc,
         origins.hls,
         origins.rtmp,

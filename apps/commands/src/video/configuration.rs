@@ -13,7 +13,7 @@ pub(super) const VARIABLES: [(&str, &str); 1] = [("MTX_MOQ", "false")];
 
 #[derive(Debug)]
 pub(super) struct Configuration {
-    file: PathBuf,
+    pub(super) file: PathBuf,
     content: Value,
 }
 
@@ -87,10 +87,6 @@ impl Configuration {
             file: folder.join("mediamtx.yml"),
             content,
         })
-    }
-
-    pub(super) fn file(&self) -> &Path {
-        &self.file
     }
 
     pub(super) fn write(&self, is_recording: bool) -> anyhow::Result<()> {

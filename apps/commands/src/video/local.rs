@@ -49,7 +49,7 @@ impl Video {
         let Self::Local(server) = self else {
             return Vec::new();
         };
-        let settings = server.settings();
+        let settings = &server.settings;
         let values = [
             ("HOST", settings.listen.to_string()),
             ("WEBRTC_PORT", settings.webrtc_port.to_string()),
@@ -90,7 +90,7 @@ impl Video {
             Self::Missing(error) => format!("  video       none: {error}\n"),
             Self::Local(server) => {
                 let usage = "a clerk publishes from the console, or gets a key for OBS there";
-                let usual = || format!("{}; {usage}", server.version());
+                let usual = || format!("{}; {usage}", server.version);
                 let line = server.version_warning().unwrap_or_else(usual);
                 format!("  video       {line}\n")
             }

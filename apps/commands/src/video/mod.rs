@@ -43,8 +43,8 @@ const CHECK_PAUSE: Duration = Duration::from_secs(1);
 
 /// The folder of the recordings, which has a subfolder for each ring.
 pub(crate) fn recordings_folder(settings: &VideoSettings, data_dir: &DataDir) -> PathBuf {
-    let usual = || data_dir.path().join("video/recordings");
-    settings.recordings.clone().unwrap_or_else(usual)
+    let default = || data_dir.path().join("video/recordings");
+    settings.recordings.clone().unwrap_or_else(default)
 }
 
 /// The sale and the ring of a stream's name, `SALE_RING`. Each ring has only one valid spelling.
@@ -101,14 +101,6 @@ impl MediaServer {
         })
     }
 
-    pub(crate) const fn settings(&self) -> &VideoSettings {
-        &self.settings
-    }
-
-    pub(crate) const fn version(&self) -> Version {
-        self.version
-    }
-
     /// `None` if the installed version is a tested one.
     pub(crate) fn version_warning(&self) -> Option<String> {
         self.version.warning(&self.settings)
@@ -135,7 +127,7 @@ impl MediaServer {
             error = access::serve(listener, &api, &streams) => Err(error),
             never = streams.keep_polling() => Ok(never),
             never = streams.keep_stopping_ended(&api) => Ok(never),
-            never = process::keep_running(self, configuration.file()) => Ok(never),
+            never = process::keep_running(self, &configuration.file) => Ok(never),
             never = self.guard_disk(&configuration, is_recording) => Ok(never),
             never = Recordings::new(&self.folder).keep_logging(&api) => Ok(never),
         }
@@ -158,14 +150,15 @@ impl MediaServer {
 
     /// Recording resumes only with a margin, so that it does not stop and start every second.
     fn has_space(&self, is_recording: bool) -> bool {
-        let least = self.settings.free_bytes_min;
-        let least = if is_recording {
-            least
+        let required = self.settings.free_bytes_min;
+        let required = if is_recording {
+            required
         } else {
-            least.saturating_add(least / 4)
+            required.saturating_add(required / 4)
         };
         let disk = rustix::fs::statvfs(&self.folder);
-        let has_space = disk.is_ok_and(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) >= least);
+        let has_space =
+            disk.is_ok_and(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) >= required);
         let folder = self.folder.display();
         match (is_recording, has_space) {
             (true, false) => {

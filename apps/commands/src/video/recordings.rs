@@ -73,8 +73,8 @@ fn unlogged(ring_folder: &Path) -> Vec<PathBuf> {
 /// Marks the segments that a killed MediaMTX left open as finished. Call it only while none is running.
 pub(super) fn finish_abandoned(folder: &Path) {
     for file in ring_folders(folder).flat_map(|ring| unlogged(&ring)) {
-        let finished = fs::metadata(&file).and_then(|found| {
-            let mut permissions = found.permissions();
+        let finished = fs::metadata(&file).and_then(|metadata| {
+            let mut permissions = metadata.permissions();
             permissions.set_readonly(true);
             fs::set_permissions(&file, permissions)
         });
@@ -101,20 +101,20 @@ pub(crate) fn hash_file(path: &Path) -> io::Result<(String, u64)> {
 
 /// Returns whether the segment needs no further attempt.
 async fn log(api: &Api, ring_folder: &Path, file: &Path) -> anyhow::Result<bool> {
-    let (Some((sale_id, ring)), Some(started_at), Ok(found)) = (
+    let (Some((sale_id, ring)), Some(started_at), Ok(metadata)) = (
         ring_of(name(ring_folder)),
         start_of(file),
         fs::metadata(file),
     ) else {
         return Ok(true);
     };
-    let is_finished = found.permissions().readonly();
+    let is_finished = metadata.permissions().readonly();
     // A crash or a full disk can cut a header off, and MediaMTX then serves no clip that overlaps that segment.
-    let is_old = found
+    let is_old = metadata
         .modified()?
         .elapsed()
         .is_ok_and(|age| age > EMPTY_AGE_MAX);
-    if found.len() < SEGMENT_BYTES_MIN && (is_finished || is_old) {
+    if metadata.len() < SEGMENT_BYTES_MIN && (is_finished || is_old) {
         fs::remove_file(file)?;
         return Ok(true);
     }
@@ -124,7 +124,7 @@ async fn log(api: &Api, ring_folder: &Path, file: &Path) -> anyhow::Result<bool>
     let path = file.to_owned();
     let (sha256, bytes) = tokio::task::spawn_blocking(move || hash_file(&path)).await??;
     let whole_ms = |at: Timestamp| Timestamp::from_millisecond(at.as_millisecond());
-    let ended_at = Timestamp::try_from(found.modified()?)?.max(started_at);
+    let ended_at = Timestamp::try_from(metadata.modified()?)?.max(started_at);
     let body = json!({
         "sale_id": sale_id, "ring": ring, "file": name(file), "bytes": bytes, "sha256": sha256,
         "started_at": whole_ms(started_at)?, "ended_at": whole_ms(ended_at)?,
@@ -138,8 +138,7 @@ async fn log(api: &Api, ring_folder: &Path, file: &Path) -> anyhow::Result<bool>
             &file.with_extension(MARKER),
             format!("{sha256}  {}\n", name(file)).as_bytes(),
         )?,
-        Err(error) if matches!(error.downcast_ref(), Some(Failure::Refused { code, .. }) if code == "not_found") =>
-        {
+        Err(error) if Failure::is_not_found(&error) => {
             tracing::warn!(file = %file.display(), "a recording gets no hash, because its sale does not exist");
         }
         Err(error) => return Err(error),
@@ -172,7 +171,7 @@ impl<'a> Recordings<'a> {
         for file in unlogged(&ring_folder) {
             is_settled &= log(api, &ring_folder, &file).await?;
         }
-        // The retention period has emptied a folder that can be removed.
+        // Removal succeeds only once all recordings in the folder have expired.
         if is_settled && fs::remove_dir(&ring_folder).is_err() {
             self.settled.insert(ring_folder, modified);
         } else {

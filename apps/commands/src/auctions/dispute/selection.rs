@@ -16,6 +16,7 @@ use data_pump::pump::ChangePlace;
 use grid_core::Timestamp;
 use uuid::Uuid;
 
+use crate::client::rejection;
 use crate::replay::of_sale;
 
 /// The clip includes this much time before a lot is opened and after it is closed, in ms.
@@ -50,7 +51,7 @@ pub(super) struct Selection {
     pub(super) segments: Vec<Recording>,
 }
 
-struct Logged {
+struct LoggedChange {
     place: ChangePlace,
     at: Timestamp,
     change: Change,
@@ -61,12 +62,12 @@ async fn read_sale(
     url: &str,
     sale_id: Uuid,
     is_wanted: impl Fn(&Change) -> bool,
-) -> Result<(Vec<Logged>, Timestamp), Failure> {
+) -> Result<(Vec<LoggedChange>, Timestamp), Failure> {
     let unreadable =
         |error: HistoryError| Failure::Database(format!("the history cannot be read: {error}"));
     let history = app_sql::history::open(url, sale_id).await;
     let history = history.map_err(unreadable)?.ok_or_else(|| {
-        not_found(format!(
+        not_found(&format!(
             "the database has no sale {sale_id}; the pump may not have written it yet"
         ))
     })?;
@@ -75,7 +76,7 @@ async fn read_sale(
     let reading = history.read(app_sql::decode_change, |stored| {
         latest = stored.at;
         if let Some(change) = of_sale(&stored.change).filter(|change| is_wanted(change)) {
-            wanted.push(Logged {
+            wanted.push(LoggedChange {
                 place: ChangePlace {
                     partition,
                     log_index: stored.index,
@@ -91,15 +92,12 @@ async fn read_sale(
     Ok((wanted, latest))
 }
 
-fn not_found(message: String) -> Failure {
-    Failure::Refused {
-        code: "not_found".to_owned(),
-        message,
-    }
+fn not_found(message: &str) -> Failure {
+    rejection("not_found", message)
 }
 
 fn no_lot(name: &str) -> Failure {
-    not_found(format!(
+    not_found(&format!(
         "the sale's history has no lot {name}: check the number, and whether pump.retention_changes_days has passed"
     ))
 }
@@ -116,14 +114,14 @@ pub(super) async fn lot_labelled(url: &str, sale_id: Uuid, label: &str) -> Resul
     lot.ok_or_else(|| no_lot(label))
 }
 
-fn steps(history: &[Logged]) -> impl Iterator<Item = (Timestamp, &LotStep)> {
+fn steps(history: &[LoggedChange]) -> impl Iterator<Item = (Timestamp, &LotStep)> {
     history.iter().filter_map(|logged| match &logged.change {
         Change::Step(step) => Some((logged.at, step)),
         _ => None,
     })
 }
 
-fn spans(history: &[Logged], latest: Timestamp) -> Vec<Span> {
+fn spans(history: &[LoggedChange], latest: Timestamp) -> Vec<Span> {
     let (mut spans, mut open) = (Vec::new(), None::<Span>);
     for (at, step) in steps(history) {
         let is_closed = |phase| matches!(phase, LivePhase::Waiting | LivePhase::Closed);
@@ -175,7 +173,7 @@ impl Selection {
         let bidders: BTreeSet<u32> = steps(&history).filter_map(|(_, it)| it.paddle).collect();
         let sold = steps(&history).filter(|(_, it)| it.now.state == LotState::Sold);
         let buyers: BTreeSet<u32> = sold.filter_map(|(_, it)| it.now.leader).collect();
-        history.retain(|Logged { at, change, .. }| match change {
+        history.retain(|LoggedChange { at, change, .. }| match change {
             Change::Corrected(entry) if entry.lot().is_none() => entry.paddle.is_some_and(|it| {
                 buyers.contains(&it)
                     || (entry.kind == CorrectionKind::PaddleNumber && bidders.contains(&it))
@@ -200,7 +198,7 @@ impl Selection {
         }
         let about = about.ok_or_else(|| no_lot(&lot.to_string()))?;
         if let Some(paddle) = unknown.first() {
-            return Err(not_found(format!("the sale has no paddle {paddle}")));
+            return Err(not_found(&format!("the sale has no paddle {paddle}")));
         }
         Ok(Self {
             sale_id,

@@ -5,38 +5,11 @@ use cli_shared::api::{Api, Money};
 use data_pump::verify::{DatabaseError, Verifier};
 use jiff::Timestamp;
 use serde::Deserialize;
-use serde_json::Value;
 use uuid::Uuid;
 
 use super::{Fields, NONE, named, time};
-use crate::comparison::BidView;
+use crate::client::{Auction, Bid};
 use crate::replay::alias_of;
-
-#[derive(Debug, Deserialize)]
-struct AuctionView {
-    item_id: Uuid,
-    host_id: Uuid,
-    title: String,
-    category: String,
-    currency: String,
-    status: String,
-    starting_price: Money,
-    current_price: Option<Money>,
-    minimum_next: Money,
-    estimate: Option<EstimateView>,
-    details: Option<Value>,
-    bids: i32,
-    start_time: String,
-    end_time: String,
-    extensions: i32,
-    outcome: Option<OutcomeView>,
-}
-
-#[derive(Debug, Deserialize)]
-struct EstimateView {
-    low: Money,
-    high: Money,
-}
 
 #[derive(Debug, Deserialize)]
 struct OutcomeView {
@@ -52,11 +25,12 @@ struct Bidder {
     bidder_id: Uuid,
 }
 
-impl AuctionView {
+impl Auction {
     /// Converts to the expected SQL row. Columns that this response lacks are left empty and are not compared.
     fn into_row(self) -> anyhow::Result<WrittenAuction> {
         let minor = |money: Option<&Money>| money.map(Money::minor).transpose();
-        let (estimate, outcome) = (self.estimate.as_ref(), self.outcome.as_ref());
+        let outcome = self.outcome.map(OutcomeView::deserialize).transpose()?;
+        let (estimate, outcome) = (self.estimate.as_ref(), outcome.as_ref());
         Ok(WrittenAuction {
             item_id: self.item_id,
             host: self.host_id,
@@ -71,7 +45,7 @@ impl AuctionView {
             estimate_high: minor(estimate.map(|estimate| &estimate.high))?,
             details: self.details,
             standing: self.bids,
-            start_ms: self.start_time.parse::<Timestamp>()?.as_millisecond(),
+            start_ms: self.start_time.as_millisecond(),
             end_ms: self.end_time.parse::<Timestamp>()?.as_millisecond(),
             extensions: self.extensions,
             outcome: outcome.map(|outcome| match outcome.sold {
@@ -120,23 +94,23 @@ fn bidder(fields: &mut Fields, bid_id: Uuid, bidder: Uuid) {
     fields.insert(format!("the bidder of {bid_id}"), bidder.to_string());
 }
 
-fn bid(fields: &mut Fields, bid_id: Uuid, of: &str, amount: i64, at: &str, withdrawn: bool) {
+fn bid(fields: &mut Fields, bid_id: Uuid, by: &str, amount: i64, at: &str, withdrawn: bool) {
     let withdrawn = if withdrawn { ", withdrawn" } else { "" };
     fields.insert(
         format!("bid {bid_id}"),
-        format!("{amount} by {of} at {at}{withdrawn}"),
+        format!("{amount} by {by} at {at}{withdrawn}"),
     );
 }
 
 pub(super) async fn in_grid(api: &Api, auction_id: Uuid) -> anyhow::Result<Fields> {
     let path = format!("/v1/auctions/{auction_id}");
-    let view: AuctionView = api.get(&path).await?;
+    let view: Auction = api.get(&path).await?;
     let mut fields = terms(view.into_row()?);
-    let bids: Vec<BidView> = api.list(&format!("{path}/bids")).await?;
+    let bids: Vec<Bid> = api.list(&format!("{path}/bids")).await?;
     for placed in bids {
         let amount = placed.amount.minor()?;
-        let (of, at) = (&placed.user_id, &placed.at);
-        bid(&mut fields, placed.bid_id, of, amount, at, placed.withdrawn);
+        let (by, at) = (&placed.user_id, &placed.at);
+        bid(&mut fields, placed.bid_id, by, amount, at, placed.withdrawn);
     }
     let bidders: Vec<Bidder> = api.list(&format!("/admin{path}/bidders")).await?;
     for placed in bidders {
@@ -154,8 +128,8 @@ pub(super) async fn in_sql(
     };
     let mut fields = terms(written);
     for row in verify::bids(verifier, auction_id).await? {
-        let (of, at) = (alias_of(row.alias.cast_unsigned()), time(row.at_ms));
-        bid(&mut fields, row.bid_id, &of, row.amount, &at, row.withdrawn);
+        let (by, at) = (alias_of(row.alias.cast_unsigned()), time(row.at_ms));
+        bid(&mut fields, row.bid_id, &by, row.amount, &at, row.withdrawn);
         bidder(&mut fields, row.bid_id, row.bidder);
     }
     Ok(fields)

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use app_checks::seat_map::SeatMap;
 use app_sql::verify::{self, WrittenEvent, WrittenSeat};
-use cli_shared::api::Api;
+use cli_shared::api::{Api, Money};
 use data_pump::verify::{DatabaseError, Verifier, stored_text};
 use serde::Deserialize;
 use uuid::Uuid;
 
-use super::hall::own_prices;
+use super::hall::read_seat_prices;
 use super::{Fields, named, time};
-use crate::comparison::tickets;
+use crate::client::Holder;
 
 #[derive(Debug, Deserialize)]
 struct Event {
@@ -38,18 +38,18 @@ struct Show {
 }
 
 impl From<WrittenEvent> for Event {
-    fn from(written: WrittenEvent) -> Self {
+    fn from(row: WrittenEvent) -> Self {
         Self {
-            host_id: written.host,
-            name: written.name,
-            artist: written.artist,
-            venue: written.venue,
-            starts_at: time(written.starts_ms),
-            on_sale_at: time(written.on_sale_ms),
-            currency: written.currency,
-            max_seats_per_buyer: written.max_seats_per_buyer,
-            hold_seconds: written.hold_ms / 1_000,
-            seats: written.seats.into(),
+            host_id: row.host,
+            name: row.name,
+            artist: row.artist,
+            venue: row.venue,
+            starts_at: time(row.starts_ms),
+            on_sale_at: time(row.on_sale_ms),
+            currency: row.currency,
+            max_seats_per_buyer: row.max_seats_per_buyer,
+            hold_seconds: row.hold_ms / 1_000,
+            seats: row.seats.into(),
             show: None,
         }
     }
@@ -76,14 +76,12 @@ impl Event {
     }
 }
 
-/// A hold or purchase, with its buyer.
 #[derive(Debug, Deserialize)]
-struct Holder {
-    hold_id: Uuid,
+struct Ticket {
+    ticket_id: Uuid,
+    seat_index: u32,
     buyer_id: Uuid,
-    seats: Vec<usize>,
-    expires_at: Option<String>,
-    payment_reference: Option<String>,
+    price: Money,
 }
 
 /// `index` is the seat's position as clients see it, section by section, although seats added later have higher internal indexes.
@@ -128,8 +126,8 @@ fn ticket(fields: &mut Fields, seat: u32, ticket_id: Uuid, buyer: Uuid, price: i
 
 pub(super) async fn in_grid(api: &Api, event_id: Uuid) -> anyhow::Result<Fields> {
     let event: Event = api.get(&format!("/v1/events/{event_id}")).await?;
-    let own = match event.show {
-        Some(show) => own_prices(api, (event_id, show.hall_version), &event.currency).await?,
+    let seat_prices = match event.show {
+        Some(show) => read_seat_prices(api, (event_id, show.hall_version), &event.currency).await?,
         None => BTreeMap::new(),
     };
     let not_for_sale = event.show.unwrap_or_default().not_for_sale;
@@ -142,13 +140,8 @@ pub(super) async fn in_grid(api: &Api, event_id: Uuid) -> anyhow::Result<Fields>
             b'h' => "held",
             _ => "sold",
         };
-        seat(
-            &mut fields,
-            index,
-            state,
-            label,
-            *own.get(label).unwrap_or(price),
-        );
+        let price = *seat_prices.get(label).unwrap_or(price);
+        seat(&mut fields, index, state, label, price);
     }
     let holders = format!("/admin/v1/events/{event_id}/holders");
     for holder in api.list::<Holder>(&holders).await? {
@@ -163,7 +156,8 @@ pub(super) async fn in_grid(api: &Api, event_id: Uuid) -> anyhow::Result<Fields>
             holder.payment_reference.as_deref(),
         );
     }
-    for sold in tickets(api, event_id).await? {
+    let tickets = format!("/v1/events/{event_id}/tickets");
+    for sold in api.list::<Ticket>(&tickets).await? {
         let price = sold.price.minor()?;
         let (seat, buyer) = (sold.seat_index, sold.buyer_id);
         ticket(&mut fields, seat, sold.ticket_id, buyer, price);
@@ -172,12 +166,12 @@ pub(super) async fn in_grid(api: &Api, event_id: Uuid) -> anyhow::Result<Fields>
 }
 
 fn by_section(seats: &[WrittenSeat]) -> Vec<&WrittenSeat> {
-    let mut firsts = BTreeMap::new();
+    let mut first_indexes = BTreeMap::new();
     for (index, row) in seats.iter().enumerate() {
-        firsts.entry(&row.section).or_insert(index);
+        first_indexes.entry(&row.section).or_insert(index);
     }
     let mut seats: Vec<_> = seats.iter().collect();
-    seats.sort_by_cached_key(|row| firsts.get(&row.section).copied());
+    seats.sort_by_cached_key(|row| first_indexes.get(&row.section).copied());
     seats
 }
 
@@ -185,10 +179,10 @@ pub(super) async fn in_sql(
     verifier: &mut Verifier,
     event_id: Uuid,
 ) -> Result<Fields, DatabaseError> {
-    let written = verify::event(verifier, event_id).await?;
+    let row = verify::event(verifier, event_id).await?;
     let seats = verify::seats(verifier, event_id).await?;
     let not_for_sale = seats.iter().filter(|row| row.kept.is_some()).count();
-    let fields = written.map(|written| Event::from(written).into_fields(not_for_sale));
+    let fields = row.map(|row| Event::from(row).into_fields(not_for_sale));
     let mut fields = fields.unwrap_or_default();
     for (place, row) in by_section(&seats).into_iter().enumerate() {
         seat(&mut fields, place, &row.state, &row.label, row.price);

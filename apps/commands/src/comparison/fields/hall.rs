@@ -21,17 +21,17 @@ struct Section {
 struct Row {
     name: String,
     #[serde(default)]
-    prices: Vec<OwnPrice>,
+    prices: Vec<SeatPrice>,
 }
 
 #[derive(Debug, Deserialize)]
-struct OwnPrice {
+struct SeatPrice {
     price: String,
     seats: Vec<String>,
 }
 
 /// The per-seat prices in minor units, by seat label, from a layout of at least `version`.
-pub(super) async fn own_prices(
+pub(super) async fn read_seat_prices(
     api: &Api,
     (event_id, version): (Uuid, u32),
     currency: &str,
@@ -41,11 +41,11 @@ pub(super) async fn own_prices(
     let mut prices = BTreeMap::new();
     for section in &layout.sections {
         for row in &section.rows {
-            for own in &row.prices {
-                let (amount, currency) = (own.price.clone(), currency.to_owned());
+            for priced in &row.prices {
+                let (amount, currency) = (priced.price.clone(), currency.to_owned());
                 let price = Money { amount, currency }.minor()?;
                 let label = |seat| format!("{}-{}-{seat}", section.name, row.name);
-                prices.extend(own.seats.iter().map(|seat| (label(seat), price)));
+                prices.extend(priced.seats.iter().map(|seat| (label(seat), price)));
             }
         }
     }

@@ -3,28 +3,19 @@
 use app_sql::verify::{self, WrittenItem};
 use cli_shared::api::Api;
 use data_pump::verify::{DatabaseError, Verifier};
-use serde::Deserialize;
 use uuid::Uuid;
 
 use super::{Fields, named};
-
-#[derive(Debug, Deserialize)]
-struct Item {
-    owner_id: Uuid,
-    name: String,
-    description: String,
-    category: String,
-    images: Vec<String>,
-}
+use crate::client::Item;
 
 impl From<WrittenItem> for Item {
-    fn from(written: WrittenItem) -> Self {
+    fn from(row: WrittenItem) -> Self {
         Self {
-            owner_id: written.owner,
-            name: written.name,
-            description: written.description,
-            category: written.category,
-            images: written.images,
+            owner_id: row.owner,
+            name: row.name,
+            description: row.description,
+            category: row.category,
+            images: row.images,
         }
     }
 }
@@ -50,6 +41,6 @@ pub(super) async fn in_sql(
     verifier: &mut Verifier,
     item_id: Uuid,
 ) -> Result<Fields, DatabaseError> {
-    let written = verify::item(verifier, item_id).await?;
-    Ok(written.map_or(Fields::new(), |written| Item::from(written).into_fields()))
+    let row = verify::item(verifier, item_id).await?;
+    Ok(row.map_or(Fields::new(), |row| Item::from(row).into_fields()))
 }

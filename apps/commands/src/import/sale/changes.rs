@@ -40,12 +40,8 @@ impl Changes {
             after: None,
             ..lot.clone()
         });
-        Self::send(
-            api,
-            json!({"sale_id": sale_id, "dry_run": true}),
-            &unplaced.collect::<Vec<_>>(),
-        )
-        .await
+        let body = json!({"sale_id": sale_id, "dry_run": true});
+        Self::send(api, body, &unplaced.collect::<Vec<_>>()).await
     }
 
     pub(super) async fn apply(
@@ -63,18 +59,18 @@ impl Changes {
 
     /// Rejects the whole file if lots with bids would change without confirmation.
     pub(super) fn check_confirmed(&self, is_confirmed: bool) -> Result<(), Failure> {
-        let bound: Vec<_> = self.changed().filter(|change| change.has_bids).collect();
-        if is_confirmed || bound.is_empty() {
+        let with_bids: Vec<_> = self.changed().filter(|change| change.has_bids).collect();
+        if is_confirmed || with_bids.is_empty() {
             return Ok(());
         }
-        let listed = bound
+        let listed = with_bids
             .iter()
             .take(ERRORS_SHOWN_MAX)
             .map(|change| format!("\n  {}", describe(change)));
         Err(Failure::BadInput(format!(
             "{} of the lots that would change have bids; nothing was imported. Check that no lot number has moved, then repeat \
              the command with --confirm{}",
-            bound.len(),
+            with_bids.len(),
             listed.collect::<String>()
         )))
     }

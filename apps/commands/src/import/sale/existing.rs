@@ -14,11 +14,11 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::terms;
+use crate::client::rejection;
 
 /// The number of concurrent requests.
 const REQUESTS_IN_FLIGHT_MAX: usize = 16;
 
-/// A sale that exists.
 #[derive(Deserialize)]
 pub(super) struct ExistingSale {
     #[serde(rename = "sale")]
@@ -27,9 +27,9 @@ pub(super) struct ExistingSale {
     pub(super) lots: Vec<LotLine>,
     #[serde(default)]
     is_staff: bool,
-    /// The lots' positions, by their labels and by the keys of these.
+    /// The lots' positions, by exact label and by normalised label.
     #[serde(skip)]
-    places: [BTreeMap<String, usize>; 2],
+    positions: [BTreeMap<String, usize>; 2],
 }
 
 /// Whether the grid has `edit_lots`, consignors and live lots. It lacks them until an upgrade from a release without them is
@@ -42,10 +42,8 @@ pub(super) struct ExistingSale {
 pub(super) async fn has_lot_edits(api: &Api) -> anyhow::Result<bool> {
     let sale_id = cli_shared::api::random_uuid()?;
     let has = async |command: &str, lots: Value| {
-        let (path, body) = (
-            format!("/v1/saleroom/{command}"),
-            json!({"sale_id": sale_id, "lots": lots}),
-        );
+        let path = format!("/v1/saleroom/{command}");
+        let body = json!({"sale_id": sale_id, "lots": lots});
         match api.post_if_supported(&path, &body).await {
             // A gateway of such a release answers that there is no such address.
             Err(error) if Failure::is_not_found(&error) => {
@@ -57,12 +55,10 @@ pub(super) async fn has_lot_edits(api: &Api) -> anyhow::Result<bool> {
     if has("edit-lots", json!([{"label": "1", "closing": "live"}])).await? {
         return Ok(true);
     }
-    let message =
-        "sales with lots need a newer feature level: run `grid upgrade finish` first".to_owned();
-    let code = "unavailable".to_owned();
+    let message = "sales with lots need a newer feature level: run `grid upgrade finish` first";
     match has("set-lots", json!([])).await? {
         true => Ok(false),
-        false => Err(Failure::Refused { code, message }.into()),
+        false => Err(rejection("unavailable", message).into()),
     }
 }
 
@@ -99,9 +95,8 @@ impl ExistingSale {
         };
         let mut sale = page(0).await?;
         if !sale.is_staff {
-            let message = "only the sale's staff and managers may import its lots".to_owned();
-            let code = "forbidden".to_owned();
-            return Err(Failure::Refused { code, message }.into());
+            let message = "only the sale's staff and managers may import its lots";
+            return Err(rejection("forbidden", message).into());
         }
         for skip in (sale.lots.len()..sale.head.lots as usize).step_by(ROWS_MAX as usize) {
             sale.lots.extend(page(skip).await?.lots);
@@ -111,18 +106,18 @@ impl ExistingSale {
 
     pub(super) fn indexed(mut self) -> Self {
         let labels = || self.lots.iter().map(|line| &line.label);
-        self.places = [
+        self.positions = [
             labels().cloned().zip(0..).collect(),
             labels().map(|label| label_key(label)).zip(0..).collect(),
         ];
         self
     }
 
-    /// The lot that a file's label means.
+    /// The lot that a file's label refers to.
     pub(super) fn line(&self, label: &str) -> Option<&LotLine> {
-        let [exact, similar] = &self.places;
-        let place = exact.get(label).or_else(|| similar.get(&label_key(label)));
-        self.lots.get(*place?)
+        let [exact, similar] = &self.positions;
+        let position = exact.get(label).or_else(|| similar.get(&label_key(label)));
+        self.lots.get(*position?)
     }
 
     /// The catalogue entry for each of the labels. It is `None` for `None`, and for a new lot.

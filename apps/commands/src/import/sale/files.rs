@@ -31,14 +31,14 @@ impl Folders {
         Self { roots, listed }
     }
 
-    fn below(&mut self, root: PathBuf, parts: &[String]) -> Option<PathBuf> {
+    fn resolve(&mut self, root: PathBuf, parts: &[String]) -> Option<PathBuf> {
         let found = parts.iter().try_fold(root, |folder, part| {
             let listing = self.listed.entry(folder);
             let listing = listing.or_insert_with_key(|folder| list(folder));
-            let with_ending = |ending| listing.get(&format!("{part}.{ending}"));
+            let with_extension = |extension| listing.get(&format!("{part}.{extension}"));
             let found = listing.get(part);
             found
-                .or_else(|| ENDINGS.iter().find_map(with_ending))
+                .or_else(|| ENDINGS.iter().find_map(with_extension))
                 .cloned()
         });
         found.filter(|path| path.is_file())
@@ -49,7 +49,7 @@ impl Folders {
         let parts: Vec<String> = name.split(['/', '\\']).map(folded).collect();
         (parts.len().saturating_sub(FOLDERS_DEEP_MAX)..parts.len()).find_map(|first| {
             let mut roots = self.roots.clone().into_iter();
-            roots.find_map(|root| self.below(root, &parts[first..]))
+            roots.find_map(|root| self.resolve(root, &parts[first..]))
         })
     }
 }

@@ -29,14 +29,14 @@ use serde_json::{Value, json};
 use sheets::catalogue::sale::{SaleEdits, edits, money_columns};
 use uuid::Uuid;
 
-use super::{refuse, unless_unreachable};
+use super::{invalid_file, unless_unreachable};
 use crate::auctions::sale_client;
 use crate::parsers::Mistake;
-use crate::parsers::lots::{Hours, Lot};
+use crate::parsers::lots::{Lot, Schedule};
 use crate::parsers::table::Table;
 use existing::ExistingSale;
 use plan::Plan;
-use sources::{PictureSources, Step};
+use sources::{Action, PictureSources};
 use terms::TermsArgs;
 
 /// Options for importing the lots as one sale.
@@ -88,8 +88,8 @@ pub(super) struct ParsedFile<'a> {
     pub(super) path: &'a Path,
     pub(super) table: Table,
     pub(super) lots: Vec<Lot>,
-    pub(super) hours: Hours,
-    /// Whether `hours` is more than the default.
+    pub(super) schedule: Schedule,
+    /// Whether `schedule` is more than the default.
     pub(super) has_times: bool,
     pub(super) pace: Option<SignedDuration>,
 }
@@ -106,7 +106,7 @@ impl Target {
 }
 
 impl SaleArgs {
-    pub(super) const fn is_wanted(&self) -> bool {
+    pub(super) const fn is_requested(&self) -> bool {
         self.sale.is_some() || self.sale_id.is_some()
     }
 
@@ -125,17 +125,12 @@ impl SaleArgs {
             };
             Ok((existing::has_lot_edits(api).await?, sale))
         });
-        Ok(match reached.await? {
-            Some((api, (has_lot_edits, sale))) => Target {
-                api: Some(api),
-                has_lot_edits,
-                sale,
-            },
-            None => Target {
-                api: None,
-                has_lot_edits: true,
-                sale: None,
-            },
+        let (api, found) = reached.await?.unzip();
+        let (has_lot_edits, sale) = found.unwrap_or((true, None));
+        Ok(Target {
+            api,
+            has_lot_edits,
+            sale,
         })
     }
 
@@ -146,11 +141,11 @@ impl SaleArgs {
         let title = sale
             .map(|sale| &sale.head.terms.title)
             .or(self.sale.as_ref());
-        let sets_hours = sale.is_none_or(|sale| sale.is_draft() && file.has_times);
-        let hours = Some(file.hours).filter(|_| sets_hours);
+        let sets_schedule = sale.is_none_or(|sale| sale.is_draft() && file.has_times);
+        let schedule = Some(file.schedule).filter(|_| sets_schedule);
         let mut given = self.terms.terms(
             (title.map_or("Sale", String::as_str), currency),
-            hours,
+            schedule,
             file.pace,
         )?;
         if let Some(sale) = sale {
@@ -209,7 +204,7 @@ fn check_columns(file: &mut ParsedFile<'_>, stays_unpublished: bool) -> Result<(
             .notes
             .extend(input_errors.iter().map(ToString::to_string));
     } else if !input_errors.is_empty() {
-        return Err(refuse(file.path, &input_errors));
+        return Err(invalid_file(file.path, &input_errors));
     }
     Ok(())
 }
@@ -225,7 +220,7 @@ pub(super) async fn import(
     let known = target.sale.iter().flat_map(|sale| &sale.lots);
     let known: Vec<String> = known.map(|line| line.label.clone()).collect();
     let SaleEdits { lots, consignors } = edits(&file.table, &file.lots, &known)
-        .map_err(|input_errors| refuse(file.path, &input_errors))?;
+        .map_err(|input_errors| invalid_file(file.path, &input_errors))?;
     let publishes = !target.is_published() && args.sale.is_some() && !args.draft;
     let stays_draft = !target.is_published() && !publishes;
     check_columns(&mut file, stays_draft)?;
@@ -252,51 +247,50 @@ pub(super) async fn import(
             }
             None => Vec::new(),
         };
-        let (edits, kept) = sources.placed(&lots, &entries);
-        anyhow::Ok((plan.check(edits).await?, kept))
+        let (edits, retained) = sources.add_to_edits(&lots, &entries);
+        anyhow::Ok((plan.check(edits).await?, retained))
     };
     // Only in a published sale can a picture stop the import, because its lot may have bids.
     if is_dry_run || target.is_published() {
         sources
-            .read(Step::Inspect(target.api.as_ref()), context.output)
+            .read(Action::Inspect(target.api.as_ref()), context.output)
             .await?;
     }
-    let (mut checked, mut kept) = check(&mut sources).await?;
+    let (mut checked, mut retained) = check(&mut sources).await?;
     let Some(api) = target.api.as_ref().filter(|_| !is_dry_run) else {
-        notes.extend(kept_note(kept));
+        notes.extend(retained_pictures_note(retained));
         if checked.changes.check_confirmed(args.confirm).is_err() {
             notes.push("lots with bids would change, so the import needs --confirm".to_owned());
         }
-        let preview = (checked.edits(), &checked.changes);
+        let preview = (&checked.edits[..], &checked.changes);
         return report::dry_run(context, (&file.table, &notes), preview, &sources);
     };
     checked.changes.check_confirmed(args.confirm)?;
-    if sources.read(Step::Upload(api), context.output).await? {
-        (checked, kept) = check(&mut sources).await?;
+    if sources.read(Action::Upload(api), context.output).await? {
+        (checked, retained) = check(&mut sources).await?;
         checked.changes.check_confirmed(args.confirm)?;
     }
-    notes.extend(kept_note(kept));
+    notes.extend(retained_pictures_note(retained));
     let sale_id = match &target.sale {
         Some(sale) => sale.head.sale_id,
         None => sale_client::create(api, &given, args.dedicated).await?,
     };
-    let pictures = checked.edits().iter().flat_map(|lot| &lot.pictures);
-    let pictures = pictures.map(Vec::len).sum::<usize>() - kept;
-    let again = || format!("sale {sale_id} is not fully imported; import again to continue");
+    let pictures = checked.edits.iter().flat_map(|lot| &lot.pictures);
+    let pictures = pictures.map(Vec::len).sum::<usize>() - retained;
+    let retry_hint = || format!("sale {sale_id} is not fully imported; import again to continue");
     let applied = plan.apply(api, sale_id, (checked, args.confirm)).await;
     let imported = report::Imported {
         sale_id,
         is_draft: stays_draft,
-        changes: applied.with_context(again)?,
+        changes: applied.with_context(retry_hint)?,
         pictures,
-        sent: sources.sent,
     };
     report::imported(context, &notes, &imported, &sources)
 }
 
-fn kept_note(kept: usize) -> Option<String> {
+fn retained_pictures_note(retained: usize) -> Option<String> {
     let note = format!(
-        "earlier pictures that the lots keep beside these: {kept}; --replace-pictures removes them"
+        "earlier pictures that the lots keep beside these: {retained}; --replace-pictures removes them"
     );
-    (kept > 0).then_some(note)
+    (retained > 0).then_some(note)
 }

@@ -8,7 +8,7 @@ use app_rules::auctions::saleroom::{
 };
 use cli_shared::api::Api;
 use cli_shared::failure::Failure;
-use serde_json::{Value, json};
+use serde_json::json;
 use sheets::catalogue::sale::{moment, new_lot};
 use uuid::Uuid;
 
@@ -17,7 +17,8 @@ use super::existing::ExistingSale;
 use super::rehearsal::{Rehearsal, check_level, needs_upgrade};
 use super::whole_lots;
 use crate::auctions::sale_client;
-use crate::import::refuse;
+use crate::client::{rejection, submit};
+use crate::import::invalid_file;
 use crate::parsers::Mistake;
 use crate::parsers::lots::Lot;
 
@@ -37,22 +38,14 @@ pub(super) struct Plan<'a> {
 /// The lots of an import that has passed all checks.
 pub(super) struct Checked {
     pub(super) changes: Changes,
-    edits: Vec<LotEdit>,
+    pub(super) edits: Vec<LotEdit>,
     /// The new and the changed lots, for a grid without `edit_lots`.
-    whole: Vec<NewLot>,
-}
-
-impl Checked {
-    pub(super) fn edits(&self) -> &[LotEdit] {
-        &self.edits
-    }
+    full_lots: Vec<NewLot>,
 }
 
 fn rejected_terms(reason: &str) -> Failure {
-    Failure::Refused {
-        code: "bad_request".to_owned(),
-        message: format!("the sale cannot have these terms, and nothing was imported: {reason}"),
-    }
+    let message = format!("the sale cannot have these terms, and nothing was imported: {reason}");
+    rejection("bad_request", &message)
 }
 
 impl Plan<'_> {
@@ -70,7 +63,7 @@ impl Plan<'_> {
             Rehearsal::change_terms(both, sale.is_draft(), self.has_lot_edits)
                 .map_err(|reason| rejected_terms(&reason))?;
         }
-        let (changes, whole) = match self.existing {
+        let (changes, full_lots) = match self.existing {
             None => self.rehearse_new_sale(&edits, now)?,
             Some((api, sale)) if self.has_lot_edits => (
                 Changes::preview(api, sale.head.sale_id, &edits).await?,
@@ -80,10 +73,10 @@ impl Plan<'_> {
                 let labels = edits.iter().map(|edit| Some(edit.label.as_str())).collect();
                 let entries = sale.entries(api, labels).await?;
                 let pairs = edits.iter().zip(entries.iter().map(Option::as_ref));
-                let (whole, changes): (Vec<_>, _) = pairs
+                let (full_lots, changes): (Vec<_>, _) = pairs
                     .map(|pair| whole_lots::edited(sale, pair, now))
                     .unzip();
-                (Changes(changes), whole.into_iter().flatten().collect())
+                (Changes(changes), full_lots.into_iter().flatten().collect())
             }
         };
         let (path, lots) = self.file;
@@ -95,13 +88,13 @@ impl Plan<'_> {
             input_errors.push(Mistake::of_file(needs_upgrade("consignors' details")));
         }
         if !input_errors.is_empty() {
-            return Err(refuse(path, &input_errors).into());
+            return Err(invalid_file(path, &input_errors).into());
         }
         self.check_ends(&edits, now)?;
         Ok(Checked {
             changes,
             edits,
-            whole,
+            full_lots,
         })
     }
 
@@ -115,7 +108,7 @@ impl Plan<'_> {
         let lots: Vec<NewLot> = edits.iter().filter_map(new_lot).collect();
         let mut changes = Vec::with_capacity(lots.len());
         for batch in sale_client::batches(&lots)? {
-            // The lots of a rejected batch are tried one by one, to find all mistakes.
+            // The lots of a rejected batch are tried one by one, to find all errors.
             let is_accepted = rehearsal.add(batch).is_ok();
             for lot in batch {
                 let added = match (is_accepted, self.has_lot_edits) {
@@ -172,13 +165,13 @@ impl Plan<'_> {
     ) -> anyhow::Result<Changes> {
         if let Some((_, terms)) = self.changed_terms() {
             let body = json!({"sale_id": sale_id, "terms": terms});
-            api.post::<Value>("/v1/saleroom/set", &body, None).await?;
+            submit(api, "/v1/saleroom/set", &body).await?;
         }
         changes::set_consignors(api, sale_id, self.consignors).await?;
         let changes = if self.has_lot_edits {
             Changes::apply(api, sale_id, &checked.edits, confirm).await?
         } else {
-            sale_client::set_lots(api, sale_id, &checked.whole).await?;
+            sale_client::set_lots(api, sale_id, &checked.full_lots).await?;
             checked.changes
         };
         if self.publishes {

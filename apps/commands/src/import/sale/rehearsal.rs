@@ -31,7 +31,7 @@ fn unit_command(command: Command, feature_level: u16) -> app_rules::Command {
     app_rules::Command::of_domain(domains::Issued { by, command }, feature_level)
 }
 
-/// Checks that a grid without `edit_lots` takes a lot.
+/// Checks that a grid without `edit_lots` accepts a lot.
 pub(super) fn check_level(lot: &NewLot) -> Result<(), String> {
     let (sale_id, lots, level) = (SALE, vec![lot.clone()], LEVEL_CONSIGNMENT - 1);
     match Unit::is_known(
@@ -75,7 +75,7 @@ impl Rehearsal {
         is_draft: bool,
         has_lot_edits: bool,
     ) -> Result<(), String> {
-        // The sale's first end may have passed, so its copy is published at the beginning of time.
+        // The sale's first end may have passed, so its copy is published at time 0.
         let mut rehearsal = Self::create(before, has_lot_edits, Timestamp::from_millis(0))?;
         let start = Money {
             minor: 1,
@@ -83,7 +83,7 @@ impl Rehearsal {
         };
         rehearsal.add(&[NewLot::new("1".to_owned(), "Lot".to_owned(), start)])?;
         if !is_draft {
-            rehearsal.publish()?;
+            rehearsal.apply(Command::Publish(PublishSale { sale_id: SALE }))?;
         }
         let (sale_id, terms) = (SALE, Box::new(after.clone()));
         rehearsal.apply(Command::SetSale(SetSale { sale_id, terms }))
@@ -92,10 +92,6 @@ impl Rehearsal {
     pub(super) fn add(&mut self, lots: &[NewLot]) -> Result<(), String> {
         let (sale_id, lots) = (SALE, lots.to_vec());
         self.apply(Command::SetLots(SetLots { sale_id, lots }))
-    }
-
-    pub(super) fn publish(&mut self) -> Result<(), String> {
-        self.apply(Command::Publish(PublishSale { sale_id: SALE }))
     }
 
     fn apply(&mut self, command: Command) -> Result<(), String> {

@@ -18,12 +18,10 @@ pub(super) struct Imported {
     pub(super) is_draft: bool,
     pub(super) changes: Changes,
     pub(super) pictures: usize,
-    /// The number of pictures that were new.
-    pub(super) sent: usize,
 }
 
 /// Shows the first lines, and counts the rest.
-fn some_lines(all: impl Iterator<Item = String>) -> String {
+fn first_lines(all: impl Iterator<Item = String>) -> String {
     let mut all: Vec<String> = all.collect();
     if let more @ 1.. = all.len().saturating_sub(ERRORS_SHOWN_MAX) {
         all.truncate(ERRORS_SHOWN_MAX);
@@ -34,13 +32,15 @@ fn some_lines(all: impl Iterator<Item = String>) -> String {
 
 fn left_out(sources: &PictureSources) -> String {
     let all = sources.left_out.iter();
-    some_lines(all.map(|one| format!("lot {} is without {}: {}", one.lot, one.picture, one.reason)))
+    first_lines(
+        all.map(|one| format!("lot {} is without {}: {}", one.lot, one.picture, one.reason)),
+    )
 }
 
 pub(super) fn imported(
     context: &Context,
     notes: &[String],
-    done: &Imported,
+    outcome: &Imported,
     sources: &PictureSources,
 ) -> anyhow::Result<()> {
     let Imported {
@@ -48,8 +48,8 @@ pub(super) fn imported(
         is_draft,
         changes,
         pictures,
-        sent,
-    } = done;
+    } = outcome;
+    let sent = sources.sent;
     let (all, changed) = (changes.0.len(), changes.changed().count());
     let added = changes.0.iter().filter(|change| change.is_new).count();
     let known = all - added - changed;
@@ -65,7 +65,7 @@ pub(super) fn imported(
              {pictures} pictures, {sent} of them new\nsale {sale_id} ({stage})",
             lines(notes),
             left_out(sources),
-            some_lines(changes.changed().map(describe)),
+            first_lines(changes.changed().map(describe)),
         )
     })
 }
@@ -94,7 +94,7 @@ pub(super) fn dry_run(
             ];
             rows.add_row(cells.map(Option::unwrap_or_default));
         }
-        let described = some_lines(preview.changed().map(describe));
+        let described = first_lines(preview.changed().map(describe));
         let (notes, left_out) = (lines(notes), left_out(sources));
         format!("{rows}\n{notes}{left_out}{described}{count} lots are valid, with {pictures} pictures; nothing was imported")
     })

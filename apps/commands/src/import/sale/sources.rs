@@ -55,26 +55,26 @@ struct Picture {
 
 /// What to do with the pictures that the grid lacks.
 #[derive(Clone, Copy)]
-pub(super) enum Step<'a> {
+pub(super) enum Action<'a> {
     /// Convert them as a gateway would, to find those that it would reject. Without a grid, all are converted.
     Inspect(Option<&'a Api>),
     Upload(&'a Api),
 }
 
-impl Step<'_> {
-    async fn take(self, file: Vec<u8>) -> anyhow::Result<UploadOutcome> {
+impl Action<'_> {
+    async fn apply(self, file: Vec<u8>) -> anyhow::Result<UploadOutcome> {
         let id = pictures::written(pictures::id_of(&file));
         match self {
             Self::Upload(api) => return sale_client::send_picture(api, &file).await,
             Self::Inspect(Some(api)) if sale_client::has_picture(api, &id).await? => {
-                return Ok(UploadOutcome::Known(id));
+                return Ok(UploadOutcome::AlreadyStored(id));
             }
             Self::Inspect(_) => {}
         }
         // Converting on this thread keeps one decoded picture in memory at a time.
         Ok(match pictures::prepare(&file) {
             Ok(_) => UploadOutcome::New(id),
-            Err(unfit) => UploadOutcome::Unfit(unfit.to_string()),
+            Err(unfit) => UploadOutcome::Rejected(unfit.to_string()),
         })
     }
 }
@@ -87,15 +87,15 @@ impl PictureSource {
         }
     }
 
-    async fn read(&self, web: Option<&Downloader>) -> anyhow::Result<Vec<u8>> {
+    async fn read(&self, http: Option<&Downloader>) -> anyhow::Result<Vec<u8>> {
         match self {
             Self::File(path) => Ok(tokio::fs::read(path).await?),
-            Self::Address(address) => web.context("it is not fetched")?.fetch(address).await,
+            Self::Address(address) => http.context("it is not fetched")?.fetch(address).await,
         }
     }
 
     /// Checks the file's size without reading it.
-    fn is_too_long(&self) -> bool {
+    fn is_too_large(&self) -> bool {
         let is_long = |file: std::fs::Metadata| file.len() > FILE_BYTES_MAX as u64;
         matches!(self, Self::File(path) if path.metadata().is_ok_and(is_long))
     }
@@ -117,11 +117,11 @@ impl PictureSources {
             }
             None => (vec![Vec::new(); lots.len()], Vec::new()),
         };
-        let beside = table.parent().filter(|folder| *folder != Path::new(""));
-        let roots = [args.pictures.as_deref(), beside.or(Some(Path::new(".")))];
+        let parent = table.parent().filter(|folder| *folder != Path::new(""));
+        let roots = [args.pictures.as_deref(), parent.or(Some(Path::new(".")))];
         let mut folders = Folders::new(roots.into_iter().flatten().map(Path::to_owned).collect());
         let (mut all, mut left_out, mut addresses) = (Vec::new(), Vec::new(), 0);
-        for (place, (lot, numbered)) in lots.iter().zip(numbered).enumerate() {
+        for (index, (lot, numbered)) in lots.iter().zip(numbered).enumerate() {
             let mut leave_out = |picture: String, reason: String| {
                 let lot = lot.number.clone();
                 left_out.push(SkippedPicture {
@@ -130,35 +130,37 @@ impl PictureSources {
                     reason,
                 });
             };
-            let mut own = Vec::new();
+            let mut of_lot = Vec::new();
             for cell in &lot.images {
                 match is_address(cell) {
-                    true if args.fetch_pictures => own.push(PictureSource::Address(cell.clone())),
+                    true if args.fetch_pictures => {
+                        of_lot.push(PictureSource::Address(cell.clone()))
+                    }
                     true => addresses += 1,
                     false => {
                         for (name, file) in files_in(cell, |name| folders.find(name)) {
                             let reason = "there is no such file beside the table or in --pictures";
                             match file {
-                                Some(path) => own.push(PictureSource::File(path)),
+                                Some(path) => of_lot.push(PictureSource::File(path)),
                                 None => leave_out(name.to_owned(), reason.to_owned()),
                             }
                         }
                     }
                 }
             }
-            if own.is_empty() {
-                own.extend(numbered.into_iter().map(PictureSource::File));
+            if of_lot.is_empty() {
+                of_lot.extend(numbered.into_iter().map(PictureSource::File));
             }
-            for (count, source) in own.into_iter().enumerate() {
+            for (count, source) in of_lot.into_iter().enumerate() {
                 others
                     .retain(|other| !matches!(&source, PictureSource::File(path) if path == other));
                 if count >= PICTURES_MAX {
                     leave_out(source.name(), format!("a lot has at most {PICTURES_MAX}"));
-                } else if source.is_too_long() {
+                } else if source.is_too_large() {
                     leave_out(source.name(), Unfit::TooLong.to_string());
                 } else {
                     all.push(Picture {
-                        lot: (place, lot.number.clone()),
+                        lot: (index, lot.number.clone()),
                         source,
                         id: None,
                         is_stored: false,
@@ -193,26 +195,30 @@ impl PictureSources {
         self.all.iter().map(|picture| picture.lot.0).collect()
     }
 
-    /// Reads the pictures that the grid may lack, learns their IDs, and leaves out the unfit ones. Returns whether there were any.
-    pub(super) async fn read(&mut self, step: Step<'_>, output: Output) -> anyhow::Result<bool> {
-        let open: Vec<&PictureSource> = self
+    /// Reads the pictures that the grid may lack, learns their IDs, and leaves out the rejected ones. Returns whether there were any.
+    pub(super) async fn read(
+        &mut self,
+        action: Action<'_>,
+        output: Output,
+    ) -> anyhow::Result<bool> {
+        let pending: Vec<&PictureSource> = self
             .all
             .iter()
             .filter(|it| !it.is_stored)
             .map(|it| &it.source)
             .collect();
-        if open.is_empty() {
+        if pending.is_empty() {
             return Ok(false);
         }
-        let is_fetched = open
+        let is_fetched = pending
             .iter()
             .any(|source| matches!(source, PictureSource::Address(_)));
-        let web = is_fetched.then(Downloader::new).transpose()?;
-        let bar = output.bar(open.len() as u64, "pictures");
-        let reading = open.into_iter().map(async |source| {
-            let outcome = match source.read(web.as_ref()).await {
-                Ok(file) => step.take(file).await,
-                Err(error) => Ok(UploadOutcome::Unfit(format!("{error:#}"))),
+        let http = is_fetched.then(Downloader::new).transpose()?;
+        let bar = output.bar(pending.len() as u64, "pictures");
+        let reading = pending.into_iter().map(async |source| {
+            let outcome = match source.read(http.as_ref()).await {
+                Ok(file) => action.apply(file).await,
+                Err(error) => Ok(UploadOutcome::Rejected(format!("{error:#}"))),
             };
             bar.inc(1);
             outcome.with_context(|| {
@@ -225,23 +231,22 @@ impl PictureSources {
         let reading = stream::iter(reading).buffered(PICTURES_IN_FLIGHT_MAX);
         let outcomes: anyhow::Result<Vec<UploadOutcome>> = reading.try_collect().await;
         bar.finish_and_clear();
-        let (mut outcomes, is_upload) = (outcomes?.into_iter(), matches!(step, Step::Upload(_)));
+        let mut outcomes = outcomes?.into_iter();
+        let is_upload = matches!(action, Action::Upload(_));
         self.all.retain_mut(|picture| {
-            let outcome = if picture.is_stored {
-                None
-            } else {
-                outcomes.next()
-            };
-            match outcome {
+            if picture.is_stored {
+                return true;
+            }
+            match outcomes.next() {
                 None => {}
-                Some(UploadOutcome::Known(id)) => {
+                Some(UploadOutcome::AlreadyStored(id)) => {
                     (picture.id, picture.is_stored) = (Some(id), true)
                 }
                 Some(UploadOutcome::New(id)) => {
                     (picture.id, picture.is_stored) = (Some(id), is_upload);
                     self.sent += usize::from(is_upload);
                 }
-                Some(UploadOutcome::Unfit(reason)) => {
+                Some(UploadOutcome::Rejected(reason)) => {
                     self.left_out.push(picture.skipped(reason));
                     return false;
                 }
@@ -252,47 +257,45 @@ impl PictureSources {
     }
 
     /// The edits with the pictures that have been read, and the number of pictures that their lots keep beyond those. `entries` has
-    /// the lots whose present pictures stay.
-    pub(super) fn placed(
+    /// the lots whose existing pictures stay.
+    pub(super) fn add_to_edits(
         &mut self,
         edits: &[LotEdit],
         entries: &[Option<NewLot>],
     ) -> (Vec<LotEdit>, usize) {
-        let present = |place: usize| {
-            let entry = entries.get(place).and_then(Option::as_ref);
+        let existing = |index: usize| {
+            let entry = entries.get(index).and_then(Option::as_ref);
             entry.map_or(&[][..], |lot| &lot.pictures)
         };
         let mut edits = edits.to_vec();
         self.all.retain(|picture| {
-            let (Some(id), place) = (&picture.id, picture.lot.0) else {
+            let (Some(id), index) = (&picture.id, picture.lot.0) else {
                 return true;
             };
-            let (own, present) = (
-                edits[place].pictures.get_or_insert_default(),
-                present(place),
-            );
-            let added = own.iter().filter(|it| !present.contains(it)).count();
-            if own.contains(id) {
+            let of_lot = edits[index].pictures.get_or_insert_default();
+            let existing = existing(index);
+            let added = of_lot.iter().filter(|it| !existing.contains(it)).count();
+            if of_lot.contains(id) {
                 return true;
             }
-            let has_room = present.contains(id) || present.len() + added < PICTURES_MAX;
+            let has_room = existing.contains(id) || existing.len() + added < PICTURES_MAX;
             match has_room {
-                true => own.push(id.clone()),
+                true => of_lot.push(id.clone()),
                 false => self.left_out.push(picture.skipped(format!(
                     "a lot has at most {PICTURES_MAX}: see --replace-pictures"
                 ))),
             }
             has_room
         });
-        let mut kept = 0;
-        for (place, edit) in edits.iter_mut().enumerate() {
-            if let Some(own) = &mut edit.pictures {
-                let all = joined(present(place), own);
-                kept += all.len() - own.len();
-                *own = all;
+        let mut retained = 0;
+        for (index, edit) in edits.iter_mut().enumerate() {
+            if let Some(of_lot) = &mut edit.pictures {
+                let all = merged(existing(index), of_lot);
+                retained += all.len() - of_lot.len();
+                *of_lot = all;
             }
         }
-        (edits, kept)
+        (edits, retained)
     }
 }
 
@@ -307,10 +310,10 @@ impl Picture {
 }
 
 /// A lot's pictures after an import. A file that has them all gives their order; otherwise its new ones come last.
-fn joined(present: &[String], imported: &[String]) -> Vec<String> {
-    if present.iter().all(|id| imported.contains(id)) {
+fn merged(existing: &[String], imported: &[String]) -> Vec<String> {
+    if existing.iter().all(|id| imported.contains(id)) {
         return imported.to_vec();
     }
-    let added = imported.iter().filter(|id| !present.contains(id));
-    present.iter().chain(added).cloned().collect()
+    let added = imported.iter().filter(|id| !existing.contains(id));
+    existing.iter().chain(added).cloned().collect()
 }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use sheets::amount;
 use sheets::catalogue::sale::{moment, percent, tax_rate, tax_rule};
 
-use crate::parsers::lots::Hours;
+use crate::parsers::lots::Schedule;
 
 /// The terms of a sale. Omitted terms take their defaults, or stay as they are.
 #[derive(Debug, Args)]
@@ -85,7 +85,7 @@ impl TermsArgs {
     pub(super) fn terms(
         &self,
         (title, currency): (&str, Currency),
-        hours: Option<Hours>,
+        schedule: Option<Schedule>,
         pace: Option<SignedDuration>,
     ) -> Result<Value, Failure> {
         let money = |option: &str, text: &str| match amount::typed(text, currency) {
@@ -120,13 +120,13 @@ impl TermsArgs {
                 Some([flat]) if flat.from.minor == 0 => (Some(flat.percent), Some(Vec::new())),
                 Some(tiers) => (Some(FinePercent::default()), Some(tiers.to_vec())),
             };
-        let opens_at = hours
-            .map(|hours| hours.start)
+        let opens_at = schedule
+            .map(|schedule| schedule.start)
             .filter(|start| *start > jiff::Timestamp::now());
         let holder = self.bank_account.as_ref().and(self.issuer.as_ref());
         let mut terms = json!({
             "title": title, "currency": currency.code(), "place": self.place,
-            "opens_at": opens_at.map(moment), "first_end": hours.map(|hours| moment(hours.end)),
+            "opens_at": opens_at.map(moment), "first_end": schedule.map(|schedule| moment(schedule.end)),
             "pace_s": seconds("--pace", pace)?, "extension_s": seconds("--extension", self.extension)?,
             "premium": tiers("--premium", &self.premium)?, "fee": optional("--fee", &self.fee)?,
             "commission": commission, "commission_tiers": commission_tiers,

@@ -76,13 +76,13 @@ fn check(
         };
     };
     let is_open = matches!(line.now.state, LotState::Open | LotState::HeldBack);
-    let is_bound = line.now.bids > 0 || !is_open;
+    let is_locked = line.now.bids > 0 || !is_open;
     if fields.contains(&LotField::EndsAt) {
         return Err(needs_upgrade("changes to the end of an existing lot"));
     }
     match FIXED_FIELDS
         .iter()
-        .find(|field| is_bound && fields.contains(field))
+        .find(|field| is_locked && fields.contains(field))
     {
         Some(field) => Err(format!(
             "{}: it cannot change after the lot's first bid or its end",

@@ -9,8 +9,9 @@ use cli_platform::drawing::axis::{TimeAxis, ValueAxis};
 use cli_shared::svg::{Anchor, COLOURS, FAINT_INK, INK, Svg, px, shortened};
 use grid_core::Timestamp;
 
+use super::animation::Animation;
 use super::downsample::Sampled;
-use super::film::Film;
+use super::draw_heading;
 use crate::replay::text::{alias_of, count};
 
 const WIDTH_PX: u32 = 1_000;
@@ -27,7 +28,7 @@ const TITLE_CHARS: usize = 80;
 const BIDS_MAX: usize = 1_500;
 const EXTENSIONS_MAX: usize = 100;
 /// Dots have an outline only up to this number of bids.
-const RIMMED_BIDS_MAX: usize = 200;
+const OUTLINED_BIDS_MAX: usize = 200;
 /// The number of most active bidders who get their own colour.
 const BIDDERS_MAX: usize = COLOURS.len() - 1;
 
@@ -165,7 +166,7 @@ impl AuctionPicture {
 
     fn summary(&self) -> String {
         let code = self.terms.currency.code();
-        let how = match self.end {
+        let outcome = match self.end {
             Some((_, AuctionEnd::Sold { alias, amount })) => {
                 format!(
                     "sold to {} for {} {code}",
@@ -182,7 +183,7 @@ impl AuctionPicture {
         };
         let bidders = u32::try_from(self.bidders.len()).unwrap_or(u32::MAX);
         format!(
-            "{how} \u{b7} {} by {} \u{b7} {}",
+            "{outcome} \u{b7} {} by {} \u{b7} {}",
             count(self.accepted, "bid"),
             count(bidders, "bidder"),
             count(self.extensions, "extension")
@@ -192,13 +193,7 @@ impl AuctionPicture {
     pub(super) fn draw(self) -> String {
         let title = shortened(&self.terms.title, TITLE_CHARS);
         let mut svg = Svg::new(WIDTH_PX, HEIGHT_PX, &title);
-        svg.text((LEFT - 70.0, 32.0), Anchor::Start, (INK, 20), &title);
-        svg.text(
-            (LEFT - 70.0, 54.0),
-            Anchor::Start,
-            (FAINT_INK, 13),
-            &self.summary(),
-        );
+        draw_heading(&mut svg, &title, &self.summary());
 
         let to = match self.end {
             Some((at, _)) => at.max(self.latest),
@@ -209,7 +204,7 @@ impl AuctionPicture {
         let from = self.from.min(times.first().copied().unwrap_or(self.from));
         let time = TimeAxis::new((from, to), &times, (LEFT, RIGHT));
         let prices = self.prices();
-        let film = Film {
+        let animation = Animation {
             left: LEFT,
             right: RIGHT,
             top: TOP - 6.0,
@@ -220,13 +215,13 @@ impl AuctionPicture {
         svg.text((LEFT - 8.0, TOP - 14.0), Anchor::End, (FAINT_INK, 12), code);
         time.draw(&mut svg, TOP, BOTTOM);
         let colours = self.colours();
-        self.draw_clock(&mut svg, &time);
+        self.draw_former_ends(&mut svg, &time);
         self.draw_reserve(&mut svg, &time, &prices);
         self.draw_price(&mut svg, &time, &prices, to);
         self.draw_bids(&mut svg, &time, &prices, &colours);
         self.draw_end(&mut svg, &time, &prices);
-        film.curtain(&mut svg, (f64::from(WIDTH_PX) - 20.0, 32.0));
-        film.captions(&mut svg, (LEFT, TOP - 22.0), &self.captions(&time));
+        animation.curtain(&mut svg, (f64::from(WIDTH_PX) - 20.0, 32.0));
+        animation.captions(&mut svg, (LEFT, TOP - 22.0), &self.captions(&time));
         self.draw_legend(&mut svg, &colours);
         svg.finish()
     }
@@ -244,28 +239,29 @@ impl AuctionPicture {
 
     /// Assigns colours to the most active bidders, in descending order of bids.
     fn colours(&self) -> Vec<(u32, &'static str)> {
-        let mut most: Vec<(u32, u32)> = self
+        let mut ranking: Vec<(u32, u32)> = self
             .bidders
             .iter()
             .map(|(alias, (bids, _))| (*bids, *alias))
             .collect();
-        most.sort_by_key(|(bids, alias)| (std::cmp::Reverse(*bids), *alias));
+        ranking.sort_by_key(|(bids, alias)| (std::cmp::Reverse(*bids), *alias));
         // The winner always gets a colour, even with few bids.
         if let Some((_, AuctionEnd::Sold { alias, .. })) = self.end
-            && let Some(place) = most.iter().position(|(_, of)| *of == alias)
+            && let Some(place) = ranking.iter().position(|(_, of)| *of == alias)
             && place >= BIDDERS_MAX
         {
-            let winner = most.remove(place);
-            most.insert(BIDDERS_MAX - 1, winner);
+            let winner = ranking.remove(place);
+            ranking.insert(BIDDERS_MAX - 1, winner);
         }
-        most.into_iter()
+        ranking
+            .into_iter()
             .take(BIDDERS_MAX)
             .zip(COLOURS)
             .map(|((_, alias), colour)| (alias, colour))
             .collect()
     }
 
-    fn draw_clock(&self, svg: &mut Svg, time: &TimeAxis) {
+    fn draw_former_ends(&self, svg: &mut Svg, time: &TimeAxis) {
         for end in self.former_ends.iter().filter(|end| time.has(**end)) {
             let x = time.x(*end);
             let style = format!("stroke=\"{FAINT_INK}\" stroke-dasharray=\"5 4\"");
@@ -292,15 +288,10 @@ impl AuctionPicture {
             );
         } else if let Some(met_at) = self.reserve_met_at.filter(|at| time.has(*at)) {
             let x = time.x(met_at);
-            let points = format!(
-                "{},{} {},{} {},{}",
-                px(x - 5.0),
-                px(BOTTOM),
-                px(x + 5.0),
-                px(BOTTOM),
-                px(x),
-                px(BOTTOM - 9.0)
-            );
+            let corners = [(x - 5.0, BOTTOM), (x + 5.0, BOTTOM), (x, BOTTOM - 9.0)];
+            let points = corners
+                .map(|(x, y)| format!("{},{}", px(x), px(y)))
+                .join(" ");
             svg.raw(&format!("<polygon points=\"{points}\" fill=\"#b00020\"/>"));
             // Put the label on the side facing the middle, where there is room.
             let (shift, anchor) = if x > (LEFT + RIGHT) / 2.0 {
@@ -316,7 +307,7 @@ impl AuctionPicture {
     /// Draws the price as a step line with a shaded area below it.
     fn draw_price(&self, svg: &mut Svg, time: &TimeAxis, prices: &ValueAxis, to: Timestamp) {
         let mut line = String::new();
-        let mut ground = String::new();
+        let mut area = String::new();
         let mut steps = self.steps.iter().peekable();
         while let Some(step) = steps.next() {
             let (x, next) = (time.x(step.at), steps.peek().map_or(to, |next| next.at));
@@ -327,10 +318,10 @@ impl AuctionPicture {
             let (x, y) = (px(x), px(prices.y(price)));
             let pen = if line.is_empty() { 'M' } else { 'L' };
             line.push_str(&format!("{pen}{x} {y}H{next}"));
-            ground.push_str(&format!("M{x} {}V{y}H{next}V{}Z", px(BOTTOM), px(BOTTOM)));
+            area.push_str(&format!("M{x} {}V{y}H{next}V{}Z", px(BOTTOM), px(BOTTOM)));
         }
         svg.raw(&format!(
-            "<path d=\"{ground}\" fill=\"#0072b2\" fill-opacity=\"0.08\"/>"
+            "<path d=\"{area}\" fill=\"#0072b2\" fill-opacity=\"0.08\"/>"
         ));
         svg.raw(&format!(
             "<path d=\"{line}\" fill=\"none\" stroke=\"#333\" stroke-width=\"1.5\"/>"
@@ -349,7 +340,7 @@ impl AuctionPicture {
             found.map_or(COLOURS[BIDDERS_MAX], |(_, colour)| colour)
         };
         // With many overlapping dots, outlines would hide the fill.
-        let style = if self.bids.iter().count() > RIMMED_BIDS_MAX {
+        let style = if self.bids.iter().count() > OUTLINED_BIDS_MAX {
             "r=\"2.5\""
         } else {
             "r=\"4.5\" stroke=\"#fff\""
@@ -363,10 +354,8 @@ impl AuctionPicture {
             ));
         }
         for step in self.withdrawn.iter() {
-            let (x, y) = (
-                time.x(step.at),
-                step.price.map_or(BOTTOM, |price| prices.y(price)),
-            );
+            let x = time.x(step.at);
+            let y = step.price.map_or(BOTTOM, |price| prices.y(price));
             let colour = step.alias.map_or(INK, colour_of);
             let style = format!("stroke=\"{colour}\" stroke-width=\"2.5\"");
             svg.line((x - 5.0, y - 5.0), (x + 5.0, y + 5.0), &style);
@@ -420,9 +409,9 @@ impl AuctionPicture {
         }
         if let Some((at, _)) = self.end {
             let clock = time_format::formatted(at, "%H:%M:%S.%3f");
-            let how = self.summary();
-            let how = how.split(" \u{b7} ").next().unwrap_or_default();
-            captions.push((time.x(at), format!("{clock} \u{b7} {how}")));
+            let outcome = self.summary();
+            let outcome = outcome.split(" \u{b7} ").next().unwrap_or_default();
+            captions.push((time.x(at), format!("{clock} \u{b7} {outcome}")));
         }
         captions
     }

@@ -3,7 +3,7 @@
 /// Keeps every nth value, doubling n whenever the buffer is full. The last value is always kept.
 #[derive(Clone, Debug)]
 pub(super) struct Sampled<T> {
-    kept: Vec<T>,
+    samples: Vec<T>,
     max: usize,
     stride: u64,
     pushed: u64,
@@ -14,7 +14,7 @@ impl<T: Clone> Sampled<T> {
     /// Keeps at most `max` values, plus the last.
     pub(super) fn new(max: usize) -> Self {
         Self {
-            kept: Vec::new(),
+            samples: Vec::new(),
             max: max.max(2),
             stride: 1,
             pushed: 0,
@@ -25,16 +25,16 @@ impl<T: Clone> Sampled<T> {
     pub(super) fn push(&mut self, value: T) {
         self.last = Some(value.clone());
         if self.pushed.is_multiple_of(self.stride) {
-            if self.kept.len() == self.max {
-                let mut place = 0;
-                self.kept.retain(|_| {
-                    place += 1;
-                    place % 2 == 1
+            if self.samples.len() == self.max {
+                let mut position = 0;
+                self.samples.retain(|_| {
+                    position += 1;
+                    position % 2 == 1
                 });
                 self.stride *= 2;
             }
             if self.pushed.is_multiple_of(self.stride) {
-                self.kept.push(value);
+                self.samples.push(value);
                 self.last = None;
             }
         }
@@ -43,7 +43,7 @@ impl<T: Clone> Sampled<T> {
 
     /// The kept values, in insertion order.
     pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = &T> + Clone {
-        self.kept.iter().chain(&self.last)
+        self.samples.iter().chain(&self.last)
     }
 
     pub(super) fn clear(&mut self) {

@@ -9,8 +9,9 @@ use cli_shared::output::grouped;
 use cli_shared::svg::{Anchor, FAINT_INK, INK, Svg, px, shortened};
 use grid_core::Timestamp;
 
+use super::animation::Animation;
 use super::downsample::Sampled;
-use super::film::Film;
+use super::draw_heading;
 use crate::replay::seats::{SeatBoard, SeatCounts, SeatState};
 
 const WIDTH_PX: u32 = 1_000;
@@ -21,6 +22,8 @@ const BOTTOM: f64 = 330.0;
 const LEGEND_LEFT: f64 = 868.0;
 const MAP_LEFT: f64 = 20.0;
 const MAP_TOP: f64 = 425.0;
+/// The baseline of the map's colour key.
+const KEY_Y: f64 = MAP_TOP - 22.0;
 const MAP_WIDTH: f64 = 960.0;
 const MAP_HEIGHT_MAX: f64 = 460.0;
 const MAP_GAP: f64 = 16.0;
@@ -30,19 +33,19 @@ const CELLS_PX: [f64; 11] = [16.0, 13.0, 11.0, 9.0, 7.0, 6.0, 5.0, 4.0, 3.0, 2.5
 /// Larger events are drawn without a seat map.
 const MAP_SEATS_MAX: usize = 60_000;
 /// Standing places form a single row, which is wrapped at this width to fit the map.
-const STANDING_ABREAST: u32 = 60;
+const STANDING_PER_ROW: u32 = 60;
 const TITLE_CHARS: usize = 90;
 /// The maximum number of points in the curve.
 const POINTS_MAX: usize = 1_500;
 /// The number of time buckets. Seats in the same bucket appear together during the animation.
-const MOMENTS: usize = 48;
+const BUCKETS: usize = 48;
 
 const SOLD: &str = "#0072b2";
 const HELD: &str = "#e69f00";
 const FREE: &str = "#dcdcdc";
-const KEPT: &str = "#8c8c8c";
+const NOT_FOR_SALE: &str = "#8c8c8c";
 /// From the first seat sold to the last. The ramp runs from dark to light, so it also works in greyscale.
-const MOMENT_COLOURS: [&str; 12] = [
+const BUCKET_COLOURS: [&str; 12] = [
     "#440154", "#482173", "#433e85", "#38598c", "#2d708e", "#25858e", "#1e9b8a", "#2ab07f",
     "#52c569", "#86d549", "#c2df23", "#fde725",
 ];
@@ -67,8 +70,8 @@ impl SectionShape {
             let seats = row.seats.count() as u32;
             match row.seats.plan().map(|plan| plan.kind) {
                 Some(RowKind::Standing) => {
-                    let firsts = (0..seats).step_by(STANDING_ABREAST as usize);
-                    rows.extend(firsts.map(|first| STANDING_ABREAST.min(seats - first)));
+                    let firsts = (0..seats).step_by(STANDING_PER_ROW as usize);
+                    rows.extend(firsts.map(|first| STANDING_PER_ROW.min(seats - first)));
                 }
                 _ => rows.push(seats),
             }
@@ -110,7 +113,7 @@ impl EventPicture {
 
     /// Records the next change. Without `is_shown`, it only sets the picture's initial state.
     pub(super) fn step(&mut self, at: Timestamp, change: &Change, is_shown: bool) {
-        self.board.apply_at(change, at);
+        self.board.apply(change, at);
         if let Change::EventEdited { event, .. } = change {
             self.title = title(event);
             self.on_sale_at = event.on_sale_at;
@@ -146,13 +149,7 @@ impl EventPicture {
             .map_or(400.0, |map| MAP_TOP + map.height + 20.0);
 
         let mut svg = Svg::new(WIDTH_PX, height.ceil() as u32, &self.title);
-        svg.text((18.0, 32.0), Anchor::Start, (INK, 20), &self.title);
-        svg.text(
-            (18.0, 54.0),
-            Anchor::Start,
-            (FAINT_INK, 13),
-            &self.summary(),
-        );
+        draw_heading(&mut svg, &self.title, &self.summary());
         let seats = ValueAxis::new((0, i64::from(self.total)), (TOP, BOTTOM));
         seats.draw(&mut svg, LEFT, RIGHT, |count| {
             grouped(u64::try_from(count).unwrap_or(0))
@@ -165,17 +162,17 @@ impl EventPicture {
         );
         self.draw_areas(&mut svg, &time, &seats);
         time.draw(&mut svg, TOP, BOTTOM);
-        let film = Film {
+        let animation = Animation {
             left: LEFT,
             right: RIGHT,
             top: TOP - 1.0,
             bottom: BOTTOM,
         };
-        film.curtain(&mut svg, (f64::from(WIDTH_PX) - 20.0, 32.0));
-        film.captions(&mut svg, (LEFT, TOP - 22.0), &self.captions(&time));
+        animation.curtain(&mut svg, (f64::from(WIDTH_PX) - 20.0, 32.0));
+        animation.captions(&mut svg, (LEFT, TOP - 22.0), &self.captions(&time));
         self.draw_legend(&mut svg);
         match map {
-            Some(map) => self.draw_map(&mut svg, &map, &time, &film),
+            Some(map) => self.draw_map(&mut svg, &map, &time, &animation),
             None => {
                 let text = "no map: too many seats for one";
                 svg.text((18.0, 392.0), Anchor::Start, (FAINT_INK, 12), text);
@@ -186,7 +183,7 @@ impl EventPicture {
 
     fn summary(&self) -> String {
         let counts = self.board.counts();
-        let for_sale = self.total - counts.kept;
+        let for_sale = self.total - counts.not_for_sale;
         let share = f64::from(counts.sold) * 100.0 / f64::from(for_sale.max(1));
         format!(
             "{} of {} seats sold ({share:.1} %) \u{b7} {} held \u{b7} {} free",
@@ -199,18 +196,16 @@ impl EventPicture {
 
     /// Draws stacked areas, from the bottom: sold, held, free, and seats that are not for sale or not yet added.
     fn draw_areas(&self, svg: &mut Svg, time: &TimeAxis, seats: &ValueAxis) {
-        let (top, height) = (
-            seats.y(i64::from(self.total)),
-            BOTTOM - seats.y(i64::from(self.total)),
-        );
+        let top = seats.y(i64::from(self.total));
+        let height = BOTTOM - top;
         let for_sale = |counts: SeatCounts| i64::from(counts.free + counts.held + counts.sold);
         let mut points = self.points.iter();
-        let is_all = points.all(|point| for_sale(point.counts) == i64::from(self.total));
-        let ground = if is_all { FREE } else { KEPT };
+        let is_all_for_sale = points.all(|point| for_sale(point.counts) == i64::from(self.total));
+        let background = if is_all_for_sale { FREE } else { NOT_FOR_SALE };
         svg.rect(
             (LEFT, top),
             (RIGHT - LEFT, height),
-            &format!("fill=\"{ground}\""),
+            &format!("fill=\"{background}\""),
         );
         let taken = |counts: SeatCounts| i64::from(counts.held) + i64::from(counts.sold);
         let levels: [(&str, &dyn Fn(SeatCounts) -> i64); 3] = [
@@ -218,7 +213,7 @@ impl EventPicture {
             (HELD, &taken),
             (SOLD, &|counts| i64::from(counts.sold)),
         ];
-        for (colour, level) in levels.into_iter().skip(usize::from(is_all)) {
+        for (colour, level) in levels.into_iter().skip(usize::from(is_all_for_sale)) {
             let mut path = format!("M{} {}", px(LEFT), px(BOTTOM));
             let mut before = px(BOTTOM);
             if let Some(first) = self.points.iter().next().filter(|_| colour == FREE) {
@@ -259,8 +254,12 @@ impl EventPicture {
             (HELD, "held", counts.held),
             (SOLD, "sold", counts.sold),
         ];
-        let kept = (counts.kept > 0).then_some((KEPT, "not for sale", counts.kept));
-        for (place, (colour, name, count)) in parts.into_iter().chain(kept).enumerate() {
+        let not_for_sale = (counts.not_for_sale > 0).then_some((
+            NOT_FOR_SALE,
+            "not for sale",
+            counts.not_for_sale,
+        ));
+        for (place, (colour, name, count)) in parts.into_iter().chain(not_for_sale).enumerate() {
             let y = TOP + 6.0 + place as f64 * 22.0;
             let style = format!("fill=\"{colour}\"");
             svg.rect((LEGEND_LEFT, y - 10.0), (12.0, 12.0), &style);
@@ -270,37 +269,27 @@ impl EventPicture {
     }
 
     /// Every seat in its row, coloured by when it was sold.
-    fn draw_map(&self, svg: &mut Svg, map: &Map, time: &TimeAxis, film: &Film) {
+    fn draw_map(&self, svg: &mut Svg, map: &Map, time: &TimeAxis, animation: &Animation) {
         svg.text(
-            (MAP_LEFT, MAP_TOP - 22.0),
+            (MAP_LEFT, KEY_Y),
             Anchor::Start,
             (INK, 13),
             "seats by when they were sold:",
         );
         let mut x = MAP_LEFT + 230.0;
-        svg.text(
-            (x - 8.0, MAP_TOP - 22.0),
-            Anchor::End,
-            (FAINT_INK, 12),
-            "first",
-        );
-        for colour in MOMENT_COLOURS {
+        svg.text((x - 8.0, KEY_Y), Anchor::End, (FAINT_INK, 12), "first");
+        for colour in BUCKET_COLOURS {
             let style = format!("fill=\"{colour}\"");
             svg.rect((x, MAP_TOP - 33.0), (16.0, 13.0), &style);
             x += 16.0;
         }
-        svg.text(
-            (x + 6.0, MAP_TOP - 22.0),
-            Anchor::Start,
-            (FAINT_INK, 12),
-            "last",
-        );
+        svg.text((x + 6.0, KEY_Y), Anchor::Start, (FAINT_INK, 12), "last");
 
         let side = px(map.cell * 0.84);
         let mut free = String::new();
         let mut held = String::new();
-        let mut kept = String::new();
-        let mut moments = vec![String::new(); MOMENTS];
+        let mut not_for_sale = String::new();
+        let mut buckets = vec![String::new(); BUCKETS];
         let mut seat = 0;
         for (section, (left, top)) in self.sections.iter().zip(&map.places) {
             let chars = ((section.size(map.cell).0 + MAP_GAP) / 6.5) as usize;
@@ -311,17 +300,17 @@ impl EventPicture {
             }
             let widest = section.size(map.cell).0;
             for (row, seats) in section.rows.iter().enumerate() {
-                let aside = (widest - f64::from(*seats) * map.cell) / 2.0;
+                let indent = (widest - f64::from(*seats) * map.cell) / 2.0;
                 for number in 0..*seats {
-                    let x = px(left + aside + f64::from(number) * map.cell);
+                    let x = px(left + indent + f64::from(number) * map.cell);
                     let y = px(top + SECTION_LABEL_PX + row as f64 * map.cell);
                     let (state, since) = self.board.state(seat);
                     seat += 1;
                     let path = match state {
                         SeatState::Free => &mut free,
                         SeatState::Held => &mut held,
-                        SeatState::Kept => &mut kept,
-                        SeatState::Sold => &mut moments[moment(film, time.x(since))],
+                        SeatState::NotForSale => &mut not_for_sale,
+                        SeatState::Sold => &mut buckets[bucket(animation, time.x(since))],
                     };
                     let _ = write!(path, "M{x} {y}h{side}v{side}h-{side}z");
                 }
@@ -329,18 +318,21 @@ impl EventPicture {
         }
         svg.raw(&format!("<path d=\"{free}\" fill=\"{FREE}\"/>"));
         svg.raw(&format!("<path d=\"{held}\" fill=\"{HELD}\"/>"));
-        if !kept.is_empty() {
-            svg.raw(&format!("<path d=\"{kept}\" fill=\"{KEPT}\"/>"));
+        if !not_for_sale.is_empty() {
+            svg.raw(&format!(
+                "<path d=\"{not_for_sale}\" fill=\"{NOT_FOR_SALE}\"/>"
+            ));
         }
-        for (number, path) in moments
+        for (number, path) in buckets
             .iter()
             .enumerate()
             .filter(|(_, path)| !path.is_empty())
         {
-            let colour = MOMENT_COLOURS[number * MOMENT_COLOURS.len() / MOMENTS];
+            let colour = BUCKET_COLOURS[number * BUCKET_COLOURS.len() / BUCKETS];
             // Until the animation reaches the time of sale, the seat is drawn as free.
-            let share = (number as f64 + 0.5) / MOMENTS as f64;
-            let hidden = film.hidden_until(film.left + share * (film.right - film.left));
+            let share = (number as f64 + 0.5) / BUCKETS as f64;
+            let hidden =
+                animation.hidden_until(animation.left + share * (animation.right - animation.left));
             svg.raw(&format!("<path d=\"{path}\" fill=\"{FREE}\"/>"));
             svg.raw(&format!(
                 "<path d=\"{path}\" fill=\"{colour}\">{hidden}</path>"
@@ -357,9 +349,9 @@ fn title(event: &NewEvent) -> String {
 }
 
 /// The time bucket of an x coordinate.
-fn moment(film: &Film, x: f64) -> usize {
-    let share = (x - film.left) / (film.right - film.left);
-    ((share * MOMENTS as f64) as usize).min(MOMENTS - 1)
+fn bucket(animation: &Animation, x: f64) -> usize {
+    let share = (x - animation.left) / (animation.right - animation.left);
+    ((share * BUCKETS as f64) as usize).min(BUCKETS - 1)
 }
 
 /// The layout of the seat map.

@@ -2,9 +2,9 @@
 
 use std::fmt::Write as _;
 
+use app_rules::UserId;
 use app_rules::auctions::auction::{Change, NewAuction, NotSoldReason, Outcome};
 use app_rules::auctions::saleroom::Invoice;
-use app_rules::{Currency, UserId};
 use cli_platform::common::time_format;
 use cli_shared::output::grouped;
 use grid_core::Timestamp;
@@ -31,12 +31,8 @@ impl AuctionText {
         }
     }
 
-    fn currency(&self) -> Currency {
-        self.terms.currency
-    }
-
     fn amount(&self, minor: i64) -> String {
-        self.currency().format_amount(minor)
+        self.terms.currency.format_amount(minor)
     }
 
     /// The auction's terms and the column headers.
@@ -50,7 +46,7 @@ impl AuctionText {
             text,
             "\nfrom {} {}",
             self.amount(terms.starting_price),
-            self.currency().code()
+            self.terms.currency.code()
         );
         match terms.reserve_price {
             Some(reserve) if self.is_private => {
@@ -101,7 +97,7 @@ impl AuctionText {
         )
     }
 
-    fn person(&self, text: &mut String, user: UserId) {
+    fn append_user(&self, text: &mut String, user: UserId) {
         if self.is_private {
             let _ = write!(text, "  ({user})");
         }
@@ -131,7 +127,7 @@ impl AuctionText {
                     what.push_str("  reserve met");
                 }
                 self.reserve_was_met = *reserve_met;
-                self.person(&mut what, *bidder);
+                self.append_user(&mut what, *bidder);
                 self.step(at, &alias_of(*alias), &what)
             }
             Change::BidWithdrawn {
@@ -152,7 +148,7 @@ impl AuctionText {
                     self.amount(*minimum_next),
                     count(*bids, "bid")
                 );
-                self.person(&mut what, *bidder);
+                self.append_user(&mut what, *bidder);
                 self.step(at, &alias_of(*alias), &what)
             }
             Change::AuctionExtended {
@@ -186,11 +182,11 @@ impl AuctionText {
                 amount,
                 ..
             } => {
-                let currency = self.currency();
+                let currency = self.terms.currency;
                 let code = currency.code();
                 let mut what =
                     format!("the hammer falls: sold for {} {code}", self.amount(*amount));
-                self.person(&mut what, *winner);
+                self.append_user(&mut what, *winner);
                 self.step(at, &alias_of(*alias), &what)
             }
             Outcome::NotSold { reason } => {

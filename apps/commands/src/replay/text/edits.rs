@@ -33,38 +33,27 @@ pub(super) fn of_terms(old: &NewEvent, new: &NewEvent, seats: &[SeatIndex]) -> S
 /// Names the parts that changed. Only the end of the on-sale is shown with its value: the rest is long, or confidential to the
 /// organiser.
 pub(super) fn of_show(old: Option<&ShowTerms>, new: &ShowTerms) -> String {
-    fn differs<T: Default + PartialEq>(old: Option<&T>, new: &T) -> bool {
-        old.map_or_else(|| *new != T::default(), |old| old != new)
+    fn differs<T: Default + PartialEq>(
+        (old, new): (Option<&ShowTerms>, &ShowTerms),
+        part: fn(&ShowTerms) -> &T,
+    ) -> bool {
+        part(new) != old.map(part).unwrap_or(&T::default())
     }
+    let edit = (old, new);
     let ends = match new.off_sale_at {
         Some(at) => format!("on sale until {}", time_format::full(at.0)),
         None => "on sale until the usual end".to_owned(),
     };
     let parts = [
-        (
-            differs(old.map(|old| &old.off_sale_at), &new.off_sale_at),
-            ends.as_str(),
-        ),
-        (differs(old.map(|old| &old.about), &new.about), "its page"),
-        (
-            differs(old.map(|old| &old.phases), &new.phases),
-            "prices by date",
-        ),
-        (
-            differs(old.map(|old| &old.groups), &new.groups),
-            "prices by group",
-        ),
-        (
-            differs(old.map(|old| &old.billing), &new.billing),
-            "invoices",
-        ),
-        (
-            differs(old.map(|old| &old.share), &new.share),
-            "the operator's share",
-        ),
-        (differs(old.map(|old| &old.staff), &new.staff), "staff"),
+        (differs(edit, |terms| &terms.off_sale_at), ends.as_str()),
+        (differs(edit, |terms| &terms.about), "its page"),
+        (differs(edit, |terms| &terms.phases), "prices by date"),
+        (differs(edit, |terms| &terms.groups), "prices by group"),
+        (differs(edit, |terms| &terms.billing), "invoices"),
+        (differs(edit, |terms| &terms.share), "the operator's share"),
+        (differs(edit, |terms| &terms.staff), "staff"),
     ];
-    let parts = parts.into_iter().filter(|(is_other, _)| *is_other);
+    let parts = parts.into_iter().filter(|(has_changed, _)| *has_changed);
     let parts: Vec<&str> = parts.map(|(_, part)| part).collect();
     match parts.is_empty() {
         true => format!("edit {}", new.version),

@@ -27,7 +27,7 @@ pub(super) struct EventText {
     show: Option<ShowTerms>,
     is_private: bool,
     /// Whether the next hold and sale reseat tickets that have just ended, rather than being a purchase.
-    is_moving: bool,
+    is_reseating: bool,
     board: SeatBoard,
 }
 
@@ -37,7 +37,7 @@ impl EventText {
             terms: event.clone(),
             show: None,
             is_private,
-            is_moving: false,
+            is_reseating: false,
             board: SeatBoard::new(event),
         }
     }
@@ -70,14 +70,14 @@ impl EventText {
     }
 
     pub(super) fn line(&mut self, at: Timestamp, change: &Change) -> Option<String> {
-        self.board.apply(change);
+        self.board.apply(change, at);
         let (hold, buyer, what) = match change {
             Change::EventCreated { .. } => return None,
             Change::EventEdited { event, seats, .. } => return Some(self.edited(at, event, seats)),
             Change::SeatsKept {
                 seats, seat_use, ..
-            } => return Some(self.kept(at, seats, *seat_use)),
-            Change::SeatsHeld { .. } if self.is_moving => return None,
+            } => return Some(self.seat_use_changed(at, seats, *seat_use)),
+            Change::SeatsHeld { .. } if self.is_reseating => return None,
             Change::SeatsHeld {
                 hold_id,
                 buyer,
@@ -85,7 +85,7 @@ impl EventText {
                 expires_at,
                 ..
             } => {
-                let seats = self.named("holds", seats);
+                let seats = self.seat_list("holds", seats);
                 let until = time_format::formatted(*expires_at, "%H:%M:%S");
                 (hold_id, buyer, format!("{seats}, until {until}"))
             }
@@ -100,7 +100,7 @@ impl EventText {
                     ReleaseReason::Released => "lets go of",
                     ReleaseReason::Expired => "loses by expiry",
                 };
-                (hold_id, buyer, self.named(verb, seats))
+                (hold_id, buyer, self.seat_list(verb, seats))
             }
             Change::SeatsSold {
                 hold_id,
@@ -131,7 +131,7 @@ impl EventText {
                 end,
                 ..
             } => {
-                self.is_moving = *end == TicketEnd::Moved;
+                self.is_reseating = *end == TicketEnd::Moved;
                 let verb = match end {
                     TicketEnd::Returned => "returns",
                     TicketEnd::PassedOn => "transfers",
@@ -140,7 +140,7 @@ impl EventText {
                     TicketEnd::TakenOut => "loses, since they are taken out,",
                 };
                 let seats: Vec<SeatIndex> = tickets.iter().map(|ended| ended.seat).collect();
-                (hold_id, buyer, self.named(verb, &seats))
+                (hold_id, buyer, self.seat_list(verb, &seats))
             }
         };
         Some(self.step(at, *hold, *buyer, &what))
@@ -198,25 +198,25 @@ impl EventText {
         self.columns(at, "", &what)
     }
 
-    fn kept(&self, at: Timestamp, seats: &[SeatIndex], seat_use: SeatUse) -> String {
+    fn seat_use_changed(&self, at: Timestamp, seats: &[SeatIndex], seat_use: SeatUse) -> String {
         let verb = match seat_use {
             SeatUse::OnSale => "the organiser releases",
             SeatUse::HeldBack => "the organiser holds back",
             SeatUse::TakenOut => "the organiser takes out",
         };
-        self.columns(at, "", &self.named(verb, seats))
+        self.columns(at, "", &self.seat_list(verb, seats))
     }
 
     fn sold(&mut self, tickets: &[SoldSeat], payment_reference: &str) -> String {
         let seats: Vec<SeatIndex> = tickets.iter().map(|sold| sold.seat).collect();
-        if std::mem::take(&mut self.is_moving) {
-            return self.named("gets instead", &seats);
+        if std::mem::take(&mut self.is_reseating) {
+            return self.seat_list("gets instead", &seats);
         }
         let currency = self.terms.currency;
         let total = currency.format_amount(tickets.iter().map(|sold| sold.price).sum());
         let mut what = format!(
             "{} for {total} {}",
-            self.named("buys", &seats),
+            self.seat_list("buys", &seats),
             currency.code()
         );
         if self.is_private {
@@ -245,7 +245,7 @@ impl EventText {
         )
     }
 
-    fn named(&self, verb: &str, seats: &[SeatIndex]) -> String {
+    fn seat_list(&self, verb: &str, seats: &[SeatIndex]) -> String {
         let names: Vec<&str> = seats
             .iter()
             .take(SEATS_NAMED_MAX)

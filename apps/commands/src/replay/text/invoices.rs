@@ -13,34 +13,35 @@ pub(super) struct Invoices(BTreeMap<u32, Invoice>);
 
 impl Invoices {
     /// Returns `None` for changes that a credit note will describe, or that only the buyer is notified of.
-    pub(super) fn describe_change(&mut self, now: &Invoice) -> Option<String> {
-        let mut kept = now.clone();
-        kept.lines = Vec::new();
-        let Some(before) = self.0.insert(now.number, kept) else {
-            return Some(self.written(now));
+    pub(super) fn describe_change(&mut self, current: &Invoice) -> Option<String> {
+        let mut without_lines = current.clone();
+        without_lines.lines = Vec::new();
+        let Some(before) = self.0.insert(current.number, without_lines) else {
+            return Some(self.describe_new(current));
         };
-        let what = if now.paid_with != before.paid_with {
-            match now.paid_with {
+        let what = if current.paid_with != before.paid_with {
+            match current.paid_with {
                 Some(PaidWith::Provider) => "is paid at the provider",
                 Some(PaidWith::Deposit) => "is paid from the deposit",
                 Some(PaidWith::Recorded) => "is paid to the auction house",
                 None => "is open again: a payment was reversed",
                 Some(PaidWith::Wallet) => "is paid from the wallet",
             }
-        } else if now.reminders > before.reminders {
+        } else if current.reminders > before.reminders {
             "is not paid: a reminder is sent"
-        } else if now.is_disputed && !before.is_disputed {
+        } else if current.is_disputed && !before.is_disputed {
             "is disputed"
-        } else if now.handed_over_at != before.handed_over_at {
-            now.handed_over_at
+        } else if current.handed_over_at != before.handed_over_at {
+            current
+                .handed_over_at
                 .map_or("has its handover reversed", |_| "has its lots handed over")
         } else {
             return None;
         };
-        Some(format!("invoice {} {what}", now.reference))
+        Some(format!("invoice {} {what}", current.reference))
     }
 
-    fn written(&self, new: &Invoice) -> String {
+    fn describe_new(&self, new: &Invoice) -> String {
         let kind = match new.state {
             InvoiceState::CreditNote => "credit note",
             _ => "invoice",

@@ -7,7 +7,6 @@ use app_rules::UserId;
 use app_rules::auctions::saleroom::{
     Change, Closing, Correction, CorrectionKind, DepositState, LotEvent, LotListed, LotNow,
     LotState, LotStep, Paddle, PriceReason, PromoterDraw, SaleSet, SaleStage, Settlement,
-    Statement,
 };
 use cli_platform::common::time_format;
 use grid_core::Timestamp;
@@ -21,16 +20,9 @@ pub(super) struct SaleText {
     /// Whether a single lot is replayed, in which case registrations are omitted.
     is_of_one_lot: bool,
     stage: SaleStage,
-    people: BTreeMap<u32, UserId>,
+    users: BTreeMap<u32, UserId>,
     ends: BTreeMap<u32, Timestamp>,
     invoices: Invoices,
-}
-
-/// The subject and text of one line.
-struct StepLine {
-    lot: Option<u32>,
-    paddle: Option<u32>,
-    what: String,
 }
 
 impl SaleText {
@@ -39,7 +31,7 @@ impl SaleText {
             is_private,
             is_of_one_lot,
             stage: SaleStage::Draft,
-            people: BTreeMap::new(),
+            users: BTreeMap::new(),
             ends: BTreeMap::new(),
             invoices: Invoices::default(),
         }
@@ -62,80 +54,73 @@ impl SaleText {
 
     /// Formats a change event; `None` if it adds no information.
     pub(super) fn line(&mut self, at: Timestamp, change: &Change) -> Option<String> {
-        let step_line = |lot, paddle, what| StepLine { lot, paddle, what };
-        let step_line = match change {
-            Change::Set(sale) => step_line(None, None, self.stage_of(sale)?),
-            Change::Listed(listed) => step_line(Some(listed.lot), None, self.listed(listed)),
+        let (lot, paddle, what) = match change {
+            Change::Set(sale) => (None, None, self.stage_change(sale)?),
+            Change::Listed(listed) => (Some(listed.lot), None, self.listed(listed)),
             Change::Opened(status) if status.now.live.is_some() => {
-                step_line(Some(status.now.lot), None, "waits for the clerk".to_owned())
+                (Some(status.now.lot), None, "waits for the clerk".to_owned())
             }
             Change::Opened(opened) => {
                 self.ends.insert(opened.now.lot, opened.now.ends_at.0);
                 let what = format!("is to end at {}", time_format::full(opened.now.ends_at.0));
-                step_line(Some(opened.now.lot), None, what)
+                (Some(opened.now.lot), None, what)
             }
             Change::Step(step) => {
                 let buyer = step.now.leader.filter(|_| step.event == LotEvent::Ended);
                 let buyer = buyer.filter(|_| step.now.state == LotState::Sold);
-                step_line(Some(step.now.lot), step.paddle.or(buyer), self.step(step)?)
+                (Some(step.now.lot), step.paddle.or(buyer), self.step(step)?)
             }
-            Change::Drawn(draw) => step_line(None, None, drawn(draw)),
-            Change::Paddle(paddle) => step_line(None, Some(paddle.paddle), self.paddle(paddle)?),
-            Change::Invoice(invoice) => step_line(
+            Change::Drawn(draw) => (None, None, promoter_draw(draw)),
+            Change::Paddle(paddle) => (None, Some(paddle.paddle), self.paddle(paddle)?),
+            Change::Invoice(invoice) => (
                 None,
                 Some(invoice.paddle),
                 self.invoices.describe_change(invoice)?,
             ),
             Change::Settled(settled) if self.is_private => {
-                step_line(Some(settled.lot), None, shared(settled))
+                (Some(settled.lot), None, settlement(settled))
             }
-            Change::Corrected(correction) => step_line(
+            Change::Corrected(correction) => (
                 correction.lot(),
                 correction.paddle,
                 self.correction(correction)?,
             ),
             Change::Statement(statement) if self.is_private => {
-                let Statement {
-                    consignor,
-                    reference,
-                    proceeds,
-                    ..
-                } = &**statement;
-                step_line(
-                    None,
-                    None,
-                    format!("consignor {consignor} gets statement {reference} over {proceeds}"),
-                )
+                let what = format!(
+                    "consignor {} gets statement {} over {}",
+                    statement.consignor, statement.reference, statement.proceeds
+                );
+                (None, None, what)
             }
-            Change::Payout(payout) if self.is_private => step_line(
+            Change::Payout(payout) if self.is_private => (
                 None,
                 None,
                 format!("consignor {} is paid {}", payout.consignor, payout.amount),
             ),
-            Change::Clerk(acted) => step_line(
+            Change::Clerk(acted) => (
                 acted.lot,
                 acted.request.paddle,
                 live::clerk_action(acted, self.is_private),
             ),
-            Change::LiveBid(bid) => step_line(
+            Change::LiveBid(bid) => (
                 Some(bid.lot),
                 Some(bid.paddle),
                 live::online_bid(bid, self.is_private),
             ),
-            Change::Ring(ring) => step_line(None, None, live::message(ring, at)?),
-            Change::Recorded(segment) => step_line(None, None, live::segment(segment)),
+            Change::Ring(ring) => (None, None, live::message(ring, at)?),
+            Change::Recorded(segment) => (None, None, live::segment(segment)),
             Change::Settled(_)
             | Change::Statement(_)
             | Change::Payout(_)
             | Change::Changed(_)
             | Change::Own(_) => return None,
         };
-        Some(self.columns(at, &step_line))
+        Some(self.columns(at, lot, paddle, &what))
     }
 
-    fn columns(&self, at: Timestamp, StepLine { lot, paddle, what }: &StepLine) -> String {
+    fn columns(&self, at: Timestamp, lot: Option<u32>, paddle: Option<u32>, what: &str) -> String {
         let end = lot.and_then(|lot| self.ends.get(&lot));
-        let person = paddle.and_then(|paddle| self.people.get(&paddle));
+        let person = paddle.and_then(|paddle| self.users.get(&paddle));
         let person = person.filter(|_| self.is_private);
         let (first, rest) = what.split_at(what.find('\n').unwrap_or(what.len()));
         format!(
@@ -148,7 +133,7 @@ impl SaleText {
         )
     }
 
-    fn stage_of(&mut self, sale: &SaleSet) -> Option<String> {
+    fn stage_change(&mut self, sale: &SaleSet) -> Option<String> {
         if std::mem::replace(&mut self.stage, sale.stage) == sale.stage {
             return None;
         }
@@ -233,7 +218,7 @@ impl SaleText {
     }
 
     fn paddle(&mut self, paddle: &Paddle) -> Option<String> {
-        let is_new = self.people.insert(paddle.paddle, paddle.user).is_none();
+        let is_new = self.users.insert(paddle.paddle, paddle.user).is_none();
         if self.is_of_one_lot || !(is_new || self.is_private) {
             return None;
         }
@@ -337,7 +322,7 @@ fn leading_bid(now: &LotNow) -> String {
     format!("paddle {leader} leads at {price}, {why}{reserve}")
 }
 
-fn drawn(draw: &PromoterDraw) -> String {
+fn promoter_draw(draw: &PromoterDraw) -> String {
     let what = match draw.doubled {
         Some([lot, paddle]) => format!("that of paddle {paddle} for lot {lot}"),
         None => "none".to_owned(),
@@ -348,7 +333,7 @@ fn drawn(draw: &PromoterDraw) -> String {
     )
 }
 
-fn shared(settled: &Settlement) -> String {
+fn settlement(settled: &Settlement) -> String {
     let (verb, way) = match settled.is_reversed {
         true => ("is reversed", "from"),
         false => ("is settled", "to"),

@@ -14,14 +14,14 @@ const CAPTIONS_MAX: usize = 120;
 
 /// The bounds of the plot, which is revealed from left to right.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Film {
+pub(super) struct Animation {
     pub(super) left: f64,
     pub(super) right: f64,
     pub(super) top: f64,
     pub(super) bottom: f64,
 }
 
-impl Film {
+impl Animation {
     /// When the curtain passes `x`, in seconds from the start.
     fn passes_s(&self, x: f64) -> f64 {
         let share = (x - self.left) / (self.right - self.left).max(1.0);
@@ -46,7 +46,7 @@ impl Film {
              to=\"{right} 0\" {timing}/>\n</line>",
             px(self.bottom)
         ));
-        let again = text_element(
+        let play_button = text_element(
             button,
             Anchor::End,
             (FAINT_INK, 13),
@@ -54,7 +54,7 @@ impl Film {
             " id=\"play\" style=\"cursor:pointer\"",
             "",
         );
-        svg.raw(&again);
+        svg.raw(&play_button);
     }
 
     /// Draws captions at one position. Each is visible from when the curtain passes its x coordinate until the next one appears.
@@ -70,7 +70,7 @@ impl Film {
         let style = (INK, 15);
         for (place, (x, caption)) in shown.iter().enumerate() {
             let from_s = self.passes_s(*x);
-            let inside = match shown.get(place + 1) {
+            let animation = match shown.get(place + 1) {
                 Some((next, _)) => {
                     let for_s = self.passes_s(*next) - from_s;
                     if for_s < 0.01 {
@@ -88,7 +88,7 @@ impl Film {
             } else {
                 " visibility=\"hidden\""
             };
-            let text = text_element(at, Anchor::Start, style, caption, hidden, &inside);
+            let text = text_element(at, Anchor::Start, style, caption, hidden, &animation);
             svg.raw(&text);
         }
     }
