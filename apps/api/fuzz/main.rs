@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use app_api::fuzzing::Fuzzer;
 
-/// Between two looks at the clock.
+/// The inputs between two checks of the time and the memory.
 const INPUTS_PER_ROUND: u64 = 100_000;
 /// The allowed growth of resident memory during a run, in bytes.
 const GROWTH_BYTES_MAX: u64 = 128 << 20;

@@ -3,6 +3,7 @@
 use std::any::{Any, TypeId};
 use std::fmt::Debug;
 use std::sync::Arc;
+use std::time::Instant;
 
 use app_api_core::CoreExt;
 use app_api_core::protocol::codes::ERROR_CODES;
@@ -14,6 +15,7 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 use gateway::application::{Application, JsonResult, Setup};
 use gateway::calls::{CallTable, Price, RawRequest};
+use gateway::grid::Grid;
 use gateway::people::Caller;
 use gateway::people::authorisation::{Action, RouteRule};
 use gateway::people::login::Login;
@@ -21,7 +23,8 @@ use gateway::people::tokens::issuers::TokenIssuers;
 use gateway::quotas::Class;
 use gateway::topics::source::TopicSource;
 use gateway::{ErrorCode, Failure, GatewayError, Pending, Shared};
-use grid_core::Cursor;
+use grid::Read;
+use grid_core::{Cursor, PartitionId};
 use processing_unit::AnyChange;
 use uuid::Uuid;
 
@@ -85,6 +88,17 @@ impl Application for Apps {
         start_notifier(Arc::clone(shared));
     }
 
+    fn probe<'a>(
+        &'a self,
+        _: &'a Grid,
+        partition: PartitionId,
+        deadline: Instant,
+    ) -> Pending<'a, ()> {
+        let grid = &self.core.grid;
+        let read = grid.probe(partition, Read::Linearizable, deadline);
+        Box::pin(async { read.await.map(drop) })
+    }
+
     fn routes(&self) -> Router<Arc<Shared>> {
         client_routes()
     }
@@ -136,7 +150,7 @@ impl Application for Apps {
         sent: RawRequest<'_>,
         why: &Failure,
     ) {
-        self.core.purchases.note_role(caller, action, sent, why);
+        self.core.purchases.note_denial(caller, action, sent, why);
     }
 
     fn caller_class<'a>(&self, shared: &'a Shared, caller: Caller) -> Pending<'a, (Class, bool)> {

@@ -2,6 +2,7 @@
 
 use app_api_core::auctions::queries::AuctionsQuery;
 use app_api_core::auctions::views::{self, own_bid};
+use app_api_core::calls::query_with;
 use app_api_core::protocol::view::{AuctionView, EventView, OwnBidView, OwnTicketView};
 use app_api_core::ticketing::event_details::event_with;
 use app_api_core::ticketing::queries::EventsQuery;
@@ -15,7 +16,6 @@ use app_rules::auctions::saleroom::{OwnSales, SALES_LISTED_MAX, SaleHead};
 use app_rules::desk::OwnRequestList;
 use app_rules::ticketing::order::OwnOrders;
 use app_rules::{LEVEL_LEAN, Named};
-use axum::http::Method;
 use gateway::Failure;
 use gateway::calls::{Call, CallContext, Permission, Price};
 use gateway::protocol::page::{After, FirstOnes, Limit, Page};
@@ -23,40 +23,28 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 pub(crate) fn calls() -> Vec<Call> {
-    let get = |path| (Method::GET, path);
     let (all, own) = (Permission::Watcher, Permission::Owner);
     let lists = [
-        Call::query("archived_events", get("/v1/archive/events"), all, events)
+        query_with("archived_events", "/v1/archive/events", all, events)
             .described_as("List archived events, ordered by ID."),
-        Call::query("archived_auctions", get("/v1/archive/auctions"), all, sold)
+        query_with("archived_auctions", "/v1/archive/auctions", all, auctions)
             .described_as("List archived auctions, ordered by ID."),
-        Call::query("archived_sales", get("/v1/archive/sales"), all, sales)
+        query_with("archived_sales", "/v1/archive/sales", all, sales)
             .described_as("List archived sales with lots, latest first. A page has at most 100."),
     ];
     let holdings = [
-        Call::query(
-            "archived_tickets",
-            get("/v1/me/archive/tickets"),
-            own,
-            tickets,
-        )
-        .described_as("List the caller's tickets for archived events, latest first."),
-        Call::query("archived_orders", get("/v1/me/archive/orders"), own, orders)
+        query_with("archived_tickets", "/v1/me/archive/tickets", own, tickets)
+            .described_as("List the caller's tickets for archived events, latest first."),
+        query_with("archived_orders", "/v1/me/archive/orders", own, orders)
             .described_as("List the caller's orders for archived events, latest first."),
-        Call::query("archived_bids", get("/v1/me/archive/bids"), own, bids)
+        query_with("archived_bids", "/v1/me/archive/bids", own, bids)
             .described_as("List the caller's bids in archived auctions, latest first."),
-        Call::query(
-            "archived_own_sales",
-            get("/v1/me/archive/sales"),
-            own,
-            own_sales,
-        )
-        .described_as(
+        query_with("archived_own_sales", "/v1/me/archive/sales", own, own_sales).described_as(
             "List the caller's paddles, lots and invoices in archived sales, latest first.",
         ),
-        Call::query(
+        query_with(
             "archived_requests",
-            get("/v1/me/archive/requests"),
+            "/v1/me/archive/requests",
             own,
             requests,
         )
@@ -112,7 +100,7 @@ async fn events(
     Ok(page)
 }
 
-async fn sold(
+async fn auctions(
     context: CallContext<'_>,
     (): (),
     query: AuctionsQuery,
@@ -179,7 +167,7 @@ async fn sales(
 }
 
 /// The first rows that `pick` selects from the caller's holdings.
-async fn own<T>(
+async fn holdings_of<T>(
     context: CallContext<'_>,
     (kind, FirstOnes { limit }): (Kind, FirstOnes),
     pick: fn(Holding) -> Vec<T>,
@@ -212,13 +200,13 @@ async fn tickets(
         tickets.sort_by_key(|own| own.ticket.ticket_id);
         tickets
     };
-    let tickets = own(context, (Kind::Event, list), by_id).await?;
+    let tickets = holdings_of(context, (Kind::Event, list), by_id).await?;
     let signer = &context.shared.core().signer;
     Ok(Page::only(tickets.map(|own| own_ticket(own, signer))))
 }
 
 async fn orders(context: CallContext<'_>, (): (), list: FirstOnes) -> Result<OwnOrders, Failure> {
-    let orders = own(context, (Kind::Event, list), |holding| holding.orders).await?;
+    let orders = holdings_of(context, (Kind::Event, list), |holding| holding.orders).await?;
     let orders = orders.collect();
     Ok(OwnOrders { orders })
 }
@@ -228,12 +216,12 @@ async fn bids(
     (): (),
     list: FirstOnes,
 ) -> Result<Page<OwnBidView>, Failure> {
-    let bids = own(context, (Kind::Auction, list), |holding| holding.bids).await?;
+    let bids = holdings_of(context, (Kind::Auction, list), |holding| holding.bids).await?;
     Ok(Page::only(bids.map(|own| own_bid(&own))))
 }
 
 async fn own_sales(context: CallContext<'_>, (): (), list: FirstOnes) -> Result<OwnSales, Failure> {
-    let sales = own(context, (Kind::Sale, list), |holding| {
+    let sales = holdings_of(context, (Kind::Sale, list), |holding| {
         Vec::from_iter(holding.sale)
     })
     .await?;
@@ -247,7 +235,7 @@ async fn requests(
     (): (),
     list: FirstOnes,
 ) -> Result<OwnRequestList, Failure> {
-    let requests = own(context, (Kind::Requests, list), |holding| holding.requests).await?;
+    let requests = holdings_of(context, (Kind::Requests, list), |holding| holding.requests).await?;
     Ok(OwnRequestList {
         requests: requests.collect(),
     })

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use app_api_core::ContextExt;
 use app_api_core::calls::{
-    DomainResult, as_caller, command, command_with, fingerprint_of, own_query, plain, query,
-    query_entity, query_with,
+    DomainResult, as_caller, basic_command, basic_command_with, command, fingerprint_of, own_query,
+    plain, query, query_entity, query_with,
 };
 use app_rules::desk::{
     self, Assign, BePresent, CancelRequest, ChatPosition, DeskFigures, DeskNow, DeskQuery,
@@ -19,8 +19,6 @@ use app_rules::{LEVEL_ACCESS, UserId};
 use gateway::Failure;
 use gateway::calls::Permission::{Known, Owner, Staff};
 use gateway::calls::{Call, CallContext};
-use gateway::grid::scatter::Coverage;
-use gateway::quotas::Quota;
 
 use crate::accounts::store;
 use crate::quotas::desk_room::{DESK_MESSAGE_QUOTA, DESK_REQUEST_QUOTA};
@@ -29,40 +27,29 @@ use crate::ticketing::order_search::names;
 /// A desk names its own staff, so most of these calls need no role in the token.
 pub(crate) fn calls() -> Vec<Call> {
     vec![
-        own_query::<OwnRequestList>("requests", "/v1/requests", Owner),
+        own_query::<OwnRequestList>("requests", "/v1/requests", Owner, |user| {
+            desk::Query::Own { user }.into()
+        }),
         query_with("request", "/v1/request", Known, request),
         command::<FileRequest, OwnRequest>("file_request", "/v1/requests/file", Known)
             .quota(DESK_REQUEST_QUOTA),
-        command::<CancelRequest, OwnRequest>("cancel_request", "/v1/requests/cancel", Known)
-            .quota(Quota::Commands),
+        basic_command::<CancelRequest, OwnRequest>("cancel_request", "/v1/requests/cancel"),
         command::<WriteMessage, ChatPosition>("write_message", "/v1/requests/write", Known)
             .quota(DESK_MESSAGE_QUOTA),
-        command::<MarkRead, ChatPosition>("mark_read", "/v1/requests/mark-read", Known)
-            .quota(Quota::Commands),
-        command::<WriteNote, ChatPosition>("write_note", "/v1/requests/note", Known)
-            .quota(Quota::Commands),
-        command::<SetStatus, DeskRequest>("set_status", "/v1/requests/status", Known)
-            .quota(Quota::Commands),
-        command::<Assign, DeskRequest>("assign", "/v1/requests/assign", Known)
-            .quota(Quota::Commands),
-        command_with(
-            "refund_request",
-            "/v1/requests/refund",
-            Known,
-            refund_request,
-        )
-        .quota(Quota::Commands),
+        basic_command::<MarkRead, ChatPosition>("mark_read", "/v1/requests/mark-read"),
+        basic_command::<WriteNote, ChatPosition>("write_note", "/v1/requests/note"),
+        basic_command::<SetStatus, DeskRequest>("set_status", "/v1/requests/status"),
+        basic_command::<Assign, DeskRequest>("assign", "/v1/requests/assign"),
+        basic_command_with("refund_request", "/v1/requests/refund", refund_request),
         query_with("desk", "/v1/desk", Known, desk),
         query::<RequestsQuery, RequestLines>("desk_requests", "/v1/desk/requests", Known),
         query::<FiguresQuery, DeskFigures>("desk_figures", "/v1/desk/figures", Known),
-        command::<BePresent, Presence>("be_present", "/v1/desk/present", Known)
-            .quota(Quota::Commands),
-        command::<SetDesk, DeskSettings>("set_desk", "/v1/desk/set", Known).quota(Quota::Commands),
+        basic_command::<BePresent, Presence>("be_present", "/v1/desk/present"),
+        basic_command::<SetDesk, DeskSettings>("set_desk", "/v1/desk/set"),
         query::<WebhooksQuery, DeskWebhooks>("signals", "/v1/desk/signals", Known)
             .alias("webhooks", "/v1/desk/webhooks"),
         command::<SetReceivers, DeskReceivers>("set_receivers", "/v1/desk/receivers", Staff),
-        command::<SendAgain, WebhookStatus>("send_again", "/v1/desk/send-again", Known)
-            .quota(Quota::Commands)
+        basic_command::<SendAgain, WebhookStatus>("send_again", "/v1/desk/send-again")
             .alias("resend_webhook", "/v1/desk/resend-webhook"),
     ]
 }
@@ -80,16 +67,7 @@ async fn query_desk(
 
 /// The names in users' profiles. The desk keeps working while their partitions are unavailable, without those names.
 async fn profile_names(context: CallContext<'_>, users: Vec<UserId>) -> BTreeMap<UserId, String> {
-    let coverage = Coverage::partial();
-    let found = names(
-        CallContext {
-            coverage,
-            ..context
-        },
-        users,
-        "",
-    )
-    .await;
+    let found = names(context.partial(), users, "").await;
     let people = found.into_iter().flat_map(|found| found.list);
     people
         .filter_map(|person| Some((person.user, person.name?)))

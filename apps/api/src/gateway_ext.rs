@@ -23,7 +23,7 @@ pub trait GatewayExt: Borrow<Gateway> {
     /// buffer fills and notes are lost.
     fn purchases(&self) -> impl Fn() -> Vec<PurchaseNote> + Send + Sync + 'static + use<Self> {
         let shared = Arc::clone(self.borrow().shared());
-        shared.core().purchases.keep();
+        shared.core().purchases.enable();
         move || {
             let is_last = shared.tasks.stopping.is_cancelled();
             shared.core().purchases.take(is_last)
@@ -31,14 +31,14 @@ pub trait GatewayExt: Borrow<Gateway> {
     }
 
     /// Enables built-in payments: pages lead buyers to the checkout, and provider webhooks are accepted.
-    fn set_payments(&self, how: PaymentSetup) {
+    fn set_payments(&self, setup: PaymentSetup) {
         // Only the first call counts: the providers do not change at run time.
-        let _ = self.borrow().shared().core().payments.set(how);
+        let _ = self.borrow().shared().core().payments.set(setup);
     }
 
     /// Sets the function that registers events with Google Wallet, which keeps the wallet links short.
-    fn set_event_publisher(&self, how: EventPublisher) {
-        self.borrow().shared().state().google.set(how);
+    fn set_event_publisher(&self, publisher: EventPublisher) {
+        self.borrow().shared().state().google.set(publisher);
     }
 
     /// Returns a function that gives an email's template fields and attached tickets, in a language. Page URLs start with `/`.
@@ -81,7 +81,7 @@ pub trait GatewayExt: Borrow<Gateway> {
         let grid = Arc::clone(&self.borrow().shared().core().grid);
         move |devices| {
             let grid = Arc::clone(&grid);
-            Box::pin(async move { phones::forget(&grid, devices).await })
+            Box::pin(async move { phones::unregister(&grid, devices).await })
         }
     }
 }

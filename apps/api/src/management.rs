@@ -1,7 +1,7 @@
 //! Managers' calls that apply to entities of several areas: budgets, and transfers to another host.
 
 use app_api_core::ContextExt;
-use app_api_core::calls::{DomainResult, as_caller, command, command_with, fingerprint_of};
+use app_api_core::calls::{DomainResult, command, command_with, forward};
 use app_rules::UserId;
 use app_rules::accounts::person::StaffRole;
 use app_rules::budget::{EntityBudget, SetBudget};
@@ -51,5 +51,5 @@ async fn set_host(context: CallContext<'_>, (): (), sent: SetHost) -> DomainResu
         return Err(Failure::bad_request(text));
     }
     let command = Command::from(host::SetHost { kind, id, host });
-    as_caller(context, &fingerprint_of(&command), command).await
+    forward(context, command).await
 }

@@ -13,7 +13,7 @@ use crate::accounts::logins::Logins;
 use crate::accounts::mailboxes::Mailboxes;
 use crate::pictures::downloads::PictureCache;
 use crate::pictures::uploads::PictureUploads;
-use crate::quotas::status_cache::StatusCache;
+use crate::quotas::status_cache::{STATUSES_CACHED_MAX, StatusCache};
 use crate::ticketing::documents::google::GoogleWallet;
 
 #[derive(Debug)]
@@ -31,8 +31,8 @@ pub(crate) struct AppState {
     /// Queues uploaded pictures for processing.
     pub(crate) picture_uploads: PictureUploads,
     pub(crate) picture_cache: PictureCache,
-    let_in: Counter,
-    turned_away: Counter,
+    check_ins: Counter,
+    rejected_scans: Counter,
 }
 
 impl AppState {
@@ -40,7 +40,7 @@ impl AppState {
         let scanned = |outcome| metrics::counter!("gateway_doors_total", "outcome" => outcome);
         Self {
             logins: Logins::new(setup.mode, &setup.settings.identity, setup.ticket_key),
-            statuses: StatusCache::default(),
+            statuses: StatusCache::new(STATUSES_CACHED_MAX),
             google: GoogleWallet::default(),
             mailboxes: Mailboxes::new(setup.ticket_key),
             naming: tokio::sync::OnceCell::new(),
@@ -48,8 +48,8 @@ impl AppState {
             hashing: Hashing::default(),
             picture_uploads: PictureUploads::default(),
             picture_cache: PictureCache::default(),
-            let_in: scanned("let_in"),
-            turned_away: scanned("refused"),
+            check_ins: scanned("let_in"),
+            rejected_scans: scanned("refused"),
         }
     }
 
@@ -57,8 +57,8 @@ impl AppState {
     /// counted.
     pub(crate) fn scanned(&self, failure: Option<&Failure>) {
         match failure {
-            None => self.let_in.increment(1),
-            Some(failure) if failure.own_code.is_some() => self.turned_away.increment(1),
+            None => self.check_ins.increment(1),
+            Some(failure) if failure.own_code.is_some() => self.rejected_scans.increment(1),
             Some(_) => {}
         }
     }

@@ -23,19 +23,19 @@ pub(crate) async fn parse<T: Send + 'static>(
         let text = "many files are being read: send this one again in a moment";
         Failure::later(ErrorCode::Overloaded, text, RETRY_AFTER_MS)
     };
-    let place = QUEUE_PERMITS.try_acquire().map_err(|_| busy())?;
-    let turn = PARSER_PERMIT.acquire().await.map_err(|_| busy())?;
+    let queue_permit = QUEUE_PERMITS.try_acquire().map_err(|_| busy())?;
+    let parser_permit = PARSER_PERMIT.acquire().await.map_err(|_| busy())?;
     let parsing = tokio::task::spawn_blocking(move || {
         // The work goes on when its client has gone.
-        let _held = (place, turn);
+        let _held = (queue_permit, parser_permit);
         work()
     });
-    let gave_up = |_| {
+    let panicked = |_| {
         Err(Failure::bad_request(
             "the file cannot be read: export it again",
         ))
     };
-    parsing.await.unwrap_or_else(gave_up)
+    parsing.await.unwrap_or_else(panicked)
 }
 
 /// The first errors, one per line.

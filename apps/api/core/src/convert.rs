@@ -101,11 +101,6 @@ pub fn zoned_text(at: app_rules::Moment, zone: &jiff::tz::TimeZone) -> String {
     at.to_zoned(zone.clone()).to_string()
 }
 
-/// Formats an amount for email templates.
-pub fn money_text(amount: app_rules::Money) -> String {
-    amount.to_string()
-}
-
 #[cfg(test)]
 mod tests {
     use gateway::convert::time;

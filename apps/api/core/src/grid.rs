@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use app_rules::auctions::auction;
+use app_rules::domains::{self, DomainQuery};
 use app_rules::ticketing::box_office::{self, Query as BoxOfficeQuery};
 use app_rules::{Answer, AuctionId, Command, Currency, EventId, Named, Query, Reply, Unit};
 use async_recursion::async_recursion;
@@ -19,9 +20,10 @@ use futures_util::FutureExt as _;
 use gateway::cache::Cache;
 use gateway::calls::Operation;
 use gateway::grid::{Grid, Reflected};
-use gateway::{ErrorCode, Failure};
+use gateway::{ErrorCode, Failure, Pending};
 use grid::{EncodedCommand, Executed, GridError, Read, RoutingClient};
-use grid_core::{PartitionId, Space};
+use grid_core::{Cursor, PartitionId, Space};
+use uuid::Uuid;
 
 use crate::auctions::rejections::auction_rejection;
 use crate::ticketing::rejections::box_office_rejection;
@@ -65,6 +67,30 @@ impl AppGrid {
         }
     }
 
+    /// Rejects a request for `feature` while an upgrade keeps the grid below its feature level.
+    pub fn require(&self, level: u16, feature: &str) -> Result<(), Failure> {
+        match self.client.feature_level() >= level {
+            true => Ok(()),
+            false => Err(Failure::needs_upgrade(feature)),
+        }
+    }
+
+    /// The log position that a read reflects. Nodes of every release know this query, unlike that of [`Grid::position`], and "no
+    /// such auction" also counts as a response.
+    pub fn probe(
+        &self,
+        partition: PartitionId,
+        read: Read,
+        deadline: Instant,
+    ) -> Pending<'_, Cursor> {
+        let auction_id = AuctionId(Uuid::nil());
+        let query = Query::Auction(auction::Query::Auction { auction_id });
+        Box::pin(async move {
+            let response = self.client.query(partition, query, read, deadline);
+            Ok(response.await?.position)
+        })
+    }
+
     /// Executes a command and returns the domain's reply, which may be a rejection. The future holds only the encoded command.
     #[expect(clippy::needless_pass_by_value, reason = "so no caller keeps it")]
     pub fn execute(
@@ -81,7 +107,7 @@ impl AppGrid {
         let command = operation.with_body(self.client.command_body(&command).ok());
         async move {
             // The repeats are boxed, so that they do not enlarge the future of every command.
-            let rare = match self.client.execute_encoded(&command, self.deadline()).await {
+            let retry = match self.client.execute_encoded(&command, self.deadline()).await {
                 executed @ (Ok(Executed {
                     reply: Reply::Away(_),
                     ..
@@ -89,7 +115,7 @@ impl AppGrid {
                 | Err(GridError::Malformed)) => self.execute_again(executed, command),
                 executed => return check_admitted(executed?.reply),
             };
-            check_admitted(rare.await?)
+            check_admitted(retry.await?)
         }
     }
 
@@ -179,6 +205,32 @@ impl AppGrid {
             answer => answer,
         };
         Ok((answer, reflected))
+    }
+
+    /// Queries a domain of the table. An empty result is normal there, so the query is never repeated.
+    pub async fn query_domain(
+        &self,
+        partition: PartitionId,
+        query: DomainQuery,
+        read: Read,
+        deadline: Instant,
+    ) -> Result<(domains::Answer, Reflected), Failure> {
+        let query = Query::Domain(Named(query));
+        match self.query_once(partition, query, read, deadline).await? {
+            (Answer::Domain(Named(answer)), reflected) => Ok((answer, reflected)),
+            _ => Err(Failure::unexpected("another domain's answer")),
+        }
+    }
+
+    /// A linearizable query to an event's partition.
+    pub async fn read_event(
+        &self,
+        event_id: EventId,
+        query: BoxOfficeQuery,
+    ) -> Result<box_office::Answer, Failure> {
+        let partition = self.layout.partition_of(event_id.0);
+        let response = self.query_box_office(partition, query, Read::Linearizable);
+        Ok(response.await?.0)
     }
 
     pub async fn query_box_office(
@@ -292,7 +344,7 @@ fn check_admitted(reply: Reply) -> Result<Reply, Failure> {
 }
 
 /// The `not_found` error for an unknown event ID.
-pub(crate) fn no_event() -> Failure {
+pub fn no_event() -> Failure {
     Failure::not_found("there is no such event")
 }
 
@@ -333,7 +385,6 @@ mod tests {
     use app_rules::UserId;
     use app_rules::auctions::saleroom::BidOnLot;
     use app_rules::domains::Issued;
-    use uuid::Uuid;
 
     use super::*;
 

@@ -58,13 +58,13 @@ struct Notes {
     /// Notes for the next drain.
     new: Vec<PurchaseNote>,
     /// Recent rejections, with the number of their repeats.
-    refused: BTreeMap<RejectionKey, PurchaseNote>,
+    rejections: BTreeMap<RejectionKey, PurchaseNote>,
 }
 
 impl Notes {
     /// Returns `false` if the buffer is full and the note was dropped.
     fn add(&mut self, note: PurchaseNote) -> bool {
-        let is_full = self.new.len() + self.refused.len() >= NOTES_MAX;
+        let is_full = self.new.len() + self.rejections.len() >= NOTES_MAX;
         if note.outcome == "ok" {
             if !is_full {
                 self.new.push(note);
@@ -75,15 +75,15 @@ impl Notes {
             true => (Uuid::nil(), Uuid::nil()),
             false => (note.person, note.event_id),
         };
-        let refused = (note.operation, note.outcome, note.address, person, event);
-        if let Some(known) = self.refused.get_mut(&refused) {
+        let key = (note.operation, note.outcome, note.address, person, event);
+        if let Some(known) = self.rejections.get_mut(&key) {
             known.times = known.times.saturating_add(1);
             return true;
         }
         if !is_full {
             self.new.push(note);
-            self.refused
-                .insert(refused, PurchaseNote { times: 0, ..note });
+            self.rejections
+                .insert(key, PurchaseNote { times: 0, ..note });
         }
         !is_full
     }
@@ -91,9 +91,9 @@ impl Notes {
     /// Drains the new notes, and the repeat counts whose window has ended by `now_ms`.
     fn take(&mut self, now_ms: i64) -> Vec<PurchaseNote> {
         let mut taken = std::mem::take(&mut self.new);
-        let is_young = |note: &PurchaseNote| note.at_ms + REJECTIONS_MS > now_ms;
-        self.refused.retain(|_, note| {
-            let stays = is_young(note);
+        let is_in_window = |note: &PurchaseNote| note.at_ms + REJECTIONS_MS > now_ms;
+        self.rejections.retain(|_, note| {
+            let stays = is_in_window(note);
             if !stays && note.times > 0 {
                 taken.push(*note);
             }
@@ -105,7 +105,7 @@ impl Notes {
 
 #[derive(Debug, Default)]
 pub struct Purchases {
-    is_kept: AtomicBool,
+    is_enabled: AtomicBool,
     notes: Mutex<Notes>,
 }
 
@@ -117,7 +117,7 @@ impl Purchases {
         (event_id, subject): (Uuid, Uuid),
         failure: Option<&Failure>,
     ) {
-        if !self.is_kept.load(Ordering::Relaxed) {
+        if !self.is_enabled.load(Ordering::Relaxed) {
             return;
         }
         let note = PurchaseNote {
@@ -136,7 +136,7 @@ impl Purchases {
     }
 
     /// Records a purchase attempt that was rejected because the caller lacks the role.
-    pub fn note_role(
+    pub fn note_denial(
         &self,
         caller: Option<&Caller>,
         action: Action,
@@ -151,8 +151,8 @@ impl Purchases {
     }
 
     /// Enables recording, once a consumer is attached.
-    pub fn keep(&self) {
-        self.is_kept.store(true, Ordering::Relaxed);
+    pub fn enable(&self) {
+        self.is_enabled.store(true, Ordering::Relaxed);
     }
 
     /// Drains the notes. The last drain also flushes the repeat counts whose window is still open.
@@ -220,10 +220,10 @@ mod tests {
             reported
         };
         // One note per user who requested seats, and one for all requests for unknown events.
-        let refused = [("not_found", 1), ("sold_out", 1), ("sold_out", 1)];
+        let rejections = [("not_found", 1), ("sold_out", 1), ("sold_out", 1)];
         assert_eq!(
             reported(REJECTIONS_MS - 1),
-            [&refused[..1], &[("ok", 1); 3], &refused[1..]].concat()
+            [&rejections[..1], &[("ok", 1); 3], &rejections[1..]].concat()
         );
         assert_eq!(reported(REJECTIONS_MS), [("not_found", 2), ("sold_out", 1)]);
         assert_eq!(notes.take(i64::MAX), []);

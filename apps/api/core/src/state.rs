@@ -10,7 +10,7 @@ use jiff::tz::TimeZone;
 use tickets::{Issuer, PassService, TicketSigner};
 
 use crate::grid::AppGrid;
-use crate::payments::providers::PaymentSetup;
+use crate::payments::providers::{PaymentSetup, ProviderQueries};
 use crate::purchases::Purchases;
 use crate::ticketing::waiting_room::{self, Lobby};
 
@@ -29,6 +29,15 @@ pub struct CoreState {
 }
 
 impl CoreState {
+    pub fn providers(&self) -> Option<&dyn ProviderQueries> {
+        self.payments.get()?.providers.as_deref()
+    }
+
+    /// The IANA name of the operator's time zone.
+    pub fn time_zone_name(&self) -> Option<String> {
+        self.issuer.time_zone().iana_name().map(str::to_owned)
+    }
+
     pub fn new(setup: &Setup<'_>) -> Result<Self, GatewayError> {
         Ok(Self {
             grid: Arc::new(AppGrid::new(Arc::clone(setup.grid))),

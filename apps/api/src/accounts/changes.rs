@@ -13,7 +13,7 @@ use serde::Deserialize;
 
 use super::codes::typed;
 use super::passkeys::NewPasskey;
-use super::sessions::{OwnAccount, change_key, changed, fresh_session};
+use super::sessions::{OwnAccount, apply, change_key, fresh_session};
 use super::{guests, passwords, second_factor, store};
 use crate::state::StateExt;
 
@@ -48,24 +48,24 @@ pub(super) async fn change(
     let (shared, caller) = (context.shared, context.by.caller);
     shared.logins().accounts()?;
     shared.edge.guess(&caller)?;
-    let before = store::known(context.grid(), caller.user).await?;
+    let before = store::require_account(context.grid(), caller.user).await?;
     let session_id = fresh_session(&caller, &before)?;
-    let change = Box::pin(checked(context, (caller.user, session_id), &before, sent)).await?;
+    let change = Box::pin(validate(context, (caller.user, session_id), &before, sent)).await?;
     let new_address = match &change {
         AccountChange::Mail(address) => Some(address.handle),
         _ => None,
     };
     let command = AccountCommand::Change { session_id, change };
-    let account = changed(context, &before, command).await?;
+    let account = apply(context, &before, command).await?;
     let Some(address) = new_address else {
         return Ok(account);
     };
     guests::join_at_login(shared, address).await;
-    let account = store::known(context.grid(), caller.user).await?;
+    let account = store::require_account(context.grid(), caller.user).await?;
     Ok(OwnAccount::of(caller.user, *account, &caller))
 }
 
-async fn checked(
+async fn validate(
     context: CallContext<'_>,
     (user, session_id): (UserId, uuid::Uuid),
     account: &Account,
@@ -81,27 +81,26 @@ async fn checked(
         &sent.remove_passkey,
     ];
     let count = texts.into_iter().flatten().count() + usize::from(sent.add_passkey.is_some());
-    let one_thing = || {
+    let not_exactly_one = || {
         Failure::bad_request(
             "send exactly one of mail, phone, login, password, add_passkey and remove_passkey",
         )
     };
     if count != 1 {
-        return Err(one_thing());
+        return Err(not_exactly_one());
     }
     let show_code = || Act::ShowCode {
         shown: typed(sent.code.as_deref().unwrap_or_default()),
         newcomer: user,
     };
+    let claim = |name, act| claim_handle((grid, key), user, name, act);
     if let Some(text) = &sent.mail {
-        let mut held = naming.mail(text).ok_or_else(store::no_mail)?;
+        let mut name = naming.mail(text).ok_or_else(store::no_mail)?;
         // Store the spelling that the code was sent to, because only that one is verified.
-        if let Some(code) = store::handle(grid, held.handle).await?.code {
-            held.text = code.to;
+        if let Some(code) = store::handle(grid, name.handle).await?.code {
+            name.text = code.to;
         }
-        return Ok(AccountChange::Mail(
-            claim_handle((grid, key), user, held, show_code()).await?,
-        ));
+        return Ok(AccountChange::Mail(claim(name, show_code()).await?));
     }
     match (
         sent.phone.as_deref().map(str::trim),
@@ -111,20 +110,18 @@ async fn checked(
         (_, Some("")) => return Ok(AccountChange::Login(None)),
         (Some(text), _) => {
             let rule = "phone: a number with its country, such as +49 170 1234567";
-            let held = naming
+            let name = naming
                 .phone(text)
                 .ok_or_else(|| Failure::bad_request(rule))?;
-            return Ok(AccountChange::Phone(Some(
-                claim_handle((grid, key), user, held, show_code()).await?,
-            )));
+            return Ok(AccountChange::Phone(Some(claim(name, show_code()).await?)));
         }
         (_, Some(text)) => {
             let rule = "login: 3 to 32 of the letters a to z, digits, dots, hyphens and underscores, with a letter first";
-            let held = naming
+            let name = naming
                 .login(text)
                 .ok_or_else(|| Failure::bad_request(rule))?;
             return Ok(AccountChange::Login(Some(
-                claim_handle((grid, key), user, held, Act::Claim(user)).await?,
+                claim(name, Act::Claim(user)).await?,
             )));
         }
         (None, None) => {}
@@ -140,24 +137,26 @@ async fn checked(
             )
             .await?;
         }
-        let known = [
+        let public_names = [
             Some(&account.mail),
             account.login.as_ref(),
             account.phone.as_ref(),
         ];
-        let known: Vec<&str> = known
+        let public_names: Vec<&str> = public_names
             .into_iter()
             .flatten()
-            .map(|held| &*held.text)
+            .map(|name| &*name.text)
             .collect();
         return Ok(AccountChange::Password(
-            passwords::hash(shared, new, &known).await?,
+            passwords::hash(shared, new, &public_names).await?,
         ));
     }
     second_factor::check_may_change(shared, account, session_id)?;
     match (sent.add_passkey, sent.remove_passkey) {
         (Some(key), _) => key.check(shared).map(AccountChange::AddPasskey),
-        (_, id) => id.map(AccountChange::RemovePasskey).ok_or_else(one_thing),
+        (_, id) => id
+            .map(AccountChange::RemovePasskey)
+            .ok_or_else(not_exactly_one),
     }
 }
 
@@ -165,11 +164,11 @@ async fn checked(
 async fn claim_handle(
     (grid, key): (&AppGrid, CommandKey),
     user: UserId,
-    held: Identifier,
+    name: Identifier,
     act: Act,
 ) -> Result<Identifier, Failure> {
-    match store::act_once(grid, key, held.handle, act).await? == Some(user) {
-        true => Ok(held),
+    match store::act_once(grid, key, name.handle, act).await? == Some(user) {
+        true => Ok(name),
         false => Err(store::refused(Rejection::Taken {})),
     }
 }

@@ -7,6 +7,7 @@ use app_rules::{UserId, fold_code};
 use gateway::Failure;
 use gateway::calls::CallContext;
 use gateway::people::{Caller, random};
+use gateway::quotas::Meter;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -14,7 +15,7 @@ use uuid::Uuid;
 use super::handles::Name;
 use super::keys::{AccountKeys, Purpose};
 use super::{profile, store};
-use crate::quotas::messages::{charge_mail, charge_text};
+use crate::quotas::messages::{charge_mail, charge_message};
 use crate::state::StateExt;
 
 /// Send a one-time code to register, log in, or verify a new email address or phone number. The response does not
@@ -127,7 +128,7 @@ pub(super) async fn request_code(
     );
     // Charged even if nothing is sent: an exhausted quota must not reveal which numbers have an account.
     let charge = match is_for_phone {
-        true => charge_text(shared, payer, &counted_as).await?,
+        true => charge_message(shared, payer, Meter::Texts, &counted_as).await?,
         false => charge_mail(shared, payer, &counted_as).await?,
     };
     if let Some(to) = to {

@@ -59,12 +59,7 @@ pub(super) async fn accept(
         return Err(needed(terms));
     }
     store::check_second_factors(grid)?;
-    store::submit_once(
-        grid,
-        store::request_key(context)?,
-        user,
-        AccountCommand::AcceptTerms(sent.consent),
-    )
-    .await?;
+    let command = AccountCommand::AcceptTerms(sent.consent);
+    store::submit_once(grid, store::request_key(context)?, user, command).await?;
     profile::of(grid, user).await
 }

@@ -1,6 +1,6 @@
 //! Gifts of tickets and money, offered by email, link or QR code. Any user with a gift's link may accept it.
 
-use app_api_core::calls::{self, command_with, query_with};
+use app_api_core::calls::{self, basic_command_with, command_with, query_with};
 use app_api_core::payments::features;
 use app_api_core::ticketing::queries::find_ticket;
 use app_api_core::{AppGrid, ContextExt};
@@ -14,7 +14,6 @@ use gateway::calls::Permission::{Anybody, Known};
 use gateway::calls::{Call, CallContext, Price};
 use gateway::quotas::{Meter, Quota};
 use gateway::{Failure, Shared};
-use grid::Read;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -23,10 +22,9 @@ use super::keys::Purpose;
 use super::{codes, merge, profile, store};
 use crate::state::StateExt;
 
-/// The longest address of the page that a code to scan leads to, in bytes.
+/// The longest page URL in a QR code, in bytes.
 const PAGE_BYTES_MAX: usize = 200;
 
-/// The lines of the table.
 pub(crate) fn calls() -> Vec<Call> {
     vec![
         query_with("whom", "/v1/whom", Known, find_recipient)
@@ -36,9 +34,9 @@ pub(crate) fn calls() -> Vec<Call> {
             .priced(Price::AllPartitions),
         query_with("gifts", "/v1/gifts", Known, list)
             .described_as("List the gifts that the caller has offered."),
-        command_with("withdraw_gift", "/v1/gifts/withdraw", Known, withdraw).quota(Quota::Commands),
+        basic_command_with("withdraw_gift", "/v1/gifts/withdraw", withdraw),
         query_with("gift", "/v1/gift", Anybody, show_gift),
-        command_with("take_gift", "/v1/gifts/take", Known, take).quota(Quota::Commands),
+        basic_command_with("take_gift", "/v1/gifts/take", take),
     ]
 }
 
@@ -64,7 +62,7 @@ struct Recipient {
     name: Option<String>,
 }
 
-/// Enough of a name for a friend to know it.
+/// The first name and the initial of the last name.
 fn shortened(name: &str) -> String {
     let mut words = name.split_whitespace();
     let first = words.next().unwrap_or_default();
@@ -91,25 +89,20 @@ async fn find_recipient(
     shared.edge.guess(&context.by.caller)?;
     match (sent.mail, sent.user) {
         (Some(mail), None) => {
-            let mail = store::naming(shared)
-                .await?
-                .mail(&mail)
-                .ok_or_else(store::no_mail)?;
-            let owner = store::found_by(grid, mail.handle)
-                .await?
-                .map(|found| found.0);
+            let mail = store::read_mail(shared, &mail).await?;
+            let owner = store::found_by(grid, mail.handle).await?;
             let name = match owner {
-                Some(owner) => short_name(grid, owner).await?,
+                Some((owner, _)) => short_name(grid, owner).await?,
                 None => None,
             };
             let is_known = owner.is_some();
             Ok(Recipient { is_known, name })
         }
         (None, Some(user)) => {
-            let own = merge::own(grid, user).await?;
-            let has_some = !own.wallets.is_empty() || !own.orders.is_empty();
+            let own = merge::overview(grid, user).await?;
+            let has_activity = !own.wallets.is_empty() || !own.orders.is_empty();
             let person = profile::of(grid, user).await?;
-            let is_known = has_some || person != Person::default();
+            let is_known = has_activity || person != Person::default();
             let has_account = store::account(grid, user).await?.is_some();
             let name = person
                 .name
@@ -173,7 +166,7 @@ pub(crate) fn link(shared: &Shared, from: UserId, gift_id: Uuid) -> String {
         .sign(Purpose::Gift, (from.0, gift_id))
 }
 
-fn own(context: CallContext<'_>, (gift, to_mail): (Gift, Option<String>)) -> OwnGift {
+fn with_link(context: CallContext<'_>, (gift, to_mail): (Gift, Option<String>)) -> OwnGift {
     let is_offered = gift.state == GiftState::Offered;
     let link = is_offered.then(|| link(context.shared, context.by.user(), gift.gift_id));
     OwnGift {
@@ -199,13 +192,8 @@ async fn offer(context: CallContext<'_>, (): (), sent: OfferGift) -> Result<OwnG
     codes::check_person(None, sent.language.as_ref())?;
     let given = match (sent.ticket, sent.money) {
         (None, Some(money)) => Given::Money(money),
-        (
-            Some(WhichTicket {
-                event_id,
-                ticket_id,
-            }),
-            None,
-        ) => {
+        (Some(ticket), None) => {
+            let (event_id, ticket_id) = (ticket.event_id, ticket.ticket_id);
             let own = find_ticket(shared, context.by.user(), Some(ticket_id.0)).await?;
             let seat = own
                 .filter(|own| own.event_id == event_id.0)
@@ -227,10 +215,7 @@ async fn offer(context: CallContext<'_>, (): (), sent: OfferGift) -> Result<OwnG
     };
     features::check(shared, &offer.clone().into())?;
     if let Some(text) = sent.mail {
-        let mut mail = store::naming(shared)
-            .await?
-            .mail(&text)
-            .ok_or_else(store::no_mail)?;
+        let mut mail = store::read_mail(shared, &text).await?;
         match store::found_by(grid, mail.handle).await? {
             Some((owner, account)) => {
                 mail = account.mail;
@@ -245,30 +230,33 @@ async fn offer(context: CallContext<'_>, (): (), sent: OfferGift) -> Result<OwnG
     }
     let to_mail = offer.mail.clone();
     let gift = execute(context, offer.into()).await?;
-    Ok(own(context, (gift, to_mail)))
+    Ok(with_link(context, (gift, to_mail)))
 }
 
-pub(super) async fn of(grid: &AppGrid, from: UserId) -> Result<gift::Answer, Failure> {
+pub(super) async fn offered_by(grid: &AppGrid, from: UserId) -> Result<gift::Answer, Failure> {
     store::check_feature_level(grid)?;
     let query = DomainQuery::Gift(gift::Query { from });
-    match calls::answer(grid, from.0, query, Read::Linearizable).await? {
-        (Answer::Gift(gifts), _) => Ok(gifts),
+    match calls::read(grid, from.0, query).await? {
+        Answer::Gift(gifts) => Ok(gifts),
         _ => Err(Failure::unexpected("expected gifts")),
     }
 }
 
-pub(crate) async fn one(
+pub(crate) async fn find(
     grid: &AppGrid,
     from: UserId,
     gift_id: Uuid,
 ) -> Result<Option<Gift>, Failure> {
-    let mut gifts = of(grid, from).await?.into_iter().map(|(gift, _)| gift);
+    let offered = offered_by(grid, from).await?;
+    let mut gifts = offered.into_iter().map(|(gift, _)| gift);
     Ok(gifts.find(|gift| gift.gift_id == gift_id))
 }
 
 async fn list(context: CallContext<'_>, (): (), (): ()) -> Result<OwnGifts, Failure> {
-    let gifts = of(context.grid(), context.by.user()).await?.into_iter();
-    let gifts = gifts.map(|gift| own(context, gift)).collect();
+    let gifts = offered_by(context.grid(), context.by.user())
+        .await?
+        .into_iter();
+    let gifts = gifts.map(|gift| with_link(context, gift)).collect();
     Ok(OwnGifts { gifts })
 }
 
@@ -316,7 +304,7 @@ async fn show_gift(
     sent: GiftQuery,
 ) -> Result<OfferedGift, Failure> {
     let (from, gift_id) = read_link(context.shared, &sent.link)?;
-    let gift = one(context.grid(), from, gift_id)
+    let gift = find(context.grid(), from, gift_id)
         .await?
         .ok_or_else(not_found)?;
     let draw = |page: String| {
@@ -352,16 +340,12 @@ async fn take(
     TakeGift { link, decline }: TakeGift,
 ) -> Result<Gift, Failure> {
     let (from, gift_id) = read_link(context.shared, &link)?;
-    execute(
-        context,
-        Take {
-            from,
-            gift_id,
-            decline,
-        }
-        .into(),
-    )
-    .await
+    let take = Take {
+        from,
+        gift_id,
+        decline,
+    };
+    execute(context, take.into()).await
 }
 
 #[cfg(test)]

@@ -16,6 +16,8 @@ use ring::hmac;
 use serde::Serialize;
 use uuid::Uuid;
 
+use super::keys::derive_key;
+
 /// The lifetime of a guest's login.
 const LIFE_S: u64 = 86_400;
 /// The lifetime of an emailed link: longer than tickets are sold in advance.
@@ -28,7 +30,7 @@ const SIGN_BYTES: usize = 16;
 #[derive(Clone, Debug)]
 pub(super) struct GuestKey {
     logins: IdentityKey,
-    marks: hmac::Key,
+    mac_key: hmac::Key,
 }
 
 /// The content of an emailed link.
@@ -48,64 +50,61 @@ pub(crate) struct GuestLogin {
 
 impl GuestKey {
     pub(super) fn of(ticket_key: &[u8; 32]) -> Self {
-        let key = hmac::Key::new(hmac::HMAC_SHA256, ticket_key);
-        let tag = hmac::sign(&key, b"spacegrid logins of guests");
-        let mut seed = [0; 32];
-        seed.copy_from_slice(tag.as_ref());
+        let seed = derive_key(ticket_key, "spacegrid logins of guests");
         Self {
             logins: IdentityKey::from_seed(&seed),
-            marks: hmac::Key::new(hmac::HMAC_SHA256, &seed),
+            mac_key: hmac::Key::new(hmac::HMAC_SHA256, &seed),
         }
     }
 
     /// Generates a new guest's user ID.
-    pub(super) fn number(&self, random: u128) -> Uuid {
-        let number = uuid::Builder::from_custom_bytes(random.to_be_bytes()).into_uuid();
-        let mut bytes = number.into_bytes();
-        let mark = self.mark(&bytes);
-        bytes[RANDOM_BYTES..].copy_from_slice(&mark);
+    pub(super) fn user_id(&self, random: u128) -> Uuid {
+        let user_id = uuid::Builder::from_custom_bytes(random.to_be_bytes()).into_uuid();
+        let mut bytes = user_id.into_bytes();
+        let guest_tag = self.guest_tag(&bytes);
+        bytes[RANDOM_BYTES..].copy_from_slice(&guest_tag);
         Uuid::from_bytes(bytes)
     }
 
-    fn mark(&self, number: &[u8; 16]) -> [u8; 16 - RANDOM_BYTES] {
-        let tag = hmac::sign(&self.marks, &number[..RANDOM_BYTES]);
+    fn guest_tag(&self, user_id: &[u8; 16]) -> [u8; 16 - RANDOM_BYTES] {
+        let tag = hmac::sign(&self.mac_key, &user_id[..RANDOM_BYTES]);
         std::array::from_fn(|at| tag.as_ref()[at])
     }
 
     pub(super) fn is_guest(&self, user: Uuid) -> bool {
-        user.as_bytes()[RANDOM_BYTES..] == self.mark(user.as_bytes())
+        user.as_bytes()[RANDOM_BYTES..] == self.guest_tag(user.as_bytes())
     }
 
-    fn sign(&self, way: &str) -> String {
-        let tag = hmac::sign(&self.marks, format!("way back {way}").as_bytes());
+    fn sign(&self, link: &str) -> String {
+        let tag = hmac::sign(&self.mac_key, format!("way back {link}").as_bytes());
         URL_SAFE_NO_PAD.encode(&tag.as_ref()[..SIGN_BYTES])
     }
 
     /// The signed token for a link in an email to a guest; `None` for other users.
-    pub(super) fn return_link(&self, way: ReturnLink, now_s: u64) -> Option<String> {
-        let ReturnLink { user, links_ended } = way;
+    pub(super) fn return_link(&self, link: ReturnLink, now_s: u64) -> Option<String> {
+        let ReturnLink { user, links_ended } = link;
         let last_day = now_s / 86_400 + RETURN_LINK_DAYS;
         // A count of zero is omitted, which matches the links from before revocation existed.
-        let way = match links_ended {
+        let link = match links_ended {
             0 => format!("{}.{last_day}", user.simple()),
             ended => format!("{}.{last_day}.{ended}", user.simple()),
         };
         self.is_guest(user)
-            .then(|| format!("{way}.{}", self.sign(&way)))
+            .then(|| format!("{link}.{}", self.sign(&link)))
     }
 
     /// Verifies a link's signature and expiry. Only the user's partition knows whether it was revoked.
-    pub(super) fn verify_return_link(&self, shown: &str, now_s: u64) -> Option<ReturnLink> {
-        let (way, sign) = shown.trim().rsplit_once('.')?;
-        let (user, rest) = way.split_once('.')?;
+    pub(super) fn verify_return_link(&self, token: &str, now_s: u64) -> Option<ReturnLink> {
+        let (link, sign) = token.trim().rsplit_once('.')?;
+        let (user, rest) = link.split_once('.')?;
         let (last_day, links_ended) = rest.split_once('.').unwrap_or((rest, "0"));
         let links_ended = links_ended.parse().ok()?;
         // Compare digests, so that timing reveals nothing about the correct signature.
-        let digest = |sign: &str| hmac::sign(&self.marks, sign.as_bytes());
-        let is_signed = digest(sign).as_ref() == digest(&self.sign(way)).as_ref();
-        let is_good = now_s / 86_400 <= last_day.parse().ok()?;
+        let digest = |sign: &str| hmac::sign(&self.mac_key, sign.as_bytes());
+        let is_signed = digest(sign).as_ref() == digest(&self.sign(link)).as_ref();
+        let is_unexpired = now_s / 86_400 <= last_day.parse().ok()?;
         let user = Uuid::try_parse(user).ok()?;
-        (is_signed && is_good).then_some(ReturnLink { user, links_ended })
+        (is_signed && is_unexpired).then_some(ReturnLink { user, links_ended })
     }
 
     /// Issues a token for a buyer, or for a guest who came by a link.
@@ -147,32 +146,32 @@ mod tests {
         let other = GuestKey::of(&[8; 32]);
         let now_s = 1_800_000_000;
         for random in [0, 1, u128::MAX, 0x0123_4567_89ab_cdef_0123_4567_89ab_cdef] {
-            let guest = key.number(random);
+            let guest = key.user_id(random);
             assert_eq!(guest.get_version_num(), 8);
             let of_guest = ReturnLink {
                 user: guest,
                 links_ended: 0,
             };
-            let way = key.return_link(of_guest, now_s).expect("a guest's");
-            assert_eq!(way.split('.').count(), 3, "the released format");
-            assert_eq!(key.verify_return_link(&way, now_s), Some(of_guest));
+            let link = key.return_link(of_guest, now_s).expect("a guest's");
+            assert_eq!(link.split('.').count(), 3, "the released format");
+            assert_eq!(key.verify_return_link(&link, now_s), Some(of_guest));
             assert_eq!(
-                key.verify_return_link(&way, now_s + 400 * 86_400),
+                key.verify_return_link(&link, now_s + 400 * 86_400),
                 Some(of_guest)
             );
-            assert_eq!(key.verify_return_link(&way, now_s + 401 * 86_400), None);
-            assert_eq!(other.verify_return_link(&way, now_s), None);
-            let longer = way.replacen(".2", ".3", 1);
-            assert_ne!(longer, way);
+            assert_eq!(key.verify_return_link(&link, now_s + 401 * 86_400), None);
+            assert_eq!(other.verify_return_link(&link, now_s), None);
+            let longer = link.replacen(".2", ".3", 1);
+            assert_ne!(longer, link);
             assert_eq!(key.verify_return_link(&longer, now_s), None);
             assert_eq!(other.return_link(of_guest, now_s), None);
             let later = ReturnLink {
                 links_ended: 7,
                 ..of_guest
             };
-            let way = key.return_link(later, now_s).expect("a guest's");
-            assert_eq!(key.verify_return_link(&way, now_s), Some(later));
-            let raised = way.replacen(".7.", ".8.", 1);
+            let link = key.return_link(later, now_s).expect("a guest's");
+            assert_eq!(key.verify_return_link(&link, now_s), Some(later));
+            let raised = link.replacen(".7.", ".8.", 1);
             assert_eq!(key.verify_return_link(&raised, now_s), None);
         }
         let known = ReturnLink {

@@ -59,7 +59,7 @@ pub(crate) struct AccountKeys {
     checking: DecodingKey,
     validation: Validation,
     /// The encoded JWT header, which distinguishes these tokens from a provider's.
-    head: String,
+    token_prefix: String,
 }
 
 impl std::fmt::Debug for AccountKeys {
@@ -68,7 +68,7 @@ impl std::fmt::Debug for AccountKeys {
     }
 }
 
-fn derived(ticket_key: &[u8; 32], purpose: &str) -> [u8; 32] {
+pub(super) fn derive_key(ticket_key: &[u8; 32], purpose: &str) -> [u8; 32] {
     let key = hmac::Key::new(hmac::HMAC_SHA256, ticket_key);
     let tag = hmac::sign(&key, purpose.as_bytes());
     std::array::from_fn(|at| tag.as_ref()[at])
@@ -77,7 +77,7 @@ fn derived(ticket_key: &[u8; 32], purpose: &str) -> [u8; 32] {
 /// The VAPID key that identifies the grid to push services.
 #[must_use]
 pub fn push_key(ticket_key: &[u8; 32]) -> PushKey {
-    PushKey::from_seed(&derived(ticket_key, "spacegrid pushes"))
+    PushKey::from_seed(&derive_key(ticket_key, "spacegrid pushes"))
 }
 
 fn header() -> Header {
@@ -89,8 +89,8 @@ fn header() -> Header {
 
 impl AccountKeys {
     pub(crate) fn new(ticket_key: &[u8; 32]) -> Self {
-        let secret = derived(ticket_key, "spacegrid tokens of accounts");
-        let names = derived(ticket_key, "spacegrid names of accounts");
+        let secret = derive_key(ticket_key, "spacegrid tokens of accounts");
+        let names = derive_key(ticket_key, "spacegrid names of accounts");
         let signing = EncodingKey::from_secret(&secret);
         let sample = jsonwebtoken::encode(&header(), &(), &signing).unwrap_or_default();
         let mut validation = Validation::new(Algorithm::HS256);
@@ -99,9 +99,9 @@ impl AccountKeys {
         validation.leeway = 0;
         Self {
             names: hmac::Key::new(hmac::HMAC_SHA256, &names),
-            totp_key: derived(ticket_key, "spacegrid secrets of authenticator apps"),
+            totp_key: derive_key(ticket_key, "spacegrid secrets of authenticator apps"),
             checking: DecodingKey::from_secret(&secret),
-            head: format!("{}.", sample.split('.').next().unwrap_or_default()),
+            token_prefix: format!("{}.", sample.split('.').next().unwrap_or_default()),
             signing,
             validation,
         }
@@ -125,8 +125,8 @@ impl AccountKeys {
     /// The IDs in a string from [`Self::sign`], if its signature is valid.
     pub(crate) fn signed(&self, purpose: Purpose, text: &str) -> Option<(Uuid, Uuid)> {
         let [first, second, _] = ids(text)?;
-        let right = self.sign(purpose, (first, second));
-        bool::from(right.as_bytes().ct_eq(text.trim().as_bytes())).then_some((first, second))
+        let expected = self.sign(purpose, (first, second));
+        bool::from(expected.as_bytes().ct_eq(text.trim().as_bytes())).then_some((first, second))
     }
 
     fn totp_cipher(&self) -> Option<LessSafeKey> {
@@ -189,7 +189,7 @@ pub(crate) fn ids<const COUNT: usize>(text: &str) -> Option<[Uuid; COUNT]> {
 
 impl SessionTokens for AccountKeys {
     fn has_own_header(&self, token: &str) -> bool {
-        token.starts_with(&self.head)
+        token.starts_with(&self.token_prefix)
     }
 
     fn verify(&self, token: &str, address: IpAddr) -> Result<Caller, TokenError> {

@@ -2,9 +2,9 @@
 
 use app_api_core::ticketing::queries::find_ticket;
 use app_api_core::{CoreExt, calls};
+use app_rules::UserId;
 use app_rules::accounts::handle::{self, Act, Shown};
 use app_rules::accounts::person::{Account, AccountCommand, Enter, Proof, Rejection, Session};
-use app_rules::{UserId, domains};
 use gateway::calls::CallContext;
 use gateway::convert::now;
 use gateway::people::{Caller, Role, random};
@@ -17,7 +17,7 @@ use super::codes::{check_person, known_device, typed};
 use super::keys::{Purpose, ids};
 use super::merge::{self, FormerUser};
 use super::passkeys::ShownPasskey;
-use super::sessions::{self, Key, SessionTokens, label};
+use super::sessions::{self, RefreshToken, SessionTokens, label};
 use super::{consent, guests, passwords, second_factor, store};
 use crate::state::StateExt;
 
@@ -88,9 +88,7 @@ impl From<(UserId, Proof)> for LoginSubject {
 }
 
 fn code_expired() -> Failure {
-    calls::refused(domains::Rejection::Handle(
-        handle::Rejection::CodeExpired {},
-    ))
+    calls::refused(handle::Rejection::CodeExpired {}.into())
 }
 
 pub(super) async fn log_in(
@@ -107,18 +105,22 @@ pub(super) async fn log_in(
     shared.logins().accounts()?;
     shared.edge.guess(&caller)?;
     check_person(sent.name.as_ref(), sent.language.as_ref())?;
-    let entered = match Box::pin(find(shared, &caller, &mut sent)).await {
+    let tokens = match Box::pin(authenticate(shared, &caller, &mut sent)).await {
         Ok(found) => Box::pin(complete_login(shared, &caller, found, sent)).await,
         Err(failure) => Err(failure),
     };
     if let Some(audit) = shared.identity.audit() {
-        let outcome = entered.as_ref().map(|entered| entered.user);
+        let outcome = tokens.as_ref().map(|tokens| tokens.user);
         audit.account(&caller, context.name, outcome);
     }
-    entered
+    tokens
 }
 
-async fn find(shared: &Shared, caller: &Caller, sent: &mut LogIn) -> Result<LoginSubject, Failure> {
+async fn authenticate(
+    shared: &Shared,
+    caller: &Caller,
+    sent: &mut LogIn,
+) -> Result<LoginSubject, Failure> {
     let keys = shared.logins().keys();
     let who = match &sent.who {
         Some(typed) => Some(store::read_name(shared, typed).await?),
@@ -197,7 +199,7 @@ async fn by_code(
     };
     let draw = || Ok(uuid::Builder::from_random_bytes(random()?.to_le_bytes()).into_uuid());
     let newcomer = match former {
-        Some(former) => former.number,
+        Some(former) => former.user,
         None => UserId(grid.place(draw).await?),
     };
     shared.state().login_batching.wait().await;
@@ -309,11 +311,12 @@ async fn complete_login(
         None => merge::former(shared, caller, mail).await?,
     };
     let links = link(shared, former, user).await?;
-    let mut had = None;
-    if let Some(FormerUser { number, .. }) = former.filter(|former| former.number != user) {
-        let own = merge::own(grid, number).await?;
-        let has_some = !own.orders.is_empty() || !own.wallets.is_empty() || links.is_some();
-        had = (has_some || find_ticket(shared, number, None).await?.is_some()).then_some(own);
+    let mut merged = None;
+    if let Some(former_id) = former.map(|it| it.user).filter(|id| *id != user) {
+        let own = merge::overview(grid, former_id).await?;
+        let has_activity = !own.orders.is_empty() || !own.wallets.is_empty() || links.is_some();
+        merged =
+            (has_activity || find_ticket(shared, former_id, None).await?.is_some()).then_some(own);
     }
     // Reauthentication keeps the session and rotates its secret.
     let is_open = |id: &Uuid| {
@@ -321,7 +324,7 @@ async fn complete_login(
             .as_ref()
             .is_some_and(|one| one.session(*id, now()).is_some())
     };
-    let key = Key {
+    let key = RefreshToken {
         user,
         session_id: caller
             .session
@@ -342,13 +345,13 @@ async fn complete_login(
         name: sent.name,
         language: sent.language,
         new_password: found.new_password,
-        moves_in: had.as_ref().map(|own| own.user),
+        moves_in: merged.as_ref().map(|own| own.user),
         links,
         consent,
     };
     let account = open_session(shared, user, enter, before.is_none()).await?;
     sessions::end_tokens(shared, before.as_deref(), Some(&account)).await?;
-    if let Some(own) = had.filter(|_| links.is_none()) {
+    if let Some(own) = merged.filter(|_| links.is_none()) {
         merge::transfer_money(grid, &own, user).await;
     }
     guests::join_at_login(shared, mail).await;
@@ -365,13 +368,13 @@ async fn complete_login(
         false => 0,
     };
     let device = known_device(keys, sent.device.as_deref(), Some(user));
-    let mut entered = sessions::tokens(shared, (&account, key), (user, not_before_s))?;
-    entered.device = Some(keys.sign(
+    let mut tokens = sessions::tokens(shared, (&account, key), (user, not_before_s))?;
+    tokens.device = Some(keys.sign(
         Purpose::Device,
         (user.0, device.unwrap_or(Uuid::from_u128(random()?))),
     ));
-    entered.is_new = before.is_none();
-    Ok(entered)
+    tokens.is_new = before.is_none();
+    Ok(tokens)
 }
 
 /// Logs a user in, and returns their account for its roles and sessions. A new account has no roles, and only this session.
@@ -392,15 +395,11 @@ async fn open_session(
     if is_new {
         shared.state().login_batching.wait().await;
     }
-    store::submit(
-        shared.app_grid(),
-        user,
-        AccountCommand::Enter(Box::new(enter)),
-    )
-    .await?;
+    let command = AccountCommand::Enter(Box::new(enter));
+    store::submit(shared.app_grid(), user, command).await?;
     match created {
         Some(account) => Ok(account),
-        None => store::known(shared.app_grid(), user).await,
+        None => store::require_account(shared.app_grid(), user).await,
     }
 }
 

@@ -34,16 +34,10 @@ impl LoginBatching {
     fn delay_ms(&self, now_ms: u64) -> Option<u64> {
         let (mut counts, second) = (self.0.lock(), now_ms / 1_000);
         if second != counts.second {
-            let previous = if second == counts.second + 1 {
-                counts.current
-            } else {
-                0
-            };
-            *counts = Counts {
-                second,
-                current: 0,
-                previous,
-            };
+            let is_next = second == counts.second + 1;
+            counts.previous = if is_next { counts.current } else { 0 };
+            counts.second = second;
+            counts.current = 0;
         }
         counts.current = counts.current.saturating_add(1);
         let is_wave = counts.current.max(counts.previous) > BATCHED_FROM_PER_S;

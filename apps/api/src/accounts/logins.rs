@@ -72,7 +72,7 @@ impl Logins {
     /// # Errors
     /// `forbidden` if guests may not buy.
     pub(crate) fn new_guest_id(&self) -> Result<Uuid, Failure> {
-        Ok(self.guests()?.number(random()?))
+        Ok(self.guests()?.user_id(random()?))
     }
 
     /// Issues a buyer's login for a new guest, or for a returning guest who has entered their code.
@@ -116,8 +116,8 @@ impl Logins {
     }
 
     /// The token for a link in an email to a guest. [`Self::verify_return_link`] verifies it.
-    pub(crate) fn return_link(&self, way: ReturnLink) -> Option<String> {
+    pub(crate) fn return_link(&self, link: ReturnLink) -> Option<String> {
         let guests = self.guests.as_ref()?;
-        guests.return_link(way, now_s())
+        guests.return_link(link, now_s())
     }
 }

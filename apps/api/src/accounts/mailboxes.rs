@@ -4,6 +4,8 @@ use credentials::address::canonical_mail;
 use ring::hmac;
 use uuid::Uuid;
 
+use super::keys::derive_key;
+
 /// The same for all spellings of a mailbox. Unlike accounts, it ignores a `+tag` at every domain: most servers deliver
 /// `ann+seats@` to `ann@`.
 pub(super) fn mailbox_name(address: &str) -> String {
@@ -18,9 +20,8 @@ pub(crate) struct Mailboxes(hmac::Key);
 
 impl Mailboxes {
     pub(crate) fn new(ticket_key: &[u8; 32]) -> Self {
-        let key = hmac::Key::new(hmac::HMAC_SHA256, ticket_key);
-        let seed = hmac::sign(&key, b"spacegrid mail addresses");
-        Self(hmac::Key::new(hmac::HMAC_SHA256, seed.as_ref()))
+        let seed = derive_key(ticket_key, "spacegrid mail addresses");
+        Self(hmac::Key::new(hmac::HMAC_SHA256, &seed))
     }
 
     pub(crate) fn of(&self, address: &str) -> Uuid {

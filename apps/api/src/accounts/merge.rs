@@ -4,11 +4,10 @@
 
 use app_api_core::{AppGrid, CoreExt, calls};
 use app_rules::UserId;
-use app_rules::domains::{Answer, Command, DomainQuery, UserOverview};
+use app_rules::domains::{Answer, DomainQuery, UserOverview};
 use app_rules::payments::wallet::Transfer;
 use gateway::people::{Caller, Role};
 use gateway::{Failure, Shared};
-use grid::Read;
 use uuid::Uuid;
 
 use super::{profile, store};
@@ -17,7 +16,7 @@ use crate::state::StateExt;
 /// The caller's user ID, which belongs to no other account.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FormerUser {
-    pub(super) number: UserId,
+    pub(super) user: UserId,
     /// For a user of the identity provider: the handle that maps their token to the account.
     pub(super) link: Option<Uuid>,
     /// Whether this user ID already has the account of the address.
@@ -33,51 +32,49 @@ pub(super) async fn former(
     caller: &Caller,
     mail: Uuid,
 ) -> Result<Option<FormerUser>, Failure> {
-    let (number, identity) = (caller.user, &shared.identity);
+    let (user, identity) = (caller.user, &shared.identity);
     if caller.is_guest || caller.session.is_some() {
         return Ok(None);
     }
     let naming = store::naming(shared).await?;
-    let is_its = |address: Option<String>| {
-        let held = address.and_then(|address| naming.mail(&address));
-        held.is_some_and(|held| held.handle == mail)
+    let is_same_address = |address: Option<String>| {
+        let parsed = address.and_then(|address| naming.mail(&address));
+        parsed.is_some_and(|parsed| parsed.handle == mail)
     };
     let (is_theirs, link) = if caller.roles.has(Role::Holder) {
-        let person = profile::of(shared.app_grid(), number).await?;
-        (is_its(person.mail.or(person.new_mail)), None)
-    } else if identity.is_trusted() || shared.logins().is_guest(number) {
+        let person = profile::of(shared.app_grid(), user).await?;
+        (is_same_address(person.mail.or(person.new_mail)), None)
+    } else if identity.is_trusted() || shared.logins().is_guest(user) {
         (true, None)
     } else {
-        let known = identity
-            .introduction(number)
-            .filter(|known| known.is_proven);
-        let is_theirs = is_its(known.and_then(|known| known.mail));
-        (is_theirs, Some(naming.at_provider(number)))
+        let known = identity.introduction(user).filter(|known| known.is_proven);
+        let is_theirs = is_same_address(known.and_then(|known| known.mail));
+        (is_theirs, Some(naming.at_provider(user)))
     };
     if !is_theirs {
         return Ok(None);
     }
-    let account = store::account(shared.app_grid(), number).await?;
+    let account = store::account(shared.app_grid(), user).await?;
     let has_account = account.is_some();
     let is_free = account.is_none_or(|account| account.mail.handle == mail);
     Ok(is_free.then_some(FormerUser {
-        number,
+        user,
         link,
         has_account,
     }))
 }
 
-pub(crate) async fn own(grid: &AppGrid, user: UserId) -> Result<UserOverview, Failure> {
-    match calls::answer(grid, user.0, DomainQuery::Own { user }, Read::Linearizable).await? {
-        (Answer::Own(own), _) => Ok(own),
+pub(crate) async fn overview(grid: &AppGrid, user: UserId) -> Result<UserOverview, Failure> {
+    match calls::read(grid, user.0, DomainQuery::Own { user }).await? {
+        Answer::Own(overview) => Ok(overview),
         _ => Err(Failure::unexpected("expected a user's overview")),
     }
 }
 
 /// Transfers a guest's money to the account. If a transfer fails, the money stays under the guest's user ID, which the
 /// account can still use.
-pub(super) async fn transfer_money(grid: &AppGrid, has: &UserOverview, to: UserId) {
-    let balances = has.wallets.iter().map(|wallet| wallet.balance.available);
+pub(super) async fn transfer_money(grid: &AppGrid, guest: &UserOverview, to: UserId) {
+    let balances = guest.wallets.iter().map(|wallet| wallet.balance.available);
     for money in balances.filter(|money| money.minor > 0) {
         let transfer = Transfer {
             from: None,
@@ -85,7 +82,8 @@ pub(super) async fn transfer_money(grid: &AppGrid, has: &UserOverview, to: UserI
             money,
             note: None,
         };
-        if let Err(failure) = store::execute(grid, has.user, Command::from(transfer)).await {
+        if let Err(failure) = calls::execute_for(grid, guest.user, "account", transfer.into()).await
+        {
             tracing::warn!(
                 code = failure.name(),
                 "a guest's money could not be transferred, and stays under the guest's user ID"

@@ -41,7 +41,7 @@ pub(crate) mod sessions;
 mod staff;
 pub(crate) mod store;
 
-use app_api_core::calls::{command_with, query_with};
+use app_api_core::calls::{basic_command_with, command_with, query_with};
 use gateway::calls::Permission::{Anybody, Known, Staff};
 use gateway::calls::{Call, Price};
 use gateway::quotas::{Meter, Quota};
@@ -80,13 +80,7 @@ pub(crate) fn calls() -> Vec<Call> {
             changes::change,
         )
         .quota(Quota::Each(Meter::Records)),
-        command_with(
-            "end_session",
-            "/v1/account/end-session",
-            Known,
-            sessions::end,
-        )
-        .quota(Quota::Commands),
+        basic_command_with("end_session", "/v1/account/end-session", sessions::end),
         command_with(
             "accept_terms",
             "/v1/account/accept-terms",
@@ -94,13 +88,7 @@ pub(crate) fn calls() -> Vec<Call> {
             consent::accept,
         )
         .quota(Quota::Each(Meter::Records)),
-        command_with(
-            "start_totp",
-            "/v1/account/totp/start",
-            Known,
-            second_factor::start,
-        )
-        .quota(Quota::Commands),
+        basic_command_with("start_totp", "/v1/account/totp/start", second_factor::start),
         command_with(
             "confirm_totp",
             "/v1/account/totp/confirm",

@@ -1,10 +1,8 @@
 //! Calls for notifications: following, listing, marking as read, and push subscriptions.
 
-use app_api_core::calls::{
-    DomainResult, as_caller, command, command_with, fingerprint_of, own_query,
-};
+use app_api_core::calls::{DomainResult, basic_command, command, command_with, forward, own_query};
 use app_rules::accounts::follow::{Follow, Followed};
-use app_rules::accounts::person::{OwnNotifications, PersonSaved, ReadNotifications};
+use app_rules::accounts::person::{self, OwnNotifications, PersonSaved, ReadNotifications};
 use gateway::calls::{Call, CallContext, Permission};
 use gateway::quotas::{Meter, Quota};
 
@@ -15,10 +13,11 @@ pub(crate) fn calls() -> Vec<Call> {
         command::<Follow, Followed>("follow", "/v1/news/follow", Permission::Known)
             .quota(Quota::Each(Meter::Records))
             .alias("follow", "/v1/notifications/follow"),
-        own_query::<OwnNotifications>("news", "/v1/news", Permission::Known)
-            .alias("notifications", "/v1/notifications"),
-        command::<ReadNotifications, PersonSaved>("read_news", "/v1/news/read", Permission::Known)
-            .quota(Quota::Commands)
+        own_query::<OwnNotifications>("news", "/v1/news", Permission::Known, |user| {
+            person::Query::News { user }.into()
+        })
+        .alias("notifications", "/v1/notifications"),
+        basic_command::<ReadNotifications, PersonSaved>("read_news", "/v1/news/read")
             .alias("read_notifications", "/v1/notifications/read"),
         command_with("set_push", "/v1/news/push", Permission::Known, set_push)
             .quota(Quota::Each(Meter::Records))
@@ -30,5 +29,5 @@ pub(crate) fn calls() -> Vec<Call> {
 async fn set_push(context: CallContext<'_>, (): (), sent: SetPush) -> DomainResult<PersonSaved> {
     let services = &context.shared.settings.identity.push_services;
     let command = sent.checked(services, context.by.caller.session)?.into();
-    as_caller(context, &fingerprint_of(&command), command).await
+    forward(context, command).await
 }

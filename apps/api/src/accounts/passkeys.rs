@@ -100,7 +100,7 @@ fn challenged_at(shared: &Shared, ceremony: &Ceremony) -> Option<Timestamp> {
 
 impl NewPasskey {
     pub(super) fn check(self, shared: &Shared) -> Result<Passkey, Failure> {
-        let answered = || {
+        let verify = || {
             let data = match &self.attestation_object {
                 Some(object) => passkey::authenticator_data(&bytes(object)?)?,
                 None => bytes(self.authenticator_data.as_deref()?)?,
@@ -110,7 +110,7 @@ impl NewPasskey {
             Some((challenged_at(shared, &ceremony)?, key))
         };
         let rule = "add_passkey: the passkey must verify its user, and be created on this site for a fresh challenge";
-        let (answered_up_to, key) = answered().ok_or_else(|| Failure::bad_request(rule))?;
+        let (answered_up_to, key) = verify().ok_or_else(|| Failure::bad_request(rule))?;
         Ok(Passkey {
             label: label(self.label.as_deref()),
             id: self.id,
@@ -129,7 +129,7 @@ impl ShownPasskey {
         let user = bytes(&self.user_handle).and_then(|bytes| Uuid::from_slice(&bytes).ok());
         let user = UserId(user.ok_or_else(wrong)?);
         let account = store::account(shared.app_grid(), user).await?;
-        let answered = || {
+        let verify = || {
             let known = account?
                 .passkeys
                 .into_iter()
@@ -139,7 +139,7 @@ impl ShownPasskey {
             let ceremony = passkey::verify(&client, &data, &signature, (&key, known.algorithm));
             challenged_at(shared, &ceremony.ok()?)
         };
-        let challenged_at = answered().ok_or_else(wrong)?;
+        let challenged_at = verify().ok_or_else(wrong)?;
         let id = self.id;
         Ok((user, Proof::Passkey { id, challenged_at }))
     }

@@ -40,16 +40,16 @@ pub(super) async fn hash(
 /// logged in to it before. Attackers therefore throttle only each other.
 pub(super) async fn check(
     shared: &Shared,
-    (UserId(of), device): (UserId, Option<Uuid>),
-    shown: String,
+    (UserId(user), device): (UserId, Option<Uuid>),
+    typed: String,
     hash: Option<String>,
 ) -> Result<String, Failure> {
-    let counted = [*of.as_bytes(), device.unwrap_or_default().into_bytes()].concat();
+    let counted = [*user.as_bytes(), device.unwrap_or_default().into_bytes()].concat();
     let tries = shared.logins().keys().name(Purpose::Tries, &counted);
     store::act(shared.app_grid(), tries, Act::TryPassword {}).await?;
-    let verify = move || password::verify(&shown, hash.as_deref()).then_some(hash);
-    let right = shared.state().hashing.run(verify).await?.flatten();
-    let right = right.ok_or_else(|| store::refused(Rejection::WrongLogin {}))?;
+    let verify = move || password::verify(&typed, hash.as_deref()).then_some(hash);
+    let matched = shared.state().hashing.run(verify).await?.flatten();
+    let matched = matched.ok_or_else(|| store::refused(Rejection::WrongLogin {}))?;
     store::act(shared.app_grid(), tries, Act::PasswordWasRight {}).await?;
-    Ok(right)
+    Ok(matched)
 }

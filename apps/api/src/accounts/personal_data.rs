@@ -1,17 +1,15 @@
 //! The part of a data access request that only the grid's state can answer. `grid person export` adds the profile, the account,
 //! the database's rows and the documents that they refer to.
 
-use app_api_core::calls::builders::OwnQuery as _;
 use app_api_core::{ContextExt, calls};
 use app_rules::accounts::gift::Gift;
 use app_rules::accounts::person::{self, Notification};
-use app_rules::auctions::reputation::Reputation;
+use app_rules::auctions::reputation::{self, Reputation};
 use app_rules::desk::{self, DESK_ID, DeskQuery};
 use app_rules::domains::{Answer, DomainQuery, UserOverview};
 use app_rules::{LEVEL_DESK, LEVEL_PEOPLE, LEVEL_SALEROOM, UserId};
 use gateway::Failure;
 use gateway::calls::CallContext;
-use grid::Read;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -62,8 +60,7 @@ async fn read(
         return Ok(None);
     }
     let query = query.with_caller(context.by.caller.actor());
-    let (answer, _) = calls::answer(context.grid(), entity, query, Read::Linearizable).await?;
-    Ok(Some(answer))
+    calls::read(context.grid(), entity, query).await.map(Some)
 }
 
 pub(super) async fn personal_data(
@@ -79,7 +76,7 @@ pub(super) async fn personal_data(
         Some(_) => return Err(unexpected()),
         None => Vec::new(),
     };
-    let query = Reputation::for_user(user);
+    let query = reputation::Query::Of { user }.into();
     let reputation = match read(context, LEVEL_SALEROOM, (user.0, query)).await? {
         Some(Answer::Reputation(reputation)) => reputation,
         Some(_) => return Err(unexpected()),
@@ -93,12 +90,12 @@ pub(super) async fn personal_data(
     };
     let member = staff.into_iter().find(|member| member.user == user);
     let gifts = match grid.client.feature_level() >= LEVEL_PEOPLE {
-        true => gifts::of(grid, user).await?,
+        true => gifts::offered_by(grid, user).await?,
         false => Vec::new(),
     };
     let offered = |(gift, to_mail)| ExportedGift { gift, to_mail };
     Ok(PersonalData {
-        overview: merge::own(grid, user).await?,
+        overview: merge::overview(grid, user).await?,
         notifications,
         gifts: gifts.into_iter().map(offered).collect(),
         reputation,

@@ -9,7 +9,6 @@ use gateway::calls::Requester;
 use gateway::grid::CommandKey;
 use gateway::people::Caller;
 use gateway::{Failure, Shared};
-use grid::Read;
 use uuid::Uuid;
 
 use super::store::{self, refused};
@@ -20,8 +19,8 @@ use crate::state::StateExt;
 pub(crate) async fn of(grid: &AppGrid, user: UserId) -> Result<Person, Failure> {
     let by = calls::on_own_behalf(user);
     let query = DomainQuery::Person(person::Query::Person { user, by });
-    match calls::answer(grid, user.0, query, Read::Linearizable).await? {
-        (Answer::Person(person::Answer::Person(person)), _) => Ok(person),
+    match calls::read(grid, user.0, query).await? {
+        Answer::Person(person::Answer::Person(person)) => Ok(person),
         _ => Err(Failure::unexpected("expected a person")),
     }
 }

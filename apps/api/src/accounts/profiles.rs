@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use app_api_core::ContextExt;
 use app_api_core::calls::{
-    DomainResult, as_caller, command, command_with, fingerprint_of, query, query_with,
+    DomainResult, as_caller, basic_command_with, command, command_with, fingerprint_of, forward,
+    query, query_with,
 };
 use app_rules::accounts::person::{
     self, ConfirmMail, ForgetPerson, GiveConsent, Person, PersonQuery, PersonSaved, Subject,
@@ -23,17 +24,10 @@ pub(crate) fn calls() -> Vec<Call> {
         query::<PersonQuery, Person>("person", "/v1/person", Owner),
         command_with("set_person", "/v1/person/set", Known, set_person)
             .quota(Quota::Each(Meter::Records)),
-        command_with(
-            "confirm_mail",
-            "/v1/person/confirm-mail",
-            Known,
-            confirm_mail,
-        )
-        .quota(Quota::Commands),
+        basic_command_with("confirm_mail", "/v1/person/confirm-mail", confirm_mail),
         command::<GiveConsent, PersonSaved>("give_consent", "/v1/person/consent", Known)
             .quota(Quota::Each(Meter::Records)),
-        command_with("forget_person", "/v1/person/forget", Known, forget_person)
-            .quota(Quota::Commands),
+        basic_command_with("forget_person", "/v1/person/forget", forget_person),
         query_with(
             "personal_data",
             "/v1/person/data",
@@ -123,7 +117,7 @@ async fn forget_person(
     }
     let address = guests::confirmed_address(context.shared, user).await?;
     let command = sent.into();
-    let done = as_caller(context, &fingerprint_of(&command), command).await?;
+    let done = forward(context, command).await?;
     sessions::end_tokens(context.shared, account.as_deref(), None).await?;
     Box::pin(guests::follow_address(context.shared, user, address)).await?;
     Ok(done)

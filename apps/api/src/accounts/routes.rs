@@ -7,12 +7,12 @@ use app_api_core::payments::features;
 use app_rules::UserId;
 use axum::Router;
 use axum::extract::State;
-use axum::response::Response;
 use axum::routing::{get, post};
 use gateway::Shared;
-use gateway::connection::http::{Problem, created, ok};
+use gateway::connection::http::{HttpResult, created, ok};
 use gateway::people::login::Login;
 use serde::Serialize;
+use serde_json::json;
 
 use super::guest_access;
 use crate::state::StateExt;
@@ -68,7 +68,7 @@ struct Terms {
 }
 
 /// `GET /v1/login`: the login options. Needs no token.
-async fn login(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+async fn login(State(shared): State<Arc<Shared>>) -> HttpResult {
     let payments = shared.core().payments.get();
     let (logins, settings) = (shared.logins(), &shared.settings.identity);
     let accounts = logins.accounts().ok().map(|_| Accounts {
@@ -90,7 +90,7 @@ async fn login(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
 }
 
 /// Issues a login for a new guest, whose user ID is in a partition that answers.
-async fn guest(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+async fn guest(State(shared): State<Arc<Shared>>) -> HttpResult {
     let user = shared
         .app_grid()
         .place(|| shared.logins().new_guest_id())
@@ -98,15 +98,7 @@ async fn guest(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
     created(&shared.logins().guest_login(UserId(user))?)
 }
 
-#[derive(Serialize)]
-struct TicketKey {
-    algorithm: &'static str,
-    public_key: String,
-}
-
-async fn ticket_key(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
-    ok(&TicketKey {
-        algorithm: "Ed25519",
-        public_key: shared.core().signer.public_key(),
-    })
+async fn ticket_key(State(shared): State<Arc<Shared>>) -> HttpResult {
+    let public_key = shared.core().signer.public_key();
+    ok(&json!({"algorithm": "Ed25519", "public_key": public_key}))
 }

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::keys::Purpose;
-use super::sessions::{OwnAccount, change_key, changed, end_tokens, fresh_session, token_role};
+use super::sessions::{OwnAccount, apply, change_key, finish_change, fresh_session, token_role};
 use super::store;
 use crate::state::StateExt;
 
@@ -101,12 +101,8 @@ pub(super) async fn check(
             step.map_or(FactorAttempt::Wrong, FactorAttempt::Step)
         }
     };
-    store::submit(
-        shared.app_grid(),
-        user,
-        AccountCommand::CheckFactor(attempt),
-    )
-    .await
+    let command = AccountCommand::CheckFactor(attempt);
+    store::submit(shared.app_grid(), user, command).await
 }
 
 /// Where a second factor is required, an account that has one changes its factors only in a session that used one. Otherwise a
@@ -132,7 +128,7 @@ async fn own_account(context: CallContext<'_>) -> Result<(Box<Account>, Uuid), F
     shared.logins().accounts()?;
     store::check_second_factors(context.grid())?;
     shared.edge.guess(&caller)?;
-    let account = store::known(context.grid(), caller.user).await?;
+    let account = store::require_account(context.grid(), caller.user).await?;
     let session_id = fresh_session(&caller, &account)?;
     check_may_change(shared, &account, session_id)?;
     Ok((account, session_id))
@@ -145,10 +141,8 @@ async fn with_new_codes(
     change: impl FnOnce(Vec<Uuid>) -> AccountChange,
 ) -> Result<RecoveryCodes, Failure> {
     let (account, session_id) = own_account(context).await?;
-    let (keys, key) = (
-        context.shared.logins().keys(),
-        change_key(context, &account)?,
-    );
+    let keys = context.shared.logins().keys();
+    let key = change_key(context, &account)?;
     let codes = (0..RECOVERY_CODES).map(|number| {
         let seed = format!("{} {number}", key.key.0);
         let secret = keys.name(Purpose::RecoveryCode, seed.as_bytes());
@@ -160,12 +154,8 @@ async fn with_new_codes(
     });
     let (recovery_codes, hashes) = codes.unzip();
     let change = change(hashes);
-    changed(
-        context,
-        &account,
-        AccountCommand::Change { session_id, change },
-    )
-    .await?;
+    let command = AccountCommand::Change { session_id, change };
+    apply(context, &account, command).await?;
     Ok(RecoveryCodes { recovery_codes })
 }
 
@@ -194,11 +184,8 @@ pub(super) async fn confirm(
     sent: ConfirmTotp,
 ) -> Result<RecoveryCodes, Failure> {
     let user = context.by.user();
-    let secret = context
-        .shared
-        .logins()
-        .keys()
-        .decrypt(user, &sent.enrolment);
+    let keys = context.shared.logins().keys();
+    let secret = keys.decrypt(user, &sent.enrolment);
     let rule = "enrolment: the text that start_totp returned for this account";
     let secret = secret.ok_or_else(|| Failure::bad_request(rule))?;
     // Wrong codes are not counted here: the caller was given this secret.
@@ -231,12 +218,8 @@ pub(super) async fn disable(
 ) -> Result<OwnAccount, Failure> {
     let (account, session_id) = own_account(context).await?;
     let change = AccountChange::DisableTotp;
-    changed(
-        context,
-        &account,
-        AccountCommand::Change { session_id, change },
-    )
-    .await
+    let command = AccountCommand::Change { session_id, change };
+    apply(context, &account, command).await
 }
 
 pub(super) async fn reset(
@@ -252,19 +235,8 @@ pub(super) async fn reset(
         let text = "ask another manager or the operator; to remove your own app, use disable_totp";
         return Err(Failure::new(ErrorCode::Forbidden, text));
     }
-    let before = store::known(grid, user).await?;
-    let by = caller.user;
-    store::submit_once(
-        grid,
-        store::request_key(context)?,
-        user,
-        AccountCommand::ResetSecondFactor { by },
-    )
-    .await?;
-    let after = store::known(grid, user).await?;
-    end_tokens(shared, Some(&before), Some(&after)).await?;
-    if let Some(audit) = shared.identity.audit() {
-        audit.account(&caller, context.name, Ok(user));
-    }
-    Ok(OwnAccount::of(user, *after, &caller))
+    let before = store::require_account(grid, user).await?;
+    let command = AccountCommand::ResetSecondFactor { by: caller.user };
+    store::submit_once(grid, store::request_key(context)?, user, command).await?;
+    finish_change(context, user, &before).await
 }

@@ -32,7 +32,7 @@ pub(super) fn label(text: Option<&str>) -> String {
 
 /// The parts of a refresh token.
 #[derive(Clone, Copy)]
-pub(super) struct Key {
+pub(super) struct RefreshToken {
     pub(super) user: UserId,
     pub(super) session_id: Uuid,
     pub(super) secret: Uuid,
@@ -71,7 +71,7 @@ pub(super) const fn token_role(role: StaffRole) -> Role {
 /// `not_before_s`.
 pub(super) fn tokens(
     shared: &Shared,
-    (account, key): (&Account, Key),
+    (account, key): (&Account, RefreshToken),
     (user, not_before_s): (UserId, u64),
 ) -> Result<SessionTokens, Failure> {
     let given = account.roles.iter().filter(|_| user == key.user);
@@ -115,7 +115,7 @@ pub(super) async fn renew(
 ) -> Result<SessionTokens, Failure> {
     let (shared, now) = (context.shared, now());
     let keys = shared.logins().accounts()?;
-    let over = || {
+    let ended = || {
         let reason = "login_over";
         Failure::new(
             ErrorCode::Unauthenticated,
@@ -123,16 +123,16 @@ pub(super) async fn renew(
         )
         .with(Detail::Reason { reason })
     };
-    let [owner, session_id, secret] = ids(&sent.refresh_token).ok_or_else(over)?;
+    let [owner, session_id, secret] = ids(&sent.refresh_token).ok_or_else(ended)?;
     let user = UserId(owner);
     let account = store::account(context.grid(), user)
         .await?
-        .ok_or_else(over)?;
+        .ok_or_else(ended)?;
     let hash = keys.name(Purpose::Session, secret.as_bytes());
     let session = account
         .session(session_id, now)
         .filter(|session| session.secret == hash);
-    if session.ok_or_else(over)?.seen_at + SEEN_MS <= now {
+    if session.ok_or_else(ended)?.seen_at + SEEN_MS <= now {
         store::submit(context.grid(), user, AccountCommand::Seen(session_id)).await?;
     }
     let acts_as = sent.user.unwrap_or(user);
@@ -146,7 +146,7 @@ pub(super) async fn renew(
             "this user ID has not been merged into the account",
         ));
     }
-    let key = Key {
+    let key = RefreshToken {
         user,
         session_id,
         secret,
@@ -182,12 +182,8 @@ pub(crate) async fn end_all(shared: &Shared, user: UserId) -> Result<(), Failure
     }
     let before = store::account(shared.app_grid(), user).await?;
     end_tokens(shared, before.as_deref(), None).await?;
-    store::submit(
-        shared.app_grid(),
-        user,
-        AccountCommand::EndSessions { but: None },
-    )
-    .await
+    let command = AccountCommand::EndSessions { but: None };
+    store::submit(shared.app_grid(), user, command).await
 }
 
 /// The caller's session, if its login is fresh enough to change the account.
@@ -306,7 +302,7 @@ pub(super) async fn account(
     if user != caller.user && !caller.is_manager {
         return Err(store::refused(Rejection::Forbidden {}));
     }
-    let account = store::known(context.grid(), user).await?;
+    let account = store::require_account(context.grid(), user).await?;
     Ok(OwnAccount::of(user, *account, &caller))
 }
 
@@ -335,12 +331,12 @@ pub(super) async fn end(
         _ => return Err(Failure::bad_request("session_id: either this, or others")),
     };
     shared.edge.logout(&caller)?;
-    let before = store::known(context.grid(), caller.user).await?;
+    let before = store::require_account(context.grid(), caller.user).await?;
     // Otherwise a thief with a stolen phone could keep logging its owner out.
     if sent.session_id.is_none() || sent.session_id != caller.session {
         fresh_session(&caller, &before)?;
     }
-    changed(context, &before, command).await
+    apply(context, &before, command).await
 }
 
 /// The key of a change to the caller's account. It differs with each login, so a request that failed for lack of a fresh login
@@ -349,33 +345,34 @@ pub(super) fn change_key(
     context: CallContext<'_>,
     account: &Account,
 ) -> Result<CommandKey, Failure> {
-    let session = context
-        .by
-        .caller
-        .session
-        .and_then(|id| account.session(id, now()));
+    let session_id = context.by.caller.session;
+    let session = session_id.and_then(|id| account.session(id, now()));
     let secret = session.map(|session| session.secret).unwrap_or_default();
     Ok(store::request_key(context)?.of_part(secret.as_bytes()))
 }
 
 /// Applies a command to the caller's account, and revokes the tokens of the sessions that it ended.
-pub(super) async fn changed(
+pub(super) async fn apply(
     context: CallContext<'_>,
     before: &Account,
     command: AccountCommand,
 ) -> Result<OwnAccount, Failure> {
+    let user = context.by.user();
+    store::submit_once(context.grid(), change_key(context, before)?, user, command).await?;
+    finish_change(context, user, before).await
+}
+
+/// Revokes the tokens of the sessions that a change has ended, and audits the change.
+pub(super) async fn finish_change(
+    context: CallContext<'_>,
+    user: UserId,
+    before: &Account,
+) -> Result<OwnAccount, Failure> {
     let (shared, caller) = (context.shared, context.by.caller);
-    store::submit_once(
-        context.grid(),
-        change_key(context, before)?,
-        caller.user,
-        command,
-    )
-    .await?;
-    let after = store::known(context.grid(), caller.user).await?;
+    let after = store::require_account(context.grid(), user).await?;
     end_tokens(shared, Some(before), Some(&after)).await?;
     if let Some(audit) = shared.identity.audit() {
-        audit.account(&caller, context.name, Ok(caller.user));
+        audit.account(&caller, context.name, Ok(user));
     }
-    Ok(OwnAccount::of(caller.user, *after, &caller))
+    Ok(OwnAccount::of(user, *after, &caller))
 }

@@ -83,7 +83,7 @@ pub(super) async fn set_roles(
 ) -> Result<StaffMember, Failure> {
     let (grid, identity) = (context.grid(), &context.shared.identity);
     let user = store::user_named(context.shared, &sent.who).await?;
-    let before = store::known(grid, user).await?;
+    let before = store::require_account(grid, user).await?;
     let ends_as_manager = sent.roles.contains(&StaffRole::Manager);
     if !ends_as_manager {
         managers::check_not_last(context, user, &before).await?;

@@ -2,14 +2,13 @@
 
 use app_api_core::{AppGrid, ContextExt, CoreExt, calls};
 use app_rules::accounts::handle::{self, Act, NAMING_ID};
-use app_rules::accounts::person::{self, Account, AccountCommand};
+use app_rules::accounts::person::{self, Account, AccountCommand, Identifier};
 use app_rules::domains::{self, Answer, Command, DomainQuery, Done};
 use app_rules::{LEVEL_ACCESS, LEVEL_PEOPLE, UserId};
 use gateway::calls::CallContext;
 use gateway::grid::CommandKey;
 use gateway::people::random;
 use gateway::{Failure, Shared};
-use grid::Read;
 use uuid::Uuid;
 
 use super::handles::{Name, Naming};
@@ -23,7 +22,7 @@ pub(crate) fn refused(rejection: person::Rejection) -> Failure {
 
 /// The key that derives this grid's handles. The first gateway that needs it generates it.
 pub(crate) async fn naming(shared: &Shared) -> Result<&Naming, Failure> {
-    let learn = async || {
+    let load = async || {
         let grid = shared.app_grid();
         let mut seed = handle(grid, NAMING_ID).await?.seed;
         if seed.is_none() {
@@ -36,7 +35,7 @@ pub(crate) async fn naming(shared: &Shared) -> Result<&Naming, Failure> {
     shared
         .state()
         .naming
-        .get_or_try_init(|| Box::pin(learn()))
+        .get_or_try_init(|| Box::pin(load()))
         .await
 }
 
@@ -52,16 +51,17 @@ pub(crate) async fn read_name(shared: &Shared, typed: &str) -> Result<Name, Fail
     naming.read(typed)
 }
 
+pub(super) async fn read_mail(shared: &Shared, typed: &str) -> Result<Identifier, Failure> {
+    naming(shared).await?.mail(typed).ok_or_else(no_mail)
+}
+
 pub(crate) fn no_mail() -> Failure {
     Failure::bad_request("mail: one address, such as ann@example.com")
 }
 
 /// Rejects the request while the grid's feature level is too low for accounts.
 pub(crate) fn check_feature_level(grid: &AppGrid) -> Result<(), Failure> {
-    match grid.client.feature_level() >= LEVEL_PEOPLE {
-        true => Ok(()),
-        false => Err(Failure::needs_upgrade("accounts, gifts and notifications")),
-    }
+    grid.require(LEVEL_PEOPLE, "accounts, gifts and notifications")
 }
 
 /// Whether the grid's feature level has second factors and consent to terms.
@@ -71,17 +71,14 @@ pub(super) fn has_second_factors(grid: &AppGrid) -> bool {
 
 /// Rejects a request that needs that level during an upgrade.
 pub(super) fn check_second_factors(grid: &AppGrid) -> Result<(), Failure> {
-    match has_second_factors(grid) {
-        true => Ok(()),
-        false => Err(Failure::needs_upgrade("second factors and consent")),
-    }
+    grid.require(LEVEL_ACCESS, "second factors and consent")
 }
 
 pub(crate) async fn handle(grid: &AppGrid, handle: Uuid) -> Result<handle::Answer, Failure> {
     check_feature_level(grid)?;
     let query = DomainQuery::Handle(handle::Query { handle });
-    match calls::answer(grid, handle, query, Read::Linearizable).await? {
-        (Answer::Handle(answer), _) => Ok(answer),
+    match calls::read(grid, handle, query).await? {
+        Answer::Handle(answer) => Ok(answer),
         _ => Err(Failure::unexpected("expected a handle")),
     }
 }
@@ -115,14 +112,14 @@ pub(crate) async fn account(grid: &AppGrid, user: UserId) -> Result<Option<Box<A
         return Ok(None);
     }
     let query = DomainQuery::Person(person::Query::Account { user });
-    match calls::answer(grid, user.0, query, Read::Linearizable).await? {
-        (Answer::Person(person::Answer::Account(account)), _) => Ok(account),
+    match calls::read(grid, user.0, query).await? {
+        Answer::Person(person::Answer::Account(account)) => Ok(account),
         _ => Err(Failure::unexpected("expected an account")),
     }
 }
 
 /// Like `account`, but fails with `no_account` if there is none.
-pub(super) async fn known(grid: &AppGrid, user: UserId) -> Result<Box<Account>, Failure> {
+pub(super) async fn require_account(grid: &AppGrid, user: UserId) -> Result<Box<Account>, Failure> {
     let account = account(grid, user).await?;
     account.ok_or_else(|| refused(person::Rejection::NoAccount {}))
 }
@@ -149,6 +146,7 @@ pub(super) async fn account_of_owner(
     Ok(account.map(|account| (owner, account)))
 }
 
+/// Uses a fresh key. Logins take no idempotency key, so that a replayed request gets no tokens.
 pub(super) async fn submit(
     grid: &AppGrid,
     user: UserId,
@@ -175,25 +173,10 @@ pub(super) async fn submit_once(
 pub(super) fn request_key(context: CallContext<'_>) -> Result<CommandKey, Failure> {
     let user = context.by.viewer().unwrap_or(UserId(Uuid::nil()));
     let request = format!("{} {}", context.name, context.canonical()?);
-    let digest = context
-        .shared
-        .logins()
-        .keys()
-        .name(Purpose::Request, request.as_bytes());
-    Ok(context
-        .grid()
-        .command_key(user, context.by.key)?
-        .of_part(digest.as_bytes()))
-}
-
-/// Runs a step of a login. Logins take no idempotency key, so that a replayed request gets no tokens.
-pub(super) async fn execute(
-    grid: &AppGrid,
-    user: UserId,
-    command: Command,
-) -> Result<Done, Failure> {
-    let key = (grid.command_key(user, None)?, "account");
-    calls::execute(grid, key, calls::on_own_behalf(user), command).await
+    let keys = context.shared.logins().keys();
+    let digest = keys.name(Purpose::Request, request.as_bytes());
+    let key = context.grid().command_key(user, context.by.key)?;
+    Ok(key.of_part(digest.as_bytes()))
 }
 
 /// Finds an account by user ID, email address, phone number or login name.

@@ -6,12 +6,11 @@ use std::time::{Duration, Instant};
 use app_api_core::CoreExt;
 use app_rules::archive::ended::{self, Kind};
 use app_rules::archive::inquiry::{ARCHIVED_AT_A_TIME_MAX, Finding, Inquiry};
-use app_rules::{Answer, LEVEL_ENDED, Moment, Named, Query, domains};
+use app_rules::{LEVEL_ENDED, Moment, domains};
 use axum::extract::{Path, State};
 use axum::http::Uri;
-use axum::response::Response;
 use gateway::calls::RawRequest;
-use gateway::connection::http::{self, AuthenticatedCaller, Body, Problem, ok};
+use gateway::connection::http::{self, AuthenticatedCaller, Body, HttpResult, ok};
 use gateway::convert::now;
 use gateway::protocol::page::{After, Page};
 use gateway::{Failure, Shared};
@@ -47,7 +46,7 @@ pub(super) async fn list(
     State(shared): State<Arc<Shared>>,
     Path(partition): Path<String>,
     uri: Uri,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let filter: EndedQuery = RawRequest::Query(&uri).read()?;
     check_upgraded(&shared, filter.kind.since())?;
     let age_ms = filter.older_than_s.saturating_mul(1_000);
@@ -61,14 +60,10 @@ pub(super) async fn list(
         by: Moment(Timestamp::from_millis(by_ms)),
         first: filter.after.get()?.unwrap_or(0),
     };
-    let query = Query::Domain(Named(query.into()));
     let partition = http::partition(&partition)?;
-    let response = shared
-        .app_grid()
-        .query(partition, query, Read::Linearizable);
-    let Answer::Domain(Named(domains::Answer::Ended(ended::Answer::Ended { entities, next }))) =
-        response.await?.0
-    else {
+    let grid = shared.app_grid();
+    let response = grid.query_domain(partition, query.into(), Read::Linearizable, grid.deadline());
+    let domains::Answer::Ended(ended::Answer::Ended { entities, next }) = response.await?.0 else {
         return Err(Failure::unexpected("expected a list of ended entities").into());
     };
     ok(&Page {
@@ -99,14 +94,14 @@ pub(super) async fn archive(
     State(shared): State<Arc<Shared>>,
     known: AuthenticatedCaller,
     body: Body,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     known.must_manage("only a manager can archive entities")?;
     check_upgraded(&shared, LEVEL_ENDED)?;
     let Archive { mut ids } = body.json().await?;
     ids.sort_unstable();
     ids.dedup();
-    let named = ids.len();
-    if named > ARCHIVED_AT_A_TIME_MAX {
+    let requested = ids.len();
+    if requested > ARCHIVED_AT_A_TIME_MAX {
         let text = format!("`ids` may have at most {ARCHIVED_AT_A_TIME_MAX} entries");
         return Err(Failure::bad_request(text).into());
     }
@@ -120,7 +115,7 @@ pub(super) async fn archive(
     let Finding::Staying(staying) = found? else {
         return Err(Failure::unexpected("expected the result of archiving").into());
     };
-    let archived = named.saturating_sub(staying.len());
+    let archived = requested.saturating_sub(staying.len());
     let staying = staying.into_iter();
     let staying = staying
         .map(|(id, reason)| UnarchivedEntity { id, reason })

@@ -9,8 +9,7 @@ use grid::Read;
 use grid_core::Cursor;
 use uuid::Uuid;
 
-/// The log position at which the auction or event is known to exist, after every acknowledged write. For a
-/// unit's entity, this is the position of its partition.
+/// The log position at which the auction or event is known to exist, after every acknowledged write.
 pub(crate) async fn position_of(grid: &AppGrid, id: Uuid) -> Result<Cursor, Failure> {
     let partition = grid.layout.partition_of(id);
     let query = auction::Query::Auction {
@@ -38,11 +37,11 @@ pub(crate) async fn position_of(grid: &AppGrid, id: Uuid) -> Result<Cursor, Fail
     }
 }
 
-pub(crate) fn concerns(change: &Change, (id, has_all): (Uuid, bool)) -> bool {
+pub(crate) fn concerns(change: &Change, (id, includes_domains): (Uuid, bool)) -> bool {
     match change {
         Change::Auction(change) => change.auction_id() == Some(AuctionId(id)),
         Change::BoxOffice(change) => change.event_id() == EventId(id),
-        Change::Domain(fact) => has_all && fact.0.kind().entity == id,
+        Change::Domain(change) => includes_domains && change.0.kind().entity == id,
         // A history covers the on-sale itself, not the queue before it.
         Change::WaitingRoom(_) => false,
     }

@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use app_api_core::auctions::queries::query_bids;
 use app_api_core::auctions::views;
+use app_api_core::grid::no_event;
 use app_api_core::{CoreExt, calls};
 use app_rules::auctions::auction;
 use app_rules::domains::{self, DomainQuery, Record};
 use app_rules::ticketing::box_office::{self, HoldState, SeatIndex};
-use app_rules::{Answer, AuctionId, EventId, ItemId, Named, Query};
+use app_rules::{AuctionId, EventId, ItemId};
 use axum::extract::{Path, State};
-use axum::response::Response;
 use gateway::admin::records::{RecordCursor, record_page};
-use gateway::connection::http::{self, Listing, Problem, ok_at};
+use gateway::connection::http::{self, HttpResult, Listing, ok_at};
 use gateway::convert::time;
 use gateway::protocol::page::Page;
 use gateway::{Failure, Shared};
@@ -49,7 +49,7 @@ pub(super) async fn bidders(
     State(shared): State<Arc<Shared>>,
     Path(id): Path<String>,
     Listing(list): Listing,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let auction_id = AuctionId(http::id(&id)?);
     let paging = (list.after.get()?, list.limit.get());
     let (bids, reflected) =
@@ -68,7 +68,7 @@ pub(super) async fn holders(
     State(shared): State<Arc<Shared>>,
     Path(id): Path<String>,
     Listing(list): Listing,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let event_id = EventId(http::id(&id)?);
     let query = box_office::Query::Holds {
         event_id,
@@ -81,9 +81,7 @@ pub(super) async fn holders(
         .query_box_office(partition, query, Read::Linearizable);
     let (holds, reflected) = match response.await? {
         (box_office::Answer::Holds(Some(holds)), reflected) => (holds, reflected),
-        (box_office::Answer::Holds(None), _) => {
-            return Err(Failure::not_found("there is no such event").into());
-        }
+        (box_office::Answer::Holds(None), _) => return Err(no_event().into()),
         _ => return Err(Failure::unexpected("expected holds").into()),
     };
     let holders = holds.into_iter().map(|hold| {
@@ -118,7 +116,7 @@ pub(super) async fn events(
     State(shared): State<Arc<Shared>>,
     Path(partition): Path<String>,
     Listing(list): Listing,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let (after, limit) = (list.after.get()?.map(EventId), list.limit.get());
     let query = box_office::Query::Events {
         text: None,
@@ -146,7 +144,7 @@ pub(super) async fn items(
     State(shared): State<Arc<Shared>>,
     Path(partition): Path<String>,
     Listing(list): Listing,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let query = auction::Query::Items {
         after: list.after.get()?.map(ItemId),
         limit: list.limit.get(),
@@ -170,25 +168,19 @@ pub(super) async fn records(
     State(shared): State<Arc<Shared>>,
     Path(partition): Path<String>,
     Listing(list): Listing,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let RecordCursor(first, skip) = list.after.get()?.unwrap_or(RecordCursor(0, 0));
-    let query = Query::Domain(Named(
-        match shared.grid.client.feature_level() >= app_rules::LEVEL_BUDGETS {
-            true => DomainQuery::RecordPage { first, skip },
-            false => DomainQuery::Records { first },
-        },
-    ));
+    let grid = shared.app_grid();
+    let query = match grid.client.feature_level() >= app_rules::LEVEL_BUDGETS {
+        true => DomainQuery::RecordPage { first, skip },
+        false => DomainQuery::Records { first },
+    };
     let partition = http::partition(&partition)?;
-    let response = shared
-        .app_grid()
-        .query(partition, query, Read::Linearizable)
-        .await?;
-    let (answer, reflected) = response;
+    let response = grid.query_domain(partition, query, Read::Linearizable, grid.deadline());
+    let (answer, reflected) = response.await?;
     let (records, next) = match answer {
-        Answer::Domain(Named(domains::Answer::RecordPage { records, next })) => (records, next),
-        Answer::Domain(Named(domains::Answer::Records { records, next })) => {
-            (records, next.map(|slot| (slot, 0)))
-        }
+        domains::Answer::RecordPage { records, next } => (records, next),
+        domains::Answer::Records { records, next } => (records, next.map(|slot| (slot, 0))),
         _ => return Err(Failure::unexpected("expected records").into()),
     };
     let records = records.iter().filter(|record| !record.is_deleted());

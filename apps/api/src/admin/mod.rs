@@ -8,17 +8,16 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use app_api_core::CoreExt;
+use app_rules::LEVEL_REPAIRS;
 use app_rules::accounts::person::BacklogStatus;
 use app_rules::domains::{self, DomainQuery};
-use app_rules::{Answer, LEVEL_REPAIRS, Named};
 use axum::Router;
 use axum::extract::State;
-use axum::response::Response;
 use axum::routing::{get, post};
 use futures_util::future::join_all;
 use gateway::Shared;
 use gateway::admin::messages::PARTITION_WAIT;
-use gateway::connection::http::{Problem, ok};
+use gateway::connection::http::{HttpResult, ok};
 use grid::Read;
 use grid_core::PartitionId;
 use serde::Serialize;
@@ -44,15 +43,13 @@ struct PartitionBacklog {
 }
 
 /// Lists the partitions whose notifications wait for room in the outbox, or were dropped.
-async fn backlog(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+async fn backlog(State(shared): State<Arc<Shared>>) -> HttpResult {
     let (grid, deadline) = (shared.app_grid(), Instant::now() + PARTITION_WAIT);
     let is_supported = grid.client.feature_level() >= LEVEL_REPAIRS;
     let partitions = grid.layout.iter().filter(|_| is_supported);
     let found = partitions.map(async |partition| {
-        let query = app_rules::Query::Domain(Named(DomainQuery::Backlog));
-        let response = grid.query_once(partition, query, Read::Stale, deadline);
-        let Answer::Domain(Named(domains::Answer::Backlog(backlog))) = response.await.ok()?.0
-        else {
+        let response = grid.query_domain(partition, DomainQuery::Backlog, Read::Stale, deadline);
+        let domains::Answer::Backlog(backlog) = response.await.ok()?.0 else {
             return None;
         };
         (backlog != BacklogStatus::default()).then_some(PartitionBacklog { partition, backlog })

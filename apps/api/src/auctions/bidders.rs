@@ -1,25 +1,24 @@
 //! Registers bidders, and keeps an erasure from shedding their debts and marks.
 
-use app_api_core::calls::builders::OwnQuery as _;
 use app_api_core::calls::{self, DomainResult, as_caller, fingerprint_of, query_all};
 use app_api_core::{AppGrid, ContextExt, CoreExt};
 use app_rules::accounts::person::{self, SetPerson};
-use app_rules::auctions::reputation::{CarryMarks, Mark, MarkKind, Reputation, ReputationCounts};
+use app_rules::auctions::reputation::{self, CarryMarks, MarkKind, Reputation, ReputationCounts};
 use app_rules::auctions::saleroom::{self, Answer, Enrol, Paddle, QueryKind, RegisterToBid};
 use app_rules::domains::{self, Command, DomainQuery};
 use app_rules::payments::wallet;
 use app_rules::{LEVEL_CONSIGNMENT, UserId};
 use gateway::calls::CallContext;
 use gateway::{Failure, Shared};
-use grid::Read;
 use uuid::Uuid;
 
 use crate::accounts::{profile, store};
 
 async fn reputation(grid: &AppGrid, owner: Uuid) -> Result<Reputation, Failure> {
-    let query = Reputation::for_user(UserId(owner));
-    match calls::answer(grid, owner, query, Read::Linearizable).await? {
-        (domains::Answer::Reputation(reputation), _) => Ok(reputation),
+    let user = UserId(owner);
+    let query = reputation::Query::Of { user }.into();
+    match calls::read(grid, owner, query).await? {
+        domains::Answer::Reputation(reputation) => Ok(reputation),
         _ => Err(Failure::unexpected("expected a reputation")),
     }
 }
@@ -36,9 +35,14 @@ async fn handles(shared: &Shared, user: UserId) -> Result<Vec<Uuid>, Failure> {
     Ok(mail.into_iter().chain(phone).map(|it| it.handle).collect())
 }
 
-async fn carry(grid: &AppGrid, carry: CarryMarks) -> Result<(), Failure> {
-    let key = (grid.command_key(carry.user, None)?, "carry_marks");
-    calls::execute(grid, key, calls::on_own_behalf(carry.user), carry.into()).await?;
+/// Moves marks from a user who is being erased to a handle, or else from the handle to the user.
+async fn carry(grid: &AppGrid, user: UserId, handle: Uuid, is_erased: bool) -> Result<(), Failure> {
+    let command = CarryMarks {
+        user,
+        handle,
+        is_erased,
+    };
+    calls::execute_for(grid, user, "carry_marks", command.into()).await?;
     Ok(())
 }
 
@@ -53,23 +57,12 @@ async fn counts(shared: &Shared, user: UserId) -> Result<ReputationCounts, Failu
         return Ok(counts);
     }
     for handle in handles(shared, user).await? {
-        let left = reputation(shared.app_grid(), handle).await?.marks;
-        if !left.is_empty() {
-            carry(
-                shared.app_grid(),
-                CarryMarks {
-                    user,
-                    handle,
-                    is_erased: false,
-                },
-            )
-            .await?;
+        let inherited = reputation(shared.app_grid(), handle).await?.marks;
+        if !inherited.is_empty() {
+            carry(shared.app_grid(), user, handle, false).await?;
         }
-        for mark in left {
-            if !marks
-                .iter()
-                .any(|known: &Mark| known.mark_id == mark.mark_id)
-            {
+        for mark in inherited {
+            if !marks.iter().any(|known| known.mark_id == mark.mark_id) {
                 counts.add(&mark);
                 marks.push(mark);
             }
@@ -105,19 +98,15 @@ pub(super) async fn register(
         let address = person::read_address(&person::without_invisible(typed));
         sent.mail = Some(address.ok_or_else(store::no_mail)?);
     }
-    let with = |reputation| {
+    let command = |reputation| {
         Command::from(Enrol {
             sent: sent.clone(),
             reputation,
         })
     };
     let reputation = Box::pin(counts(context.shared, context.by.user())).await?;
-    let paddle = as_caller(
-        context,
-        &fingerprint_of(&with(ReputationCounts::default())),
-        with(reputation),
-    )
-    .await?;
+    let fingerprint = fingerprint_of(&command(ReputationCounts::default()));
+    let paddle = as_caller(context, &fingerprint, command(reputation)).await?;
     // After the registration, so that a rejected one sends no code. Registering again repeats this step.
     if let Some(mail) = sent.mail {
         Box::pin(adopt_address(context, mail)).await?;
@@ -138,8 +127,8 @@ pub(crate) async fn prepare_erasure(context: CallContext<'_>, user: UserId) -> R
     });
     let sales = sales.await?.list;
     let query = DomainQuery::Wallet(wallet::Query::Wallets { user });
-    let (domains::Answer::Wallet(wallet::Answer::Wallets(own)), _) =
-        calls::answer(grid, user.0, query, Read::Linearizable).await?
+    let domains::Answer::Wallet(wallet::Answer::Wallets(own)) =
+        calls::read(grid, user.0, query).await?
     else {
         return Err(Failure::unexpected("expected wallets"));
     };
@@ -149,15 +138,7 @@ pub(crate) async fn prepare_erasure(context: CallContext<'_>, user: UserId) -> R
     let marks = reputation(grid, user.0).await?.marks;
     if marks.iter().any(|mark| mark.deed.kind != MarkKind::Paid) {
         for handle in handles(context.shared, user).await? {
-            carry(
-                grid,
-                CarryMarks {
-                    user,
-                    handle,
-                    is_erased: true,
-                },
-            )
-            .await?;
+            carry(grid, user, handle, true).await?;
         }
     }
     Ok(())

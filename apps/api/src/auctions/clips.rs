@@ -3,7 +3,7 @@
 
 use app_rules::Moment;
 use app_rules::auctions::saleroom::{
-    Answer, CatalogueQuery, Channel, LivePhase, LotEvent, LotQuery, PastStep, ROWS_MAX,
+    Answer, Channel, LivePhase, LotEvent, LotQuery, PastStep, ROWS_MAX,
 };
 use gateway::Failure;
 use gateway::calls::CallContext;
@@ -12,7 +12,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use uuid::Uuid;
 
-use super::office::query_sale;
+use super::office::{catalogue_page, query_sale};
 
 /// A clip may begin this long before its lot was opened, and end this long after the hammer. The clip's page asks for less.
 const MARGIN_MS: u64 = 5_000;
@@ -78,16 +78,7 @@ impl Clip {
     ) -> Result<Vec<u32>, Failure> {
         let (mut closed, mut current) = (Vec::new(), None);
         for skip in (0..).step_by(ROWS_MAX as usize) {
-            let query = CatalogueQuery {
-                sale_id,
-                section: None,
-                unfinished: false,
-                skip,
-                limit: Some(ROWS_MAX),
-            };
-            let Answer::Catalogue(page) = query_sale(context, query.into()).await? else {
-                return Err(Failure::unexpected("expected a catalogue"));
-            };
+            let page = catalogue_page(context, sale_id, skip, ROWS_MAX).await?;
             for now in page.lots.iter().map(|line| line.now) {
                 match now.live.filter(|it| it.ring == ring).map(|it| it.phase) {
                     None | Some(LivePhase::Waiting) => {}

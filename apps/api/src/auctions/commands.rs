@@ -12,7 +12,7 @@ use app_rules::{AuctionId, ItemId};
 use axum::http::Method;
 use gateway::Failure;
 use gateway::calls::Permission::Seller;
-use gateway::calls::{Call, CallContext, Operation, minted};
+use gateway::calls::{Call, CallContext, minted};
 use gateway::quotas::{Meter, Quota};
 use grid_core::Slot;
 use schemars::JsonSchema;
@@ -73,24 +73,15 @@ async fn create_item(
     (): (),
     body: ItemBody,
 ) -> Result<ItemCreated, Failure> {
-    let key = context.by.key(context.grid())?;
+    let grid = context.grid();
+    let key = context.by.key(grid)?;
     let item_id = new_sale_id(context, SaleKind::Item, false).await?;
     let command = auction::Command::CreateItem {
         owner: context.by.user(),
         item: Box::new(new_item(item_id, body)),
     };
-    let operation = Operation::create(
-        context.grid(),
-        key,
-        "create_item",
-        item_id,
-        &context.canonical()?,
-    );
-    match context
-        .grid()
-        .execute_auction(operation, command, None)
-        .await?
-    {
+    let operation = context.creating(key, item_id)?;
+    match grid.execute_auction(operation, command, None).await? {
         auction::Reply::ItemCreated { item_id } => Ok(ItemCreated { item_id: item_id.0 }),
         _ => Err(Failure::unexpected(
             "expected the reply to creating an item",
@@ -109,7 +100,8 @@ async fn create(
     (): (),
     mut body: AuctionBody,
 ) -> Result<AuctionCreated, Failure> {
-    let key = context.by.key(context.grid())?;
+    let grid = context.grid();
+    let key = context.by.key(grid)?;
     let (item_id, item) = match (body.item_id, body.item.take()) {
         (Some(item_id), None) => (item_id, ItemChoice::Existing(ItemId(item_id))),
         (None, Some(item)) => {
@@ -120,42 +112,28 @@ async fn create(
     };
     let auction_id = Slot::of(item_id).mint(minted(key, b"auction"));
     let auction = new_auction(auction_id, item, body)?;
-    let newest = auction.item.details().map(|_| "these details of a lot");
-    let newest = newest.or(auction.item.estimate().map(|_| "estimates"));
+    let new_feature = auction.item.details().map(|_| "these details of a lot");
+    let new_feature = new_feature.or(auction.item.estimate().map(|_| "estimates"));
     let command = auction::Command::CreateAuction {
         host: context.by.user(),
         auction: Box::new(auction),
     };
-    let canonical = context.canonical()?;
-    let operation = Operation::create(
-        context.grid(),
-        key,
-        "create_auction",
-        auction_id,
-        &canonical,
-    );
-    match (
-        context
-            .grid()
-            .execute_auction(operation, command, None)
-            .await,
-        newest,
-    ) {
-        (
-            Ok(auction::Reply::AuctionCreated {
-                auction_id,
-                item_id,
-            }),
-            _,
-        ) => Ok(AuctionCreated {
+    let reply = grid.execute_auction(context.creating(key, auction_id)?, command, None);
+    let reply = reply.await.map_err(|failure| match new_feature {
+        Some(feature) => failure.too_new(feature),
+        None => failure,
+    });
+    match reply? {
+        auction::Reply::AuctionCreated {
+            auction_id,
+            item_id,
+        } => Ok(AuctionCreated {
             auction_id: auction_id.0,
             item_id: item_id.0,
         }),
-        (Ok(_), _) => Err(Failure::unexpected(
+        _ => Err(Failure::unexpected(
             "expected the reply to creating an auction",
         )),
-        (Err(failure), Some(what)) => Err(failure.too_new(what)),
-        (Err(failure), None) => Err(failure),
     }
 }
 
@@ -171,32 +149,20 @@ struct AuctionChanged {
 
 async fn start(context: CallContext<'_>, id: Uuid, (): ()) -> Result<AuctionChanged, Failure> {
     let (auction_id, by) = (AuctionId(id), context.by.caller.actor());
-    change(
-        context,
-        ("start", id),
-        auction::Command::Start { auction_id, by },
-    )
-    .await
+    let command = auction::Command::Start { auction_id, by };
+    change(context, ("start", id), command).await
 }
 
 async fn close(context: CallContext<'_>, id: Uuid, (): ()) -> Result<AuctionChanged, Failure> {
     let (auction_id, by) = (AuctionId(id), context.by.caller.actor());
-    change(
-        context,
-        ("close", id),
-        auction::Command::Close { auction_id, by },
-    )
-    .await
+    let command = auction::Command::Close { auction_id, by };
+    change(context, ("close", id), command).await
 }
 
 async fn cancel(context: CallContext<'_>, id: Uuid, (): ()) -> Result<AuctionChanged, Failure> {
     let (auction_id, by) = (AuctionId(id), context.by.caller.actor());
-    change(
-        context,
-        ("cancel", id),
-        auction::Command::Cancel { auction_id, by },
-    )
-    .await
+    let command = auction::Command::Cancel { auction_id, by };
+    change(context, ("cancel", id), command).await
 }
 
 async fn change(

@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 
 use app_rules::Currency;
-use app_rules::auctions::saleroom::{
-    Answer, CatalogueQuery, ConsignorEdit, LotEdit, PICTURES_MAX, ROWS_MAX,
-};
+use app_rules::auctions::saleroom::{ConsignorEdit, LotEdit, PICTURES_MAX, ROWS_MAX};
 use axum::http::Method;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -21,7 +19,7 @@ use sheets::columns::Columns;
 use sheets::{date, table};
 use uuid::Uuid;
 
-use super::office::query_sale;
+use super::office::catalogue_page;
 use crate::calls::guards::Guard;
 use crate::uploads::{self, listed};
 
@@ -124,16 +122,7 @@ struct LotRead {
 async fn read_lots(context: CallContext<'_>, (): (), sent: ReadLots) -> Result<LotsRead, Failure> {
     let mut labels = Vec::new();
     let currency = loop {
-        let query = CatalogueQuery {
-            sale_id: sent.sale_id,
-            section: None,
-            unfinished: false,
-            skip: labels.len() as u32,
-            limit: Some(ROWS_MAX),
-        };
-        let Answer::Catalogue(page) = query_sale(context, query.into()).await? else {
-            return Err(Failure::unexpected("expected a catalogue"));
-        };
+        let page = catalogue_page(context, sent.sale_id, labels.len() as u32, ROWS_MAX).await?;
         if !page.is_staff {
             return Err(Failure::new(
                 ErrorCode::Forbidden,

@@ -2,7 +2,7 @@
 
 use app_api_core::ContextExt;
 use app_api_core::auctions::bids::live_bid_call;
-use app_api_core::calls::{answer, check_allowed, command, query_with};
+use app_api_core::calls::{self, basic_command, check_allowed, query_with};
 use app_rules::LEVEL_LIVE;
 use app_rules::auctions::auction::Actor;
 use app_rules::auctions::saleroom::{
@@ -11,25 +11,18 @@ use app_rules::auctions::saleroom::{
 };
 use app_rules::domains::{self, DomainQuery};
 use gateway::Failure;
-use gateway::calls::Permission::{Known, Watcher};
+use gateway::calls::Permission::Watcher;
 use gateway::calls::{Call, CallContext};
-use gateway::quotas::Quota;
-use grid::Read;
 
 pub(crate) fn calls() -> Vec<Call> {
     vec![
-        command::<RunRing, RingStatus>("run_ring", "/v1/saleroom/run-ring", Known)
-            .quota(Quota::Commands),
-        command::<RegisterFloorBidder, Paddle>(
+        basic_command::<RunRing, RingStatus>("run_ring", "/v1/saleroom/run-ring"),
+        basic_command::<RegisterFloorBidder, Paddle>(
             "register_floor_bidder",
             "/v1/saleroom/register-floor-bidder",
-            Known,
-        )
-        .quota(Quota::Commands),
-        command::<Announce, RingNotices>("announce", "/v1/saleroom/announce", Known)
-            .quota(Quota::Commands),
-        command::<SetStream, RingNotices>("set_stream", "/v1/saleroom/set-stream", Known)
-            .quota(Quota::Commands),
+        ),
+        basic_command::<Announce, RingNotices>("announce", "/v1/saleroom/announce"),
+        basic_command::<SetStream, RingNotices>("set_stream", "/v1/saleroom/set-stream"),
         live_bid_call(),
         query_with("rings", "/v1/saleroom/rings", Watcher, rings),
     ]
@@ -45,11 +38,9 @@ pub(super) async fn rings_for(
     by: Actor,
     which: RingsQuery,
 ) -> Result<Rings, Failure> {
-    if context.grid().client.feature_level() < LEVEL_LIVE {
-        return Err(Failure::needs_upgrade("live lots"));
-    }
+    context.grid().require(LEVEL_LIVE, "live lots")?;
     let query = DomainQuery::from(which).with_caller(by);
-    let (found, _) = answer(context.grid(), which.sale_id, query, Read::Linearizable).await?;
+    let found = calls::read(context.grid(), which.sale_id, query).await?;
     check_allowed(&found)?;
     match found {
         domains::Answer::Saleroom(Answer::Rings(rings)) => Ok(rings),

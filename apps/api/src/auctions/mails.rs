@@ -1,6 +1,6 @@
 //! The template variables of emails about sales with lots.
 
-use app_api_core::convert::{money_text, zoned_text};
+use app_api_core::convert::zoned_text;
 use app_api_core::{CoreExt, calls};
 use app_rules::accounts::person::{Mail, MailKind};
 use app_rules::auctions::auction::Actor;
@@ -10,7 +10,6 @@ use app_rules::auctions::saleroom::{
 };
 use app_rules::{UserId, domains};
 use gateway::{Failure, Shared};
-use grid::Read;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -44,7 +43,7 @@ fn query_for(user: UserId, mail: &Mail) -> Option<QueryKind> {
 }
 
 /// Adds the details of an invoice, a statement, an offer, a new end, or a seller's results.
-pub(crate) async fn add_of_sale(
+pub(crate) async fn add_sale_details(
     shared: &Shared,
     user: UserId,
     mail: &Mail,
@@ -60,13 +59,8 @@ pub(crate) async fn add_of_sale(
         mail.consignor.is_some() || mail.kind == MailKind::SaleResults,
     );
     let query = saleroom::Query { by, wanted }.into();
-    let answer = calls::answer(
-        shared.app_grid(),
-        mail.about.unwrap_or_default(),
-        query,
-        Read::Linearizable,
-    );
-    let until = match answer.await?.0 {
+    let sale_id = mail.about.unwrap_or_default();
+    let until = match calls::read(shared.app_grid(), sale_id, query).await? {
         domains::Answer::Saleroom(Answer::Invoice(page)) => {
             let invoice = page.invoice;
             variables["invoice"] =
@@ -103,11 +97,11 @@ pub(crate) async fn add_of_sale(
 fn add_results(account: &SaleAccount, variables: &mut Value) {
     let line = |SoldLot { lot, .. }: &SoldLot| {
         let price = lot.now.price.filter(|_| lot.now.state == LotState::Sold);
-        json!({"label": lot.label, "title": lot.title, "is_sold": price.is_some(), "money": price.map(money_text)})
+        json!({"label": lot.label, "title": lot.title, "is_sold": price.is_some(), "money": price.map(|money| money.to_string())})
     };
     variables["lots"] = account.lots.iter().map(line).collect();
     variables["more_lots"] = (account.total as usize - account.lots.len()).into();
-    variables["money"] = money_text(account.hammer).into();
+    variables["money"] = account.hammer.to_string().into();
 }
 
 fn add_statement(statement: &Statement, variables: &mut Value) {
@@ -116,9 +110,9 @@ fn add_statement(statement: &Statement, variables: &mut Value) {
         let commission = settlement.commission.minor + settlement.commission_tax.minor;
         json!({
             "label": label, "title": title, "is_reversed": settlement.is_reversed,
-            "hammer": money_text(settlement.hammer),
-            "commission": money_text(settlement.commission.with(commission)),
-            "money": money_text(settlement.proceeds),
+            "hammer": settlement.hammer.to_string(),
+            "commission": settlement.commission.with(commission).to_string(),
+            "money": settlement.proceeds.to_string(),
         })
     };
     let is_payable = statement
@@ -133,7 +127,7 @@ fn add_statement(statement: &Statement, variables: &mut Value) {
         .map(line)
         .collect();
     variables["more_lots"] = statement.lines.len().saturating_sub(LOTS_LISTED_MAX).into();
-    variables["balance"] = is_payable.then(|| money_text(statement.balance)).into();
+    variables["balance"] = is_payable.then(|| statement.balance.to_string()).into();
 }
 
 /// The page for an email about a sale or an auction. These links never log in, because invoices get forwarded.

@@ -1,4 +1,4 @@
-//! Calls for items, single auctions and sales with lots, and the events that an auction's subscribers get.
+//! Calls for items, single auctions and sales with lots.
 
 pub(crate) mod bidders;
 mod clips;

@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use app_api_core::ContextExt;
-use app_api_core::calls::{command, command_with, query_entity, query_with};
+use app_api_core::calls::{basic_command, basic_command_with, query_entity, query_with};
 use app_rules::auctions::saleroom::{
-    self, Answer, ChangeBuyer, ConsignorNumbers, ConsignorsQuery, CorrectionsQuery, EditLots,
-    EnterWrittenBid, InvoicePaddle, InvoicePage, InvoiceQuery, InvoiceStatus, IssueStatements,
-    LotBidTaken, LotNow, LotsEdited, MarkSellersPaid, OfferLot, Paddle, PostponeSale, QueryKind,
-    RecordPayment, SaleConsignors, SaleCorrections, SaleHead, SellLot, SetConsignors, SetDueDate,
-    SetExemption, StatementPage, StatementQuery, StatementsIssued, UseDeposit,
+    self, Answer, Catalogue, CatalogueQuery, ChangeBuyer, ConsignorNumbers, ConsignorsQuery,
+    CorrectionsQuery, EditLots, EnterWrittenBid, InvoicePaddle, InvoicePage, InvoiceQuery,
+    InvoiceStatus, IssueStatements, LotBidTaken, LotNow, LotsEdited, MarkSellersPaid, OfferLot,
+    Paddle, PostponeSale, QueryKind, RecordPayment, SaleConsignors, SaleCorrections, SaleHead,
+    SellLot, SetConsignors, SetDueDate, SetExemption, StatementPage, StatementQuery,
+    StatementsIssued, UseDeposit,
 };
 use app_rules::domains::{self, DomainQuery};
 use app_rules::{LEVEL_CONSIGNMENT, UserId};
@@ -17,7 +18,6 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use gateway::Failure;
 use gateway::calls::Permission::Known;
 use gateway::calls::{Call, CallContext, Price};
-use gateway::quotas::Quota;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -32,56 +32,39 @@ const PROFILES_IN_FLIGHT_MAX: usize = 16;
 pub(crate) fn calls() -> Vec<Call> {
     let large = |call: Call| call.guarded(&Guard::Sale).at_most(CATALOGUE_BYTES_MAX);
     vec![
-        large(
-            command::<EditLots, LotsEdited>("edit_lots", "/v1/saleroom/edit-lots", Known)
-                .quota(Quota::Commands),
-        ),
-        command::<PostponeSale, SaleHead>("postpone_sale", "/v1/saleroom/postpone", Known)
-            .quota(Quota::Commands),
-        command::<OfferLot, LotNow>("offer_lot", "/v1/saleroom/offer-lot", Known)
-            .quota(Quota::Commands),
-        command::<ChangeBuyer, LotNow>("change_buyer", "/v1/saleroom/change-buyer", Known)
-            .quota(Quota::Commands),
-        command::<SellLot, LotNow>("sell_lot", "/v1/saleroom/sell-lot", Known)
-            .quota(Quota::Commands),
-        command::<EnterWrittenBid, LotBidTaken>(
+        large(basic_command::<EditLots, LotsEdited>(
+            "edit_lots",
+            "/v1/saleroom/edit-lots",
+        )),
+        basic_command::<PostponeSale, SaleHead>("postpone_sale", "/v1/saleroom/postpone"),
+        basic_command::<OfferLot, LotNow>("offer_lot", "/v1/saleroom/offer-lot"),
+        basic_command::<ChangeBuyer, LotNow>("change_buyer", "/v1/saleroom/change-buyer"),
+        basic_command::<SellLot, LotNow>("sell_lot", "/v1/saleroom/sell-lot"),
+        basic_command::<EnterWrittenBid, LotBidTaken>(
             "enter_written_bid",
             "/v1/saleroom/enter-written-bid",
-            Known,
-        )
-        .quota(Quota::Commands),
-        command::<InvoicePaddle, InvoiceStatus>(
+        ),
+        basic_command::<InvoicePaddle, InvoiceStatus>(
             "invoice_paddle",
             "/v1/invoices/invoice-paddle",
-            Known,
-        )
-        .quota(Quota::Commands),
+        ),
         query_with(
             "sale_corrections",
             "/v1/saleroom/corrections",
             Known,
             corrections,
         ),
-        command::<RecordPayment, InvoiceStatus>(
+        basic_command::<RecordPayment, InvoiceStatus>(
             "record_payment",
             "/v1/invoices/record-payment",
-            Known,
-        )
-        .quota(Quota::Commands),
-        command::<UseDeposit, InvoiceStatus>("use_deposit", "/v1/invoices/use-deposit", Known)
-            .quota(Quota::Commands),
-        command::<SetDueDate, InvoiceStatus>("set_due_date", "/v1/invoices/set-due-date", Known)
-            .quota(Quota::Commands),
-        command::<SetExemption, Paddle>("set_exemption", "/v1/saleroom/set-exemption", Known)
-            .quota(Quota::Commands),
-        large(
-            command::<SetConsignors, ConsignorNumbers>(
-                "set_consignors",
-                "/v1/saleroom/set-consignors",
-                Known,
-            )
-            .quota(Quota::Commands),
         ),
+        basic_command::<UseDeposit, InvoiceStatus>("use_deposit", "/v1/invoices/use-deposit"),
+        basic_command::<SetDueDate, InvoiceStatus>("set_due_date", "/v1/invoices/set-due-date"),
+        basic_command::<SetExemption, Paddle>("set_exemption", "/v1/saleroom/set-exemption"),
+        large(basic_command::<SetConsignors, ConsignorNumbers>(
+            "set_consignors",
+            "/v1/saleroom/set-consignors",
+        )),
         query_with(
             "sale_consignors",
             "/v1/saleroom/consignors",
@@ -89,34 +72,25 @@ pub(crate) fn calls() -> Vec<Call> {
             consignors,
         )
         .priced(Price::AllPartitions),
-        command::<IssueStatements, StatementsIssued>(
+        basic_command::<IssueStatements, StatementsIssued>(
             "issue_statements",
             "/v1/saleroom/issue-statements",
-            Known,
-        )
-        .quota(Quota::Commands),
-        query_with("statement", "/v1/saleroom/statement", Known, statement),
-        large(
-            command::<MarkSellersPaid, ConsignorNumbers>(
-                "mark_sellers_paid",
-                "/v1/saleroom/mark-sellers-paid",
-                Known,
-            )
-            .quota(Quota::Commands),
         ),
+        query_with("statement", "/v1/saleroom/statement", Known, statement),
+        large(basic_command::<MarkSellersPaid, ConsignorNumbers>(
+            "mark_sellers_paid",
+            "/v1/saleroom/mark-sellers-paid",
+        )),
         query_with("sale_people", "/v1/saleroom/people", Known, people)
             .priced(Price::AllPartitions),
-        command_with("find_sale_user", "/v1/saleroom/find-user", Known, find_user)
-            .quota(Quota::Commands),
+        basic_command_with("find_sale_user", "/v1/saleroom/find-user", find_user),
     ]
 }
 
 /// Rejects a query that a node of the previous release would not understand.
 pub(super) fn check_feature_level(context: CallContext<'_>) -> Result<(), Failure> {
-    match context.grid().client.feature_level() >= LEVEL_CONSIGNMENT {
-        true => Ok(()),
-        false => Err(Failure::needs_upgrade("consignors and corrections")),
-    }
+    let grid = context.grid();
+    grid.require(LEVEL_CONSIGNMENT, "consignors and corrections")
 }
 
 /// Queries a sale with the caller's rights.
@@ -127,6 +101,25 @@ pub(super) async fn query_sale(
     match query_entity(context, query.entity(context.by.user()), query).await? {
         domains::Answer::Saleroom(answer) => Ok(answer),
         _ => Err(Failure::unexpected("expected a sale")),
+    }
+}
+
+pub(super) async fn catalogue_page(
+    context: CallContext<'_>,
+    sale_id: Uuid,
+    skip: u32,
+    limit: u32,
+) -> Result<Catalogue, Failure> {
+    let query = CatalogueQuery {
+        sale_id,
+        section: None,
+        unfinished: false,
+        skip,
+        limit: Some(limit),
+    };
+    match query_sale(context, query.into()).await? {
+        Answer::Catalogue(page) => Ok(*page),
+        _ => Err(Failure::unexpected("expected a catalogue")),
     }
 }
 
@@ -150,9 +143,9 @@ async fn add_names(
 pub(super) async fn invoice(
     context: CallContext<'_>,
     (): (),
-    which: InvoiceQuery,
+    query: InvoiceQuery,
 ) -> Result<InvoicePage, Failure> {
-    let Answer::Invoice(mut page) = query_sale(context, which.into()).await? else {
+    let Answer::Invoice(mut page) = query_sale(context, query.into()).await? else {
         return Err(Failure::unexpected("expected an invoice"));
     };
     let sellers = page
@@ -166,10 +159,10 @@ pub(super) async fn invoice(
 async fn corrections(
     context: CallContext<'_>,
     (): (),
-    which: CorrectionsQuery,
+    query: CorrectionsQuery,
 ) -> Result<SaleCorrections, Failure> {
     check_feature_level(context)?;
-    match query_sale(context, which.into()).await? {
+    match query_sale(context, query.into()).await? {
         Answer::Corrections(corrections) => Ok(corrections),
         _ => Err(Failure::unexpected("expected corrections")),
     }
@@ -178,10 +171,10 @@ async fn corrections(
 async fn consignors(
     context: CallContext<'_>,
     (): (),
-    which: ConsignorsQuery,
+    query: ConsignorsQuery,
 ) -> Result<SaleConsignors, Failure> {
     check_feature_level(context)?;
-    let Answer::Consignors(mut page) = query_sale(context, which.into()).await? else {
+    let Answer::Consignors(mut page) = query_sale(context, query.into()).await? else {
         return Err(Failure::unexpected("expected consignors"));
     };
     let sellers = page
@@ -195,10 +188,10 @@ async fn consignors(
 async fn statement(
     context: CallContext<'_>,
     (): (),
-    which: StatementQuery,
+    query: StatementQuery,
 ) -> Result<StatementPage, Failure> {
     check_feature_level(context)?;
-    let Answer::Statement(mut page) = query_sale(context, which.into()).await? else {
+    let Answer::Statement(mut page) = query_sale(context, query.into()).await? else {
         return Err(Failure::unexpected("expected a statement"));
     };
     add_names(context, vec![(page.user, &mut page.details.name)]).await?;
@@ -232,12 +225,8 @@ struct NamedUser {
 
 async fn users_of(context: CallContext<'_>, sale_id: Uuid) -> Result<Vec<UserId>, Failure> {
     check_feature_level(context)?;
-    match query_sale(
-        context,
-        saleroom::Query::from(QueryKind::People { sale_id }).into(),
-    )
-    .await?
-    {
+    let query = saleroom::Query::from(QueryKind::People { sale_id });
+    match query_sale(context, query.into()).await? {
         Answer::People(users) => Ok(users),
         _ => Err(Failure::unexpected("expected a sale's users")),
     }
@@ -246,18 +235,12 @@ async fn users_of(context: CallContext<'_>, sale_id: Uuid) -> Result<Vec<UserId>
 async fn people(
     context: CallContext<'_>,
     (): (),
-    which: SalePeopleQuery,
+    query: SalePeopleQuery,
 ) -> Result<SalePeople, Failure> {
-    let users = users_of(context, which.sale_id).await?.into_iter();
+    let users = users_of(context, query.sale_id).await?.into_iter();
     let mut people: Vec<_> = users.map(|user| NamedUser { user, name: None }).collect();
-    add_names(
-        context,
-        people
-            .iter_mut()
-            .map(|it| (Some(it.user), &mut it.name))
-            .collect(),
-    )
-    .await?;
+    let names = people.iter_mut().map(|it| (Some(it.user), &mut it.name));
+    add_names(context, names.collect()).await?;
     Ok(SalePeople { people })
 }
 

@@ -4,8 +4,8 @@ use app_api_core::ContextExt;
 use app_api_core::auctions::bids::lot_bid_call;
 use app_api_core::calls::context::new_sale_id;
 use app_api_core::calls::{
-    DomainResult, as_caller, command, command_with, fingerprint_of, own_query, query, query_all,
-    query_entity, query_partition, query_with, refused,
+    DomainResult, as_caller, basic_command, command, command_with, fingerprint_of, own_query,
+    query, query_all, query_entity, query_partition, query_with, refused,
 };
 use app_api_core::grid::SaleKind;
 use app_rules::Named;
@@ -53,21 +53,16 @@ pub(crate) fn calls() -> Vec<Call> {
         command_with("create_sale", "/v1/saleroom/create", Seller, create)
             .quota(Quota::Each(Meter::Drafts))
             .at_most(CATALOGUE_BYTES_MAX),
-        command::<SetSale, SaleHead>("set_sale", "/v1/saleroom/set", Known)
-            .quota(Quota::Commands)
+        basic_command::<SetSale, SaleHead>("set_sale", "/v1/saleroom/set")
             .guarded(&Guard::Sale)
             .at_most(CATALOGUE_BYTES_MAX),
-        command::<SetLots, LotsSet>("set_lots", "/v1/saleroom/set-lots", Known)
-            .quota(Quota::Commands)
+        basic_command::<SetLots, LotsSet>("set_lots", "/v1/saleroom/set-lots")
             .guarded(&Guard::Sale)
             .at_most(CATALOGUE_BYTES_MAX),
-        command::<PublishSale, SaleHead>("publish_sale", "/v1/saleroom/publish", Known)
-            .quota(Quota::Commands),
-        command::<CancelSale, SaleHead>("cancel_sale", "/v1/saleroom/cancel", Known)
-            .quota(Quota::Commands),
-        command::<RunLot, LotNow>("run_lot", "/v1/saleroom/run-lot", Known).quota(Quota::Commands),
-        command::<SetLimit, Paddle>("set_limit", "/v1/saleroom/set-limit", Known)
-            .quota(Quota::Commands),
+        basic_command::<PublishSale, SaleHead>("publish_sale", "/v1/saleroom/publish"),
+        basic_command::<CancelSale, SaleHead>("cancel_sale", "/v1/saleroom/cancel"),
+        basic_command::<RunLot, LotNow>("run_lot", "/v1/saleroom/run-lot"),
+        basic_command::<SetLimit, Paddle>("set_limit", "/v1/saleroom/set-limit"),
         query_with("sale_paddles", "/v1/saleroom/paddles", Known, paddles)
             .priced(Price::AllPartitions),
         query::<InvoicesQuery, SaleInvoices>("sale_invoices", "/v1/saleroom/invoices", Known)
@@ -97,8 +92,7 @@ pub(crate) fn calls() -> Vec<Call> {
         )
         .quota(Quota::Each(Meter::Records)),
         lot_bid_call(),
-        command::<WithdrawLotBid, LotNow>("withdraw_lot_bid", "/v1/saleroom/withdraw-bid", Known)
-            .quota(Quota::Commands),
+        basic_command::<WithdrawLotBid, LotNow>("withdraw_lot_bid", "/v1/saleroom/withdraw-bid"),
         command::<WatchLot, LotNow>("watch_lot", "/v1/saleroom/watch", Known)
             .quota(Quota::Each(Meter::Records)),
         query::<OwnSaleQuery, OwnSale>("my_sale", "/v1/saleroom/mine", Known),
@@ -111,12 +105,9 @@ pub(crate) fn calls() -> Vec<Call> {
         command::<PayInvoice, InvoiceStatus>("pay_invoice", "/v1/invoices/pay", Known)
             .quota(Quota::Each(Meter::Payments))
             .draining(),
-        command::<CorrectInvoice, InvoiceStatus>("correct_invoice", "/v1/invoices/correct", Known)
-            .quota(Quota::Commands),
-        command::<CreditInvoice, InvoiceStatus>("credit_invoice", "/v1/invoices/credit", Known)
-            .quota(Quota::Commands),
-        command::<NoteInvoice, InvoiceStatus>("note_invoice", "/v1/invoices/note", Known)
-            .quota(Quota::Commands),
+        basic_command::<CorrectInvoice, InvoiceStatus>("correct_invoice", "/v1/invoices/correct"),
+        basic_command::<CreditInvoice, InvoiceStatus>("credit_invoice", "/v1/invoices/credit"),
+        basic_command::<NoteInvoice, InvoiceStatus>("note_invoice", "/v1/invoices/note"),
         command::<AnswerSecondOffer, LotNow>(
             "answer_second_offer",
             "/v1/saleroom/second-offer",
@@ -126,7 +117,9 @@ pub(crate) fn calls() -> Vec<Call> {
         command::<InvoiceAuction, SaleHead>("invoice_auction", "/v1/invoices/auction", Seller),
     ];
     let reputations = [
-        own_query::<Reputation>("reputation", "/v1/reputation", Known),
+        own_query::<Reputation>("reputation", "/v1/reputation", Known, |user| {
+            reputation::Query::Of { user }.into()
+        }),
         command::<ObjectToMark, Mark>("object_to_mark", "/v1/reputation/object", Known)
             .quota(Quota::Each(Meter::Records)),
         query_with("objections", "/v1/reputation/objections", Staff, objections)
@@ -155,28 +148,24 @@ async fn create(
     CreateSale { terms, dedicated }: CreateSale,
 ) -> DomainResult<SaleHead> {
     let sale_id = new_sale_id(context, SaleKind::Sale, dedicated).await?;
-    let with = |seed| {
+    let with_seed = |seed| {
         Command::from(Create {
             sale_id,
             terms: terms.clone(),
             seed,
         })
     };
-    as_caller(
-        context,
-        &fingerprint_of(&with([0; 32])),
-        with(random_secret()?),
-    )
-    .await
+    let fingerprint = fingerprint_of(&with_seed([0; 32]));
+    as_caller(context, &fingerprint, with_seed(random_secret()?)).await
 }
 
 /// A sale knows which bidders acted as managers. This adds the accounts that have got the role since their last command.
 async fn paddles(
     context: CallContext<'_>,
     (): (),
-    which: PaddlesQuery,
+    filter: PaddlesQuery,
 ) -> Result<SalePaddles, Failure> {
-    let answer = query_entity(context, which.sale_id, which.into()).await?;
+    let answer = query_entity(context, filter.sale_id, filter.into()).await?;
     let domains::Answer::Saleroom(Answer::Paddles(mut page)) = answer else {
         return Err(Failure::unexpected("expected paddles"));
     };
@@ -195,29 +184,26 @@ fn sale_query(wanted: QueryKind) -> DomainQuery {
 async fn list(
     context: CallContext<'_>,
     (): (),
-    which: SalesQuery,
+    filter: SalesQuery,
 ) -> Result<Partial<SaleList>, Failure> {
     let query = sale_query(QueryKind::Sales {
-        asked: which.clone(),
+        asked: filter.clone(),
     });
     let all = query_all(context, query, |answer| match answer {
         domains::Answer::Saleroom(Answer::Sales(list)) => Some(list.sales),
         _ => None,
     });
     Ok(all.await?.map(|all| SaleList {
-        sales: first(all, which.most(), |sale| which.place_of(sale.last_end)),
+        sales: first(all, filter.most(), |sale| filter.place_of(sale.last_end)),
     }))
 }
 
 async fn own(context: CallContext<'_>, (): (), (): ()) -> Result<Partial<OwnSales>, Failure> {
-    let all = query_all(
-        context,
-        sale_query(QueryKind::OwnSales {}),
-        |answer| match answer {
-            domains::Answer::Saleroom(Answer::OwnSales(own)) => Some(own.sales),
-            _ => None,
-        },
-    );
+    let query = sale_query(QueryKind::OwnSales {});
+    let all = query_all(context, query, |answer| match answer {
+        domains::Answer::Saleroom(Answer::OwnSales(own)) => Some(own.sales),
+        _ => None,
+    });
     Ok(all.await?.map(|all| OwnSales {
         sales: first(all, SALES_LISTED_MAX, |own| {
             std::cmp::Reverse(own.sale.last_end)
@@ -237,14 +223,11 @@ async fn objections(
     (): (),
     (): (),
 ) -> Result<Partial<Objections>, Failure> {
-    let all = query_all(
-        context,
-        reputation::Query::Objections {}.into(),
-        |answer| match answer {
-            domains::Answer::Reputation(waiting) => Some(waiting.marks),
-            _ => None,
-        },
-    );
+    let query = reputation::Query::Objections {}.into();
+    let all = query_all(context, query, |answer| match answer {
+        domains::Answer::Reputation(waiting) => Some(waiting.marks),
+        _ => None,
+    });
     Ok(all.await?.map(|all| Objections {
         marks: first(all, MARKS_LISTED_MAX, |mark| mark.objection.map(|it| it.at)),
     }))
@@ -327,10 +310,8 @@ async fn search_archive(
         status: Some(Status::Ended),
     });
     let grid = context.grid();
-    let Ok(Finding::Listed(listed)) = grid
-        .inquire(&inquiry, context.coverage.deadline(grid))
-        .await
-    else {
+    let deadline = context.coverage.deadline(grid);
+    let Ok(Finding::Listed(listed)) = grid.inquire(&inquiry, deadline).await else {
         return false;
     };
     for Named(one) in &listed {
@@ -347,17 +328,13 @@ async fn search_archived_sales(
     search: &mut Search<'_>,
     wanted: &FindLots,
 ) -> bool {
-    let (grid, inquiry) = (
-        context.grid(),
-        Inquiry::FindLots(Named(Box::new(wanted.clone()))),
-    );
+    let grid = context.grid();
+    let inquiry = Inquiry::FindLots(Named(Box::new(wanted.clone())));
     if grid.client.feature_level() < Kind::Sale.since() {
         return true;
     }
-    let Ok(Finding::Lots(Named(found))) = grid
-        .inquire(&inquiry, context.coverage.deadline(grid))
-        .await
-    else {
+    let deadline = context.coverage.deadline(grid);
+    let Ok(Finding::Lots(Named(found))) = grid.inquire(&inquiry, deadline).await else {
         return false;
     };
     let is_complete = !found.is_partial;

@@ -1,4 +1,4 @@
-//! Inwards: bodies become the domain's terms, amounts exact or refused.
+//! Converts request bodies to the terms of items and auctions. Inexact amounts are rejected.
 
 use app_api_core::convert::{currency_from, raw_minor, seconds_to_ms, time_from};
 use app_api_core::protocol::body::{AuctionBody, ItemBody, WithdrawalBody};
@@ -7,7 +7,7 @@ use app_rules::{AuctionId, ItemId};
 use gateway::Failure;
 use uuid::Uuid;
 
-/// How often an auction is extended at most, unless it says so.
+/// The default limit on soft close extensions.
 const MAX_EXTENSIONS_DEFAULT: u32 = 100;
 
 pub(crate) fn new_item(item_id: Uuid, body: ItemBody) -> auction::NewItem {

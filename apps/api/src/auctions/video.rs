@@ -2,17 +2,15 @@
 //! signed key, and the media server has that key checked here.
 
 use app_api_core::CoreExt;
-use app_api_core::calls::{command, command_with, query_with};
+use app_api_core::calls::{basic_command_with, command, command_with, query_with};
 use app_rules::auctions::auction::Actor;
-use app_rules::auctions::saleroom::{
-    Answer, CatalogueQuery, RINGS_MAX, Recording, RingsQuery, SaleStage,
-};
+use app_rules::auctions::saleroom::{RINGS_MAX, Recording, RingsQuery, SaleStage};
 use app_rules::{Moment, UserId};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use gateway::calls::Permission::{Known, Staff, Watcher};
+use gateway::calls::Permission::{Staff, Watcher};
 use gateway::calls::{Call, CallContext};
-use gateway::quotas::Quota;
+use gateway::convert::now;
 use gateway::{ErrorCode, Failure};
 use grid_core::Timestamp;
 use schemars::JsonSchema;
@@ -22,7 +20,7 @@ use uuid::Uuid;
 
 use super::clips::Clip;
 use super::live::rings_for;
-use super::office::query_sale;
+use super::office::catalogue_page;
 
 /// The first byte of a key. Ticket codes and waiting-room passes, which have the same signer, begin with others.
 const KEY_VERSION: u8 = 0x76;
@@ -33,11 +31,9 @@ pub(crate) fn calls() -> Vec<Call> {
     vec![
         query_with("video", "/v1/saleroom/video", Watcher, addresses)
             .described_as("Get the addresses of a ring's video and recordings."),
-        command_with("video_key", "/v1/saleroom/video-key", Known, publisher_key)
-            .quota(Quota::Commands)
-            .described_as(
-                "Get the addresses at which a ring's video is published. For the sale's staff.",
-            ),
+        basic_command_with("video_key", "/v1/saleroom/video-key", publisher_key).described_as(
+            "Get the addresses at which a ring's video is published. For the sale's staff.",
+        ),
         command_with(
             "check_video_key",
             "/v1/saleroom/check-video-key",
@@ -54,7 +50,7 @@ const fn first_ring() -> u32 {
 
 /// The end of tomorrow. All viewers of one day thus get the same key, and a CDN can cache their segments.
 fn key_expiry() -> Timestamp {
-    Timestamp::from_millis((gateway::convert::now().as_millis() / DAY_MS + 2) * DAY_MS)
+    Timestamp::from_millis((now().as_millis() / DAY_MS + 2) * DAY_MS)
 }
 
 /// A ring of a sale.
@@ -79,13 +75,8 @@ impl SaleRing {
         if !(1..=RINGS_MAX).contains(&self.ring) {
             return Err(Failure::bad_request(format!("ring: from 1 to {RINGS_MAX}")));
         }
-        let rings = rings_for(
-            context,
-            by,
-            RingsQuery {
-                sale_id: self.sale_id,
-            },
-        );
+        let sale_id = self.sale_id;
+        let rings = rings_for(context, by, RingsQuery { sale_id });
         Ok(rings.await?.is_staff)
     }
 
@@ -98,29 +89,12 @@ impl SaleRing {
             )),
         }
     }
-
-    async fn is_over(self, context: CallContext<'_>) -> Result<bool, Failure> {
-        let query = CatalogueQuery {
-            sale_id: self.sale_id,
-            section: None,
-            unfinished: false,
-            skip: 0,
-            limit: Some(1),
-        };
-        let Answer::Catalogue(page) = query_sale(context, query.into()).await? else {
-            return Err(Failure::unexpected("expected a catalogue"));
-        };
-        Ok(matches!(
-            page.sale.stage,
-            SaleStage::Ended | SaleStage::Cancelled
-        ))
-    }
 }
 
 /// The content of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Grant {
-    of: SaleRing,
+    stream: SaleRing,
     expires_at: Timestamp,
     /// `None` in a viewer's key.
     publisher: Option<Actor>,
@@ -130,11 +104,11 @@ impl Grant {
     fn signed_bytes(self) -> Vec<u8> {
         let role = self.publisher.map_or(0, |by| 1 + u8::from(by.is_manager));
         let user = self.publisher.map_or(Uuid::nil(), |by| by.user.0);
-        let ring = u8::try_from(self.of.ring).unwrap_or(0);
+        let ring = u8::try_from(self.stream.ring).unwrap_or(0);
         let expiry = self.expires_at.as_millis().to_be_bytes();
         [
             &[KEY_VERSION][..],
-            self.of.sale_id.as_bytes(),
+            self.stream.sale_id.as_bytes(),
             &[ring],
             &expiry,
             user.as_bytes(),
@@ -150,12 +124,12 @@ impl Grant {
     }
 
     /// `None` unless this grid signed the key for this ring, and it has not expired.
-    fn read(signer: &TicketSigner, key: &str, of: SaleRing, now: Timestamp) -> Option<Self> {
+    fn read(signer: &TicketSigner, key: &str, stream: SaleRing, now: Timestamp) -> Option<Self> {
         let bytes = URL_SAFE_NO_PAD.decode(key).ok()?;
         let (body, signature) = bytes.split_at_checked(SIGNED_BYTES)?;
         let (user, role) = (UserId(Uuid::from_slice(&body[26..42]).ok()?), body[42]);
         let grant = Self {
-            of,
+            stream,
             expires_at: Timestamp::from_millis(u64::from_be_bytes(body[18..26].try_into().ok()?)),
             publisher: (role > 0).then_some(Actor::new(user, role > 1)),
         };
@@ -191,15 +165,17 @@ struct VideoAddresses {
     clip_url: String,
 }
 
-async fn addresses(context: CallContext<'_>, (): (), of: SaleRing) -> Result<Video, Failure> {
-    of.is_staffed_by(context, context.by.caller.actor()).await?;
+async fn addresses(context: CallContext<'_>, (): (), stream: SaleRing) -> Result<Video, Failure> {
+    stream
+        .is_staffed_by(context, context.by.caller.actor())
+        .await?;
     let server = context.shared.settings.video.as_ref().map(|origins| {
         let grant = Grant {
-            of,
+            stream,
             expires_at: key_expiry(),
             publisher: None,
         };
-        let (path, key) = (of.path(), grant.key(&context.shared.core().signer));
+        let (path, key) = (stream.path(), grant.key(&context.shared.core().signer));
         VideoAddresses {
             whep_url: format!("{}/{path}/whep?key={key}", origins.webrtc),
             hls_url: format!("{}/{path}/index.m3u8?key={key}", origins.hls),
@@ -227,10 +203,10 @@ struct VideoKey {
 async fn publisher_key(
     context: CallContext<'_>,
     (): (),
-    of: SaleRing,
+    stream: SaleRing,
 ) -> Result<VideoKey, Failure> {
     let by = context.by.caller.actor();
-    of.check_publisher(context, by).await?;
+    stream.check_publisher(context, by).await?;
     let Some(origins) = &context.shared.settings.video else {
         return Err(Failure::not_found(
             "there is no media server: the operator can set one up, or use set_stream",
@@ -238,11 +214,11 @@ async fn publisher_key(
     };
     let expires_at = key_expiry();
     let grant = Grant {
-        of,
+        stream,
         expires_at,
         publisher: Some(by),
     };
-    let (path, key) = (of.path(), grant.key(&context.shared.core().signer));
+    let (path, key) = (stream.path(), grant.key(&context.shared.core().signer));
     Ok(VideoKey {
         whip_url: format!("{}/{path}/whip?key={key}", origins.webrtc),
         rtmp_server: origins.rtmp.clone(),
@@ -280,16 +256,11 @@ async fn check_key(
     (): (),
     sent: CheckVideoKey,
 ) -> Result<VideoKeyChecked, Failure> {
-    let of = SaleRing {
+    let stream = SaleRing {
         sale_id: sent.sale_id,
         ring: sent.ring,
     };
-    let grant = Grant::read(
-        &context.shared.core().signer,
-        &sent.key,
-        of,
-        gateway::convert::now(),
-    );
+    let grant = Grant::read(&context.shared.core().signer, &sent.key, stream, now());
     let grant = grant.filter(|grant| grant.publisher.is_some() == sent.publish);
     let grant = grant.ok_or_else(|| {
         Failure::new(
@@ -299,14 +270,17 @@ async fn check_key(
     })?;
     // A user who has left the staff cannot start a stream with an old key.
     if let Some(by) = grant.publisher {
-        of.check_publisher(context, by).await?;
-        if of.is_over(context).await? {
+        stream.check_publisher(context, by).await?;
+        let sale = catalogue_page(context, stream.sale_id, 0, 1).await?.sale;
+        if matches!(sale.stage, SaleStage::Ended | SaleStage::Cancelled) {
             let text = "the sale has ended, so its video cannot be published";
             return Err(Failure::new(ErrorCode::Forbidden, text));
         }
     }
     if let Some(clip) = sent.clip
-        && !clip.is_public(context, (of.sale_id, of.ring)).await?
+        && !clip
+            .is_public(context, (stream.sale_id, stream.ring))
+            .await?
     {
         let text = "a clip must lie within the time in which one lot was called";
         return Err(Failure::new(ErrorCode::Forbidden, text));
@@ -323,11 +297,12 @@ mod tests {
     #[test]
     fn a_key_is_valid_only_unchanged_for_its_ring_and_until_it_expires() {
         let signer = TicketSigner::new(&[7; 32]);
-        let of = SaleRing {
+        let stream = SaleRing {
             sale_id: Uuid::from_u128(1),
             ring: 2,
         };
-        let read = |key: &str, of, now| Grant::read(&signer, key, of, Timestamp::from_millis(now));
+        let read =
+            |key: &str, stream, now| Grant::read(&signer, key, stream, Timestamp::from_millis(now));
         let user = UserId(Uuid::from_u128(3));
         for publisher in [
             None,
@@ -335,24 +310,27 @@ mod tests {
             Some(Actor::new(user, true)),
         ] {
             let grant = Grant {
-                of,
+                stream,
                 expires_at: Timestamp::from_millis(1_000),
                 publisher,
             };
             let key = grant.key(&signer);
-            assert_eq!(read(&key, of, 999), Some(grant));
-            assert_eq!(read(&key, of, 1_000), None);
+            assert_eq!(read(&key, stream, 999), Some(grant));
+            assert_eq!(read(&key, stream, 1_000), None);
             for ring in [1, 2 + 256] {
-                assert_eq!(read(&key, SaleRing { ring, ..of }, 1), None);
+                assert_eq!(read(&key, SaleRing { ring, ..stream }, 1), None);
             }
-            assert_eq!(read(&grant.key(&TicketSigner::new(&[8; 32])), of, 1), None);
+            assert_eq!(
+                read(&grant.key(&TicketSigner::new(&[8; 32])), stream, 1),
+                None
+            );
             let bytes = URL_SAFE_NO_PAD.decode(&key).expect("own text");
             for place in 0..=SIGNED_BYTES {
                 let mut changed = bytes.clone();
                 changed[place] ^= 1;
                 for forged in [&changed[..], &bytes[..place]] {
                     assert_eq!(
-                        read(&URL_SAFE_NO_PAD.encode(forged), of, 1),
+                        read(&URL_SAFE_NO_PAD.encode(forged), stream, 1),
                         None,
                         "byte {place}"
                     );

@@ -1,6 +1,6 @@
 //! Generates the API documents from the tables of calls and topics. They are checked in, and a test keeps them current.
 //!
-//! `UPDATE_DOCUMENTS=1 cargo test -p gateway --lib calls::documents` rewrites them. Parts without the mark `x-declared` are
+//! `UPDATE_DOCUMENTS=1 cargo test -p app-api --lib calls::documents` rewrites them. Parts without the mark `x-declared` are
 //! written by hand: pages, logins, admin routes, and the messages of a connection itself.
 
 mod asyncapi;
@@ -22,15 +22,15 @@ use schemas::ApiSchemas;
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
-fn check(name: &str, made: impl Fn(&ApiSchemas, &str) -> String) {
+fn check(name: &str, generate: impl Fn(&ApiSchemas, &str) -> String) {
     let path = Path::new(ROOT).join(name);
-    let present = std::fs::read_to_string(&path).unwrap_or_default();
-    let made = made(&ApiSchemas::new(), &present);
+    let current = std::fs::read_to_string(&path).unwrap_or_default();
+    let generated = generate(&ApiSchemas::new(), &current);
     if std::env::var_os("UPDATE_DOCUMENTS").is_some() {
-        std::fs::write(&path, &made).expect("written");
+        std::fs::write(&path, &generated).expect("written");
     } else {
         let hint = "UPDATE_DOCUMENTS=1 cargo test -p app-api --lib calls::documents";
-        assert!(made == present, "{name} is out of date: {hint}");
+        assert!(generated == current, "{name} is out of date: {hint}");
     }
 }
 
@@ -48,7 +48,7 @@ fn api_documents_match_the_call_table() {
     check("apps/web/api/asyncapi.json", json(asyncapi::amend));
     for name in ["web/api/openapi.json", "web/api/asyncapi.json"] {
         let full = std::fs::read_to_string(format!("{ROOT}/apps/{name}")).expect("a document");
-        check(name, |_, present| platform_subset(&full, present));
+        check(name, |_, current| platform_subset(&full, current));
     }
     check("web/api/calls.d.ts", |described, _| {
         typescript::types(described)

@@ -1,7 +1,6 @@
 //! The staff who may send a large body for an event or a sale.
 
-use app_api_core::ContextExt;
-use app_api_core::calls::query_partition;
+use app_api_core::calls::query_entity;
 use app_rules::EventId;
 use app_rules::auctions::saleroom::PaddlesQuery;
 use app_rules::ticketing::show::Right;
@@ -64,8 +63,7 @@ async fn authorise(
         (Guard::Sale, Some(sale_id)) => {
             // Only staff get a page of paddles, and this page is empty.
             let after = u32::MAX;
-            let partition = context.grid().layout.partition_of(sale_id);
-            let page = query_partition(context, partition, PaddlesQuery { sale_id, after }.into());
+            let page = query_entity(context, sale_id, PaddlesQuery { sale_id, after }.into());
             page.await.map(drop)
         }
         (_, None) if caller.roles.has(Role::Host) => Ok(()),

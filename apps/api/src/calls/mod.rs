@@ -54,7 +54,7 @@ pub static CALLS: LazyLock<CallTable> = LazyLock::new(|| {
     CallTable::new(tables.into_iter().flatten().collect(), topics)
 });
 
-/// The codes that are not an [`ErrorCode`].
+/// The codes that are not an [`gateway::ErrorCode`].
 #[cfg(test)]
 pub(crate) fn own_codes() -> Vec<&'static str> {
     [

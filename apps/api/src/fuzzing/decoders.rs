@@ -45,6 +45,10 @@ fn act<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<T, Failure> {
     read(bytes, Purpose::Act)
 }
 
+fn parse<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<(), Failure> {
+    act::<T>(bytes).map(drop)
+}
+
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
 
 /// The decoders, each with the name of its corpus folder.
@@ -75,51 +79,37 @@ pub(crate) const BODIES: [(&str, Decoder); 34] = [
     ("hold", |bytes| {
         seat_choice(act::<HoldBody>(bytes)?).map(drop)
     }),
-    ("plan", |bytes| act::<plans::ReadPlan>(bytes).map(drop)),
-    ("confirm", |bytes| act::<ConfirmBody>(bytes).map(drop)),
+    ("plan", parse::<plans::ReadPlan>),
+    ("confirm", parse::<ConfirmBody>),
     ("waiting_room", |bytes| {
         read::<RoomBody>(bytes, Purpose::Create(misplaced_term)).map(drop)
     }),
-    ("open", |bytes| act::<OpenBody>(bytes).map(drop)),
-    ("rate", |bytes| act::<RateBody>(bytes).map(drop)),
-    ("sale_terms", |bytes| act::<SaleTerms>(bytes).map(drop)),
-    ("set_sale", |bytes| act::<SetSale>(bytes).map(drop)),
-    ("set_lots", |bytes| act::<SetLots>(bytes).map(drop)),
-    ("edit_lots", |bytes| act::<EditLots>(bytes).map(drop)),
-    ("read_lots", |bytes| {
-        act::<import::ReadLots>(bytes).map(drop)
-    }),
-    ("set_consignors", |bytes| {
-        act::<SetConsignors>(bytes).map(drop)
-    }),
-    ("mark_sellers_paid", |bytes| {
-        act::<MarkSellersPaid>(bytes).map(drop)
-    }),
-    ("edit_event", |bytes| act::<EditEvent>(bytes).map(drop)),
-    ("edit_hall", |bytes| act::<ChangeHall>(bytes).map(drop)),
-    ("set_artist", |bytes| act::<SetArtist>(bytes).map(drop)),
-    ("grant", |bytes| act::<Grant>(bytes).map(drop)),
-    ("returning", |bytes| act::<Returning>(bytes).map(drop)),
-    ("access_code", |bytes| {
-        act::<ShowAccessCode>(bytes).map(drop)
-    }),
-    ("device", |bytes| act::<Device>(bytes).map(drop)),
-    ("device_log", |bytes| act::<Logs>(bytes).map(drop)),
-    ("replica", |bytes| act::<Target>(bytes).map(drop)),
-    ("archive", |bytes| act::<Archive>(bytes).map(drop)),
-    ("member", |bytes| act::<MemberBody>(bytes).map(drop)),
-    ("replicas", |bytes| act::<ReplicasBody>(bytes).map(drop)),
-    ("scale", |bytes| act::<ScaleBody>(bytes).map(drop)),
-    ("placement", |bytes| act::<PlacementBody>(bytes).map(drop)),
-    ("unit_edit", |bytes| {
-        act::<repairs::EditRequest>(bytes).map(drop)
-    }),
-    ("unit_resolve", |bytes| {
-        act::<repairs::ResolveRequest>(bytes).map(drop)
-    }),
-    ("unit_change", |bytes| {
-        act::<changes::Options>(bytes).map(drop)
-    }),
+    ("open", parse::<OpenBody>),
+    ("rate", parse::<RateBody>),
+    ("sale_terms", parse::<SaleTerms>),
+    ("set_sale", parse::<SetSale>),
+    ("set_lots", parse::<SetLots>),
+    ("edit_lots", parse::<EditLots>),
+    ("read_lots", parse::<import::ReadLots>),
+    ("set_consignors", parse::<SetConsignors>),
+    ("mark_sellers_paid", parse::<MarkSellersPaid>),
+    ("edit_event", parse::<EditEvent>),
+    ("edit_hall", parse::<ChangeHall>),
+    ("set_artist", parse::<SetArtist>),
+    ("grant", parse::<Grant>),
+    ("returning", parse::<Returning>),
+    ("access_code", parse::<ShowAccessCode>),
+    ("device", parse::<Device>),
+    ("device_log", parse::<Logs>),
+    ("replica", parse::<Target>),
+    ("archive", parse::<Archive>),
+    ("member", parse::<MemberBody>),
+    ("replicas", parse::<ReplicasBody>),
+    ("scale", parse::<ScaleBody>),
+    ("placement", parse::<PlacementBody>),
+    ("unit_edit", parse::<repairs::EditRequest>),
+    ("unit_resolve", parse::<repairs::ResolveRequest>),
+    ("unit_change", parse::<changes::Options>),
 ];
 
 #[cfg(test)]

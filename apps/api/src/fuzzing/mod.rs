@@ -54,17 +54,12 @@ pub struct Finding {
     pub what: String,
 }
 
-/// A corpus that cannot be used.
+/// A file or folder of the corpus cannot be accessed.
 #[derive(Debug, thiserror::Error)]
-pub enum CorpusError {
-    /// A file or folder cannot be accessed. Correct its path or permissions.
-    #[error("the corpus at {path}: {source}")]
-    Io {
-        /// The file or folder.
-        path: String,
-        /// The I/O error.
-        source: std::io::Error,
-    },
+#[error("the corpus at {path}: {source}")]
+pub struct CorpusError {
+    path: String,
+    source: std::io::Error,
 }
 
 #[derive(Debug)]
@@ -85,7 +80,7 @@ pub struct Fuzzer {
 
 fn in_corpus(path: &Path) -> impl Fn(std::io::Error) -> CorpusError {
     let path = path.display().to_string();
-    move |source| CorpusError::Io {
+    move |source| CorpusError {
         path: path.clone(),
         source,
     }
@@ -147,16 +142,16 @@ impl Fuzzer {
     /// The first [`Finding`].
     pub fn run(&mut self, inputs: u64) -> Result<(), Box<Finding>> {
         for _ in 0..inputs {
-            let lender = self.rng.below(self.targets.len());
-            let lent = self.rng.below(self.targets[lender].saved_inputs.len());
-            let taker = self.rng.below(self.targets.len());
-            let taken = self.rng.below(self.targets[taker].saved_inputs.len());
+            let donor = self.rng.below(self.targets.len());
+            let donor_input = self.rng.below(self.targets[donor].saved_inputs.len());
+            let chosen = self.rng.below(self.targets.len());
+            let chosen_input = self.rng.below(self.targets[chosen].saved_inputs.len());
             let input = mutate(
                 &mut self.rng,
-                &self.targets[taker].saved_inputs[taken],
-                &self.targets[lender].saved_inputs[lent],
+                &self.targets[chosen].saved_inputs[chosen_input],
+                &self.targets[donor].saved_inputs[donor_input],
             );
-            let target = &mut self.targets[taker];
+            let target = &mut self.targets[chosen];
             let kind = outcome(target.name, &input)?;
             self.inputs += 1;
             if let Some(count) = target.kinds.get_mut(&kind) {
@@ -217,8 +212,8 @@ fn outcome(target: &'static str, input: &[u8]) -> Result<String, Box<Finding>> {
         return Err(finding("a response that is not JSON".to_owned()));
     };
     let code = answer["code"].as_str().unwrap_or_default();
-    let is_clients = code == ErrorCode::BadRequest.as_str();
-    if !is_clients {
+    let is_bad_request = code == ErrorCode::BadRequest.as_str();
+    if !is_bad_request {
         return Err(finding(format!("an answer with the code `{code}`")));
     }
     let text = answer["message"].as_str().or(answer["detail"].as_str());

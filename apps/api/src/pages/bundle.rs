@@ -2,7 +2,7 @@
 //! Each module becomes an async function that runs once, after its imports, and returns its exports. Comments that begin a line,
 //! type annotations and indentation are stripped.
 //!
-//! A dynamic `import("./name.js")` loads a chunk (a "piece" in the code): that module, plus its imports that the main script
+//! A dynamic `import("./name.js")` loads a chunk: that module, plus its imports that the main script
 //! lacks. Chunks find the script's modules, and each other's, in the shared object `$$`, so that no module runs twice.
 //!
 //! Only the syntax that the pages use is supported: single-line named imports and re-exports, and exported functions, classes and
@@ -18,25 +18,25 @@ type Read<'web> = &'web dyn Fn(&str) -> &'web str;
 
 /// A bundled script and its lazily loaded chunks.
 #[derive(Debug)]
-pub(super) struct Joined<'web> {
+pub(super) struct Bundled<'web> {
     script: String,
     /// The chunks, keyed by the dynamically imported module.
-    pub(super) pieces: BTreeMap<&'web str, String>,
+    pub(super) chunks: BTreeMap<&'web str, String>,
     /// The script's modules that chunks use.
-    lent: BTreeSet<&'web str>,
+    shared: BTreeSet<&'web str>,
 }
 
-impl Joined<'_> {
+impl Bundled<'_> {
     /// The script as one module without static imports. `address` returns a chunk's URL.
     pub(super) fn script(&self, address: impl Fn(&str) -> String) -> String {
-        if self.pieces.is_empty() {
+        if self.chunks.is_empty() {
             return self.script.clone();
         }
         let mut text = "const $$ = {\n".to_owned();
-        for variable in self.lent.iter().map(|module| variable(module)) {
+        for variable in self.shared.iter().map(|module| variable(module)) {
             let _ = writeln!(text, "get {variable}() {{ return {variable}; }},");
         }
-        let addresses: BTreeMap<_, _> = self.pieces.keys().map(|it| (it, address(it))).collect();
+        let addresses: BTreeMap<_, _> = self.chunks.keys().map(|it| (it, address(it))).collect();
         let _ = write!(
             text,
             "load: async (name) => (await import({}[name])).default($$),\n}};\n{}",
@@ -50,35 +50,35 @@ impl Joined<'_> {
 struct Bundle<'web, 'script> {
     read: Read<'web>,
     /// For a chunk, the modules of its main script.
-    around: Option<&'script BTreeSet<&'web str>>,
+    main_modules: Option<&'script BTreeSet<&'web str>>,
     joined: BTreeSet<&'web str>,
     /// The dynamic imports of the bundled modules.
-    later: Vec<&'web str>,
+    lazy_imports: Vec<&'web str>,
     text: String,
 }
 
 /// Bundles a module with all its static and dynamic imports.
-pub(super) fn bundle<'web>(entry: &'web str, read: Read<'web>) -> Joined<'web> {
+pub(super) fn bundle<'web>(entry: &'web str, read: Read<'web>) -> Bundled<'web> {
     let Bundle {
         joined: own,
-        mut later,
+        mut lazy_imports,
         text: script,
         ..
     } = Bundle::of(entry, read, None);
-    let (mut pieces, mut lent) = (BTreeMap::new(), BTreeSet::new());
-    while let Some(module) = later.pop() {
-        pieces.entry(module).or_insert_with(|| {
-            let piece = Bundle::of(module, read, Some(&own));
-            later.extend(piece.later);
-            lent.extend(piece.joined.intersection(&own).copied());
-            let (text, variable) = (piece.text, variable(module));
+    let (mut chunks, mut shared) = (BTreeMap::new(), BTreeSet::new());
+    while let Some(module) = lazy_imports.pop() {
+        chunks.entry(module).or_insert_with(|| {
+            let chunk = Bundle::of(module, read, Some(&own));
+            lazy_imports.extend(chunk.lazy_imports);
+            shared.extend(chunk.joined.intersection(&own).copied());
+            let (text, variable) = (chunk.text, variable(module));
             format!("export default async ($$) => {{\n{text}return {variable};\n}};\n")
         });
     }
-    Joined {
+    Bundled {
         script,
-        pieces,
-        lent,
+        chunks,
+        shared,
     }
 }
 
@@ -129,13 +129,13 @@ impl<'web, 'script> Bundle<'web, 'script> {
     fn of(
         entry: &'web str,
         read: Read<'web>,
-        around: Option<&'script BTreeSet<&'web str>>,
+        main_modules: Option<&'script BTreeSet<&'web str>>,
     ) -> Self {
         let mut bundle = Self {
             read,
-            around,
+            main_modules,
             joined: BTreeSet::new(),
-            later: Vec::new(),
+            lazy_imports: Vec::new(),
             text: String::new(),
         };
         bundle.join(entry);
@@ -147,16 +147,16 @@ impl<'web, 'script> Bundle<'web, 'script> {
             return;
         }
         let variable = variable(module);
-        let value = match self.around {
-            None => self.running(module),
-            Some(around) if around.contains(module) => format!("$$.{variable}"),
-            Some(_) => format!("($$.{variable} ??= {})", self.running(module)),
+        let value = match self.main_modules {
+            None => self.module_expression(module),
+            Some(main_modules) if main_modules.contains(module) => format!("$$.{variable}"),
+            Some(_) => format!("($$.{variable} ??= {})", self.module_expression(module)),
         };
         let _ = writeln!(self.text, "const {variable} = await {value};");
     }
 
     /// Bundles a module's imports, and returns the expression that runs the module.
-    fn running(&mut self, module: &str) -> String {
+    fn module_expression(&mut self, module: &str) -> String {
         let source = (self.read)(module);
         let mut body = String::with_capacity(source.len());
         let mut exports = Vec::new();
@@ -188,7 +188,7 @@ impl<'web, 'script> Bundle<'web, 'script> {
             let mut parts = part.split(DYNAMIC_IMPORT);
             body.extend(parts.next());
             for rest in parts {
-                self.later.extend(rest.split('"').next());
+                self.lazy_imports.extend(rest.split('"').next());
                 body.extend(["$$.load(\"", rest]);
             }
         }
@@ -245,7 +245,7 @@ mod tests {
         };
         let joined = bundle("page.js", read);
         assert_eq!(
-            joined.pieces["map.js"],
+            joined.chunks["map.js"],
             "export default async ($$) => {\nconst $client = await $$.$client;\n\
              const $map = await ($$.$map ??= (async () => {\nconst { grid } = $client;\n$$.load(\"list.js\");\n\
              return {  };\n})());\nreturn $map;\n};\n"

@@ -13,15 +13,15 @@ const LOGO_BYTES_MAX: u64 = 256 << 10;
 #[derive(Debug)]
 pub(super) struct Frame {
     time_zone: String,
-    house: BrandingSettings,
+    branding: BrandingSettings,
     /// The logo's served file name and its content.
     pub(super) logo: Option<(&'static str, Bytes)>,
 }
 
 impl Frame {
     /// An unusable logo causes only a warning, so that the gateway still starts.
-    pub(super) fn new(time_zone: String, house: &BrandingSettings) -> Self {
-        let logo = house.logo_file.as_deref().and_then(|path| {
+    pub(super) fn new(time_zone: String, branding: &BrandingSettings) -> Self {
+        let logo = branding.logo_file.as_deref().and_then(|path| {
             let warn = |error: &io::Error| {
                 let file = path.display();
                 tracing::warn!(%file, %error, "the pages have no logo: correct gateway.house.logo_file and start again");
@@ -30,32 +30,32 @@ impl Frame {
         });
         Self {
             time_zone,
-            house: house.clone(),
+            branding: branding.clone(),
             logo,
         }
     }
 
     /// The HTML-escaped values of the placeholders in `shell.html`. Links that are not configured are omitted.
-    pub(super) fn places(&self) -> impl Iterator<Item = (&'static str, String)> {
-        let house = &self.house;
-        let places = [
+    pub(super) fn placeholders(&self) -> impl Iterator<Item = (&'static str, String)> {
+        let branding = &self.branding;
+        let placeholders = [
             ("time_zone", Some(self.time_zone.as_str())),
-            ("house", Some(house.name.trim())),
-            ("terms_url", house.terms_url.as_deref()),
-            ("privacy_url", house.privacy_url.as_deref()),
-            ("imprint_url", house.imprint_url.as_deref()),
-            ("help_url", house.help_url.as_deref()),
-            ("showcase_url", house.showcase_url.as_deref()),
+            ("house", Some(branding.name.trim())),
+            ("terms_url", branding.terms_url.as_deref()),
+            ("privacy_url", branding.privacy_url.as_deref()),
+            ("imprint_url", branding.imprint_url.as_deref()),
+            ("help_url", branding.help_url.as_deref()),
+            ("showcase_url", branding.showcase_url.as_deref()),
         ];
-        let places = places.into_iter();
-        places.filter_map(|(name, text)| Some((name, escaped(text?))))
+        let placeholders = placeholders.into_iter();
+        placeholders.filter_map(|(name, text)| Some((name, escaped(text?))))
     }
 
     /// The web app manifest. iOS offers push only to a site that was added to the home screen with `display: standalone`.
     pub(super) fn manifest(&self, icon: &str) -> String {
         let manifest = serde_json::json!({
             "id": "/",
-            "name": self.house.name.trim(),
+            "name": self.branding.name.trim(),
             "start_url": "/",
             "scope": "/",
             "display": "standalone",
@@ -67,8 +67,8 @@ impl Frame {
     /// The CSS rules for the operator's colours, to be appended to the pages' styles.
     pub(super) fn style(&self) -> String {
         let colours = [
-            ("light", self.house.colour),
-            ("dark", self.house.dark_screens_colour()),
+            ("light", self.branding.colour),
+            ("dark", self.branding.dark_screens_colour()),
         ];
         let rules = colours.into_iter().filter_map(|(scheme, colour)| {
             let rule = format!(":root {{ --accent: {}; }}", colour?);

@@ -1,4 +1,4 @@
-//! Serves the web pages, the JavaScript client and the API documents. These files of `web/` do not change while the process
+//! Serves the web pages, the JavaScript client and the API documents. These files do not change while the process
 //! runs.
 //!
 //! A page is the same for all users and holds no data except the card from [`sharing`]. Its script reads the URL and calls
@@ -38,7 +38,7 @@ use sharing::subject::Subject;
 use site::Site;
 
 /// The retry delay after the sitemap could not be generated.
-const SITEMAP_AGAIN_MS: u64 = 60_000;
+const SITEMAP_RETRY_MS: u64 = 60_000;
 /// The maximum number of `Accept-Language` entries that are considered.
 const LANGUAGES_READ_MAX: usize = 16;
 
@@ -69,7 +69,7 @@ pub(crate) struct Pages {
 
 /// A `Link` header that preloads a page's translations in parallel with its script. It names the language that the script will
 /// choose unless the visitor has selected another.
-fn early_sentences(site: &Site, main: &str, request: &HeaderMap) -> Option<HeaderValue> {
+fn translations_preload(site: &Site, main: &str, request: &HeaderMap) -> Option<HeaderValue> {
     let named = request.get(header::ACCEPT_LANGUAGE)?.to_str().ok()?;
     let tags = named.split(',').take(LANGUAGES_READ_MAX);
     let tags = tags.filter_map(|tag| tag.trim().split(['-', ';']).next());
@@ -147,7 +147,7 @@ impl Pages {
             );
         }
         headers.append(header::VARY, HeaderValue::from_static("accept-language"));
-        headers.extend(early_sentences(&site, main, request).map(|link| (header::LINK, link)));
+        headers.extend(translations_preload(&site, main, request).map(|link| (header::LINK, link)));
         response
     }
 
@@ -157,7 +157,7 @@ impl Pages {
         };
         let Some(file) = self.sharing.sitemap(shared, &origin).await else {
             let text = "the sitemap is not ready: try again later";
-            let failure = Failure::later(ErrorCode::Unavailable, text, SITEMAP_AGAIN_MS);
+            let failure = Failure::later(ErrorCode::Unavailable, text, SITEMAP_RETRY_MS);
             return Problem::from(failure).into_response();
         };
         self.answer(&file, request, None)

@@ -74,7 +74,7 @@ pub(super) struct Site {
     /// Keyed by file name.
     languages: OnceLock<BTreeMap<String, Language>>,
     /// The placeholder values that all pages share.
-    places: BTreeMap<&'static str, String>,
+    placeholders: BTreeMap<&'static str, String>,
 }
 
 impl Site {
@@ -82,21 +82,21 @@ impl Site {
         let pages: Vec<Page> =
             serde_json::from_str(folder.text("pages.json")).expect("a test reads the table");
         let mut files = Files::default();
-        let mut places: BTreeMap<_, _> = frame.places().collect();
+        let mut placeholders: BTreeMap<_, _> = frame.placeholders().collect();
         for (name, bytes) in folder
             .files()
             .filter(|(name, _)| !name.ends_with(".html") || name.starts_with(CONSOLE))
         {
             let address = files.add("", name, bytes.clone());
             if name == "icon.svg" {
-                places.insert("icon", address);
+                placeholders.insert("icon", address);
             }
         }
         if let Some((name, bytes)) = &frame.logo {
             let address = files.add("", name, bytes.clone());
-            places.extend([("icon", address.clone()), ("logo", address)]);
+            placeholders.extend([("icon", address.clone()), ("logo", address)]);
         }
-        let icon = places.get("icon").map_or("", String::as_str);
+        let icon = placeholders.get("icon").map_or("", String::as_str);
         files.add("", "site.webmanifest", frame.manifest(icon).into());
         let others = folder.names();
         let others = others
@@ -110,7 +110,7 @@ impl Site {
             files,
             style,
             languages: OnceLock::new(),
-            places,
+            placeholders,
         }
     }
 
@@ -124,7 +124,7 @@ impl Site {
             .pages
             .iter()
             .find(|page| owner == Some(page.name()) || page.main == name || page.script == script);
-        let own = page.and_then(|page| page.files.get_or_init(|| self.make(page)).0.get(name));
+        let own = page.and_then(|page| page.files.get_or_init(|| self.build(page)).0.get(name));
         own.or_else(|| self.files.0.get(name))
     }
 
@@ -149,18 +149,18 @@ impl Site {
         })
     }
 
-    fn make(&self, page: &Page) -> Files {
+    fn build(&self, page: &Page) -> Files {
         let (shell, main) = (self.folder.text("shell.html"), self.folder.text(&page.main));
         let (mut files, owner) = (Files::default(), format!("{}_", page.name()));
         let read = |name: &str| self.folder.text(name);
         let joined = bundle(&page.script, &read);
-        let pieces = joined.pieces.iter().map(|(module, text)| {
+        let chunks = joined.chunks.iter().map(|(module, text)| {
             let name = format!("{CHUNK_PREFIX}{}/{module}", page.script);
             (*module, files.add("", &name, text.clone().into()))
         });
-        let pieces: BTreeMap<&str, String> = pieces.collect();
-        let script = joined.script(|module| pieces.get(module).cloned().unwrap_or_default());
-        let scripts = || joined.pieces.values().chain([&script]).map(String::as_str);
+        let chunks: BTreeMap<&str, String> = chunks.collect();
+        let script = joined.script(|module| chunks.get(module).cloned().unwrap_or_default());
+        let scripts = || joined.chunks.values().chain([&script]).map(String::as_str);
 
         let mut used_keys = SentenceKeys::default();
         for html in [shell, main, &page.title] {
@@ -174,8 +174,8 @@ impl Site {
         let english = self.languages().get(ENGLISH).map(|all| used_keys.of(all));
         let style = Words::of(scripts().chain([shell, main])).rules_of(&self.style);
 
-        let mut places = self.places.clone();
-        places.extend([
+        let mut placeholders = self.placeholders.clone();
+        placeholders.extend([
             ("title", page.title.clone()),
             ("languages", languages),
             ("english", escaped(english.as_deref().unwrap_or("{}"))),
@@ -183,21 +183,21 @@ impl Site {
             ("script", files.add("", &page.script, script.into())),
             ("main", main.to_owned()),
         ]);
-        files.add("", &page.main, filled(shell, &places).into());
+        files.add("", &page.main, filled(shell, &placeholders).into());
         files
     }
 }
 
 /// Substitutes each `{{place}}` in the shell. A line whose placeholder has no value is omitted.
-fn filled(shell: &str, places: &BTreeMap<&str, String>) -> String {
+fn filled(shell: &str, placeholders: &BTreeMap<&str, String>) -> String {
     let lines = shell.split_inclusive('\n').filter_map(|line| {
         let mut parts = line.split("{{");
-        let mut whole = parts.next()?.to_owned();
+        let mut filled = parts.next()?.to_owned();
         for part in parts {
             let (name, rest) = part.split_once("}}")?;
-            whole.extend([places.get(name)?.as_str(), rest]);
+            filled.extend([placeholders.get(name)?.as_str(), rest]);
         }
-        Some(whole)
+        Some(filled)
     });
     lines.collect()
 }

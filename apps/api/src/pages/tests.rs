@@ -34,13 +34,13 @@ fn served<'site>(site: &'site Site, name: &str, owner: Option<&str>) -> &'site s
 }
 
 /// Each page with its complete HTML.
-fn wholes() -> impl Iterator<Item = (&'static site::Page, &'static str)> {
+fn rendered_pages() -> impl Iterator<Item = (&'static site::Page, &'static str)> {
     let pages = SITE.pages.iter();
     pages.map(|page| (page, served(&SITE, &page.main, None)))
 }
 
 /// Checks that amounts formatted for each locale parse back to the same value.
-const TYPE_BACK: &str = r#"
+const ROUND_TRIP_SCRIPT: &str = r#"
     const { default: { currencyFormat, typed, withoutSign } } = await import("data:text/javascript," + encodeURIComponent(process.argv[1]));
     const wrong = [];
     const expect = (text, digits, locale, right) => {
@@ -83,7 +83,7 @@ fn a_formatted_amount_parses_back_to_the_same_amount() {
     .script(str::to_owned)
         + "export default $money;";
     let node = std::process::Command::new("node")
-        .args(["--input-type=module", "--eval", TYPE_BACK, &source])
+        .args(["--input-type=module", "--eval", ROUND_TRIP_SCRIPT, &source])
         .output();
     let Ok(output) = node else {
         test_support::skip!("the pages' parsing of amounts, because there is no Node.js");
@@ -176,7 +176,7 @@ fn between<'text>(text: &'text str, from: &str, to: &str) -> &'text str {
 #[test]
 fn every_page_is_in_the_table() {
     let there = FOLDER.names().filter(|name| name.ends_with(".html"));
-    let listed = wholes().map(|(page, _)| page.main.as_str());
+    let listed = rendered_pages().map(|(page, _)| page.main.as_str());
     assert_eq!(
         there.collect::<BTreeSet<_>>(),
         listed.chain(["shell.html", "console/index.html"]).collect()
@@ -185,9 +185,9 @@ fn every_page_is_in_the_table() {
 
 #[test]
 fn a_page_is_the_shell_around_its_own_part() {
-    for (page, whole) in wholes() {
+    for (page, html) in rendered_pages() {
         let name = &page.main;
-        assert!(!whole.contains("{{"), "{name} has an unfilled placeholder");
+        assert!(!html.contains("{{"), "{name} has an unfilled placeholder");
         for once in [
             "<!doctype html>\n<html lang=\"en\" data-time-zone=\"Europe/Berlin\"",
             &format!("<title>{} · Spacegrid</title>\n", page.title),
@@ -196,7 +196,7 @@ fn a_page_is_the_shell_around_its_own_part() {
             "<main id=\"main\"",
             "</main>\n<footer",
         ] {
-            assert_eq!(whole.matches(once).count(), 1, "{name}: {once}");
+            assert_eq!(html.matches(once).count(), 1, "{name}: {once}");
         }
         let script = served(&SITE, &page.script, None);
         assert_eq!(script.matches("\nconst $page = ").count(), 1, "{name}");
@@ -236,7 +236,7 @@ fn the_operators_branding_is_applied_and_escaped() {
 
 #[test]
 fn pages_obey_their_content_security_policy() {
-    for (page, text) in wholes() {
+    for (page, text) in rendered_pages() {
         let name = &page.main;
         for forbidden in [
             " style=",
@@ -256,13 +256,13 @@ fn pages_obey_their_content_security_policy() {
 
 #[test]
 fn linked_files_are_served_and_versioned_ones_are_immutable() {
-    for (page, text) in wholes() {
+    for (page, text) in rendered_pages() {
         let mut count = 0;
         let script = served(&SITE, &page.script, None);
-        let pieces = script
+        let chunks = script
             .lines()
             .filter(|line| line.starts_with("load: async"));
-        let linking = [text].into_iter().chain(pieces);
+        let linking = [text].into_iter().chain(chunks);
         for rest in linking.flat_map(|text| text.split("/web/").skip(1)) {
             let address = rest.split(['"', ' ', '<']).next().unwrap_or_default();
             let (name, version) = address.split_once("?v=").unwrap_or((address, ""));
@@ -307,7 +307,7 @@ fn a_page_preloads_the_translations_for_the_browsers_language() {
         ("../pages,*", None),
     ] {
         let request = [(header::ACCEPT_LANGUAGE, HeaderValue::from_static(named))];
-        let link = early_sentences(&SITE, "index.html", &request.into_iter().collect());
+        let link = translations_preload(&SITE, "index.html", &request.into_iter().collect());
         let link = link.as_ref().map(|link| link.to_str().expect("text"));
         let address = link.map(|link| between(link, "<", ">"));
         assert_eq!(address.map(|it| between(it, "languages/", ".")), wanted);

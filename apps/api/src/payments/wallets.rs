@@ -2,7 +2,7 @@
 
 use app_api_core::ContextExt;
 use app_api_core::calls::{
-    DomainResult, answer, as_caller, command, command_with, fingerprint_of, own_query,
+    self, DomainResult, as_caller, basic_command, command, command_with, fingerprint_of, own_query,
 };
 use app_api_core::payments::features;
 use app_rules::domains::{Answer, Command, DomainQuery};
@@ -15,26 +15,25 @@ use gateway::Failure;
 use gateway::calls::Permission::{Anybody, Known, Staff};
 use gateway::calls::{Call, CallContext};
 use gateway::quotas::{Meter, Quota};
-use grid::Read;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 pub(crate) fn calls() -> Vec<Call> {
     vec![
-        own_query::<Wallets>("wallets", "/v1/wallets", Known),
+        own_query::<Wallets>("wallets", "/v1/wallets", Known, |user| {
+            wallet::Query::Wallets { user }.into()
+        }),
         command::<Transfer, Moved>("transfer", "/v1/wallets/transfer", Known)
             .quota(Quota::Each(Meter::Transfers)),
         command::<TopUp, Payment>("top_up", "/v1/wallets/top-up", Known)
             .quota(Quota::Each(Meter::Payments)),
-        command::<EndPayment, Payment>("end_payment", "/v1/wallets/end-payment", Known)
-            .quota(Quota::Commands)
-            .draining(),
+        basic_command::<EndPayment, Payment>("end_payment", "/v1/wallets/end-payment").draining(),
         command::<Withdraw, Payment>("withdraw", "/v1/wallets/withdraw", Known)
             .quota(Quota::Each(Meter::Payments)),
         command_with("quote", "/v1/wallets/quote", Known, quote).quota(Quota::Each(Meter::Records)),
         command::<Exchange, Moved>("exchange", "/v1/wallets/exchange", Known)
             .quota(Quota::Each(Meter::Records)),
-        own_query::<Rates>("rates", "/v1/rates", Anybody),
+        own_query::<Rates>("rates", "/v1/rates", Anybody, |_| DomainQuery::Rates),
         command_with("set_rates", "/v1/rates", Staff, set_rates),
     ]
 }
@@ -66,13 +65,8 @@ async fn quote(
 ) -> DomainResult<Quoted> {
     let at = |rate| Command::from(wallet::Quote { sell, buy, rate });
     features::check(context.shared, &at(None))?;
-    let rates = answer(
-        context.grid(),
-        rates::RATES_ID,
-        DomainQuery::Rates,
-        Read::Linearizable,
-    );
-    let (Answer::Rates(rates), _) = rates.await? else {
+    let rates = calls::read(context.grid(), rates::RATES_ID, DomainQuery::Rates);
+    let Answer::Rates(rates) = rates.await? else {
         return Err(Failure::unexpected("expected the rates"));
     };
     let rate = rates.and_then(|rates| rates.between(sell.currency, buy));

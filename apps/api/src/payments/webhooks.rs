@@ -14,11 +14,10 @@ use app_rules::payments::provider_events::{self, EventOutcome};
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::HeaderMap;
-use axum::response::Response;
 use axum::routing::post;
 use futures_util::StreamExt;
 use gateway::calls::Operation;
-use gateway::connection::http::{Body, Problem, ok};
+use gateway::connection::http::{Body, HttpResult, ok};
 use gateway::{ErrorCode, Failure, Shared};
 use hex::FromHex;
 use ring::hmac;
@@ -43,7 +42,7 @@ async fn receive(
     Path(provider): Path<String>,
     headers: HeaderMap,
     sent: Body,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let text = sent.text().await?;
     let settings = shared.core().payments.get();
     let settings =

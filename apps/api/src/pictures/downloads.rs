@@ -28,9 +28,9 @@ type PictureKey = (PictureId, PictureSize);
 pub(crate) struct PictureCache {
     large: Cache<PictureId, Bytes>,
     small: Cache<PictureId, Bytes>,
-    missed: Cache<PictureKey, (Instant, Failure)>,
+    failures: Cache<PictureKey, (Instant, Failure)>,
     /// Locks striped by picture ID. Concurrent requests for one picture wait for the first, and then find it in the cache.
-    turns: [Mutex<()>; FETCHES_MAX],
+    locks: [Mutex<()>; FETCHES_MAX],
 }
 
 impl Default for PictureCache {
@@ -38,8 +38,8 @@ impl Default for PictureCache {
         Self {
             large: Cache::new(LARGE_MAX),
             small: Cache::new(SMALL_MAX),
-            missed: Cache::new(MISSED_MAX),
-            turns: Default::default(),
+            failures: Cache::new(MISSED_MAX),
+            locks: Default::default(),
         }
     }
 }
@@ -66,42 +66,42 @@ impl PictureCache {
         }
     }
 
-    fn remembered(&self, wanted @ (id, size): PictureKey) -> Option<Result<Bytes, Failure>> {
+    fn cached(&self, wanted @ (id, size): PictureKey) -> Option<Result<Bytes, Failure>> {
         self.of(size).get(id).map(Ok).or_else(|| {
-            let (at, failure) = self.missed.get(wanted)?;
+            let (at, failure) = self.failures.get(wanted)?;
             (at.elapsed() < MISSED_FOR).then_some(Err(failure))
         })
     }
 
-    async fn turn(&self, id: PictureId, deadline: Instant) -> Result<MutexGuard<'_, ()>, Failure> {
-        let turn = self.turns[usize::from(id[0]) % FETCHES_MAX].lock();
-        let turn = tokio::time::timeout_at(deadline.into(), turn).await;
-        turn.map_err(|_| database_unavailable())
+    async fn lock(&self, id: PictureId, deadline: Instant) -> Result<MutexGuard<'_, ()>, Failure> {
+        let lock = self.locks[usize::from(id[0]) % FETCHES_MAX].lock();
+        let lock = tokio::time::timeout_at(deadline.into(), lock).await;
+        lock.map_err(|_| database_unavailable())
     }
 
     /// Returns a picture through the cache. Concurrent requests for it share one database query.
     pub(super) async fn jpeg(&self, grid: &AppGrid, wanted: PictureKey) -> Result<Bytes, Failure> {
-        self.once(wanted, grid.deadline(), fetch_picture(grid, wanted))
+        self.get_or_fetch(wanted, grid.deadline(), fetch_picture(grid, wanted))
             .await
     }
 
-    async fn once(
+    async fn get_or_fetch(
         &self,
         wanted @ (id, size): PictureKey,
         deadline: Instant,
-        asking: impl Future<Output = Result<Bytes, Failure>>,
+        fetch: impl Future<Output = Result<Bytes, Failure>>,
     ) -> Result<Bytes, Failure> {
-        if let Some(known) = self.remembered(wanted) {
+        if let Some(known) = self.cached(wanted) {
             return known;
         }
-        let _turn = self.turn(id, deadline).await?;
-        if let Some(known) = self.remembered(wanted) {
+        let _guard = self.lock(id, deadline).await?;
+        if let Some(known) = self.cached(wanted) {
             return known;
         }
-        let found = asking.await;
+        let found = fetch.await;
         match found.clone() {
             Ok(jpeg) => self.of(size).insert(id, jpeg),
-            Err(failure) => self.missed.insert(wanted, (Instant::now(), failure)),
+            Err(failure) => self.failures.insert(wanted, (Instant::now(), failure)),
         }
         found
     }
@@ -112,28 +112,27 @@ impl PictureCache {
         grid: &AppGrid,
         wanted: PictureKey,
     ) -> Result<Bytes, Failure> {
-        let _turn = self.turn(wanted.0, grid.deadline()).await?;
+        let _guard = self.lock(wanted.0, grid.deadline()).await?;
         fetch_picture(grid, wanted).await
     }
+}
 
-    /// Stores a picture in the database.
-    pub(super) async fn keep(
-        &self,
-        grid: &AppGrid,
-        id: PictureId,
-        sent_by: UserId,
-        Prepared { large, small }: Prepared,
-    ) -> Result<(), Failure> {
-        let inquiry = Inquiry::KeepPicture(Box::new(NewPicture {
-            id,
-            sent_by,
-            large: large.bytes.into(),
-            small: small.bytes.into(),
-        }));
-        match grid.inquire(&inquiry, grid.deadline()).await {
-            Ok(Finding::Kept) => Ok(()),
-            _ => Err(database_unavailable()),
-        }
+/// Stores a picture in the database.
+pub(super) async fn store(
+    grid: &AppGrid,
+    id: PictureId,
+    sent_by: UserId,
+    Prepared { large, small }: Prepared,
+) -> Result<(), Failure> {
+    let inquiry = Inquiry::KeepPicture(Box::new(NewPicture {
+        id,
+        sent_by,
+        large: large.bytes.into(),
+        small: small.bytes.into(),
+    }));
+    match grid.inquire(&inquiry, grid.deadline()).await {
+        Ok(Finding::Kept) => Ok(()),
+        _ => Err(database_unavailable()),
     }
 }
 
@@ -147,7 +146,7 @@ mod tests {
 
     #[tokio::test]
     async fn concurrent_requests_share_one_fetch_even_if_it_fails() {
-        let showing = PictureCache::default();
+        let cache = PictureCache::default();
         let deadline = Instant::now() + Duration::from_secs(600);
         for (id, found) in [
             (1, Ok(Bytes::from("jpeg"))),
@@ -155,7 +154,7 @@ mod tests {
         ] {
             let fetches = Cell::new(0);
             let crowd = (0..1_000).map(|_| {
-                showing.once(([id; 16], PictureSize::Small), deadline, async {
+                cache.get_or_fetch(([id; 16], PictureSize::Small), deadline, async {
                     fetches.set(fetches.get() + 1);
                     tokio::task::yield_now().await;
                     found.clone()

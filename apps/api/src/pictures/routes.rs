@@ -7,13 +7,14 @@ use app_rules::archive::inquiry::PictureSize;
 use axum::Router;
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderName, Method, header};
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use axum::routing::{get, post};
-use gateway::connection::http::{AuthenticatedCaller, Problem, created};
+use gateway::connection::http::{AuthenticatedCaller, HttpResult, created};
 use gateway::quotas::{self, Meter, Usage};
 use gateway::{Failure, Shared};
 use serde_json::json;
 
+use super::downloads::store;
 use crate::state::StateExt;
 
 const HEADERS: [(HeaderName, &str); 3] = [
@@ -44,23 +45,17 @@ async fn add(
     State(shared): State<Arc<Shared>>,
     known: AuthenticatedCaller,
     request: Request,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let charge = quotas::charge(&shared, known.caller, Usage::one(Meter::Pictures)).await?;
-    let taken = shared
-        .state()
-        .picture_uploads
-        .take(&shared.body_budget, request.into_body());
-    let (id, prepared) = charge.settle(taken.await)?;
+    let uploads = &shared.state().picture_uploads;
+    let upload = uploads.receive(&shared.body_budget, request.into_body());
+    let (id, prepared) = charge.settle(upload.await)?;
     let answer = json!({
         "picture_id": pictures::written(id),
         "width": prepared.large.width,
         "height": prepared.large.height,
     });
-    let sent_by = known.caller.user;
-    let showing = &shared.state().picture_cache;
-    showing
-        .keep(shared.app_grid(), id, sent_by, prepared)
-        .await?;
+    store(shared.app_grid(), id, known.caller.user, prepared).await?;
     created(&answer)
 }
 
@@ -69,28 +64,17 @@ async fn show(
     method: Method,
     Path(text): Path<String>,
     size: PictureSize,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let id = u128::from_str_radix(&text, 16).map(u128::to_be_bytes).ok();
     let id = id.filter(|id| pictures::written(*id) == text);
     let id = id.ok_or_else(|| {
         Failure::bad_request("a picture's ID must be 32 lowercase hexadecimal digits")
     })?;
+    let (cache, grid) = (&shared.state().picture_cache, shared.app_grid());
     let jpeg = match method {
         // Clients use HEAD to decide whether to upload a picture again, so it must bypass the cache.
-        Method::HEAD => {
-            shared
-                .state()
-                .picture_cache
-                .fetch_uncached(shared.app_grid(), (id, size))
-                .await?
-        }
-        _ => {
-            shared
-                .state()
-                .picture_cache
-                .jpeg(shared.app_grid(), (id, size))
-                .await?
-        }
+        Method::HEAD => cache.fetch_uncached(grid, (id, size)).await?,
+        _ => cache.jpeg(grid, (id, size)).await?,
     };
     Ok((HEADERS, jpeg).into_response())
 }

@@ -15,7 +15,7 @@ use tokio::time::timeout;
 /// The maximum number of concurrent uploads. Further ones are rejected with `overloaded`.
 const FILES_MAX: usize = 8;
 /// The maximum number of pictures that are decoded concurrently.
-const UNPACKED_MAX: usize = 1;
+const DECODERS_MAX: usize = 1;
 /// The retry delay for a rejected upload.
 const RETRY_AFTER_MS: u64 = 1_000;
 /// How long a file may take to arrive: 25 MB at 2 Mbit/s.
@@ -27,14 +27,14 @@ const DECODING_BYTES: usize = 600 << 20;
 #[derive(Debug)]
 pub(crate) struct PictureUploads {
     files: Semaphore,
-    unpacking: Arc<Semaphore>,
+    decoders: Arc<Semaphore>,
 }
 
 impl Default for PictureUploads {
     fn default() -> Self {
         Self {
             files: Semaphore::new(FILES_MAX),
-            unpacking: Arc::new(Semaphore::new(UNPACKED_MAX)),
+            decoders: Arc::new(Semaphore::new(DECODERS_MAX)),
         }
     }
 }
@@ -67,7 +67,7 @@ async fn read(mut body: Body, length: usize) -> Result<Vec<u8>, Failure> {
 
 impl PictureUploads {
     /// Reads and prepares the picture in a request's body.
-    pub(super) async fn take(
+    pub(super) async fn receive(
         &self,
         budget: &BodyBudget,
         body: Body,
@@ -80,16 +80,16 @@ impl PictureUploads {
         let received = budget.to_receive(Lane::Staff, length as usize).await?;
         let file = timeout(ARRIVAL_WAIT, read(body, length as usize)).await;
         let file = file.map_err(|_| Failure::bad_request("the file did not arrive in time"))??;
-        let turn = Arc::clone(&self.unpacking).acquire_owned().await;
-        let turn = turn.map_err(|_| busy())?;
+        let permit = Arc::clone(&self.decoders).acquire_owned().await;
+        let permit = permit.map_err(|_| busy())?;
         let decoding = budget.to_decode(DECODING_BYTES).await?;
         let prepared = tokio::task::spawn_blocking(move || {
             // Decoding continues if the client disconnects, so this task holds the permits.
-            let _held = (turn, received, decoding);
+            let _held = (permit, received, decoding);
             pictures::prepare(&file).map(|prepared| (pictures::id_of(&file), prepared))
         });
-        let gave_up = |_| Err(Unfit::Damaged("its decoder failed".to_owned()));
-        let prepared = prepared.await.unwrap_or_else(gave_up);
+        let panicked = |_| Err(Unfit::Damaged("its decoder failed".to_owned()));
+        let prepared = prepared.await.unwrap_or_else(panicked);
         prepared.map_err(|unfit| to_failure(&unfit))
     }
 }

@@ -12,9 +12,9 @@ use app_rules::auctions::saleroom::{self, SalesQuery};
 use app_rules::desk::{self, DESK_ID, DeskQuery};
 use app_rules::domains::{Answer, DomainQuery};
 use app_rules::ticketing::box_office;
-use app_rules::ticketing::show::{self, ShowsQuery};
+use app_rules::ticketing::show::ShowsQuery;
 use gateway::calls::{CallContext, Requester};
-use gateway::grid::scatter::{self, Coverage};
+use gateway::grid::scatter;
 use gateway::people::Caller;
 use gateway::quotas::{Class, UNKNOWN_STATUS_TTL, is_hosting_open};
 use gateway::{Failure, Shared};
@@ -23,6 +23,7 @@ use uuid::Uuid;
 
 use super::status_cache::{CallerStatus, Lookup};
 use crate::state::StateExt;
+use crate::ticketing::ownership::list_shows;
 
 /// How long the status of staff and customers is cached.
 const KNOWN_FOR: Duration = Duration::from_secs(60);
@@ -43,7 +44,7 @@ pub(crate) async fn status_of(
     if caller.is_guest {
         return Ok(CallerStatus::default());
     }
-    let (cache, desk_id) = (&shared.state().statuses.0, desk_id.unwrap_or(DESK_ID));
+    let (cache, desk_id) = (&shared.state().statuses, desk_id.unwrap_or(DESK_ID));
     let key = (caller.user, desk_id);
     let is_valid = |lookup: &Lookup| lookup.get().is_none_or(|(_, end)| Instant::now() < *end);
     let lookup = cache.get(key).filter(is_valid).unwrap_or_else(|| {
@@ -65,10 +66,7 @@ pub(crate) async fn status_of(
 }
 
 async fn look_up(shared: &Shared, caller: Caller, desk_id: Uuid) -> CallerStatus {
-    let context = CallContext {
-        coverage: Coverage::partial(),
-        ..CallContext::internal(shared, Requester { caller, key: None })
-    };
+    let context = CallContext::internal(shared, Requester { caller, key: None }).partial();
     let found = tokio::join!(
         runs_an_event(context),
         runs_a_sale(context),
@@ -99,11 +97,7 @@ async fn runs_an_event(context: CallContext<'_>) -> Option<bool> {
         limit: Some(1),
         ..ShowsQuery::default()
     };
-    let rows = query_all(context, mine.into(), |answer| match answer {
-        Answer::Show(show::Answer::Shows(lines)) => Some(lines),
-        _ => None,
-    });
-    has_any(rows.await)
+    has_any(list_shows(context, mine).await)
 }
 
 async fn runs_a_sale(context: CallContext<'_>) -> Option<bool> {

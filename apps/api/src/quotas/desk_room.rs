@@ -10,7 +10,6 @@ use gateway::people::Caller;
 use gateway::protocol::code::QUOTA_EXCEEDED;
 use gateway::quotas::{Class, Meter, Quota, Usage, charge_as, exceeded, unknown};
 use gateway::{Failure, Shared};
-use grid::Read;
 use uuid::Uuid;
 
 use super::caller_status::{class_of, status_of};
@@ -35,7 +34,7 @@ pub(super) async fn check(
     };
     let desk_id = desk_id.unwrap_or(DESK_ID);
     let query = desk::Query::Usage { desk_id }.into();
-    let (answer, _) = calls::answer(shared.app_grid(), desk_id, query, Read::Linearizable).await?;
+    let answer = calls::read(shared.app_grid(), desk_id, query).await?;
     let Answer::Desk(desk::Answer::Usage(usage)) = answer else {
         return Err(Failure::unexpected("expected a desk's usage"));
     };

@@ -29,19 +29,8 @@ pub(crate) async fn charge_mail<'a>(
     charge_message(shared, caller, Meter::Mails, address).await
 }
 
-/// Charges a text message. `recipient` names the phone.
-///
-/// # Errors
-/// `quota_exceeded`.
-pub(crate) async fn charge_text<'a>(
-    shared: &'a Shared,
-    caller: Caller,
-    recipient: &str,
-) -> Result<Charge<'a>, Failure> {
-    charge_message(shared, caller, Meter::Texts, recipient).await
-}
-
-async fn charge_message<'a>(
+/// Charges one message to `recipient`. For an email, use [`charge_mail`].
+pub(crate) async fn charge_message<'a>(
     shared: &'a Shared,
     caller: Caller,
     meter: Meter,

@@ -9,7 +9,7 @@ use tokio::sync::OnceCell;
 use uuid::Uuid;
 
 /// Callers whose status is cached.
-const CACHED_MAX: usize = 20_000;
+pub(crate) const STATUSES_CACHED_MAX: usize = 20_000;
 
 /// A caller's status in the grid.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -27,11 +27,4 @@ pub(crate) struct CallerStatus {
 pub(super) type Lookup = Arc<OnceCell<(CallerStatus, Instant)>>;
 
 /// Recent lookups by user and desk. Concurrent requests of one user share a lookup.
-#[derive(Debug)]
-pub(crate) struct StatusCache(pub(super) Cache<(UserId, Uuid), Lookup>);
-
-impl Default for StatusCache {
-    fn default() -> Self {
-        Self(Cache::new(CACHED_MAX))
-    }
-}
+pub(crate) type StatusCache = Cache<(UserId, Uuid), Lookup>;

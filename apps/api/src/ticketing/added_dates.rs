@@ -11,14 +11,13 @@ use app_rules::ticketing::order::{
     self, RulesQuery, SaleRules, SetPayments, SetReturns, SetTimeZone,
 };
 use app_rules::ticketing::show::{
-    AboutEvent, Answer, CopyCodes, EditEvent, EventOffice, Opening, PriceCode, Right, SaleStep,
-    SharedCodeUse, Show, ShowQuery, ShowTerms,
+    AboutEvent, Answer, CopyCodes, EditEvent, Opening, PriceCode, Right, SaleStep, SharedCodeUse,
+    Show, ShowQuery,
 };
 use app_rules::{EventId, LEVEL_TERMS, Moment};
 use gateway::calls::CallContext;
 use gateway::convert::now;
 use gateway::{ErrorCode, Failure};
-use grid::Read;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -47,44 +46,23 @@ pub(super) struct AddDate {
     draft: Option<bool>,
 }
 
-/// The parts of the existing date that are copied.
-struct Original {
-    event: NewEvent,
-    terms: ShowTerms,
-    codes: Vec<PriceCode>,
-    shared_codes: Vec<SharedCodeUse>,
-    rules: SaleRules,
+fn not_an_event() -> Failure {
+    Failure::unexpected("expected an event")
 }
 
-async fn read(context: CallContext<'_>, event_id: EventId) -> Result<Original, Failure> {
-    let grid = context.grid();
-    let EventOffice {
-        terms,
-        codes,
-        shared_codes,
-        ..
-    } = office(context, event_id, Some(Right::Own)).await?;
-    let (partition, query) = (
-        grid.layout.partition_of(event_id.0),
-        box_office::Query::Layout { event_id },
-    );
-    let (layout, _) = grid
-        .query_box_office(partition, query, Read::Linearizable)
-        .await?;
+async fn hall_and_rules(
+    context: CallContext<'_>,
+    event_id: EventId,
+) -> Result<(NewEvent, SaleRules), Failure> {
+    let query = box_office::Query::Layout { event_id };
+    let layout = context.grid().read_event(event_id, query).await?;
     let rules = query_entity(context, event_id.0, RulesQuery { event_id }.into()).await?;
-    match (terms, layout, rules) {
+    match (layout, rules) {
         (
-            Some(terms),
             box_office::Answer::Layout(Some(event)),
             domains::Answer::Tickets(order::Answer::Rules(rules)),
-        ) => Ok(Original {
-            event,
-            terms,
-            codes,
-            shared_codes,
-            rules,
-        }),
-        _ => Err(Failure::unexpected("expected an event")),
+        ) => Ok((event, rules)),
+        _ => Err(not_an_event()),
     }
 }
 
@@ -96,18 +74,8 @@ async fn follow_date(
 ) -> Result<Moment, Failure> {
     let old = schedule::read(context, sent.event_id).await?;
     let zone = &schedule::zone_of(context, old.time_zone.as_deref());
-    let to = Start {
-        at: sent.starts_at,
-        zone,
-    };
-    let shift = calendar::shift(
-        &old.deadlines,
-        Start {
-            at: old.starts_at,
-            zone,
-        },
-        to,
-    );
+    let [from, to] = [old.starts_at, sent.starts_at].map(|at| Start { at, zone });
+    let shift = calendar::shift(&old.deadlines, from, to);
     let phases = edit
         .phases
         .iter_mut()
@@ -189,13 +157,9 @@ pub(super) async fn add_date(
     if sent.opens_by_hand && sent.on_sale_at.is_some() {
         return Err(Failure::bad_request("opens_by_hand: not with on_sale_at"));
     }
-    let Original {
-        event: old,
-        terms,
-        codes,
-        shared_codes,
-        rules,
-    } = read(context, old_id).await?;
+    let office = office(context, old_id, Some(Right::Own)).await?;
+    let (old, rules) = hall_and_rules(context, old_id).await?;
+    let terms = office.terms.ok_or_else(not_an_event)?;
     let event_id = EventId(new_sale_id(context, SaleKind::Event, false).await?);
     let about = AboutEvent {
         series_id: terms.about.series_id.or(Some(old_id.0)),
@@ -211,7 +175,7 @@ pub(super) async fn add_date(
         about: Some(new_about),
         phases: Some(terms.phases),
         groups: Some(terms.groups),
-        codes: Some(codes),
+        codes: Some(office.codes),
         billing: Some(terms.billing),
         staff: Some(terms.staff),
         ..EditEvent::of(event_id)
@@ -233,14 +197,10 @@ pub(super) async fn add_date(
         // Validated with its codes, so that a rejected code leaves no half-made event.
         let checked = edit.check_first(&new, LEVEL_TERMS);
         checked.map_err(|rejection| refused(rejection.into()))?;
-        limited_codes = take_limited_codes(&mut edit, old_id, &shared_codes);
+        limited_codes = take_limited_codes(&mut edit, old_id, &office.shared_codes);
     }
-    create(
-        context,
-        (new, sent.draft.unwrap_or(terms.draft)),
-        Some(edit),
-    )
-    .await?;
+    let is_draft = sent.draft.unwrap_or(terms.draft);
+    create(context, (new, is_draft), Some(edit)).await?;
 
     let share = EditEvent {
         share: Some(terms.share),

@@ -14,9 +14,10 @@ use app_rules::{
     Command, Currency, EventId, LEVEL_HALLS, LEVEL_REPAIRS, LEVEL_TICKETS, Moment, Money,
 };
 use axum::http::Method;
-use gateway::calls::{Call, CallContext, Operation, Permission};
+use gateway::calls::Permission::Seller;
+use gateway::calls::{Call, CallContext};
 use gateway::quotas::{Meter, Quota};
-use gateway::{ErrorCode, Failure, Shared};
+use gateway::{Failure, Shared};
 use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;
@@ -28,18 +29,13 @@ use super::{large_halls, ownership, schedule, zones};
 pub(crate) fn calls() -> Vec<Call> {
     let post = |path| (Method::POST, path);
     vec![
-        Call::command(
-            "create_event",
-            post("/v1/events"),
-            Permission::Seller,
-            create_event,
-        )
-        .quota(Quota::Each(Meter::Drafts))
-        .described_as("Create an event that the caller hosts.")
-        .logged_as("offer")
-        .creates(misplaced_term)
-        // A venue may be as large as the settings allow.
-        .at_most(usize::MAX),
+        Call::command("create_event", post("/v1/events"), Seller, create_event)
+            .quota(Quota::Each(Meter::Drafts))
+            .described_as("Create an event that the caller hosts.")
+            .logged_as("offer")
+            .creates(misplaced_term)
+            // A venue may be as large as the settings allow.
+            .at_most(usize::MAX),
     ]
 }
 
@@ -57,15 +53,14 @@ async fn create_event(
     let (shared, requester) = (context.shared, context.by);
     let key = requester.key(shared.app_grid())?;
     let event_id = new_sale_id(context, SaleKind::Event, body.dedicated).await?;
-    let follows = shared.grid.client.feature_level() >= LEVEL_TICKETS;
+    let supports_zones = shared.grid.client.feature_level() >= LEVEL_TICKETS;
     let zone = match body.time_zone.as_deref() {
-        Some(named) if !follows => {
+        Some(named) if !supports_zones => {
             zones::named(named)?;
-            let unknown = Failure::new(ErrorCode::Internal, "unknown");
-            return Err(unknown.too_new("time zones of events"));
+            return Err(Failure::needs_upgrade("time zones of events"));
         }
         Some(named) => Some(zones::named(named)?),
-        None => zones::of_place(&body.venue).filter(|_| follows),
+        None => zones::of_place(&body.venue).filter(|_| supports_zones),
     };
     let edit = first_edit(event_id, &mut body);
     let is_draft = body.draft;
@@ -113,10 +108,7 @@ pub(crate) async fn create(
         return Err(Failure::needs_upgrade("drafts of events"));
     }
     if let Some(edit) = &edit {
-        if grid.client.feature_level() < LEVEL_HALLS {
-            return Err(Failure::new(ErrorCode::Internal, "unknown")
-                .too_new("descriptions and discounts of events"));
-        }
+        grid.require(LEVEL_HALLS, "descriptions and discounts of events")?;
         let keep_years = edit.billing.as_ref().and_then(|it| it.keep_years);
         if keep_years.is_some() && grid.client.feature_level() < LEVEL_REPAIRS {
             return Err(Failure::needs_upgrade("`billing.keep_years`"));
@@ -126,13 +118,7 @@ pub(crate) async fn create(
             .map_err(|rejection| calls::refused(rejection.into()))?;
     }
     check_prices(context.shared, event.currency, prices_of(&event.sections))?;
-    let operation = Operation::create(
-        grid,
-        key,
-        context.name,
-        event.event_id.0,
-        &context.canonical()?,
-    );
+    let operation = context.creating(key, event.event_id.0)?;
     let (event_id, seats) = (event.event_id, event.seat_count());
     let (host, event) = (by.user, Box::new(event));
     let command = match is_draft {
@@ -152,13 +138,8 @@ pub(crate) async fn create(
         ));
     };
     if let Some(edit) = edit {
-        calls::execute(
-            grid,
-            (key.of_part(b"first_edit"), "edit_event"),
-            by,
-            Box::new(edit).into(),
-        )
-        .await?;
+        let key = (key.of_part(b"first_edit"), "edit_event");
+        calls::execute(grid, key, by, Box::new(edit).into()).await?;
     }
     Ok(seats)
 }
@@ -178,8 +159,7 @@ pub(crate) fn check_prices(
     currency: Currency,
     prices: impl Iterator<Item = i64>,
 ) -> Result<(), Failure> {
-    let payments = shared.core().payments.get();
-    let Some(providers) = payments.and_then(|payments| payments.providers.as_ref()) else {
+    let Some(providers) = shared.core().providers() else {
         return Ok(());
     };
     for minor in prices.collect::<BTreeSet<_>>() {

@@ -1,7 +1,7 @@
 //! Dry runs, which are queries and so stay out of the log.
 
 use app_api_core::ContextExt;
-use app_api_core::calls::{DomainResult, plain, query_partition, refused};
+use app_api_core::calls::{DomainResult, plain, query_entity, refused};
 use app_rules::domains::Answer;
 use app_rules::ticketing::order::{self, CounterOrder, CounterSale};
 use app_rules::ticketing::show::{self, EditHall, HallEffect, QueryKind};
@@ -18,11 +18,11 @@ pub(crate) async fn edit_hall(
     context: CallContext<'_>,
     edit: EditHall,
 ) -> DomainResult<HallEffect> {
-    let partition = context.grid().layout.partition_of(edit.event_id.0);
+    let event_id = edit.event_id.0;
     let query = show::Query::from(QueryKind::HallPreview {
         edit: Box::new(edit),
     });
-    match query_partition(context, partition, query.into()).await? {
+    match query_entity(context, event_id, query.into()).await? {
         Answer::Show(show::Answer::HallPreview(effect)) => Ok(plain(&effect).into()),
         _ => Err(Failure::unexpected("expected the effect of an edit")),
     }
@@ -32,13 +32,13 @@ pub(crate) async fn sell_at_counter(
     context: CallContext<'_>,
     order: CounterOrder,
 ) -> DomainResult<CounterSale> {
-    let partition = context.grid().layout.partition_of(order.event_id.0);
+    let event_id = order.event_id.0;
     let query = order::Query::CounterPreview {
         order: Box::new(order),
         now: Moment(gateway::convert::now()),
         by: context.by.caller.actor(),
     };
-    match query_partition(context, partition, query.into()).await? {
+    match query_entity(context, event_id, query.into()).await? {
         Answer::Tickets(order::Answer::CounterPreview(Ok(sale))) => Ok(plain(&sale).into()),
         Answer::Tickets(order::Answer::CounterPreview(Err(rejection))) => {
             Err(refused(rejection.into()))

@@ -56,11 +56,11 @@ pub(crate) async fn find_orders(
             "q: at most {SEARCH_BYTES_MAX} bytes"
         )));
     }
-    let wanting = |wanted| query_entity(context, event_id.0, show::Query::from(wanted).into());
+    let query_event = |wanted| query_entity(context, event_id.0, show::Query::from(wanted).into());
     let mut buyers = Vec::new();
     if !text.trim().is_empty()
         && let domains::Answer::Show(Answer::Buyers(all)) =
-            wanting(QueryKind::Buyers { event_id }).await?
+            query_event(QueryKind::Buyers { event_id }).await?
     {
         buyers.extend(all);
     }
@@ -79,23 +79,24 @@ pub(crate) async fn find_orders(
             false => people.insert(person.user),
         };
     }
-    let domains::Answer::Show(Answer::Orders(orders, may_know)) = wanting(QueryKind::Orders {
-        event_id,
-        text,
-        people,
-        customers,
-        before,
-    })
-    .await?
+    let domains::Answer::Show(Answer::Orders(orders, may_see_names)) =
+        query_event(QueryKind::Orders {
+            event_id,
+            text,
+            people,
+            customers,
+            before,
+        })
+        .await?
     else {
         return Err(Failure::unexpected("expected orders"));
     };
-    let theirs: BTreeSet<UserId> = orders
+    let users: BTreeSet<UserId> = orders
         .iter()
-        .filter(|_| may_know)
+        .filter(|_| may_see_names)
         .flat_map(Order::people)
         .collect();
-    let mut people = names(context, theirs, "").await?.after(&matching);
+    let mut people = names(context, users, "").await?.after(&matching);
     let customers: BTreeSet<UserId> = orders.iter().flat_map(Order::customers).collect();
     for person in &mut people.list {
         person.mail.take_if(|_| !customers.contains(&person.user));

@@ -6,11 +6,11 @@ use app_api_core::calls::builders::execute;
 use app_api_core::calls::context::check_visible;
 use app_api_core::calls::domains::answer_json;
 use app_api_core::calls::{
-    DomainResponse, DomainResult, answer, as_caller, command, command_with, fingerprint_of,
-    own_query, query, query_entity, query_with, refused,
+    DomainResponse, DomainResult, answer, as_caller, basic_command, basic_command_with, command,
+    command_with, fingerprint_of, forward, own_query, query, query_entity, query_with, refused,
 };
 use app_api_core::{ContextExt, CoreExt};
-use app_rules::domains::{self, Answer, Command};
+use app_rules::domains::{self, Answer};
 use app_rules::ticketing::order::{
     self, Admission, CancelEvent, CheckIn, Checkout, EventOrders, LeaveSeats, MoveEvent, Order,
     OrdersQuery, OwnOrders, RefreshOrder, RefundOrder, Reschedule, RetryRefunds, ReturnTerms,
@@ -35,19 +35,17 @@ use crate::state::StateExt;
 /// An event names its own host and staff, so these calls need no role in the token.
 pub(crate) fn calls() -> Vec<Call> {
     vec![
-        own_query::<OwnOrders>("orders", "/v1/orders", Owner),
+        own_query::<OwnOrders>("orders", "/v1/orders", Owner, |user| {
+            order::Query::Own { user }.into()
+        }),
         command_with("check_out", "/v1/orders/check-out", Known, check_out)
             .quota(Quota::Each(Meter::Payments))
             .draining(),
-        command::<LeaveSeats, SeatsLeft>("leave_seats", "/v1/orders/leave-seats", Known)
-            .quota(Quota::Commands)
-            .draining(),
-        command::<RefreshOrder, Order>("look_again", "/v1/orders/look-again", Known)
-            .quota(Quota::Commands)
+        basic_command::<LeaveSeats, SeatsLeft>("leave_seats", "/v1/orders/leave-seats").draining(),
+        basic_command::<RefreshOrder, Order>("look_again", "/v1/orders/look-again")
             .alias("refresh_order", "/v1/orders/refresh")
             .draining(),
-        command::<ReturnTickets, TicketsReturned>("give_back", "/v1/orders/give-back", Known)
-            .quota(Quota::Commands)
+        basic_command::<ReturnTickets, TicketsReturned>("give_back", "/v1/orders/give-back")
             .alias("return_tickets", "/v1/orders/return"),
         query_with(
             "return_terms",
@@ -55,39 +53,25 @@ pub(crate) fn calls() -> Vec<Call> {
             Owner,
             return_terms,
         ),
-        command::<RefundOrder, Order>("refund_order", "/v1/orders/refund", Known)
-            .quota(Quota::Commands),
+        basic_command::<RefundOrder, Order>("refund_order", "/v1/orders/refund"),
         command::<TransferTicket, TicketTransferred>("pass_on", "/v1/tickets/pass-on", Known)
             .quota(Quota::Each(Meter::Transfers))
             .alias("transfer_ticket", "/v1/tickets/transfer"),
-        command_with("let_in", "/v1/tickets/let-in", Known, check_in)
-            .quota(Quota::Commands)
+        basic_command_with("let_in", "/v1/tickets/let-in", check_in)
             .alias("check_in", "/v1/tickets/check-in")
             .draining(),
-        command_with(
-            "undo_let_in",
-            "/v1/tickets/undo-let-in",
-            Known,
-            undo_check_in,
-        )
-        .quota(Quota::Commands)
-        .alias("undo_check_in", "/v1/tickets/undo-check-in")
-        .draining(),
+        basic_command_with("undo_let_in", "/v1/tickets/undo-let-in", undo_check_in)
+            .alias("undo_check_in", "/v1/tickets/undo-check-in")
+            .draining(),
         query_with("sale_rules", "/v1/sales/rules", Watcher, sale_rules),
-        command::<SetReturns, SaleRules>("set_returns", "/v1/sales/returns", Known)
-            .quota(Quota::Commands),
-        command::<CancelEvent, SaleRules>("cancel_event", "/v1/sales/cancel", Known)
-            .quota(Quota::Commands),
-        command_with("move_event", "/v1/sales/move", Known, move_event).quota(Quota::Commands),
+        basic_command::<SetReturns, SaleRules>("set_returns", "/v1/sales/returns"),
+        basic_command::<CancelEvent, SaleRules>("cancel_event", "/v1/sales/cancel"),
+        basic_command_with("move_event", "/v1/sales/move", move_event),
         query::<OrdersQuery, EventOrders>("event_orders", "/v1/sales/orders", Known),
-        command::<RetryRefunds, Order>("retry_refunds", "/v1/sales/retry-refunds", Known)
-            .quota(Quota::Commands),
-        command::<SettleRefund, Order>("settle_refund", "/v1/sales/settle-refund", Known)
-            .quota(Quota::Commands),
-        command::<SetPayments, SaleRules>("set_payments", "/v1/sales/payments", Known)
-            .quota(Quota::Commands),
-        command_with("set_time_zone", "/v1/sales/time-zone", Known, set_time_zone)
-            .quota(Quota::Commands),
+        basic_command::<RetryRefunds, Order>("retry_refunds", "/v1/sales/retry-refunds"),
+        basic_command::<SettleRefund, Order>("settle_refund", "/v1/sales/settle-refund"),
+        basic_command::<SetPayments, SaleRules>("set_payments", "/v1/sales/payments"),
+        basic_command_with("set_time_zone", "/v1/sales/time-zone", set_time_zone),
     ]
 }
 
@@ -107,8 +91,7 @@ async fn check_out(context: CallContext<'_>, (): (), sent: Checkout) -> DomainRe
     if till::has_minimum_amounts(context.shared) {
         check_amount(context, &sent).await?;
     }
-    let command = Command::from(sent);
-    as_caller(context, &fingerprint_of(&command), command).await
+    forward(context, sent.into()).await
 }
 
 /// Rejects a checkout that leaves less to pay than the provider can charge, before it becomes a declined order.
@@ -141,9 +124,7 @@ async fn return_terms(
     (): (),
     query: ReturnTermsQuery,
 ) -> Result<ReturnTerms, Failure> {
-    if context.grid().client.feature_level() < LEVEL_TERMS {
-        return Err(Failure::needs_upgrade("`return_terms`"));
-    }
+    context.grid().require(LEVEL_TERMS, "`return_terms`")?;
     let (entity, holder) = (query.event_id.0, context.by.user());
     let query = order::Query::ReturnTerms { query, holder };
     match query_entity(context, entity, query.into()).await? {
@@ -234,6 +215,5 @@ async fn undo_check_in(
             return Err(no_right());
         }
     }
-    let command = Command::from(sent);
-    as_caller(context, &fingerprint_of(&command), command).await
+    forward(context, sent.into()).await
 }

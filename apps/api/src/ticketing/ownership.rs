@@ -3,16 +3,15 @@
 //! A domain checks the caller against the entity that a command is about. An ID in the command that refers to an entity of another
 //! partition is checked here, before the command is sent.
 
-use app_api_core::calls::{
-    DomainResult, as_caller, fingerprint_of, query_all, query_entity, refused,
-};
-use app_rules::domains::{self, Command};
+use app_api_core::calls::{DomainResult, forward, query_all, query_entity, refused};
+use app_rules::domains;
 use app_rules::ticketing::show::{
     self, AboutEvent, Answer, ArtistQuery, EditEvent, EventOffice, OfficeQuery, Right, Show,
     ShowLine, ShowsQuery,
 };
 use app_rules::{EventId, UserId};
 use gateway::calls::CallContext;
+use gateway::grid::scatter::Partial;
 use gateway::{ErrorCode, Failure};
 use uuid::Uuid;
 
@@ -35,6 +34,18 @@ pub(crate) async fn office(
     }
 }
 
+/// The matching events of all partitions that the caller may see, unsorted.
+pub(crate) async fn list_shows(
+    context: CallContext<'_>,
+    query: ShowsQuery,
+) -> Result<Partial<Vec<ShowLine>>, Failure> {
+    let lines = |answer| match answer {
+        domains::Answer::Show(Answer::Shows(lines)) => Some(lines),
+        _ => None,
+    };
+    query_all(context, query.into(), lines).await
+}
+
 pub(crate) fn no_right() -> Failure {
     refused(show::Rejection::Forbidden {}.into())
 }
@@ -51,8 +62,7 @@ pub(crate) async fn edit_event(
         check_references(context, about, Some(&current)).await?;
     }
     schedule::check_edit(context, &edit).await?;
-    let command = Command::from(edit);
-    as_caller(context, &fingerprint_of(&command), command).await
+    forward(context, edit.into()).await
 }
 
 /// Keeps an event off another host's artist page and out of their series. `current` is the event before an edit: references that
@@ -115,11 +125,7 @@ async fn check_series(context: CallContext<'_>, series_id: Uuid) -> Result<(), F
             limit: (!mine).then_some(1),
             ..ShowsQuery::default()
         };
-        let all = query_all(context, query.into(), |answer| match answer {
-            domains::Answer::Show(Answer::Shows(lines)) => Some(lines),
-            _ => None,
-        });
-        Ok(all.await?.list)
+        Ok(list_shows(context, query).await?.list)
     };
     let own = dates(true).await?;
     let may_edit_one = own.iter().any(|date| date.may.contains(&Right::Edit));

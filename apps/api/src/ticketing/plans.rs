@@ -1,14 +1,12 @@
 //! Reads the seating plan that an organiser sends. It stores nothing, and returns the hall for review.
 
-use app_api_core::calls::query_all;
+use app_api_core::ContextExt;
 use app_api_core::convert::currency_from;
-use app_rules::domains;
 use app_rules::ticketing::show::{self, Right, ShowsQuery};
 use axum::http::Method;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use gateway::calls::{Call, CallContext, Permission, Price};
-use gateway::grid::scatter::Coverage;
 use gateway::people::authorisation::{Action, allows};
 use gateway::quotas::Quota;
 use gateway::{ErrorCode, Failure};
@@ -18,6 +16,7 @@ use serde::Deserialize;
 use sheets::columns::Columns;
 use sheets::{Mistake, table};
 
+use super::ownership::list_shows;
 use crate::calls::guards::Guard;
 use crate::uploads;
 
@@ -64,12 +63,9 @@ async fn read_plan(context: CallContext<'_>, (): (), sent: ReadPlan) -> Result<P
     uploads::parse(move || sent.read()).await
 }
 
-/// An event's staff are so by that event, and not by their login.
+/// Allows sellers, and staff who may edit an event. Events name their staff, so the token does not show that.
 pub(crate) async fn check_allowed(context: CallContext<'_>) -> Result<(), Failure> {
-    let selling = Action {
-        name: context.name,
-        who: Permission::Seller,
-    };
+    let selling = Action::new(context.name, Permission::Seller);
     if allows(selling, Some(&context.by.caller), false) {
         return Ok(());
     }
@@ -79,20 +75,8 @@ pub(crate) async fn check_allowed(context: CallContext<'_>) -> Result<(), Failur
         ..ShowsQuery::default()
     };
     // One event is proof enough, so a lost partition matters only if no other has one.
-    let coverage = Coverage::partial();
-    let lines = query_all(
-        CallContext {
-            coverage,
-            ..context
-        },
-        mine.into(),
-        |answer| match answer {
-            domains::Answer::Show(show::Answer::Shows(lines)) => Some(lines),
-            _ => None,
-        },
-    );
+    let lines = list_shows(context.partial(), mine).await?;
     let may_edit = |line: &show::ShowLine| line.may.contains(&Right::Edit);
-    let lines = lines.await?;
     match lines.list.iter().any(may_edit) {
         true => Ok(()),
         false if lines.is_partial => Err(grid::GridError::Unavailable.into()),
@@ -114,7 +98,7 @@ impl ReadPlan {
                 format!("a plan has {megabytes} MB at most: `grid import venue` takes larger ones");
             return Err(Failure::new(ErrorCode::MessageTooLarge, text));
         }
-        // A few bytes of one can ask for all the memory that a node has.
+        // A small workbook can decompress to more than a node's memory.
         if table::is_workbook(&file) {
             return Err(Failure::bad_request(
                 "this is a workbook or an archive: save the table as CSV, and send that",

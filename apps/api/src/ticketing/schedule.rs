@@ -62,7 +62,7 @@ pub(super) async fn shift_for_move(
         let follow = |at: &Moment| (*at, calendar::follow_start(*at, from, to));
         shift.doors_and_end = Some(schedule.doors_and_end.iter().map(follow).collect());
     }
-    if let Some(lead) = Lead::required(context) {
+    if let Some(lead) = LeadTime::required(context) {
         lead.check_move(&schedule, &shift, (from, to))?;
     }
     Ok(Some(shift))
@@ -74,13 +74,13 @@ pub(super) fn check_new(
     on_sale_at: Option<Moment>,
     start: Start<'_>,
 ) -> Result<(), Failure> {
-    Lead::required(context).map_or(Ok(()), |lead| lead.check(lead.earliest(on_sale_at), start))
+    LeadTime::required(context).map_or(Ok(()), |lead| lead.check(lead.earliest(on_sale_at), start))
 }
 
 /// Checks the lead of an on-sale that an edit starts or reschedules.
 pub(super) async fn check_edit(context: CallContext<'_>, edit: &EditEvent) -> Result<(), Failure> {
     let may_start = edit.on_sale_at.is_some() || edit.sale.is_some() || edit.draft.is_some();
-    let Some(lead) = Lead::required(context).filter(|_| may_start) else {
+    let Some(lead) = LeadTime::required(context).filter(|_| may_start) else {
         return Ok(());
     };
     let schedule = read(context, edit.event_id).await?;
@@ -90,12 +90,12 @@ pub(super) async fn check_edit(context: CallContext<'_>, edit: &EditEvent) -> Re
 
 /// The least time from the start of an on-sale to its event.
 #[derive(Clone, Copy, Debug)]
-struct Lead {
+struct LeadTime {
     days: u16,
     now: Timestamp,
 }
 
-impl Lead {
+impl LeadTime {
     fn required(context: CallContext<'_>) -> Option<Self> {
         let days = context.shared.settings.on_sale_lead_days_min;
         (days > 0 && supports_schedules(context)).then(|| Self {
@@ -169,13 +169,8 @@ impl Lead {
             (None, _) if is_published => self.start_of(schedule, schedule.on_sale_at),
             (None, _) => return Ok(()),
         };
-        self.check(
-            on_sale_at,
-            Start {
-                at: schedule.starts_at,
-                zone,
-            },
-        )
+        let at = schedule.starts_at;
+        self.check(on_sale_at, Start { at, zone })
     }
 }
 
@@ -205,8 +200,8 @@ mod tests {
         }
     }
 
-    fn lead(today: u64) -> Lead {
-        Lead {
+    fn lead(today: u64) -> LeadTime {
+        LeadTime {
             days: 60,
             now: day(today).0,
         }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use app_api_core::calls::context::new_id;
 use app_api_core::calls::{
-    DomainResult, as_caller, command, command_with, fingerprint_of, query, query_all, query_entity,
-    query_with, refused,
+    DomainResult, as_caller, basic_command, basic_command_with, command, command_with,
+    fingerprint_of, forward, query, query_all, query_entity, query_with, refused,
 };
 use app_api_core::protocol::body::SectionBody;
 use app_api_core::ticketing::code_quota::PRICE_CODE_QUOTA;
@@ -41,7 +41,7 @@ use super::added_dates::add_date;
 use super::commands::{check_prices, prices_of};
 use super::invoices::invoice_order;
 use super::order_search::{find_orders, names};
-use super::ownership::{edit_event, office};
+use super::ownership::{edit_event, list_shows, office};
 use super::{dry_runs, large_halls, till};
 use crate::accounts::store;
 use crate::calls::guards::Guard;
@@ -59,21 +59,13 @@ pub(crate) fn calls() -> Vec<Call> {
     ];
     let editing = [
         query_with("event_office", "/v1/shows/office", Known, with_people),
-        command_with(
-            "find_event_staff",
-            "/v1/shows/find-staff",
-            Known,
-            find_staff,
-        )
-        .quota(Quota::Commands)
-        .priced(Price::AllPartitions),
-        command_with("edit_event", "/v1/shows/edit", Known, edit_event)
-            .quota(Quota::Commands)
+        basic_command_with("find_event_staff", "/v1/shows/find-staff", find_staff)
+            .priced(Price::AllPartitions),
+        basic_command_with("edit_event", "/v1/shows/edit", edit_event)
             .guarded(&Guard::Event(None))
             .at_most(EDIT_BYTES_MAX),
         // A hall may be as large as the settings allow.
-        command_with("edit_hall", "/v1/shows/hall", Known, edit_hall)
-            .quota(Quota::Commands)
+        basic_command_with("edit_hall", "/v1/shows/hall", edit_hall)
             .guarded(&Guard::Event(Some(Right::Edit)))
             .at_most(usize::MAX)
             .priced(Price::AllPartitions),
@@ -88,15 +80,8 @@ pub(crate) fn calls() -> Vec<Call> {
             .priced(Price::AllPartitions),
         query_with("find_orders", "/v1/shows/orders", Known, find_orders)
             .priced(Price::AllPartitions),
-        command_with(
-            "sell_at_counter",
-            "/v1/shows/counter",
-            Known,
-            sell_at_counter,
-        )
-        .quota(Quota::Commands),
-        command::<MoveTicket, TicketTransferred>("move_ticket", "/v1/tickets/move", Known)
-            .quota(Quota::Commands),
+        basic_command_with("sell_at_counter", "/v1/shows/counter", sell_at_counter),
+        basic_command::<MoveTicket, TicketTransferred>("move_ticket", "/v1/tickets/move"),
         command::<SendTickets, Order>("send_tickets", "/v1/tickets/send", Known)
             .quota(Quota::Each(Meter::Mails)),
     ];
@@ -127,22 +112,13 @@ struct ShowList {
 async fn list(
     context: CallContext<'_>,
     (): (),
-    which: ShowsQuery,
+    filter: ShowsQuery,
 ) -> Result<Partial<ShowList>, Failure> {
-    let all = query_all(context, which.into(), |answer| match answer {
-        domains::Answer::Show(Answer::Shows(lines)) => Some(lines),
-        _ => None,
-    });
-    let order = |line: &ShowLine| (which.place_of(line.starts_at), line.event_id);
-    let mut all = all.await?.map(|all| first(all, which.most(), order));
+    let all = list_shows(context, filter);
+    let order = |line: &ShowLine| (filter.place_of(line.starts_at), line.event_id);
+    let mut all = all.await?.map(|all| first(all, filter.most(), order));
     for line in all.list.iter_mut().filter(|line| line.time_zone.is_none()) {
-        line.time_zone = context
-            .shared
-            .core()
-            .issuer
-            .time_zone()
-            .iana_name()
-            .map(str::to_owned);
+        line.time_zone = context.shared.core().time_zone_name();
     }
     Ok(all.map(|shows| ShowList { shows }))
 }
@@ -156,9 +132,9 @@ struct ArtistList {
 async fn artists(
     context: CallContext<'_>,
     (): (),
-    which: ArtistsQuery,
+    filter: ArtistsQuery,
 ) -> Result<Partial<ArtistList>, Failure> {
-    let all = query_all(context, which.into(), |answer| match answer {
+    let all = query_all(context, filter.into(), |answer| match answer {
         domains::Answer::Show(Answer::Artists(artists)) => Some(artists),
         _ => None,
     });
@@ -181,16 +157,8 @@ pub(crate) struct SetArtist {
     about: AboutArtist,
 }
 
-async fn set_artist(
-    context: CallContext<'_>,
-    (): (),
-    SetArtist {
-        artist_id,
-        version,
-        about,
-    }: SetArtist,
-) -> DomainResult<Artist> {
-    let artist_id = match artist_id {
+async fn set_artist(context: CallContext<'_>, (): (), sent: SetArtist) -> DomainResult<Artist> {
+    let artist_id = match sent.artist_id {
         // Clients must not choose the ID of a new artist.
         Some(artist_id) => query_entity(context, artist_id, ArtistQuery { artist_id }.into())
             .await
@@ -199,10 +167,10 @@ async fn set_artist(
     };
     let command = Command::from(KeepArtist {
         artist_id,
-        version,
-        about,
+        version: sent.version,
+        about: sent.about,
     });
-    as_caller(context, &fingerprint_of(&command), command).await
+    forward(context, command).await
 }
 
 /// An event as its host and staff see it.
@@ -217,9 +185,9 @@ struct OfficeWithPeople {
 async fn with_people(
     context: CallContext<'_>,
     (): (),
-    which: OfficeQuery,
+    filter: OfficeQuery,
 ) -> Result<Partial<OfficeWithPeople>, Failure> {
-    let office = office(context, which.event_id, None).await?;
+    let office = office(context, filter.event_id, None).await?;
     let staff = office
         .terms
         .iter()
@@ -293,26 +261,17 @@ pub(crate) struct ChangeHall {
 }
 
 async fn edit_hall(context: CallContext<'_>, (): (), sent: ChangeHall) -> DomainResult<HallEffect> {
-    let ChangeHall {
-        event_id,
-        version,
-        replace,
-        add,
-        changes,
-        buyers,
-        dry_run,
-        tickets_max,
-        note,
-    } = sent;
+    let event_id = sent.event_id;
     // Checked here as well, so that an unauthorised caller's hall never reaches the log.
     office(context, event_id, Some(Right::Edit)).await?;
     let currency = context.grid().event_currency(event_id).await?;
     let edit = HallEdit {
-        replace: replace
+        replace: sent
+            .replace
             .map(|sections| hall::sections(sections, currency))
             .transpose()?,
-        add: hall::sections(add, currency)?,
-        changes,
+        add: hall::sections(sent.add, currency)?,
+        changes: sent.changes,
     };
     let changed = edit
         .changes
@@ -322,14 +281,14 @@ async fn edit_hall(context: CallContext<'_>, (): (), sent: ChangeHall) -> Domain
     check_prices(context.shared, currency, prices.chain(changed))?;
     let command = EditHall {
         event_id,
-        version,
+        version: sent.version,
         edit,
-        buyers,
-        dry_run,
-        tickets_max,
-        note,
+        buyers: sent.buyers,
+        dry_run: sent.dry_run,
+        tickets_max: sent.tickets_max,
+        note: sent.note,
     };
-    if dry_run && dry_runs::are_queries(context) {
+    if command.dry_run && dry_runs::are_queries(context) {
         return dry_runs::edit_hall(context, command).await;
     }
     prepare_if_large(context, &command).await?;
@@ -381,25 +340,18 @@ async fn sell_at_counter(
     (): (),
     sent: SellAtCounter,
 ) -> DomainResult<CounterSale> {
-    let SellAtCounter {
-        event_id,
-        wish,
-        groups,
-        way,
-        buyer,
-        dry_run,
-    } = sent;
-    if way == PaidBy::Cash && !till::takes_cash(context.shared) {
+    let event_id = sent.event_id;
+    if sent.way == PaidBy::Cash && !till::takes_cash(context.shared) {
         return Err(refused(order::Rejection::NoCash {}.into()));
     }
-    let unknown = UserId(minted_id(context.by.key(context.grid())?, b"buyer"));
+    let anonymous = UserId(minted_id(context.by.key(context.grid())?, b"buyer"));
     let order = CounterOrder {
         event_id,
-        wish,
-        groups,
-        buyer: buyer.unwrap_or(unknown),
-        way,
-        dry_run,
+        wish: sent.wish,
+        groups: sent.groups,
+        buyer: sent.buyer.unwrap_or(anonymous),
+        way: sent.way,
+        dry_run: sent.dry_run,
     };
     let mut result = try_at_counter(context, order.clone()).await;
     if let Some(code) = order.wish.code.clone() {
@@ -420,8 +372,7 @@ async fn try_at_counter(
     if order.dry_run && dry_runs::are_queries(context) {
         return dry_runs::sell_at_counter(context, order).await;
     }
-    let command = Command::from(order);
-    as_caller(context, &fingerprint_of(&command), command).await
+    forward(context, order.into()).await
 }
 
 async fn choose_prices(

@@ -8,11 +8,8 @@ use gateway::Shared;
 
 /// Whether the counter takes cash. By default it does not where payments need fiscal receipts, because it is not a fiscal till.
 pub(crate) fn takes_cash(shared: &Shared) -> bool {
-    let gives_receipts = shared
-        .core()
-        .payments
-        .get()
-        .is_some_and(|takes| takes.needs_mail);
+    let setup = shared.core().payments.get();
+    let gives_receipts = setup.is_some_and(|setup| setup.needs_mail);
     shared
         .settings
         .counter_takes_cash
@@ -24,14 +21,12 @@ pub(crate) fn takes_cash(shared: &Shared) -> bool {
 /// # Errors
 /// The provider's limit, in words.
 pub(crate) fn check_minimum(shared: &Shared, total: Money) -> Result<(), String> {
-    let payments = shared.core().payments.get();
-    let providers = payments.and_then(|payments| payments.providers.as_ref());
     // Unlike a list price, a total is rounded up to the hundredth when it is charged.
     let charged = match total.currency.minor_digits() {
         3 => total.with(total.minor.saturating_add(9) / 10 * 10),
         _ => total,
     };
-    match providers {
+    match shared.core().providers() {
         Some(providers) if total.minor > 0 => providers.can_charge(charged),
         _ => Ok(()),
     }
@@ -41,9 +36,7 @@ pub(crate) fn check_minimum(shared: &Shared, total: Money) -> Result<(), String>
 pub(super) fn has_minimum_amounts(shared: &Shared) -> bool {
     static CURRENCIES: LazyLock<Vec<Currency>> =
         LazyLock::new(|| Currency::codes().filter_map(Currency::from_code).collect());
-    let payments = shared.core().payments.get();
-    let providers = payments.and_then(|payments| payments.providers.as_ref());
-    providers.is_some_and(|providers| {
+    shared.core().providers().is_some_and(|providers| {
         let is_too_small = |&currency| providers.can_charge(Money { minor: 1, currency }).is_err();
         CURRENCIES.iter().any(is_too_small)
     })

@@ -24,7 +24,7 @@ pub(crate) fn of_place(place: &str) -> Option<String> {
     if city.is_empty() {
         return None;
     }
-    let is_there = |name: &str| {
+    let if_named_after_city = |name: &str| {
         let (area, zone) = name.rsplit_once('/')?;
         // Zones outside a continent or ocean are legacy names, or not places.
         let is_place = !matches!(
@@ -39,7 +39,7 @@ pub(crate) fn of_place(place: &str) -> Option<String> {
     };
     let mut found: Vec<String> = jiff::tz::db()
         .available()
-        .filter_map(|name| is_there(name.as_str()))
+        .filter_map(|name| if_named_after_city(name.as_str()))
         .collect();
     // A name that two cities share is ambiguous.
     match found.len() {

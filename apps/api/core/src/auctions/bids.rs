@@ -5,7 +5,8 @@ use app_rules::auctions::saleroom::{BidLive, BidOnLot, LiveBidResult, LotBidTake
 use app_rules::{AuctionId, BidId, domains};
 use axum::http::Method;
 use gateway::Failure;
-use gateway::calls::{Call, CallContext, Permission};
+use gateway::calls::Permission::Bidder;
+use gateway::calls::{Call, CallContext};
 use gateway::convert::{now, time};
 use gateway::protocol::message::Empty;
 use gateway::quotas::Quota;
@@ -22,12 +23,11 @@ use crate::protocol::body::BidBody;
 use crate::protocol::forms::Time;
 
 pub fn bid_calls() -> Vec<Call> {
-    let post = |path| (Method::POST, path);
     vec![
         Call::lenient(
             "place_bid",
-            post("/v1/auctions/{id}/bids"),
-            Permission::Bidder,
+            (Method::POST, "/v1/auctions/{id}/bids"),
+            Bidder,
             place_bid,
         )
         .quota(Quota::Commands)
@@ -37,7 +37,7 @@ pub fn bid_calls() -> Vec<Call> {
         Call::lenient(
             "withdraw_bid",
             (Method::DELETE, "/v1/auctions/{id}/bids/{bid_id}"),
-            Permission::Bidder,
+            Bidder,
             withdraw_bid,
         )
         .quota(Quota::Commands)
@@ -46,18 +46,12 @@ pub fn bid_calls() -> Vec<Call> {
 }
 
 pub fn lot_bid_call() -> Call {
-    command::<BidOnLot, LotBidTaken>("bid_on_lot", "/v1/saleroom/bid", Permission::Bidder)
+    command::<BidOnLot, LotBidTaken>("bid_on_lot", "/v1/saleroom/bid", Bidder)
         .quota(Quota::Commands)
 }
 
 pub fn live_bid_call() -> Call {
-    command_with(
-        "bid_live",
-        "/v1/saleroom/bid-live",
-        Permission::Bidder,
-        bid_live,
-    )
-    .quota(Quota::Commands)
+    command_with("bid_live", "/v1/saleroom/bid-live", Bidder, bid_live).quota(Quota::Commands)
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -111,12 +105,9 @@ async fn withdraw_bid(
         bid_id: BidId(bid_id),
         by: context.by.caller.actor(),
     };
+    let grid = context.grid();
     let operation = context.on("withdraw_bid", id)?.id(bid_id);
-    match context
-        .grid()
-        .execute_auction(operation, command, None)
-        .await?
-    {
+    match grid.execute_auction(operation, command, None).await? {
         auction::Reply::BidWithdrawn => Ok(Empty {}),
         _ => Err(Failure::unexpected(
             "expected the reply to withdrawing a bid",

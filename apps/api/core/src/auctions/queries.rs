@@ -103,14 +103,10 @@ async fn show(
     id: Uuid,
     (): (),
 ) -> Result<Positioned<AuctionView>, Failure> {
-    let (auction, reflected) = context
-        .grid()
-        .auction(AuctionId(id), context.read_of(id)?)
-        .await?;
-    Ok(Positioned(
-        views::auction(auction, context.by.hosting_viewer()),
-        reflected,
-    ))
+    let read = context.read_of(id)?;
+    let (auction, reflected) = context.grid().auction(AuctionId(id), read).await?;
+    let view = views::auction(auction, context.by.hosting_viewer());
+    Ok(Positioned(view, reflected))
 }
 
 async fn bids(
@@ -120,13 +116,8 @@ async fn bids(
 ) -> Result<Positioned<Page<BidView>>, Failure> {
     let (before, limit) = (list.after.get()?, list.limit.get());
     let currency = context.grid().auction_currency(AuctionId(id)).await?;
-    let response = query_bids(
-        context.grid(),
-        AuctionId(id),
-        (before, limit),
-        context.read_of(id)?,
-    );
-    let (bids, reflected) = response.await?;
+    let (grid, read) = (context.grid(), context.read_of(id)?);
+    let (bids, reflected) = query_bids(grid, AuctionId(id), (before, limit), read).await?;
     let views = bids
         .iter()
         .map(|bid| views::bid(bid, currency, context.by.viewer()));

@@ -53,7 +53,7 @@ mod tests {
 
     use super::*;
 
-    fn seen(rejection: &auction::Rejection) -> (ErrorCode, String) {
+    fn code_and_detail(rejection: &auction::Rejection) -> (ErrorCode, String) {
         let failure = auction_rejection(rejection, Currency::from_code("EUR"));
         let detail = serde_json::to_string(&failure.detail).expect("plain");
         (failure.code, detail)
@@ -63,15 +63,15 @@ mod tests {
     fn rejections_keep_their_machine_readable_details() {
         let low = auction::Rejection::BidTooLow { minimum: 15_100 };
         let minimum = r#"{"minimum":"151.00"}"#.to_owned();
-        assert_eq!(seen(&low), (codes::BID_TOO_LOW, minimum));
+        assert_eq!(code_and_detail(&low), (codes::BID_TOO_LOW, minimum));
         let busy = auction::Rejection::ItemAlreadyOnAuction {
             auction_id: AuctionId(Uuid::nil()),
         };
-        assert_eq!(seen(&busy).0, codes::ITEM_ALREADY_ON_AUCTION);
+        assert_eq!(code_and_detail(&busy).0, codes::ITEM_ALREADY_ON_AUCTION);
         let ended = auction::Rejection::NotOpen {
             status: auction::Status::Ended,
         };
         let status = r#"{"status":"ended"}"#.to_owned();
-        assert_eq!(seen(&ended), (codes::AUCTION_NOT_OPEN, status));
+        assert_eq!(code_and_detail(&ended), (codes::AUCTION_NOT_OPEN, status));
     }
 }

@@ -14,6 +14,7 @@ use gateway::calls::{
     Begin, Call, CallContext, CallResponse, CallResult, Decoded, Input, Permission, RawRequest,
     Serve, Signature, Untagged,
 };
+use gateway::quotas::Quota;
 use gateway::{Failure, Pending};
 use grid::Read;
 use schemars::JsonSchema;
@@ -29,7 +30,7 @@ use crate::state::CoreExt;
 /// The longest command, in bytes. No valid command is longer, so a longer one is rejected before it reaches the log.
 const COMMAND_BYTES_MAX: usize = 16 << 10;
 
-/// A domain's result, serialised as a `T` and documented as an `A`.
+/// A domain's result as JSON, documented as an `A`.
 pub struct DomainResponse<A>(Box<RawValue>, PhantomData<fn() -> A>);
 
 impl<A> From<Box<RawValue>> for DomainResponse<A> {
@@ -83,6 +84,23 @@ pub fn command_with<S: Input, A: CallResponse>(
     Call::command(name, (Method::POST, path), who, serve).at_most(COMMAND_BYTES_MAX)
 }
 
+/// A [`command`] for any known user that needs only the basic quota. [`Quota::Commands`] says when that is enough.
+pub fn basic_command<S: Input + Into<Command>, A: JsonSchema + 'static>(
+    name: &'static str,
+    path: &'static str,
+) -> Call {
+    command::<S, A>(name, path, Permission::Known).quota(Quota::Commands)
+}
+
+/// A [`basic_command`] with its own handler.
+pub fn basic_command_with<S: Input, A: CallResponse>(
+    name: &'static str,
+    path: &'static str,
+    serve: impl for<'a> Serve<'a, (), S, A>,
+) -> Call {
+    command_with(name, path, Permission::Known, serve).quota(Quota::Commands)
+}
+
 /// A query with its own handler.
 pub fn query_with<S: Input, A: CallResponse>(
     name: &'static str,
@@ -102,15 +120,17 @@ pub fn query<S: Input + Into<DomainQuery>, A: JsonSchema + 'static>(
     path: &'static str,
     who: Permission,
 ) -> Call {
-    let begin = begin_query(|call, sent, _| {
+    let begin = begin_query(Box::new(|call, sent, _| {
         let (request, ignored) = call.read_query::<S>(sent)?;
         Ok((request.into(), ignored))
-    });
+    }));
     let signature = Signature::of::<S, DomainResponse<A>>();
     Call::erased(name, (Method::GET, path), who, signature, begin)
 }
 
-fn begin_query(decode: fn(&Call, RawRequest<'_>, UserId) -> Decoded<DomainQuery>) -> Box<Begin> {
+type QueryDecoder = dyn Fn(&Call, RawRequest<'_>, UserId) -> Decoded<DomainQuery> + Send + Sync;
+
+fn begin_query(decode: Box<QueryDecoder>) -> Box<Begin> {
     Box::new(move |call, context, address, sent| {
         let decoded = decode(call, sent, context.by.user());
         let ignored = decoded.as_ref().ok().map(|(_, ignored)| ignored);
@@ -122,18 +142,14 @@ fn begin_query(decode: fn(&Call, RawRequest<'_>, UserId) -> Decoded<DomainQuery>
     })
 }
 
-/// A response type whose query depends only on the caller's user ID.
-pub trait OwnQuery: JsonSchema {
-    fn for_user(user: UserId) -> DomainQuery;
-}
-
-/// A query without parameters, with the response `A`.
-pub fn own_query<A: OwnQuery + 'static>(
+/// A query that depends only on the caller's user ID, with the response `A`.
+pub fn own_query<A: JsonSchema + 'static>(
     name: &'static str,
     path: &'static str,
     who: Permission,
+    for_user: fn(UserId) -> DomainQuery,
 ) -> Call {
-    let begin = begin_query(|_, _, user| Ok((A::for_user(user), Vec::new())));
+    let begin = begin_query(Box::new(move |_, _, user| Ok((for_user(user), Vec::new()))));
     let signature = Signature::of::<(), DomainResponse<A>>();
     Call::erased(name, (Method::GET, path), who, signature, begin)
 }
@@ -151,6 +167,11 @@ pub async fn as_caller<A>(
 ) -> DomainResult<A> {
     let done = execute(context, fingerprint, context.by.caller.actor(), command).await;
     done.map(DomainResponse::from)
+}
+
+/// [`as_caller`] for a command that is its own fingerprint.
+pub async fn forward<A>(context: CallContext<'_>, command: Command) -> DomainResult<A> {
+    as_caller(context, &fingerprint_of(&command), command).await
 }
 
 /// Submits a client's command to its partition.
@@ -175,9 +196,9 @@ pub(crate) fn submit<'a>(
     command: Command,
 ) -> Result<impl Future<Output = Result<Done, Failure>> + use<'a>, Failure> {
     features::check(context.shared, &command)?;
-    let bought = purchase(&command);
+    let purchase_ids = purchase(&command);
     let log_purchase = move |failure: Option<&Failure>| {
-        if let Some(ids) = bought {
+        if let Some(ids) = purchase_ids {
             let purchases = &context.shared.core().purchases;
             purchases.note(&context.by.caller, context.name, ids, failure);
         }
@@ -203,21 +224,21 @@ pub(crate) fn submit<'a>(
 }
 
 /// The IDs for the purchase log: the event, and the hold, order or ticket.
-fn purchase(order: &Command) -> Option<(Uuid, Uuid)> {
-    let Command::Tickets(order) = order else {
+fn purchase(command: &Command) -> Option<(Uuid, Uuid)> {
+    let Command::Tickets(command) = command else {
         return None;
     };
-    let subject = match order {
-        OrderCommand::Checkout(order) => order.hold_id.0,
-        OrderCommand::GiveBack(order) => order.order_id.0,
-        OrderCommand::RefundOrder(order) => order.order_id.0,
-        OrderCommand::PassOn(order) => order.ticket_id.0,
-        OrderCommand::Leave(order) => order.hold_id.0,
-        OrderCommand::ChoosePrices(order) => order.hold_id.0,
-        OrderCommand::MoveTicket(order) => order.ticket_id.0,
+    let subject = match command {
+        OrderCommand::Checkout(command) => command.hold_id.0,
+        OrderCommand::GiveBack(command) => command.order_id.0,
+        OrderCommand::RefundOrder(command) => command.order_id.0,
+        OrderCommand::PassOn(command) => command.ticket_id.0,
+        OrderCommand::Leave(command) => command.hold_id.0,
+        OrderCommand::ChoosePrices(command) => command.hold_id.0,
+        OrderCommand::MoveTicket(command) => command.ticket_id.0,
         _ => return None,
     };
-    Some((order.event_id().0, subject))
+    Some((command.event_id().0, subject))
 }
 
 fn run_query(context: CallContext<'_>, query: DomainQuery) -> Pending<'_, Box<RawValue>> {

@@ -1,8 +1,9 @@
 //! The applications' additions to a call's context.
 
 use app_rules::{EventId, LEVEL_TERMS};
-use gateway::calls::CallContext;
 use gateway::calls::operation::minted_id;
+use gateway::calls::{CallContext, Operation};
+use gateway::grid::CommandKey;
 use gateway::grid::scatter::Coverage;
 use gateway::{ErrorCode, Failure};
 use grid::Read;
@@ -17,6 +18,12 @@ pub trait ContextExt<'a> {
 
     /// The partitions that a list queries, and whether it may leave some out.
     fn partitions(&self) -> (&'a AppGrid, Coverage);
+
+    /// The same request, with lists that leave out unavailable partitions.
+    fn partial(self) -> Self;
+
+    /// Begins the command that creates `entity`, with the whole request as its fingerprint.
+    fn creating(&self, key: CommandKey, entity: Uuid) -> Result<Operation, Failure>;
 }
 
 impl<'a> ContextExt<'a> for CallContext<'a> {
@@ -26,6 +33,16 @@ impl<'a> ContextExt<'a> for CallContext<'a> {
 
     fn partitions(&self) -> (&'a AppGrid, Coverage) {
         (self.grid(), self.coverage)
+    }
+
+    fn partial(mut self) -> Self {
+        self.coverage = Coverage::partial();
+        self
+    }
+
+    fn creating(&self, key: CommandKey, entity: Uuid) -> Result<Operation, Failure> {
+        let (grid, json) = (self.grid(), self.canonical()?);
+        Ok(Operation::create(grid, key, self.name, entity, &json))
     }
 }
 
@@ -40,7 +57,7 @@ pub async fn new_id(context: CallContext<'_>, purpose: &[u8]) -> Result<Uuid, Fa
     }
 }
 
-/// Like [`Self::new_id`] for an event, a sale or an auction's item, which must avoid reserved partitions. A dedicated one
+/// Like [`new_id`] for an event, a sale or an auction's item, which must avoid reserved partitions. A dedicated one
 /// reserves a partition instead.
 pub async fn new_sale_id(
     context: CallContext<'_>,

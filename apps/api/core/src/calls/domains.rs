@@ -5,13 +5,13 @@ use app_rules::auctions::auction::Actor;
 use app_rules::auctions::saleroom;
 use app_rules::domains::{self, Answer, Command, DomainQuery, Done};
 use app_rules::ticketing::{order, show};
-use app_rules::{Named, Query, Reply, UserId, desk};
+use app_rules::{Named, Reply, UserId, desk};
 use async_recursion::async_recursion;
 use gateway::calls::{Operation, Untagged};
 use gateway::grid::CommandKey;
 use gateway::{Detail, ErrorCode, Failure};
 use grid::Read;
-use grid_core::{Cursor, PartitionId};
+use grid_core::Cursor;
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use uuid::Uuid;
@@ -31,21 +31,26 @@ pub async fn answer(
     query: DomainQuery,
     read: Read,
 ) -> Result<(Answer, Cursor), Failure> {
-    answer_of(grid, grid.layout.partition_of(entity), query, read).await
+    let partition = grid.layout.partition_of(entity);
+    let response = grid.query_domain(partition, query, read, grid.deadline());
+    let (answer, reflected) = response.await?;
+    Ok((answer, reflected.position))
 }
 
-/// Like [`answer`], for a partition.
-pub(crate) async fn answer_of(
+/// A linearizable [`answer`].
+pub async fn read(grid: &AppGrid, entity: Uuid, query: DomainQuery) -> Result<Answer, Failure> {
+    Ok(answer(grid, entity, query, Read::Linearizable).await?.0)
+}
+
+/// [`execute`] on a user's own behalf, with a fresh idempotency key.
+pub async fn execute_for(
     grid: &AppGrid,
-    partition: PartitionId,
-    query: DomainQuery,
-    read: Read,
-) -> Result<(Answer, Cursor), Failure> {
-    let query = Query::Domain(Named(query));
-    match grid.query(partition, query, read).await? {
-        (app_rules::Answer::Domain(Named(answer)), reflected) => Ok((answer, reflected.position)),
-        _ => Err(Failure::unexpected("another domain's answer")),
-    }
+    user: UserId,
+    name: &str,
+    command: Command,
+) -> Result<Done, Failure> {
+    let key = (grid.command_key(user, None)?, name);
+    execute(grid, key, on_own_behalf(user), command).await
 }
 
 /// Submits a command that the gateway has built itself.

@@ -3,12 +3,13 @@
 pub mod builders;
 pub mod context;
 pub mod domains;
-mod own_queries;
 mod queries;
 
 pub use builders::{
-    DomainResponse, DomainResult, as_caller, command, command_with, fingerprint_of, own_query,
-    query, query_with,
+    DomainResponse, DomainResult, as_caller, basic_command, basic_command_with, command,
+    command_with, fingerprint_of, forward, own_query, query, query_with,
 };
-pub use domains::{answer, check_allowed, execute, on_own_behalf, plain, refused};
+pub use domains::{
+    answer, check_allowed, execute, execute_for, on_own_behalf, plain, read, refused,
+};
 pub use queries::{query_all, query_entity, query_partition};

@@ -10,7 +10,7 @@ use grid_core::PartitionId;
 use uuid::Uuid;
 
 use super::context::ContextExt;
-use super::domains::{answer_of, check_allowed};
+use super::domains::check_allowed;
 use crate::grid::scatter;
 
 /// Queries one partition. An answer that the caller may not see is an error.
@@ -20,7 +20,9 @@ pub async fn query_partition(
     query: DomainQuery,
 ) -> Result<Answer, Failure> {
     let query = query.with_caller(context.by.caller.actor());
-    let (answer, _) = answer_of(context.grid(), partition, query, Read::Linearizable).await?;
+    let grid = context.grid();
+    let response = grid.query_domain(partition, query, Read::Linearizable, grid.deadline());
+    let (answer, _) = response.await?;
     check_allowed(&answer).map(|()| answer)
 }
 

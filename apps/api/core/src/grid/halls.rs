@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use app_rules::ticketing::box_office::{Answer, NewEvent, Query};
 use app_rules::{EventId, LEVEL_HALLS};
 use gateway::{ErrorCode, Failure};
-use grid::{GridError, Read};
+use grid::GridError;
 
 use super::known_halls::{Document, Hall};
 use super::{AppGrid, no_event};
@@ -17,7 +17,7 @@ use super::{AppGrid, no_event};
 const LEADER_BEHIND: Duration = Duration::from_millis(250);
 
 /// Serialises a hall with its version number.
-type Write = fn(&NewEvent, u32) -> Option<Document>;
+type Serialise = fn(&NewEvent, u32) -> Option<Document>;
 
 impl AppGrid {
     /// An event's hall at `version` or later; without a version, the newest.
@@ -25,21 +25,21 @@ impl AppGrid {
         &self,
         event_id: EventId,
         version: Option<u32>,
-        write: Write,
+        serialise: Serialise,
     ) -> Result<Document, Failure> {
-        let is_there = |hall: &Hall| version.is_none_or(|version| hall.version >= version);
-        let mut hall = match self.hall_or_newest(event_id, version, write).await {
+        let is_recent_enough = |hall: &Hall| version.is_none_or(|version| hall.version >= version);
+        let mut hall = match self.hall_or_newest(event_id, version, serialise).await {
             // A request without a version falls back to the cached hall, even if that is stale.
             Err(failure) if version.is_none() && failure.code != ErrorCode::NotFound => {
                 self.halls.known.get(event_id).ok_or(failure)?
             }
             hall => hall?,
         };
-        if !is_there(&hall) {
+        if !is_recent_enough(&hall) {
             tokio::time::sleep(LEADER_BEHIND).await;
-            hall = self.hall_or_newest(event_id, version, write).await?;
+            hall = self.hall_or_newest(event_id, version, serialise).await?;
         }
-        match is_there(&hall) {
+        match is_recent_enough(&hall) {
             true => Ok(hall.document),
             false => Err(Failure::not_found(
                 "the hall has no such version: leave `version` out for the newest",
@@ -51,12 +51,12 @@ impl AppGrid {
         &self,
         event_id: EventId,
         version: Option<u32>,
-        write: Write,
+        serialise: Serialise,
     ) -> Result<Hall, Failure> {
-        let came = Instant::now();
+        let requested_at = Instant::now();
         let is_acceptable = |hall: &Hall| {
             version.is_some_and(|version| hall.version >= version)
-                || hall.newest_at > came
+                || hall.newest_at > requested_at
                 || self.client.feature_level() < LEVEL_HALLS
         };
         if let Some(hall) = self.halls.known.get(event_id).filter(is_acceptable) {
@@ -64,10 +64,10 @@ impl AppGrid {
         }
         let fetch_lock = self.halls.fetch_lock(event_id);
         let waiting = tokio::time::timeout_at(self.deadline().into(), fetch_lock.lock());
-        let _turn = waiting.await.map_err(|_| GridError::Unavailable)?;
+        let _guard = waiting.await.map_err(|_| GridError::Unavailable)?;
         let hall = match self.halls.known.get(event_id) {
             Some(hall) if is_acceptable(&hall) => return Ok(hall),
-            known => Box::pin(self.fetch_hall(event_id, known, write)).await?,
+            known => Box::pin(self.fetch_hall(event_id, known, serialise)).await?,
         };
         self.halls.known.insert(event_id, hall.clone());
         Ok(hall)
@@ -77,7 +77,7 @@ impl AppGrid {
         &self,
         event_id: EventId,
         known: Option<Hall>,
-        write: Write,
+        serialise: Serialise,
     ) -> Result<Hall, Failure> {
         let query = match self.client.feature_level() >= LEVEL_HALLS {
             true => Query::Hall {
@@ -86,9 +86,8 @@ impl AppGrid {
             },
             false => Query::Layout { event_id },
         };
-        let (partition, newest_at) = (self.layout.partition_of(event_id.0), Instant::now());
-        let response = self.query_box_office(partition, query, Read::Linearizable);
-        let (version, event) = match (response.await?.0, known) {
+        let newest_at = Instant::now();
+        let (version, event) = match (self.read_event(event_id, query).await?, known) {
             (Answer::Hall(Some((_, None))), Some(known)) => return Ok(Hall { newest_at, ..known }),
             (Answer::Hall(Some((version, Some(event)))), _) => (version, event),
             (Answer::Layout(Some(event)), _) => (0, event),
@@ -96,8 +95,8 @@ impl AppGrid {
             _ => return Err(Failure::unexpected("expected a hall")),
         };
         // Serialising the largest halls takes a large fraction of a second.
-        let written = tokio::task::spawn_blocking(move || write(&event, version)).await;
-        let document = written.ok().flatten();
+        let serialised = tokio::task::spawn_blocking(move || serialise(&event, version)).await;
+        let document = serialised.ok().flatten();
         Ok(Hall {
             version,
             document: document

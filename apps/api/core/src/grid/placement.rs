@@ -134,13 +134,8 @@ impl AppGrid {
     }
 
     async fn exists(&self, kind: SaleKind, id: Uuid) -> Result<bool, Failure> {
-        let (answer, _) = self
-            .query(
-                self.layout.partition_of(id),
-                kind.lookup(id),
-                Read::Linearizable,
-            )
-            .await?;
+        let (partition, query) = (self.layout.partition_of(id), kind.lookup(id));
+        let (answer, _) = self.query(partition, query, Read::Linearizable).await?;
         Ok(!matches!(
             answer,
             Answer::BoxOffice(box_office::Answer::Event(None))
@@ -160,7 +155,7 @@ impl AppGrid {
     ) -> Result<Uuid, Failure> {
         let first = draw()?;
         let partition = self.layout.partition_of(first);
-        if self.layout.partitions() == 1 || self.probe(partition, FIRST_CHOICE_WAIT).await.is_some()
+        if self.layout.partitions() == 1 || self.if_up(partition, FIRST_CHOICE_WAIT).await.is_some()
         {
             return Ok(first);
         }
@@ -180,7 +175,7 @@ impl AppGrid {
     async fn available_partitions(&self) -> BTreeSet<PartitionId> {
         let mut probes = FuturesUnordered::new();
         for partition in self.layout.iter() {
-            probes.push(self.probe(partition, PROBE_WAIT));
+            probes.push(self.if_up(partition, PROBE_WAIT));
         }
         let mut available = BTreeSet::new();
         let mut deadline = Instant::now() + PROBE_WAIT;
@@ -194,8 +189,8 @@ impl AppGrid {
     }
 
     /// Returns the partition if it serves a linearizable read in time, which takes a leader with a quorum.
-    async fn probe(&self, partition: PartitionId, wait: Duration) -> Option<PartitionId> {
-        let read = self.position(partition, Read::Linearizable, Instant::now() + wait);
+    async fn if_up(&self, partition: PartitionId, wait: Duration) -> Option<PartitionId> {
+        let read = self.probe(partition, Read::Linearizable, Instant::now() + wait);
         let answer = tokio::time::timeout(wait, read).await;
         matches!(answer, Ok(Ok(_))).then_some(partition)
     }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use app_rules::auctions::auction::Actor;
 use app_rules::domains::{self, DomainQuery};
 use app_rules::ticketing::show::{self, ShowQuery};
-use app_rules::{Answer, EventId, LEVEL_TERMS, Named, Query};
+use app_rules::{EventId, LEVEL_TERMS};
 use gateway::Failure;
 use grid::Read;
 
@@ -38,13 +38,10 @@ impl AppGrid {
         if self.client.feature_level() < LEVEL_TERMS {
             return Ok(Visibility::Public);
         }
-        let query = Query::Domain(Named(
-            DomainQuery::from(ShowQuery { event_id }).with_caller(by),
-        ));
+        let query = DomainQuery::from(ShowQuery { event_id }).with_caller(by);
         let partition = self.layout.partition_of(event_id.0);
-        let (Answer::Domain(Named(domains::Answer::Show(answer))), _) =
-            self.query_once(partition, query, read, deadline).await?
-        else {
+        let response = self.query_domain(partition, query, read, deadline);
+        let domains::Answer::Show(answer) = response.await?.0 else {
             return Err(Failure::unexpected("another domain's answer"));
         };
         let visibility = match answer {
@@ -65,8 +62,8 @@ impl AppGrid {
         viewer: (EventId, Actor),
         read: Read,
     ) -> Result<Visibility, Failure> {
-        let seen = self.visibility(viewer, read, self.deadline()).await?;
-        self.confirm_visible(viewer, seen).await
+        let visibility = self.visibility(viewer, read, self.deadline()).await?;
+        self.confirm_visible(viewer, visibility).await
     }
 
     /// Like [`Self::check_visible`] for cached data, which is also served while its partition is down.
@@ -74,7 +71,7 @@ impl AppGrid {
         &self,
         viewer: (EventId, Actor),
     ) -> Result<Visibility, Failure> {
-        let seen = match self.was_public.get(viewer.0) {
+        let visibility = match self.was_public.get(viewer.0) {
             Some(true) => {
                 let reading = self.visibility(viewer, Read::Stale, Instant::now() + PUBLISHED_WAIT);
                 reading.await.unwrap_or(Visibility::Public)
@@ -84,23 +81,23 @@ impl AppGrid {
                     .await?
             }
         };
-        self.confirm_visible(viewer, seen).await
+        self.confirm_visible(viewer, visibility).await
     }
 
     /// Only the leader may deny an event: a replica may not have applied its publication yet.
     async fn confirm_visible(
         &self,
         viewer: (EventId, Actor),
-        mut seen: Visibility,
+        mut visibility: Visibility,
     ) -> Result<Visibility, Failure> {
-        if seen == Visibility::Hidden {
-            seen = self
+        if visibility == Visibility::Hidden {
+            visibility = self
                 .visibility(viewer, Read::Linearizable, self.deadline())
                 .await?;
         }
-        match seen {
+        match visibility {
             Visibility::Hidden => Err(no_event()),
-            seen => Ok(seen),
+            visibility => Ok(visibility),
         }
     }
 }

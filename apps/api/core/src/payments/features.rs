@@ -8,11 +8,8 @@ use gateway::{ErrorCode, Failure, Shared};
 use crate::state::CoreExt;
 
 fn lacks_payouts(shared: &Shared) -> bool {
-    shared
-        .core()
-        .payments
-        .get()
-        .is_some_and(|takes| takes.lacks_payouts)
+    let setup = shared.core().payments.get();
+    setup.is_some_and(|setup| setup.lacks_payouts)
 }
 
 /// Rejects a command whose feature is turned off.

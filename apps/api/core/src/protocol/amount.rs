@@ -39,7 +39,7 @@ pub struct AmountText {
 }
 
 #[derive(Deserialize)]
-struct Object<'a> {
+struct AmountWithCurrency<'a> {
     #[serde(borrow)]
     amount: &'a RawValue,
     #[serde(borrow)]
@@ -56,20 +56,21 @@ impl AmountText {
     pub fn read(raw: &RawValue) -> Result<Self, NotAnAmount> {
         let json = raw.get();
         if json.starts_with('{') {
-            let object: Object<'_> = serde_json::from_str(json).map_err(|_| NotAnAmount)?;
+            let object: AmountWithCurrency<'_> =
+                serde_json::from_str(json).map_err(|_| NotAnAmount)?;
             return Ok(Self {
-                amount: plain(object.amount.get())?,
+                amount: decimal_text(object.amount.get())?,
                 currency: object.currency.map(Text::into_string),
             });
         }
         Ok(Self {
-            amount: plain(json)?,
+            amount: decimal_text(json)?,
             currency: None,
         })
     }
 }
 
-fn plain(json: &str) -> Result<String, NotAnAmount> {
+fn decimal_text(json: &str) -> Result<String, NotAnAmount> {
     if json.len() > AMOUNT_BYTES_MAX {
         return Err(NotAnAmount);
     }

@@ -12,12 +12,12 @@ pub fn misplaced_term(name: &str) -> Option<String> {
     if WITHHOLDING_FIELDS.iter().any(|word| resembles(name, word)) {
         return Some("is no field of this request: the seats would be sold".to_owned());
     }
-    (!NEWER_FIELDS.contains(&name) && is_of_a_request(name))
+    (!NEWER_FIELDS.contains(&name) && is_known_field(name))
         .then(|| "does not belong here, but elsewhere in a request".to_owned())
 }
 
 /// Whether the terms of an auction, item, event, section, hold, bid or waiting room have a field of this name.
-fn is_of_a_request(name: &str) -> bool {
+fn is_known_field(name: &str) -> bool {
     let places = [
         (schema_of::<AuctionBody>(), ""),
         (schema_of::<AuctionBody>(), "/properties/item"),
@@ -57,7 +57,7 @@ mod tests {
     fn auction(rest: &str) -> Result<Vec<String>, String> {
         let json = format!("{{{AUCTION},{rest}}}");
         read::<AuctionBody>(json.as_bytes(), Purpose::Create(misplaced_term))
-            .map(|(_, unread)| unread)
+            .map(|(_, ignored)| ignored)
     }
 
     #[test]
@@ -92,17 +92,18 @@ mod tests {
             (r#""reserve_price":"1.00","reserve":"1.00""#, &["reserve"]),
             (r#""item":{"name":"A","weight_kg":2}"#, &["item.weight_kg"]),
         ] {
-            let unread = auction(rest).expect(rest);
-            assert_eq!(unread, names, "{rest}");
+            let ignored = auction(rest).expect(rest);
+            assert_eq!(ignored, names, "{rest}");
         }
         let event = br#"{"name":"A","starts_at":"","on_sale_at":"","currency":"EUR","max_seats_per_buyer":1,
             "sections":[{"name":"A","price":1,"rows":[{"name":"1","seats":1,"colour":1},{"name":"2","seats":["a"],"colour":2}]}]}"#;
-        let (_, unread) = read::<EventBody>(event, Purpose::Create(misplaced_term)).expect("right");
-        assert_eq!(unread, ["sections[].rows[].colour"]);
+        let (_, ignored) =
+            read::<EventBody>(event, Purpose::Create(misplaced_term)).expect("right");
+        assert_eq!(ignored, ["sections[].rows[].colour"]);
         let long = auction(&format!(r#""{}":1"#, "é".repeat(9_000))).expect("long");
         assert_eq!(long, ["é".repeat(32)]);
         let bid = br#"{"amount":"1.00","seats":1}"#;
-        let (_, unread) = read::<BidBody>(bid, Purpose::Act).expect("right");
-        assert_eq!(unread, ["seats"]);
+        let (_, ignored) = read::<BidBody>(bid, Purpose::Act).expect("right");
+        assert_eq!(ignored, ["seats"]);
     }
 }

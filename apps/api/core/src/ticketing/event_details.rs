@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use app_rules::domains::{self, DomainQuery};
+use app_rules::domains;
 use app_rules::ticketing::box_office;
 use app_rules::ticketing::order::{self, EventAbout};
-use app_rules::{Answer, EventId, LEVEL_TICKETS, Named, Query};
+use app_rules::{EventId, LEVEL_TICKETS};
 use futures_util::future::join_all;
 use gateway::Shared;
 use grid::Read;
@@ -35,45 +35,35 @@ pub(super) async fn add_details(
                 true => order::Query::About { among },
                 false => order::Query::Cancelled { among },
             };
-            let query = Query::Domain(Named(DomainQuery::Tickets(query)));
-            let response = shared
-                .app_grid()
-                .query_once(partition, query, read, deadline);
-            match response.await.map(|(answer, _)| answer) {
-                Ok(Answer::Domain(Named(domains::Answer::Tickets(answer)))) => of_answer(answer),
+            let grid = shared.app_grid();
+            let response = grid.query_domain(partition, query.into(), read, deadline);
+            match response.await {
+                Ok((domains::Answer::Tickets(answer), _)) => details_in(answer),
                 _ => Vec::new(),
             }
         });
     let about = join_all(queries).await.into_iter().flatten();
     let about: BTreeMap<EventId, EventAbout> = about.map(|one| (one.event_id, one)).collect();
     for event in events {
-        add(shared, event, about.get(&EventId(event.event_id)));
+        set_details(shared, event, about.get(&EventId(event.event_id)));
     }
 }
 
 /// An event's view, from details that were already read.
 pub fn event_with(shared: &Shared, event: box_office::EventView, about: &EventAbout) -> EventView {
     let mut view = views::event(event);
-    add(shared, &mut view, Some(about));
+    set_details(shared, &mut view, Some(about));
     view
 }
 
-fn add(shared: &Shared, event: &mut EventView, about: Option<&EventAbout>) {
+fn set_details(shared: &Shared, event: &mut EventView, about: Option<&EventAbout>) {
     event.cancelled = about.is_some_and(|about| about.is_cancelled);
     let own = about.and_then(|about| about.time_zone.clone());
-    let of_operator = || {
-        shared
-            .core()
-            .issuer
-            .time_zone()
-            .iana_name()
-            .map(str::to_owned)
-    };
-    event.time_zone = own.or_else(of_operator);
+    event.time_zone = own.or_else(|| shared.core().time_zone_name());
     event.show = about.and_then(|about| about.show.as_deref().cloned());
 }
 
-fn of_answer(answer: order::Answer) -> Vec<EventAbout> {
+fn details_in(answer: order::Answer) -> Vec<EventAbout> {
     let cancelled = |event_id| EventAbout {
         event_id,
         is_cancelled: true,

@@ -43,12 +43,13 @@ pub fn sections(bodies: Vec<SectionBody>, currency: Currency) -> Result<Vec<Sect
 }
 
 fn section(body: SectionBody, currency: Currency) -> Result<Section, Failure> {
-    let wrong = |why: &str| Failure::bad_request(format!("section `{}`: {why}", shown(&body.name)));
+    let invalid =
+        |why: &str| Failure::bad_request(format!("section `{}`: {why}", abbreviated(&body.name)));
     let price = raw_minor(&body.price, "price", currency)?;
     let mut plans = Vec::with_capacity(body.rows.len());
     match body.capacity {
         Some(_) if !body.rows.is_empty() || body.standing == Some(false) => {
-            return Err(wrong("a `capacity` is for standing, in place of `rows`"));
+            return Err(invalid("a `capacity` is for standing, in place of `rows`"));
         }
         Some(count) => plans.push((
             STANDING_ROW.to_owned(),
@@ -63,9 +64,14 @@ fn section(body: SectionBody, currency: Currency) -> Result<Section, Failure> {
     for row in body.rows {
         let name = row.name.clone();
         let plan = plan(row, body.standing, (price, currency));
-        let plan =
-            plan.map_err(|failure| wrong(&format!("row `{}`: {}", shown(&name), failure.message)))?;
-        plans.push((stored(&name), plan));
+        let plan = plan.map_err(|failure| {
+            invalid(&format!(
+                "row `{}`: {}",
+                abbreviated(&name),
+                failure.message
+            ))
+        })?;
+        plans.push((escape_hyphens(&name), plan));
     }
     if let Some((_, first)) = plans.first_mut() {
         first.section_rank = body.rank;
@@ -81,25 +87,25 @@ fn section(body: SectionBody, currency: Currency) -> Result<Section, Failure> {
     })
 }
 
-fn stored(name: &str) -> String {
+fn escape_hyphens(name: &str) -> String {
     name.replace('-', HYPHEN)
 }
 
 /// The start of a name, for error messages.
-fn shown(name: &str) -> &str {
+fn abbreviated(name: &str) -> &str {
     &name[..name.floor_char_boundary(40)]
 }
 
 fn plan(
     row: RowBody,
     standing: Option<bool>,
-    (usual, currency): (i64, Currency),
+    (list_price, currency): (i64, Currency),
 ) -> Result<RowPlan, Failure> {
     let (count, labels) = match row.seats {
         RowSeatsBody::Count(count) => (count, Vec::new()),
         RowSeatsBody::Labels(labels) => (
             labels.len() as u32,
-            labels.iter().map(|label| stored(label)).collect(),
+            labels.iter().map(|label| escape_hyphens(label)).collect(),
         ),
     };
     let mut by_name = BTreeMap::new();
@@ -107,7 +113,7 @@ fn plan(
         if by_name.insert(label.as_str(), place).is_some() {
             return Err(Failure::bad_request(format!(
                 "seat `{}` is there twice; `rows.seats` are unique in their row",
-                shown(label)
+                abbreviated(label)
             )));
         }
     }
@@ -117,13 +123,13 @@ fn plan(
             .ok()
             .filter(|number| (1..=count).contains(number))
             .map(|number| number - 1),
-        false => by_name.get(stored(name).as_str()).copied(),
+        false => by_name.get(escape_hyphens(name).as_str()).copied(),
     };
     let places = |field: &str, some: Option<SomeSeatsBody>| -> Result<BTreeSet<u32>, Failure> {
         let unknown = |name: &str| {
             Failure::bad_request(format!(
                 "`{field}` names `{}`, which is no seat of it",
-                shown(name)
+                abbreviated(name)
             ))
         };
         match some {
@@ -144,7 +150,7 @@ fn plan(
             }
         }
     }
-    prices.retain(|_, price| *price != usual);
+    prices.retain(|_, price| *price != list_price);
     let held_back = places("held_back", row.held_back)?
         .into_iter()
         .map(|place| (place, SeatUse::HeldBack));
@@ -232,13 +238,13 @@ pub(crate) fn describe(event: &NewEvent) -> impl Serialize {
     let mut sections: Vec<SectionView<'_>> = Vec::new();
     let mut known = BTreeMap::new();
     for part in &event.sections {
-        let (number, usual) = *known
+        let (number, list_price) = *known
             .entry(&part.name)
             .or_insert((sections.len(), part.price));
         if number == sections.len() {
             sections.push(SectionView {
                 name: &part.name,
-                price: event.currency.format_amount(usual),
+                price: event.currency.format_amount(list_price),
                 rank: part
                     .rows
                     .first()
@@ -249,14 +255,14 @@ pub(crate) fn describe(event: &NewEvent) -> impl Serialize {
         let rows = part
             .rows
             .iter()
-            .map(|row| row_view(row, (part.price, usual), event.currency));
+            .map(|row| row_view(row, (part.price, list_price), event.currency));
         sections[number].rows.extend(rows);
     }
     sections
 }
 
-/// `own` is the price of the row's part, and `usual` that of its section.
-fn row_view(row: &Row, (own, usual): (i64, i64), currency: Currency) -> RowView<'_> {
+/// `own` is the price of the row's part, and `list_price` that of its section.
+fn row_view(row: &Row, (own, list_price): (i64, i64), currency: Currency) -> RowView<'_> {
     let (seats, plan) = (&row.seats, row.seats.plan());
     let mut prices: BTreeMap<i64, Names<'_>> = BTreeMap::new();
     for place in 0..seats.count() as u32 {
@@ -264,7 +270,7 @@ fn row_view(row: &Row, (own, usual): (i64, i64), currency: Currency) -> RowView<
             .and_then(|plan| plan.prices.get(&place))
             .copied()
             .unwrap_or(own);
-        if price != usual {
+        if price != list_price {
             prices.entry(price).or_default().push(seats.name(place));
         }
     }

@@ -8,7 +8,6 @@ use gateway::convert::time;
 use gateway::people::Role;
 use gateway::quotas::Quota;
 use gateway::{AUDIT_LOG, Detail, ErrorCode, Failure, Shared};
-use grid::Read;
 use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;
@@ -228,24 +227,21 @@ async fn confirm_hold(
     // Older nodes do not know the cashiers' command, so buyers confirm their own holds until the upgrade is finished.
     let is_upgraded = shared.grid.client.feature_level() >= LEVEL_2026;
     let is_cashier = roles.has(Role::Cashier) && (is_upgraded || !roles.has(Role::Bidder));
-    let takes_buyers_word =
+    let buyers_may_confirm =
         shared.identity.is_trusted() || shared.settings.identity.buyers_may_confirm || !is_upgraded;
     let confirmed = if is_cashier {
-        take_payment(context, event, hold, payment).await
+        confirm_as_cashier(context, event, hold, payment).await
     } else if payment.seats.is_some() {
         let text = "selling other seats than those on hold needs the role cashier";
         Err(Failure::new(ErrorCode::Forbidden, text))
-    } else if takes_buyers_word {
+    } else if buyers_may_confirm {
         confirm_as_buyer(context, event, hold, payment.payment_reference).await
     } else {
         fetch_bought(context, event, hold).await
     };
     let failure = confirmed.as_ref().err();
-    let what = (event_id, hold_id);
-    shared
-        .core()
-        .purchases
-        .note(&requester.caller, "confirm", what, failure);
+    let purchases = &shared.core().purchases;
+    purchases.note(&requester.caller, "confirm", (event_id, hold_id), failure);
     if shared.identity.audit().is_some() {
         let (caller, outcome) = (requester.caller, failure.map_or("ok", Failure::name));
         tracing::info!(target: AUDIT_LOG, event = "purchase", outcome, user = %caller.user, address = %caller.address, %event_id, %hold_id);
@@ -253,7 +249,7 @@ async fn confirm_hold(
     confirmed
 }
 
-async fn take_payment(
+async fn confirm_as_cashier(
     context: CallContext<'_>,
     event_id: EventId,
     hold_id: HoldId,
@@ -301,11 +297,8 @@ async fn confirm_as_buyer(
         buyer: context.by.user(),
         payment_reference: payment_reference.clone(),
     };
-    let reply = context
-        .grid()
-        .execute_box_office(operation, command)
-        .await?;
-    tickets(context.shared, event_id, reply, payment_reference)
+    let reply = context.grid().execute_box_office(operation, command).await;
+    tickets(context.shared, event_id, reply?, payment_reference)
 }
 
 /// The tickets of a buyer whose payment has arrived.
@@ -314,12 +307,8 @@ async fn fetch_bought(
     event_id: EventId,
     hold_id: HoldId,
 ) -> Result<Tickets, Failure> {
-    let partition = context.grid().layout.partition_of(event_id.0);
     let query = box_office::Query::Sale { event_id, hold_id };
-    let response = context
-        .grid()
-        .query_box_office(partition, query, Read::Linearizable);
-    match response.await?.0 {
+    match context.grid().read_event(event_id, query).await? {
         box_office::Answer::Sale(Some(sale)) if sale.buyer == context.by.user() => {
             let reference = sale.payment_reference.clone();
             let reply = box_office::Reply::AlreadyConfirmed(sale);
@@ -379,11 +368,8 @@ async fn release_hold(
         hold_id: HoldId(hold_id),
         buyer: context.by.user(),
     };
-    match context
-        .grid()
-        .execute_box_office(operation, command)
-        .await?
-    {
+    let reply = context.grid().execute_box_office(operation, command);
+    match reply.await? {
         box_office::Reply::Released { seats } => Ok(Released { released: seats }),
         _ => Err(Failure::unexpected(
             "expected the reply to releasing a hold",
@@ -405,7 +391,7 @@ pub enum SeatChoice {
 
 /// Either labels, or a quantity of the best available.
 pub fn seat_choice(hold: HoldBody) -> Result<SeatChoice, Failure> {
-    let more = SeatRequest {
+    let options = SeatRequest {
         price: hold.price,
         wheelchairs: hold.wheelchairs.unwrap_or(0),
         apart: hold.apart.unwrap_or(false),
@@ -413,12 +399,12 @@ pub fn seat_choice(hold: HoldBody) -> Result<SeatChoice, Failure> {
         total: hold.total,
         ..SeatRequest::default()
     };
-    let is_plain = more == SeatRequest::default();
+    let is_plain = options == SeatRequest::default();
     match (hold.seats, hold.quantity) {
         (Some(seats), None) if !seats.is_empty() && hold.best_available != Some(true) => {
             Ok(match is_plain {
                 true => SeatChoice::Seats(seats),
-                false => SeatChoice::Request(Box::new(SeatRequest { seats, ..more })),
+                false => SeatChoice::Request(Box::new(SeatRequest { seats, ..options })),
             })
         }
         (None, Some(quantity)) if hold.best_available != Some(false) => {
@@ -428,7 +414,7 @@ pub fn seat_choice(hold: HoldBody) -> Result<SeatChoice, Failure> {
                 false => SeatChoice::Request(Box::new(SeatRequest {
                     section,
                     quantity: Some(quantity),
-                    ..more
+                    ..options
                 })),
             })
         }

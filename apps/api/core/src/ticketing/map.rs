@@ -9,10 +9,10 @@ use app_rules::ticketing::box_office::NewEvent;
 use axum::Router;
 use axum::extract::{Extension, Path, State};
 use axum::http::{HeaderMap, HeaderValue, Uri, header};
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use axum::routing::get;
 use gateway::calls::RawRequest;
-use gateway::connection::http::{self, Problem};
+use gateway::connection::http::{self, HttpResult};
 use gateway::pages::file::{pack, takes_gzip};
 use gateway::people::{Caller, Identified};
 use gateway::{Failure, Shared};
@@ -55,20 +55,15 @@ pub(crate) async fn show(
     Extension(Identified(caller)): Extension<Identified>,
     uri: Uri,
     request: HeaderMap,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let event_id = EventId(http::id(&id)?);
     let wanted: LayoutQuery = RawRequest::Query(&uri).read().map_err(|_| {
         Failure::bad_request("`version` must be a whole number: the event's `hall_version`")
     })?;
     let by = caller.map_or(Actor::NOBODY, Caller::actor);
-    shared
-        .app_grid()
-        .check_cached_visible((event_id, by))
-        .await?;
-    let document = shared
-        .app_grid()
-        .hall(event_id, wanted.version, document)
-        .await?;
+    let grid = shared.app_grid();
+    grid.check_cached_visible((event_id, by)).await?;
+    let document = grid.hall(event_id, wanted.version, document).await?;
     let packed = document.packed.as_ref().filter(|_| takes_gzip(&request));
     let mut response = packed.unwrap_or(&document.json).clone().into_response();
     let headers = response.headers_mut();

@@ -10,7 +10,7 @@ use futures_util::stream::FuturesUnordered;
 use gateway::calls::Permission::{Owner, Staff, Watcher};
 use gateway::calls::{Call, CallContext, Positioned, Price};
 use gateway::grid::Reflected;
-use gateway::grid::scatter::Partial;
+use gateway::grid::scatter::{Partial, first};
 use gateway::protocol::page::{After, FirstOnes, Limit, PAGE_LIMIT_MAX, Page, Paging};
 use gateway::{Failure, Shared};
 use grid::Read;
@@ -108,7 +108,7 @@ async fn list(
     let id = |event: &box_office::EventView| event.event_id;
     let found = scatter::page(context.partitions(), limit, (query, pick), id).await?;
     let mut page = found.map(|found| {
-        let events = gateway::grid::scatter::first(found, limit, id).into_iter();
+        let events = first(found, limit, id).into_iter();
         Page::of(events.map(views::event).collect(), limit, |event| {
             event.event_id
         })
@@ -236,9 +236,8 @@ async fn own_holds(
     // A partition does not return them in the order of expiry.
     let all = scatter::page(context.partitions(), limit, (query, pick), |_| ()).await?;
     Ok(all.map(|all| {
-        let first =
-            gateway::grid::scatter::first(all, limit, |hold| (hold.expires_at, hold.hold_id));
-        Page::only(first.into_iter().map(views::hold))
+        let rows = first(all, limit, |hold| (hold.expires_at, hold.hold_id));
+        Page::only(rows.into_iter().map(views::hold))
     }))
 }
 
@@ -248,19 +247,15 @@ async fn own_tickets(
     list: FirstOnes,
 ) -> Result<Partial<Page<OwnTicketView>>, Failure> {
     let (buyer, limit) = (context.by.user(), list.limit.get());
+    let signer = &context.shared.core().signer;
     let query = |limit| UnitQuery::BoxOffice(Query::TicketsOf { buyer, limit });
     let all = scatter::page(context.partitions(), limit, (query, tickets_of), |own| {
         own.event_id
     })
     .await?;
     Ok(all.map(|all| {
-        let first =
-            gateway::grid::scatter::first(all, limit, |own| (own.event_id, own.ticket.ticket_id));
-        Page::only(
-            first
-                .into_iter()
-                .map(|own| views::own_ticket(own, &context.shared.core().signer)),
-        )
+        let rows = first(all, limit, |own| (own.event_id, own.ticket.ticket_id));
+        Page::only(rows.into_iter().map(|own| views::own_ticket(own, signer)))
     }))
 }
 
@@ -280,15 +275,11 @@ pub async fn find_ticket(
 ) -> Result<Option<OwnTicketView>, Failure> {
     let limit = ticket_id.map_or(1, |_| PAGE_LIMIT_MAX);
     let mut queries = FuturesUnordered::new();
-    for partition in shared.grid.layout.iter() {
+    let grid = shared.app_grid();
+    for partition in grid.layout.iter() {
         let query = UnitQuery::BoxOffice(Query::TicketsOf { buyer, limit });
         let pick = |answer| tickets_of(answer).ok_or_else(scatter::not_a_list);
-        queries.push(scatter::query_one(
-            shared.app_grid(),
-            partition,
-            query,
-            pick,
-        ));
+        queries.push(scatter::query_one(grid, partition, query, pick));
     }
     let is_wanted =
         |own: &box_office::OwnTicketView| ticket_id.is_none_or(|id| own.ticket.ticket_id.0 == id);

@@ -38,13 +38,13 @@ pub(crate) fn box_office_rejection(rejection: box_office::Rejection) -> Failure 
             (codes::ON_SALE_CLOSED, Some(detail))
         }
         Rejection::PriceChanged { total } => {
-            return own("price_changed", text, json!({ "total": total }));
+            return rejected("price_changed", text, json!({ "total": total }));
         }
         Rejection::WholeTable { seats } => {
-            return own("whole_table", text, json!({ "seats": seats }));
+            return rejected("whole_table", text, json!({ "seats": seats }));
         }
         Rejection::CodeUsedUp { left } => {
-            return own("code_used_up", text, json!({ "left": left }));
+            return rejected("code_used_up", text, json!({ "left": left }));
         }
         Rejection::CodeUnknown => return Failure::refused("code_unknown", text),
         Rejection::NotPublished => return Failure::refused("not_published", text),
@@ -65,7 +65,7 @@ pub(crate) fn box_office_rejection(rejection: box_office::Rejection) -> Failure 
     }
 }
 
-fn own(code: &'static str, text: String, detail: Value) -> Failure {
+fn rejected(code: &'static str, text: String, detail: Value) -> Failure {
     Failure::refused(code, text).with(Detail::OfDomain(detail))
 }
 
@@ -75,7 +75,7 @@ mod tests {
 
     use super::*;
 
-    fn seen(rejection: box_office::Rejection) -> (ErrorCode, String) {
+    fn code_and_detail(rejection: box_office::Rejection) -> (ErrorCode, String) {
         let failure = box_office_rejection(rejection);
         let detail = serde_json::to_string(&failure.detail).expect("plain");
         (failure.code, detail)
@@ -87,11 +87,11 @@ mod tests {
             seats: vec!["A-1-2".to_owned()],
         };
         let seats = r#"{"seats":["A-1-2"]}"#.to_owned();
-        assert_eq!(seen(taken), (codes::SEAT_TAKEN, seats));
+        assert_eq!(code_and_detail(taken), (codes::SEAT_TAKEN, seats));
         let early = box_office::Rejection::OnSaleClosed {
             on_sale_at: Timestamp::from_millis(1_760_000_000_123),
         };
         let opens = r#"{"on_sale_at":"2025-10-09T08:53:20.123Z"}"#.to_owned();
-        assert_eq!(seen(early), (codes::ON_SALE_CLOSED, opens));
+        assert_eq!(code_and_detail(early), (codes::ON_SALE_CLOSED, opens));
     }
 }

@@ -1,4 +1,4 @@
-//! Moves the unused seats of a shared code to the date on which a buyer needs them. `show/shared_codes.rs` of the processing unit
+//! Moves the unused seats of a shared code to the date on which a buyer needs them. `show/shared_codes.rs` of `app-rules`
 //! has the protocol.
 //!
 //! A request first goes to its event as usual, so codes cost nothing extra until one runs out there.

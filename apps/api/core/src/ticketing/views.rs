@@ -8,25 +8,19 @@ use tickets::TicketSigner;
 use crate::convert::money;
 use crate::protocol::view;
 
-fn section(count: box_office::SectionCount, currency: Currency) -> view::SectionView {
-    view::SectionView {
+pub(crate) fn sections(
+    counts: Vec<box_office::SectionCount>,
+    currency: Currency,
+) -> Vec<view::SectionView> {
+    let section = |count: box_office::SectionCount| view::SectionView {
         name: count.name,
         price: money(count.price, currency),
         total: count.total,
         available: count.available,
         held: count.held,
         sold: count.sold,
-    }
-}
-
-pub(crate) fn sections(
-    counts: Vec<box_office::SectionCount>,
-    currency: Currency,
-) -> Vec<view::SectionView> {
-    counts
-        .into_iter()
-        .map(|count| section(count, currency))
-        .collect()
+    };
+    counts.into_iter().map(section).collect()
 }
 
 pub(crate) fn event(event: box_office::EventView) -> view::EventView {

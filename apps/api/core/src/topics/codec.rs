@@ -89,15 +89,10 @@ pub(super) fn ring_event(change: &Change, at: EventContext) -> Option<RingEvent>
             })
         }
         Change::Domain(Named(domain_change)) => {
-            let (kind, at) = (domain_change.kind(), Some(cursor));
+            let (kind, data) = (domain_change.kind(), Untagged(domain_change));
+            let json = message::topic(kind.name, topic, &data, Some(cursor), Some(at_ms));
             Some(RingEvent {
-                shared: delivery(&message::topic(
-                    kind.name,
-                    topic,
-                    &Untagged(domain_change),
-                    at,
-                    Some(at_ms),
-                )),
+                shared: delivery(&json),
                 own: match kind.audience {
                     Audience::Staff { but, .. } => but.map(|user| (user, None)),
                     Audience::Log | Audience::Person(_) | Audience::Everybody { .. } => None,

@@ -45,15 +45,12 @@ impl AppTopics {
         if !topics_of(id).contains(&topic) || due().is_none() {
             return Ok(());
         }
-        let _turn = hub.query_lock_of(id).await;
-        if let Some(position) = due()
-            && Box::pin(
-                self.grid
-                    .check_visible((EventId(id), by), Read::AtLeast(position)),
-            )
-            .await?
-                == Visibility::Public
-        {
+        let _guard = hub.query_lock_of(id).await;
+        let Some(position) = due() else {
+            return Ok(());
+        };
+        let (viewer, read) = ((EventId(id), by), Read::AtLeast(position));
+        if Box::pin(self.grid.check_visible(viewer, read)).await? == Visibility::Public {
             hub.registry_of(id).mark_public(topic, position);
         }
         Ok(())

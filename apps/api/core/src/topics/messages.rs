@@ -51,8 +51,8 @@ pub(crate) fn hold_expired_message(
         hold_id: hold_id.0,
         seats: seats.iter().map(|seat| layout.label(*seat)).collect(),
     };
-    let of = Topic::Event(event_id.0);
-    let message = message::topic("hold_expired", of, &data, None, None);
+    let topic = Topic::Event(event_id.0);
+    let message = message::topic("hold_expired", topic, &data, None, None);
     Some((*buyer, message))
 }
 
@@ -64,10 +64,10 @@ pub(crate) fn seats_message(
     cursor: Cursor,
     at_ms: Option<u64>,
 ) -> Bytes {
-    let of = Topic::Event(event_id);
+    let topic = Topic::Event(event_id);
     let update = board.update(seats);
     let cursor = Some(cursor);
-    message::topic("seats_changed", of, &update, cursor, at_ms)
+    message::topic("seats_changed", topic, &update, cursor, at_ms)
 }
 
 /// A seat update or snapshot that covers a subscriber's missed changes. The board must include every change up to the cursor.
@@ -158,14 +158,17 @@ mod tests {
             seq: 0,
         };
         let messages = changes.iter().map(|change| {
-            let message = auction_message(change, euro, cursor, 9, true).expect("told");
+            let message = auction_message(change, euro, cursor, 9, true).expect("a message");
             String::from_utf8(message.to_vec()).expect("text")
         });
         let id = ID.to_string();
         let tail = r#","cursor":"2:5:0","timestamp":9}"#;
         let delivered = messages.map(|message| {
             let message = message.replace(&id, "ID");
-            message.strip_suffix(tail).expect("its place").to_owned()
+            message
+                .strip_suffix(tail)
+                .expect("the cursor and timestamp")
+                .to_owned()
         });
         let expected = [
             r#"{"type":"auction_started","auction_id":"ID","data":{"start_time":"2025-10-09T08:53:20.123Z"}"#,

@@ -34,7 +34,7 @@ pub struct MissingCreation;
 #[derive(Debug)]
 pub struct EventReplay {
     viewer: Option<UserId>,
-    of: Option<ReplayedEntity>,
+    entity: Option<ReplayedEntity>,
 }
 
 #[derive(Debug)]
@@ -47,7 +47,10 @@ impl EventReplay {
     /// Replays the messages for `viewer`, or only the public messages if that is `None`.
     #[must_use]
     pub fn new(viewer: Option<UserId>) -> Self {
-        Self { viewer, of: None }
+        Self {
+            viewer,
+            entity: None,
+        }
     }
 
     /// Returns the messages for one log entry. `changes` has all of the entry's changes to the auction or event, each with its
@@ -72,8 +75,8 @@ impl EventReplay {
             match change {
                 Change::Auction(change) => messages.extend(self.auction(change, cursor, at)?),
                 // Subscribers of a single auction get no messages about its invoice.
-                Change::Domain(Named(change)) if self.of.is_none() => {
-                    messages.extend(of_sale(change, cursor, at));
+                Change::Domain(Named(change)) if self.entity.is_none() => {
+                    messages.extend(sale_message(change, cursor, at));
                 }
                 Change::BoxOffice(change) => {
                     let (event_id, seats) =
@@ -85,13 +88,15 @@ impl EventReplay {
                 Change::WaitingRoom(_) | Change::Domain(_) => {}
             }
         }
-        if let (Some(ReplayedEntity::Event(board)), Some((event_id, seats))) = (&self.of, touched) {
+        if let (Some(ReplayedEntity::Event(board)), Some((event_id, seats))) =
+            (&self.entity, touched)
+        {
             let cursor = Cursor::after_entry(partition, index);
             let at_ms = Some(at.as_millis());
             if board.is_redrawn_after(index.saturating_sub(1)) {
-                let (of, cursor) = (Topic::Event(event_id.0), Some(cursor));
-                let whole = board.snapshot();
-                messages.push(message::topic("snapshot", of, &whole, cursor, at_ms));
+                let (topic, cursor) = (Topic::Event(event_id.0), Some(cursor));
+                let snapshot = board.snapshot();
+                messages.push(message::topic("snapshot", topic, &snapshot, cursor, at_ms));
             } else if !seats.is_empty() {
                 messages.push(seats_message(event_id.0, board, &seats, cursor, at_ms));
             }
@@ -106,12 +111,12 @@ impl EventReplay {
         at: Timestamp,
     ) -> Result<Option<Bytes>, MissingCreation> {
         if let auction::Change::AuctionCreated { auction, .. } = change {
-            self.of = Some(ReplayedEntity::Auction(auction.currency));
+            self.entity = Some(ReplayedEntity::Auction(auction.currency));
         }
         if matches!(change, auction::Change::ItemCreated { .. }) {
             return Ok(None);
         }
-        let Some(ReplayedEntity::Auction(currency)) = self.of else {
+        let Some(ReplayedEntity::Auction(currency)) = self.entity else {
             return Err(MissingCreation);
         };
         let own = self.viewer.is_some() && owner(change) == self.viewer;
@@ -133,10 +138,10 @@ impl EventReplay {
                 labels: Vec::new(),
             };
             let board = Board::new(layout, free).ok_or(MissingCreation)?;
-            self.of = Some(ReplayedEntity::Event(Box::new(board)));
+            self.entity = Some(ReplayedEntity::Event(Box::new(board)));
             return Ok(None);
         }
-        let Some(ReplayedEntity::Event(board)) = &mut self.of else {
+        let Some(ReplayedEntity::Event(board)) = &mut self.entity else {
             return Err(MissingCreation);
         };
         if let box_office::Change::EventEdited { event, .. } = change {
@@ -152,18 +157,18 @@ impl EventReplay {
 }
 
 /// The public message for a change event of a sale with lots.
-fn of_sale(change: &DomainChange, cursor: Cursor, at: Timestamp) -> Option<Bytes> {
+fn sale_message(change: &DomainChange, cursor: Cursor, at: Timestamp) -> Option<Bytes> {
     let kind = change.kind();
     let (DomainChange::Saleroom(_), Audience::Everybody { topic, entity }) =
         (change, kind.audience)
     else {
         return None;
     };
-    let (of, cursor) = (Topic::Declared(topic, entity), Some(cursor));
+    let (topic, cursor) = (Topic::Declared(topic, entity), Some(cursor));
     let at_ms = Some(at.as_millis());
     Some(message::topic(
         kind.name,
-        of,
+        topic,
         &Untagged(change),
         cursor,
         at_ms,
@@ -276,9 +281,9 @@ mod tests {
         let mut replay = EventReplay::new(None);
         replayed(&mut replay, 1, &[created]);
         assert!(replayed(&mut replay, 2, &[edited(small_hall())]).is_empty());
-        let whole = replayed(&mut replay, 3, &[edited(larger_hall()), held(5)]);
-        assert_eq!(whole.len(), 1, "{whole:?}");
-        assert!(whole[0].contains(r#""states":"aaaha""#), "{whole:?}");
+        let snapshot = replayed(&mut replay, 3, &[edited(larger_hall()), held(5)]);
+        assert_eq!(snapshot.len(), 1, "{snapshot:?}");
+        assert!(snapshot[0].contains(r#""states":"aaaha""#), "{snapshot:?}");
         assert!(replayed(&mut replay, 4, &[held(6)])[0].contains(r#"[["A-3-2","held"]]"#));
     }
 

@@ -46,18 +46,18 @@ pub(super) fn event_since(
     user: UserId,
 ) -> Option<(Vec<Bytes>, Cursor)> {
     let topic = registry.state::<EventTopic>(Topic::Event(event_id))?;
-    let present = board_cursor(registry, topic);
+    let current = board_cursor(registry, topic);
     // A client that is ahead must not get an older state.
-    if from > present {
+    if from > current {
         return None;
     }
     let (unseen, mut messages) = topic.since(from, user, registry.cursor().index)?;
     let board = topic.board.as_ref()?;
     if let Some(unseen) = unseen {
-        let update = unseen_message(event_id, board, &unseen, (present, &registry.epoch));
+        let update = unseen_message(event_id, board, &unseen, (current, &registry.epoch));
         messages.insert(0, update);
     }
-    Some((messages, present))
+    Some((messages, current))
 }
 
 /// Caches a replay of an event from the grid, which is complete up to `upto`.
@@ -84,9 +84,7 @@ pub(super) fn load_board(
     loaded: Loaded,
 ) -> Result<(), NoBoard> {
     let position = registry.cursor().index;
-    let topic = registry
-        .state_mut::<EventTopic>(Topic::Event(event_id))
-        .ok_or(NoBoard)?;
+    let topic: &mut EventTopic = registry.state_mut(Topic::Event(event_id)).ok_or(NoBoard)?;
     let expired = topic.load(loaded, position)?;
     // The follower delivers these with the pending seat update for the same holds.
     let dispatches = Vec::from_iter(expired.iter().map(|one| dispatch(event_id, topic, one)));
@@ -100,9 +98,7 @@ pub(super) fn with_board<T>(
     event_id: Uuid,
     read: impl FnOnce(&Board, Cursor) -> T,
 ) -> Result<T, NoBoard> {
-    let topic = registry
-        .state::<EventTopic>(Topic::Event(event_id))
-        .ok_or(NoBoard)?;
+    let topic: &EventTopic = registry.state(Topic::Event(event_id)).ok_or(NoBoard)?;
     let board = topic.board.as_ref().ok_or(NoBoard)?;
     Ok(read(board, board_cursor(registry, topic)))
 }
@@ -288,9 +284,9 @@ mod tests {
             load_board(&mut registry, ID, loaded("aaaaa", position)),
             Err(NoBoard)
         );
-        let present = registry.cursor();
+        let current = registry.cursor();
         assert_eq!(
-            load_board(&mut registry, ID, loaded("haaaa", present)),
+            load_board(&mut registry, ID, loaded("haaaa", current)),
             Ok(())
         );
     }

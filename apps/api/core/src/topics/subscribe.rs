@@ -4,6 +4,7 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Arc;
+use std::time::Instant;
 
 use app_rules::auctions::auction::AuctionView;
 use app_rules::ticketing::box_office::{self, Answer};
@@ -76,6 +77,16 @@ impl TopicSource for AppTopics {
         })
     }
 
+    fn position<'a>(
+        &'a self,
+        _: &'a Hub,
+        partition: PartitionId,
+        read: Read,
+        deadline: Instant,
+    ) -> Pending<'a, Cursor> {
+        self.grid.probe(partition, read, deadline)
+    }
+
     fn before_dispatch<'a>(
         &'a self,
         hub: &'a Hub,
@@ -97,7 +108,7 @@ impl AppTopics {
         (topic, kind): (Topic, &str),
         past: Past,
     ) -> Result<Opening, Failure> {
-        let watched = table::watched(kind).ok_or_else(|| Failure::not_found("no such topic"))?;
+        let declared = table::find(kind).ok_or_else(|| Failure::not_found("no such topic"))?;
         let by = subscriber.outlet.viewer();
         let registered = hub.registry_of(topic.id()).register(
             (topic, None),
@@ -106,10 +117,10 @@ impl AppTopics {
             Arc::clone(&subscriber.outlet),
         );
         // This also authorises a resuming client, which may have lost access while it was disconnected.
-        let stands = current_state(&self.grid, by, (watched, topic.id()), registered);
-        let (data, position) = match watched.kind.who {
-            Permission::Anybody | Permission::Watcher => hub.present(topic, stands).await?,
-            _ => stands
+        let read_state = current_state(&self.grid, by, (declared, topic.id()), registered);
+        let (data, position) = match declared.kind.who {
+            Permission::Anybody | Permission::Watcher => hub.present(topic, read_state).await?,
+            _ => read_state
                 .await
                 .map(|(data, position)| (Arc::new(data), position))?,
         };
@@ -143,7 +154,7 @@ impl AppTopics {
         let currency = match self.grid.known_currency(AuctionId(id)) {
             Some(currency) => currency,
             None => {
-                let _turn = hub.query_lock_of(id).await;
+                let _guard = hub.query_lock_of(id).await;
                 self.grid.auction_currency(AuctionId(id)).await?
             }
         };
@@ -160,14 +171,14 @@ impl AppTopics {
             Resumed::Replayed(opening) => return Ok(opening),
             Resumed::NeedsSnapshot(messages) => messages,
         };
-        let stands = async {
+        let read_state = async {
             let (view, reflected) = self
                 .grid
                 .auction(AuctionId(id), Read::AtLeast(registered))
                 .await?;
             Ok((view, reflected.position))
         };
-        let (view, position) = hub.present(topic, stands).await?;
+        let (view, position) = hub.present(topic, read_state).await?;
         let view = AuctionView::clone(&view);
         let mut view = auction(view, Some(subscriber.user()));
         // Snapshots never include the reserve price; the host reads it over HTTP.
@@ -188,7 +199,7 @@ impl AppTopics {
     ) -> Result<Opening, Failure> {
         // Check that the event exists before allocating state for it.
         if self.grid.known_event_currency(EventId(id)).is_none() {
-            let _turn = hub.query_lock_of(id).await;
+            let _guard = hub.query_lock_of(id).await;
             self.grid.event_currency(EventId(id)).await?;
         }
         let pace = subscriber.pace.of_state(hub.state_interval_ms);
@@ -199,7 +210,7 @@ impl AppTopics {
             Arc::clone(&subscriber.outlet),
         );
         if !has_board {
-            let _turn = hub.query_lock_of(id).await;
+            let _guard = hub.query_lock_of(id).await;
             let is_loaded = with_board(&hub.registry_of(id), id, |_, _| ()).is_ok();
             if !is_loaded {
                 self.read_board(hub, id, registered).await?;
@@ -282,10 +293,7 @@ impl AppTopics {
             let update = with_board(&registry, id, show);
             let update = update.map_err(|missing| NoReplay::Later(no_board(missing)))?;
             extend_event_back(&mut registry, id, past, replayed_to);
-            let mut messages = Vec::with_capacity(1 + own.len());
-            messages.extend(update);
-            messages.append(&mut own);
-            Ok((messages, replayed_to))
+            Ok((update.into_iter().chain(own).collect(), replayed_to))
         };
         let requester = (Topic::Event(id), subscriber.address);
         hub.find_missed(requester, (seen, registered), known, read)

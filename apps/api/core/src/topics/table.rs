@@ -113,7 +113,7 @@ pub static TOPIC_KINDS: &[DomainTopic] = &[
 ];
 
 /// Finds a kind of topic by its name.
-pub(crate) fn watched(name: &str) -> Option<&'static DomainTopic> {
+pub(crate) fn find(name: &str) -> Option<&'static DomainTopic> {
     TOPIC_KINDS.iter().find(|topic| topic.kind.name == name)
 }
 
@@ -121,10 +121,10 @@ pub(crate) fn watched(name: &str) -> Option<&'static DomainTopic> {
 pub(crate) async fn current_state(
     grid: &AppGrid,
     by: Actor,
-    (watched, id): (&DomainTopic, Uuid),
+    (topic, id): (&DomainTopic, Uuid),
     registered: Cursor,
 ) -> Result<(Box<RawValue>, Cursor), Failure> {
-    let query = (watched.snapshot_query)(id).with_caller(by);
+    let query = (topic.snapshot_query)(id).with_caller(by);
     let (answer, position) = answer(grid, id, query, Read::AtLeast(registered)).await?;
     check_allowed(&answer)?;
     Ok((answer_json(&answer), position))

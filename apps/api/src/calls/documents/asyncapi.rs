@@ -13,21 +13,21 @@ pub(super) fn amend(described: &ApiSchemas, document: &mut Value) {
     let messages = &mut document["components"]["messages"];
     forget_declared(messages);
     let by_hand = messages.clone();
-    let mut made = Map::new();
+    let mut generated = Map::new();
     for call in CALLS.iter() {
-        made.insert(
+        generated.insert(
             call.name.to_owned(),
             request(call, &described.calls[call.name].0),
         );
     }
-    made.extend(
+    generated.extend(
         described
             .events
             .iter()
             .map(|declared_event| (declared_event.name.clone(), event(declared_event))),
     );
-    made.insert("snapshot".to_owned(), snapshot(described));
-    for (name, message) in &made {
+    generated.insert("snapshot".to_owned(), snapshot(described));
+    for (name, message) in &generated {
         assert!(messages[name].is_null(), "{name} is described by hand too");
         messages[name] = message.clone();
     }
@@ -39,8 +39,8 @@ pub(super) fn amend(described: &ApiSchemas, document: &mut Value) {
         "/resumed/payload",
         "/goodbye/payload/properties/data/properties/resume/items",
     ] {
-        let names_one = messages.pointer_mut(at).expect("described");
-        names_one["properties"]["topic"]["enum"] = topics.clone();
+        let schema = messages.pointer_mut(at).expect("described");
+        schema["properties"]["topic"]["enum"] = topics.clone();
     }
     let names = messages.as_object().expect("an object").keys();
     let names = names.map(|name| {
@@ -57,7 +57,7 @@ pub(super) fn amend(described: &ApiSchemas, document: &mut Value) {
             .expect("a list");
         let by_hand = by_hand.as_object().expect("an object");
         named.retain(|known| by_hand.keys().any(|name| *known == reference(name)));
-        let more = made
+        let more = generated
             .keys()
             .filter(|name| described.calls.contains_key(name.as_str()) == are_requests);
         named.extend(more.map(reference));

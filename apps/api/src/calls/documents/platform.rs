@@ -9,9 +9,9 @@ use super::schemas::named_in;
 
 const RESUME: &str = "/components/messages/goodbye/payload/properties/data/properties/resume/items";
 
-pub(super) fn platform_subset(full: &str, present: &str) -> String {
-    let [mut document, present] =
-        [full, present].map(|text| serde_json::from_str::<Value>(text).expect("JSON"));
+pub(super) fn platform_subset(full: &str, current: &str) -> String {
+    let [mut document, current] =
+        [full, current].map(|text| serde_json::from_str::<Value>(text).expect("JSON"));
     let mut lists = Vec::from(
         [
             "/paths",
@@ -36,7 +36,7 @@ pub(super) fn platform_subset(full: &str, present: &str) -> String {
         lists.extend(parts.map(|part| format!("{payload}/{part}")));
     }
     for at in &lists {
-        match (document.pointer_mut(at), present.pointer(at)) {
+        match (document.pointer_mut(at), current.pointer(at)) {
             (Some(Value::Object(all)), Some(Value::Object(own))) => {
                 all.retain(|name, _| own.contains_key(name))
             }
@@ -49,7 +49,7 @@ pub(super) fn platform_subset(full: &str, present: &str) -> String {
     }
     // The one route that behaves differently.
     if let Some(home) = document.pointer_mut("/paths/~1") {
-        *home = present["paths"]["/"].clone();
+        *home = current["paths"]["/"].clone();
     }
     let schemas = document["components"]["schemas"].take();
     let mut wanted = BTreeSet::new();

@@ -17,7 +17,7 @@ use serde_json::{Map, Value, json};
 
 use crate::calls::{CALLS, own_codes};
 
-/// By which a part of a document is known to be made here.
+/// Marks the generated parts of a document.
 pub(super) const MARK: &str = "x-declared";
 
 /// How a topic is named in its messages.
@@ -61,7 +61,8 @@ impl ApiSchemas {
     pub(super) fn new() -> Self {
         let mut reading = generator(SchemaSettings::draft2020_12());
         let mut writing = generator(SchemaSettings::draft2020_12().for_serialize());
-        let mut output_schema = |describe: Describe| as_written(describe(&mut writing).to_value());
+        let mut output_schema =
+            |describe: Describe| without_nulls(describe(&mut writing).to_value());
         let calls = CALLS.iter().map(|call| {
             let sent = call.sent.map(|sent| sent(&mut reading).to_value());
             (call.name, (sent, output_schema(call.answer)))
@@ -78,22 +79,24 @@ impl ApiSchemas {
                 output_schema(describe::<EventSnapshotData<'_>>),
             ),
         ];
-        for watched in TOPIC_KINDS {
-            let topic = Topic::Named(watched.kind.name);
-            snapshots.push((topic, output_schema(watched.snapshot)));
-            events.extend(watched.events.iter().map(|(name, data)| Event {
+        for declared in TOPIC_KINDS {
+            let topic = Topic::Named(declared.kind.name);
+            snapshots.push((topic, output_schema(declared.snapshot)));
+            events.extend(declared.events.iter().map(|(name, data)| Event {
                 name: (*name).to_owned(),
                 topic,
                 summary: format!(
                     "Sent to the subscribers of the topic `{}` that it concerns.",
-                    watched.kind.name
+                    declared.kind.name
                 ),
                 data: output_schema(*data),
                 has: EACH,
             }));
         }
-        let written = writing.take_definitions(true).into_iter();
-        let mut schemas: Map<_, _> = written.map(|(name, of)| (name, as_written(of))).collect();
+        let outputs = writing.take_definitions(true).into_iter();
+        let mut schemas: Map<_, _> = outputs
+            .map(|(name, of)| (name, without_nulls(of)))
+            .collect();
         // A type that is both sent and returned keeps its request schema, which requires less.
         schemas.extend(reading.take_definitions(true));
         for call in CALLS.iter().filter(|call| call.takes_partial) {
@@ -196,7 +199,7 @@ fn of_auctions_and_events(output_schema: &mut impl FnMut(Describe) -> Value) -> 
         ),
     ];
     let each = output_schema(describe::<AuctionEventData>);
-    for data in each["anyOf"].as_array().expect("one an event") {
+    for data in each["anyOf"].as_array().expect("one schema per event") {
         let name = data["title"].as_str().expect("its type");
         events.push(event(
             name,
@@ -209,8 +212,8 @@ fn of_auctions_and_events(output_schema: &mut impl FnMut(Describe) -> Value) -> 
     events
 }
 
-/// A field that is left out where there is nothing in it is never null, unless it says so.
-fn as_written(mut schema: Value) -> Value {
+/// An optional field of a response is omitted and never null, unless it is marked `nullable`.
+fn without_nulls(mut schema: Value) -> Value {
     let required = schema["required"].as_array().cloned().unwrap_or_default();
     let fields = schema.get_mut("properties").and_then(Value::as_object_mut);
     for (name, field) in fields.into_iter().flatten() {
@@ -224,7 +227,7 @@ fn as_written(mut schema: Value) -> Value {
         _ => Vec::new(),
     };
     for value in inner {
-        *value = as_written(value.take());
+        *value = without_nulls(value.take());
     }
     schema
 }

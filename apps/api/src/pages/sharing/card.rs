@@ -37,7 +37,7 @@ pub(super) fn picture_address(origin: &str, id: &str) -> String {
 
 impl Card {
     /// The HTML that replaces the plain page's `<title>` element.
-    pub(super) fn head(&self, house: &str, origin: &str, address: &str) -> String {
+    pub(super) fn head(&self, site_name: &str, origin: &str, address: &str) -> String {
         let url = format!("{origin}{address}");
         let picture = self.picture.as_ref().map(|id| picture_address(origin, id));
         let card_type = picture
@@ -46,13 +46,13 @@ impl Card {
         let mut head = format!(
             "<title translate=\"no\">{} · {}</title>\n<link rel=\"canonical\" href=\"{}\">",
             escaped(&self.title),
-            escaped(house),
+            escaped(site_name),
             escaped(&url)
         );
         for (kind, name, content) in [
             ("name", "description", self.description.as_str()),
             ("property", "og:type", "website"),
-            ("property", "og:site_name", house),
+            ("property", "og:site_name", site_name),
             ("property", "og:title", self.title.as_str()),
             ("property", "og:description", self.description.as_str()),
             ("property", "og:url", url.as_str()),
@@ -77,7 +77,7 @@ impl Card {
 }
 
 /// Replaces a page's `<title>` element with `head`.
-pub(super) fn put_in(page: &str, head: &str) -> Option<String> {
+pub(super) fn replace_title(page: &str, head: &str) -> Option<String> {
     let (before, rest) = page.split_once("<title>")?;
     let (_, after) = rest.split_once("</title>")?;
     Some([before, head, after].concat())
@@ -99,7 +99,7 @@ mod tests {
             data: Some(json!({"name": name})),
         };
         let head = card.head(name, "https://a.example", "/event/1");
-        let page = put_in("<head><title>Tickets</title></head>", &head).expect("a title");
+        let page = replace_title("<head><title>Tickets</title></head>", &head).expect("a title");
         let tags: Vec<_> = page.split('<').skip(1).collect();
         assert_eq!(tags.len(), 15, "{page}");
         assert!(tags[4].ends_with("&amp;amp; · a b\">\n"), "{page}");

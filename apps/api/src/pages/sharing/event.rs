@@ -54,14 +54,14 @@ pub(super) async fn of_event(shared: &Shared, origin: &str, id: Uuid) -> Option<
     let own = rules.time_zone.as_deref();
     let own = own.and_then(|name| TimeZone::get(name).ok());
     let line = lines.iter().find(|line| line.event_id == event_id);
-    let standing = EventState {
+    let state = EventState {
         show: *show,
         rules,
         zone: own.unwrap_or_else(|| shared.core().issuer.time_zone()),
         is_sold_out: line.is_some_and(|line| line.available == 0),
         now: gateway::convert::now().into(),
     };
-    Some(standing.card(origin))
+    Some(state.card(origin))
 }
 
 pub(super) async fn of_artist(shared: &Shared, artist_id: Uuid) -> Option<Card> {
@@ -80,7 +80,7 @@ pub(super) async fn of_artist(shared: &Shared, artist_id: Uuid) -> Option<Card> 
 }
 
 /// Removes null and empty fields from an object.
-fn filled(mut object: Value) -> Value {
+fn without_empty_fields(mut object: Value) -> Value {
     if let Some(fields) = object.as_object_mut() {
         fields.retain(|_, value| !value.is_null() && value != "" && *value != json!([]));
     }
@@ -88,20 +88,20 @@ fn filled(mut object: Value) -> Value {
 }
 
 impl EventState {
-    fn written(&self, at: Moment, format: &str) -> Option<String> {
+    fn format_time(&self, at: Moment, format: &str) -> Option<String> {
         let at = jiff::Timestamp::from_millisecond(i64::try_from(at.0.as_millis()).ok()?).ok()?;
         Some(at.to_zoned(self.zone.clone()).strftime(format).to_string())
     }
 
     /// Formats a time in the venue's time zone, with its UTC offset.
     fn time(&self, at: Moment) -> Option<String> {
-        self.written(at, "%Y-%m-%dT%H:%M:%S%:z")
+        self.format_time(at, "%Y-%m-%dT%H:%M:%S%:z")
     }
 
     fn card(&self, origin: &str) -> Card {
         let Self { show, rules, .. } = self;
         // A numeric date, because a card is not localised.
-        let time = self.written(show.starts_at, "%Y-%m-%d %H:%M");
+        let time = self.format_time(show.starts_at, "%Y-%m-%d %H:%M");
         let reason = rules.cancelled.as_ref().and_then(|it| it.reason.as_deref());
         let description = reason.or(show.about.description.as_deref());
         let (artist, venue) = (Some(show.artist.as_str()), Some(show.venue.as_str()));
@@ -131,7 +131,7 @@ impl EventState {
         let page_of = |id| format!("{origin}{}", Subject::Artist(id).address());
         let performer = json!({"@type": "PerformingGroup", "name": show.artist, "url": about.artist_id.map(page_of)});
         let organizer = show.billing.issuer.as_ref();
-        filled(json!({
+        without_empty_fields(json!({
             "@context": "https://schema.org",
             "@type": "Event",
             "name": show.name,
@@ -149,7 +149,7 @@ impl EventState {
                 "name": show.venue,
                 "address": {"@type": "PostalAddress", "name": address},
             },
-            "performer": (!show.artist.is_empty()).then(|| filled(performer)),
+            "performer": (!show.artist.is_empty()).then(|| without_empty_fields(performer)),
             "organizer": organizer.map(|party| json!({"@type": "Organization", "name": party.name})),
             "offers": self.offer(&url),
         }))
@@ -170,7 +170,7 @@ impl EventState {
             (false, true) => "PreOrder",
             (false, false) => "InStock",
         };
-        Some(filled(json!({
+        Some(without_empty_fields(json!({
             "@type": "Offer",
             "url": url,
             "price": price.currency.format_amount(price.minor),
@@ -193,7 +193,7 @@ mod tests {
     #[test]
     fn an_event_card_has_the_venues_local_time_and_the_current_price_and_status() {
         let euros = |amount| json!([{"amount": amount, "currency": "EUR"}]);
-        let mut standing = EventState {
+        let mut state = EventState {
             show: read(json!({
                 "event_id": Uuid::nil(), "version": 1, "hall_version": 1, "name": "Night", "artist": "", "venue": "Arena",
                 "starts_at": "2030-07-01T18:00:00Z", "on_sale_at": "2030-01-01T09:00:00Z",
@@ -206,7 +206,7 @@ mod tests {
             is_sold_out: false,
             now: read(json!("2029-12-01T00:00:00Z")),
         };
-        let data = standing.data("https://a.example");
+        let data = state.data("https://a.example");
         assert_eq!(data["startDate"], "2030-07-01T20:00:00+02:00");
         assert_eq!(data["location"]["address"]["name"], "Kai 1, Hamburg");
         assert_eq!(data["offers"]["validFrom"], "2030-01-01T10:00:00+01:00");
@@ -217,17 +217,17 @@ mod tests {
         );
         assert!(data.get("performer").is_none() && data.get("image").is_none());
 
-        (standing.now, standing.is_sold_out) = (read(json!("2030-03-01T00:00:00Z")), true);
+        (state.now, state.is_sold_out) = (read(json!("2030-03-01T00:00:00Z")), true);
         let at = "2030-06-01T18:00:00Z";
-        standing.rules = read(json!({"moved": {"at": at, "from": at, "return_until": at}}));
-        let data = standing.data("https://a.example");
+        state.rules = read(json!({"moved": {"at": at, "from": at, "return_until": at}}));
+        let data = state.data("https://a.example");
         assert_eq!(data["eventStatus"], "https://schema.org/EventRescheduled");
         assert_eq!(data["previousStartDate"], "2030-06-01T20:00:00+02:00");
         assert_eq!(data["offers"]["price"], "30.00");
         assert_eq!(data["offers"]["availability"], "https://schema.org/SoldOut");
 
-        standing.rules.cancelled = Some(read(json!({"at": at})));
-        let data = standing.data("https://a.example");
+        state.rules.cancelled = Some(read(json!({"at": at})));
+        let data = state.data("https://a.example");
         assert_eq!(data["eventStatus"], "https://schema.org/EventCancelled");
         assert!(data.get("offers").is_none() && data.get("previousStartDate").is_none());
     }

@@ -25,9 +25,9 @@ use xxhash_rust::xxh3::xxh3_128;
 use subject::Subject;
 
 /// The maximum number of cached pages, of about 20 kB each.
-const REMEMBERED_MAX: usize = 512;
+const CACHED_MAX: usize = 512;
 /// Their total size before compression, in bytes.
-const REMEMBERED_BYTES_MAX: usize = 32 << 20;
+const CACHED_BYTES_MAX: usize = 32 << 20;
 /// How long a generated page is cached.
 const FRESH_FOR: Duration = Duration::from_secs(10);
 /// How long a missing or failed result is cached.
@@ -45,14 +45,14 @@ const HOST_BYTES_MAX: usize = 260;
 #[derive(Debug)]
 pub(super) struct Sharing {
     /// Each file with its expiry time, keyed by a hash of all its inputs other than the query results.
-    remembered: Cache<u128, (Instant, Option<Arc<File>>)>,
+    cache: Cache<u128, (Instant, Option<Arc<File>>)>,
     lookup_permits: Semaphore,
 }
 
 impl Default for Sharing {
     fn default() -> Self {
         Self {
-            remembered: Cache::within_bytes(REMEMBERED_MAX, REMEMBERED_BYTES_MAX, |(_, page)| {
+            cache: Cache::within_bytes(CACHED_MAX, CACHED_BYTES_MAX, |(_, page)| {
                 page.as_ref().map_or(0, |page| page.bytes.len())
             }),
             lookup_permits: Semaphore::new(LOOKUPS_MAX),
@@ -69,7 +69,7 @@ impl Sharing {
         subject: Subject,
         plain: &File,
     ) -> Option<Arc<File>> {
-        let making = async {
+        let render = async {
             let card = match subject {
                 Subject::Event(id) => event::of_event(shared, origin, id).await,
                 Subject::Artist(id) => event::of_artist(shared, id).await,
@@ -79,45 +79,45 @@ impl Sharing {
             };
             let house = shared.settings.house.name.trim();
             let head = card?.head(house, origin, &subject.address());
-            let page = card::put_in(std::str::from_utf8(&plain.bytes).ok()?, &head)?;
+            let page = card::replace_title(std::str::from_utf8(&plain.bytes).ok()?, &head)?;
             Some(File::new("page.html", page.into()))
         };
         let name = format!("{origin}{} {}", subject.address(), plain.tag);
-        self.once(&name, CARD_TIMEOUT, making).await
+        self.cached(&name, CARD_TIMEOUT, render).await
     }
 
     /// The sitemap of upcoming events and running sales.
     pub(super) async fn sitemap(&self, shared: &Shared, origin: &str) -> Option<Arc<File>> {
-        let making = async {
+        let render = async {
             let text = sitemap::write(shared, origin).await?;
             Some(File::new("sitemap.xml", text.into()))
         };
-        self.once(origin, SITEMAP_TIMEOUT, making).await
+        self.cached(origin, SITEMAP_TIMEOUT, render).await
     }
 
-    async fn once(
+    async fn cached(
         &self,
         name: &str,
         time_limit: Duration,
-        making: impl Future<Output = Option<File>>,
+        render: impl Future<Output = Option<File>>,
     ) -> Option<Arc<File>> {
         let (key, now) = (xxh3_128(name.as_bytes()), Instant::now());
-        let (until, old) = self.remembered.get(key).unwrap_or((now, None));
-        let turn = (until <= now).then(|| self.lookup_permits.try_acquire().ok());
-        let Some(_turn) = turn.flatten() else {
+        let (until, old) = self.cache.get(key).unwrap_or((now, None));
+        let permit = (until <= now).then(|| self.lookup_permits.try_acquire().ok());
+        let Some(_permit) = permit.flatten() else {
             return old;
         };
         // Extend the old entry, so that concurrent requests do not repeat the query.
-        self.remembered.insert(key, (now + time_limit, old));
-        let made = tokio::time::timeout(time_limit, making)
+        self.cache.insert(key, (now + time_limit, old));
+        let file = tokio::time::timeout(time_limit, render)
             .await
             .ok()
             .flatten();
-        let made = made.map(Arc::new);
-        let lasting = made.as_ref().map_or(MISSED_FOR, |_| FRESH_FOR);
-        let until = Instant::now() + lasting;
-        self.remembered.insert(key, (until, made.clone()));
-        made
+        let file = file.map(Arc::new);
+        let ttl = file.as_ref().map_or(MISSED_FOR, |_| FRESH_FOR);
+        let until = Instant::now() + ttl;
+        self.cache.insert(key, (until, file.clone()));
+        file
     }
 }
 
@@ -160,16 +160,16 @@ mod tests {
     #[tokio::test]
     async fn concurrent_requests_share_one_lookup_and_a_timeout_leaves_the_plain_page() {
         let (sharing, lookups) = (Sharing::default(), Cell::new(0));
-        let making = async || {
+        let render = async || {
             lookups.set(lookups.get() + 1);
             tokio::task::yield_now().await;
             Some(File::new("page.html", "card".into()))
         };
         let long = Duration::from_secs(600);
-        let crowd = join_all((0..100).map(|_| sharing.once("a", long, making()))).await;
+        let crowd = join_all((0..100).map(|_| sharing.cached("a", long, render()))).await;
         assert_eq!((lookups.get(), crowd.iter().flatten().count()), (1, 1));
-        assert!(sharing.once("a", long, making()).await.is_some());
-        let silent = sharing.once("b", Duration::ZERO, std::future::pending());
+        assert!(sharing.cached("a", long, render()).await.is_some());
+        let silent = sharing.cached("b", Duration::ZERO, std::future::pending());
         assert!(silent.await.is_none());
         assert_eq!(lookups.get(), 1);
     }

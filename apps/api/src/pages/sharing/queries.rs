@@ -1,11 +1,11 @@
 //! Anonymous queries for cards. Any replica may answer, and a failure counts as no result.
 
 use app_api_core::AppGrid;
+use app_rules::LEVEL_HALLS;
 use app_rules::auctions::auction::Actor;
 use app_rules::auctions::saleroom;
 use app_rules::domains::{Answer, DomainQuery};
 use app_rules::ticketing::show;
-use app_rules::{LEVEL_HALLS, Named, Query};
 use grid::Read;
 use grid_core::PartitionId;
 
@@ -14,12 +14,8 @@ pub(super) async fn public_query(
     partition: PartitionId,
     query: DomainQuery,
 ) -> Option<Answer> {
-    let query = Query::Domain(Named(query));
-    let response = grid.query_once(partition, query, Read::Stale, grid.deadline());
-    match response.await.ok()?.0 {
-        app_rules::Answer::Domain(Named(answer)) => Some(answer),
-        _ => None,
-    }
+    let response = grid.query_domain(partition, query, Read::Stale, grid.deadline());
+    Some(response.await.ok()?.0)
 }
 
 pub(super) async fn query_shows(

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use app_api_core::{AppGrid, CoreExt, calls};
 use app_rules::auctions::auction::Actor;
-use app_rules::domains::{self, Answer, DomainQuery};
+use app_rules::domains::{Answer, DomainQuery};
 use app_rules::ticketing::order::{Order, OrderTicket};
 use app_rules::ticketing::show::{self, OfficeQuery, QueryKind, Right};
 use app_rules::{EventId, HoldId, TicketId};
@@ -13,11 +13,10 @@ use axum::Router;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, header};
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use axum::routing::get;
-use gateway::connection::http::{self, AuthenticatedCaller, Problem};
+use gateway::connection::http::{self, AuthenticatedCaller, HttpResult};
 use gateway::{ErrorCode, Failure, Shared};
-use grid::Read;
 use serde::Deserialize;
 use tickets::PAGE;
 
@@ -38,11 +37,8 @@ struct TicketFilter {
 async fn query_show(grid: &AppGrid, by: Actor, wanted: QueryKind) -> Result<show::Answer, Failure> {
     let query = DomainQuery::Show(wanted.into());
     let entity = query.entity(by.user);
-    let response = calls::answer(grid, entity, query.with_caller(by), Read::Linearizable);
-    match response.await?.0 {
-        Answer::Show(show::Answer::Refused(rejection)) => {
-            Err(calls::refused(domains::Rejection::Show(rejection)))
-        }
+    match calls::read(grid, entity, query.with_caller(by)).await? {
+        Answer::Show(show::Answer::Refused(rejection)) => Err(calls::refused(rejection.into())),
         Answer::Show(answer) => Ok(answer),
         _ => Err(Failure::unexpected("another domain's answer")),
     }
@@ -85,7 +81,7 @@ async fn pages(
     Path((event_id, order_id)): Path<(String, String)>,
     which: Result<Query<TicketFilter>, QueryRejection>,
     headers: HeaderMap,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     let ids = (EventId(http::id(&event_id)?), HoldId(http::id(&order_id)?));
     let Query(which) = which.map_err(|_| Failure::bad_request("ticket_id: a ticket's id"))?;
     let order = printable(shared.app_grid(), known.caller.actor(), ids).await?;
@@ -105,7 +101,7 @@ async fn pages(
     let mut printed = Vec::new();
     for ticket in order.tickets.iter().filter(is_wanted) {
         let which = (ticket.ticket_id, ticket.seat.as_str());
-        let Some(good) = event.ticket(shared.app_grid(), which).await? else {
+        let Some(valid) = event.ticket(shared.app_grid(), which).await? else {
             continue;
         };
         let holder = buyer
@@ -113,11 +109,11 @@ async fn pages(
             .and_then(|buyer| buyer.name_at(order.event_id, &ticket.seat));
         let name = holder.cloned();
         let reader = Reader { name, language };
-        printed.push(event.printed_ticket(&shared.core().signer, which, Some(&good), reader));
+        printed.push(event.printed_ticket(&shared.core().signer, which, Some(&valid), reader));
     }
     if printed.is_empty() {
         return Err(Failure::not_found("the order's buyer has no such valid ticket").into());
     }
-    let written = files::print_pages(&shared.core().issuer, printed).await?;
-    Ok(([(header::CONTENT_TYPE, PAGE.media_type())], written).into_response())
+    let pdf = files::print_pages(&shared.core().issuer, printed).await?;
+    Ok(([(header::CONTENT_TYPE, PAGE.media_type())], pdf).into_response())
 }

@@ -8,9 +8,9 @@ use app_rules::EventId;
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, header};
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use axum::routing::get;
-use gateway::connection::http::{self, AuthenticatedCaller, Problem};
+use gateway::connection::http::{self, AuthenticatedCaller, HttpResult};
 use gateway::{Failure, Shared};
 use tickets::{FORMATS, GOOGLE, TicketFormat};
 
@@ -35,7 +35,7 @@ async fn ticket(
     ticket_id: String,
     headers: HeaderMap,
     format: &'static dyn TicketFormat,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     if !format.is_offered(&shared.core().issuer) {
         return Err(Failure::not_found("this site does not issue passes of this kind").into());
     }
@@ -51,12 +51,9 @@ async fn ticket(
     };
     let mut ticket = files::printed(&shared, reader, own, &event).await?;
     if format.name() == GOOGLE.name() {
-        shared
-            .state()
-            .google
-            .introduce(&shared.core().issuer, &mut ticket)
-            .await;
+        let google = &shared.state().google;
+        google.register(&shared.core().issuer, &mut ticket).await;
     }
-    let written = files::print(&shared.core().issuer, ticket, format).await?;
-    Ok(([(header::CONTENT_TYPE, format.media_type())], written).into_response())
+    let file = files::print(&shared.core().issuer, ticket, format).await?;
+    Ok(([(header::CONTENT_TYPE, format.media_type())], file).into_response())
 }

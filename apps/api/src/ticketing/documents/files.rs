@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use app_api_core::grid::no_event;
 use app_api_core::protocol::view::OwnTicketView;
 use app_api_core::ticketing::views::place_name;
 use app_api_core::{AppGrid, CoreExt, calls, convert};
@@ -12,7 +13,6 @@ use app_rules::ticketing::order;
 use app_rules::{EventId, LEVEL_HALLS, TicketId};
 use axum::http::{HeaderMap, header};
 use gateway::{ErrorCode, Failure, Shared};
-use grid::Read;
 use jiff::tz::TimeZone;
 use tickets::{
     Issuer, Language, Place, PrintedEvent, PrintedTicket, TicketFormat, TicketSigner, Unwritable,
@@ -51,9 +51,8 @@ pub(crate) struct KnownEvent {
 impl KnownEvent {
     pub(crate) async fn of(grid: &AppGrid, event_id: EventId) -> Result<Self, Failure> {
         let query = DomainQuery::Tickets(order::Query::Rules { event_id });
-        let response = calls::answer(grid, event_id.0, query, Read::Linearizable);
-        match response.await? {
-            (Answer::Tickets(order::Answer::Rules(rules)), _) => Ok(Self {
+        match calls::read(grid, event_id.0, query).await? {
+            Answer::Tickets(order::Answer::Rules(rules)) => Ok(Self {
                 view: event(grid, event_id).await?,
                 rules,
             }),
@@ -91,22 +90,22 @@ impl KnownEvent {
             seat: seat.to_owned(),
             ticket_id,
         });
-        match calls::answer(grid, event_id.0, query, Read::Linearizable).await? {
-            (Answer::Tickets(order::Answer::Ticket(good)), _) => Ok(good),
+        match calls::read(grid, event_id.0, query).await? {
+            Answer::Tickets(order::Answer::Ticket(valid)) => Ok(valid),
             _ => Err(Failure::unexpected("expected a ticket")),
         }
     }
 
-    /// A ticket's content. `good` is the result of [`Self::ticket`].
+    /// A ticket's content. `valid` is the result of [`Self::ticket`].
     pub(crate) fn printed_ticket(
         &self,
         signer: &TicketSigner,
         (ticket_id, seat): (TicketId, &str),
-        good: Option<&order::TicketHolder>,
+        valid: Option<&order::TicketHolder>,
         Reader { name, language }: Reader,
     ) -> PrintedTicket {
-        let kind = good.map(|good| good.kind).unwrap_or_default();
-        let price = convert::money(good.map_or(0, |good| good.price), self.view.currency);
+        let kind = valid.map(|valid| valid.kind).unwrap_or_default();
+        let price = convert::money(valid.map_or(0, |valid| valid.price), self.view.currency);
         PrintedTicket {
             ticket_id: ticket_id.0,
             language,
@@ -114,7 +113,7 @@ impl KnownEvent {
             seat: seat_name(language, seat, kind),
             seat_label: seat.to_owned(),
             holder: name,
-            group: good.and_then(|good| good.group.clone()),
+            group: valid.and_then(|valid| valid.group.clone()),
             price: format!("{} {}", price.amount, price.currency),
             code: signer.code(ticket_id.0, self.view.event_id.0, seat),
             is_known_to_google: false,
@@ -123,12 +122,10 @@ impl KnownEvent {
 }
 
 async fn event(grid: &AppGrid, event_id: EventId) -> Result<box_office::EventView, Failure> {
-    let partition = grid.layout.partition_of(event_id.0);
     let query = box_office::Query::Event { event_id };
-    let response = grid.query_box_office(partition, query, Read::Linearizable);
-    match response.await?.0 {
+    match grid.read_event(event_id, query).await? {
         box_office::Answer::Event(Some(event)) => Ok(event),
-        box_office::Answer::Event(None) => Err(Failure::not_found("there is no such event")),
+        box_office::Answer::Event(None) => Err(no_event()),
         _ => Err(Failure::unexpected("expected an event")),
     }
 }
@@ -161,44 +158,44 @@ pub(crate) async fn printed(
 ) -> Result<PrintedTicket, Failure> {
     let which = (TicketId(own.ticket.ticket_id), own.ticket.seat.as_str());
     // Below this level there are no groups or tables, and a node may not know the query.
-    let good = match shared.grid.client.feature_level() >= LEVEL_HALLS {
+    let valid = match shared.grid.client.feature_level() >= LEVEL_HALLS {
         true => event.ticket(shared.app_grid(), which).await?,
         false => None,
     };
     let price = &own.ticket.price;
     Ok(PrintedTicket {
         price: format!("{} {}", price.amount, price.currency),
-        ..event.printed_ticket(&shared.core().signer, which, good.as_ref(), reader)
+        ..event.printed_ticket(&shared.core().signer, which, valid.as_ref(), reader)
     })
 }
 
 /// Renders a ticket in one format.
 pub(crate) async fn print(
-    house: &Arc<Issuer>,
+    issuer: &Arc<Issuer>,
     ticket: PrintedTicket,
     format: &'static dyn TicketFormat,
 ) -> Result<Vec<u8>, Failure> {
-    let house = Arc::clone(house);
-    render_blocking(move || format.write(&ticket, &house)).await
+    let issuer = Arc::clone(issuer);
+    render_blocking(move || format.write(&ticket, &issuer)).await
 }
 
 /// Renders several tickets as one PDF.
 pub(crate) async fn print_pages(
-    house: &Arc<Issuer>,
+    issuer: &Arc<Issuer>,
     all: Vec<PrintedTicket>,
 ) -> Result<Vec<u8>, Failure> {
-    let house = Arc::clone(house);
-    render_blocking(move || tickets::pages(&all, &house)).await
+    let issuer = Arc::clone(issuer);
+    render_blocking(move || tickets::pages(&all, &issuer)).await
 }
 
 /// Renders on a blocking thread, because a PDF takes some milliseconds.
 async fn render_blocking(
     write: impl FnOnce() -> Result<Vec<u8>, Unwritable> + Send + 'static,
 ) -> Result<Vec<u8>, Failure> {
-    let written = tokio::task::spawn_blocking(write).await;
-    let written = written.map_err(|error| error.to_string());
-    let written = written.and_then(|written| written.map_err(|error| error.to_string()));
-    written.map_err(|error| {
+    let rendered = tokio::task::spawn_blocking(write).await;
+    let rendered = rendered.map_err(|error| error.to_string());
+    let rendered = rendered.and_then(|rendered| rendered.map_err(|error| error.to_string()));
+    rendered.map_err(|error| {
         tracing::error!(%error, "a ticket could not be rendered");
         Failure::new(ErrorCode::Internal, "the ticket could not be rendered")
     })

@@ -13,7 +13,7 @@ use tickets::{GoogleClass, Issuer, PrintedTicket};
 const EVENTS_CACHED_MAX: usize = 128;
 
 /// How long a download waits for the event's registration.
-const INTRODUCE_TIMEOUT: Duration = Duration::from_secs(3);
+const REGISTER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Registers an event with Google, and returns whether that succeeded.
 pub struct EventPublisher(
@@ -23,46 +23,46 @@ pub struct EventPublisher(
 
 impl fmt::Debug for EventPublisher {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("IntroducesEvents")
+        f.write_str("EventPublisher")
     }
 }
 
 /// The function that registers events, and the events that are registered.
 #[derive(Debug)]
 pub(crate) struct GoogleWallet {
-    introduces: OnceLock<EventPublisher>,
+    publisher: OnceLock<EventPublisher>,
     /// The time at which each was last rescheduled.
-    introduced: Cache<EventId, u64>,
+    registered: Cache<EventId, u64>,
 }
 
 impl Default for GoogleWallet {
     fn default() -> Self {
         Self {
-            introduces: OnceLock::new(),
-            introduced: Cache::new(EVENTS_CACHED_MAX),
+            publisher: OnceLock::new(),
+            registered: Cache::new(EVENTS_CACHED_MAX),
         }
     }
 }
 
 impl GoogleWallet {
     /// Only the first call has an effect.
-    pub(crate) fn set(&self, how: EventPublisher) {
-        let _ = self.introduces.set(how);
+    pub(crate) fn set(&self, publisher: EventPublisher) {
+        let _ = self.publisher.set(publisher);
     }
 
     /// Registers a ticket's event if possible, and marks the ticket for a short link.
-    pub(crate) async fn introduce(&self, house: &Issuer, ticket: &mut PrintedTicket) {
+    pub(crate) async fn register(&self, issuer: &Issuer, ticket: &mut PrintedTicket) {
         let event = &ticket.event;
         let event_id = EventId(event.event_id);
-        if self.introduced.get(event_id) == Some(event.moved_ms) {
+        if self.registered.get(event_id) == Some(event.moved_ms) {
             ticket.is_known_to_google = true;
             return;
         }
-        let class = house.google_class(event).ok().flatten();
-        if let (Some(class), Some(EventPublisher(introduce))) = (class, self.introduces.get()) {
-            let introducing = tokio::time::timeout(INTRODUCE_TIMEOUT, introduce(class));
-            if introducing.await == Ok(true) {
-                self.introduced.insert(event_id, event.moved_ms);
+        let class = issuer.google_class(event).ok().flatten();
+        if let (Some(class), Some(EventPublisher(register))) = (class, self.publisher.get()) {
+            let registering = tokio::time::timeout(REGISTER_TIMEOUT, register(class));
+            if registering.await == Ok(true) {
+                self.registered.insert(event_id, event.moved_ms);
                 ticket.is_known_to_google = true;
             }
         }

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use app_api_core::convert::{money_text as money, zoned_text as zoned};
+use app_api_core::convert::zoned_text;
 use app_api_core::ticketing::views::{own_ticket, place_name};
 use app_api_core::{CoreExt, calls};
 use app_rules::accounts::person::{self, AccountPart, Mail, MailKind, Mute, Subject};
@@ -13,14 +13,12 @@ use app_rules::ticketing::{box_office, order};
 use app_rules::{LEVEL_TERMS, Moment, Named, UserId};
 use axum::Router;
 use axum::extract::{Query as QueryString, State};
-use axum::response::Response;
 use axum::routing::post;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use gateway::calls::Operation;
-use gateway::connection::http::{Problem, ok};
+use gateway::connection::http::{HttpResult, ok};
 use gateway::{Failure, Shared};
-use grid::Read;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tickets::{CALENDAR, Issuer, Language, PAGE, PrintedTicket, TicketSigner};
@@ -29,7 +27,7 @@ use uuid::Uuid;
 use super::files::{self, KnownEvent, Reader};
 use crate::accounts::guest_key::ReturnLink;
 use crate::accounts::{gifts, guest_access, profile, store};
-use crate::auctions::mails::{add_of_sale, page_of_lots};
+use crate::auctions::mails::{add_sale_details, page_of_lots};
 use crate::state::StateExt;
 
 /// An email with more tickets only links to them.
@@ -74,8 +72,8 @@ pub(crate) async fn content(
         .map(|id| format!("{:.8}", id.to_string()))
         .into();
     fields["is_free"] = mail.money.is_some_and(|amount| amount.minor == 0).into();
-    fields["money"] = mail.money.map(money).into();
-    add_of_sale(shared, user, mail, &mut fields).await?;
+    fields["money"] = mail.money.map(|money| money.to_string()).into();
+    add_sale_details(shared, user, mail, &mut fields).await?;
     let Some(event_id) = mail.event_id else {
         return Ok((fields, Vec::new()));
     };
@@ -115,8 +113,8 @@ async fn seat_names(
     {
         let seats = mail.seats.iter().take(TICKETS_MAX).cloned().collect();
         let query = domains::DomainQuery::Tickets(order::Query::SeatKinds { event_id, seats });
-        let response = calls::answer(shared.app_grid(), event_id.0, query, Read::Linearizable);
-        let (domains::Answer::Tickets(order::Answer::SeatKinds(found)), _) = response.await? else {
+        let response = calls::read(shared.app_grid(), event_id.0, query);
+        let domains::Answer::Tickets(order::Answer::SeatKinds(found)) = response.await? else {
             return Err(Failure::unexpected("expected the kinds of seats"));
         };
         kinds = found;
@@ -140,8 +138,8 @@ async fn login_link(shared: &Shared, handle: Uuid) -> Result<Value, Failure> {
 
 /// The link to a gift, which gives no access to the sender's other data.
 async fn gift_link(shared: &Shared, from: UserId, gift_id: Uuid) -> Result<Value, Failure> {
-    let gift = gifts::one(shared.app_grid(), from, gift_id).await?;
-    let until = gift.map(|gift| zoned(gift.until, &shared.core().issuer.time_zone()));
+    let gift = gifts::find(shared.app_grid(), from, gift_id).await?;
+    let until = gift.map(|gift| zoned_text(gift.until, &shared.core().issuer.time_zone()));
     let page = format!("/gift#{}", gifts::link(shared, from, gift_id));
     Ok(json!({"pages": {"gift": page}, "until": until}))
 }
@@ -159,7 +157,7 @@ async fn own_pages(shared: &Shared, user: UserId, mail: &Mail) -> Result<Value, 
         false => None,
     };
     let page = |name: &str| match &return_link {
-        Some(way) => format!("/login#{name}={way}"),
+        Some(token) => format!("/login#{name}={token}"),
         None => format!("/{name}"),
     };
     let about = match (mail.kind, mail.about, mail.event_id) {
@@ -183,9 +181,9 @@ async fn own_pages(shared: &Shared, user: UserId, mail: &Mail) -> Result<Value, 
     }))
 }
 
-fn event_fields(house: &Issuer, event: &KnownEvent) -> Value {
-    let zone = event.zone().unwrap_or_else(|| house.time_zone());
-    let at = |at: Moment| zoned(at, &zone);
+fn event_fields(issuer: &Issuer, event: &KnownEvent) -> Value {
+    let zone = event.zone().unwrap_or_else(|| issuer.time_zone());
+    let at = |at: Moment| zoned_text(at, &zone);
     let KnownEvent { view, rules } = event;
     let cancelled = rules.cancelled.as_ref();
     json!({
@@ -199,21 +197,21 @@ fn event_fields(house: &Issuer, event: &KnownEvent) -> Value {
 }
 
 /// The steps of the event's return policy whose deadlines have not passed.
-fn return_policy(house: &Issuer, event: &KnownEvent) -> Vec<Value> {
-    let zone = event.zone().unwrap_or_else(|| house.time_zone());
+fn return_policy(issuer: &Issuer, event: &KnownEvent) -> Vec<Value> {
+    let zone = event.zone().unwrap_or_else(|| issuer.time_zone());
     let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or_default();
     let open = |step: &order::ReturnStep| {
         let before_ms = u64::from(step.hours_before) * HOUR_MS;
         let until_ms = event.view.starts_at.as_millis().checked_sub(before_ms)?;
         let until = Moment(grid_core::Timestamp::from_millis(until_ms));
         (until_ms > now_ms && step.percent > 0)
-            .then(|| json!({"until": zoned(until, &zone), "percent": step.percent}))
+            .then(|| json!({"until": zoned_text(until, &zone), "percent": step.percent}))
     };
     event.rules.returns.iter().filter_map(open).collect()
 }
 
 /// The calendar entry. A later entry for the same event replaces it.
-async fn calendar(house: &Arc<Issuer>, event: &KnownEvent) -> Result<Attached, Failure> {
+async fn calendar(issuer: &Arc<Issuer>, event: &KnownEvent) -> Result<Attached, Failure> {
     let entry = PrintedTicket {
         ticket_id: Uuid::nil(),
         language: Language::of([]),
@@ -226,8 +224,8 @@ async fn calendar(house: &Arc<Issuer>, event: &KnownEvent) -> Result<Attached, F
         code: String::new(),
         is_known_to_google: false,
     };
-    let written = files::print(house, entry, CALENDAR).await?;
-    Ok(("event.ics".to_owned(), CALENDAR.media_type(), written))
+    let file = files::print(issuer, entry, CALENDAR).await?;
+    Ok(("event.ics".to_owned(), CALENDAR.media_type(), file))
 }
 
 /// The file name of a seat's ticket, without path separators or reserved characters.
@@ -249,13 +247,10 @@ async fn tickets(
     seats: &[String],
 ) -> Result<Vec<Attached>, Failure> {
     let event_id = event.view.event_id;
-    let partition = shared.grid.layout.partition_of(event_id.0);
     let limit = TICKETS_MAX;
     let query = box_office::Query::TicketsOf { buyer, limit };
-    let response = shared
-        .app_grid()
-        .query_box_office(partition, query, Read::Linearizable);
-    let (box_office::Answer::TicketsOf(all), _) = response.await? else {
+    let response = shared.app_grid().read_event(event_id, query);
+    let box_office::Answer::TicketsOf(all) = response.await? else {
         return Err(Failure::unexpected("expected tickets"));
     };
     let person = profile::of(shared.app_grid(), buyer).await?;
@@ -272,15 +267,15 @@ async fn tickets(
             language,
         };
         let ticket = files::printed(shared, reader, own, event).await?;
-        let written = files::print(&shared.core().issuer, ticket, PAGE).await?;
-        files.push((name, PAGE.media_type(), written));
+        let file = files::print(&shared.core().issuer, ticket, PAGE).await?;
+        files.push((name, PAGE.media_type(), file));
     }
     Ok(files)
 }
 
 /// The parameters of an unsubscribe link.
 #[derive(Debug, Deserialize)]
-struct Stop {
+struct Unsubscribe {
     user: Uuid,
     about: Subject,
     /// The signature, which only the email's recipient has.
@@ -303,27 +298,24 @@ fn stop_address(signer: &TicketSigner, user: UserId, about: Subject) -> String {
 /// `POST /stop-mail`: one-click unsubscribe (RFC 8058), without a login.
 async fn stop(
     State(shared): State<Arc<Shared>>,
-    parameters: Result<QueryString<Stop>, axum::extract::rejection::QueryRejection>,
-) -> Result<Response, Problem> {
+    parameters: Result<QueryString<Unsubscribe>, axum::extract::rejection::QueryRejection>,
+) -> HttpResult {
     let wrong = || Failure::bad_request("this link is not whole: copy all of it from the email");
     let QueryString(stop) = parameters.map_err(|_| wrong())?;
     let sign = URL_SAFE_NO_PAD.decode(&stop.sign).map_err(|_| wrong())?;
-    if !shared
-        .core()
-        .signer
-        .is_signed(&signed(stop.user, stop.about), &sign)
-    {
+    let signer = &shared.core().signer;
+    if !signer.is_signed(&signed(stop.user, stop.about), &sign) {
         return Err(wrong().into());
     }
     let user = UserId(stop.user);
     let by = calls::on_own_behalf(user);
     let (subject, is_of_push) = (stop.about, stop.by.as_deref() == Some("push"));
-    let order = Command::Person(person::Command::Mute(Mute {
+    let command = Command::Person(person::Command::Mute(Mute {
         user,
         subject,
         is_of_push,
     }));
-    let command = app_rules::Command::Domain(Named(domains::Issued { by, command: order }));
+    let command = app_rules::Command::Domain(Named(domains::Issued { by, command }));
     let key = shared.grid.command_key(user, None)?;
     let operation = Operation::create(shared.app_grid(), key, "stop_mail", stop.user, "");
     shared.app_grid().execute(operation, command).await?;

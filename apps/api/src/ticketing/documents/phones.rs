@@ -13,13 +13,13 @@ use std::sync::Arc;
 use app_api_core::{AppGrid, CoreExt, calls};
 use app_rules::domains::{Answer, Command, DomainQuery, Done};
 use app_rules::ticketing::passes::{self, PUSH_BYTES_MAX, PassesSaved, SavedPass};
-use app_rules::{EventId, LEVEL_TICKETS, Named, Query, TicketId, UserId};
+use app_rules::{EventId, LEVEL_TICKETS, TicketId, UserId};
 use axum::Router;
 use axum::extract::{Path, Query as QueryString, State};
 use axum::http::{HeaderMap, StatusCode, header};
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use axum::routing::{get, post};
-use gateway::connection::http::{Body, Problem, ok};
+use gateway::connection::http::{Body, HttpResult, ok};
 use gateway::{ErrorCode, Failure, Shared};
 use grid::Read;
 use serde::Deserialize;
@@ -58,25 +58,25 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
 /// The pass updates for a rescheduled or cancelled event.
 pub(crate) async fn pass_changes(
     grid: &AppGrid,
-    house: &Issuer,
+    issuer: &Issuer,
     event_id: EventId,
 ) -> Result<PassChanges, Failure> {
-    let push = house.apple_push();
+    let push = issuer.apple_push();
     let devices = match push {
         Some(_) => devices(grid, event_id).await?,
         None => Vec::new(),
     };
     let event = KnownEvent::of(grid, event_id).await?;
-    let google = house.google_class(&event.printed());
+    let google = issuer.google_class(&event.printed());
     let google = google.map_err(|error| Failure::new(ErrorCode::Internal, error.to_string()))?;
     Ok((google, push.map(|push| (push, devices))))
 }
 
 /// Unregisters devices that can no longer be notified.
-pub(crate) async fn forget(grid: &AppGrid, devices: Vec<Uuid>) {
+pub(crate) async fn unregister(grid: &AppGrid, devices: Vec<Uuid>) {
     for device in devices {
         let ticket_id = None;
-        if let Err(failure) = order(grid, passes::Command::Drop { device, ticket_id }).await {
+        if let Err(failure) = submit(grid, passes::Command::Drop { device, ticket_id }).await {
             tracing::debug!(
                 code = failure.name(),
                 "a device could not be unregistered yet"
@@ -95,12 +95,9 @@ async fn devices(grid: &AppGrid, event_id: EventId) -> Result<Vec<(Uuid, String)
                 event_id,
                 first: from,
             };
-            let query = Query::Domain(Named(DomainQuery::Passes(query)));
-            let response = grid.query(partition, query, Read::Linearizable).await?;
-            let app_rules::Answer::Domain(Named(Answer::Passes(passes::Answer::Devices {
-                devices,
-                next,
-            }))) = response.0
+            let query = DomainQuery::Passes(query);
+            let response = grid.query_domain(partition, query, Read::Linearizable, grid.deadline());
+            let Answer::Passes(passes::Answer::Devices { devices, next }) = response.await?.0
             else {
                 return Err(Failure::unexpected("expected devices"));
             };
@@ -111,10 +108,9 @@ async fn devices(grid: &AppGrid, event_id: EventId) -> Result<Vec<(Uuid, String)
     Ok(all)
 }
 
-async fn order(grid: &AppGrid, order: passes::Command) -> Result<PassesSaved, Failure> {
-    let by = calls::on_own_behalf(UserId(order.device()));
-    let key = (grid.command_key(by.user, None)?, "saved_pass");
-    match calls::execute(grid, key, by, Command::Passes(order)).await? {
+async fn submit(grid: &AppGrid, command: passes::Command) -> Result<PassesSaved, Failure> {
+    let device = UserId(command.device());
+    match calls::execute_for(grid, device, "saved_pass", Command::Passes(command)).await? {
         Done::Passes(saved) => Ok(saved),
         _ => Err(Failure::unexpected(
             "expected the reply to a wallet pass command",
@@ -128,7 +124,7 @@ fn device_id(name: &str) -> Uuid {
 }
 
 /// The pass that a request is about, if the request has that pass's token.
-fn known_pass(
+fn authenticate(
     shared: &Shared,
     headers: &HeaderMap,
     (pass_type, serial): (&str, &str),
@@ -155,13 +151,13 @@ async fn register_pass(
     Path((device, pass_type, serial)): Path<(String, String, String)>,
     headers: HeaderMap,
     body: Body,
-) -> Result<Response, Problem> {
-    let pass = known_pass(&shared, &headers, (&pass_type, &serial))?;
+) -> HttpResult {
+    let pass = authenticate(&shared, &headers, (&pass_type, &serial))?;
     let Device { push_token: push } = body.json().await?;
     if push.len() > PUSH_BYTES_MAX {
         return Err(Failure::bad_request("pushToken: it is too long").into());
     }
-    let wanted = passes::Command::Keep {
+    let command = passes::Command::Keep {
         device: device_id(&device),
         push,
         pass: SavedPass {
@@ -170,7 +166,7 @@ async fn register_pass(
             seat: pass.seat_label,
         },
     };
-    let PassesSaved { is_new } = order(shared.app_grid(), wanted).await?;
+    let PassesSaved { is_new } = submit(shared.app_grid(), command).await?;
     let status = if is_new {
         StatusCode::CREATED
     } else {
@@ -183,13 +179,13 @@ async fn drop_pass(
     State(shared): State<Arc<Shared>>,
     Path((device, pass_type, serial)): Path<(String, String, String)>,
     headers: HeaderMap,
-) -> Result<Response, Problem> {
-    let pass = known_pass(&shared, &headers, (&pass_type, &serial))?;
-    let wanted = passes::Command::Drop {
+) -> HttpResult {
+    let pass = authenticate(&shared, &headers, (&pass_type, &serial))?;
+    let command = passes::Command::Drop {
         device: device_id(&device),
         ticket_id: Some(TicketId(pass.ticket_id)),
     };
-    order(shared.app_grid(), wanted).await?;
+    submit(shared.app_grid(), command).await?;
     Ok(StatusCode::OK.into_response())
 }
 
@@ -205,14 +201,14 @@ async fn changed(
     State(shared): State<Arc<Shared>>,
     Path((device, _)): Path<(String, String)>,
     QueryString(since): QueryString<Since>,
-) -> Result<Response, Problem> {
+) -> HttpResult {
     if shared.grid.client.feature_level() < LEVEL_TICKETS {
         return Ok(StatusCode::NO_CONTENT.into_response());
     }
     let device = device_id(&device);
     let query = DomainQuery::Passes(passes::Query::OfDevice { device });
-    let response = calls::answer(shared.app_grid(), device, query, Read::Linearizable);
-    let (Answer::Passes(passes::Answer::Passes(saved)), _) = response.await? else {
+    let response = calls::read(shared.app_grid(), device, query);
+    let Answer::Passes(passes::Answer::Passes(saved)) = response.await? else {
         return Err(Failure::unexpected("expected passes").into());
     };
     let since = since.tag.and_then(|tag| tag.parse::<u64>().ok());
@@ -246,8 +242,8 @@ async fn show(
     State(shared): State<Arc<Shared>>,
     Path((pass_type, serial)): Path<(String, String)>,
     headers: HeaderMap,
-) -> Result<Response, Problem> {
-    let pass = known_pass(&shared, &headers, (&pass_type, &serial))?;
+) -> HttpResult {
+    let pass = authenticate(&shared, &headers, (&pass_type, &serial))?;
     let event_id = EventId(pass.event_id);
     let event = KnownEvent::of(shared.app_grid(), event_id).await?;
     let which = (TicketId(pass.ticket_id), pass.seat_label.as_str());
@@ -266,8 +262,8 @@ async fn show(
     let mut ticket = event.printed_ticket(&shared.core().signer, which, found.as_ref(), reader);
     // The pass of a transferred or returned ticket is voided.
     ticket.event.is_cancelled |= found.is_none();
-    let written = files::print(&shared.core().issuer, ticket, APPLE).await?;
-    Ok(([(header::CONTENT_TYPE, APPLE.media_type())], written).into_response())
+    let file = files::print(&shared.core().issuer, ticket, APPLE).await?;
+    Ok(([(header::CONTENT_TYPE, APPLE.media_type())], file).into_response())
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
@@ -276,7 +272,7 @@ pub(crate) struct Logs {
 }
 
 /// Logs the errors that phones report about this service.
-async fn log(body: Body) -> Result<Response, Problem> {
+async fn log(body: Body) -> HttpResult {
     let Logs { logs } = body.json().await?;
     for line in logs.iter().take(8) {
         let line: String = line.chars().take(200).collect();

@@ -18,7 +18,7 @@ use serde::Serialize;
 use uuid::Uuid;
 
 use super::lookup::marker_of;
-use super::pass::{self, NoPass};
+use super::pass::{self, PassError};
 use super::queues::new_inbox;
 use super::views::{self, phase};
 use crate::calls::context::ContextExt;
@@ -66,12 +66,12 @@ pub fn calls() -> Vec<Call> {
     ]
 }
 
-fn digits(text: &str, field: &str) -> Result<[u8; 32], Failure> {
+fn parse_hex(text: &str, field: &str) -> Result<[u8; 32], Failure> {
     hex::FromHex::from_hex(text)
         .map_err(|_| Failure::bad_request(format!("`{field}` must have 64 hexadecimal digits")))
 }
 
-/// Hands a command over; a grid that follows older rules does not know it.
+/// Submits a command, which a grid at an older feature level may not know.
 async fn execute(
     context: CallContext<'_>,
     operation: Operation,
@@ -112,7 +112,7 @@ async fn create(
 ) -> Result<RoomStateView, Failure> {
     let secret = match &body.commitment {
         Some(commitment) => SecretChoice::Withheld {
-            commitment: digits(commitment, "commitment")?,
+            commitment: parse_hex(commitment, "commitment")?,
         },
         None => SecretChoice::Kept(random_secret()?),
     };
@@ -166,7 +166,9 @@ async fn open(context: CallContext<'_>, id: Uuid, body: OpenBody) -> Result<Room
     let command = waiting_room::Command::Open {
         event_id: EventId(id),
         by: context.by.caller.actor(),
-        secret: secret.map(|secret| digits(secret, "secret")).transpose()?,
+        secret: secret
+            .map(|secret| parse_hex(secret, "secret"))
+            .transpose()?,
     };
     change(context, operation, command).await
 }
@@ -214,20 +216,15 @@ async fn change(
     }
 }
 
-/// Takes a place, or finds the one that the asker has.
+/// Takes a place, or finds the one that the caller already has.
 async fn join(context: CallContext<'_>, id: Uuid, (): ()) -> Result<QueueView, Failure> {
     let (event_id, user) = (EventId(id), context.by.user());
     let command = waiting_room::Command::Join { event_id, user };
     match execute(context, context.on("join_queue", id)?, command).await? {
         Reply::Joined(place) => {
-            context.shared.core().lobby.note_room(event_id);
-            Ok(views::queue(
-                &context.shared.core().signer,
-                event_id,
-                user,
-                &place,
-                None,
-            ))
+            let core = context.shared.core();
+            core.lobby.note_room(event_id);
+            Ok(views::queue(&core.signer, event_id, user, &place, None))
         }
         _ => Err(Failure::unexpected(
             "expected the reply to joining a waiting room",
@@ -270,7 +267,7 @@ pub(crate) fn check_pass(
     let user = context.by.user().0;
     match pass::check(&context.shared.core().signer, pass, event_id, user, now()) {
         Ok(()) => Ok(()),
-        Err(NoPass::Foreign) => refused("pass_invalid"),
-        Err(NoPass::Expired) => refused("pass_expired"),
+        Err(PassError::Invalid) => refused("pass_invalid"),
+        Err(PassError::Expired) => refused("pass_expired"),
     }
 }

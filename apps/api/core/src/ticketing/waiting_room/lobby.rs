@@ -34,7 +34,7 @@ const NEAR_RANKS: u32 = 200;
 /// Users with fewer entries ahead are in the middle.
 const MIDDLE_RANKS: u32 = 2_000;
 
-/// A person's connection.
+/// A user ID and a connection number.
 pub(crate) type WaiterKey = (UserId, u64);
 
 /// The waiting rooms that have users on this node.
@@ -138,7 +138,7 @@ impl Lobby {
         event_id: EventId,
         room: &RoomView,
         now: Instant,
-        most: usize,
+        limit: usize,
     ) -> Vec<UserId> {
         let mut rooms = self.rooms.lock();
         let Some(waiters) = rooms.get_mut(&event_id) else {
@@ -146,7 +146,7 @@ impl Lobby {
         };
         let mut users = Vec::new();
         for ((user, _), waiter) in &mut waiters.people {
-            if users.len() >= most {
+            if users.len() >= limit {
                 break;
             }
             if waiter.may_have_changed(room, now) {
@@ -161,7 +161,7 @@ impl Lobby {
 
     /// Records the partition's answers, and notifies the users whose status changed. A user who is no longer waiting or admitted is
     /// notified and leaves the lobby.
-    pub(super) fn answered(
+    pub(super) fn update_places(
         &self,
         event_id: EventId,
         signer: &TicketSigner,
@@ -177,26 +177,18 @@ impl Lobby {
             let Some(place) = place else {
                 continue;
             };
-            let keys: Vec<WaiterKey> = waiters
-                .people
-                .range((user, 0)..=(user, u64::MAX))
-                .map(|(key, _)| *key)
-                .collect();
-            for key in keys {
-                let Some(waiter) = waiters.people.get_mut(&key) else {
-                    continue;
-                };
+            let connections = (user, 0)..=(user, u64::MAX);
+            let is_active = matches!(
+                place.standing,
+                EntryStatus::Waiting | EntryStatus::Admitted { .. }
+            );
+            let finished = waiters.people.extract_if(connections, |_, waiter| {
                 waiter.rank = place.rank;
                 waiter.is_unknown = false;
                 waiter.update(event_id, signer, user, &place, room);
-                let is_over = !matches!(
-                    place.standing,
-                    EntryStatus::Waiting | EntryStatus::Admitted { .. }
-                );
-                if is_over {
-                    waiters.people.remove(&key);
-                }
-            }
+                !is_active
+            });
+            finished.for_each(drop);
         }
         if waiters.people.is_empty() {
             rooms.remove(&event_id);
@@ -221,7 +213,7 @@ impl Lobby {
         }
     }
 
-    /// How many wait here, for tests and metrics.
+    /// The number of waiting connections.
     #[cfg(test)]
     fn len(&self) -> usize {
         self.rooms
@@ -265,12 +257,12 @@ impl Waiter {
             return;
         }
         self.notified = Some((state, position, Instant::now()));
-        let of = Topic::Event(event_id.0);
+        let topic = Topic::Event(event_id.0);
         let message = match pass_of(signer, event_id, user, place) {
-            Some(pass) => message::topic("admitted", of, &pass, None, None),
+            Some(pass) => message::topic("admitted", topic, &pass, None, None),
             None => {
                 let data = PositionData { state, position };
-                message::topic("queue_position", of, &data, None, None)
+                message::topic("queue_position", topic, &data, None, None)
             }
         };
         self.mailbox.put(event_id, message);
@@ -279,9 +271,9 @@ impl Waiter {
     /// Sends a waiting user's position, and returns whether there was an update.
     fn notify(&mut self, event_id: EventId, marker: &Marker, now: Instant) -> bool {
         let ahead = self.rank.map(|rank| marker.ahead(rank));
-        let is_over = self.notified.is_some_and(|(state, ..)| state == "admitted");
+        let has_pass = self.notified.is_some_and(|(state, ..)| state == "admitted");
         let is_admitted = self.rank.is_some_and(|rank| rank < marker.room.next_rank);
-        if self.is_unknown || is_over || is_admitted {
+        if self.is_unknown || has_pass || is_admitted {
             return false;
         }
         let state = waiting_state(Some(&marker.room), self.rank);
@@ -300,8 +292,8 @@ impl Waiter {
         }
         self.notified = Some((state, position, now));
         let data = PositionData { state, position };
-        let of = Topic::Event(event_id.0);
-        let message = message::topic("queue_position", of, &data, None, None);
+        let topic = Topic::Event(event_id.0);
+        let message = message::topic("queue_position", topic, &data, None, None);
         self.mailbox.put(event_id, message);
         true
     }
@@ -375,7 +367,7 @@ mod tests {
         let query_room = |marker: &Marker, now| lobby.due_for_lookup(EVENT, &marker.room, now, 10);
         assert_eq!(query_room(&start, Instant::now()), [ANNA]);
         let answer = [(ANNA, Some(waiting(9, 0)))];
-        lobby.answered(EVENT, &signer, &start.room, answer.into_iter());
+        lobby.update_places(EVENT, &signer, &start.room, answer.into_iter());
         let notified = read(&mailbox).expect("a position");
         assert_eq!(notified["type"], "queue_position");
         assert_eq!(notified["data"]["position"], 10);
@@ -398,7 +390,7 @@ mod tests {
             expires_at: Timestamp::from_millis(5),
         };
         let answer = [(ANNA, Some(place.clone()))];
-        lobby.answered(EVENT, &signer, &served.room, answer.into_iter());
+        lobby.update_places(EVENT, &signer, &served.room, answer.into_iter());
         let notified = read(&mailbox).expect("a pass");
         assert_eq!(notified["type"], "admitted");
         assert!(notified["data"]["pass"].is_string());
@@ -408,7 +400,7 @@ mod tests {
 
         place.standing = EntryStatus::Bought;
         let answer = [(ANNA, Some(place))];
-        lobby.answered(EVENT, &signer, &served.room, answer.into_iter());
+        lobby.update_places(EVENT, &signer, &served.room, answer.into_iter());
         assert_eq!(read(&mailbox).expect("the end")["data"]["state"], "bought");
         assert_eq!(lobby.len(), 0);
     }
@@ -436,7 +428,7 @@ mod tests {
         for (number, mailbox) in mailboxes.iter().enumerate() {
             lobby.enter(EVENT, (user(number), 1), mailbox);
             let answer = [(user(number), Some(waiting(4_999, 0)))];
-            lobby.answered(EVENT, &signer, &start.room, answer.into_iter());
+            lobby.update_places(EVENT, &signer, &start.room, answer.into_iter());
             assert!(read(mailbox).is_some());
         }
         let now = Instant::now() + Duration::from_secs(600);

@@ -40,17 +40,17 @@ async fn round(
     let (marker, reflected) = marker_of(grid, event_id.0, Read::Stale).await?;
     let now = Instant::now();
     let users = lobby.due_for_lookup(event_id, &marker.room, now, PLACES_PER_ROUND_MAX);
-    for some in users.chunks(ROWS_MAX) {
+    for chunk in users.chunks(ROWS_MAX) {
         let query = Query::Places {
             event_id,
-            users: some.to_vec(),
+            users: chunk.to_vec(),
         };
         let read = Read::AtLeast(reflected.position);
         if let (Answer::Places(Some((room, places))), _) =
             query_room(grid, event_id.0, query, read).await?
         {
-            let answers = some.iter().copied().zip(places);
-            lobby.answered(event_id, signer, &room, answers);
+            let answers = chunk.iter().copied().zip(places);
+            lobby.update_places(event_id, signer, &room, answers);
         }
     }
     lobby.notify(event_id, &marker, Instant::now());

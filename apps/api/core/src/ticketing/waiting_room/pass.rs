@@ -1,4 +1,4 @@
-//! Passes: that a person was admitted to an event's sale until some time, signed with the grid's ticket key.
+//! Passes: proof that a user is admitted to an on-sale until some time, signed with the grid's ticket key.
 //!
 //! A pass is `base64url(version ‖ event id ‖ user id ‖ end in ms, 8 bytes big-endian ‖ Ed25519 signature)`, the
 //! same on every gateway, and can be verified offline with the key of `GET /v1/ticket-key`. Its version tells
@@ -14,7 +14,7 @@ use uuid::Uuid;
 const PASS_VERSION: u8 = 2;
 const SIGNED_BYTES: usize = 1 + 16 + 16 + 8;
 
-fn signed(event_id: Uuid, user: Uuid, expires_at: Timestamp) -> [u8; SIGNED_BYTES] {
+fn signed_bytes(event_id: Uuid, user: Uuid, expires_at: Timestamp) -> [u8; SIGNED_BYTES] {
     let mut bytes = [0; SIGNED_BYTES];
     bytes[0] = PASS_VERSION;
     bytes[1..17].copy_from_slice(event_id.as_bytes());
@@ -30,38 +30,39 @@ pub(super) fn issue(
     user: Uuid,
     expires_at: Timestamp,
 ) -> String {
-    let mut bytes = signed(event_id, user, expires_at).to_vec();
+    let mut bytes = signed_bytes(event_id, user, expires_at).to_vec();
     bytes.extend_from_slice(&signer.sign(&bytes));
     URL_SAFE_NO_PAD.encode(bytes)
 }
 
-/// Why a pass is none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum NoPass {
+pub(super) enum PassError {
     /// Not signed by this grid, or for another person or event.
-    Foreign,
+    Invalid,
     Expired,
 }
 
-/// Checks that this is a pass of this person for this event, and not over.
+/// Checks that the pass is for this user and event, and has not expired.
 pub(super) fn check(
     signer: &TicketSigner,
     text: &str,
     event_id: Uuid,
     user: Uuid,
     now: Timestamp,
-) -> Result<(), NoPass> {
-    let bytes = URL_SAFE_NO_PAD.decode(text).map_err(|_| NoPass::Foreign)?;
+) -> Result<(), PassError> {
+    let bytes = URL_SAFE_NO_PAD
+        .decode(text)
+        .map_err(|_| PassError::Invalid)?;
     let (body, signature) = bytes
         .split_at_checked(SIGNED_BYTES)
-        .ok_or(NoPass::Foreign)?;
-    let end = body[33..].try_into().map_err(|_| NoPass::Foreign)?;
+        .ok_or(PassError::Invalid)?;
+    let end = body[33..].try_into().map_err(|_| PassError::Invalid)?;
     let expires_at = Timestamp::from_millis(u64::from_be_bytes(end));
-    if body != signed(event_id, user, expires_at) || !signer.is_signed(body, signature) {
-        return Err(NoPass::Foreign);
+    if body != signed_bytes(event_id, user, expires_at) || !signer.is_signed(body, signature) {
+        return Err(PassError::Invalid);
     }
     if expires_at <= now {
-        return Err(NoPass::Expired);
+        return Err(PassError::Expired);
     }
     Ok(())
 }
@@ -83,12 +84,12 @@ mod tests {
         let pass = issue(&signer, EVENT, ANNA, at(1_000));
         let check = |event, user, now| check(&signer, &pass, event, user, at(now));
         assert_eq!(check(EVENT, ANNA, 999), Ok(()));
-        assert_eq!(check(EVENT, ANNA, 1_000), Err(NoPass::Expired));
-        assert_eq!(check(EVENT, EVENT, 999), Err(NoPass::Foreign));
-        assert_eq!(check(ANNA, ANNA, 999), Err(NoPass::Foreign));
+        assert_eq!(check(EVENT, ANNA, 1_000), Err(PassError::Expired));
+        assert_eq!(check(EVENT, EVENT, 999), Err(PassError::Invalid));
+        assert_eq!(check(ANNA, ANNA, 999), Err(PassError::Invalid));
         let stranger = TicketSigner::new(&[8; 32]);
         let other = super::check(&stranger, &pass, EVENT, ANNA, at(1));
-        assert_eq!(other, Err(NoPass::Foreign));
+        assert_eq!(other, Err(PassError::Invalid));
     }
 
     #[test]
@@ -102,12 +103,12 @@ mod tests {
             for forged in [&changed[..], &bytes[..place]] {
                 let forged = URL_SAFE_NO_PAD.encode(forged);
                 let checked = check(&signer, &forged, EVENT, ANNA, at(1));
-                assert_eq!(checked, Err(NoPass::Foreign), "byte {place}");
+                assert_eq!(checked, Err(PassError::Invalid), "byte {place}");
             }
         }
         assert_eq!(
             check(&signer, "no pass", EVENT, ANNA, at(1)),
-            Err(NoPass::Foreign)
+            Err(PassError::Invalid)
         );
     }
 }

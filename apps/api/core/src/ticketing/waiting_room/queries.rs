@@ -3,7 +3,8 @@
 use app_rules::ticketing::waiting_room::{Answer, Query};
 use app_rules::{Answer as UnitAnswer, EventId, Query as UnitQuery};
 use axum::http::Method;
-use gateway::calls::{Call, CallContext, Permission, Positioned, Price};
+use gateway::calls::Permission::{Buyer, Watcher};
+use gateway::calls::{Call, CallContext, Positioned, Price};
 use gateway::protocol::page::{Page, Paging};
 use gateway::{Failure, Shared};
 use grid::Read;
@@ -19,25 +20,20 @@ use crate::state::CoreExt;
 pub fn calls() -> Vec<Call> {
     let get = |path| (Method::GET, path);
     vec![
-        Call::query(
-            "queue_place",
-            get("/v1/events/{id}/queue"),
-            Permission::Buyer,
-            place,
-        )
-        .described_as("Get the caller's place in an event's waiting room.")
-        .logged_as("buy_seats"),
+        Call::query("queue_place", get("/v1/events/{id}/queue"), Buyer, place)
+            .described_as("Get the caller's place in an event's waiting room.")
+            .logged_as("buy_seats"),
         Call::query(
             "waiting_room",
             get("/v1/events/{id}/waiting-room"),
-            Permission::Watcher,
+            Watcher,
             room,
         )
         .described_as("Get the state of an event's waiting room."),
         Call::query(
             "waiting_order",
             get("/v1/events/{id}/waiting-room/order"),
-            Permission::Watcher,
+            Watcher,
             order,
         )
         .described_as("List the early entries by number, to verify the lottery's order.")
@@ -52,25 +48,16 @@ async fn place(
 ) -> Result<Positioned<QueueView>, Failure> {
     let (event_id, user) = (EventId(id), context.by.user());
     let users = vec![user];
-    let notified = query_room(
-        context.grid(),
-        id,
-        Query::Places { event_id, users },
-        context.read_of(id)?,
-    );
-    let (Answer::Places(places), reflected) = notified.await? else {
+    let query = Query::Places { event_id, users };
+    let response = query_room(context.grid(), id, query, context.read_of(id)?);
+    let (Answer::Places(places), reflected) = response.await? else {
         return Err(Failure::unexpected("expected places"));
     };
     let (room, mut places) = places.ok_or_else(no_room)?;
     let place = places.pop().flatten();
     let place = place.ok_or_else(|| Failure::not_found("you are not in this waiting room"))?;
-    let view = views::queue(
-        &context.shared.core().signer,
-        event_id,
-        user,
-        &place,
-        Some(&room),
-    );
+    let signer = &context.shared.core().signer;
+    let view = views::queue(signer, event_id, user, &place, Some(&room));
     Ok(Positioned(view, reflected))
 }
 
@@ -121,16 +108,12 @@ pub(crate) async fn has_room(
     }
     let query = UnitQuery::WaitingRoom(Query::Marker { event_id });
     // Most events have none: the leader is not asked about each of them.
-    let context = shared.app_grid().query_once(
-        position.partition,
-        query,
-        Read::AtLeast(position),
-        shared.grid.deadline(),
-    );
-    let (answer, _) = context.await?;
-    let is_there = matches!(answer, UnitAnswer::WaitingRoom(Answer::Marker(Some(_))));
-    if is_there {
+    let (grid, read) = (shared.app_grid(), Read::AtLeast(position));
+    let response = grid.query_once(position.partition, query, read, grid.deadline());
+    let (answer, _) = response.await?;
+    let exists = matches!(answer, UnitAnswer::WaitingRoom(Answer::Marker(Some(_))));
+    if exists {
         shared.core().lobby.note_room(event_id);
     }
-    Ok(is_there)
+    Ok(exists)
 }

@@ -22,15 +22,14 @@ const QUEUES_PER_CONNECTION_MAX: usize = 8;
 #[derive(Debug)]
 pub(crate) struct Queues {
     lobby: Arc<Lobby>,
-    /// Made with the first room; most connections never wait.
-    mailbox: Option<Arc<Mailbox>>,
+    mailbox: Arc<Mailbox>,
     events: BTreeSet<EventId>,
 }
 
 pub(super) fn new_inbox(shared: &Shared) -> Box<dyn Inbox> {
     Box::new(Queues {
         lobby: Arc::clone(&shared.core().lobby),
-        mailbox: None,
+        mailbox: Arc::default(),
         events: BTreeSet::new(),
     })
 }
@@ -49,23 +48,18 @@ impl Inbox for Queues {
             self.lobby.exit(first, key);
         }
         self.events.insert(EventId(event_id));
-        let mailbox = self.mailbox.get_or_insert_default();
-        self.lobby.enter(EventId(event_id), key, mailbox);
+        self.lobby.enter(EventId(event_id), key, &self.mailbox);
     }
 
     /// Registers the task to wake. Call it before [`Self::take`].
     fn register(&self, waker: &Waker) {
-        if let Some(mailbox) = &self.mailbox {
-            mailbox.register(waker);
-        }
+        self.mailbox.register(waker);
     }
 
-    /// The next message.
     fn take(&self) -> Option<Bytes> {
-        self.mailbox.as_ref()?.take()
+        self.mailbox.take()
     }
 
-    /// The connection ends.
     fn close(&self, key: WaiterKey) {
         for &event_id in &self.events {
             self.lobby.exit(event_id, key);

@@ -1,4 +1,4 @@
-//! Outwards: places, passes and rooms as clients get them.
+//! Converts places, passes and rooms to their wire types.
 
 use app_rules::ticketing::waiting_room::{EntryStatus, OrderRow, Phase, PlaceView, RoomView};
 use app_rules::{EventId, UserId};
