@@ -8,14 +8,15 @@ use cli_shared::failure::EXIT_CODES;
 use processing_unit::NoApps;
 
 use crate::application::{AppCommand, Application};
-use crate::commands::cluster::{clock, leaders, members, partition, placement, restart, upgrade};
-use crate::commands::operations::{doctor, entities, outbox, status, verify};
+use crate::commands::cluster::{clock, members, partition, placement, restart, upgrade};
+use crate::commands::operations::{entities, outbox, status, verify};
 use crate::commands::security::{certs, token};
 use crate::commands::server::gateway;
 use crate::commands::sql::{replay, report};
-use crate::commands::storage::{backup, restore, snapshot};
+use crate::commands::storage::{backup, snapshot};
 use crate::commands::tools::{call, completions, load, manual};
 use crate::commands::{audit, export, pump, scale, units, up};
+use crate::recovery::restore::RestoreArgs;
 
 /// Run and operate Spacegrid, a replicated in-memory data grid.
 #[derive(Debug, Parser)]
@@ -72,9 +73,9 @@ pub(crate) enum Command {
     /// Show the grid's health: nodes, partitions and database lag
     Status(status::StatusArgs),
     /// Diagnose an unhealthy grid and suggest fixes
-    Doctor(doctor::DoctorArgs),
+    Doctor,
     /// Show which node leads which partition
-    Leaders(leaders::LeadersArgs),
+    Leaders,
     /// Show where leaders and replicas are and will go, and set preferences for leaders
     Placement(placement::PlacementCommand),
     /// Show how many nodes and gateways the grid needs, and configure the autoscaler
@@ -100,7 +101,7 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Backup(backup::BackupCommand),
     /// Restore a grid from the database alone, into an empty data directory (--data-dir)
-    Restore(restore::RestoreArgs),
+    Restore(RestoreArgs),
     /// Create and show certificates for mutual TLS between nodes
     #[command(subcommand)]
     Certs(certs::CertsCommand),
@@ -150,12 +151,12 @@ impl Command {
     }
 
     /// Whether the command writes files that other accounts on this machine must not read.
-    pub(crate) fn keeps_data(&self) -> bool {
+    pub(crate) fn writes_private_files(&self) -> bool {
         self.serves() || matches!(self, Self::Up(_) | Self::Backup(_) | Self::Restore(_))
     }
 
     /// Whether the command targets an existing grid, rather than creating or running one.
-    pub(crate) fn is_about_a_grid(&self) -> bool {
+    pub(crate) fn uses_existing_grid(&self) -> bool {
         match self {
             Self::Up(_) | Self::Gateway(_) | Self::Restore(_) | Self::Certs(_) => false,
             Self::Node(command) => !command.runs_a_node(),

@@ -33,8 +33,8 @@ pub(crate) async fn run(
     if is_listing && local_grid_lacks_apps(&context) {
         build.apps = &NoApps;
     }
-    let is_of_apps = command.needs_apps(build.apps);
-    if is_of_apps && local_grid_lacks_apps(&context) {
+    let is_app_command = command.needs_apps(build.apps);
+    if is_app_command && local_grid_lacks_apps(&context) {
         return Err(needs_apps("this command").into());
     }
     let outcome = tokio::select! {
@@ -42,7 +42,7 @@ pub(crate) async fn run(
         error = sql::database::await_unresponsive(&database_url), if reads_at_length => Err(error.into()),
     };
     // Only a failed command queries the status, so that others need no admin token and no extra request.
-    if is_of_apps
+    if is_app_command
         && let Err(error) = &outcome
         && let Some(Failure::Refused { .. }) = error.downcast_ref()
         && let Ok(api) = context.api()
@@ -76,8 +76,8 @@ async fn dispatch(
         Command::Clock(command) => cluster::clock::run(&context, command).await,
         Command::Upgrade(command) => cluster::upgrade::run(&context, command).await,
         Command::Status(args) => operations::status::run(&context, args).await,
-        Command::Doctor(args) => operations::doctor::run(build, &context, args).await,
-        Command::Leaders(args) => cluster::leaders::run(&context, args).await,
+        Command::Doctor => operations::doctor::run(build, &context).await,
+        Command::Leaders => cluster::leaders::run(&context).await,
         Command::Placement(command) => cluster::placement::run(&context, command).await,
         Command::Scale(command) => scale::run(&context, command).await,
         Command::Entities(args) => operations::entities::run(&context, args).await,
@@ -100,7 +100,7 @@ async fn dispatch(
             Some(entity) => sql::replay::of_unit(build.apps, &context, &args, entity).await,
             None => build.apps.replay(&context, &args).await,
         },
-        Command::Load(_) => tools::load::hand_over(build.features),
+        Command::Load(_) => tools::load::exec(build.features),
         Command::Verify(args) => operations::verify::run(build, &context, args).await,
         Command::Completions(args) => tools::completions::run(definition(build.apps), args),
         Command::Manual(args) => tools::manual::run(definition(build.apps), &args),

@@ -45,7 +45,7 @@ use cli::Command;
 pub fn main(build: Build) -> ExitCode {
     if commands::tools::load::is_help_request() {
         let output = Output { json: false };
-        return failure::report_outcome(output, commands::tools::load::hand_over(build.features));
+        return failure::report_outcome(output, commands::tools::load::exec(build.features));
     }
     let arguments = security::secret_argument::arguments();
     let matches = help::with_groups(cli::definition(build.apps)).get_matches_from(arguments);
@@ -59,11 +59,11 @@ fn run(build: Build, global: GlobalArgs, matches: &ArgMatches) -> anyhow::Result
         Some(command) => Command::App(command),
         None => Command::from_arg_matches(matches).unwrap_or_else(|error| error.exit()),
     };
-    if command.keeps_data() {
+    if command.writes_private_files() {
         // The files hold data of buyers and bidders, so only their owner may read them.
         umask(Mode::S_IRWXG | Mode::S_IRWXO);
     }
-    process::logging::begin(&command);
+    process::logging::init(&command);
     #[cfg(feature = "jemalloc")]
     if command.serves() {
         process::allocator::prepare();
@@ -71,7 +71,7 @@ fn run(build: Build, global: GlobalArgs, matches: &ArgMatches) -> anyhow::Result
     #[cfg(debug_assertions)]
     process::planted_panic::plant_if_configured();
     let runtime = process::runtime::build(command.worker_threads())?;
-    let context = match command.is_about_a_grid() {
+    let context = match command.uses_existing_grid() {
         true => Context::for_existing_grid(global),
         false => Context::new(global),
     };

@@ -109,10 +109,7 @@ impl RequestError {
 impl From<RequestError> for Failure {
     fn from(error: RequestError) -> Self {
         match error {
-            RequestError::Denied { problem, .. } => Self::Refused {
-                code: problem.code,
-                message: problem.detail,
-            },
+            RequestError::Denied { problem, .. } => Self::refused(&problem.code, problem.detail),
             RequestError::TimedOut(why) | RequestError::Refused(why) => Self::Unreachable(why),
         }
     }
@@ -121,9 +118,9 @@ impl From<RequestError> for Failure {
 /// Why one attempt failed.
 enum Attempt {
     /// The gateway is unreachable.
-    Away(String),
+    Unreachable(String),
     /// The gateway returned a retryable error.
-    Later(Problem),
+    Retryable(Problem),
     Refused(Problem),
 }
 
@@ -249,7 +246,9 @@ impl Api {
         let posted = self.at_any_gateway(|gateway| async move {
             match self.attempt(gateway, request).await {
                 // Released gateways have no error code for this.
-                Err(Attempt::Later(problem)) if problem.detail.contains("grid upgrade finish") => {
+                Err(Attempt::Retryable(problem))
+                    if problem.detail.contains("grid upgrade finish") =>
+                {
                     Ok(false)
                 }
                 other => other.map(|_| true),
@@ -345,13 +344,8 @@ impl Api {
     pub async fn has(&self, path: &str) -> anyhow::Result<bool> {
         let probe = self.at_any_gateway(|gateway| async move {
             let http_request = self.prepare(Method::HEAD, gateway, path);
-            match read_response(
-                http_request.timeout(ATTEMPT_TIMEOUT).send().await,
-                gateway,
-                path,
-            )
-            .await
-            {
+            let sent = http_request.timeout(ATTEMPT_TIMEOUT).send().await;
+            match read_response(sent, gateway, path).await {
                 Ok(_) => Ok(true),
                 Err(RequestError::Denied { status: 404, .. }) => Ok(false),
                 Err(error) => Err(error.into()),
@@ -447,8 +441,7 @@ impl Api {
         mut attempt: impl FnMut(&'a str) -> F,
     ) -> anyhow::Result<(&'a str, T)> {
         let started = Instant::now();
-        let mut answered = Instant::now();
-        let mut has_answered = false;
+        let mut unreachable_deadline = started + CONNECT_RETRY_TIMEOUT;
         let mut consecutive_unreachable = 0;
         loop {
             let turn = self.current.load(Ordering::Relaxed);
@@ -456,33 +449,19 @@ impl Api {
             match attempt(gateway).await {
                 Ok(done) => return Ok((gateway, done)),
                 Err(Attempt::Refused(Problem { code, detail })) => {
-                    return Err(Failure::Refused {
-                        code,
-                        message: detail,
-                    }
-                    .into());
+                    return Err(Failure::refused(&code, detail).into());
                 }
-                Err(Attempt::Later(Problem { code, detail })) => {
-                    (has_answered, answered) = (true, Instant::now());
+                Err(Attempt::Retryable(Problem { code, detail })) => {
+                    unreachable_deadline = Instant::now() + RETRY_TIMEOUT;
                     consecutive_unreachable = 0;
                     if started.elapsed() > RETRY_TIMEOUT {
-                        return Err(Failure::Refused {
-                            code,
-                            message: detail,
-                        }
-                        .into());
+                        return Err(Failure::refused(&code, detail).into());
                     }
                 }
-                Err(Attempt::Away(why)) => {
-                    let retry_timeout = if has_answered {
-                        RETRY_TIMEOUT
-                    } else {
-                        CONNECT_RETRY_TIMEOUT
-                    };
-                    let since = if has_answered { answered } else { started };
+                Err(Attempt::Unreachable(why)) => {
                     consecutive_unreachable += 1;
                     // Try every gateway at least once, even if one of them was slow to fail.
-                    if since.elapsed() > retry_timeout
+                    if Instant::now() > unreachable_deadline
                         && consecutive_unreachable >= self.gateways.len()
                     {
                         let text = format!(
@@ -523,12 +502,12 @@ impl Api {
         let http_request = self.prepare(Method::GET, gateway, path).send();
         // The timeout covers only the response headers.
         let Ok(sent) = tokio::time::timeout(ATTEMPT_TIMEOUT, http_request).await else {
-            return Err(Attempt::Away("the request timed out".to_owned()));
+            return Err(Attempt::Unreachable("the request timed out".to_owned()));
         };
         match sent {
             Ok(response) if response.status().is_success() => Ok(response),
             other => match read_response(other, gateway, path).await {
-                Ok(_) => Err(Attempt::Away("its response is invalid".to_owned())),
+                Ok(_) => Err(Attempt::Unreachable("its response is invalid".to_owned())),
                 Err(error) => Err(error.into()),
             },
         }
@@ -539,8 +518,8 @@ impl From<RequestError> for Attempt {
     fn from(error: RequestError) -> Self {
         let is_retryable = error.is_retryable();
         match error {
-            RequestError::TimedOut(why) | RequestError::Refused(why) => Self::Away(why),
-            RequestError::Denied { problem, .. } if is_retryable => Self::Later(problem),
+            RequestError::TimedOut(why) | RequestError::Refused(why) => Self::Unreachable(why),
+            RequestError::Denied { problem, .. } if is_retryable => Self::Retryable(problem),
             RequestError::Denied { problem, .. } => Self::Refused(problem),
         }
     }

@@ -54,7 +54,7 @@ pub struct GlobalArgs {
 pub type SignerSource = fn(&DataDir) -> anyhow::Result<Option<Signer>>;
 
 /// A signer that returns the same token for every user.
-fn always(token: Token) -> Signer {
+fn fixed_signer(token: Token) -> Signer {
     Box::new(move |_| Some(token.reveal().to_owned()))
 }
 
@@ -184,8 +184,8 @@ impl Context {
     /// As [`Self::gateways`], or if a secret cannot be read.
     pub fn api(&self) -> anyhow::Result<Api> {
         let api = Api::new(self.gateways()?, self.user)?;
-        let signer = match (token::named(self.token_file.as_deref())?, self.signers) {
-            (Some(token), _) => Some(always(token)),
+        let signer = match (token::read(self.token_file.as_deref())?, self.signers) {
+            (Some(token), _) => Some(fixed_signer(token)),
             // Like the admin token, the data directory's key is used only for that directory's gateways.
             (None, Some(signer_of)) if self.urls.is_empty() => signer_of(&self.data_dir)?,
             (None, _) => None,

@@ -230,8 +230,9 @@ impl DataDir {
         let made = fs::create_dir_all(&self.path).and_then(|()| fs::canonicalize(&self.path));
         self.path = made.map_err(|error| self.unusable(&format!("cannot be created: {error}")))?;
         if is_own {
-            let closed = private_file::restrict_files(&self.path);
-            closed.map_err(|error| self.unusable(&format!("cannot be made private: {error}")))?;
+            let restricted = private_file::restrict_files(&self.path);
+            restricted
+                .map_err(|error| self.unusable(&format!("cannot be made private: {error}")))?;
         }
         Ok(())
     }
@@ -287,7 +288,7 @@ impl DataDir {
         }
         let mut grid: GridFile = serde_json::from_slice(&text).map_err(damaged)?;
         grid.founded.get_or_insert(grid.nodes.len());
-        membership::follow(&self.path, &mut grid);
+        membership::update_nodes(&self.path, &mut grid);
         Ok(Some(grid))
     }
 

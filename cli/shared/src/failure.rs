@@ -79,6 +79,12 @@ pub struct ErrorReport {
 pub const NODE_REMOVED: u8 = 8;
 
 impl Failure {
+    /// A rejection with an API error code.
+    pub fn refused(code: &str, message: impl Into<String>) -> Self {
+        let (code, message) = (code.to_owned(), message.into());
+        Self::Refused { code, message }
+    }
+
     /// Whether `error` is a gateway's `not_found` rejection.
     #[must_use]
     pub fn is_not_found(error: &anyhow::Error) -> bool {

@@ -70,8 +70,8 @@ pub fn mark_member(node_dir: &Path) -> std::io::Result<()> {
 /// Whether the node's directory records its removal from this grid.
 #[must_use]
 pub fn was_removed(node_dir: &Path, grid_id: Uuid) -> bool {
-    let noted = fs::read_to_string(node_dir.join(REMOVED_FILE));
-    noted.is_ok_and(|text| text.trim() == grid_id.to_string())
+    let marker = fs::read_to_string(node_dir.join(REMOVED_FILE));
+    marker.is_ok_and(|text| text.trim() == grid_id.to_string())
 }
 
 /// Whether any process holds the lock of the node's directory.
@@ -82,7 +82,7 @@ pub fn is_running(node_dir: &Path) -> bool {
 }
 
 /// Updates the node list of `grid.json` from the nodes' directories.
-pub(crate) fn follow(directory: &Path, grid: &mut GridFile) {
+pub(crate) fn update_nodes(directory: &Path, grid: &mut GridFile) {
     let grid_id = grid.grid_id;
     let node_dir = |id: u64| directory.join(format!("node-{id}"));
     grid.nodes

@@ -94,22 +94,22 @@ impl Output {
 /// displayed out of order. Newlines and tabs are kept.
 #[must_use]
 pub fn plain(text: &str) -> Cow<'_, str> {
-    let is_command = |c: char| {
+    let needs_escape = |c: char| {
         let is_layout = matches!(c, '\n' | '\t');
         let reorders = matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
         (c.is_control() && !is_layout) || reorders
     };
-    if !text.contains(is_command) {
+    if !text.contains(needs_escape) {
         return Cow::Borrowed(text);
     }
-    let mut spelled = String::with_capacity(text.len() + 16);
+    let mut escaped = String::with_capacity(text.len() + 16);
     for c in text.chars() {
-        match is_command(c) {
-            true => spelled.extend(c.escape_unicode()),
-            false => spelled.push(c),
+        match needs_escape(c) {
+            true => escaped.extend(c.escape_unicode()),
+            false => escaped.push(c),
         }
     }
-    Cow::Owned(spelled)
+    Cow::Owned(escaped)
 }
 
 /// Writes one line, ignoring a broken pipe.
@@ -157,6 +157,12 @@ pub fn grouped(number: u64) -> String {
         text.push(digit);
     }
     text
+}
+
+/// Joins items with `, `.
+pub fn comma_separated(items: impl IntoIterator<Item = impl ToString>) -> String {
+    let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    items.join(", ")
 }
 
 #[cfg(test)]

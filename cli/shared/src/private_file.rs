@@ -66,14 +66,14 @@ pub fn restrict_tree(directory: &Path) -> io::Result<()> {
     for entry in fs::read_dir(directory)? {
         let entry = entry?;
         let kind = entry.file_type()?;
-        let closed = if kind.is_dir() {
+        let restricted = if kind.is_dir() {
             restrict_tree(&entry.path())
         } else if kind.is_file() {
             restrict(&entry.path())
         } else {
             Ok(())
         };
-        ignore_not_found(closed)?;
+        ignore_not_found(restricted)?;
     }
     Ok(())
 }

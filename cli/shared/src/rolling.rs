@@ -48,7 +48,7 @@ pub struct Restarted {
 #[must_use]
 pub fn health_problems(cluster: &ClusterView) -> Vec<String> {
     let silent = cluster.nodes.iter().filter(|node| node.status.is_none());
-    let mut gaps: Vec<String> = silent
+    let mut problems: Vec<String> = silent
         .map(|node| format!("node {} does not answer", node.node_id))
         .collect();
     for partition in cluster.partitions() {
@@ -59,7 +59,7 @@ pub fn health_problems(cluster: &ClusterView) -> Vec<String> {
             .filter(|(_, replica)| of_partition(replica))
             .max_by_key(|(_, replica)| replica.term);
         let Some((leader, led)) = leader else {
-            gaps.push(format!("partition {partition} has no leader"));
+            problems.push(format!("partition {partition} has no leader"));
             continue;
         };
         for status in cluster.statuses().filter(|status| status.node_id != leader) {
@@ -67,14 +67,14 @@ pub fn health_problems(cluster: &ClusterView) -> Vec<String> {
                 let lag = led.last_log_index.saturating_sub(replica.last_log_index);
                 if replica.role != Role::Follower || lag > LAG_ENTRIES_MAX {
                     let node = status.node_id;
-                    gaps.push(format!(
+                    problems.push(format!(
                         "node {node} is {lag} entries behind in partition {partition}"
                     ));
                 }
             }
         }
     }
-    gaps
+    problems
 }
 
 /// A duration in whole milliseconds.
@@ -163,15 +163,13 @@ pub async fn await_restarted(
 pub async fn await_healthy(api: &Api, timeout: Duration) -> anyhow::Result<()> {
     let deadline = Instant::now() + timeout;
     loop {
-        let gaps = health_problems(&ClusterView::fetch(api).await?);
-        if gaps.is_empty() {
+        let problems = health_problems(&ClusterView::fetch(api).await?);
+        if problems.is_empty() {
             return Ok(());
         }
         if Instant::now() > deadline {
-            let refused = Failure::Refused {
-                code: "not_whole".to_owned(),
-                message: format!("{}; see `grid status`", gaps.join("; ")),
-            };
+            let message = format!("{}; see `grid status`", problems.join("; "));
+            let refused = Failure::refused("not_whole", message);
             return Err(refused.into());
         }
         tokio::time::sleep(POLL_INTERVAL).await;

@@ -47,7 +47,7 @@ impl Token {
 ///
 /// # Errors
 /// [`Failure::Usage`] if the file cannot be read or the token is malformed.
-pub fn named(file: Option<&Path>) -> anyhow::Result<Option<Token>> {
+pub fn read(file: Option<&Path>) -> anyhow::Result<Option<Token>> {
     let (source, text) = match file {
         Some(path) => {
             let text = std::fs::read_to_string(path)

@@ -9,9 +9,7 @@ const MS_PER_DAY: u64 = 24 * MS_PER_HOUR;
 
 /// Formats `at` in UTC with a `strftime` pattern.
 pub fn formatted(at: Timestamp, form: &str) -> String {
-    let millis = i64::try_from(at.as_millis()).unwrap_or(i64::MAX);
-    let at = jiff::Timestamp::from_millisecond(millis).unwrap_or(jiff::Timestamp::MAX);
-    at.strftime(form).to_string()
+    to_jiff(at).strftime(form).to_string()
 }
 
 /// `2026-01-31 20:00:00.000Z`
@@ -37,6 +35,12 @@ pub fn offset(at: Timestamp, mark: Timestamp) -> String {
         millis % MS_PER_MINUTE / MS_PER_S,
         millis % MS_PER_S
     )
+}
+
+/// Saturates at the latest time that `jiff` supports.
+pub(crate) fn to_jiff(at: Timestamp) -> jiff::Timestamp {
+    let millis = i64::try_from(at.as_millis()).unwrap_or(i64::MAX);
+    jiff::Timestamp::from_millisecond(millis).unwrap_or(jiff::Timestamp::MAX)
 }
 
 #[cfg(test)]

@@ -44,8 +44,7 @@ pub async fn await_written(
     verifier: &mut Verifier,
     deadline: Instant,
 ) -> anyhow::Result<()> {
-    let cluster: ClusterStatus = api.get("/admin/v1/status").await?;
-    let wanted = cluster.applied();
+    let wanted = ClusterStatus::fetch(api).await?.applied();
     let mut bar = None;
     loop {
         // A new database has no tables until the first pump connects.
@@ -88,13 +87,13 @@ pub type Differences = BTreeMap<String, (String, String)>;
 
 pub fn different(one: &Fields, other: &Fields) -> Differences {
     let names: BTreeSet<&String> = one.keys().chain(other.keys()).collect();
-    let word = |word: Option<&String>| word.map_or(NONE.to_owned(), String::clone);
+    let value = |value: Option<&String>| value.map_or(NONE.to_owned(), String::clone);
     let pairs = names
         .into_iter()
         .map(|name| (name, one.get(name), other.get(name)));
     pairs
         .filter(|(_, one, other)| one != other)
-        .map(|(name, one, other)| (name.clone(), (word(one), word(other))))
+        .map(|(name, one, other)| (name.clone(), (value(one), value(other))))
         .collect()
 }
 
@@ -104,17 +103,6 @@ pub struct ComparedCounts {
     pub events: usize,
     pub auctions: usize,
     pub items: usize,
-}
-
-impl std::fmt::Display for ComparedCounts {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Self {
-            events,
-            auctions,
-            items,
-        } = self;
-        write!(f, "{events} sales, {auctions} auctions and {items} items")
-    }
 }
 
 /// The state of `grid verify` while it compares the database.
@@ -163,6 +151,7 @@ pub type Entities = (Vec<Box<dyn Entity>>, Option<ComparedCounts>);
 
 pub(crate) fn describe_scope(counts: Option<ComparedCounts>) -> String {
     counts.map_or("the rows of deployed units".to_owned(), |counts| {
-        counts.to_string()
+        let (events, auctions, items) = (counts.events, counts.auctions, counts.items);
+        format!("{events} sales, {auctions} auctions and {items} items")
     })
 }

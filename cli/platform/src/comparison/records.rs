@@ -8,13 +8,12 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 use std::time::Instant;
 
 use cli_shared::api::Api;
-use cli_shared::output::Output;
 use data_pump::verify::{UNIT_RECORD_KINDS, Verifier, WrittenRecord, stored_json};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use uuid::Uuid;
 
-use super::{EXAMPLES_MAX, Fields, RETRY_PAUSE, database, untimed};
+use super::{EXAMPLES_MAX, Fields, RETRY_PAUSE, Verification, database, untimed};
 use crate::application::Application;
 use crate::status::cluster::ClusterStatus;
 
@@ -110,17 +109,16 @@ pub(crate) fn abridged(json: &str) -> String {
     }
 }
 
-/// Compares the records of all partitions, retrying until they match or the deadline passes. Returns the differences.
+/// Compares the records of all partitions, retrying until they match or the deadline passes.
 pub(crate) async fn compare_records(
     apps: &dyn Application,
-    output: Output,
-    api: &Api,
-    verifier: &mut Verifier,
-    deadline: &mut Instant,
-) -> anyhow::Result<Vec<String>> {
+    run: &mut Verification<'_>,
+) -> anyhow::Result<()> {
+    let (api, verifier, deadline) = (run.api, &mut run.verifier, &mut run.deadline);
     let partitions = ClusterStatus::fetch(api).await?.partitions();
-    let bar = output.bar(partitions.len() as u64, "records, by partition");
-    let mut all = Vec::new();
+    let bar = run
+        .output
+        .bar(partitions.len() as u64, "records, by partition");
     for partition in partitions {
         let mut unequal =
             untimed(deadline, unequal_buckets(apps, api, verifier, partition)).await?;
@@ -131,12 +129,13 @@ pub(crate) async fn compare_records(
             unequal = &unequal & &unequal_buckets(apps, api, verifier, partition).await?;
         }
         if !unequal.is_empty() {
-            all.extend(describe(apps, api, verifier, partition, &unequal).await?);
+            run.differences
+                .extend(describe(apps, api, verifier, partition, &unequal).await?);
         }
         bar.inc(1);
     }
     bar.finish_and_clear();
-    Ok(all)
+    Ok(())
 }
 
 fn hash(value: impl Hash) -> u64 {

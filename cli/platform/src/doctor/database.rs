@@ -140,7 +140,7 @@ fn stopped(observed: &Observations, active: &[ActiveWriter]) -> Option<Finding> 
 }
 
 /// Reports nodes that are still waiting for a database's address.
-pub(super) fn not_given(observed: &Observations) -> Option<Finding> {
+pub(super) fn missing_url(observed: &Observations) -> Option<Finding> {
     let waiting: Vec<String> = observed
         .pumps()
         .filter(|(_, pump)| pump.wanted && pump.writers.is_empty())

@@ -59,10 +59,7 @@ fn low_space(id: u64, wal: &WalStatus) -> Option<Finding> {
     }
     Some(Finding {
         code: if is_full { "disk_full" } else { "disk_low" },
-        severity: match is_full {
-            true => Severity::Critical,
-            false => Severity::Warning,
-        },
+        severity: Severity::critical_if(is_full),
         subject: format!("node {id}"),
         cause: match is_full {
             true => "the disk of its log is full".to_owned(),
@@ -94,10 +91,7 @@ fn slow(id: u64, wal: &WalStatus) -> Option<Finding> {
     let is_demoted = wal.trouble == Some(DiskProblem::Slow);
     (is_demoted || wal.slowest_sync_us > SLOW_SYNC_US).then(|| Finding {
         code: "slow_disk",
-        severity: match wal.slowest_sync_us > VERY_SLOW_SYNC_US {
-            true => Severity::Critical,
-            false => Severity::Warning,
-        },
+        severity: Severity::critical_if(wal.slowest_sync_us > VERY_SLOW_SYNC_US),
         subject: format!("node {id}"),
         cause: match is_demoted {
             true => {
@@ -129,10 +123,7 @@ fn damaged(id: u64, wal: &WalStatus) -> Option<Finding> {
         .any(|found| found.repaired_at_ms.is_none());
     (!scrub.damaged.is_empty()).then(|| Finding {
         code: "damaged_files",
-        severity: match is_open {
-            true => Severity::Critical,
-            false => Severity::Warning,
-        },
+        severity: Severity::critical_if(is_open),
         subject: format!("node {id}"),
         cause: match is_open {
             true => {

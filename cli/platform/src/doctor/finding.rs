@@ -15,6 +15,14 @@ pub enum Severity {
 }
 
 impl Severity {
+    /// Critical if the condition holds, and otherwise a warning.
+    pub(crate) fn critical_if(is_critical: bool) -> Self {
+        match is_critical {
+            true => Self::Critical,
+            false => Self::Warning,
+        }
+    }
+
     /// The name in text output.
     pub(crate) fn name(self) -> &'static str {
         match self {

@@ -8,8 +8,7 @@ use serde_json::Value;
 
 use super::gather::probe_database;
 use super::observations::{
-    DatabaseObservation, GatewayAnswer, NodeObservation, Observations, UndecodedMessages,
-    UnitListing,
+    DatabaseObservation, NodeObservation, Observations, UndecodedMessages, UnitListing,
 };
 use super::suspended::{self, SuspendedWork};
 use crate::application::Application;
@@ -65,11 +64,9 @@ impl SlowObservations {
             let entry = map.and_then(|map| map.nodes.get(&report.node_id));
             let observed = NodeObservation {
                 gateway_url: entry.map(|entry| entry.gateway_address.clone()),
-                gateway: GatewayAnswer::Unknown,
-                start_failure: None,
-                joined_here: false,
                 clock_ahead_ms: report.clock_ahead_ms.zip(report.round_trip_ms),
                 status: report.status,
+                ..NodeObservation::default()
             };
             (report.node_id, observed)
         });

@@ -2,23 +2,26 @@
 //!
 //! Querying each node directly distinguishes a dead node from one that its peers cannot reach.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
 
 use cli_shared::api::{Api, Problem, RequestError};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
+use cli_shared::rolling::millis;
 use data_pump::database::AccessError;
 use data_pump::verify::{DatabaseError, Verifier};
 use grid::{NodeReport, NodeStatus, health};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use super::observations::{
     DatabaseObservation, GatewayAnswer, NodeObservation, Observations, UnitListing,
 };
 use super::suspended;
 use crate::application::Application;
+use crate::process::recent_errors::now_ms;
 use crate::status::cluster::{self, ClusterStatus};
 use crate::supervise::start_failure_in;
 
@@ -47,26 +50,6 @@ struct GatewayProbe {
     denied: Option<Problem>,
 }
 
-/// The nodes of the cluster map, removed ones too.
-#[derive(Debug, Deserialize)]
-struct Members {
-    nodes: Vec<MemberState>,
-}
-
-#[derive(Debug, Deserialize)]
-struct MemberState {
-    node_id: u64,
-    state: String,
-}
-
-impl Members {
-    fn removed(self) -> BTreeSet<u64> {
-        let nodes = self.nodes.into_iter();
-        let removed = nodes.filter(|node| node.state == "removed");
-        removed.map(|node| node.node_id).collect()
-    }
-}
-
 pub(crate) async fn gather(
     apps: &dyn Application,
     context: &Context,
@@ -77,16 +60,11 @@ pub(crate) async fn gather(
         probe_all(&api, urls),
         probe_database(context.database_url(None)?)
     );
-    if let Some(denied) = probes.iter_mut().find_map(|probes| probes.denied.take()) {
-        return Err(Failure::Refused {
-            code: denied.code,
-            message: denied.detail,
-        }
-        .into());
+    if let Some(denied) = probes.iter_mut().find_map(|probe| probe.denied.take()) {
+        return Err(Failure::refused(&denied.code, denied.detail).into());
     }
     let cluster = fetch_from_any(&api, &probes, "/admin/v1/status").await;
-    let removed = fetch_from_any::<Members>(&api, &probes, "/admin/v1/members").await;
-    let removed = removed.map_or_else(BTreeSet::new, Members::removed);
+    let members: Option<Value> = fetch_from_any(&api, &probes, "/admin/v1/members").await;
     // Gateways of older builds lack these routes.
     let (unread, of_apps, suspended, (earlier_units, units)) = tokio::join!(
         fetch_from_any(&api, &probes, "/admin/v1/letters/unread"),
@@ -102,40 +80,33 @@ pub(crate) async fn gather(
     for report in cluster.iter().flat_map(|cluster| &cluster.nodes) {
         let observed = NodeObservation {
             gateway_url: report.status.as_ref().and_then(cluster::gateway_url),
-            gateway: GatewayAnswer::Unknown,
             status: report.status.clone(),
-            start_failure: None,
-            joined_here: false,
-            clock_ahead_ms: None,
+            ..NodeObservation::default()
         };
         nodes.insert(report.node_id, observed);
     }
     let by_file = gateways_of_file(context)?;
-    for probes in probes {
-        let id = match &probes.node {
+    for probe in probes {
+        let id = match &probe.node {
             Some(node) => Some(node.node_id),
             None => by_file
-                .get(&probes.url)
+                .get(&probe.url)
                 .copied()
-                .or_else(|| node_with_gateway(&nodes, &probes.url)),
+                .or_else(|| node_with_gateway(&nodes, &probe.url)),
         };
         let Some(id) = id else { continue };
-        let observed = nodes.entry(id).or_insert(NodeObservation {
-            gateway_url: None,
-            gateway: GatewayAnswer::Unknown,
-            status: None,
-            start_failure: None,
-            joined_here: false,
-            clock_ahead_ms: None,
-        });
-        observed.gateway_url = Some(probes.url);
-        observed.gateway = probes.answer;
-        observed.clock_ahead_ms = probes.clock_ahead_ms;
-        if let Some(node) = probes.node {
+        let observed = nodes.entry(id).or_default();
+        observed.gateway_url = Some(probe.url);
+        observed.gateway = probe.answer;
+        observed.clock_ahead_ms = probe.clock_ahead_ms;
+        if let Some(node) = probe.node {
             observed.status = Some(node.status);
         }
     }
-    nodes.retain(|id, _| !removed.contains(id));
+    let members = members.iter().filter_map(|map| map["nodes"].as_array());
+    for removed in members.flatten().filter(|node| node["state"] == "removed") {
+        nodes.retain(|id, _| removed["node_id"] != *id);
+    }
     if let Some(data_dir) = context.data_dir_of_grid() {
         let file = data_dir.read()?;
         for (id, observed) in &mut nodes {
@@ -196,7 +167,7 @@ fn known_gateways(cluster: Option<&ClusterStatus>, probes: &[GatewayProbe]) -> V
     let known = cluster.into_iter().flat_map(ClusterStatus::statuses);
     known
         .filter_map(cluster::gateway_url)
-        .filter(|url| probes.iter().all(|probes| probes.url != *url))
+        .filter(|url| probes.iter().all(|probe| probe.url != *url))
         .collect()
 }
 
@@ -209,7 +180,7 @@ async fn probe(api: &Api, url: String) -> GatewayProbe {
     let response = api
         .get_once::<OwnNode>(&url, "/admin/v1/node", GATEWAY_WAIT)
         .await;
-    let mut probes = GatewayProbe {
+    let mut probe = GatewayProbe {
         url,
         answer: GatewayAnswer::Answered,
         node: None,
@@ -218,17 +189,17 @@ async fn probe(api: &Api, url: String) -> GatewayProbe {
     };
     match response {
         Ok(node) => {
-            let round_trip = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
+            let round_trip = millis(started.elapsed());
             let here = i128::from(sent_ms) + i128::from(round_trip / 2);
             let ahead = i64::try_from(i128::from(node.status.clock_ms) - here).ok();
-            probes.clock_ahead_ms = ahead.map(|ahead| (ahead, round_trip));
-            probes.node = Some(node);
+            probe.clock_ahead_ms = ahead.map(|ahead| (ahead, round_trip));
+            probe.node = Some(node);
         }
-        Err(RequestError::TimedOut(why)) => probes.answer = GatewayAnswer::Silent(why),
-        Err(RequestError::Refused(why)) => probes.answer = GatewayAnswer::Refused(why),
-        Err(RequestError::Denied { problem, .. }) => probes.denied = Some(problem),
+        Err(RequestError::TimedOut(why)) => probe.answer = GatewayAnswer::Silent(why),
+        Err(RequestError::Refused(why)) => probe.answer = GatewayAnswer::Refused(why),
+        Err(RequestError::Denied { problem, .. }) => probe.denied = Some(problem),
     }
-    probes
+    probe
 }
 
 /// The response of the first gateway that answers `path`.
@@ -237,8 +208,8 @@ async fn fetch_from_any<T: DeserializeOwned>(
     probes: &[GatewayProbe],
     path: &str,
 ) -> Option<T> {
-    for probes in probes.iter().filter(|probes| probes.node.is_some()) {
-        if let Ok(body) = api.get_once(&probes.url, path, GATEWAY_WAIT).await {
+    for probe in probes.iter().filter(|probe| probe.node.is_some()) {
+        if let Ok(body) = api.get_once(&probe.url, path, GATEWAY_WAIT).await {
             return Some(body);
         }
     }
@@ -299,11 +270,4 @@ pub(super) async fn probe_database(url: Option<String>) -> DatabaseObservation {
             DATABASE_WAIT.as_secs()
         )),
     }
-}
-
-fn now_ms() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH);
-    since.map_or(0, |since| {
-        u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
-    })
 }

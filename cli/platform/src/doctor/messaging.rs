@@ -22,15 +22,15 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
         for replica in led {
             let subject = format!("partition {}", replica.partition);
             let post = &replica.post;
-            findings.extend(disagrees(&subject, post));
-            findings.extend(waits(&subject, post, status.clock_ms));
-            findings.extend(given_up(&subject, post));
+            findings.extend(message_mismatch(&subject, post));
+            findings.extend(stuck_messages(&subject, post, status.clock_ms));
+            findings.extend(failed_jobs(&subject, post));
         }
     }
     findings.extend(held(observed));
 }
 
-fn disagrees(subject: &str, post: &PostStatus) -> Option<Finding> {
+fn message_mismatch(subject: &str, post: &PostStatus) -> Option<Finding> {
     let first = post.disagrees_with.first()?;
     Some(Finding {
         code: "letters_disagree",
@@ -54,7 +54,7 @@ fn disagrees(subject: &str, post: &PostStatus) -> Option<Finding> {
     })
 }
 
-fn waits(subject: &str, post: &PostStatus, now_ms: u64) -> Option<Finding> {
+fn stuck_messages(subject: &str, post: &PostStatus, now_ms: u64) -> Option<Finding> {
     let since = post.letters_since_ms?;
     let waited_ms = now_ms.saturating_sub(since);
     if waited_ms < MESSAGE_WAIT_MS_MAX || !post.disagrees_with.is_empty() {
@@ -96,7 +96,7 @@ fn unread(observed: &UndecodedMessages) -> Option<Finding> {
     })
 }
 
-fn given_up(subject: &str, post: &PostStatus) -> Option<Finding> {
+fn failed_jobs(subject: &str, post: &PostStatus) -> Option<Finding> {
     (post.errands_given_up > 0).then(|| Finding {
         code: "errands_given_up",
         severity: Severity::Warning,
@@ -149,15 +149,21 @@ mod tests {
             change(&mut led.expect("the node leads a partition").post);
             by_code(&observed, code).severity
         };
-        let disagrees = |post: &mut PostStatus| post.disagrees_with.push(PartitionId(2));
+        let message_mismatch = |post: &mut PostStatus| post.disagrees_with.push(PartitionId(2));
         assert_eq!(
-            severity_of(disagrees, "letters_disagree"),
+            severity_of(message_mismatch, "letters_disagree"),
             Severity::Critical
         );
-        let waits = |post: &mut PostStatus| post.letters_since_ms = Some(900_000);
-        assert_eq!(severity_of(waits, "letters_wait"), Severity::Warning);
-        let given_up = |post: &mut PostStatus| post.errands_given_up = 2;
-        assert_eq!(severity_of(given_up, "errands_given_up"), Severity::Warning);
+        let stuck_messages = |post: &mut PostStatus| post.letters_since_ms = Some(900_000);
+        assert_eq!(
+            severity_of(stuck_messages, "letters_wait"),
+            Severity::Warning
+        );
+        let failed_jobs = |post: &mut PostStatus| post.errands_given_up = 2;
+        assert_eq!(
+            severity_of(failed_jobs, "errands_given_up"),
+            Severity::Warning
+        );
     }
 
     #[test]

@@ -34,8 +34,8 @@ use grid::health::HealthState;
 pub use finding::{Finding, Severity};
 pub(crate) use from_node::SlowObservations;
 pub(crate) use gather::gather;
-pub(crate) use observations::Observations;
 pub use observations::node_list;
+pub(crate) use observations::{ListedUnit, Observations, UnitListing};
 
 /// Runs all checks, and returns the findings, most severe first.
 pub(crate) fn examine(observed: &Observations) -> Vec<Finding> {

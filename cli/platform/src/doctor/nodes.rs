@@ -33,11 +33,7 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
 /// Critical if any partition has no leader, and otherwise a warning.
 fn severity_of_loss(observed: &Observations) -> Severity {
     let mut partitions = observed.health.partitions.iter();
-    if partitions.any(|partition| partition.leader.is_none()) {
-        Severity::Critical
-    } else {
-        Severity::Warning
-    }
+    Severity::critical_if(partitions.any(|partition| partition.leader.is_none()))
 }
 
 fn unreachable_node(observed: &Observations, id: u64, node: &NodeObservation) -> Option<Finding> {
@@ -154,9 +150,9 @@ fn broken_links(observed: &Observations) -> BTreeSet<(u64, u64)> {
 
 /// Running nodes that are cut off from others by the network. The finding names the node with the most broken links.
 fn cut_off(observed: &Observations) -> Vec<Finding> {
-    let mut ways = broken_links(observed);
+    let mut links = broken_links(observed);
     // An unresponsive node already has a finding.
-    ways.retain(|(from, to)| {
+    links.retain(|(from, to)| {
         let is_silent = |id| {
             let node = observed.nodes.get(id);
             node.is_some_and(|node| matches!(node.gateway, GatewayAnswer::Silent(_)))
@@ -164,24 +160,24 @@ fn cut_off(observed: &Observations) -> Vec<Finding> {
         !is_silent(from) && !is_silent(to)
     });
     let mut findings = Vec::new();
-    while !ways.is_empty() {
+    while !links.is_empty() {
         let mut counts: BTreeMap<u64, usize> = BTreeMap::new();
-        for (from, to) in &ways {
+        for (from, to) in &links {
             *counts.entry(*from).or_default() += 1;
             *counts.entry(*to).or_default() += 1;
         }
         let most = counts.iter().max_by_key(|(id, count)| (**count, **id));
         let Some((&id, _)) = most else { break };
-        let cannot_reach: Vec<u64> = pick(&ways, |(from, to)| (*from == id).then_some(*to));
-        let unreached_by: Vec<u64> = pick(&ways, |(from, to)| (*to == id).then_some(*from));
-        ways.retain(|(from, to)| *from != id && *to != id);
+        let cannot_reach: Vec<u64> = pick(&links, |(from, to)| (*from == id).then_some(*to));
+        let unreached_by: Vec<u64> = pick(&links, |(from, to)| (*to == id).then_some(*from));
+        links.retain(|(from, to)| *from != id && *to != id);
         findings.push(partitioned(observed, id, &cannot_reach, &unreached_by));
     }
     findings
 }
 
-fn pick(ways: &BTreeSet<(u64, u64)>, of: impl Fn(&(u64, u64)) -> Option<u64>) -> Vec<u64> {
-    ways.iter().filter_map(of).collect()
+fn pick(links: &BTreeSet<(u64, u64)>, of: impl Fn(&(u64, u64)) -> Option<u64>) -> Vec<u64> {
+    links.iter().filter_map(of).collect()
 }
 
 fn partitioned(
@@ -197,7 +193,7 @@ fn partitioned(
     if !unreached_by.is_empty() {
         evidence.push(format!("{} cannot reach it", node_list(unreached_by)));
     }
-    let way = match (cannot_reach.is_empty(), unreached_by.is_empty()) {
+    let direction = match (cannot_reach.is_empty(), unreached_by.is_empty()) {
         (false, false) => "in both directions",
         (false, true) => "from it to them only",
         _ => "from them to it only",
@@ -207,7 +203,7 @@ fn partitioned(
         severity: severity_of_loss(observed),
         subject: format!("node {id}"),
         cause: format!(
-            "a network partition separates it from other nodes, {way}; its process runs"
+            "a network partition separates it from other nodes, {direction}; its process runs"
         ),
         evidence,
         action: format!(
@@ -254,10 +250,7 @@ fn clocks(observed: &Observations) -> Option<Finding> {
     }
     Some(Finding {
         code: "clock_skew",
-        severity: match apart >= SKEW_CRITICAL_MS {
-            true => Severity::Critical,
-            false => Severity::Warning,
-        },
+        severity: Severity::critical_if(apart >= SKEW_CRITICAL_MS),
         subject: format!("node {fast} and node {slow}"),
         cause: format!(
             "their clocks are {apart} ms apart; holds and auctions end by the clock of the leader"

@@ -8,7 +8,7 @@ use grid::health::GridHealth;
 use grid_core::PartitionId;
 use processing_unit::messages::UnreadMessages;
 use processing_unit::units::{Progress, UnitStatus};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::finding::Finding;
 use super::suspended::SuspendedWork;
@@ -16,9 +16,10 @@ use crate::status::cluster::{self, AttachedPump};
 use crate::status::placement::Placement;
 
 /// How a node's gateway answered.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum GatewayAnswer {
     /// Its address is unknown.
+    #[default]
     Unknown,
     Answered,
     /// The connection was refused.
@@ -27,7 +28,7 @@ pub(crate) enum GatewayAnswer {
     Silent(String),
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct NodeObservation {
     pub(crate) gateway_url: Option<String>,
     pub(crate) gateway: GatewayAnswer,
@@ -68,7 +69,7 @@ pub(crate) struct UndecodedMessages {
 }
 
 /// A deployed unit in the response of `GET /admin/v1/units`.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) struct ListedUnit {
     /// Summed over the partitions that answered.
     pub(crate) status: UnitStatus,
@@ -77,7 +78,7 @@ pub(crate) struct ListedUnit {
 }
 
 /// The response of `GET /admin/v1/units`.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) struct UnitListing {
     pub(crate) units: Vec<ListedUnit>,
     /// The partitions that did not answer.

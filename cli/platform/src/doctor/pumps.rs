@@ -28,7 +28,7 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
         findings.extend(unusable);
         return;
     }
-    findings.extend(database::not_given(observed));
+    findings.extend(database::missing_url(observed));
     findings.extend(stuck(&active));
     findings.extend(paused(&active));
     findings.extend(behind(&active));
@@ -97,10 +97,7 @@ fn stuck(active: &[ActiveWriter]) -> Vec<Finding> {
         let is_stuck = writers.iter().any(|(_, writer)| writer.stuck);
         findings.push(Finding {
             code: "pump_stuck",
-            severity: match is_stuck {
-                true => Severity::Critical,
-                false => Severity::Warning,
-            },
+            severity: Severity::critical_if(is_stuck),
             subject: format!("the pump of {} partitions", writers.len()),
             cause: cause.to_owned(),
             evidence: examples(&writers),
@@ -153,10 +150,7 @@ fn backlog(observed: &Observations) -> Option<Finding> {
     });
     (!slowed.is_empty()).then(|| Finding {
         code: "backlog",
-        severity: match refuses {
-            true => Severity::Critical,
-            false => Severity::Warning,
-        },
+        severity: Severity::critical_if(refuses),
         subject: node_list(&ids),
         cause: match refuses {
             true => "the pump's backlog is so large that new work is rejected; work in progress can \

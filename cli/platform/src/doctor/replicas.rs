@@ -1,5 +1,6 @@
 //! Findings about diverged, halted, stopped or lagging replicas, and about partitions without a quorum.
 
+use cli_shared::output::comma_separated;
 use grid::health::{LAG_ENTRIES_MAX, PartitionHealth};
 use grid::{Divergence, NodeStatus, ReplicaStatus};
 use grid_core::directives::Step;
@@ -161,13 +162,10 @@ fn without_leader(observed: &Observations, findings: &mut Vec<Finding>) {
     });
     let answering: Vec<u64> = observed.statuses().map(|(id, _)| id).collect();
     let evidence = |partitions: &[&PartitionHealth]| {
-        let ids: Vec<String> = partitions
-            .iter()
-            .map(|partition| partition.partition.to_string())
-            .collect();
+        let ids = partitions.iter().map(|health| health.partition);
         let voters = partitions.first().map(|first| node_list(&first.voters));
         vec![
-            format!("partitions {}", ids.join(", ")),
+            format!("partitions {}", comma_separated(ids)),
             format!("voters of the first: {}", voters.unwrap_or_default()),
             format!("nodes that answer: {}", node_list(&answering)),
         ]

@@ -6,7 +6,7 @@ use super::finding::{Finding, Severity};
 use super::observations::{Observations, node_list};
 use crate::status::cluster;
 use crate::status::ignored_settings::IgnoredSetting;
-use crate::status::setup::{CertificateEnd, Purpose, SetupStatus};
+use crate::status::setup::{CertificateExpiry, Purpose, SetupStatus};
 
 /// A certificate that expires within this many days is a warning.
 const DAYS_WARNING: i64 = 30;
@@ -122,7 +122,7 @@ fn differs(setups: &BTreeMap<u64, SetupStatus>, section: &Section) -> Option<Fin
     })
 }
 
-fn expiring_certificate(node: u64, certificate: &CertificateEnd) -> Finding {
+fn expiring_certificate(node: u64, certificate: &CertificateExpiry) -> Finding {
     let file = certificate.file.display();
     let directory = certificate
         .file
@@ -162,10 +162,7 @@ fn expiring_certificate(node: u64, certificate: &CertificateEnd) -> Finding {
     };
     Finding {
         code: "certificate_ends",
-        severity: match certificate.days_left < DAYS_CRITICAL {
-            true => Severity::Critical,
-            false => Severity::Warning,
-        },
+        severity: Severity::critical_if(certificate.days_left < DAYS_CRITICAL),
         subject,
         cause,
         evidence: vec![format!("{file}, until {}", certificate.not_after)],
@@ -188,7 +185,7 @@ mod tests {
             // An older build has no such section.
             signals: payments.replace("none", ""),
             certificates: certificates
-                .map(|(purpose, days_left)| CertificateEnd {
+                .map(|(purpose, days_left)| CertificateExpiry {
                     purpose: *purpose,
                     file: "/etc/spacegrid/certs/a.crt".into(),
                     not_after: "2027-01-01T00:00:00Z".to_owned(),

@@ -11,6 +11,7 @@ use axum::http::header;
 use axum::response::IntoResponse;
 use data_pump::pump::{DeadLetterFilter, PumpOperator};
 use data_pump::reports::{self, ColumnKind, ReportError, Selection};
+use futures_util::TryFutureExt as _;
 use gateway::AdminError;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -116,11 +117,7 @@ pub(super) async fn report(
     // A chart needs all rows.
     selection.limit = charted.is_none().then_some(TABLE_ROWS_MAX);
     let url = database_url(&monitor)?;
-    let reading = async {
-        reports::run(monitor.apps.sql(), url, &name, &selection)
-            .await
-            .map_err(report_error)
-    };
+    let reading = reports::run(monitor.apps.sql(), url, &name, &selection).map_err(report_error);
     let table = limited(&monitor, reading).await?;
     let chart = charted
         .filter(|_| !table.rows.is_empty())
@@ -162,17 +159,11 @@ pub(super) async fn report_csv(
     Path(name): Path<String>,
     filters: Filters,
 ) -> Result<impl IntoResponse, AdminError> {
-    let (selection, url) = (
-        selection(&monitor, &name, filters)?,
-        database_url(&monitor)?,
-    );
+    let selection = selection(&monitor, &name, filters)?;
+    let url = database_url(&monitor)?;
     let mut file = CsvFile(Vec::new());
-    let writing = async {
-        reports::write_csv(monitor.apps.sql(), url, &name, &selection, &mut file)
-            .await
-            .map_err(report_error)
-    };
-    limited(&monitor, writing).await?;
+    let writing = reports::write_csv(monitor.apps.sql(), url, &name, &selection, &mut file);
+    limited(&monitor, writing.map_err(report_error)).await?;
     Ok(([(header::CONTENT_TYPE, "text/csv; charset=utf-8")], file.0))
 }
 
@@ -180,10 +171,7 @@ pub(super) async fn dead_letters(State(monitor): Shared) -> Result<Json<Value>, 
     let url = database_url(&monitor)?;
     let listing = async {
         let mut operator = PumpOperator::connect(url).await.map_err(unusable)?;
-        let all = DeadLetterFilter {
-            partition: None,
-            entity: None,
-        };
+        let all = DeadLetterFilter::default();
         let changes = operator.dead_lettered(all, DEAD_LETTERS_MAX).await;
         operator.close().await;
         changes.map_err(unusable)
@@ -222,12 +210,8 @@ pub(super) async fn retry(
             .map_err(unusable)?;
         let mut outcomes = Vec::new();
         for entity in &entities {
-            outcomes.push(
-                operator
-                    .retry(monitor.apps.sql(), entity)
-                    .await
-                    .map_err(unusable)?,
-            );
+            let outcome = operator.retry(monitor.apps.sql(), entity).await;
+            outcomes.push(outcome.map_err(unusable)?);
         }
         operator.close().await;
         Ok(outcomes)

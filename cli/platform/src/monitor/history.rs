@@ -31,7 +31,7 @@ pub(super) struct History {
     /// By the end of the period.
     periods: BTreeMap<u64, Counts>,
     /// Newest first.
-    errors: Vec<RecentError>,
+    pub(super) errors: Vec<RecentError>,
     #[serde(skip)]
     commands: BTreeMap<(u64, Uuid), (String, u64)>,
 }
@@ -238,9 +238,5 @@ impl History {
             commands_per_s: per_s(count, HOT_MS),
         };
         sums.into_iter().take(HOTTEST_MAX).map(hot).collect()
-    }
-
-    pub(super) fn errors(&self) -> &[RecentError] {
-        &self.errors
     }
 }

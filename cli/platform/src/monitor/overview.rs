@@ -70,12 +70,8 @@ pub(super) async fn observe_slowly(monitor: &Monitor) -> SlowObservations {
         .database
         .get()
         .filter(|database| !database.single_connection);
-    SlowObservations::gather(
-        monitor.apps,
-        &monitor.api,
-        database.map(|database| database.url.clone()),
-    )
-    .await
+    let url = database.map(|database| database.url.clone());
+    SlowObservations::gather(monitor.apps, &monitor.api, url).await
 }
 
 pub(super) async fn compute(monitor: &Monitor, slow: SlowObservations) -> Value {
@@ -126,11 +122,8 @@ pub(super) async fn compute(monitor: &Monitor, slow: SlowObservations) -> Value 
         "backups": monitor.backups.state(),
         "showcase": showcase,
     });
-    overview["findings"] = json!(doctor::examine(&slow.with_cluster(
-        monitor.apps,
-        cluster,
-        map
-    )));
+    let observed = slow.with_cluster(monitor.apps, cluster, map);
+    overview["findings"] = json!(doctor::examine(&observed));
     let (history, at_ms) = (monitor.history.lock(), now_ms());
     if !monitor.apps.sql().has_apps() {
         overview["no_apps"] = json!(true);
@@ -139,6 +132,6 @@ pub(super) async fn compute(monitor: &Monitor, slow: SlowObservations) -> Value 
     overview["points"] = json!(history.points(at_ms, PERIODS_REPEATED * PERIOD_MS));
     overview["objectives"] = json!(history.objectives(&monitor.objectives));
     overview["hottest"] = json!(history.hottest(at_ms));
-    overview["errors"] = json!(history.errors());
+    overview["errors"] = json!(history.errors);
     overview
 }

@@ -87,7 +87,7 @@ fn only_one_hour_is_kept_also_when_the_clock_is_set_back() {
     let requests =
         |history: &History| history.objectives(&ObjectiveSettings::default())[0].requests;
     assert_eq!(
-        (requests(&history), history.errors().len()),
+        (requests(&history), history.errors.len()),
         (1_801, ERRORS_MAX)
     );
     history.add(pulse(START_MS, 0, &[(1, 1)]), START_MS);

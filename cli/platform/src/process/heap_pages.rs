@@ -8,7 +8,7 @@ use huge_pages::Splitter;
 use tokio::task::spawn_blocking;
 
 const SAMPLES_PER_SECOND: u32 = 4;
-/// How often [`HeapPages::follow`] must be called.
+/// How often [`HeapPages::on_sample`] must be called.
 pub(super) const SAMPLE_INTERVAL: Duration =
     Duration::from_millis(1_000 / SAMPLES_PER_SECOND as u64);
 const BUSY_UTILISATION_MIN: f64 = 0.5;
@@ -42,7 +42,7 @@ pub(super) fn allow_huge_pages(_: bool) {}
 
 impl HeapPages {
     /// Acts on one sample of the runtime's utilisation.
-    pub(super) async fn follow(self, utilisation: f64) -> Self {
+    pub(super) async fn on_sample(self, utilisation: f64) -> Self {
         let is_busy = utilisation >= BUSY_UTILISATION_MIN;
         allow_huge_pages(is_busy);
         let step = match self {
@@ -72,7 +72,7 @@ mod tests {
 
     async fn after_calm(mut pages: HeapPages, samples: u32) -> HeapPages {
         for _ in 0..samples {
-            pages = pages.follow(0.1).await;
+            pages = pages.on_sample(0.1).await;
         }
         pages
     }
@@ -81,7 +81,7 @@ mod tests {
     async fn huge_pages_are_split_once_after_an_unbroken_calm_minute() {
         let mut pages = HeapPages::default();
         for _ in 0..2 {
-            pages = after_calm(pages.follow(0.9).await, CALM_SAMPLES_BEFORE_SPLIT).await;
+            pages = after_calm(pages.on_sample(0.9).await, CALM_SAMPLES_BEFORE_SPLIT).await;
             assert!(matches!(pages, HeapPages::Huge { .. }), "{pages:?}");
         }
         pages = after_calm(pages, 1).await;

@@ -15,7 +15,7 @@ use crate::cli::Command;
 use crate::security::audit_log;
 
 /// Installs the logger. Nodes and gateways default to level `info`, and other commands to `warn`.
-pub(crate) fn begin(command: &Command) {
+pub(crate) fn init(command: &Command) {
     let default = if command.serves() {
         "info,openraft=error,audit=off"
     } else {
@@ -25,8 +25,7 @@ pub(crate) fn begin(command: &Command) {
     tracing_subscriber::registry()
         .with(lines(command.logs_json(), io::stderr).with_filter(filter))
         .with(audit_log::layer())
-        // The consensus library logs every missed heartbeat. The doctor's findings describe those faults.
-        .with(super::recent_errors::layer("openraft"))
+        .with(super::recent_errors::layer())
         .init();
 }
 

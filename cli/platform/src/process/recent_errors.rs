@@ -77,12 +77,10 @@ impl<S: Subscriber> Layer<S> for Collector {
     }
 }
 
-/// Lines of the target `ignored` are left out.
-pub(crate) fn layer<S: Subscriber + for<'a> LookupSpan<'a>>(
-    ignored: &'static str,
-) -> impl Layer<S> {
+/// Leaves out the consensus library, which logs every missed heartbeat. The doctor's findings describe those faults.
+pub(crate) fn layer<S: Subscriber + for<'a> LookupSpan<'a>>() -> impl Layer<S> {
     let wanted = Targets::new().with_default(LevelFilter::WARN);
-    Collector.with_filter(wanted.with_target(ignored, LevelFilter::OFF))
+    Collector.with_filter(wanted.with_target("openraft", LevelFilter::OFF))
 }
 
 /// The lines since the previous call.

@@ -11,7 +11,7 @@ use super::heap_pages::{HeapPages, SAMPLE_INTERVAL, allow_huge_pages};
 const TASKS_BETWEEN_POLLS: u32 = 500;
 const START_TIME: Duration = Duration::from_secs(2);
 
-async fn follow_utilisation() {
+async fn sample_utilisation() {
     let mut pages = HeapPages::default();
     let utilisation = grid::Utilisation::default();
     // Starting is busy too, but is no sign of load.
@@ -19,7 +19,7 @@ async fn follow_utilisation() {
     loop {
         let share = utilisation.share();
         metrics::gauge!("grid_utilisation_ratio").set(share);
-        pages = pages.follow(share).await;
+        pages = pages.on_sample(share).await;
         tokio::time::sleep(SAMPLE_INTERVAL).await;
     }
 }
@@ -38,6 +38,6 @@ pub(crate) fn build(threads: Option<usize>) -> io::Result<Runtime> {
         .enable_all()
         .build()?;
     allow_huge_pages(false);
-    runtime.spawn(follow_utilisation());
+    runtime.spawn(sample_utilisation());
     Ok(runtime)
 }

@@ -13,6 +13,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use clap::Args;
 use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
@@ -25,7 +26,7 @@ use uuid::Uuid;
 
 use crate::application::Build;
 use crate::recovery::backup_download::{CopiedFile, copy_all, file_name};
-use crate::recovery::new_grid::NewGrid;
+use crate::recovery::new_grid::{NewGrid, clean_up};
 use crate::recovery::outbox_hold::RESTORE_NOTICE;
 use crate::recovery::restore_keys::{self, RestoreKey, TICKET_KEY, write_synced};
 use crate::recovery::salvage::Losses;
@@ -74,15 +75,18 @@ pub(crate) struct BackupFile {
     pub(crate) state_hash: String,
 }
 
-/// The inputs of a restore.
-#[derive(Debug)]
-pub(crate) struct BackupRestoreOptions {
-    /// The backup directory.
-    pub(crate) directory: PathBuf,
-    /// The number of nodes in the new grid.
-    pub(crate) nodes: u32,
-    /// The new grid's configuration file.
-    pub(crate) config: Option<PathBuf>,
+/// `grid backup restore`
+#[derive(Debug, Args)]
+pub(crate) struct RestoreArgs {
+    /// Backup directory
+    directory: PathBuf,
+    /// Number of nodes in the new grid
+    #[arg(long, value_name = "N", default_value_t = 3,
+        value_parser = clap::value_parser!(u32).range(1..=16))]
+    nodes: u32,
+    /// Configuration file of the new grid, which sets its replica count
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
 }
 
 /// The result of a restore.
@@ -137,10 +141,7 @@ pub(crate) async fn create(
         Check::State(build) => Some(build.select(cluster.has_apps())?.kind().space()),
         Check::Checksums => None,
     };
-    fs::create_dir(directory).map_err(|error| {
-        let text = format!("{} cannot be created: {error}", directory.display());
-        Failure::Usage(text)
-    })?;
+    create_directory(directory)?;
     let filling = async {
         // Read first, while the grid is known to answer, and within seconds of the backup's moment.
         let policy = read_policy(api)
@@ -165,11 +166,7 @@ pub(crate) async fn create(
         )
     };
     // An incomplete backup is useless, and may be the reason for a full disk.
-    filling.await.inspect_err(|_| {
-        if let Err(error) = fs::remove_dir_all(directory) {
-            tracing::warn!(%error, path = %directory.display(), "cleanup failed; remove this path manually");
-        }
-    })
+    filling.await.inspect_err(|_| clean_up(directory))
 }
 
 async fn read_policy(api: &Api) -> anyhow::Result<Option<Policy>> {
@@ -302,7 +299,7 @@ fn read_manifest(directory: &Path) -> anyhow::Result<Manifest> {
         return Err(unusable(directory, &why));
     }
     let manifest: Manifest = serde_json::from_slice(&text).map_err(damaged)?;
-    let is_whole = manifest
+    let is_complete = manifest
         .files
         .iter()
         .map(|file| file.partition)
@@ -317,7 +314,7 @@ fn read_manifest(directory: &Path) -> anyhow::Result<Manifest> {
             &format!("has a damaged manifest: {problem}"),
         ));
     }
-    if !is_whole {
+    if !is_complete {
         return Err(unusable(directory, "does not have one file per partition"));
     }
     Ok(manifest)
@@ -354,7 +351,7 @@ pub(crate) fn verify(build: Build, directory: &Path, output: Output) -> anyhow::
 pub(crate) fn restore(
     build: Build,
     context: &mut Context,
-    options: &BackupRestoreOptions,
+    options: &RestoreArgs,
 ) -> anyhow::Result<RestoredBackup> {
     let manifest = verify(build, &options.directory, context.output)?;
     let new = NewGrid::begin(
@@ -393,4 +390,9 @@ pub(crate) fn restore(
         notice: RESTORE_NOTICE,
         salvage: manifest.salvage,
     })
+}
+
+pub(super) fn create_directory(path: &Path) -> Result<(), Failure> {
+    fs::create_dir(path)
+        .map_err(|error| Failure::Usage(format!("{} cannot be created: {error}", path.display())))
 }

@@ -38,13 +38,7 @@ impl Drop for NewGrid {
             return;
         }
         for node in &self.nodes {
-            let planted = self.data_dir.node(node.id);
-            match std::fs::remove_dir_all(&planted) {
-                Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-                    tracing::warn!(%error, path = %planted.display(), "cleanup failed; remove this path manually");
-                }
-                _ => {}
-            }
+            clean_up(&self.data_dir.node(node.id));
         }
     }
 }
@@ -175,5 +169,14 @@ impl NewGrid {
         self.data_dir.write(&file)?;
         self.is_finished = true;
         Ok(())
+    }
+}
+
+/// Removes the directory of a failed backup or restore.
+pub(super) fn clean_up(path: &Path) {
+    if let Err(error) = std::fs::remove_dir_all(path)
+        && error.kind() != std::io::ErrorKind::NotFound
+    {
+        tracing::warn!(%error, path = %path.display(), "cleanup failed; remove this path manually");
     }
 }

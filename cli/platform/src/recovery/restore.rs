@@ -19,8 +19,10 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use anyhow::Context as _;
+use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
+use cli_shared::rolling::millis;
 use data_pump::archive::{
     ArchiveError, ArchiveKey, ArchiveReach, ArchiveReader, Cut, MessageHistory, PartitionReach,
     PartitionReadiness, RestoreRecord, TakeOver, Target,
@@ -31,29 +33,43 @@ use uuid::Uuid;
 
 use crate::application::Build;
 use crate::common::cause::Cause;
+use crate::comparison;
 use crate::recovery::new_grid::NewGrid;
 use crate::recovery::restore_keys::{RestoreKeys, write_all};
-use crate::recovery::restore_partitions::{Job, RestoredPartition, Restorer, millis};
+use crate::recovery::restore_partitions::{Job, RestoredPartition, Restorer};
 use crate::recovery::torn_messages::TornMessages;
 
-/// The inputs of a restore from the database.
-#[derive(Clone, Debug)]
-pub(crate) struct DatabaseRestoreOptions {
-    pub(crate) database_url: String,
-    /// The number of nodes in the new grid.
-    pub(crate) nodes: u32,
-    /// The new grid's configuration file.
-    pub(crate) config: Option<PathBuf>,
-    /// The cut-off of a point-in-time restore.
-    pub(crate) until: Option<jiff::Timestamp>,
-    /// Whether to proceed even if the database may lack accepted commands.
-    pub(crate) accept_data_loss: bool,
-    /// Whether to keep every archived entry, even if that tears messages.
-    pub(crate) keep_all: bool,
-    /// The old grid's secret keys.
-    pub(crate) keys: RestoreKeys,
-    /// Identifies the operator who runs the restore.
-    pub(crate) by: String,
+/// `grid restore`
+#[derive(Debug, Args)]
+pub(crate) struct RestoreArgs {
+    /// URL of the database that the old grid's data pump wrote to (or set DATABASE_URL)
+    #[arg(long, value_name = "URL")]
+    pub(crate) database_url: Option<String>,
+    /// Number of nodes in the new grid
+    #[arg(long, value_name = "N", default_value_t = 3,
+        value_parser = clap::value_parser!(u32).range(1..=16))]
+    nodes: u32,
+    /// Configuration file of the new grid, which sets its replica count
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// Restore to this point in time, such as 2026-11-21T20:15:00Z. The database keeps the later changes and still belongs
+    /// to the old grid, so the new grid needs another database
+    #[arg(long, value_name = "TIME")]
+    until: Option<jiff::Timestamp>,
+    /// Restore even if the old grid may have accepted commands that never reached the database
+    #[arg(long)]
+    accept_data_loss: bool,
+    /// Keep every archived entry, even if a transfer between partitions is then half applied, and list each such message.
+    /// Without this flag, the restore leaves out the fewest entries that make the state consistent
+    #[arg(long)]
+    keep_all: bool,
+    /// Directory with the old grid's ticket.key, identity.key and audit.key. The ticket key decrypts the log archive in the
+    /// database and keeps tickets valid; the other two keep users logged in and continue the audit trail under the same key
+    #[arg(long, value_name = "DIR")]
+    keys: Option<PathBuf>,
+    /// The old grid's ticket.key, if you restore without the other keys
+    #[arg(long, value_name = "FILE")]
+    ticket_key: Option<PathBuf>,
 }
 
 /// The result of a restore from the database.
@@ -232,16 +248,17 @@ fn check_until(reach: &ArchiveReach, until: jiff::Timestamp) -> Result<(), Failu
 pub(crate) async fn restore(
     build: Build,
     context: &mut Context,
-    options: &DatabaseRestoreOptions,
+    database_url: &str,
+    options: &RestoreArgs,
 ) -> anyhow::Result<RestoredGrid> {
     let started = Instant::now();
-    let keys = options.keys.read()?;
-    let archive_keys = options.keys.archive_keys()?;
-    let connecting = ArchiveReader::connect(
-        build.apps.sql(),
-        &options.database_url,
-        archive_keys.clone(),
-    );
+    let key_files = RestoreKeys {
+        directory: options.keys.clone(),
+        ticket_key: options.ticket_key.clone(),
+    };
+    let keys = key_files.read()?;
+    let archive_keys = key_files.archive_keys()?;
+    let connecting = ArchiveReader::connect(build.apps.sql(), database_url, archive_keys.clone());
     let mut reader = connecting.await.map_err(Cause::failure)?;
     if options.until.is_none() {
         reader.wait_for_pumps().await.map_err(Cause::failure)?;
@@ -263,19 +280,17 @@ pub(crate) async fn restore(
         })?;
     }
     reader.close().await;
-    let apps = build.for_database(&options.database_url).await?;
+    // The choice is permanent, so an unreadable database must not fall back to this build's default.
+    let has_apps = data_pump::schema::has_apps(database_url).await;
+    let has_apps = has_apps.map_err(|error| comparison::database(&error))?;
+    let apps = build.select(has_apps.unwrap_or(build.has_apps()))?;
     let config = options.config.as_deref();
-    let new = Arc::new(NewGrid::begin(
-        context,
-        reach.partitions,
-        options.nodes,
-        config,
-    )?);
+    let new = NewGrid::begin(context, reach.partitions, options.nodes, config)?;
     let restorer = Restorer {
         sql: apps.sql(),
-        database_url: options.database_url.clone(),
+        database_url: database_url.to_owned(),
         archive_keys,
-        new,
+        new: Arc::new(new),
         output: context.output,
     };
     let (partitions, cut) = restore_partitions(options, &reach, &restorer).await?;
@@ -285,7 +300,7 @@ pub(crate) async fn restore(
         None => TakeOver::Continue,
     };
     let record = RestoreRecord {
-        by: options.by.clone(),
+        by: context.user.to_string(),
         from_grid: reach.grid_id,
         to_grid: restorer.new.grid_id,
         until: options.until.map(timestamp),
@@ -320,7 +335,7 @@ pub(crate) async fn restore(
         accepted_data_loss: !missing_data.is_empty(),
         missing_entries: missing_data.known_entries,
         keys: keys.into_iter().map(|(name, _)| name).collect(),
-        took_ms: millis(started),
+        took_ms: millis(started.elapsed()),
         partitions,
         torn,
     })
@@ -331,7 +346,7 @@ fn timestamp(at: jiff::Timestamp) -> Timestamp {
 }
 
 /// How far a partition is to be restored.
-fn target(options: &DatabaseRestoreOptions, found: &PartitionReach) -> Target {
+fn target(options: &RestoreArgs, found: &PartitionReach) -> Target {
     Target {
         upto_index: found.applied_index,
         until: options.until.map(timestamp),
@@ -340,7 +355,7 @@ fn target(options: &DatabaseRestoreOptions, found: &PartitionReach) -> Target {
 
 /// Restores all partitions up to their targets. Unless all entries are kept, then redoes those that exceed the consistent cut.
 async fn restore_partitions(
-    options: &DatabaseRestoreOptions,
+    options: &RestoreArgs,
     reach: &ArchiveReach,
     restorer: &Restorer,
 ) -> anyhow::Result<(Vec<RestoredPartition>, Cut)> {

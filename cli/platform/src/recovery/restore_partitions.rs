@@ -6,14 +6,16 @@ use std::time::Instant;
 
 use cli_shared::failure::Failure;
 use cli_shared::output::Output;
+use cli_shared::rolling::millis;
 use data_pump::archive::{ArchiveKey, ArchiveReader, LeftOut, MessageHistory, Target};
-use grid_core::{PartitionId, Timestamp};
+use grid_core::PartitionId;
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 
 use crate::common::cause::Cause;
+use crate::common::time_format::to_jiff;
 use crate::recovery::new_grid::NewGrid;
 
 /// The lower bound of partitions restored concurrently, regardless of the number of cores.
@@ -122,13 +124,13 @@ impl Restorer {
         reader.close().await;
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let at_a_time = cores.clamp(AT_A_TIME_MIN, AT_A_TIME_MAX);
-        let turns = Arc::new(Semaphore::new(at_a_time));
+        let permits = Arc::new(Semaphore::new(at_a_time));
         let mut restores = JoinSet::new();
         for job in jobs {
-            let (restorer, turns, bar) = (self.clone(), Arc::clone(&turns), bar.clone());
+            let (restorer, permits, bar) = (self.clone(), Arc::clone(&permits), bar.clone());
             restores.spawn(async move {
                 restorer
-                    .restore(job, bar, turns.acquire_owned().await?)
+                    .restore(job, bar, permits.acquire_owned().await?)
                     .await
             });
         }
@@ -139,7 +141,7 @@ impl Restorer {
                 Err(error) => {
                     // Cancel the other restores, then wait for writes in progress, whose files would otherwise survive the cleanup.
                     restores.shutdown().await;
-                    let _all = turns.acquire_many(u32::try_from(at_a_time)?).await;
+                    let _all = permits.acquire_many(u32::try_from(at_a_time)?).await;
                     return Err(error);
                 }
             }
@@ -153,7 +155,7 @@ impl Restorer {
         self,
         job: Job,
         bar: ProgressBar,
-        turn: OwnedSemaphorePermit,
+        permit: OwnedSemaphorePermit,
     ) -> anyhow::Result<Option<(RestoredPartition, MessageHistory)>> {
         let started = Instant::now();
         let mut reader = self
@@ -167,7 +169,7 @@ impl Restorer {
         let (mut state, new) = (rebuilt.state, self.new);
         let (index, at, state_hash) = (
             state.applied_index(),
-            at(state.clock()),
+            to_jiff(state.clock()),
             state.hash().to_string(),
         );
         let (mut left_out, mut proven_index) = (None, rebuilt.proven_index);
@@ -188,7 +190,7 @@ impl Restorer {
         }
         let planting = tokio::task::spawn_blocking(move || {
             let planted = new.plant_state(&*state);
-            drop((state, new, turn));
+            drop((state, new, permit));
             planted
         });
         let restored = RestoredPartition {
@@ -202,17 +204,8 @@ impl Restorer {
             block_bytes: rebuilt.progress.block_bytes,
             left_out,
             snapshot: planting.await??,
-            took_ms: millis(started) + job.first_pass.map_or(0, |first| first.took_ms),
+            took_ms: millis(started.elapsed()) + job.first_pass.map_or(0, |first| first.took_ms),
         };
         Ok(Some((restored, history)))
     }
-}
-
-pub(super) fn millis(since: Instant) -> u64 {
-    u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX)
-}
-
-fn at(clock: Timestamp) -> jiff::Timestamp {
-    let ms = i64::try_from(clock.as_millis()).unwrap_or(i64::MAX);
-    jiff::Timestamp::from_millisecond(ms).unwrap_or(jiff::Timestamp::MAX)
 }

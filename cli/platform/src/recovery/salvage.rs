@@ -21,6 +21,7 @@ use uuid::Uuid;
 use crate::application::{Application, Build};
 use crate::recovery::backup::{self, BackupFile, Manifest};
 use crate::recovery::backup_download::file_name;
+use crate::recovery::new_grid::clean_up;
 use crate::recovery::restore_keys::{RestoreKey, TICKET_KEY, private_file};
 pub(crate) use losses::Losses;
 use losses::{Exchanges, Origin, Source};
@@ -52,10 +53,8 @@ pub(crate) struct Draft {
 
 impl Drop for Draft {
     fn drop(&mut self) {
-        if !self.is_finished
-            && let Err(error) = fs::remove_dir_all(&self.directory)
-        {
-            tracing::warn!(%error, path = %self.directory.display(), "cleanup failed; remove this path manually");
+        if !self.is_finished {
+            clean_up(&self.directory);
         }
     }
 }
@@ -63,24 +62,13 @@ impl Drop for Draft {
 impl Draft {
     /// Rebuilds every partition and writes its snapshot, one partition in memory at a time. Blocking.
     pub(crate) fn make(build: Build, options: SalvageOptions) -> anyhow::Result<Self> {
-        let SalvageOptions {
-            directory,
-            node_dirs,
-            fallback,
-            keys,
-            output,
-        } = options;
+        let (directory, node_dirs, output) = (options.directory, options.node_dirs, options.output);
         // Opening a survivor reports an unusable directory.
         let has_apps = node_dirs
             .iter()
             .find_map(|directory| NodeRecord::has_apps(directory).ok()?);
         let apps = build.select(has_apps.unwrap_or(build.has_apps()))?;
-        fs::create_dir(&directory).map_err(|error| {
-            Failure::Usage(format!(
-                "{} cannot be created: {error}",
-                directory.display()
-            ))
-        })?;
+        backup::create_directory(&directory)?;
         let scratch = directory.join("scratch");
         let mut draft = Self {
             apps,
@@ -88,14 +76,15 @@ impl Draft {
             grid_id: Uuid::nil(),
             files: Vec::new(),
             losses: Losses::default(),
-            keys,
+            keys: options.keys,
             policy: None,
             is_finished: false,
         };
         let survivors = open_all(apps.kind().space(), &node_dirs, &scratch)?;
         let record = survivors.first().context("no --node-dir")?.record();
         draft.grid_id = Uuid::from_u128(record.grid_id);
-        let fallback = fallback
+        let fallback = options
+            .fallback
             .map(|path| Fallback::open(build, path, draft.grid_id, output))
             .transpose()?;
         draft.note_inputs(&survivors);
@@ -198,18 +187,14 @@ impl Draft {
 
     /// Writes the keys and the manifest, which makes it a backup.
     pub(crate) fn finish(mut self) -> anyhow::Result<Manifest> {
-        let (files, losses) = (
-            std::mem::take(&mut self.files),
-            std::mem::take(&mut self.losses),
-        );
         let manifest = backup::finish(
             &self.directory,
             self.grid_id,
             self.apps.sql().has_apps(),
-            files,
+            std::mem::take(&mut self.files),
             &self.keys,
             self.policy.take(),
-            Some(losses),
+            Some(std::mem::take(&mut self.losses)),
         )?;
         self.is_finished = true;
         Ok(manifest)

@@ -24,7 +24,7 @@ pub(crate) struct Entries<'a> {
     pending: Option<Entry>,
     last: Option<(u64, u32)>,
     take: &'a mut dyn FnMut(Entry) -> anyhow::Result<ControlFlow<()>>,
-    ended: Option<anyhow::Result<()>>,
+    outcome: Option<anyhow::Result<()>>,
 }
 
 impl<'a> Entries<'a> {
@@ -34,7 +34,7 @@ impl<'a> Entries<'a> {
             pending: None,
             last: None,
             take,
-            ended: None,
+            outcome: None,
         }
     }
 
@@ -71,7 +71,7 @@ impl<'a> Entries<'a> {
     }
 
     fn emit(&mut self) -> ControlFlow<()> {
-        if self.ended.is_some() {
+        if self.outcome.is_some() {
             return ControlFlow::Break(());
         }
         let Some(entry) = self.pending.take() else {
@@ -79,21 +79,21 @@ impl<'a> Entries<'a> {
         };
         match (self.take)(entry) {
             Ok(ControlFlow::Continue(())) => return ControlFlow::Continue(()),
-            Ok(ControlFlow::Break(())) => self.ended = Some(Ok(())),
-            Err(error) => self.ended = Some(Err(error)),
+            Ok(ControlFlow::Break(())) => self.outcome = Some(Ok(())),
+            Err(error) => self.outcome = Some(Err(error)),
         }
         ControlFlow::Break(())
     }
 
     /// Whether `take` has returned `Break` or an error.
     pub(crate) fn has_ended(&self) -> bool {
-        self.ended.is_some()
+        self.outcome.is_some()
     }
 
     /// Emits the pending entry.
     pub(crate) fn finish(mut self) -> anyhow::Result<()> {
         let _ = self.emit();
-        self.ended.unwrap_or(Ok(()))
+        self.outcome.unwrap_or(Ok(()))
     }
 }
 

@@ -11,7 +11,7 @@ use clap::ValueEnum;
 use cli_shared::api::Api;
 use cli_shared::failure::Failure;
 use data_pump::history::{HistoryError, HistoryReach, StoredHistory};
-use gateway::{HistoryChange, HistoryEnd, HistoryLine};
+use gateway::{HistoryEnd, HistoryLine};
 use grid_core::{PartitionId, Timestamp};
 use indicatif::ProgressBar;
 use serde_json::value::RawValue;
@@ -22,7 +22,7 @@ use super::entries::Entries;
 use crate::application::Application;
 
 /// The timeout for the next chunk of a response. The node may have to load a snapshot first.
-const PIECE_TIMEOUT: Duration = Duration::from_secs(120);
+const CHUNK_TIMEOUT: Duration = Duration::from_secs(120);
 /// The maximum number of times that a truncated response is resumed.
 const RESUMPTIONS_MAX: u32 = 5;
 /// The maximum length of a response line. Even an event with all its seats is far shorter.
@@ -84,19 +84,12 @@ impl HistorySources {
         if self.is_of_unit && entries.is_empty() {
             let mut reasons = vec!["no change of this entity was found; check its name".to_owned()];
             reasons.append(&mut summary.notes);
-            return Err(Failure::Refused {
-                code: "not_found".to_owned(),
-                message: reasons.join("; "),
-            }
-            .into());
+            return Err(Failure::refused("not_found", reasons.join("; ")).into());
         }
         if summary.database_upto.is_none() && summary.grid_upto.is_none() {
             let why = summary.notes.join("; ");
-            return Err(Failure::Refused {
-                code: "not_found".to_owned(),
-                message: format!("there is no such auction or event: {why}"),
-            }
-            .into());
+            let message = format!("there is no such auction or event: {why}");
+            return Err(Failure::refused("not_found", message).into());
         }
         bar.finish_and_clear();
         entries.finish()?;
@@ -243,7 +236,7 @@ impl LogReader {
     ) -> anyhow::Result<()> {
         let mut why = String::new();
         for _ in 0..=RESUMPTIONS_MAX {
-            match self.read_answer(api, id, bar, entries).await {
+            match self.read_response(api, id, bar, entries).await {
                 Interruption::Final(outcome) => return outcome,
                 Interruption::Resumable(reason) => {
                     tracing::warn!(
@@ -260,7 +253,7 @@ impl LogReader {
         Err(Failure::Unreachable(text).into())
     }
 
-    async fn read_answer(
+    async fn read_response(
         &mut self,
         api: &Api,
         id: Uuid,
@@ -299,19 +292,14 @@ impl LogReader {
                     self.upto_index = Some(upto_index);
                     bar.set_length(upto_index);
                 }
-                HistoryLine::Change(change) => {
-                    let HistoryChange {
-                        index,
-                        seq,
-                        at_ms,
-                        change,
-                    } = *change;
-                    let change = match self.sql.decode_change(change.get()) {
+                HistoryLine::Change(line) => {
+                    let change = match self.sql.decode_change(line.change.get()) {
                         Ok(change) => change,
                         Err(error) => return Interruption::Resumable(error.to_string()),
                     };
-                    let at = Timestamp::from_millis(at_ms);
-                    if entries.push((partition, index, seq), at, change).is_break() {
+                    let at = Timestamp::from_millis(line.at_ms);
+                    let position = (partition, line.index, line.seq);
+                    if entries.push(position, at, change).is_break() {
                         return Interruption::Final(Ok(()));
                     }
                 }
@@ -375,9 +363,9 @@ impl Lines {
                 self.searched <= LINE_BYTES_MAX,
                 "a line of the response is too long"
             );
-            let piece = tokio::time::timeout(PIECE_TIMEOUT, self.response.chunk()).await;
-            match piece.map_err(|_| anyhow::anyhow!("the response timed out"))?? {
-                Some(piece) => self.buffer.extend_from_slice(&piece),
+            let chunk = tokio::time::timeout(CHUNK_TIMEOUT, self.response.chunk()).await;
+            match chunk.map_err(|_| anyhow::anyhow!("the response timed out"))?? {
+                Some(chunk) => self.buffer.extend_from_slice(&chunk),
                 None => return Ok(None),
             }
         }
@@ -386,6 +374,7 @@ impl Lines {
 
 #[cfg(test)]
 mod tests {
+    use gateway::HistoryChange;
     use processing_unit::{Change, suspension};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;

@@ -16,6 +16,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use anyhow::Context as _;
 use cli_shared::failure::Failure;
 use cli_shared::private_file;
+use grid_config::Settings;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
     Issuer, KeyPair, KeyUsagePurpose, date_time_ymd,
@@ -84,6 +85,13 @@ impl Certificates {
         (file("crt"), file("key"))
     }
 
+    /// Turns on mutual TLS with this CA, and with the files of [`Self::node`] or [`Self::gateway`].
+    pub(crate) fn configure(&self, settings: &mut Settings, (cert, key): (PathBuf, PathBuf)) {
+        settings.node.tls_ca_file = Some(self.ca());
+        settings.node.tls_certificate_file = Some(cert);
+        settings.node.tls_key_file = Some(key);
+    }
+
     pub(crate) fn has_ca(&self) -> bool {
         self.ca().exists()
     }
@@ -101,7 +109,7 @@ impl Certificates {
             .with_context(|| format!("cannot create {}", self.directory.display()))?;
         let key = KeyPair::generate()?;
         let id = cli_shared::api::random_uuid()?.simple().to_string();
-        let mut params = self.params(&format!("Spacegrid CA {}", &id[..8]), Vec::new(), days)?;
+        let mut params = Self::params(&format!("Spacegrid CA {}", &id[..8]), Vec::new(), days)?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         let certificate = params.self_signed(&key)?;
@@ -119,7 +127,7 @@ impl Certificates {
     ) -> anyhow::Result<Certificate> {
         let mut names = grid::certificate_names(node).to_vec();
         names.extend_from_slice(addresses);
-        let mut params = self.params(&format!("node-{node}"), names, days)?;
+        let mut params = Self::params(&format!("node-{node}"), names, days)?;
         params.extended_key_usages = vec![
             ExtendedKeyUsagePurpose::ServerAuth,
             ExtendedKeyUsagePurpose::ClientAuth,
@@ -130,7 +138,7 @@ impl Certificates {
     /// Issues or reissues a standalone gateway's certificate. It is valid only for connecting to nodes as a gateway.
     pub(crate) fn create_gateway(&self, gateway: u64, days: u32) -> anyhow::Result<Certificate> {
         let names = vec![grid::gateway_certificate_name()];
-        let mut params = self.params(&format!("gateway-{gateway}"), names, days)?;
+        let mut params = Self::params(&format!("gateway-{gateway}"), names, days)?;
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
         self.sign(params, self.gateway(gateway))
     }
@@ -148,12 +156,12 @@ impl Certificates {
             ))
         };
         let text = |path: PathBuf| fs::read_to_string(&path).map_err(|error| missing(&path, error));
-        let wrong = |error: rcgen::Error| {
+        let unusable = |error: rcgen::Error| {
             let path = self.directory.display();
             Failure::Usage(format!("the CA in {path} cannot be used: {error}"))
         };
-        let ca_key = KeyPair::from_pem(&text(self.ca_key())?).map_err(wrong)?;
-        let issuer = Issuer::from_ca_cert_pem(&text(self.ca())?, ca_key).map_err(wrong)?;
+        let ca_key = KeyPair::from_pem(&text(self.ca_key())?).map_err(unusable)?;
+        let issuer = Issuer::from_ca_cert_pem(&text(self.ca())?, ca_key).map_err(unusable)?;
         params.use_authority_key_identifier_extension = true;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         let key = KeyPair::generate()?;
@@ -202,12 +210,7 @@ impl Certificates {
         Ok(all)
     }
 
-    fn params(
-        &self,
-        subject: &str,
-        names: Vec<String>,
-        days: u32,
-    ) -> anyhow::Result<CertificateParams> {
+    fn params(subject: &str, names: Vec<String>, days: u32) -> anyhow::Result<CertificateParams> {
         let mut params = CertificateParams::new(names).map_err(|error| {
             Failure::Usage(format!("an address is not a valid host name: {error}"))
         })?;
@@ -235,17 +238,20 @@ fn is_current((certificate_file, key_file): &(PathBuf, PathBuf)) -> bool {
 /// # Errors
 /// [`Failure::Usage`] with the file's name.
 pub(crate) fn read(path: &Path) -> anyhow::Result<Certificate> {
-    let wrong = |why: String| Failure::Usage(format!("{}: {why}", path.display()));
-    let text = fs::read(path).map_err(|error| wrong(error.to_string()))?;
-    let (_, pem) = parse_x509_pem(&text).map_err(|error| wrong(error.to_string()))?;
-    let found = pem.parse_x509().map_err(|error| wrong(error.to_string()))?;
+    let unusable = |why: String| Failure::Usage(format!("{}: {why}", path.display()));
+    let text = fs::read(path).map_err(|error| unusable(error.to_string()))?;
+    let (_, pem) = parse_x509_pem(&text).map_err(|error| unusable(error.to_string()))?;
+    let found = pem
+        .parse_x509()
+        .map_err(|error| unusable(error.to_string()))?;
     let names = found
         .subject_alternative_name()
-        .map_err(|error| wrong(error.to_string()))?
+        .map_err(|error| unusable(error.to_string()))?
         .map(|names| names.value.general_names.iter().map(name).collect())
         .unwrap_or_default();
     let end = found.validity().not_after.timestamp();
-    let not_after = jiff::Timestamp::from_second(end).map_err(|error| wrong(error.to_string()))?;
+    let not_after =
+        jiff::Timestamp::from_second(end).map_err(|error| unusable(error.to_string()))?;
     let left_s = end - jiff::Timestamp::now().as_second();
     Ok(Certificate {
         file: path.to_owned(),

@@ -5,14 +5,13 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use cli_shared::admin_token;
 use cli_shared::api::Signer;
 use cli_shared::data_dir::{DataDir, SECRET_BYTES, parse_secret};
 use cli_shared::failure::Failure;
 use cli_shared::private_file;
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::{AuditKey, AuditPublicKey};
-use gateway::{AdminToken, IdentityKey, IdentityPublicKey, TokenOrder};
+use gateway::{IdentityKey, IdentityPublicKey, TokenOrder};
 use jiff::Timestamp;
 
 use crate::security::certs::Certificates;
@@ -168,25 +167,6 @@ pub(crate) fn ticket_key_of(path: &Path) -> Result<[u8; SECRET_BYTES], Failure> 
                 "{path} holds no ticket key (64 hexadecimal digits)"
             ))
         })
-}
-
-/// Resolves a node's admin token from the flag, else the environment, else the file in the settings, else the node's directory,
-/// where it is generated on first use.
-pub(crate) fn admin_token_of_node(
-    flag: Option<&Path>,
-    setting: Option<&Path>,
-    directory: &Path,
-) -> anyhow::Result<AdminToken> {
-    let from_environment = match flag {
-        Some(_) => None,
-        None => admin_token::from_environment()?,
-    };
-    let token = match (flag.or(setting), from_environment) {
-        (_, Some(token)) => token,
-        (Some(path), None) => admin_token::from_file(path)?,
-        (None, None) => DataDir::new(directory.to_owned()).admin_token()?,
-    };
-    Ok(AdminToken::parse(token.reveal())?)
 }
 
 #[cfg(test)]

@@ -65,10 +65,13 @@ pub(crate) struct AttachedPump {
     pub(crate) writers: Vec<WriterStatus>,
 }
 
+fn attached<'a, T: Deserialize<'a>>(status: &'a NodeStatus, key: &str) -> Option<T> {
+    T::deserialize(status.attached.get(key)?).ok()
+}
+
 /// A node's gateway, if it reports one.
 pub fn gateway(status: &NodeStatus) -> Option<AttachedGateway> {
-    let attached = status.attached.get(ATTACHED_GATEWAY)?;
-    serde_json::from_value(attached.clone()).ok()
+    attached(status, ATTACHED_GATEWAY)
 }
 
 pub(crate) fn gateway_url(status: &NodeStatus) -> Option<String> {
@@ -77,27 +80,22 @@ pub(crate) fn gateway_url(status: &NodeStatus) -> Option<String> {
 
 /// A node's configuration digests and certificates, if it reports them.
 pub(crate) fn setup(status: &NodeStatus) -> Option<SetupStatus> {
-    let attached = status.attached.get(ATTACHED_SETUP)?;
-    serde_json::from_value(attached.clone()).ok()
+    attached(status, ATTACHED_SETUP)
 }
 
 /// A node's settings without effect; none from an older build.
 pub(crate) fn ignored_settings(status: &NodeStatus) -> Vec<IgnoredSetting> {
-    let attached = status.attached.get(ATTACHED_IGNORED_SETTINGS).cloned();
-    let ignored = attached.map(serde_json::from_value);
-    ignored.and_then(Result::ok).unwrap_or_default()
+    attached(status, ATTACHED_IGNORED_SETTINGS).unwrap_or_default()
 }
 
 /// A node's view of the cluster map, if it reports one.
 pub(crate) fn placement(status: &NodeStatus) -> Option<Placement> {
-    let attached = status.attached.get(ATTACHED_PLACEMENT)?;
-    serde_json::from_value(attached.clone()).ok()
+    attached(status, ATTACHED_PLACEMENT)
 }
 
 /// The state of a node's pump, if it reports one.
 pub(crate) fn pump(status: &NodeStatus) -> Option<AttachedPump> {
-    let attached = status.attached.get(ATTACHED_PUMP)?;
-    serde_json::from_value(attached.clone()).ok()
+    attached(status, ATTACHED_PUMP)
 }
 
 /// The active partition writers of these nodes, each with its node's ID.
@@ -115,9 +113,7 @@ pub(crate) fn active_writers<'a>(
 
 /// The external services that a node calls; empty if it reports none.
 pub(crate) fn outside(status: &NodeStatus) -> Vec<OutsideService> {
-    let attached = status.attached.get(ATTACHED_OUTSIDE).cloned();
-    let services = attached.map(serde_json::from_value);
-    services.and_then(Result::ok).unwrap_or_default()
+    attached(status, ATTACHED_OUTSIDE).unwrap_or_default()
 }
 
 impl ClusterStatus {

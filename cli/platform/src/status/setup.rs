@@ -32,12 +32,12 @@ pub(crate) struct SetupStatus {
     #[serde(default)]
     pub(crate) signals: String,
     /// The certificates that the node presents or trusts.
-    pub(crate) certificates: Vec<CertificateEnd>,
+    pub(crate) certificates: Vec<CertificateExpiry>,
 }
 
 /// A certificate's expiry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct CertificateEnd {
+pub(crate) struct CertificateExpiry {
     pub(crate) purpose: Purpose,
     pub(crate) file: PathBuf,
     /// The expiry time, in RFC 3339 format.
@@ -62,11 +62,10 @@ pub(crate) enum Purpose {
 
 #[derive(Debug)]
 pub(crate) struct Setup {
-    payments: String,
-    mail: String,
-    signals: String,
+    /// Without certificates.
+    digests: SetupStatus,
     files: Vec<(Purpose, PathBuf)>,
-    read: Mutex<Option<(Instant, Vec<CertificateEnd>)>>,
+    read: Mutex<Option<(Instant, Vec<CertificateExpiry>)>>,
 }
 
 impl Setup {
@@ -91,9 +90,12 @@ impl Setup {
         ];
         let files = files.into_iter();
         Self {
-            payments: digest(serde_json::to_value(&settings.payments)),
-            mail: digest(serde_json::to_value(&settings.mail)),
-            signals: digest(serde_json::to_value(&settings.signals)),
+            digests: SetupStatus {
+                payments: digest(serde_json::to_value(&settings.payments)),
+                mail: digest(serde_json::to_value(&settings.mail)),
+                signals: digest(serde_json::to_value(&settings.signals)),
+                certificates: Vec::new(),
+            },
             files: files
                 .filter_map(|(purpose, file)| Some((purpose, file?)))
                 .collect(),
@@ -102,16 +104,14 @@ impl Setup {
     }
 
     /// The current status. The certificates' data is cached for [`CERTIFICATES_PAUSE`].
-    pub(crate) fn present(&self) -> SetupStatus {
+    pub(crate) fn status(&self) -> SetupStatus {
         SetupStatus {
-            payments: self.payments.clone(),
-            mail: self.mail.clone(),
-            signals: self.signals.clone(),
             certificates: self.certificates(),
+            ..self.digests.clone()
         }
     }
 
-    fn certificates(&self) -> Vec<CertificateEnd> {
+    fn certificates(&self) -> Vec<CertificateExpiry> {
         let mut read = self.read.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((at, known)) = &*read
             && at.elapsed() < CERTIFICATES_PAUSE
@@ -121,14 +121,14 @@ impl Setup {
         let found = self.files.iter().filter_map(|(purpose, file)| {
             // The code that uses a certificate reports it if it is unreadable.
             let certificate = certs::read(file).ok()?;
-            Some(CertificateEnd {
+            Some(CertificateExpiry {
                 purpose: *purpose,
                 file: file.clone(),
                 not_after: certificate.not_after,
                 days_left: certificate.days_left,
             })
         });
-        let found: Vec<CertificateEnd> = found.collect();
+        let found: Vec<CertificateExpiry> = found.collect();
         *read = Some((Instant::now(), found.clone()));
         found
     }
@@ -172,9 +172,9 @@ mod tests {
             settings.mail.user = Some("house".to_owned());
             settings.mail.password_file = Some(path);
             settings.mail.from = from.to_owned();
-            let present = Setup::new(&settings, &[3; SECRET_BYTES]).present();
-            assert_eq!(present.payments.len(), 16);
-            present.mail
+            let status = Setup::new(&settings, &[3; SECRET_BYTES]).status();
+            assert_eq!(status.payments.len(), 16);
+            status.mail
         };
         let known = digest("a", "secret\n", "a@example.com");
         assert_eq!(digest("b", "secret", "a@example.com"), known);
@@ -193,7 +193,7 @@ mod tests {
         settings.node.tls_certificate_file = Some(certificates.node(1).0);
         let setup = Setup::new(&settings, &[3; SECRET_BYTES]);
         let ends = || {
-            let ends = setup.present().certificates.into_iter();
+            let ends = setup.status().certificates.into_iter();
             ends.map(|end| (end.purpose, end.days_left))
                 .collect::<Vec<_>>()
         };

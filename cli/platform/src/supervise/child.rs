@@ -62,13 +62,13 @@ pub(crate) struct ChildState {
     /// `None` while the process is not running.
     pub(crate) pid: Option<u32>,
     /// The number of crashes and startup failures.
-    pub(crate) deaths: u32,
+    pub(crate) failures: u32,
     /// Whether the last exit was a reported startup failure.
-    pub(crate) refuses: bool,
+    pub(crate) failed_to_start: bool,
     /// Whether the grid has removed the node: it is not started again.
     pub(crate) was_removed: bool,
     /// Describes the last exit, with the process's own error message if it reported one.
-    pub(crate) last_end: Option<String>,
+    pub(crate) last_exit: Option<String>,
 }
 
 /// A node that is kept running. Dropping it kills the process.
@@ -174,14 +174,14 @@ impl Supervisor {
                     Some(end) => end,
                     None => return,
                 },
-                Err(error) => ChildExit::Refused(format!("{error:#}")),
+                Err(error) => ChildExit::StartFailed(format!("{error:#}")),
             };
             let took = started.elapsed();
             let is_planned = matches!(end, ChildExit::Requested);
             if is_planned || took > STEADY_AFTER {
                 pause = RESTART_PAUSE_MIN;
             }
-            self.note(&end);
+            self.record_exit(&end);
             let others_elect = self
                 .spec
                 .local_nodes
@@ -189,7 +189,7 @@ impl Supervisor {
                 .is_some_and(LocalNodes::can_elect);
             let least = match end {
                 ChildExit::Killed => KILLED_PAUSE,
-                ChildExit::Refused(_) if others_elect => {
+                ChildExit::StartFailed(_) if others_elect => {
                     (took * REFUSED_PAUSE_PER_TRY).clamp(ELECTION_PAUSE, REFUSED_PAUSE_MAX)
                 }
                 _ if others_elect && !is_planned => ELECTION_PAUSE,
@@ -204,24 +204,26 @@ impl Supervisor {
     }
 
     /// Logs an exit, and publishes it in the process's state.
-    fn note(&self, end: &ChildExit) {
-        let refuses = matches!(end, ChildExit::Refused(_));
-        let how = end.to_string();
+    fn record_exit(&self, end: &ChildExit) {
+        let failed_to_start = matches!(end, ChildExit::StartFailed(_));
+        let reason = end.to_string();
         let (kind, id) = (self.spec.kind, self.spec.id);
         let before = self.state.borrow().clone();
         // Retries may go on for hours, so a repeated reason is logged only at debug level.
-        match refuses && before.last_end.as_ref() == Some(&how) {
-            true => tracing::debug!(kind, id, end = %how, "a process still does not start"),
-            false => tracing::warn!(kind, id, end = %how, "a process ended and is started again"),
+        match failed_to_start && before.last_exit.as_ref() == Some(&reason) {
+            true => tracing::debug!(kind, id, end = %reason, "a process still does not start"),
+            false => {
+                tracing::warn!(kind, id, end = %reason, "a process ended and is started again")
+            }
         }
-        if let (true, Some(pid)) = (refuses, before.pid) {
-            start_failure::save(&self.spec.directory, kind, pid, &how);
+        if let (true, Some(pid)) = (failed_to_start, before.pid) {
+            start_failure::save(&self.spec.directory, kind, pid, &reason);
         }
         self.state.send_modify(|state| {
             state.pid = None;
-            state.deaths += u32::from(!matches!(end, ChildExit::Requested));
-            state.refuses = refuses;
-            state.last_end = Some(how);
+            state.failures += u32::from(!matches!(end, ChildExit::Requested));
+            state.failed_to_start = failed_to_start;
+            state.last_exit = Some(reason);
         });
     }
 
@@ -257,10 +259,10 @@ impl Supervisor {
     }
 
     /// Rotates the log if it is too large. A failure does not stop the node.
-    async fn bound_log(&self) {
+    async fn rotate_log(&self) {
         let log = self.log.clone();
-        let bounding = tokio::task::spawn_blocking(move || log.bound());
-        if let Ok(Err(error)) = bounding.await {
+        let rotating = tokio::task::spawn_blocking(move || log.rotate_if_full());
+        if let Ok(Err(error)) = rotating.await {
             tracing::warn!(node = self.spec.id, %error, "a node's log cannot be rotated");
         }
     }
@@ -304,7 +306,7 @@ impl Supervisor {
                         return Some(ChildExit::Killed);
                     }
                 }
-                () = tokio::time::sleep(LOG_CHECK_INTERVAL) => self.bound_log().await,
+                () = tokio::time::sleep(LOG_CHECK_INTERVAL) => self.rotate_log().await,
             }
         }
     }
@@ -316,7 +318,7 @@ enum ChildExit {
     /// The grid has removed the node.
     Removed,
     /// A startup failure, with the reported reason.
-    Refused(String),
+    StartFailed(String),
     Died(String),
     Killed,
 }
@@ -327,7 +329,7 @@ impl std::fmt::Display for ChildExit {
             Self::Requested => f.write_str("a stop was requested"),
             Self::Killed => f.write_str("the showcase killed it"),
             Self::Removed => f.write_str("it was removed from the grid"),
-            Self::Refused(how) | Self::Died(how) => f.write_str(how),
+            Self::StartFailed(reason) | Self::Died(reason) => f.write_str(reason),
         }
     }
 }
@@ -359,7 +361,7 @@ fn describe(ended: std::io::Result<ExitStatus>, report: Option<ExitReport>) -> C
     match (ended, report) {
         (Ok(status), _) if status.success() => ChildExit::Requested,
         (Ok(status), _) if status.code() == Some(i32::from(NODE_REMOVED)) => ChildExit::Removed,
-        (Ok(_), Some(report)) if !report.has_started => ChildExit::Refused(report.reason),
+        (Ok(_), Some(report)) if !report.has_started => ChildExit::StartFailed(report.reason),
         (Ok(_), Some(report)) => ChildExit::Died(report.reason),
         (Ok(status), None) => ChildExit::Died(status.to_string()),
         (Err(error), _) => ChildExit::Died(error.to_string()),

@@ -44,7 +44,7 @@ impl NodeLog {
     /// If the log cannot be rotated or opened for writing.
     pub(super) fn open(&self) -> anyhow::Result<File> {
         let name = self.path.display();
-        self.bound()
+        self.rotate_if_full()
             .with_context(|| format!("cannot rotate {name}"))?;
         let log = OpenOptions::new()
             .create(true)
@@ -59,15 +59,15 @@ impl NodeLog {
     /// # Errors
     /// If the log cannot be truncated. If there is no space for a copy, it is truncated without one: a log must not fill the
     /// grid's disk.
-    pub(super) fn bound(&self) -> io::Result<()> {
+    pub(super) fn rotate_if_full(&self) -> io::Result<()> {
         if !fs::metadata(&self.path).is_ok_and(|found| found.len() > self.bytes_max) {
             return Ok(());
         }
-        let aside = self.path.with_extension("log.1");
-        if let Err(error) = fs::copy(&self.path, &aside) {
+        let rotated = self.path.with_extension("log.1");
+        if let Err(error) = fs::copy(&self.path, &rotated) {
             tracing::warn!(%error, "cannot copy {} before truncating it", self.path.display());
             // A partial copy is useless and takes up space.
-            let _ = fs::remove_file(&aside);
+            let _ = fs::remove_file(&rotated);
         }
         OpenOptions::new().write(true).open(&self.path)?.set_len(0)
     }
@@ -86,16 +86,16 @@ mod tests {
             bytes_max: 10,
             ..NodeLog::in_directory(folder.path(), "node")
         };
-        let aside = folder.path().join("node.log.1");
+        let rotated = folder.path().join("node.log.1");
         let text = |path: &Path| fs::read_to_string(path).expect("text");
         let mut process = log.open().expect("a log");
         process.write_all(b"ten bytes.").expect("written");
-        log.bound().expect("looked at");
-        assert!(!aside.exists(), "it is not too long");
+        log.rotate_if_full().expect("looked at");
+        assert!(!rotated.exists(), "it is not too long");
         process.write_all(b"more").expect("written");
-        log.bound().expect("set aside");
+        log.rotate_if_full().expect("set aside");
         assert_eq!(
-            (text(&aside).as_str(), text(log.path()).as_str()),
+            (text(&rotated).as_str(), text(log.path()).as_str()),
             ("ten bytes.more", "")
         );
         process
@@ -104,6 +104,6 @@ mod tests {
         assert_eq!(text(log.path()), "the same process goes on");
         drop(process);
         drop(log.open().expect("a log"));
-        assert_eq!(text(&aside), "the same process goes on");
+        assert_eq!(text(&rotated), "the same process goes on");
     }
 }

@@ -78,7 +78,7 @@ impl Telemetry {
         let metrics = sections.flat_map(|section| section.metrics);
         metrics
             .filter(|metric| process.has_apps || !metric.is_of_apps())
-            .for_each(Metric::begin);
+            .for_each(Metric::register);
         gateway.serve_metrics(move || {
             process.publish();
             match &node {
@@ -101,7 +101,14 @@ impl Telemetry {
 
 impl Metric {
     fn is_of_apps(&self) -> bool {
-        let subjects = ["seats", "doors", "mails", "notifications", "purchase"];
+        let subjects = [
+            "seats",
+            "doors",
+            "mails",
+            "notifications",
+            "purchase",
+            "ticket",
+        ];
         self.name.split('_').any(|word| subjects.contains(&word))
     }
 
@@ -128,7 +135,7 @@ impl Metric {
     }
 
     /// Registers the metric's series that have no partition label.
-    fn begin(&self) {
+    fn register(&self) {
         match self.labels {
             Labels::None => self.register_series(Vec::new()),
             Labels::Values(label, values) => {

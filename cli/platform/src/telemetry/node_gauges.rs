@@ -7,32 +7,16 @@ use processing_unit::{Platform, UnitKind};
 
 use super::stale::LocalReplicas;
 use super::{catalogue, unit_gauges};
-use crate::application::Application;
 
 pub(crate) struct NodeGauges {
-    kind: &'static dyn UnitKind,
-    client: GridClient<Platform>,
-    services: OutsideServices,
-    progress: Progress,
-    publish_apps: Box<dyn Fn() + Send + Sync>,
+    pub(crate) kind: &'static dyn UnitKind,
+    pub(crate) client: GridClient<Platform>,
+    pub(crate) services: OutsideServices,
+    pub(crate) progress: Progress,
+    pub(crate) publish_apps: Box<dyn Fn() + Send + Sync>,
 }
 
 impl NodeGauges {
-    pub(crate) fn new(
-        apps: &dyn Application,
-        client: GridClient<Platform>,
-        services: OutsideServices,
-        progress: Progress,
-    ) -> Self {
-        Self {
-            kind: apps.kind(),
-            publish_apps: apps.gauges(client.clone(), progress.clone()),
-            client,
-            services,
-            progress,
-        }
-    }
-
     /// Updates the gauges, and returns the replicas whose series are current.
     pub(crate) fn publish(&self) -> LocalReplicas {
         for partition in self.client.local_partitions() {
@@ -42,7 +26,7 @@ impl NodeGauges {
         }
         self.client.publish_gauges();
         (self.publish_apps)();
-        self.publish_outside();
+        self.publish_outbox();
         let status = self.client.status();
         let replicas = status.replicas.iter();
         for replica in replicas.filter(|replica| replica.role != ReplicaRole::Leader) {
@@ -59,7 +43,7 @@ impl NodeGauges {
         )
     }
 
-    fn publish_outside(&self) {
+    fn publish_outbox(&self) {
         let services = self.services.read();
         for name in OutsideService::NAMES {
             let services = services.iter().filter(|service| service.name == name);

@@ -25,9 +25,9 @@ impl ProcessGauges {
             ("ca", &settings.node.tls_ca_file),
             ("gateway", &settings.gateway.tls.certificate_file),
         ];
-        let there = files.into_iter();
+        let files = files.into_iter();
         Self {
-            certificates: there
+            certificates: files
                 .filter_map(|(label, file)| Some((label, file.clone()?)))
                 .collect(),
             purchases,
@@ -41,9 +41,9 @@ impl ProcessGauges {
         let now_s = jiff::Timestamp::now().as_second();
         for (label, file) in &self.certificates {
             // The code that uses a certificate reports it if it is unreadable.
-            if let Some(end_s) = end_s(file) {
+            if let Some(expiry_s) = expiry_s(file) {
                 gauge!("grid_certificate_seconds", "certificate" => *label)
-                    .set((end_s - now_s) as f64);
+                    .set((expiry_s - now_s) as f64);
             }
         }
         if self.has_apps {
@@ -55,8 +55,8 @@ impl ProcessGauges {
             // One descriptor is the directory listing itself.
             gauge!("process_open_fds").set(open.count().saturating_sub(1) as f64);
         }
-        if let Ok((most, _)) = getrlimit(Resource::RLIMIT_NOFILE) {
-            gauge!("process_max_fds").set(most as f64);
+        if let Ok((limit, _)) = getrlimit(Resource::RLIMIT_NOFILE) {
+            gauge!("process_max_fds").set(limit as f64);
         }
         if let Some(kib) = resident_kib() {
             gauge!("process_resident_memory_bytes").set(kib as f64 * 1_024.0);
@@ -65,7 +65,7 @@ impl ProcessGauges {
 }
 
 /// The earliest expiry of the certificates in a file, in seconds since the Unix epoch.
-fn end_s(file: &Path) -> Option<i64> {
+fn expiry_s(file: &Path) -> Option<i64> {
     let text = fs::read(file).ok()?;
     let ends = Pem::iter_from_buffer(&text).filter_map(|pem| {
         let pem = pem.ok()?;

@@ -93,10 +93,7 @@ impl Cause for ProofError {
             ProofError::Wrong(_) => "wrong_proof",
             ProofError::ForeignKey { .. } => "foreign_key",
         };
-        Failure::Refused {
-            code: code.to_owned(),
-            message: self.to_string(),
-        }
+        Failure::refused(code, self.to_string())
     }
 }
 

@@ -42,18 +42,13 @@ pub(super) async fn run(context: &Context, command: HaltCommand) -> anyhow::Resu
     let (EntryArgs { partition, entry }, action) = match command {
         HaltCommand::Skip {
             at,
-            accept_data_loss: false,
-        } => (at, "skip"),
-        HaltCommand::Skip {
-            at,
             accept_data_loss: true,
         } => (at, "skip-accepting-data-loss"),
+        HaltCommand::Skip { at, .. } => (at, "skip"),
         HaltCommand::Retry(at) => (at, "retry"),
     };
-    let (api, path) = (
-        context.api()?,
-        format!("/admin/v1/partitions/{partition}/entries/{entry}/{action}"),
-    );
+    let api = context.api()?;
+    let path = format!("/admin/v1/partitions/{partition}/entries/{entry}/{action}");
     let decision: Decision = api.operate(&path, &serde_json::json!({})).await?;
     let waiting = context.output.spinner("the replicas load their state");
     wait_for_service(&api, &decision).await?;

@@ -146,7 +146,7 @@ pub(crate) async fn run(build: Build, mut context: Context, args: JoinArgs) -> a
             let api = context.api()?;
             let (members, _) = members::read(&api).await?;
             let no_apps = !ClusterStatus::fetch(&api).await?.has_apps();
-            let node_id = args.node_id.unwrap_or_else(|| next_number(&members));
+            let node_id = args.node_id.unwrap_or_else(|| next_node_id(&members));
             (node_id, plan(&args, &members, no_apps)?)
         }
     };
@@ -187,23 +187,18 @@ pub(crate) async fn run(build: Build, mut context: Context, args: JoinArgs) -> a
         sender.closed().await;
     });
     let output = context.output;
-    let database_forwarder = tokio::spawn(async move {
+    let announcer = tokio::spawn(async move {
         let Ok(client) = running.await else { return };
         if let Err(error) = announce_membership(output, &client, node_id, &gateway).await {
             tracing::warn!(%error, "the ready line could not be written");
         }
     });
-    let ended = node::run(
-        build,
-        &context,
-        node_args,
-        Some(JoinChannels {
-            instructions,
-            started,
-        }),
-    )
-    .await;
-    database_forwarder.abort();
+    let channels = JoinChannels {
+        instructions,
+        started,
+    };
+    let ended = node::run(build, &context, node_args, Some(channels)).await;
+    announcer.abort();
     database.abort();
     ended
 }
@@ -307,7 +302,7 @@ fn host_of(address: &str) -> String {
 }
 
 /// One above the highest node ID in the cluster map, removed nodes included.
-fn next_number(members: &Members) -> NodeId {
+fn next_node_id(members: &Members) -> NodeId {
     let highest = members.nodes.iter().map(|node| node.node_id).max();
     highest.unwrap_or(0) + 1
 }

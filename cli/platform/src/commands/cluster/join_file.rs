@@ -58,7 +58,10 @@ impl JoinOptions {
         };
         let names_database = self.database_url.is_some() || self.no_database;
         let names_security = self.certs.is_some() || self.allow_plaintext;
+        let database = if names_database { &self } else { before };
         Ok(Self {
+            database_url: database.database_url.clone(),
+            no_database: database.no_database,
             zone: self.zone.or_else(|| before.zone.clone()),
             peer_address: self.peer_address.or_else(|| before.peer_address.clone()),
             public_url: self.public_url.or_else(|| before.public_url.clone()),
@@ -74,14 +77,6 @@ impl JoinOptions {
                 false => before.allow_plaintext,
             },
             config: absolute(self.config)?.or_else(|| before.config.clone()),
-            database_url: match names_database {
-                true => self.database_url,
-                false => before.database_url.clone(),
-            },
-            no_database: match names_database {
-                true => self.no_database,
-                false => before.no_database,
-            },
         })
     }
 

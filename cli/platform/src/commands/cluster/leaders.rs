@@ -1,15 +1,10 @@
 //! `grid leaders`: which node leads which partition.
 
-use clap::Args;
 use cli_shared::context::Context;
-use cli_shared::output::table;
+use cli_shared::output::{comma_separated, table};
 use serde::Serialize;
 
 use crate::status::cluster::ClusterStatus;
-
-/// `grid leaders`
-#[derive(Debug, Args)]
-pub(crate) struct LeadersArgs {}
 
 #[derive(Debug, Serialize)]
 struct Leaders {
@@ -24,7 +19,7 @@ struct NodeLeads {
     partitions: Vec<u32>,
 }
 
-pub(crate) async fn run(context: &Context, LeadersArgs {}: LeadersArgs) -> anyhow::Result<()> {
+pub(crate) async fn run(context: &Context) -> anyhow::Result<()> {
     let cluster = ClusterStatus::fetch(&context.api()?).await?;
     let partitions = &cluster.health.partitions;
     let led_by = |leader: Option<u64>| -> Vec<u32> {
@@ -47,23 +42,21 @@ pub(crate) async fn run(context: &Context, LeadersArgs {}: LeadersArgs) -> anyho
     context.output.result(&leaders, || text(&leaders))
 }
 
-fn list(partitions: &[u32]) -> String {
-    let partitions: Vec<String> = partitions.iter().map(u32::to_string).collect();
-    partitions.join(", ")
-}
-
 fn text(leaders: &Leaders) -> String {
     let mut rows = table(["node", "leads", "partitions"]);
     for node in &leaders.nodes {
         rows.add_row([
             node.node_id.to_string(),
             node.partitions.len().to_string(),
-            list(&node.partitions),
+            comma_separated(&node.partitions),
         ]);
     }
     let mut text = rows.to_string();
     if !leaders.without.is_empty() {
-        text.push_str(&format!("\nwithout a leader: {}", list(&leaders.without)));
+        text.push_str(&format!(
+            "\nwithout a leader: {}",
+            comma_separated(&leaders.without)
+        ));
     }
     text
 }

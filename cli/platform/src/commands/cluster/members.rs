@@ -41,7 +41,7 @@ enum NodeAction {
     /// Move a node's replicas to other nodes
     Drain(DrainArgs),
     /// Stop draining a node, so that it holds its share of replicas again
-    Activate(ActivateArgs),
+    Activate(NodeChangeArgs),
     /// Remove a node from the grid
     Remove(RemoveArgs),
     /// Move a node's replicas to another node, then remove it
@@ -89,22 +89,16 @@ struct ChangeArgs {
 #[derive(Debug, Args)]
 struct DrainArgs {
     #[command(flatten)]
-    order: NodeChangeArgs,
+    target: NodeChangeArgs,
     /// Allow fewer remaining nodes than the replica count, which leaves each partition with fewer replicas
     #[arg(long)]
     fewer_copies: bool,
 }
 
 #[derive(Debug, Args)]
-struct ActivateArgs {
-    #[command(flatten)]
-    order: NodeChangeArgs,
-}
-
-#[derive(Debug, Args)]
 struct RemoveArgs {
     #[command(flatten)]
-    order: NodeChangeArgs,
+    target: NodeChangeArgs,
     /// First move the node's replicas to other nodes, even if the node is down
     #[arg(long)]
     drain: bool,
@@ -116,7 +110,7 @@ struct RemoveArgs {
 #[derive(Debug, Args)]
 struct ReplaceArgs {
     #[command(flatten)]
-    order: NodeChangeArgs,
+    target: NodeChangeArgs,
     /// Replacement node, which must have joined already
     #[arg(long, value_name = "NODE")]
     with: NodeId,
@@ -236,19 +230,19 @@ pub(crate) async fn run(
         }
         NodeAction::Drain(args) => {
             let body = json!({"fewer_copies": args.fewer_copies});
-            change_node(&context, "drain", args.order, body, is_empty).await
+            change_node(&context, "drain", args.target, body, is_empty).await
         }
         NodeAction::Activate(args) => {
-            let at_rest = |_: &Node, members: &Members| members.is_at_rest();
-            change_node(&context, "activate", args.order, json!({}), at_rest).await
+            let at_rest = |_: &Node, members: &Members| members.has_no_moves();
+            change_node(&context, "activate", args, json!({}), at_rest).await
         }
         NodeAction::Remove(args) => {
             let body = json!({"fewer_copies": args.fewer_copies, "drain": args.drain});
-            change_node(&context, "remove", args.order, body, is_removed).await
+            change_node(&context, "remove", args.target, body, is_removed).await
         }
         NodeAction::Replace(args) => {
             let body = json!({"with": args.with});
-            change_node(&context, "replace", args.order, body, is_removed).await
+            change_node(&context, "replace", args.target, body, is_removed).await
         }
         NodeAction::Replicas(ReplicasArgs { replicas, change }) => {
             let request = Request {
@@ -265,7 +259,7 @@ pub(crate) async fn run(
 }
 
 impl Members {
-    fn is_at_rest(&self) -> bool {
+    fn has_no_moves(&self) -> bool {
         self.moving.is_none() && self.moves.is_empty()
     }
 
@@ -273,14 +267,12 @@ impl Members {
     /// that is down.
     fn has_replicas(&self, replicas: u32) -> Result<bool, Failure> {
         if self.replicas != replicas {
-            return Err(Failure::Refused {
-                code: "superseded".to_owned(),
-                message: format!("the replica count was set to {} meanwhile", self.replicas),
-            });
+            let message = format!("the replica count was set to {} meanwhile", self.replicas);
+            return Err(Failure::refused("superseded", message));
         }
         let active = self.nodes.iter().filter(|node| node.state == "active");
         let wanted = active.count().min(replicas as usize);
-        Ok(self.is_at_rest()
+        Ok(self.has_no_moves()
             && self
                 .groups
                 .iter()
@@ -312,7 +304,7 @@ async fn change_node(
     submit(context, request, change, |members| {
         let found = members.nodes.iter().find(|entry| entry.node_id == node);
         let gone = || Failure::Unreachable(format!("there is no node {node} any more"));
-        note_removal(context, node, members);
+        mark_if_removed(context, node, members);
         Ok(is_done(found.ok_or_else(gone)?, members))
     })
     .await
@@ -329,14 +321,11 @@ struct Request {
 /// Submits a change, after asking at a terminal if it has warnings, and waits until `is_done`.
 async fn submit(
     context: &Context,
-    Request {
-        path,
-        mut body,
-        mut document,
-    }: Request,
+    request: Request,
     args: ChangeArgs,
     is_done: impl Fn(&Members) -> Result<bool, Failure>,
 ) -> anyhow::Result<()> {
+    let (path, mut body, mut document) = (request.path, request.body, request.document);
     let (api, output) = (context.api()?, context.output);
     let should_prompt = !args.dry_run && !args.yes && confirm::is_interactive(output);
     if should_prompt {
@@ -344,8 +333,7 @@ async fn submit(
         let planned: MembershipChange = api.post(&path, &body, None).await?;
         let warnings = planned.warnings_text();
         if !warnings.is_empty() && !confirm::prompt(&format!("{warnings}Continue?")).await? {
-            let (code, message) = ("cancelled".to_owned(), "nothing was changed".to_owned());
-            return Err(Failure::Refused { code, message }.into());
+            return Err(Failure::refused("cancelled", "nothing was changed").into());
         }
     }
     body["dry_run"] = args.dry_run.into();
@@ -356,7 +344,7 @@ async fn submit(
     }
     let waits = !args.dry_run && !args.no_wait;
     if waits {
-        let progress = Progress::new(Duration::from_secs(args.timeout));
+        let progress = StallDetector::new(Duration::from_secs(args.timeout));
         wait(&api, output, changed.moves.len(), progress, is_done).await?;
     }
     document["dry_run"] = args.dry_run.into();
@@ -376,7 +364,7 @@ async fn submit(
 }
 
 /// Detects moves that have stalled.
-struct Progress {
+struct StallDetector {
     stall_timeout: Duration,
     seen: Option<LastProgress>,
 }
@@ -389,7 +377,7 @@ struct LastProgress {
     activity: Option<String>,
 }
 
-impl Progress {
+impl StallDetector {
     fn new(stall_timeout: Duration) -> Self {
         let seen = None;
         Self {
@@ -434,7 +422,7 @@ impl Progress {
 }
 
 /// Marks a removed node's directory. A dead node cannot do so itself, and `grid up` would start it.
-fn note_removal(context: &Context, node: NodeId, members: &Members) {
+fn mark_if_removed(context: &Context, node: NodeId, members: &Members) {
     let found = members.nodes.iter().find(|found| found.node_id == node);
     let directory = context
         .data_dir_of_grid()
@@ -454,7 +442,7 @@ async fn wait(
     api: &Api,
     output: Output,
     planned: usize,
-    mut progress: Progress,
+    mut progress: StallDetector,
     is_done: impl Fn(&Members) -> Result<bool, Failure>,
 ) -> anyhow::Result<()> {
     let bar = output.bar(planned as u64, "moving replicas");
@@ -485,13 +473,13 @@ fn moves_text(moves: &[Move]) -> String {
         return "No replica needs to move.\n".to_owned();
     }
     let mut rows = table(["partition", "from", "to", "why"]);
-    for made in moves {
+    for planned in moves {
         let node = |node: Option<NodeId>| node.map_or_else(|| "-".to_owned(), |n| n.to_string());
         rows.add_row([
-            name(&made.partition),
-            node(made.from),
-            node(made.to),
-            made.reason.replace('_', " "),
+            name(&planned.partition),
+            node(planned.from),
+            node(planned.to),
+            planned.reason.replace('_', " "),
         ]);
     }
     format!("{rows}\n")
@@ -538,10 +526,10 @@ mod tests {
     use super::*;
 
     fn members(activity: &str, moves: usize) -> Members {
-        let made = json!({"partition": 1, "from": 1, "to": 2, "reason": "leaving"});
+        let planned = json!({"partition": 1, "from": 1, "to": 2, "reason": "leaving"});
         let document = json!({
             "grid_id": "g", "partitions": 4, "replicas": 3, "rules": 1, "nodes": [], "moving": 1,
-            "activity": activity, "moves": vec![made; moves],
+            "activity": activity, "moves": vec![planned; moves],
         });
         serde_json::from_value(document).expect("members")
     }
@@ -550,7 +538,7 @@ mod tests {
     fn waiting_times_out_without_progress() {
         let start = Instant::now();
         let at = |seconds| start + Duration::from_secs(seconds);
-        let mut progress = Progress::new(Duration::from_secs(10));
+        let mut progress = StallDetector::new(Duration::from_secs(10));
         let catching_up = members("group 1: 5 behind", 2);
         assert!(progress.observe(&catching_up, at(0)).is_ok());
         assert!(progress.observe(&catching_up, at(9)).is_ok());

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{comma_separated, grouped, table};
 use grid::health::PartitionHealth;
 use grid::{Rebuilt, ReplicaStatus};
 use serde::{Deserialize, Serialize};
@@ -24,7 +24,10 @@ pub(crate) enum PartitionCommand {
     /// List partitions
     List,
     /// Show a partition and its replicas
-    Show(ShowArgs),
+    Show {
+        /// Partition number
+        partition: u32,
+    },
     /// Rebuild a replica's state from its leader, keeping its Raft log and vote
     Rebuild(RebuildArgs),
     /// Transfer a partition's leadership to another of its replicas. The balancer may move it again later
@@ -48,13 +51,6 @@ pub(crate) enum PartitionCommand {
 struct Disagreement {
     partition: u32,
     with: u32,
-}
-
-/// `grid partition show`
-#[derive(Debug, Args)]
-pub(crate) struct ShowArgs {
-    /// Partition number
-    partition: u32,
 }
 
 /// `grid partition rebuild`
@@ -96,7 +92,7 @@ pub(crate) async fn run(context: &Context, command: PartitionCommand) -> anyhow:
             };
             context.output.result(&list, || list_text(list.partitions))
         }
-        PartitionCommand::Show(args) => show(context, args.partition).await,
+        PartitionCommand::Show { partition } => show(context, partition).await,
         PartitionCommand::Rebuild(args) => rebuild(context, &args).await,
         PartitionCommand::MoveLeader { partition, to } => {
             let path = format!("/admin/v1/partitions/{partition}/leader/{to}");
@@ -130,11 +126,9 @@ async fn show(context: &Context, partition: u32) -> anyhow::Result<()> {
     let replicas = cluster
         .statuses()
         .filter_map(|status| {
-            let mut replicas = status.replicas.iter();
-            let replica = replicas.find(|replica| replica.partition.0 == partition)?;
             Some(ReplicaEntry {
                 node_id: status.node_id,
-                status: replica,
+                status: status.replica(health.partition)?,
             })
         })
         .collect();
@@ -186,11 +180,6 @@ async fn settle(context: &Context) -> anyhow::Result<()> {
     })
 }
 
-fn nodes(nodes: &[u64]) -> String {
-    let nodes: Vec<String> = nodes.iter().map(u64::to_string).collect();
-    nodes.join(", ")
-}
-
 fn list_text(partitions: &[PartitionHealth]) -> String {
     let mut rows = table([
         "partition",
@@ -213,7 +202,7 @@ fn list_text(partitions: &[PartitionHealth]) -> String {
                     .leader
                     .map_or("-".to_owned(), |node| format!("node {node}")),
                 health.term.to_string(),
-                nodes(&health.voters),
+                comma_separated(&health.voters),
                 lag.map_or("-".to_owned(), |lag| grouped(*lag)),
                 health.reasons.join("; "),
             ]
@@ -263,7 +252,7 @@ fn show_text(show: &Show<'_>) -> String {
         health.partition,
         health.state,
         health.term,
-        nodes(&health.voters)
+        comma_separated(&health.voters)
     );
     for reason in &health.reasons {
         text.push_str(&format!("{reason}\n"));

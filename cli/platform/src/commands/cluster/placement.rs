@@ -8,6 +8,7 @@ use cli_shared::failure::Failure;
 use cli_shared::output::{grouped, table};
 use grid::elastic::{PlacementStatus, Policy, TransferReason};
 use grid::{META, MoveReason, NodeId};
+use grid_core::PartitionId;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -176,6 +177,7 @@ fn reservations(policy: &Policy) -> Option<String> {
 
 fn plan(status: &PlacementStatus) -> String {
     let mut rows = table(["planned move", "partition", "from", "to", "why"]);
+    let name = |id: PartitionId| list(Some(id).filter(|id| *id != META), "cluster map");
     for planned in &status.moves {
         let why = match planned.reason {
             MoveReason::Leaving => "the node is leaving",
@@ -186,13 +188,9 @@ fn plan(status: &PlacementStatus) -> String {
             MoveReason::LeaderZone => "no replica is on a node that should lead",
             MoveReason::Dedicated => "a dedicated sale gets its own nodes",
         };
-        let partition = list(
-            Some(planned.partition).filter(|id| *id != META),
-            "cluster map",
-        );
         rows.add_row([
             "replica",
-            &partition,
+            &name(planned.partition),
             &list(planned.from, "-"),
             &list(planned.to, "-"),
             why,
@@ -205,13 +203,9 @@ fn plan(status: &PlacementStatus) -> String {
             TransferReason::Dedicated => "a dedicated sale gets its own leader",
             TransferReason::Balance => "the node leads more than its share",
         };
-        let partition = list(
-            Some(planned.partition).filter(|id| *id != META),
-            "cluster map",
-        );
         rows.add_row([
             "leader",
-            &partition,
+            &name(planned.partition),
             &planned.from.to_string(),
             &planned.to.to_string(),
             why,

@@ -8,7 +8,7 @@ use processing_unit::suspension::{Done, ItemKind};
 use serde_json::json;
 use uuid::Uuid;
 
-use crate::common::confirm::{is_interactive, prompt};
+use crate::common::confirm::confirm;
 use crate::doctor::suspended::{SuspendedWork, describe};
 
 const PATH: &str = "/admin/v1/suspended";
@@ -50,10 +50,8 @@ pub(super) async fn run(context: &Context, command: SuspendedCommand) -> anyhow:
 }
 
 fn not_found(problem: &str) -> Failure {
-    Failure::Refused {
-        code: "not_found".to_owned(),
-        message: format!("{problem}: see `grid partition suspended`"),
-    }
+    let message = format!("{problem}: see `grid partition suspended`");
+    Failure::refused("not_found", message)
 }
 
 async fn execute(context: &Context, entity: Uuid, action: &str) -> anyhow::Result<Done> {
@@ -82,11 +80,7 @@ async fn discard(context: &Context, id: Uuid, is_confirmed: bool) -> anyhow::Res
         return Err(Failure::Usage(hint).into());
     }
     let effect = format!("permanently deletes the {}", describe(item));
-    if !(is_confirmed
-        || is_interactive(context.output) && prompt(&format!("This {effect}. Continue?")).await?)
-    {
-        return Err(Failure::Usage(format!("this {effect}: confirm with --yes")).into());
-    }
+    confirm(context.output, is_confirmed, &effect).await?;
     let done = execute(context, item.entity, &format!("discard/{id}")).await?;
     context.output.result(&done, || {
         format!(

@@ -1,6 +1,5 @@
 //! `grid doctor`: prints the causes of an unhealthy grid, and their remedies.
 
-use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use grid::health::HealthState;
@@ -8,10 +7,6 @@ use serde::Serialize;
 
 use crate::application::Build;
 use crate::doctor::{Finding, Severity, examine, gather};
-
-/// `grid doctor`
-#[derive(Debug, Args)]
-pub(crate) struct DoctorArgs {}
 
 #[derive(Debug, Serialize)]
 struct Report {
@@ -22,11 +17,7 @@ struct Report {
 }
 
 /// Prints the findings. Fails if any is more severe than a notice.
-pub(crate) async fn run(
-    build: Build,
-    context: &Context,
-    DoctorArgs {}: DoctorArgs,
-) -> anyhow::Result<()> {
+pub(crate) async fn run(build: Build, context: &Context) -> anyhow::Result<()> {
     let observed = gather(build.apps, context).await?;
     let findings = examine(&observed);
     let report = Report {

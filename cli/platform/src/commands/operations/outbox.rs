@@ -226,22 +226,19 @@ async fn retry_all(context: &Context, api: &Api, kind: Option<&str>) -> anyhow::
 }
 
 async fn step(context: &Context, api: &Api, job: &str, step: &str) -> anyhow::Result<()> {
-    let wrong = || {
+    let invalid_id = || {
         Failure::Usage(format!(
             "{job} is not a job ID: write its partition and number, such as 3:17"
         ))
     };
-    let (partition, number) = job.split_once(':').ok_or_else(wrong)?;
+    let (partition, number) = job.split_once(':').ok_or_else(invalid_id)?;
     let place = (
-        partition.parse().map_err(|_| wrong())?,
-        number.parse().map_err(|_| wrong())?,
+        partition.parse().map_err(|_| invalid_id())?,
+        number.parse().map_err(|_| invalid_id())?,
     );
     if !send_to_leader(api, place, step).await? {
-        return Err(Failure::Refused {
-            code: "not_found".to_owned(),
-            message: format!("there is no outbox job {job}"),
-        }
-        .into());
+        let message = format!("there is no outbox job {job}");
+        return Err(Failure::refused("not_found", message).into());
     }
     let done = json!({"errand": job, "step": step});
     context.output.result(&done, || format!("{job}: {step}"))
@@ -255,16 +252,16 @@ async fn send_to_leader(
 ) -> anyhow::Result<bool> {
     let path = format!("/admin/v1/errands/{partition}/{number}/{step}");
     let deadline = Instant::now() + RETRY_TIMEOUT;
-    let mut was_there = false;
+    let mut has_existed = false;
     loop {
         let all = fetch_jobs(api).await?;
         let mut known = all.iter();
         let found = known.find(|(_, one)| (one.partition, one.number) == (partition, number));
         let Some((gateway, _)) = found else {
             // An earlier request may have ended the job, although its response was lost.
-            return Ok(was_there);
+            return Ok(has_existed);
         };
-        was_there = true;
+        has_existed = true;
         match api.post_once(gateway, &path, REQUEST_TIMEOUT).await {
             Ok(()) => return Ok(true),
             // The partition may have another leader by now.

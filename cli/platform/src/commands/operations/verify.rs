@@ -54,15 +54,9 @@ struct Digest {
 impl Digests {
     /// Whether every replica answered with the same applied index.
     fn is_at_same_index(&self) -> bool {
-        let first = self
-            .replicas
-            .first()
-            .and_then(|replica| replica.applied_index);
-        first.is_some()
-            && self
-                .replicas
-                .iter()
-                .all(|replica| replica.applied_index == first)
+        let mut indexes = self.replicas.iter().map(|replica| replica.applied_index);
+        let first = indexes.next().flatten();
+        first.is_some() && indexes.all(|index| index == first)
     }
 
     fn verdict(&self) -> &'static str {
@@ -172,9 +166,7 @@ async fn compare_database(
         differences,
     };
     let compared = apps.verify_entities(&mut run).await?;
-    let records =
-        compare_records(apps, run.output, api, &mut run.verifier, &mut run.deadline).await?;
-    run.differences.extend(records);
+    compare_records(apps, &mut run).await?;
     let sums = apps.verify_totals(&mut run).await?;
     let dead_letters = run.verifier.dead_letters(100).await;
     for dead_letter in dead_letters.map_err(|error| database(&error))? {

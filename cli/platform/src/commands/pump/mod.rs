@@ -23,7 +23,7 @@ use crate::common::cause::Cause;
 #[derive(Debug, Subcommand)]
 pub(crate) enum PumpCommand {
     /// Show the data pump of each partition: state, lag, dead letters and last error
-    Status(status::StatusArgs),
+    Status(DatabaseArgs),
     /// Pause writes to the database in the whole grid until `resume`; the grid keeps serving clients
     Pause(pauses::PauseArgs),
     /// Resume writes for paused partitions
@@ -44,10 +44,7 @@ async fn operator(database: &DatabaseArgs, context: &Context) -> anyhow::Result<
 impl Cause for OperatorError {
     fn failure(self) -> Failure {
         match self {
-            OperatorError::NotDeadLettered => Failure::Refused {
-                code: "not_parked".to_owned(),
-                message: self.to_string(),
-            },
+            OperatorError::NotDeadLettered => Failure::refused("not_parked", self.to_string()),
             OperatorError::Database(_)
             | OperatorError::NoSchema
             | OperatorError::Incomplete

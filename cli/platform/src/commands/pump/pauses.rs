@@ -3,6 +3,7 @@
 use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
+use cli_shared::output::comma_separated;
 use data_pump::pump::PumpOperator;
 use serde::Serialize;
 
@@ -105,9 +106,6 @@ fn list(partitions: &[i32]) -> String {
     match partitions {
         [] => "no partition".to_owned(),
         [one] => format!("partition {one}"),
-        many => {
-            let many: Vec<String> = many.iter().map(i32::to_string).collect();
-            format!("partitions {}", many.join(", "))
-        }
+        many => format!("partitions {}", comma_separated(many)),
     }
 }

@@ -106,7 +106,7 @@ pub(super) async fn request_and_wait(
     }
 }
 
-async fn connect(database_url: &str) -> anyhow::Result<PumpOperator> {
+pub(super) async fn connect(database_url: &str) -> anyhow::Result<PumpOperator> {
     let operator = PumpOperator::connect(database_url).await;
     Ok(operator.map_err(Cause::failure)?)
 }

@@ -380,9 +380,7 @@ impl Comparison<'_> {
     async fn operator(&mut self) -> anyhow::Result<&mut PumpOperator> {
         let operator = match self.operator.take() {
             Some(operator) => operator,
-            None => PumpOperator::connect(&self.url)
-                .await
-                .map_err(Cause::failure)?,
+            None => refill::connect(&self.url).await?,
         };
         Ok(self.operator.insert(operator))
     }

@@ -4,11 +4,8 @@ use std::fmt::Write as _;
 
 use serde::Serialize;
 
-use crate::comparison::Differences;
 use crate::comparison::records::abridged;
-
-/// The maximum number of rows that are listed for one partition.
-const EXAMPLES_MAX: usize = 5;
+use crate::comparison::{Differences, EXAMPLES_MAX};
 
 /// A partition whose rows of deployed units differ from the grid's state.
 #[derive(Debug, Serialize)]

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::output::{grouped, table};
 use data_pump::archive::{ArchiveReader, PartitionReach, PartitionReadiness};
@@ -18,13 +17,6 @@ use crate::status::cluster::{self, ClusterStatus};
 
 /// The timeout for the database. After it, only the nodes' reports are shown.
 const DATABASE_WAIT: Duration = Duration::from_secs(10);
-
-/// `grid pump status`
-#[derive(Debug, Args)]
-pub(crate) struct StatusArgs {
-    #[command(flatten)]
-    database: DatabaseArgs,
-}
 
 /// One partition's pump, combined from its leader's report and the database.
 #[derive(Debug, Serialize)]
@@ -87,7 +79,7 @@ struct Document {
 }
 
 /// Queries the nodes and the database. An unreachable database is reported in the output, and is not an error.
-pub(crate) async fn run(context: &Context, args: &StatusArgs) -> anyhow::Result<()> {
+pub(crate) async fn run(context: &Context, args: &DatabaseArgs) -> anyhow::Result<()> {
     let cluster = ClusterStatus::fetch(&context.api()?).await?;
     let reading = tokio::time::timeout(DATABASE_WAIT, read_database(context, args));
     let (rows, reach, database_error) = match reading.await {
@@ -114,12 +106,12 @@ pub(crate) async fn run(context: &Context, args: &StatusArgs) -> anyhow::Result<
 
 async fn read_database(
     context: &Context,
-    args: &StatusArgs,
+    args: &DatabaseArgs,
 ) -> anyhow::Result<(Vec<PartitionControl>, Vec<PartitionReach>)> {
-    let mut operator = operator(&args.database, context).await?;
+    let mut operator = operator(args, context).await?;
     let rows = operator.partitions().await.map_err(Cause::failure)?;
     operator.close().await;
-    Ok((rows, read_archive(&args.database.url(context)?).await))
+    Ok((rows, read_archive(&args.url(context)?).await))
 }
 
 /// The range of each partition's log archive; empty if there is no archive.

@@ -16,7 +16,7 @@ use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
 use data_pump::pump::StatsReporter;
 use gateway::{Gateway, GatewayOptions, Home, Mode};
-use grid::{ConnectError, ConnectOptions, GridConnection, RoutingClient};
+use grid::{ConnectError, ConnectOptions, GridConnection, KeyOrder, RoutingClient};
 use grid_config::{IdentityMode, Settings, is_gateway_url};
 use processing_unit::Platform;
 use serde_json::json;
@@ -24,8 +24,8 @@ use uuid::Uuid;
 
 use super::gateway_tls;
 use super::node_pump::{PURCHASES, served};
-use super::process::{ControlInputs, StopReason, listen, lock, share_secret};
-use super::shared_keys::{SharedKeys, refuse_foreign};
+use super::process::{ControlInputs, StopReason, advertised_url, listen, lock, share_secret};
+use super::shared_keys::{SharedKeys, check_gateway_keys};
 use crate::application::{Application, Build, needs_apps};
 use crate::commands::security::certs::gateway_number;
 use crate::monitor;
@@ -113,9 +113,9 @@ pub(crate) fn public_url(text: &str) -> Result<String, String> {
 
 /// Runs until a stop is requested or the gateway fails.
 pub(crate) async fn run(build: Build, context: &Context, args: GatewayArgs) -> anyhow::Result<()> {
-    let mut requests = ControlInputs::listen(args.supervised)?;
-    let outcome = run_until_end(build, context, args, &mut requests).await;
-    requests.report_exit(&outcome);
+    let mut control = ControlInputs::listen(args.supervised)?;
+    let outcome = run_until_end(build, context, args, &mut control).await;
+    control.report_exit(&outcome);
     outcome
 }
 
@@ -123,16 +123,12 @@ async fn run_until_end(
     build: Build,
     context: &Context,
     args: GatewayArgs,
-    requests: &mut ControlInputs,
+    control: &mut ControlInputs,
 ) -> anyhow::Result<()> {
     let mut settings = settings(&args)?;
     let data_dir = &context.data_dir;
-    let ticket_key = ticket_key_of(
-        &args
-            .ticket_key
-            .clone()
-            .unwrap_or_else(|| data_dir.ticket_key_path()),
-    )?;
+    let default_key = data_dir.ticket_key_path();
+    let ticket_key = ticket_key_of(args.ticket_key.as_ref().unwrap_or(&default_key))?;
     share_secret(&mut settings, &ticket_key);
     let (mode, keys) = mode(context, &args, &settings, &ticket_key)?;
     let directory = args
@@ -160,8 +156,8 @@ async fn run_until_end(
             ticket_key,
             mode,
         })?;
-        let of_process = ProcessGauges::new(&settings, directory.join(PURCHASES));
-        telemetry.serve(&gateway, of_process, None);
+        let process_gauges = ProcessGauges::new(&settings, directory.join(PURCHASES));
+        telemetry.serve(&gateway, process_gauges, None);
         apps.configure_standalone(&gateway, &settings)?;
         let objectives = settings.gateway.objectives.clone();
         let client = connection.client();
@@ -172,30 +168,27 @@ async fn run_until_end(
         while !gateway.is_ready() {
             tokio::time::sleep(READY_PAUSE).await;
         }
-        refuse_foreign(&connection.client(), &keys).await?;
+        check_gateway_keys(&connection.client(), &keys).await?;
         anyhow::Ok((connection, gateway, reporter))
     };
     let (connection, gateway, reporter) = tokio::select! {
         started = starting => started?,
         // No client has been served yet, so there is nothing to drain.
-        _ = requests.next_stop() => return Ok(()),
+        _ = control.next_stop() => return Ok(()),
     };
-    let url = match &settings.gateway.public_url {
-        Some(url) => url.trim_end_matches('/').to_owned(),
-        None => format!("http://{}", gateway.address()),
-    };
+    let url = advertised_url(&settings, gateway.address());
     connection.announce(&url);
     let _pulses = monitor::keep_sending(&connection.client(), &gateway, None);
-    requests.note_start();
+    control.has_started = true;
     print_ready(context, &connection.client(), &url)?;
     tracing::info!(url, "the gateway has started");
 
     let end = tokio::select! {
-        end = requests.next_stop() => end,
+        end = control.next_stop() => end,
         reason = connection.failed() => StopReason::Failed(reason),
     };
     match &end {
-        StopReason::Planned(by) | StopReason::Ordered(by) => {
+        StopReason::Planned(by) | StopReason::GridStopping(by) => {
             tracing::info!(by, "the gateway stops")
         }
         StopReason::Leaving => {}
@@ -215,7 +208,7 @@ async fn run_until_end(
     };
     tokio::select! {
         () = stopping => {}
-        by = requests.next_signal() => tracing::warn!(by, "the gateway was stopped by force"),
+        by = control.next_signal() => tracing::warn!(by, "the gateway was stopped by force"),
         () = tokio::time::sleep(STOP_TIMEOUT) => tracing::warn!("the gateway did not stop in time"),
     }
     match end {
@@ -223,7 +216,7 @@ async fn run_until_end(
             let text = format!("the gateway stopped: {reason}");
             Err(Failure::NodeStopped(text).into())
         }
-        StopReason::Planned(_) | StopReason::Ordered(_) | StopReason::Leaving => Ok(()),
+        StopReason::Planned(_) | StopReason::GridStopping(_) | StopReason::Leaving => Ok(()),
     }
 }
 
@@ -233,10 +226,7 @@ fn settings(args: &GatewayArgs) -> Result<Settings, Failure> {
         .map_err(|error| Failure::Usage(error.to_string()))?;
     if let Some(directory) = &args.certs {
         let certificates = Certificates::new(directory.clone());
-        let (certificate, key) = certificates.gateway(args.name);
-        settings.node.tls_ca_file = Some(certificates.ca());
-        settings.node.tls_certificate_file = Some(certificate);
-        settings.node.tls_key_file = Some(key);
+        certificates.configure(&mut settings, certificates.gateway(args.name));
     }
     settings.node.tls_allow_plaintext |= args.allow_plaintext;
     if let Some(url) = &args.public_url {
@@ -270,7 +260,8 @@ fn mode(
     ticket_key: &[u8; SECRET_BYTES],
 ) -> anyhow::Result<(Mode, SharedKeys)> {
     if settings.gateway.identity.mode == IdentityMode::Trusted {
-        return Ok((Mode::Trusted, SharedKeys::of_gateway(ticket_key, None)));
+        let keys = SharedKeys::new(ticket_key, None, KeyOrder::Compare);
+        return Ok((Mode::Trusted, keys));
     }
     let known = context.data_dir.identity_public_key_path();
     let path = args
@@ -278,7 +269,7 @@ fn mode(
         .clone()
         .or_else(|| known.exists().then_some(known));
     let own_key = path.as_deref().map(identity_public_key_of).transpose()?;
-    let keys = SharedKeys::of_gateway(ticket_key, own_key.as_ref());
+    let keys = SharedKeys::new(ticket_key, own_key.as_ref(), KeyOrder::Compare);
     Ok((Mode::Token { own_key }, keys))
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use cli_shared::admin_token::AdminToken;
+use cli_shared::admin_token::{self, AdminToken};
 use cli_shared::context::Context;
 use cli_shared::data_dir::{DataDir, SECRET_BYTES};
 use cli_shared::failure::Failure;
@@ -12,7 +12,7 @@ use cli_shared::membership;
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
 use gateway::{Gateway, GatewayOptions, Home, Mode};
-use grid::{GridClient, GridNode, NodeOptions, NodeRecord, StartError};
+use grid::{GridClient, GridNode, KeyOrder, NodeOptions, NodeRecord, StartError};
 use grid_config::{IdentityMode, PumpSettings, Settings};
 use processing_unit::Platform;
 use tokio::sync::{mpsc, oneshot};
@@ -22,18 +22,18 @@ use super::gateway_tls;
 pub(crate) use super::node_args::NodeArgs;
 use super::node_database;
 use super::node_pump::{NodePump, PURCHASES, attach_pump, served, start_exporter};
-use super::outbox_runner::OutboxRunner;
-use super::process::{ControlInputs, StopReason, listen, lock, share_secret};
+use super::outbox_runner;
+use super::process::{ControlInputs, StopReason, advertised_url, listen, lock, share_secret};
 use super::pump_checkpoints;
 use super::rejoin::{self, Instance};
-use super::shared_keys::{SharedKeys, foreign_key};
+use super::shared_keys::{SharedKeys, key_mismatch};
 use crate::application::{Application, Build, needs_apps};
 use crate::monitor::{self, MonitorOptions};
 use crate::process::container;
 use crate::process::open_files;
 use crate::security::audit_log;
 use crate::security::certs::Certificates;
-use crate::security::keys::{admin_token_of_node, identity_key_of, ticket_key_of};
+use crate::security::keys::{identity_key_of, ticket_key_of};
 use crate::status::cluster::{ATTACHED_GATEWAY, ATTACHED_NO_APPS, ATTACHED_SETUP, AttachedGateway};
 use crate::status::ignored_settings::{Circumstances, IgnoredSettings};
 use crate::status::placement::Placement;
@@ -62,12 +62,12 @@ pub(crate) async fn run(
     build: Build,
     context: &Context,
     args: NodeArgs,
-    watcher: Option<JoinChannels>,
+    join: Option<JoinChannels>,
 ) -> anyhow::Result<()> {
-    let mut requests = ControlInputs::listen(args.supervised)?;
+    let mut control = ControlInputs::listen(args.supervised)?;
     let (node_dir, grid_id) = (args.node_dir.clone(), args.grid_id);
     let instance = args.instance();
-    let mut outcome = run_until_end(build, context, args, watcher, &mut requests).await;
+    let mut outcome = run_until_end(build, context, args, join, &mut control).await;
     if let Err(error) = &outcome
         && let Some(Failure::NodeRemoved(_)) = error.downcast_ref()
     {
@@ -77,7 +77,7 @@ pub(crate) async fn run(
             tracing::warn!("`grid up` will start this node again: {error:#}");
         }
     }
-    requests.report_exit(&outcome);
+    control.report_exit(&outcome);
     outcome
 }
 
@@ -85,12 +85,12 @@ async fn run_until_end(
     build: Build,
     context: &Context,
     args: NodeArgs,
-    watcher: Option<JoinChannels>,
-    requests: &mut ControlInputs,
+    join: Option<JoinChannels>,
+    control: &mut ControlInputs,
 ) -> anyhow::Result<()> {
-    let started = watcher.map(|watcher| {
-        requests.instructions = Some(watcher.instructions);
-        watcher.started
+    let started = join.map(|join| {
+        control.instructions = Some(join.instructions);
+        join.started
     });
     let (mut settings, ignored) = settings(build, &args)?;
     let apps = build.select(settings.cluster.apps)?;
@@ -99,10 +99,8 @@ async fn run_until_end(
     ));
     let ticket_key = ticket_key_of(&args.ticket_key)?;
     share_secret(&mut settings, &ticket_key);
-    let pump_keys = (
-        ArchiveKey::of(&ticket_key),
-        audit_key(&args, &settings.pump)?,
-    );
+    let audit_key = audit_key(&args, &settings.pump)?;
+    let pump_keys = (ArchiveKey::of(&ticket_key), audit_key);
     let database_url = node_database::address(&args, started.is_some())?;
     let (mode, keys) = mode(&args, &settings, &ticket_key)?;
     let setup = Setup::new(&settings, &ticket_key);
@@ -110,8 +108,8 @@ async fn run_until_end(
     audit_log::open(&args.node_dir).context("the audit log cannot be written")?;
     container::warn(&settings.gateway.identity);
     let telemetry = Telemetry::start(&settings.tracing, &format!("node-{}", args.node_id))?;
-    let admin_token = admin_token(context, &args, &settings, started.is_some())?;
-    let own_token = AdminToken::parse(&admin_token.reveal())?;
+    let own_token = admin_token(context, &args, &settings, started.is_some())?;
+    let admin_token = gateway::AdminToken::parse(own_token.reveal())?;
     let services = apps.node_services(&settings)?;
     let starting = async {
         let node = start_node(apps, &args, &settings).await?;
@@ -139,10 +137,10 @@ async fn run_until_end(
     let (node, gateway) = tokio::select! {
         ready = starting => ready?,
         // Nothing has been acknowledged yet, and the log is crash-safe.
-        _ = requests.next_stop() => return Ok(()),
+        _ = control.next_stop() => return Ok(()),
     };
     node.serves_clients();
-    requests.note_start();
+    control.has_started = true;
     tracing::info!(node = args.node_id, gateway = %gateway.address(), "the node has started");
     attach(&node.client(), &gateway, &settings);
     ignored.report(&node.client());
@@ -157,24 +155,30 @@ async fn run_until_end(
             is_private: false,
         });
     }
-    let keyed = (&settings, &ticket_key);
     let runner = services.job_runner(&gateway, &settings, &ticket_key)?;
-    let outbox_runner = OutboxRunner::start(apps, keyed, &gateway, runner, node.client());
-    let of_process = ProcessGauges::new(&settings, args.node_dir.join(PURCHASES));
-    telemetry.serve(&gateway, of_process, Some(outbox_runner.gauges(apps)));
+    let (outbox_runner, gauges) = outbox_runner::start(
+        apps,
+        &settings,
+        &ticket_key,
+        &gateway,
+        runner,
+        node.client(),
+    );
+    let process_gauges = ProcessGauges::new(&settings, args.node_dir.join(PURCHASES));
+    telemetry.serve(&gateway, process_gauges, Some(gauges));
     let monitor = start_monitor(apps, &args, &gateway, &pump, own_token)?;
     if let Some(started) = started {
         // The receiver may be gone; the node's own signals end it.
         let _ = started.send(node.client());
     }
-    let foreign_key = foreign_key(node.client(), &gateway, keys);
-    let end = serve(&node, &mut pump, requests, foreign_key).await;
+    let key_mismatch = key_mismatch(node.client(), &gateway, keys);
+    let end = serve(&node, &mut pump, control, key_mismatch).await;
     drop((outbox_runner, monitor));
     let was_removed = node.was_removed();
     let stopping = stop(&end, node, gateway, pump);
     let forced_by = tokio::select! {
         () = stopping => None,
-        signal = requests.next_signal() => Some(signal),
+        signal = control.next_signal() => Some(signal),
         () = tokio::time::sleep(STOP_TIMEOUT) => Some("the time limit"),
     };
     if let Some(by) = forced_by {
@@ -187,21 +191,28 @@ async fn run_until_end(
     outcome(end, was_removed, args.node_id)
 }
 
+/// The token from the flag, else the environment, else the file in the settings, else a directory, where it is generated on
+/// first use.
 fn admin_token(
     context: &Context,
     args: &NodeArgs,
     settings: &Settings,
     has_joined: bool,
-) -> anyhow::Result<gateway::AdminToken> {
-    admin_token_of_node(
-        context.admin_token_file(),
-        settings.gateway.admin_token_file.as_deref(),
+) -> anyhow::Result<AdminToken> {
+    let flag = context.admin_token_file();
+    if flag.is_none()
+        && let Some(token) = admin_token::from_environment()?
+    {
+        return Ok(token);
+    }
+    match flag.or(settings.gateway.admin_token_file.as_deref()) {
+        Some(path) => admin_token::from_file(path),
         // A node of `grid node join` uses the data directory's token, so that the whole grid has one.
-        match has_joined && context.data_dir.admin_token_path().exists() {
-            true => context.data_dir.path(),
-            false => &args.node_dir,
-        },
-    )
+        None if has_joined && context.data_dir.admin_token_path().exists() => {
+            context.data_dir.admin_token()
+        }
+        None => DataDir::new(args.node_dir.clone()).admin_token(),
+    }
 }
 
 fn start_monitor(
@@ -246,7 +257,7 @@ fn record_instance(
 /// Adds the node's setup and its view of the cluster map to its status.
 fn attach_setup(client: &GridClient<Platform>, setup: Setup) {
     client.attach(ATTACHED_SETUP, move || {
-        serde_json::to_value(setup.present()).unwrap_or_default()
+        serde_json::to_value(setup.status()).unwrap_or_default()
     });
     Placement::attach(client);
 }
@@ -282,7 +293,7 @@ fn prepare_pump(
 /// Maps the stop reason to the command's result.
 fn outcome(end: StopReason, was_removed: bool, node_id: u64) -> anyhow::Result<()> {
     match end {
-        StopReason::Planned(_) | StopReason::Ordered(_) => Ok(()),
+        StopReason::Planned(_) | StopReason::GridStopping(_) => Ok(()),
         StopReason::Leaving => {
             let reason = format!("node {} was removed from the grid", node_id);
             Err(Failure::NodeRemoved(reason).into())
@@ -352,7 +363,11 @@ fn settings(build: Build, args: &NodeArgs) -> Result<(Settings, IgnoredSettings)
         .house
         .showcase_url
         .clone_from(&args.showcase_url);
-    apply_tls_options(args, &mut settings);
+    if let Some(directory) = &args.certs {
+        let certificates = Certificates::new(directory.clone());
+        certificates.configure(&mut settings, certificates.node(args.node_id));
+    }
+    settings.node.tls_allow_plaintext |= args.allow_plaintext;
     let ignored = IgnoredSettings::new(Circumstances {
         file: args.config.as_deref(),
         configured: &configured,
@@ -374,7 +389,11 @@ fn mode(
         (Some(Err(error)), IdentityMode::Token) => return Err(error),
         (own_key, _) => own_key.and_then(Result::ok).map(|key| key.public()),
     };
-    let keys = SharedKeys::of_node(ticket_key, own_key.as_ref(), args.new_keys);
+    let order = match args.new_keys {
+        true => KeyOrder::Replace,
+        false => KeyOrder::Introduce,
+    };
+    let keys = SharedKeys::new(ticket_key, own_key.as_ref(), order);
     let mode = match settings.gateway.identity.mode {
         IdentityMode::Trusted => Mode::Trusted,
         IdentityMode::Token => Mode::Token { own_key },
@@ -396,7 +415,7 @@ async fn stop(end: &StopReason, node: GridNode<Platform>, gateway: Gateway, pump
             );
             gateway.send_away().await;
         }
-        StopReason::Ordered(by) => tracing::info!(by, "the node stops"),
+        StopReason::GridStopping(by) => tracing::info!(by, "the node stops"),
         StopReason::Leaving => {
             tracing::info!("the node has no replicas left, and disconnects its clients");
             gateway.send_away().await;
@@ -440,18 +459,6 @@ fn audit_key(args: &NodeArgs, settings: &PumpSettings) -> anyhow::Result<Option<
     Ok(Some(key))
 }
 
-/// Applies the TLS options for connections between nodes.
-fn apply_tls_options(args: &NodeArgs, settings: &mut Settings) {
-    if let Some(directory) = &args.certs {
-        let certificates = Certificates::new(directory.clone());
-        let (certificate, key) = certificates.node(args.node_id);
-        settings.node.tls_ca_file = Some(certificates.ca());
-        settings.node.tls_certificate_file = Some(certificate);
-        settings.node.tls_key_file = Some(key);
-    }
-    settings.node.tls_allow_plaintext |= args.allow_plaintext;
-}
-
 async fn start_node(
     apps: &dyn Application,
     args: &NodeArgs,
@@ -463,7 +470,7 @@ async fn start_node(
         members: args.members.iter().cloned().collect::<BTreeMap<_, _>>(),
         seeds: [args.seed.clone(), rejoin::seeds(&args.node_dir)].concat(),
         peer_address: args.peer_address.clone(),
-        gateway_address: gateway_address(args, settings),
+        gateway_address: advertised_url(settings, args.gateway_listen),
         listener: listen(args.raft_listen).await?,
         cluster: settings.cluster.clone(),
         settings: settings.node.clone(),
@@ -479,37 +486,29 @@ async fn start_node(
     })
 }
 
-/// The URL that is advertised to clients for the node's gateway.
-fn gateway_address(args: &NodeArgs, settings: &Settings) -> String {
-    match &settings.gateway.public_url {
-        Some(url) => url.trim_end_matches('/').to_owned(),
-        None => format!("http://{}", args.gateway_listen),
-    }
-}
-
 /// Handles instructions until the node has to stop, and returns the reason.
 async fn serve(
     node: &GridNode<Platform>,
     pump: &mut NodePump,
-    requests: &mut ControlInputs,
-    foreign_key: impl Future<Output = String>,
+    control: &mut ControlInputs,
+    key_mismatch: impl Future<Output = String>,
 ) -> StopReason {
-    tokio::pin!(foreign_key);
-    if let Some(database) = requests.database.take() {
+    tokio::pin!(key_mismatch);
+    if let Some(database) = control.database.take() {
         pump.begin(database).await;
     }
     loop {
         tokio::select! {
             reason = node.failed() => return StopReason::Failed(reason),
             () = node.leaving() => return StopReason::Leaving,
-            reason = &mut foreign_key => {
+            reason = &mut key_mismatch => {
                 // A wrong key is reported as a startup failure.
-                requests.forget_start();
+                control.has_started = false;
                 return StopReason::Failed(reason);
             }
-            end = requests.next_stop_or_database() => match end {
+            end = control.next_stop_or_database() => match end {
                 Some(end) => return end,
-                None => if let Some(database) = requests.database.take() {
+                None => if let Some(database) = control.database.take() {
                     pump.begin(database).await;
                 },
             },

@@ -7,7 +7,7 @@ use gateway::{Gateway, JobProgress, JobProgressSource};
 use grid::GridClient;
 use grid_config::Settings;
 use outbox::webhooks::{Secrets, WebhookSender};
-use outbox::{JobRunner, Outbox, OutsideServices, Progress};
+use outbox::{JobRunner, Outbox, Progress};
 use processing_unit::Platform;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
@@ -15,47 +15,33 @@ use crate::application::Application;
 use crate::status::cluster::ATTACHED_OUTSIDE;
 use crate::telemetry::NodeGauges;
 
-/// Runs outbox jobs until it is dropped.
-#[derive(Debug)]
-pub(crate) struct OutboxRunner {
+/// Runs outbox jobs until the guard is dropped.
+pub(crate) fn start(
+    apps: &dyn Application,
+    settings: &Settings,
+    ticket_key: &[u8; SECRET_BYTES],
+    gateway: &Gateway,
+    runner: Arc<dyn JobRunner>,
     client: GridClient<Platform>,
-    services: OutsideServices,
-    progress: Progress,
-    _stop: DropGuard,
-}
-
-impl OutboxRunner {
-    /// Starts running outbox jobs, and exposes their progress through the node's status and its gateway.
-    pub(crate) fn start(
-        apps: &dyn Application,
-        (settings, ticket_key): (&Settings, &[u8; SECRET_BYTES]),
-        gateway: &Gateway,
-        runner: Arc<dyn JobRunner>,
-        client: GridClient<Platform>,
-    ) -> Self {
-        let webhooks = WebhookSender::new(&settings.signals, Secrets::new(ticket_key));
-        let outbox = Outbox::new(apps.kind(), runner, Some(webhooks));
-        let (services, progress) = (outbox.services(), outbox.progress());
-        let stop = CancellationToken::new();
-        outbox.spawn(client.clone(), stop.clone());
-        let service_status = services.clone();
-        client.attach(ATTACHED_OUTSIDE, move || {
-            serde_json::to_value(service_status.read()).unwrap_or_default()
-        });
-        gateway.set_job_progress(job_progress_source(progress.clone()));
-        Self {
-            client,
-            services,
-            progress,
-            _stop: stop.drop_guard(),
-        }
-    }
-
-    /// The node's gauges that are computed on each scrape.
-    pub(crate) fn gauges(&self, apps: &dyn Application) -> NodeGauges {
-        let (services, progress) = (self.services.clone(), self.progress.clone());
-        NodeGauges::new(apps, self.client.clone(), services, progress)
-    }
+) -> (DropGuard, NodeGauges) {
+    let webhooks = WebhookSender::new(&settings.signals, Secrets::new(ticket_key));
+    let outbox = Outbox::new(apps.kind(), runner, Some(webhooks));
+    let (services, progress) = (outbox.services(), outbox.progress());
+    let stop = CancellationToken::new();
+    outbox.spawn(client.clone(), stop.clone());
+    let service_status = services.clone();
+    client.attach(ATTACHED_OUTSIDE, move || {
+        serde_json::to_value(service_status.read()).unwrap_or_default()
+    });
+    gateway.set_job_progress(job_progress_source(progress.clone()));
+    let gauges = NodeGauges {
+        kind: apps.kind(),
+        publish_apps: apps.gauges(client.clone(), progress.clone()),
+        client,
+        services,
+        progress,
+    };
+    (stop.drop_guard(), gauges)
 }
 
 /// The progress of outbox jobs, in the gateway's types.

@@ -27,7 +27,7 @@ pub(crate) enum StopReason {
     /// A signal. The other nodes keep running, and take over this node's leaderships.
     Planned(&'static str),
     /// The whole grid is stopping, or the supervisor has exited. No node remains to take over.
-    Ordered(&'static str),
+    GridStopping(&'static str),
     /// The grid has drained the node and is removing it.
     Leaving,
     Failed(String),
@@ -42,7 +42,8 @@ pub(crate) struct ControlInputs {
     pub(crate) database: Option<DatabaseAddress>,
     /// Whether `grid up` expects an exit report.
     is_supervised: bool,
-    has_started: bool,
+    /// While this is false, an error is reported as a startup failure.
+    pub(crate) has_started: bool,
 }
 
 impl ControlInputs {
@@ -61,16 +62,6 @@ impl ControlInputs {
             is_supervised: supervised,
             has_started: false,
         })
-    }
-
-    /// Marks startup as complete: later errors are not reported as startup failures.
-    pub(crate) fn note_start(&mut self) {
-        self.has_started = true;
-    }
-
-    /// Makes the next error count as a startup failure again.
-    pub(crate) fn forget_start(&mut self) {
-        self.has_started = false;
     }
 
     /// Writes an exit report to standard output if the process is supervised and has failed.
@@ -118,8 +109,8 @@ impl ControlInputs {
                     self.database = Some(database);
                     None
                 }
-                Some(Instruction::Stop) => Some(StopReason::Ordered("the whole grid stops")),
-                None => Some(StopReason::Ordered("grid up has ended")),
+                Some(Instruction::Stop) => Some(StopReason::GridStopping("the whole grid stops")),
+                None => Some(StopReason::GridStopping("grid up has ended")),
             },
             _ = self.terminate.recv() => Some(StopReason::Planned("SIGTERM")),
             _ = self.interrupt.recv() => Some(StopReason::Planned("SIGINT")),
@@ -191,4 +182,12 @@ pub(crate) async fn lock(directory: &Path, kind: &str) -> anyhow::Result<File> {
         tokio::time::sleep(RETRY_PAUSE).await;
     }
     Ok(file)
+}
+
+/// The URL that clients are given for a gateway that listens on `address`.
+pub(crate) fn advertised_url(settings: &Settings, address: SocketAddr) -> String {
+    match &settings.gateway.public_url {
+        Some(url) => url.trim_end_matches('/').to_owned(),
+        None => format!("http://{address}"),
+    }
 }

@@ -48,45 +48,25 @@ fn id(context: &str, key: &[u8]) -> KeyId {
     id
 }
 
-fn of(ticket_key: &[u8; SECRET_BYTES], identity_key: Option<&IdentityPublicKey>) -> Vec<SharedKey> {
-    let tickets = SharedKey {
-        name: "ticket",
-        id: ticket_key_id(ticket_key),
-        remedy: "copy ticket.key from a machine that has the right one, or from a backup",
-    };
-    let identity = identity_key.map(|key| SharedKey {
+impl SharedKeys {
+    /// `order` decides whether the grid records, replaces or only compares the keys' IDs.
+    pub(crate) fn new(
+        ticket_key: &[u8; SECRET_BYTES],
+        identity_key: Option<&IdentityPublicKey>,
+        order: KeyOrder,
+    ) -> Self {
+        let tickets = SharedKey {
+            name: "ticket",
+            id: ticket_key_id(ticket_key),
+            remedy: "copy ticket.key from a machine that has the right one, or from a backup",
+        };
+        let identity = identity_key.map(|key| SharedKey {
         name: "identity",
         id: identity_key_id(key),
         remedy: "copy identity.key (for a gateway identity.pub) from a machine that has the right one",
     });
-    [tickets].into_iter().chain(identity).collect()
-}
-
-impl SharedKeys {
-    /// A node's keys. With `new`, they replace the keys that the grid has recorded.
-    pub(crate) fn of_node(
-        ticket_key: &[u8; SECRET_BYTES],
-        identity_key: Option<&IdentityPublicKey>,
-        new: bool,
-    ) -> Self {
-        Self {
-            keys: of(ticket_key, identity_key),
-            order: match new {
-                true => KeyOrder::Replace,
-                false => KeyOrder::Introduce,
-            },
-        }
-    }
-
-    /// A standalone gateway's keys, which are only compared and never recorded.
-    pub(crate) fn of_gateway(
-        ticket_key: &[u8; SECRET_BYTES],
-        identity_key: Option<&IdentityPublicKey>,
-    ) -> Self {
-        Self {
-            keys: of(ticket_key, identity_key),
-            order: KeyOrder::Compare,
-        }
+        let keys = [tickets].into_iter().chain(identity).collect();
+        Self { keys, order }
     }
 }
 
@@ -102,7 +82,7 @@ impl SharedKey {
 
 /// Returns an error message if one of the node's keys differs from the grid's, and never returns otherwise. `gateway` is not
 /// ready until the grid has answered.
-pub(crate) async fn foreign_key(
+pub(crate) async fn key_mismatch(
     client: GridClient<Platform>,
     gateway: &Gateway,
     keys: SharedKeys,
@@ -110,8 +90,8 @@ pub(crate) async fn foreign_key(
     for key in &keys.keys {
         loop {
             let deadline = Instant::now() + VERDICT_WAIT;
-            let judged = client.judge_key(key.name, key.id, keys.order, deadline);
-            match judged.await {
+            let verdict = client.judge_key(key.name, key.id, keys.order, deadline);
+            match verdict.await {
                 Ok(KeyVerdict::Known) => break,
                 Ok(KeyVerdict::Other) => return key.mismatch_message(),
                 Ok(KeyVerdict::Unknown) => {
@@ -130,15 +110,15 @@ pub(crate) async fn foreign_key(
 ///
 /// # Errors
 /// [`Failure::Usage`], with the remedy.
-pub(crate) async fn refuse_foreign(
+pub(crate) async fn check_gateway_keys(
     client: &RoutingClient<Platform>,
     keys: &SharedKeys,
 ) -> Result<(), Failure> {
     for key in &keys.keys {
         let deadline = Instant::now() + VERDICT_WAIT;
-        let judged = client.judge_key(key.name, key.id, keys.order, deadline);
+        let verdict = client.judge_key(key.name, key.id, keys.order, deadline);
         // Nodes of older builds do not answer, so errors are ignored.
-        if let Ok(KeyVerdict::Other) = judged.await {
+        if let Ok(KeyVerdict::Other) = verdict.await {
             return Err(Failure::Usage(format!(
                 "the gateway does not start: {}",
                 key.mismatch_message()

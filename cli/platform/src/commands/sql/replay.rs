@@ -19,6 +19,7 @@ use uuid::Uuid;
 use super::database;
 use crate::application::Application;
 use crate::common::moment::Moment;
+use crate::common::time_format::to_jiff;
 use crate::replay::{Entry, HistorySources, Renderer, SourceChoice, UnitFormat, UnitHistory};
 
 /// `grid replay`
@@ -104,7 +105,7 @@ impl Format {
             None => Self::Text,
         };
         let is_of_unit = args.subject.address.is_some();
-        let wrong = if is_of_unit && (format == Self::Svg || args.lot.is_some()) {
+        let problem = if is_of_unit && (format == Self::Svg || args.lot.is_some()) {
             "a unit's entity has no picture and no lots: use --format text or json, without --lot"
         } else if format == Self::Svg && args.out.is_none() {
             "--format svg: name the picture's file with --out FILE.svg"
@@ -115,7 +116,7 @@ impl Format {
         } else {
             return Ok(format);
         };
-        Err(Failure::Usage(wrong.to_owned()).into())
+        Err(Failure::Usage(problem.to_owned()).into())
     }
 }
 
@@ -137,15 +138,15 @@ impl TimeRange {
             let millis = at.map(|at| u64::try_from(at.as_millisecond()).unwrap_or(0));
             Ok(millis.map(Timestamp::from_millis))
         };
-        let part = Self {
+        let range = Self {
             since: at(args.since, "--since")?,
             until: at(args.until, "--until")?,
         };
-        match (part.since, part.until) {
+        match (range.since, range.until) {
             (Some(since), Some(until)) if since > until => {
                 Err(Failure::Usage("--since is later than --until".to_owned()).into())
             }
-            _ => Ok(part),
+            _ => Ok(range),
         }
     }
 
@@ -193,9 +194,9 @@ pub async fn run(
     renderer: NewRenderer<'_>,
 ) -> anyhow::Result<()> {
     let format = Format::of(context, args)?;
-    let part = TimeRange::of(args)?;
+    let range = TimeRange::of(args)?;
     let sources = sources(apps, context, args)?;
-    let out = Destination::open(args.out.as_deref())?;
+    let out = Destination::new(args.out.as_deref());
     let mut renderer = renderer(format, out.writer()?);
     let bar = if out.is_terminal() {
         ProgressBar::hidden()
@@ -205,15 +206,15 @@ pub async fn run(
     let mut beginning = None;
     let mut take = |entry: Entry| {
         beginning.get_or_insert(entry.at);
-        part.render(&mut *renderer, &entry)
+        range.render(&mut *renderer, &entry)
     };
     let read = sources.read(args.subject.id, &bar, &mut take).await;
     let too_early =
-        beginning.filter(|beginning| part.until.is_some_and(|until| until < *beginning));
+        beginning.filter(|beginning| range.until.is_some_and(|until| until < *beginning));
     if let Some(beginning) = too_early {
         let note = format!(
             "the entity did not exist yet: it was created at {}",
-            time_of(beginning)
+            to_jiff(beginning)
         );
         match format {
             Format::Svg => return Err(Failure::Usage(format!("--until: {note}")).into()),
@@ -231,7 +232,7 @@ pub async fn run(
         Err(error) => return Err(error),
     };
     drop(renderer);
-    out.keep()?;
+    out.persist()?;
     for note in &summary.notes {
         tracing::warn!("{note}");
     }
@@ -249,13 +250,6 @@ pub async fn run(
         };
         format!("{rendered_count} {what} {}", file.display())
     })
-}
-
-/// Formats a time in the syntax that `--until` accepts.
-fn time_of(at: Timestamp) -> String {
-    let at = i64::try_from(at.as_millis()).unwrap_or(i64::MAX);
-    jiff::Timestamp::from_millisecond(at)
-        .map_or_else(|error| error.to_string(), |at| at.to_string())
 }
 
 fn is_broken_pipe(error: &anyhow::Error) -> bool {
@@ -300,15 +294,15 @@ struct Destination {
 }
 
 impl Destination {
-    fn open(file: Option<&Path>) -> anyhow::Result<Self> {
+    fn new(file: Option<&Path>) -> Self {
         let with_part = |file: &Path| {
             let mut name = file.file_name().unwrap_or_default().to_owned();
             name.push(".part");
             (file.to_owned(), file.with_file_name(name))
         };
-        Ok(Self {
+        Self {
             file: file.map(with_part),
-        })
+        }
     }
 
     fn is_terminal(&self) -> bool {
@@ -323,7 +317,7 @@ impl Destination {
         Ok(Box::new(BufWriter::new(made)))
     }
 
-    fn keep(&self) -> anyhow::Result<()> {
+    fn persist(&self) -> anyhow::Result<()> {
         if let Some((file, part)) = &self.file {
             std::fs::rename(part, file).map_err(|error| unwritable(file, &error))?;
         }
@@ -334,7 +328,7 @@ impl Destination {
 impl Drop for Destination {
     fn drop(&mut self) {
         if let Some((_, part)) = &self.file {
-            // After `keep`, the temporary file no longer exists.
+            // After `persist`, the temporary file no longer exists.
             let _ = std::fs::remove_file(part);
         }
     }

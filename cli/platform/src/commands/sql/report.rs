@@ -110,9 +110,8 @@ pub(crate) async fn run(build: Build, context: &Context, args: ReportArgs) -> an
     };
     // Reject invalid filters before connecting to the database.
     selection.check(sql, name).map_err(failure)?;
-    let Some(url) = context.database_url(args.database_url.as_deref())? else {
-        return Err(database::unknown().into());
-    };
+    let url = context.database_url(args.database_url.as_deref())?;
+    let url = url.ok_or_else(database::unknown)?;
     // Read the lag before the rows, so that the rows are at least as fresh as reported.
     let writers = match &args.database_url {
         // The URL may name another grid's database or a copy, to which this grid's lag does not apply.
@@ -267,10 +266,7 @@ fn draw(
     file: &Path,
 ) -> anyhow::Result<()> {
     let svg = chart::svg(report, rows).map_err(|error| match error {
-        ChartError::Empty => Failure::Refused {
-            code: "nothing_to_draw".to_owned(),
-            message: error.to_string(),
-        },
+        ChartError::Empty => Failure::refused("nothing_to_draw", error.to_string()),
         other => Failure::Usage(other.to_string()),
     })?;
     std::fs::write(file, svg)

@@ -23,7 +23,7 @@ pub(crate) enum BackupCommand {
     /// Verify a backup: checksums, structure, and the invariants of events and auctions
     Verify(DirectoryArgs),
     /// Restore a backup as a new grid, into an empty data directory (--data-dir)
-    Restore(RestoreArgs),
+    Restore(backup::RestoreArgs),
 }
 
 /// The location of a backup.
@@ -53,20 +53,6 @@ pub(crate) struct SalvageArgs {
     /// Replace each partition that has no surviving copy with an empty one
     #[arg(long)]
     allow_empty_partitions: bool,
-}
-
-/// `grid backup restore`
-#[derive(Debug, Args)]
-pub(crate) struct RestoreArgs {
-    /// Backup directory
-    directory: PathBuf,
-    /// Number of nodes in the new grid
-    #[arg(long, value_name = "N", default_value_t = 3,
-        value_parser = clap::value_parser!(u32).range(1..=16))]
-    nodes: u32,
-    /// Configuration file of the new grid, which sets its replica count
-    #[arg(long, value_name = "FILE")]
-    config: Option<PathBuf>,
 }
 
 pub(crate) async fn run(
@@ -104,12 +90,7 @@ pub(crate) async fn run(
             })
         }
         BackupCommand::Restore(args) => {
-            let options = backup::BackupRestoreOptions {
-                directory: args.directory,
-                nodes: args.nodes,
-                config: args.config,
-            };
-            let restored = backup::restore(build, &mut context, &options)?;
+            let restored = backup::restore(build, &mut context, &args)?;
             context.output.result(&restored, || {
                 format!(
                     "{}grid {} with {} nodes and {} partitions was made in {}; start it with \
@@ -167,11 +148,7 @@ async fn salvage(build: Build, context: &Context, args: SalvageArgs) -> anyhow::
     };
     // With --json the report has not been printed.
     let report = losses_text(output.json.then_some(&draft.losses));
-    let (code, message) = (
-        code.to_owned(),
-        format!("{report}no backup was made; {remedy}"),
-    );
-    Err(Failure::Refused { code, message }.into())
+    Err(Failure::refused(code, format!("{report}no backup was made; {remedy}")).into())
 }
 
 fn policy_text(restored: &backup::RestoredBackup) -> String {

@@ -1,49 +1,12 @@
 //! `grid restore`: restores a new grid from the database alone.
 
-use std::path::PathBuf;
-
-use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::output::{grouped, table};
 
 use crate::application::Build;
 use crate::recovery::outbox_hold::RESTORE_NOTICE;
-use crate::recovery::restore::{DatabaseRestoreOptions, RestoredGrid, restore};
-use crate::recovery::restore_keys::RestoreKeys;
-
-/// `grid restore`
-#[derive(Debug, Args)]
-pub(crate) struct RestoreArgs {
-    /// URL of the database that the old grid's data pump wrote to (or set DATABASE_URL)
-    #[arg(long, value_name = "URL")]
-    database_url: Option<String>,
-    /// Number of nodes in the new grid
-    #[arg(long, value_name = "N", default_value_t = 3,
-        value_parser = clap::value_parser!(u32).range(1..=16))]
-    nodes: u32,
-    /// Configuration file of the new grid, which sets its replica count
-    #[arg(long, value_name = "FILE")]
-    config: Option<PathBuf>,
-    /// Restore to this point in time, such as 2026-11-21T20:15:00Z. The database keeps the later changes and still belongs
-    /// to the old grid, so the new grid needs another database
-    #[arg(long, value_name = "TIME")]
-    until: Option<jiff::Timestamp>,
-    /// Restore even if the old grid may have accepted commands that never reached the database
-    #[arg(long)]
-    accept_data_loss: bool,
-    /// Keep every archived entry, even if a transfer between partitions is then half applied, and list each such message.
-    /// Without this flag, the restore leaves out the fewest entries that make the state consistent
-    #[arg(long)]
-    keep_all: bool,
-    /// Directory with the old grid's ticket.key, identity.key and audit.key. The ticket key decrypts the log archive in the
-    /// database and keeps tickets valid; the other two keep users logged in and continue the audit trail under the same key
-    #[arg(long, value_name = "DIR")]
-    keys: Option<PathBuf>,
-    /// The old grid's ticket.key, if you restore without the other keys
-    #[arg(long, value_name = "FILE")]
-    ticket_key: Option<PathBuf>,
-}
+use crate::recovery::restore::{RestoreArgs, RestoredGrid, restore};
 
 pub(crate) async fn run(
     build: Build,
@@ -54,21 +17,7 @@ pub(crate) async fn run(
         let text = "no database is given: name it with --database-url or DATABASE_URL";
         return Err(Failure::Usage(text.to_owned()).into());
     };
-    let options = DatabaseRestoreOptions {
-        database_url,
-        nodes: args.nodes,
-        config: args.config,
-        until: args.until,
-        accept_data_loss: args.accept_data_loss,
-        keep_all: args.keep_all,
-        keys: RestoreKeys {
-            directory: args.keys,
-            ticket_key: args.ticket_key,
-        },
-        by: context.user.to_string(),
-    };
-    let restored = restore(build, &mut context, &options).await?;
-    let restored = &restored;
+    let restored = &restore(build, &mut context, &database_url, &args).await?;
     context.output.result(restored, || text(restored))
 }
 

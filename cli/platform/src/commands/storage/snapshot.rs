@@ -1,7 +1,6 @@
 //! `grid snapshot`: takes and lists snapshots of the running grid's replicas.
 
 use std::collections::BTreeSet;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::{Args, Subcommand};
 use cli_shared::context::Context;
@@ -10,6 +9,7 @@ use cli_shared::output::{grouped, table};
 use grid::SnapshotStatus;
 use serde::{Deserialize, Serialize};
 
+use crate::process::recent_errors::now_ms;
 use crate::status::cluster::ClusterStatus;
 
 /// `grid snapshot …`
@@ -33,21 +33,16 @@ pub(crate) struct TakeArgs {
 }
 
 #[derive(Debug, Deserialize, Serialize)]
-pub(crate) struct TakenSnapshot {
+struct TakenSnapshot {
     partition: u32,
     node_id: u64,
     /// The snapshot's log index.
-    pub(crate) index: u64,
+    index: u64,
 }
 
 #[derive(Debug, Serialize)]
-struct TakenList {
-    snapshots: Vec<TakenSnapshot>,
-}
-
-#[derive(Debug, Serialize)]
-struct SnapshotList {
-    snapshots: Vec<Entry>,
+struct SnapshotList<T> {
+    snapshots: Vec<T>,
 }
 
 #[derive(Debug, Serialize)]
@@ -63,17 +58,6 @@ pub(crate) async fn run(context: &Context, command: SnapshotCommand) -> anyhow::
         SnapshotCommand::Take(args) => take(context, &args).await,
         SnapshotCommand::List => list(context).await,
     }
-}
-
-/// Takes a snapshot of one replica, and waits until it is complete.
-pub(crate) async fn take_one(
-    api: &cli_shared::api::Api,
-    partition: u32,
-    node: u64,
-) -> anyhow::Result<TakenSnapshot> {
-    let path = format!("/admin/v1/partitions/{partition}/snapshot");
-    api.operate_long(&path, &serde_json::json!({"node": node}))
-        .await
 }
 
 async fn take(context: &Context, args: &TakeArgs) -> anyhow::Result<()> {
@@ -104,7 +88,9 @@ async fn take(context: &Context, args: &TakeArgs) -> anyhow::Result<()> {
         own.rotate_left(first);
         let mut taken = Vec::new();
         for (partition, node) in own {
-            taken.push(take_one(&api, *partition, *node).await?);
+            let path = format!("/admin/v1/partitions/{partition}/snapshot");
+            let body = serde_json::json!({"node": node});
+            taken.push(api.operate_long::<TakenSnapshot>(&path, &body).await?);
             bar.inc(1);
         }
         anyhow::Ok(taken)
@@ -116,7 +102,7 @@ async fn take(context: &Context, args: &TakeArgs) -> anyhow::Result<()> {
         .collect();
     snapshots.sort_by_key(|taken| (taken.partition, taken.node_id));
     bar.finish_and_clear();
-    let list = TakenList { snapshots };
+    let list = SnapshotList { snapshots };
     context.output.result(&list, || {
         let mut rows = table(["partition", "node", "index"]);
         for taken in &list.snapshots {
@@ -147,9 +133,8 @@ async fn list(context: &Context) -> anyhow::Result<()> {
     context.output.result(&listed, || text(&listed))
 }
 
-fn text(listed: &SnapshotList) -> String {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH);
-    let now_ms = now.map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(u64::MAX));
+fn text(listed: &SnapshotList<Entry>) -> String {
+    let now_ms = now_ms();
     let mut rows = table(["partition", "node", "index", "bytes", "age"]);
     for entry in &listed.snapshots {
         let age_s = now_ms.saturating_sub(entry.snapshot.written_at_ms) / 1_000;

@@ -74,14 +74,14 @@ pub(crate) async fn run(
             .result(&schema, || description(call, &schema));
     }
     let api = context.api()?;
-    let mut sent: Fields = input(&args)?;
-    let path = address(call, &mut sent)?;
+    let mut request: Fields = input(&args)?;
+    let path = address(call, &mut request)?;
     let answer: Box<RawValue> = match call.is_command() {
         true => {
-            api.command(call.method.clone(), &path, &sent, args.key.as_deref())
+            api.command(call.method.clone(), &path, &request, args.key.as_deref())
                 .await?
         }
-        false => api.get(&format!("{path}{}", query(&sent))).await?,
+        false => api.get(&format!("{path}{}", query(&request))).await?,
     };
     let text = || indented_json(answer.get());
     context.output.result(&answer, text)
@@ -102,18 +102,18 @@ fn input<T: DeserializeOwned>(args: &CallArgs) -> anyhow::Result<T> {
         let mut input = std::io::stdin().lock().take(INPUT_BYTES_MAX);
         input.read_to_string(&mut text)?;
     }
-    let sent = serde_json::from_str(&text);
-    Ok(sent.map_err(|error| Failure::Usage(format!("--with is not valid JSON: {error}")))?)
+    let request = serde_json::from_str(&text);
+    Ok(request.map_err(|error| Failure::Usage(format!("--with is not valid JSON: {error}")))?)
 }
 
 /// Builds the released path, moving its parameters out of the request body.
-fn address(call: &Call, sent: &mut Fields) -> Result<String, Failure> {
+fn address(call: &Call, request: &mut Fields) -> Result<String, Failure> {
     let mut fields = call.address.iter();
     let parts = call.path.split('/').map(|part| {
         let Some(field) = part.starts_with('{').then(|| fields.next()).flatten() else {
             return Ok(part.to_owned());
         };
-        let given = sent.remove(field).as_deref().and_then(as_text);
+        let given = request.remove(field).as_deref().and_then(as_text);
         let given = given.as_deref().map(escape);
         given.ok_or_else(|| {
             Failure::Usage(format!("--with lacks `{field}`, which must be a string"))
@@ -123,9 +123,9 @@ fn address(call: &Call, sent: &mut Fields) -> Result<String, Failure> {
 }
 
 /// Encodes a query's fields as a URL query string.
-fn query(sent: &Fields) -> String {
+fn query(request: &Fields) -> String {
     let mut query = form_urlencoded::Serializer::new(String::new());
-    for (name, value) in sent {
+    for (name, value) in request {
         let text = as_text(value).unwrap_or_else(|| value.get().to_owned());
         query.append_pair(name, &text);
     }
@@ -136,7 +136,7 @@ fn query(sent: &Fields) -> String {
 }
 
 fn list(calls: &CallTable, context: &Context) -> anyhow::Result<()> {
-    let who = |call: &Call| match call.permission() {
+    let access = |call: &Call| match call.permission() {
         Permission::Anybody => "public",
         Permission::Watcher => "public, unless viewing needs a login",
         Permission::Bidder => "bidders",
@@ -156,7 +156,7 @@ fn list(calls: &CallTable, context: &Context) -> anyhow::Result<()> {
                 "path": call.path,
                 "standard_name": call.standard_name(),
                 "standard_path": call.standard_path(),
-                "who": who(call),
+                "who": access(call),
                 "summary": call.summary(),
             })
         })
@@ -166,7 +166,7 @@ fn list(calls: &CallTable, context: &Context) -> anyhow::Result<()> {
         for call in calls.iter() {
             rows.add_row([
                 call.standard_name().to_owned(),
-                who(call).to_owned(),
+                access(call).to_owned(),
                 call.summary(),
             ]);
         }

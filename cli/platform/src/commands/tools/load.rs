@@ -27,7 +27,7 @@ pub(crate) fn is_help_request() -> bool {
 }
 
 /// Executes the load generator in place of this process. Returns only on failure.
-pub(crate) fn hand_over(features: &[(&str, bool)]) -> anyhow::Result<()> {
+pub(crate) fn exec(features: &[(&str, bool)]) -> anyhow::Result<()> {
     let program = match GRID_LOAD.find() {
         Ok(program) => program,
         Err(missing) => {
@@ -38,12 +38,12 @@ pub(crate) fn hand_over(features: &[(&str, bool)]) -> anyhow::Result<()> {
             GRID_LOAD.find()?
         }
     };
-    let mut typed = std::env::args_os();
+    let mut arguments = std::env::args_os();
     let mut command = Command::new(&program);
-    if let Some(name) = typed.next() {
+    if let Some(name) = arguments.next() {
         command.arg0(name);
     }
-    let error = command.args(typed).exec();
+    let error = command.args(arguments).exec();
     anyhow::bail!("cannot start {}: {error}", program.display())
 }
 
@@ -62,8 +62,8 @@ impl Checkout {
             "debug" => "dev",
             name => name,
         };
-        let is_one = target.ends_with("target") && root.join("benches/Cargo.toml").is_file();
-        is_one.then(|| Self {
+        let is_checkout = target.ends_with("target") && root.join("benches/Cargo.toml").is_file();
+        is_checkout.then(|| Self {
             root: root.to_owned(),
             profile: profile.to_owned(),
         })

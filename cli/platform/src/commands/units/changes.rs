@@ -15,7 +15,7 @@ use serde_json::json;
 
 use super::new::TARGET;
 use super::{DeployArgs, Destructive};
-use crate::common::confirm::{is_interactive, prompt};
+use crate::common::confirm::confirm;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The command stops waiting for a change that has made no progress for this long.
@@ -120,28 +120,11 @@ pub(super) async fn roll_back(context: &Context, unit: &str, force: bool) -> any
     finish(context, &api, started, "rolled back").await
 }
 
-pub(super) async fn confirm(
-    context: &Context,
-    is_confirmed: bool,
-    effect: &str,
-) -> anyhow::Result<()> {
-    match is_confirmed
-        || (is_interactive(context.output) && prompt(&format!("This {effect}. Continue?")).await?)
-    {
-        true => Ok(()),
-        false => Err(Failure::Usage(format!("this {effect}: confirm with --yes")).into()),
-    }
-}
-
 pub(super) async fn remove(context: &Context, args: Destructive) -> anyhow::Result<()> {
     let (api, unit) = (context.api()?, &args.unit.name);
     description(&api, unit).await?;
-    confirm(
-        context,
-        args.yes,
-        &format!("deletes `{unit}` with all its entities"),
-    )
-    .await?;
+    let effect = format!("deletes `{unit}` with all its entities");
+    confirm(context.output, args.yes, &effect).await?;
     let started = start(&api, unit, "remove", false).await?;
     finish(context, &api, started, "removed").await
 }
@@ -171,10 +154,7 @@ async fn wait(
     let result = loop {
         let now = match description(api, &started.unit).await {
             Ok(now) => now,
-            Err(error) if matches!(error.downcast_ref(), Some(Failure::Refused { code, .. }) if code == "not_found") =>
-            {
-                break Ok(None);
-            }
+            Err(error) if Failure::is_not_found(&error) => break Ok(None),
             Err(error) => break Err(error),
         };
         let Some(pending) = now
@@ -194,11 +174,7 @@ async fn wait(
                 progress_text(pending),
                 started.unit
             );
-            break Err(Failure::Refused {
-                code: "unavailable".to_owned(),
-                message,
-            }
-            .into());
+            break Err(Failure::refused("unavailable", message).into());
         }
         bar.set_length(2 * u64::from(pending.partitions));
         bar.set_position(steps);

@@ -7,7 +7,7 @@ use processing_unit::Moment;
 use processing_unit::units::{Address, EntityDetails, EntitySummary, Page};
 use serde_json::{Value, json};
 
-use super::changes::confirm;
+use crate::common::confirm::confirm;
 
 #[derive(Debug, Args)]
 pub(crate) struct RepairArgs {
@@ -134,7 +134,7 @@ pub(super) async fn delete(context: &Context, args: DeleteArgs) -> anyhow::Resul
         Some(row) => format!("the row {row} of {of}"),
         None => format!("{of} (values: {values}, timers: {timers})"),
     };
-    confirm(context, args.yes, &format!("deletes {subject}")).await?;
+    confirm(context.output, args.yes, &format!("deletes {subject}")).await?;
     let request = json!({"entity": of.local_name(), "row": args.row});
     let path = format!("/admin/v1/units/{}/entities/delete", of.unit);
     let result: Value = context.api()?.post(&path, &request, None).await?;

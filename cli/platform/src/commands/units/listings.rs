@@ -1,44 +1,29 @@
 //! `grid unit list` and `grid unit describe`.
 
 use cli_shared::context::Context;
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{comma_separated, grouped, table};
 use processing_unit::Moment;
 use processing_unit::units::manifest::{ItemManifest, Manifest};
-use processing_unit::units::{
-    Audience, Description, Kind, Progress, UnitStatus, VersionInfo, webhook_receiver,
-};
-use serde::{Deserialize, Serialize};
+use processing_unit::units::{Audience, Description, Kind, VersionInfo, webhook_receiver};
 use serde_json::Value;
 
 use super::changes::{description, progress_text};
+use crate::doctor::{ListedUnit, UnitListing};
 
 /// The length of a digest in tables.
 const DIGEST_CHARS: usize = 12;
 
-#[derive(Serialize, Deserialize)]
-struct Listed {
-    status: UnitStatus,
-    fullest_partition_bytes: u64,
-    pending: Option<Progress>,
-}
-
-#[derive(Serialize, Deserialize)]
-struct List {
-    units: Vec<Listed>,
-    unreachable: Vec<u32>,
-}
-
 pub(super) async fn list(context: &Context) -> anyhow::Result<()> {
-    let list: List = context.api()?.get("/admin/v1/units").await?;
+    let list: UnitListing = context.api()?.get("/admin/v1/units").await?;
     context.output.result(&list, || list_text(&list))
 }
 
-fn list_text(list: &List) -> String {
+fn list_text(list: &UnitListing) -> String {
     let mut rows = table([
         "unit", "version", "entities", "bytes", "calls", "failures", "timers", "messages",
     ]);
     let mut notes = String::new();
-    for Listed {
+    for ListedUnit {
         status, pending, ..
     } in &list.units
     {
@@ -128,10 +113,7 @@ fn description_text(unit: &str, found: &Description) -> String {
 /// The names of an object schema's fields.
 fn fields(schema: &Value) -> String {
     let names = schema["properties"].as_object().into_iter().flatten();
-    names
-        .map(|(name, _)| name.as_str())
-        .collect::<Vec<_>>()
-        .join(", ")
+    comma_separated(names.map(|(name, _)| name))
 }
 
 fn item_notes(one: &ItemManifest) -> String {
@@ -140,12 +122,7 @@ fn item_notes(one: &ItemManifest) -> String {
         (Some((from, to)), _) => format!("from {from} to {to}"),
         (None, Audience::Exported) => "exported".to_owned(),
         (None, Audience::Private) => "private".to_owned(),
-        (None, Audience::Watchers) => item
-            .roles
-            .iter()
-            .map(|role| role.name())
-            .collect::<Vec<_>>()
-            .join(", "),
+        (None, Audience::Watchers) => comma_separated(item.roles.iter().map(|role| role.name())),
     }
 }
 

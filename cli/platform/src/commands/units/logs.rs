@@ -49,10 +49,8 @@ fn text(lines: &[&LogLine]) -> String {
 }
 
 pub(super) async fn run(context: &Context, args: LogsArgs) -> anyhow::Result<()> {
-    let (api, path) = (
-        context.api()?,
-        format!("/admin/v1/units/{}/logs", args.unit.name),
-    );
+    let api = context.api()?;
+    let path = format!("/admin/v1/units/{}/logs", args.unit.name);
     let identity = |(partition, line): &(u32, LogLine)| (*partition, line.at, line.number);
     let mut logs: Logs = api.get(&path).await?;
     let recent: Vec<_> = logs

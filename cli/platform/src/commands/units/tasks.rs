@@ -9,8 +9,8 @@ use processing_unit::units::limits::PAGE_ITEMS_MAX;
 use processing_unit::units::{Address, FailedTask, Page, TaskId, check_name};
 use serde_json::{Value, json};
 
-use super::changes::confirm;
 use super::entities::{page_notes, path};
+use crate::common::confirm::confirm;
 
 /// A whole unit, or one of its entities.
 #[derive(Clone, Debug)]
@@ -125,13 +125,7 @@ async fn select(
             Failure::Usage("--task needs its entity: write it as UNIT/TYPE/ID".to_owned()).into(),
         );
     }
-    let refused = |code: &str, message| {
-        Err(Failure::Refused {
-            code: code.to_owned(),
-            message,
-        }
-        .into())
-    };
+    let refused = |code: &str, message: String| Err(Failure::refused(code, message).into());
     let (mut tasks, mut after) = (Vec::new(), None);
     loop {
         let page = fetch(api, scope, after.as_deref()).await?;
@@ -232,7 +226,7 @@ pub(super) async fn discard(
         ),
         Err(error) => return Err(error),
     };
-    confirm(context, yes, &effect).await?;
+    confirm(context.output, yes, &effect).await?;
     let found = resolve(&api, (unit, "discard"), tasks.as_deref(), json!({})).await?;
     let result = json!({"unit": unit, "found": found, "tasks": tasks});
     context

@@ -16,6 +16,7 @@ use grid::NodeId;
 use grid::elastic::ScaleStatus;
 
 use super::processes::Launcher;
+use super::{GATEWAYS_MAX, NODES_MAX};
 use crate::commands::cluster::join_file::{JoinFile, JoinOptions};
 use crate::commands::cluster::members;
 use crate::commands::scale::SCALE_PATH;
@@ -31,8 +32,6 @@ pub(super) struct LocalDriver<'a> {
     launcher: &'a Launcher<'a>,
     /// The nodes that `grid up` started with.
     initial: &'a [NodeProcess],
-    /// The most nodes and gateways that the driver adds.
-    limits: (usize, usize),
     /// The configured TLS address. Added processes use its IP address with a free port.
     tls: Option<SocketAddr>,
     /// Added nodes, with their start times.
@@ -46,13 +45,11 @@ impl<'a> LocalDriver<'a> {
     pub(super) fn new(
         launcher: &'a Launcher<'a>,
         initial: &'a [NodeProcess],
-        limits: (usize, usize),
         tls: Option<SocketAddr>,
     ) -> Self {
         Self {
             launcher,
             initial,
-            limits,
             tls,
             nodes: BTreeMap::new(),
             stopped: BTreeSet::new(),
@@ -132,7 +129,7 @@ impl<'a> LocalDriver<'a> {
 
     async fn start_node(&mut self, api: &Api, node: NodeId, is_member: bool) -> anyhow::Result<()> {
         anyhow::ensure!(
-            self.nodes.len() < self.limits.0,
+            self.nodes.len() < NODES_MAX as usize,
             "this machine runs the most nodes already; lower --nodes-max"
         );
         let (data_dir, grid) = (&self.launcher.context.data_dir, self.launcher.grid);
@@ -187,7 +184,9 @@ impl<'a> LocalDriver<'a> {
     async fn resize_gateways(&mut self, target: Option<u32>) -> anyhow::Result<()> {
         let Some(target) = target else { return Ok(()) };
         let initial = self.launcher.grid.gateways.len();
-        let added = (target as usize).saturating_sub(initial).min(self.limits.1);
+        let added = (target as usize)
+            .saturating_sub(initial)
+            .min(GATEWAYS_MAX as usize);
         while self.gateways.len() < added {
             let place = GatewayPort {
                 id: (initial + self.gateways.len() + 1) as u64,
@@ -228,8 +227,5 @@ impl<'a> LocalDriver<'a> {
 }
 
 fn free_port() -> anyhow::Result<u16> {
-    free_ports(1)?
-        .first()
-        .copied()
-        .context("there is no free port")
+    Ok(free_ports(1)?[0])
 }

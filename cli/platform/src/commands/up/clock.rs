@@ -5,6 +5,8 @@ use std::io::{IsTerminal, Write};
 use cli_shared::context::Context;
 use serde_json::{Value, json};
 
+use crate::common::confirm::read_yes;
+
 /// Prints the clock warning and, on a terminal, prompts for confirmation.
 pub(super) async fn prompt_for_confirmation(
     context: &Context,
@@ -40,10 +42,5 @@ async fn read_confirmation() -> anyhow::Result<bool> {
         "Is the clock right? All deadlines that are due by it will fire, which cannot be undone. [y/N] "
     )?;
     out.flush()?;
-    let reading = tokio::task::spawn_blocking(|| {
-        let mut answer = String::new();
-        std::io::stdin().read_line(&mut answer).map(|_| answer)
-    });
-    let answer = reading.await??;
-    Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+    read_yes().await
 }

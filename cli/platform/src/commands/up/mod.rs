@@ -18,7 +18,6 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use anyhow::Context as _;
 use clap::{ArgMatches, Args};
 use cli_shared::api::random_uuid;
 use cli_shared::context::Context;
@@ -121,7 +120,7 @@ pub(crate) async fn run(
     let _lock = context.data_dir.lock()?;
     let known = context.data_dir.read()?;
     let is_new = known.is_none();
-    let mut saved = saved_options::recall(&context, &mut args, known.as_ref())?;
+    let mut saved = saved_options::merge(&context, &mut args, known.as_ref())?;
     let settings = grid_config::load(args.config.as_deref())
         .map_err(|error| Failure::Usage(error.to_string()))?;
     args.no_apps |= !settings.cluster.apps;
@@ -131,12 +130,12 @@ pub(crate) async fn run(
     if let Some(url) = args.database_url.as_ref().filter(|_| is_new) {
         refuse_foreign_database(&context, url).await?;
     }
-    saved_options::secrets(&context, known.as_ref(), &mut saved, args.new_keys)?;
-    let mut whole = prepare(&context, &args, known, settings.cluster.partitions)?;
-    whole.saved_options = saved;
-    claim_ports(&context, &mut whole).await?;
+    saved_options::check_keys(&context, known.as_ref(), &mut saved, args.new_keys)?;
+    let mut all_members = prepare(&context, &args, known, settings.cluster.partitions)?;
+    all_members.saved_options = saved;
+    claim_ports(&context, &mut all_members).await?;
     // Skip joined nodes that an operator is running separately.
-    let mut grid = whole.clone();
+    let mut grid = all_members.clone();
     grid.nodes.retain(|node| !runs_elsewhere(&context, node));
     let tls = gateway_tls::addresses(
         &settings.gateway.tls,
@@ -161,8 +160,8 @@ pub(crate) async fn run(
     };
     let extension = apps.extend_up(startup).await?;
     let controls = extension.controls();
-    whole.sandbox.clone_from(&controls.sandbox);
-    context.data_dir.write(&whole)?;
+    all_members.sandbox.clone_from(&controls.sandbox);
+    context.data_dir.write(&all_members)?;
     let launcher = Launcher {
         context: &context,
         args: &args,
@@ -171,7 +170,7 @@ pub(crate) async fn run(
         grid: &grid,
         instructions: instruction_receiver,
     };
-    let nodes = launcher.start_nodes(&whole, &tls)?;
+    let nodes = launcher.start_nodes(&all_members, &tls)?;
     let gateways = launcher.start_gateways(&tls)?;
     let mut options = DatabaseOptions::new(context.data_dir.path());
     options.database_url.clone_from(&args.database_url);
@@ -180,7 +179,7 @@ pub(crate) async fn run(
         state,
         instructions,
         context: &context,
-        grid: whole,
+        grid: all_members,
         paused: controls.pause_database.subscribe(),
     };
     let (stop_database, stopping) = watch::channel(false);
@@ -227,20 +226,13 @@ async fn supervise(
     database: watch::Receiver<DatabaseState>,
     signals: &mut StopSignals,
 ) -> anyhow::Result<()> {
-    let Launcher {
-        context,
-        args,
-        extension,
-        controls,
-        ..
-    } = *launcher;
-    let limits = (NODES_MAX as usize, GATEWAYS_MAX as usize);
+    let (context, args, controls) = (launcher.context, launcher.args, launcher.controls);
     // A smaller grid has fewer nodes than replicas, and would grow at once.
     let mut driver = (args.autoscale || controls.autoscaler.is_some() && nodes.len() >= 3)
-        .then(|| LocalDriver::new(launcher, &nodes, limits, settings.gateway.tls.listen));
+        .then(|| LocalDriver::new(launcher, &nodes, settings.gateway.tls.listen));
     let outcome = tokio::select! {
         outcome = serve(launcher, (is_new, tls), (&nodes, &gateways), database, driver.as_mut()) => outcome,
-        never = extension.run_services(context) => match never {},
+        never = launcher.extension.run_services(context) => match never {},
         name = signals.next() => {
             tracing::info!(name, "stopping");
             Ok(())
@@ -248,13 +240,8 @@ async fn supervise(
     };
     context.output.print("stopping ...")?;
     let (added_nodes, added_gateways) = driver.map(LocalDriver::into_processes).unwrap_or_default();
-    join_all(
-        gateways
-            .into_iter()
-            .chain(added_gateways)
-            .map(NodeProcess::stop),
-    )
-    .await;
+    let gateways = gateways.into_iter().chain(added_gateways);
+    join_all(gateways.map(NodeProcess::stop)).await;
     join_all(nodes.into_iter().chain(added_nodes).map(NodeProcess::stop)).await;
     outcome
 }
@@ -404,7 +391,7 @@ async fn claim_ports(context: &Context, grid: &mut GridFile) -> anyhow::Result<(
     }
     for node in grid.nodes.iter_mut().filter(|node| node.joined.is_none()) {
         if !becomes_free(node.raft_port).await {
-            node.raft_port = *free_ports(1)?.first().context("there is no free port")?;
+            node.raft_port = free_ports(1)?[0];
         }
     }
     Ok(())
@@ -425,16 +412,10 @@ async fn serve(
     mut database: watch::Receiver<DatabaseState>,
     driver: Option<&mut LocalDriver<'_>>,
 ) -> anyhow::Result<()> {
-    let Launcher {
-        context,
-        grid,
-        extension,
-        controls,
-        ..
-    } = *launcher;
+    let (context, grid, extension) = (launcher.context, launcher.grid, launcher.extension);
     let started = Instant::now();
     let absent = await_ready(context, (grid, is_new), nodes, gateways).await?;
-    let scaling = controls.autoscaler.clone();
+    let scaling = launcher.controls.autoscaler.clone();
     let scaling = scaling.unwrap_or_else(|| json!({"enabled": true}));
     if driver.is_some()
         && let Err(error) = scale::configure(&context.api()?, scaling).await

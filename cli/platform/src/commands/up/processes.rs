@@ -35,11 +35,6 @@ fn threads(grid: &GridFile) -> usize {
     (cores / processes.max(1)).max(1)
 }
 
-fn config(args: &UpArgs) -> anyhow::Result<Option<PathBuf>> {
-    let config = args.config.as_ref().map(std::fs::canonicalize);
-    Ok(config.transpose()?)
-}
-
 fn text(path: PathBuf) -> Result<String, Failure> {
     path.into_os_string().into_string().map_err(|path| {
         Failure::DataDirectory(format!(
@@ -62,13 +57,13 @@ pub(super) struct Launcher<'a> {
 }
 
 impl Launcher<'_> {
-    /// `whole` also has the nodes that run separately.
+    /// `all_members` also has the nodes that run separately.
     pub(super) fn start_nodes(
         &self,
-        whole: &GridFile,
+        all_members: &GridFile,
         tls: &[SocketAddr],
     ) -> anyhow::Result<Vec<NodeProcess>> {
-        let members: Vec<_> = whole
+        let members: Vec<_> = all_members
             .nodes
             .iter()
             .map(|node| (node.id, node.raft_address()))
@@ -107,7 +102,8 @@ impl Launcher<'_> {
         if certificates.has_ca() {
             arguments.push(format!("--certs={}", text(certificates.path().to_owned())?));
         }
-        if let Some(config) = config(self.args)? {
+        if let Some(config) = &self.args.config {
+            let config = std::fs::canonicalize(config)?;
             arguments.push(format!("--config={}", text(config)?));
         }
         if let Some(url) = &self.args.public_url {

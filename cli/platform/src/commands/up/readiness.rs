@@ -25,7 +25,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// After this many reported startup failures, a process is not expected to start without intervention.
 const START_FAILURES_MAX: u32 = 2;
 /// The same limit for exits without a reported startup failure.
-const DEATHS_MAX: u32 = 5;
+const CRASHES_MAX: u32 = 5;
 /// How long the remaining nodes may take to elect a leader for every partition. An election takes a second or two.
 const LEADERS_WAIT: Duration = Duration::from_secs(30);
 /// The number of log lines that an error quotes.
@@ -61,16 +61,16 @@ impl AwaitedProcess<'_> {
     /// Whether the process has failed too often to keep waiting for it.
     fn keeps_failing(&self) -> bool {
         let state = self.process.state();
-        let most = match state.refuses {
+        let most = match state.failed_to_start {
             true => START_FAILURES_MAX,
-            false => DEATHS_MAX,
+            false => CRASHES_MAX,
         };
-        state.deaths >= most
+        state.failures >= most
     }
 
     fn absent(&self) -> AbsentProcess {
         let log = self.process.log();
-        let end = self.process.state().last_end.unwrap_or_default();
+        let end = self.process.state().last_exit.unwrap_or_default();
         AbsentProcess {
             name: self.process.name(),
             reason: end,
@@ -142,7 +142,7 @@ pub(super) async fn await_ready(
             }
         }
         waiting.retain(|one| one.answer != ProbeResult::Ready && !one.process.state().was_removed);
-        let (absent, coming): (Vec<&AwaitedProcess<'_>>, _) =
+        let (absent, starting): (Vec<&AwaitedProcess<'_>>, _) =
             waiting.iter().partition(|one| one.keeps_failing());
         if let Some(node) = absent.iter().find(|one| one.is_node) {
             let members = nodes.iter().filter(|node| !node.state().was_removed);
@@ -150,9 +150,9 @@ pub(super) async fn await_ready(
             if is_new || 2 * missing >= members.count() {
                 return Err(will_not_start(node, "").into());
             }
-            let mut coming = coming.iter().filter(|one| one.is_node).peekable();
-            let is_leaderless =
-                coming.peek().is_some() && coming.all(|one| one.answer == ProbeResult::NotReady);
+            let mut starting = starting.iter().filter(|one| one.is_node).peekable();
+            let is_leaderless = starting.peek().is_some()
+                && starting.all(|one| one.answer == ProbeResult::NotReady);
             let since = leaderless_since.get_or_insert_with(Instant::now);
             if !is_leaderless {
                 leaderless_since = None;
@@ -161,7 +161,7 @@ pub(super) async fn await_ready(
                 return Err(will_not_start(node, why).into());
             }
         }
-        if coming.is_empty() {
+        if starting.is_empty() {
             return Ok(absent.into_iter().map(AwaitedProcess::absent).collect());
         }
         tokio::select! {

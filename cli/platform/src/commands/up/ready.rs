@@ -92,10 +92,10 @@ impl Ready<'_> {
             "data_dir": self.context.data_dir.path(),
             "config": self.grid.saved_options.config,
             "database": database,
-            "started_in_ms": u64::try_from(self.took.as_millis()).unwrap_or(u64::MAX),
+            "started_in_ms": cli_shared::rolling::millis(self.took),
             "build_warning": quick_build::warning(),
         });
-        let gateway = self.nodes_present().next().map(NodeEntry::gateway_url);
+        let gateway = self.started_nodes().next().map(NodeEntry::gateway_url);
         let summary = extension.summary(&gateway.unwrap_or_default());
         for (name, value) in &summary.fields {
             document[name] = value.clone();
@@ -113,7 +113,7 @@ impl Ready<'_> {
     }
 
     /// The nodes that started.
-    fn nodes_present(&self) -> impl Iterator<Item = &NodeEntry> {
+    fn started_nodes(&self) -> impl Iterator<Item = &NodeEntry> {
         let nodes = self.grid.nodes.iter().zip(self.nodes);
         nodes
             .filter(move |(_, process)| self.why_absent(process).is_none())
@@ -134,17 +134,17 @@ impl Ready<'_> {
                 .display()
                 .to_string(),
         };
-        let url = self.nodes_present().next()?.gateway_url();
+        let url = self.started_nodes().next()?.gateway_url();
         Some(format!(
             "  console     {url}/console   with the token in {token}\n"
         ))
     }
 
     fn text(&self, summary: &Summary) -> String {
-        let (all, present) = (self.grid.nodes.len(), self.nodes_present().count());
-        let nodes = match present == all {
+        let (all, started) = (self.grid.nodes.len(), self.started_nodes().count());
+        let nodes = match started == all {
             true => format!("{all} nodes"),
-            false => format!("{present} of {all} nodes"),
+            false => format!("{started} of {all} nodes"),
         };
         let mut text = format!(
             "The grid is ready: {nodes}, {} partitions, in {:.1} s.\n\n",
@@ -161,7 +161,7 @@ impl Ready<'_> {
                 log.display()
             ));
         }
-        for node in self.nodes_present() {
+        for node in self.started_nodes() {
             let port = node.gateway_port;
             let url = node.gateway_url();
             text.push_str(&format!(

@@ -20,7 +20,7 @@ const PRIVATE_DATABASE: &str = "postgres";
 ///
 /// # Errors
 /// [`Failure::Usage`] if the configuration file does not exist.
-pub(super) fn recall(
+pub(super) fn merge(
     context: &Context,
     args: &mut UpArgs,
     known: Option<&GridFile>,
@@ -76,7 +76,7 @@ fn database(context: &Context, grid: &GridFile) -> Option<String> {
 ///
 /// # Errors
 /// [`Failure::DataDirectory`], with the remedy, if a key is missing or has changed.
-pub(super) fn secrets(
+pub(super) fn check_keys(
     context: &Context,
     known: Option<&GridFile>,
     saved: &mut SavedOptions,
