@@ -62,7 +62,7 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum TopCommand {
     #[command(flatten)]
-    Own(LoadCommand),
+    Direct(LoadCommand),
     /// Measure the grid under load, and check afterwards that nothing was lost or sold twice
     #[command(subcommand, hide = true)]
     Load(LoadCommand),
@@ -71,7 +71,7 @@ enum TopCommand {
 fn main() -> ExitCode {
     let Cli { global, subcommand } = Cli::parse();
     let output = Output { json: global.json };
-    let (TopCommand::Own(command) | TopCommand::Load(command)) = subcommand;
+    let (TopCommand::Direct(command) | TopCommand::Load(command)) = subcommand;
     failure::report_outcome(output, run(global, command))
 }
 
@@ -85,7 +85,7 @@ fn run(global: GlobalArgs, command: LoadCommand) -> anyhow::Result<()> {
     if let Some(warning) = cli_shared::quick_build::warning().filter(|_| !global.json) {
         eprintln!("{warning}");
     }
-    harness::machine::allow_open_files();
+    harness::machine::raise_open_files_limit();
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(command.threads())
         .enable_all()

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::bench::Sender::{Buyer, Staff};
-use crate::bench::{Bench, HOST, actor, declared, euros, issued, user};
+use crate::bench::{Bench, HOST, actor, domain_command, euros, issued, user};
 
 const ENDS_MS: u64 = 7_200_000;
 const SALE: Uuid = user(1 << 50).0;
@@ -72,12 +72,12 @@ pub(crate) fn single(bench: &mut Bench) {
         close,
     );
     bench.wait_until("notify 100,000 followers", bench.now_ms + 10_000);
-    bench.archive_and_return(label, SALE);
+    bench.archive_and_restore(label, SALE);
 }
 
-fn in_sale(by: u128, name: &str, mut fields: Value) -> Command {
+fn sale_command(by: u128, name: &str, mut fields: Value) -> Command {
     fields["sale_id"] = json!(SALE);
-    declared(by, ("Saleroom", name), &fields)
+    domain_command(by, ("Saleroom", name), &fields)
 }
 
 fn address(name: &str) -> Value {
@@ -87,7 +87,7 @@ fn address(name: &str) -> Value {
 fn register(bidder: u128) -> Command {
     let reputation = json!({"paid": 0, "unpaid": 0, "withdrawn": 0, "disputed": 0});
     let sent = json!({"sale_id": SALE, "billing": address("Ann")});
-    declared(
+    domain_command(
         bidder,
         ("Saleroom", "Enrol"),
         &json!({"sent": sent, "reputation": reputation}),
@@ -99,7 +99,7 @@ fn open_sale(bench: &mut Bench, lots: u32, closing: &str) {
         "title": "Sale", "currency": "EUR", "first_end": Moment(Timestamp::from_millis(ENDS_MS)), "pace_s": 0, "extension_s": 0,
         "issuer": address("House"), "steps": [{"from": euros(0), "step": euros(1)}],
     });
-    bench.set_up([in_sale(
+    bench.set_up([sale_command(
         HOST,
         "Create",
         json!({"terms": terms, "seed": vec![7; 32]}),
@@ -114,13 +114,13 @@ fn open_sale(bench: &mut Bench, lots: u32, closing: &str) {
         bench.measure(
             Staff,
             "add 100 lots with the longest texts",
-            in_sale(HOST, "SetLots", json!({"lots": lots})),
+            sale_command(HOST, "SetLots", json!({"lots": lots})),
         );
     }
     bench.measure(
         Staff,
         "publish a sale of 5,000 lots",
-        in_sale(HOST, "Publish", json!({})),
+        sale_command(HOST, "Publish", json!({})),
     );
 }
 
@@ -130,7 +130,7 @@ pub(crate) fn invoices(bench: &mut Bench) {
     bench.report_size("5,000 lots with the longest texts", SALE);
     bench.set_up([register(1), register(2)]);
     let bid = |lot| {
-        in_sale(
+        sale_command(
             if lot <= 200 { 2 } else { 1 },
             "Bid",
             json!({"lot": lot, "amount": euros(10)}),
@@ -142,7 +142,7 @@ pub(crate) fn invoices(bench: &mut Bench) {
         ENDS_MS + 1_000,
     );
     let correct = |by, number| {
-        in_sale(
+        sale_command(
             by,
             "Correct",
             json!({"number": number, "billing": address("Ben")}),
@@ -155,10 +155,10 @@ pub(crate) fn invoices(bench: &mut Bench) {
     );
     bench.measure(Staff, "correct an invoice of 4,800 lots", correct(HOST, 1));
     bench.measure(Buyer, "correct an invoice of 200 lots", correct(2, 2));
-    let pay = in_sale(1, "Pay", json!({"number": 4, "pay_with": "provider"}));
+    let pay = sale_command(1, "Pay", json!({"number": 4, "pay_with": "provider"}));
     bench.measure(Buyer, "pay an invoice of 4,800 lots", pay);
     bench.pay("the payment of 4,800 lots of as many sellers arrives");
-    let credit = in_sale(
+    let credit = sale_command(
         HOST,
         "Credit",
         json!({"number": 4, "lots": (201..=5_000).collect::<Vec<_>>()}),
@@ -176,9 +176,9 @@ pub(crate) fn crowded_lot(bench: &mut Bench, closing: &str) {
         register(1),
     );
     bench.report_size("100,000 paddles with the longest addresses", SALE);
-    bench.set_up((1..=500_000).map(|watcher| in_sale(watcher, "Watch", json!({"lot": 1}))));
-    let bid = |bidder| in_sale(bidder, "Bid", json!({"lot": 1, "amount": euros(bidder)}));
-    let withdraw = |bidder| in_sale(bidder, "WithdrawBid", json!({"lot": 1}));
+    bench.set_up((1..=500_000).map(|watcher| sale_command(watcher, "Watch", json!({"lot": 1}))));
+    let bid = |bidder| sale_command(bidder, "Bid", json!({"lot": 1, "amount": euros(bidder)}));
+    let withdraw = |bidder| sale_command(bidder, "WithdrawBid", json!({"lot": 1}));
     bench.set_up((1..=10_000).map(bid));
     bench.measure(
         Buyer,
@@ -203,7 +203,7 @@ pub(crate) fn crowded_lot(bench: &mut Bench, closing: &str) {
         format!("{reply:?}").contains("too many bidders"),
         "{label}: {reply:?}"
     );
-    let removal = in_sale(HOST, "WithdrawBid", json!({"lot": 1, "paddle": 99_998}));
+    let removal = sale_command(HOST, "WithdrawBid", json!({"lot": 1, "paddle": 99_998}));
     bench.measure(
         Staff,
         &format!("remove a bid, {closing} lot with 100,000 bidders"),
@@ -212,7 +212,7 @@ pub(crate) fn crowded_lot(bench: &mut Bench, closing: &str) {
     bench.measure(
         Staff,
         "cancel a sale with 100,000 paddles",
-        in_sale(HOST, "Cancel", json!({})),
+        sale_command(HOST, "Cancel", json!({})),
     );
     bench.wait_until("end a sale with 100,000 paddles", bench.now_ms + 1_000);
 }

@@ -66,7 +66,7 @@ pub(crate) fn issued(by: u128, command: impl Into<domains::Command>) -> Command 
 }
 
 /// A command of a declared domain, written as `{"Domain": {"Command": fields}}`.
-pub(crate) fn declared(by: u128, (domain, name): (&str, &str), fields: &Value) -> Command {
+pub(crate) fn domain_command(by: u128, (domain, name): (&str, &str), fields: &Value) -> Command {
     let command = serde_json::from_value::<domains::Command>(json!({domain: {name: fields}}));
     issued(
         by,
@@ -87,7 +87,7 @@ fn is_accepted(reply: &Reply) -> bool {
 pub(crate) struct Bench {
     state: PartitionState<Unit>,
     pub(crate) now_ms: u64,
-    keys: u128,
+    last_key: u128,
     costs: Vec<(Sender, String, Duration)>,
 }
 
@@ -96,7 +96,7 @@ impl Bench {
         Self {
             state: PartitionState::new(PARTITION),
             now_ms: 1_000,
-            keys: 0,
+            last_key: 0,
             costs: Vec::new(),
         }
     }
@@ -119,9 +119,9 @@ impl Bench {
             .with_deliveries(deliveries);
         entry.rules = Unit::RULES;
         for body in &bodies {
-            self.keys += 1;
+            self.last_key += 1;
             entry.commands.push(CommandRecord {
-                key: IdempotencyKey(user(self.keys).0.as_u128()),
+                key: IdempotencyKey(user(self.last_key).0.as_u128()),
                 fingerprint: 0,
                 body,
             });
@@ -164,11 +164,11 @@ impl Bench {
 
     /// Measures both entries of a large hall's creation or edit, as a gateway sends them.
     pub(crate) fn measure_prepared(&mut self, label: &str, event_id: EventId, command: Command) {
-        let announced = Prepare {
+        let preparation = Prepare {
             event_id,
             command: codec::encode(&command).expect("plain").into(),
         };
-        let prepare = Command::Prepare(announced.into());
+        let prepare = Command::Prepare(preparation.into());
         self.attempt(Sender::Staff, &format!("announce: {label}"), prepare);
         self.measure(Sender::Staff, label, command);
     }
@@ -187,16 +187,16 @@ impl Bench {
 
     /// Applies commands that must be accepted, and returns the time that their entries took.
     pub(crate) fn set_up(&mut self, commands: impl IntoIterator<Item = Command>) -> Duration {
-        let (mut commands, mut waiting, mut all) =
+        let (mut commands, mut waiting, mut total) =
             (commands.into_iter().fuse(), Vec::new(), Duration::ZERO);
         loop {
             let room = ENTRY_COMMANDS - waiting.len();
             waiting.extend(commands.by_ref().take(room));
             if waiting.is_empty() {
-                return all;
+                return total;
             }
             let (took, outcomes) = self.apply(&waiting, Vec::new());
-            all += took;
+            total += took;
             let mut outcomes = outcomes.into_iter();
             waiting.retain(|_| match outcomes.next() {
                 Some(Outcome::Deferred) => true,
@@ -298,7 +298,7 @@ impl Bench {
     }
 
     /// Archives an entity and brings it back, as the pump does.
-    pub(crate) fn archive_and_return(&mut self, label: &str, entity: Uuid) {
+    pub(crate) fn archive_and_restore(&mut self, label: &str, entity: Uuid) {
         use app_rules::archive::ended::{self, Away, PIECE_BYTES_MAX};
 
         let (leaving, returning) = (format!("archive {label}"), format!("bring back {label}"));
@@ -307,34 +307,34 @@ impl Bench {
             &leaving,
             issued(HOST, ended::Command::Prepare { entity }),
         );
-        let (now, mut whole) = (Timestamp::from_millis(self.now_ms).into(), Vec::new());
+        let (now, mut packed) = (Timestamp::from_millis(self.now_ms).into(), Vec::new());
         let pack = loop {
             match self.query(ended::Query::PackPart {
                 entity,
                 now,
-                offset: whole.len() as u64,
+                offset: packed.len() as u64,
             }) {
                 domains::Answer::Ended(ended::Answer::PackPart {
                     digest,
                     length,
                     bytes,
                 }) => {
-                    whole.extend_from_slice(&bytes);
-                    if whole.len() as u64 == length {
+                    packed.extend_from_slice(&bytes);
+                    if packed.len() as u64 == length {
                         break Away { entity, digest };
                     }
                 }
                 other => panic!("{other:?}"),
             }
         };
-        eprintln!("  the pack of {label}: {} MiB", whole.len() >> 20);
+        eprintln!("  the pack of {label}: {} MiB", packed.len() >> 20);
         self.measure(
             Sender::Grid,
             &leaving,
             issued(HOST, ended::Command::Leave(pack)),
         );
-        let (length, mut offset) = (whole.len() as u64, 0);
-        for piece in whole.chunks(PIECE_BYTES_MAX).chain([&[][..]]) {
+        let (length, mut offset) = (packed.len() as u64, 0);
+        for piece in packed.chunks(PIECE_BYTES_MAX).chain([&[][..]]) {
             let bring = ended::Command::Bring {
                 pack,
                 length,

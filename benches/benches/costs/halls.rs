@@ -9,7 +9,7 @@ use grid_core::Timestamp;
 use serde_json::{Value, json};
 
 use crate::bench::Sender::{Buyer, Staff};
-use crate::bench::{Bench, HOST, declared, euros, issued, user};
+use crate::bench::{Bench, HOST, domain_command, euros, issued, user};
 
 pub(crate) const STARTS_MS: u64 = 86_400_000;
 
@@ -117,7 +117,7 @@ pub(crate) fn edits(bench: &mut Bench) {
             create(id, sections.clone()),
         );
         let rename = json!({"event_id": id, "name": "Gala"});
-        let rename = declared(HOST, ("Show", "Edit"), &rename);
+        let rename = domain_command(HOST, ("Show", "Edit"), &rename);
         bench.measure(Staff, &format!("rename an event, {name}"), rename);
         let mut measure =
             |label: &str, command| bench.measure_prepared(&format!("{label}, {name}"), id, command);

@@ -30,8 +30,8 @@ type Scenario = (&'static str, fn(&mut Bench));
 const SCENARIOS: [Scenario; 10] = [
     ("halls", halls::edits),
     ("searches", halls::searches),
-    ("large order", orders::of_a_hundred_seats),
-    ("sold out", orders::of_a_sold_out_event),
+    ("large order", orders::large_orders),
+    ("sold out", orders::sold_out_event),
     ("waiting room", orders::waiting_room),
     ("desk", orders::desk),
     ("auction", auctions::single),
@@ -59,23 +59,23 @@ fn main() -> ExitCode {
         }
     }
     println!("An ordinary hold (the two best of 20,000 seats) takes {hold:.2?}.");
-    let mut is_within = true;
+    let mut is_within_bounds = true;
     for sender in Sender::ALL {
-        let own = costs
+        let rows = costs
             .iter()
             .filter(|((by, _), took)| *by == sender && !took.is_zero());
-        let mut own: Vec<_> = own.map(|((_, label), took)| (*took, label)).collect();
-        own.sort_by(|one, other| other.cmp(one));
+        let mut rows: Vec<_> = rows.map(|((_, label), took)| (*took, label)).collect();
+        rows.sort_by(|one, other| other.cmp(one));
         let (title, bound) = sender.title_and_bound();
         println!("\n| {title}: at most {bound} holds | time | holds | |\n|---|---|---|---|");
-        for (place, (took, label)) in own.into_iter().enumerate() {
+        for (place, (took, label)) in rows.into_iter().enumerate() {
             let holds = took.as_nanos() / hold.as_nanos();
             let verdict = if holds > bound { "ABOVE" } else { "" };
             if place < LISTED || holds > bound {
                 println!("| {label} | {took:.1?} | {holds} | {verdict} |");
             }
-            is_within &= holds <= bound;
+            is_within_bounds &= holds <= bound;
         }
     }
-    ExitCode::from(u8::from(!is_within))
+    ExitCode::from(u8::from(!is_within_bounds))
 }

@@ -6,15 +6,15 @@ use app_rules::{Command, Reply};
 use serde_json::{Value, json};
 
 use crate::bench::Sender::{Buyer, Staff};
-use crate::bench::{Bench, HOST, actor, declared, euros, user};
+use crate::bench::{Bench, HOST, actor, domain_command, euros, user};
 use crate::halls::{STARTS_MS, create, edit_hall, event_id, hall, hold};
 
 /// A buyer with 100 orders of 100 seats each, in an event that has had as many price codes as it may.
-pub(crate) fn of_a_hundred_seats(bench: &mut Bench) {
+pub(crate) fn large_orders(bench: &mut Bench) {
     let id = event_id(1);
     let tickets = |by, name, mut fields: Value| {
         fields["event_id"] = json!(id);
-        declared(by, ("Tickets", name), &fields)
+        domain_command(by, ("Tickets", name), &fields)
     };
     let labels = RowSeats::Labels((0..100).map(|seat| format!("{seat:032}")).collect());
     bench.set_up([create(id, hall(1, 2_000, &labels))]);
@@ -25,7 +25,7 @@ pub(crate) fn of_a_hundred_seats(bench: &mut Bench) {
         bench.measure(
             Staff,
             "set 1,000 price codes",
-            declared(HOST, ("Show", "Edit"), &edit),
+            domain_command(HOST, ("Show", "Edit"), &edit),
         );
     }
     let group = |number: u32| format!("9{number:079}");
@@ -33,7 +33,7 @@ pub(crate) fn of_a_hundred_seats(bench: &mut Bench) {
         .map(|number| json!({"name": group(number), "off": {"percent": 10}}))
         .collect();
     bench.set_up([
-        declared(
+        domain_command(
             HOST,
             ("Show", "Edit"),
             &json!({"event_id": id, "groups": groups}),
@@ -70,7 +70,7 @@ pub(crate) fn of_a_hundred_seats(bench: &mut Bench) {
         );
         bench.pay("the payment of 100 seats arrives");
     }
-    let profile = declared(1, ("Person", "Set"), &json!({"name": "Ann"}));
+    let profile = domain_command(1, ("Person", "Set"), &json!({"name": "Ann"}));
     bench.measure(
         Buyer,
         "set a profile, with 100 orders of 100 seats",
@@ -88,12 +88,12 @@ pub(crate) fn of_a_hundred_seats(bench: &mut Bench) {
     );
 }
 
-pub(crate) fn of_a_sold_out_event(bench: &mut Bench) {
+pub(crate) fn sold_out_event(bench: &mut Bench) {
     let (id, label) = (event_id(1), "an event with 200,000 orders");
     bench.set_up([create(id, hall(100, 40, &RowSeats::Count(50)))]);
     let sale = |buyer| json!({"event_id": id, "wish": {"quantity": 1}, "buyer": user(buyer), "way": "cash"});
     bench.set_up(
-        (1..=200_000).map(|buyer| declared(HOST, ("Tickets", "SellAtCounter"), &sale(buyer))),
+        (1..=200_000).map(|buyer| domain_command(HOST, ("Tickets", "SellAtCounter"), &sale(buyer))),
     );
     bench.report_size(label, id.0);
     let changes = json!([{"section": "S0", "price": euros(60)}]);
@@ -103,7 +103,7 @@ pub(crate) fn of_a_sold_out_event(bench: &mut Bench) {
         edit_hall(id, &json!({"changes": changes})),
     );
     bench.now_ms = STARTS_MS;
-    bench.archive_and_return(label, id.0);
+    bench.archive_and_restore(label, id.0);
 }
 
 pub(crate) fn waiting_room(bench: &mut Bench) {
@@ -148,8 +148,8 @@ pub(crate) fn waiting_room(bench: &mut Bench) {
 }
 
 pub(crate) fn desk(bench: &mut Bench) {
-    let file = |client, number: u32, text: &str| {
-        declared(
+    let file_request = |client, number: u32, text: &str| {
+        domain_command(
             client,
             ("Desk", "File"),
             &json!({"subject": number.to_string(), "text": text}),
@@ -158,23 +158,24 @@ pub(crate) fn desk(bench: &mut Bench) {
     let staff: Vec<_> = (1..=200)
         .map(|agent| json!({"user": user(1 << 30 | agent), "role": "agent"}))
         .collect();
-    bench.set_up([declared(
+    bench.set_up([domain_command(
         HOST,
         ("Desk", "SetDesk"),
         &json!({"staff": staff}),
     )]);
     bench.set_up(
-        (0..249_950).map(|number| file(2 + u128::from(number), number, "Where are my tickets?")),
+        (0..249_950)
+            .map(|number| file_request(2 + u128::from(number), number, "Where are my tickets?")),
     );
     for agent in 1..=200 {
-        let present = declared(1 << 30 | agent, ("Desk", "BePresent"), &json!({}));
+        let present = domain_command(1 << 30 | agent, ("Desk", "BePresent"), &json!({}));
         bench.measure(Staff, "come to a desk with 250,000 open requests", present);
     }
     for number in 0..50 {
         bench.measure(
             Buyer,
             "file a request at a desk with 250,000",
-            file(1, number, &"x".repeat(4_000)),
+            file_request(1, number, &"x".repeat(4_000)),
         );
     }
     bench.report_size("a desk with 250,000 requests", app_rules::desk::DESK_ID);
@@ -182,7 +183,7 @@ pub(crate) fn desk(bench: &mut Bench) {
         "assign the requests of a desk with 250,000",
         bench.now_ms + 2_000,
     );
-    let dismissal = declared(HOST, ("Desk", "SetDesk"), &json!({"staff": []}));
+    let dismissal = domain_command(HOST, ("Desk", "SetDesk"), &json!({"staff": []}));
     bench.measure(
         Staff,
         "remove the staff of a desk with 250,000 open requests",

@@ -15,7 +15,7 @@ PARTS = {
         + [f"benches/peers/sale/{name}.js" for name in ("hall", "messages", "tickets")],
     ),
     "lines of code: own replication, messaging and failover": (
-        [f"{crate}/src/**/*.rs" for crate in ("grid", "grid/core", "data-pump")],
+        [f"{crate}/src/**/*.rs" for crate in ("grid", "grid/core", "data-pump", "apps/sql", "apps/sql/projections")],
         [f"{PEER}/common/*", f"{PEER}/provision.js"]
         + [f"benches/drivers/microservices/{name}.py" for name in ("postgres", "stack", "supervisor")],
     ),

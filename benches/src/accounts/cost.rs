@@ -6,7 +6,7 @@ use anyhow::Context as _;
 use serde::Serialize;
 
 use super::newcomers::Tally;
-use super::{AccountsPlan, Ready, listed, register_group};
+use super::{AccountsPlan, ProbedUsers, counts_text, register_group};
 use crate::api::Api;
 use crate::context::Context;
 use crate::harness::usage::Usage;
@@ -30,7 +30,7 @@ pub(crate) struct Cost {
 }
 
 /// The processor time of all nodes so far, and the log entries of all partitions.
-async fn used(context: &Context, api: &Api) -> anyhow::Result<(Duration, u64)> {
+async fn cpu_time_and_entries(context: &Context, api: &Api) -> anyhow::Result<(Duration, u64)> {
     let (nodes, cluster) = (context.grid_file()?.nodes, ClusterView::fetch(api).await?);
     let times = nodes
         .iter()
@@ -50,7 +50,7 @@ async fn used(context: &Context, api: &Api) -> anyhow::Result<(Duration, u64)> {
 pub(crate) async fn measure(
     context: &Context,
     plan: &AccountsPlan,
-    Ready(newcomers): Ready,
+    ProbedUsers(newcomers): ProbedUsers,
 ) -> anyhow::Result<Cost> {
     let api = context.api()?;
     let (end, warm_up_users) = (
@@ -60,11 +60,12 @@ pub(crate) async fn measure(
     register_group(&newcomers, plan, end..end.saturating_add(warm_up_users)).await?;
     tokio::time::sleep(FOLLOW_UP).await;
     *newcomers.tally() = Tally::default();
-    let ((time_before, entries_before), start) = (used(context, &api).await?, Instant::now());
+    let ((time_before, entries_before), start) =
+        (cpu_time_and_entries(context, &api).await?, Instant::now());
     register_group(&newcomers, plan, 1..end).await?;
     let seconds = start.elapsed().as_secs_f64();
     tokio::time::sleep(FOLLOW_UP).await;
-    let (time, entries) = used(context, &api).await?;
+    let (time, entries) = cpu_time_and_entries(context, &api).await?;
     let tally = std::mem::take(&mut *newcomers.tally());
     let registered = tally.registered.max(1) as f64;
     Ok(Cost {
@@ -86,7 +87,7 @@ impl Cost {
             grouped(self.tally.registered),
             grouped(self.tally.with_password),
             self.registered_per_s,
-            listed(&self.tally.failed),
+            counts_text(&self.tally.failed),
             self.nodes_us,
             self.entries,
         )

@@ -107,6 +107,6 @@ impl Mailbox {
 fn code_in_subject(line: &str) -> Option<String> {
     let mut words = line.strip_prefix("Subject:")?.split_whitespace();
     let is_code =
-        |word: &&str| word.len() == CODE_DIGITS && word.bytes().all(|sign| sign.is_ascii_digit());
+        |word: &&str| word.len() == CODE_DIGITS && word.bytes().all(|byte| byte.is_ascii_digit());
     words.find(is_code).map(str::to_owned)
 }

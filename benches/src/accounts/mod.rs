@@ -27,10 +27,10 @@ use crate::harness::recorder::{Recorder, Window};
 use crate::harness::report::median;
 use crate::output::{grouped, table};
 use mailbox::Mailbox;
-use newcomers::{Newcomers, Tally};
+use newcomers::{NewUsers, Tally};
 
 /// The target for the on-sale's median latency during registrations, as a multiple of the median without them.
-const P50_TIMES_GOAL: f64 = 1.1;
+const P50_RATIO_GOAL: f64 = 1.1;
 /// The most concurrent registrations. Further ones wait, which shows in the reported rate.
 const REGISTERING_MAX: usize = 512;
 
@@ -74,9 +74,9 @@ impl AccountsPlan {
 
 /// Simulated users whose email delivery has been verified.
 #[derive(Debug)]
-pub(crate) struct Ready(Arc<Newcomers>);
+pub(crate) struct ProbedUsers(Arc<NewUsers>);
 
-impl Ready {
+impl ProbedUsers {
     /// Starts the mail server and runs one uncounted registration, to detect a misconfigured grid before the on-sale begins.
     pub(crate) async fn probe(api: &Api, mail_port: u16) -> anyhow::Result<Self> {
         let mailbox = Mailbox::start(mail_port).await.map_err(|error| {
@@ -85,7 +85,7 @@ impl Ready {
             ))
         })?;
         let address = mailbox.address();
-        let newcomers = Newcomers::new(api.gateways(), mailbox, random_uuid()?)?;
+        let newcomers = NewUsers::new(api.gateways(), mailbox, random_uuid()?)?;
         if let Err(reason) = newcomers.register(0).await {
             anyhow::bail!(
                 "the trial registration failed ({reason}); the grid needs accounts, the built-in texts and \
@@ -144,7 +144,7 @@ pub(crate) struct Registrations {
 
 /// Starts registrations on a fixed schedule, and waits for the last one.
 async fn register_group(
-    newcomers: &Arc<Newcomers>,
+    newcomers: &Arc<NewUsers>,
     plan: &AccountsPlan,
     group: Range<u32>,
 ) -> anyhow::Result<()> {
@@ -166,7 +166,7 @@ async fn register_group(
 pub(crate) async fn script(
     env: ScriptEnv<'_>,
     plan: &AccountsPlan,
-    Ready(newcomers): Ready,
+    ProbedUsers(newcomers): ProbedUsers,
     recorder: &Recorder,
 ) -> anyhow::Result<Registrations> {
     let bar = env.output.bar(plan.people.into(), "people who register");
@@ -212,7 +212,7 @@ impl Registrations {
             took_p99_ms: took_ms(99),
             goal_met: tally.registered == u64::from(plan.people)
                 && rounds.iter().all(is_measured)
-                && sale_p50.times <= P50_TIMES_GOAL,
+                && sale_p50.times <= P50_RATIO_GOAL,
             sale_p50,
             sale_p99: LatencyComparison::of(&rounds, |window| window.latency.p99_ms),
             tally,
@@ -221,7 +221,7 @@ impl Registrations {
     }
 }
 
-fn listed(counts: &BTreeMap<String, u64>) -> String {
+fn counts_text(counts: &BTreeMap<String, u64>) -> String {
     let each = counts
         .iter()
         .map(|(reason, count)| format!("{} ({reason})", grouped(*count)));
@@ -249,7 +249,7 @@ impl ScenarioResult for Registrations {
         format!(
             "{} of {} people registered, {} with a password: {:.0}/s, {}/s wanted; each took p50 {:.0} ms, \
              p99 {:.0} ms\nfailed: {}\nsent again: {}\n\n{rows}\nmedians of {} rounds; the sale's p50 at most \
-             {P50_TIMES_GOAL} times as long while all register: {}\n",
+             {P50_RATIO_GOAL} times as long while all register: {}\n",
             grouped(self.tally.registered),
             grouped(self.people.into()),
             grouped(self.tally.with_password),
@@ -257,8 +257,8 @@ impl ScenarioResult for Registrations {
             self.wanted_per_s,
             self.took_p50_ms,
             self.took_p99_ms,
-            listed(&self.tally.failed),
-            listed(&self.tally.sent_again),
+            counts_text(&self.tally.failed),
+            counts_text(&self.tally.sent_again),
             self.rounds.len(),
             if self.goal_met { "reached" } else { "MISSED" },
         )
@@ -304,8 +304,8 @@ mod tests {
                 registered,
                 ..Tally::default()
             };
-            let seen = Registrations::new(&PLAN, tally, rounds.into());
-            (seen.is_ok(), seen.goal_met)
+            let report = Registrations::new(&PLAN, tally, rounds.into());
+            (report.is_ok(), report.goal_met)
         };
         assert_eq!(outcome(10, [2.1, 9.0, 2.0]), (true, true));
         assert_eq!(outcome(10, [2.3, 9.0, 2.0]), (true, false));

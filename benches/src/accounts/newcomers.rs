@@ -35,7 +35,7 @@ pub(super) struct Tally {
 
 /// The simulated users of one run, identified by number.
 #[derive(Debug)]
-pub(super) struct Newcomers {
+pub(super) struct NewUsers {
     http: reqwest::Client,
     gateways: Vec<String>,
     mailbox: Arc<Mailbox>,
@@ -44,7 +44,7 @@ pub(super) struct Newcomers {
     tally: Mutex<Tally>,
 }
 
-impl Newcomers {
+impl NewUsers {
     pub(super) fn new(
         gateways: &[String],
         mailbox: Arc<Mailbox>,
@@ -79,7 +79,7 @@ impl Newcomers {
 
     /// Registers one user. The error names the step that failed, and the reason.
     pub(super) async fn register(&self, number: u32) -> Result<(), String> {
-        let email = format!("{}@load.example", self.visitor(number).simple());
+        let email = format!("{}@load.example", self.guest_id(number).simple());
         let mail = self.mailbox.expect(&email);
         let code = async {
             let body = json!({"who": email, "language": "en"});
@@ -103,19 +103,19 @@ impl Newcomers {
     }
 
     /// The user's guest ID before the login.
-    fn visitor(&self, number: u32) -> Uuid {
+    fn guest_id(&self, number: u32) -> Uuid {
         Uuid::from_u128(self.seed.as_u128() ^ u128::from(number))
     }
 
     async fn request(&self, number: u32, step: &str, body: &Value) -> Result<Value, String> {
         let gateway = &self.gateways[number as usize % self.gateways.len()];
-        let visitor = self.visitor(number);
+        let guest_id = self.guest_id(number);
         let mut attempts = 1;
         loop {
             let request = self.http.post(format!("{gateway}/v1/accounts/{step}"));
             let request = request
-                .header("x-user-id", visitor.to_string())
-                .header("idempotency-key", format!("{step}-{visitor}"));
+                .header("x-user-id", guest_id.to_string())
+                .header("idempotency-key", format!("{step}-{guest_id}"));
             let unanswered = |error: reqwest::Error| match error.is_connect() {
                 true => format!("{step}: cannot connect to {gateway}"),
                 false => format!("{step}: no answer"),
@@ -206,7 +206,7 @@ mod tests {
             }
         });
         let newcomers =
-            Arc::new(Newcomers::new(&[gateway], mailbox, Uuid::nil()).expect("a client"));
+            Arc::new(NewUsers::new(&[gateway], mailbox, Uuid::nil()).expect("a client"));
         let all = (1..=100)
             .map(|number| Arc::clone(&newcomers).register_and_count(number, Instant::now()));
         futures_util::future::join_all(all).await;

@@ -15,8 +15,7 @@ use uuid::Uuid;
 use crate::api::Api;
 use crate::harness::pace::Pace;
 use crate::harness::plan::{Plan, START_PAUSE};
-use crate::harness::recorder::Kind;
-use crate::harness::recorder::Recorder;
+use crate::harness::recorder::{Kind, Recorder};
 use crate::harness::session::{Outcome, Session};
 use crate::harness::wire::{BidReply, decimal};
 use crate::output::Output;
@@ -94,7 +93,7 @@ async fn create(api: &Api, count: usize, plan: &Plan) -> anyhow::Result<Vec<Lot>
 }
 
 /// Uses existing auctions, continuing from their current prices.
-async fn join(api: &Api, auctions: &[Uuid]) -> anyhow::Result<Vec<Lot>> {
+async fn use_existing(api: &Api, auctions: &[Uuid]) -> anyhow::Result<Vec<Lot>> {
     let mut lots = Vec::with_capacity(auctions.len());
     for auction_id in auctions {
         let view: AuctionView = api.get(&format!("/v1/auctions/{auction_id}")).await?;
@@ -148,7 +147,7 @@ pub(crate) async fn run(
 ) -> anyhow::Result<(Arc<Recorder>, Vec<Arc<Lot>>)> {
     let lots = match auctions {
         [] => create(api, count.min(plan.connections).max(1), plan).await?,
-        auctions => join(api, auctions).await?,
+        auctions => use_existing(api, auctions).await?,
     };
     let lots: Vec<Arc<Lot>> = lots.into_iter().map(Arc::new).collect();
     let warm_up = Arc::new(Recorder::new(Instant::now(), plan.duration, 1)?);
@@ -158,7 +157,7 @@ pub(crate) async fn run(
     let mut tasks = JoinSet::new();
     for (number, session) in sessions.into_iter().enumerate() {
         let lot = Arc::clone(&lots[number % lots.len()]);
-        let session = session.counted_by(Arc::clone(&recorder));
+        let session = session.with_recorder(Arc::clone(&recorder));
         tasks.spawn(bid(session, lot, plan.pace(number, start)));
     }
     plan.watch(output, "bidding, seconds", start, tasks).await?;

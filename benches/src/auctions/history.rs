@@ -5,7 +5,7 @@ use serde::Deserialize;
 use tokio::process::Command;
 use uuid::Uuid;
 
-use crate::auctions::lots::LotNow;
+use crate::auctions::lots::LotState;
 use crate::context::Context;
 use crate::programs::GRID;
 
@@ -20,11 +20,14 @@ pub(super) struct Step {
 pub(super) struct StepData {
     pub(super) event: String,
     pub(super) paddle: Option<u32>,
-    pub(super) now: LotNow,
+    pub(super) now: LotState,
 }
 
 /// Runs `grid` on the same grid. Returns whether the command succeeded, and its output.
-pub(super) async fn grid(context: &Context, arguments: &[&str]) -> anyhow::Result<(bool, String)> {
+pub(super) async fn run_grid(
+    context: &Context,
+    arguments: &[&str],
+) -> anyhow::Result<(bool, String)> {
     let mut command = Command::new(GRID.find()?);
     let output = command
         .args(context.arguments())
@@ -45,7 +48,7 @@ pub(super) async fn grid(context: &Context, arguments: &[&str]) -> anyhow::Resul
 
 pub(super) async fn steps_of(context: &Context, sale_id: Uuid) -> anyhow::Result<Vec<Step>> {
     let (succeeded, text) =
-        grid(context, &["replay", &sale_id.to_string(), "--format=json"]).await?;
+        run_grid(context, &["replay", &sale_id.to_string(), "--format=json"]).await?;
     ensure!(succeeded, "`grid replay {sale_id}` fails: {text}");
     let steps = text
         .lines()

@@ -98,7 +98,7 @@ pub(crate) async fn run(
     let recorder = Arc::new(Recorder::new(start, plan.duration, count)?);
     let mut tasks = JoinSet::new();
     for (number, session) in sessions.into_iter().enumerate() {
-        let session = session.counted_by(Arc::clone(&recorder));
+        let session = session.with_recorder(Arc::clone(&recorder));
         tasks.spawn(bid(
             session,
             Arc::clone(&lots[number % count]),

@@ -14,7 +14,7 @@ use crate::api::{Api, Money};
 use crate::harness::wire::decimal;
 
 /// The lot that keeps the sale open.
-pub(crate) const LAST_LOT: u32 = 1;
+pub(crate) const KEEP_OPEN_LOT: u32 = 1;
 /// Every lot's starting price and bid increment, in cents.
 pub(crate) const STEP_MINOR: u64 = 1;
 const OPEN_HOURS: i64 = 24;
@@ -26,13 +26,13 @@ pub(crate) fn euros(minor: u64) -> Value {
     json!({"amount": decimal(minor), "currency": "EUR"})
 }
 
-pub(crate) fn party() -> Value {
+pub(crate) fn billing_party() -> Value {
     json!({"name": "grid load", "address": "Here"})
 }
 
 /// A lot's current state.
 #[derive(Clone, Debug, Deserialize)]
-pub(crate) struct LotNow {
+pub(crate) struct LotState {
     pub(crate) lot: u32,
     pub(crate) step: u64,
     pub(crate) state: String,
@@ -58,7 +58,7 @@ fn milliseconds<'de, D: serde::Deserializer<'de>>(text: D) -> Result<i64, D::Err
 
 #[derive(Deserialize)]
 struct WithLot {
-    now: LotNow,
+    now: LotState,
 }
 
 #[derive(Debug)]
@@ -96,7 +96,7 @@ impl<'a> Sale<'a> {
         terms["currency"] = json!("EUR");
         terms["first_end"] = json!(format!("{end:.3}"));
         terms["steps"] = json!([{"from": euros(0), "step": euros(STEP_MINOR)}]);
-        terms["issuer"] = party();
+        terms["issuer"] = billing_party();
         let terms = json!({"terms": terms});
         let created: Created = api.post("/v1/saleroom/create", &terms, None).await?;
         let mut sale = Self {
@@ -149,7 +149,7 @@ impl<'a> Sale<'a> {
         Ok(first)
     }
 
-    /// The sale's latest step number, and some of its unfinished lots, excluding [`LAST_LOT`].
+    /// The sale's latest step number, and some of its unfinished lots, excluding [`KEEP_OPEN_LOT`].
     pub(crate) async fn progress(&self) -> anyhow::Result<(u64, Vec<u32>)> {
         #[derive(Deserialize)]
         struct Head {
@@ -166,7 +166,10 @@ impl<'a> Sale<'a> {
         );
         let now: Catalogue = self.api.get(&path).await?;
         let open = now.lots.iter().map(|line| line.now.lot);
-        Ok((now.sale.step, open.filter(|lot| *lot != LAST_LOT).collect()))
+        Ok((
+            now.sale.step,
+            open.filter(|lot| *lot != KEEP_OPEN_LOT).collect(),
+        ))
     }
 
     /// Withdraws a lot. The sale ends with its last lot.
@@ -188,7 +191,7 @@ impl<'a> Sale<'a> {
             deposit: String,
         }
         let mut client = self.connect(user).await?;
-        let request = json!({"sale_id": self.id, "billing": party()});
+        let request = json!({"sale_id": self.id, "billing": billing_party()});
         let Registered { paddle, deposit } = client.call("register_to_bid", &request).await?;
         ensure!(
             deposit != "failed",
@@ -216,7 +219,7 @@ impl Bidder {
         lot: u32,
         minor: u64,
         is_maximum: bool,
-    ) -> anyhow::Result<Option<LotNow>> {
+    ) -> anyhow::Result<Option<LotState>> {
         let field = if is_maximum { "maximum" } else { "amount" };
         let bid = json!({"sale_id": self.sale_id, "lot": lot, field: euros(minor)});
         match self.client.call::<WithLot>("bid_on_lot", &bid).await {

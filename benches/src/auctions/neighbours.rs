@@ -31,7 +31,7 @@ use crate::auctions::bidding;
 use crate::harness::machine::Machine;
 use crate::harness::plan::Plan;
 use crate::harness::recorder::Latency;
-use crate::harness::session::Target;
+use crate::harness::session::GatewayAddresses;
 use crate::output::{Output, grouped, table};
 
 /// The neighbours' limit of requests in flight. Further requests are skipped.
@@ -45,7 +45,6 @@ const OPEN_HOURS: i64 = 24;
 /// The response header with the log position that the response reflects.
 const POSITION_HEADER: &str = "grid-position";
 
-/// The benchmark's parameters.
 #[derive(Debug)]
 pub(crate) struct NeighboursPlan {
     /// The bidders, for one phase.
@@ -95,7 +94,6 @@ struct Phase {
     times_alone: [f64; 2],
 }
 
-/// The benchmark's report.
 #[derive(Debug, Serialize)]
 pub(crate) struct NeighboursReport {
     machine: Machine,
@@ -128,10 +126,10 @@ struct OldCursor {
 }
 
 /// The clients that generate the neighbour load.
-struct Crowd {
+struct Neighbours {
     http: reqwest::Client,
     gateways: Vec<String>,
-    target: Target,
+    target: GatewayAddresses,
     old_cursors: Vec<OldCursor>,
     tally: Tally,
 }
@@ -167,12 +165,12 @@ async fn create(api: &Api, count: usize) -> anyhow::Result<Vec<Uuid>> {
         .await
 }
 
-impl Crowd {
+impl Neighbours {
     fn new(api: &Api) -> anyhow::Result<Self> {
         Ok(Self {
             http: http_client::plain(),
             gateways: api.gateways().to_vec(),
-            target: Target::new(api.gateways())?,
+            target: GatewayAddresses::new(api.gateways())?,
             old_cursors: Vec::new(),
             tally: Tally::default(),
         })
@@ -277,9 +275,9 @@ pub(crate) async fn run(
     let lots = &auctions[..LOTS];
     // This first run creates the history that old cursors point into.
     bidding::run(output, &plan.bidders, api, lots, LOTS).await?;
-    let mut crowd = Crowd::new(api)?;
-    crowd.record_cursors(lots).await?;
-    let crowd = Arc::new(crowd);
+    let mut neighbours = Neighbours::new(api)?;
+    neighbours.record_cursors(lots).await?;
+    let neighbours = Arc::new(neighbours);
     let mut phases: Vec<Phase> = Vec::new();
     // The seed determines users and idempotency keys. Each phase needs a new one, or all its bids would be duplicates.
     let mut seeds = plan.bidders.seed + 1..;
@@ -296,7 +294,7 @@ pub(crate) async fn run(
         let bidding = bidding::run(output, &bidders, api, lots, LOTS);
         let (recorder, _) = tokio::select! {
             bid = bidding => bid?,
-            () = crowd.send_at_rate(beside, wanted_per_s) => anyhow::bail!("the neighbour load ended early"),
+            () = neighbours.send_at_rate(beside, wanted_per_s) => anyhow::bail!("the neighbour load ended early"),
         };
         let figures = recorder.figures()?;
         anyhow::ensure!(figures.requests_per_s > 0.0, "no bid was answered");
@@ -307,7 +305,7 @@ pub(crate) async fn run(
         phases.push(Phase {
             beside,
             wanted_per_s,
-            asked: crowd.tally.take(),
+            asked: neighbours.tally.take(),
             bids_per_s: figures.requests_per_s,
             latency: figures.latency,
             times_alone: [
@@ -324,7 +322,6 @@ pub(crate) async fn run(
 }
 
 impl NeighboursReport {
-    /// Prints the report as text or JSON.
     pub(crate) fn print(&self, output: Output) -> anyhow::Result<()> {
         output.result(&json!(self), || self.text())
     }

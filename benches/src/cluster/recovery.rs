@@ -109,6 +109,7 @@ struct StoredData {
     /// Entries ever written.
     last_indexes: u64,
     log_bytes: u64,
+    /// The number of idempotency records.
     remembered_commands: u64,
     snapshot_bytes: u64,
 }
@@ -147,19 +148,19 @@ fn event(number: u32, seats: u32) -> Value {
     })
 }
 
-pub(crate) async fn offers(
+pub(crate) async fn create_events(
     env: ScriptEnv<'_>,
     plan: &RecoveryPlan,
 ) -> anyhow::Result<Vec<EventOnSale>> {
     let events = plan.events.max(plan.seats.div_ceil(EVENT_SEATS_MAX));
     let bar = env.output.bar(events.into(), "events created");
-    let mut offers = Vec::new();
+    let mut events_on_sale = Vec::new();
     let mut left = plan.seats;
     for number in 1..=events {
         let seats = left.div_ceil(events - number + 1);
         left -= seats;
         let event_id = create(env.api, &event(number, seats.max(1))).await?;
-        offers.push(EventOnSale {
+        events_on_sale.push(EventOnSale {
             event_id,
             limit: BUYER_SEATS,
             map: SeatMap::read(env.api, event_id).await?,
@@ -167,7 +168,7 @@ pub(crate) async fn offers(
         bar.inc(1);
     }
     bar.finish_and_clear();
-    Ok(offers)
+    Ok(events_on_sale)
 }
 
 async fn status_of(api: &Api, node: NodeId) -> anyhow::Result<NodeView> {
@@ -190,7 +191,7 @@ fn retained_entries(status: &NodeView) -> u64 {
 /// Waits until the buyers have made the log long enough.
 async fn fill(env: ScriptEnv<'_>, node: NodeId, entries: u64) -> anyhow::Result<()> {
     let bar = env.output.bar(entries, "log entries");
-    let (mut longest, mut grew) = (0, Instant::now());
+    let (mut longest, mut last_growth) = (0, Instant::now());
     loop {
         let retained_entries = retained_entries(&status_of(env.api, node).await?);
         bar.set_position(retained_entries.min(entries));
@@ -199,9 +200,9 @@ async fn fill(env: ScriptEnv<'_>, node: NodeId, entries: u64) -> anyhow::Result<
             return Ok(());
         }
         if retained_entries > longest {
-            (longest, grew) = (retained_entries, Instant::now());
+            (longest, last_growth) = (retained_entries, Instant::now());
         }
-        if grew.elapsed() > FILL_STALL_TIMEOUT {
+        if last_growth.elapsed() > FILL_STALL_TIMEOUT {
             let text = format!(
                 "the log of node {node} holds {} entries and has stopped growing, because pumped entries \
                  are purged; start the grid with an unreachable --database-url, or ask for fewer \
@@ -280,20 +281,20 @@ async fn restart(env: ScriptEnv<'_>, entry: &NodeEntry, way: StopMode) -> anyhow
     let signalled = Instant::now();
     kill(Pid::from_raw(old), way.signal()).context("the node cannot be signalled")?;
     let deadline = signalled + RESTART_WAIT;
-    let late = || Failure::NodeStopped(format!("node {node} does not come back"));
+    let timed_out = || Failure::NodeStopped(format!("node {node} does not come back"));
     let pid = loop {
         match process_id(env.data_dir, node).filter(|pid| *pid != old) {
             Some(pid) => break pid,
-            None if Instant::now() > deadline => return Err(late().into()),
+            None if Instant::now() > deadline => return Err(timed_out().into()),
             None => tokio::time::sleep(POLL_PAUSE).await,
         }
     };
-    let began = began(pid).context("the new process's start time cannot be read")?;
+    let began = process_start_time(pid).context("the new process's start time cannot be read")?;
     let http = http_client::plain();
     let ready = format!("{}/ready", entry.gateway_url());
     while !matches!(http.get(&ready).send().await, Ok(answer) if answer.status().is_success()) {
         if Instant::now() > deadline {
-            return Err(late().into());
+            return Err(timed_out().into());
         }
         tokio::time::sleep(POLL_PAUSE).await;
     }
@@ -311,7 +312,7 @@ async fn restart(env: ScriptEnv<'_>, entry: &NodeEntry, way: StopMode) -> anyhow
 }
 
 /// The start time of a process, with a resolution of 10 ms.
-fn began(pid: i32) -> Option<Instant> {
+fn process_start_time(pid: i32) -> Option<Instant> {
     let ticks_per_s = sysconf(SysconfVar::CLK_TCK).ok()??;
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     let uptime = std::fs::read_to_string("/proc/uptime").ok()?;

@@ -1,6 +1,6 @@
 //! `grid load restart`: a rolling restart of all nodes during an on-sale.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde::Serialize;
 
@@ -22,7 +22,6 @@ pub(crate) async fn script(
     env: ScriptEnv<'_>,
     rounds: u32,
     recorder: &Recorder,
-    _start: Instant,
 ) -> anyhow::Result<Restarts> {
     let grid = env.supervised_grid().await?;
     let total = u64::from(rounds) * grid.nodes.len() as u64;

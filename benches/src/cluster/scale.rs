@@ -63,7 +63,7 @@ struct Member {
 
 /// The line that `grid node join` prints.
 #[derive(Debug, Deserialize)]
-struct Ready {
+struct JoinedNode {
     node_id: NodeId,
     pid: i64,
 }
@@ -79,21 +79,20 @@ pub(crate) async fn script(
     env: ScriptEnv<'_>,
     plan: &ScalePlan,
     recorder: &Recorder,
-    _start: Instant,
 ) -> anyhow::Result<ScaleReport> {
     await_healthy(env.api, HEALTHY_WAIT).await?;
     let before = members(env.api).await?;
-    let mut present = before.nodes.iter().filter(|node| node.state == "active");
+    let mut active = before.nodes.iter().filter(|node| node.state == "active");
     let removed = match plan.remove {
         Some(node) => node,
-        None => present.next().context("no node is active")?.node_id,
+        None => active.next().context("no node is active")?.node_id,
     };
     tokio::time::sleep(env.calm).await;
     let mut phases = vec![Phase::close(recorder, "before")?];
 
     let joined = join(env, plan).await?;
     let node = joined.node_id;
-    wait(
+    await_members(
         env.api,
         "timed out waiting for the new node's replicas",
         |members| {
@@ -110,7 +109,7 @@ pub(crate) async fn script(
     let path = format!("/admin/v1/members/{removed}/remove");
     let request = json!({"drain": true, "dry_run": false});
     env.api.post::<Value>(&path, &request, None).await?;
-    wait(
+    await_members(
         env.api,
         "timed out draining the node to remove",
         |members| {
@@ -136,7 +135,7 @@ pub(crate) async fn script(
 }
 
 /// Starts one more node, which outlives this command, and waits until it is a member.
-async fn join(env: ScriptEnv<'_>, plan: &ScalePlan) -> anyhow::Result<Ready> {
+async fn join(env: ScriptEnv<'_>, plan: &ScalePlan) -> anyhow::Result<JoinedNode> {
     let log_path = env.data_dir.path().join("joined.log");
     let log = std::fs::File::create(&log_path)
         .with_context(|| format!("{} cannot be written", log_path.display()))?;
@@ -173,7 +172,7 @@ async fn members(api: &Api) -> anyhow::Result<Members> {
     api.get("/admin/v1/members").await
 }
 
-async fn wait(
+async fn await_members(
     api: &Api,
     timeout_message: &'static str,
     is_done: impl Fn(&Members) -> bool,

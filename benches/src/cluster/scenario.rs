@@ -62,11 +62,11 @@ impl ScriptEnv<'_> {
             Failure::DataDirectory(text)
         })?;
         let cluster = ClusterView::fetch(self.api).await?;
-        let own = grid.nodes.iter();
+        let supervised = grid.nodes.iter();
         // A node that joined later may run unsupervised in its own terminal.
-        let own = own
+        let supervised = supervised
             .filter(|node| node.joined.is_none() || process_id(self.data_dir, node.id).is_some());
-        let known: Vec<NodeId> = own.map(|node| node.id).collect();
+        let known: Vec<NodeId> = supervised.map(|node| node.id).collect();
         let others = cluster.nodes.iter().map(|node| node.node_id);
         let others: Vec<NodeId> = others.filter(|node| !known.contains(node)).collect();
         if others.is_empty() {
@@ -184,24 +184,24 @@ pub(crate) trait ScenarioResult: Serialize {
 }
 
 /// Copies of an event, ready to be sold.
-pub(crate) async fn offers(
+pub(crate) async fn create_events(
     api: &Api,
     event_id: Uuid,
     count: u32,
 ) -> anyhow::Result<Vec<EventOnSale>> {
     let event = EventView::read(api, event_id).await?;
     let seats = SeatMap::read(api, event_id).await?;
-    let mut offers = Vec::new();
+    let mut events_on_sale = Vec::new();
     for number in 1..=count {
         let event_id = create(api, &event.copy(&seats, number, true)).await?;
-        offers.push(EventOnSale {
+        events_on_sale.push(EventOnSale {
             event_id,
             limit: event.max_seats_per_buyer,
             map: SeatMap::read(api, event_id).await?,
         });
     }
     await_events_written(api).await?;
-    Ok(offers)
+    Ok(events_on_sale)
 }
 
 #[derive(Debug, Serialize)]
@@ -226,23 +226,23 @@ pub(crate) struct ScenarioReport<T> {
 /// Runs the on-sales for as long as `script` takes. The script receives the recorder and the time of the first request.
 pub(crate) async fn play<T>(
     plan: &Plan,
-    offers: Vec<EventOnSale>,
+    events_on_sale: Vec<EventOnSale>,
     expected: Duration,
     script: impl AsyncFnOnce(&Arc<Recorder>, Instant) -> anyhow::Result<T>,
 ) -> anyhow::Result<ScenarioReport<T>> {
-    let sales = offers.len();
+    let sales = events_on_sale.len();
     let pacing = SalePace {
         over: expected,
         share: SOLD_SHARE,
         payment_mode: PaymentMode::Shop,
     };
-    let mut selling = RunningSales::open(plan, offers, pacing).await?;
+    let mut selling = RunningSales::open(plan, events_on_sale, pacing).await?;
     let watch = Stopwatch::start();
     tokio::time::sleep_until(selling.start.into()).await;
-    let story = script(&selling.recorder, selling.start).await;
+    let result = script(&selling.recorder, selling.start).await;
     plan.stop.end();
     let drained = tokio::time::timeout(DRAIN_WAIT, selling.ended()).await;
-    let story = story?;
+    let result = result?;
     match drained {
         Ok(ended) => ended?,
         Err(_) => anyhow::bail!("some requests were never answered"),
@@ -254,7 +254,7 @@ pub(crate) async fn play<T>(
         rate_per_s: plan.rate,
         connections: plan.connections,
         sales,
-        story,
+        story: result,
         figures: run.figures,
         own_cpu_us_per_request: run.own_cpu_us_per_request,
         check: None,

@@ -192,7 +192,6 @@ pub(crate) async fn script(
     env: ScriptEnv<'_>,
     plan: &SnapshotPlan,
     recorder: &Recorder,
-    _start: Instant,
 ) -> anyhow::Result<SnapshotReport> {
     await_healthy(env.api, HEALTHY_WAIT).await?;
     tokio::time::sleep(plan.warm_up).await;

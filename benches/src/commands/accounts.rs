@@ -5,7 +5,7 @@ use jiff::SignedDuration;
 
 use super::common::positive;
 use super::scenarios::{self, ScenarioArgs};
-use crate::accounts::{self, AccountsPlan, Ready};
+use crate::accounts::{self, AccountsPlan, ProbedUsers};
 use crate::cluster::scenario::SCRIPT_TIME_MAX;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -49,7 +49,7 @@ pub(super) async fn run(context: &Context, args: &AccountsArgs) -> anyhow::Resul
     }
     // The mail server listens on loopback, so the grid must be on this machine.
     context.grid_file()?;
-    let ready = Ready::probe(&context.api()?, args.mail_port).await?;
+    let ready = ProbedUsers::probe(&context.api()?, args.mail_port).await?;
     if args.cost {
         let cost = accounts::cost::measure(context, &plan, ready).await?;
         context.output.result(&cost, || cost.text())?;

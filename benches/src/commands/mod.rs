@@ -31,8 +31,7 @@ use crate::failure::Failure;
 use crate::harness::report::{Report, Stopwatch};
 use crate::seat_map::SeatMap;
 use crate::ticketing::edits::visitors::{self, VisitorsArgs};
-use crate::ticketing::onsale;
-use crate::ticketing::onsale::EventOnSale;
+use crate::ticketing::onsale::{self, EventOnSale};
 use crate::ticketing::venue::{EventView, create};
 use crate::view::NodeId;
 use accounts::AccountsArgs;
@@ -313,12 +312,12 @@ async fn run_onsale(context: &Context, api: &Api, args: &OnsaleArgs) -> anyhow::
         };
         let limit = event.max_seats_per_buyer;
         let watch = Stopwatch::start();
-        let offer = EventOnSale {
+        let on_sale = EventOnSale {
             event_id: sold_id,
             limit,
             map,
         };
-        let (recorder, writes) = onsale::run(context.output, &plan, offer).await?;
+        let (recorder, writes) = onsale::run(context.output, &plan, on_sale).await?;
         let mut run = watch.stop(&recorder, &plan)?;
         if let Some(checker) = common.check.checker(context, api)? {
             run.check = Some(checker.sale(sold_id, &writes).await?);

@@ -4,10 +4,8 @@ use clap::Args;
 use jiff::SignedDuration;
 
 use super::common::positive;
-use crate::api::random_uuid;
 use crate::auctions::neighbours::{self, NeighboursPlan};
 use crate::context::Context;
-use crate::harness::pace::StopSignal;
 use crate::harness::plan::Plan;
 
 /// `grid load neighbours`
@@ -40,15 +38,12 @@ pub(crate) struct NeighboursArgs {
 pub(super) async fn run(context: &Context, args: &NeighboursArgs) -> anyhow::Result<()> {
     let api = context.api()?;
     let plan = NeighboursPlan {
-        bidders: Plan {
-            gateways: api.gateways().to_vec(),
-            connections: args.connections as usize,
-            rate: Some(f64::from(args.rate)),
-            duration: positive(args.duration, "--duration")?,
-            seed: random_uuid()?.as_u128() as u64,
-            fault: None,
-            stop: StopSignal::default(),
-        },
+        bidders: Plan::new(
+            &api,
+            args.connections,
+            Some(args.rate),
+            positive(args.duration, "--duration")?,
+        )?,
         auctions: args.auctions as usize,
         searches_per_s: args.searches,
         pages_per_s: args.pages,

@@ -58,9 +58,9 @@ pub(crate) struct PaymentsArgs {
     #[arg(long)]
     cancel: bool,
     #[command(flatten)]
-    money: MoneyArgs,
+    money: ProviderArgs,
     #[command(flatten)]
-    people: PeopleArgs,
+    people: BuyerArgs,
     /// Whether the provider sends webhooks to the grid. With `off`, --foreign, --disputes and --failed have no effect,
     /// because the grid would only detect those cases the next day
     #[arg(long = "news", visible_alias = "webhooks", value_enum, default_value_t = Switch::On)]
@@ -76,7 +76,7 @@ pub(crate) struct PaymentsArgs {
 
 /// Options for the simulated behaviour of the payment provider and the banks.
 #[derive(Clone, Copy, Debug, Args)]
-struct MoneyArgs {
+struct ProviderArgs {
     /// Share of payments that the bank confirms only after a few seconds
     #[arg(long, value_name = "PERCENT", default_value_t = 5, value_parser = percent())]
     slow_banks: u8,
@@ -99,7 +99,7 @@ struct MoneyArgs {
 
 /// Options for buyers' actions other than paying.
 #[derive(Clone, Copy, Debug, Args)]
-struct PeopleArgs {
+struct BuyerArgs {
     /// Share of buyers who add or remove a seat after the payment page has opened
     #[arg(long, value_name = "PERCENT", default_value_t = 10, value_parser = percent())]
     baskets: u8,
@@ -167,22 +167,22 @@ pub(super) async fn run(context: &Context, args: &PaymentsArgs) -> anyhow::Resul
     };
     // Reset the provider, because an earlier run may have left faults enabled.
     run.provider.configure(&json!({})).await?;
-    let offer = run.copy(1).await?;
-    let event_id = offer.event_id;
+    let on_sale = run.copy(1).await?;
+    let event_id = on_sale.event_id;
     run.behaviours().prepare(&api, event_id).await?;
     run.inject_provider_faults(Duration::ZERO).await?;
     let report = match args.at_once {
-        Some(within) => run.at_once(offer, within).await?,
-        None => sell(&run, offer).await?,
+        Some(within) => run.at_once(on_sale, within).await?,
+        None => sell(&run, on_sale).await?,
     };
     context.output.result(&report, || report.text())?;
     Failure::reported_unless(report.ok)
 }
 
-async fn sell(run: &PaymentsRun<'_>, offer: EventOnSale) -> anyhow::Result<PaymentsReport> {
-    let (args, event_id) = (run.args, offer.event_id);
+async fn sell(run: &PaymentsRun<'_>, on_sale: EventOnSale) -> anyhow::Result<PaymentsReport> {
+    let (args, event_id) = (run.args, on_sale.event_id);
     let began = Instant::now();
-    let (sale, killed, served) = run.sell(offer).await?;
+    let (sale, killed, served) = run.sell(on_sale).await?;
     if args.late > 0 {
         let free_at = began + Duration::from_secs(HOLD_S + PAYING_S);
         run.sell_again(event_id, free_at).await?;
@@ -193,9 +193,9 @@ async fn sell(run: &PaymentsRun<'_>, offer: EventOnSale) -> anyhow::Result<Payme
         true => Some(run.cancel(event_id).await?),
         false => None,
     };
-    let is_cancelled_well = cancelled.as_ref().is_none_or(|sale| sale.settled.ok);
+    let is_cancellation_ok = cancelled.as_ref().is_none_or(|sale| sale.settled.ok);
     Ok(PaymentsReport {
-        ok: settled.ok && is_cancelled_well,
+        ok: settled.ok && is_cancellation_ok,
         at_once: None,
         sale: Some(sale),
         killed,

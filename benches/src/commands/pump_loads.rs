@@ -124,10 +124,13 @@ pub(crate) async fn away(context: &Context, args: &DatabaseAwayArgs) -> anyhow::
     let mut rounds: Vec<ScenarioReport<OutageReport>> = Vec::new();
     for _ in 0..args.rounds {
         let load = scenarios::plan(&api, common.connections, Some(common.rate))?;
-        let offers = scenario::offers(&api, event_id, common.events).await?;
-        let mut report = scenario::play(&load, offers, plan.expected(), async |recorder, _| {
-            away::script(env, plan, &mut database, &load.stop, recorder).await
-        })
+        let events_on_sale = scenario::create_events(&api, event_id, common.events).await?;
+        let mut report = scenario::play(
+            &load,
+            events_on_sale,
+            plan.expected(),
+            async |recorder, _| away::script(env, plan, &mut database, &load.stop, recorder).await,
+        )
         .await?;
         scenarios::check(context, &api, &common.check, &mut report).await?;
         rounds.push(report);

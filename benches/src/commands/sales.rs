@@ -4,11 +4,9 @@ use clap::Args;
 use jiff::SignedDuration;
 
 use super::common::{CheckArgs, positive};
-use crate::api::random_uuid;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::harness::check::Check;
-use crate::harness::pace::StopSignal;
 use crate::harness::plan::Plan;
 use crate::ticketing::sales::{self, SalesPlan};
 
@@ -51,15 +49,12 @@ pub(super) async fn run(context: &Context, args: &SalesArgs) -> anyhow::Result<(
     }
     let api = context.api()?;
     let plan = SalesPlan {
-        load: Plan {
-            gateways: api.gateways().to_vec(),
-            connections: args.connections as usize,
-            rate: args.rate.map(f64::from),
-            duration: positive(args.duration, "--duration")?,
-            seed: random_uuid()?.as_u128() as u64,
-            fault: None,
-            stop: StopSignal::default(),
-        },
+        load: Plan::new(
+            &api,
+            args.connections,
+            args.rate,
+            positive(args.duration, "--duration")?,
+        )?,
         events: args.events,
         seats: args.seats,
         paying_percent: args.paying,

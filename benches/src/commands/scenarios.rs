@@ -8,7 +8,7 @@ use jiff::SignedDuration;
 use uuid::Uuid;
 
 use super::common::{CheckArgs, chosen_event, positive};
-use crate::api::{Api, random_uuid};
+use crate::api::Api;
 use crate::cluster::recovery::{self, RecoveryPlan};
 use crate::cluster::scale::{self, SCALE_TIME, ScalePlan};
 use crate::cluster::scenario::{self, SCRIPT_TIME_MAX, ScenarioReport, ScenarioResult, ScriptEnv};
@@ -16,7 +16,6 @@ use crate::cluster::snapshots::{self, SnapshotPlan};
 use crate::cluster::{kills, restarts};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::harness::pace::StopSignal;
 use crate::harness::plan::Plan;
 use crate::harness::recorder::Recorder;
 use crate::view::NodeId;
@@ -151,12 +150,9 @@ pub(crate) async fn faults(context: &Context, args: &FaultsArgs) -> anyhow::Resu
 pub(crate) async fn restart(context: &Context, args: &RestartArgs) -> anyhow::Result<()> {
     let nodes = u32::try_from(context.grid_file()?.nodes.len()).unwrap_or(u32::MAX);
     let expected = restarts::RESTART_TIME * args.rounds * nodes;
-    run(
-        context,
-        &args.common,
-        expected,
-        async |env, recorder, start| restarts::script(env, args.rounds, recorder, start).await,
-    )
+    run(context, &args.common, expected, async |env, recorder, _| {
+        restarts::script(env, args.rounds, recorder).await
+    })
     .await
 }
 
@@ -170,7 +166,7 @@ pub(crate) async fn scale(context: &Context, args: &ScaleArgs) -> anyhow::Result
         context,
         &args.common,
         SCALE_TIME,
-        async |env, recorder, start| scale::script(env, &plan, recorder, start).await,
+        async |env, recorder, _| scale::script(env, &plan, recorder).await,
     )
     .await
 }
@@ -188,7 +184,7 @@ pub(crate) async fn snapshot(context: &Context, args: &SnapshotArgs) -> anyhow::
         context,
         &args.common,
         plan.expected(),
-        async |env, recorder, start| snapshots::script(env, &plan, recorder, start).await,
+        async |env, recorder, _| snapshots::script(env, &plan, recorder).await,
     )
     .await
 }
@@ -207,8 +203,8 @@ pub(crate) async fn recovery(context: &Context, args: &RecoveryArgs) -> anyhow::
     let env = env(context, &api, args.calm)?;
     let plan = plan(&api, args.connections, None)?;
     let expected = Duration::from_secs(args.entries / FILL_ENTRIES_PER_S + 1);
-    let offers = recovery::offers(env, &recovery).await?;
-    let report = scenario::play(&plan, offers, expected, async |recorder, _| {
+    let events_on_sale = recovery::create_events(env, &recovery).await?;
+    let report = scenario::play(&plan, events_on_sale, expected, async |recorder, _| {
         recovery::script(env, &recovery, &plan.stop, recorder).await
     })
     .await?;
@@ -216,7 +212,6 @@ pub(crate) async fn recovery(context: &Context, args: &RecoveryArgs) -> anyhow::
 }
 
 impl ScenarioArgs {
-    /// The event whose seats are copied [default: the one imported last]
     pub(super) async fn event_id(&self, context: &Context, api: &Api) -> anyhow::Result<Uuid> {
         chosen_event(context, api, self.event).await
     }
@@ -237,15 +232,7 @@ pub(super) fn env<'a>(
 
 /// The buyers' load during a script: `rate` requests per second, or a closed loop without a rate.
 pub(super) fn plan(api: &Api, connections: u32, rate: Option<u32>) -> anyhow::Result<Plan> {
-    Ok(Plan {
-        gateways: api.gateways().to_vec(),
-        connections: connections as usize,
-        rate: rate.map(f64::from),
-        duration: SCRIPT_TIME_MAX,
-        seed: random_uuid()?.as_u128() as u64,
-        fault: None,
-        stop: StopSignal::default(),
-    })
+    Plan::new(api, connections, rate, SCRIPT_TIME_MAX)
 }
 
 pub(super) async fn run<T: ScenarioResult>(
@@ -260,9 +247,9 @@ pub(super) async fn run<T: ScenarioResult>(
     let event_id = args.event_id(context, &api).await?;
     let plan = plan(&api, args.connections, Some(args.rate))?;
     let env = env(context, &api, args.calm)?;
-    let offers = scenario::offers(&api, event_id, args.events).await?;
+    let events_on_sale = scenario::create_events(&api, event_id, args.events).await?;
     let report: ScenarioReport<T> =
-        scenario::play(&plan, offers, expected, async |recorder, start| {
+        scenario::play(&plan, events_on_sale, expected, async |recorder, start| {
             script(env, recorder, start).await
         })
         .await?;

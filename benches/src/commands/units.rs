@@ -5,9 +5,7 @@ use jiff::SignedDuration;
 use uuid::Uuid;
 
 use super::common::{chosen_event, positive};
-use crate::api::random_uuid;
 use crate::context::Context;
-use crate::harness::pace::StopSignal;
 use crate::harness::plan::Plan;
 use crate::units::{self, UnitsPlan};
 
@@ -37,15 +35,12 @@ pub(crate) struct UnitsArgs {
 pub(super) async fn run(context: &Context, args: &UnitsArgs) -> anyhow::Result<()> {
     let api = context.api()?;
     let plan = UnitsPlan {
-        phase: Plan {
-            gateways: api.gateways().to_vec(),
-            connections: args.connections as usize,
-            rate: None,
-            duration: positive(args.duration, "--duration")?,
-            seed: random_uuid()?.as_u128() as u64,
-            fault: None,
-            stop: StopSignal::default(),
-        },
+        phase: Plan::new(
+            &api,
+            args.connections,
+            None,
+            positive(args.duration, "--duration")?,
+        )?,
         rounds: args.rounds,
         sale_rate: args.rate,
         spin_rate: args.faulty_rate,

@@ -178,7 +178,7 @@ pub(crate) async fn watchers(args: &WatchersArgs) -> anyhow::Result<()> {
     let options = WorkerOptions {
         gateways: args.gateways.clone(),
         local: args.local,
-        greeting: args.greeting,
+        handshake: args.greeting,
         auction: args.auction,
         watchers: args.watchers,
         epoch_ms: args.epoch_ms,

@@ -164,8 +164,8 @@ impl Desk<'_> {
             let path = format!("/v1/desk/requests?desk_id={}&status=new{before}", self.id);
             let page: RequestPage = self.api.get(&path).await?;
             for RequestRow { request } in page.requests {
-                let held = all.entry(request.assigned_to).or_default();
-                held.push(request.request_id);
+                let assigned = all.entry(request.assigned_to).or_default();
+                assigned.push(request.request_id);
             }
             match page.next {
                 Some(next) => before = format!("&before={next}"),
@@ -181,13 +181,13 @@ impl Desk<'_> {
         let loads: Vec<u64> = present.clone().map(|one| one.load).collect();
         let apart = loads.iter().max().zip(loads.iter().min());
         let present: BTreeSet<Uuid> = present.map(|one| one.user).collect();
-        let held = self.unanswered().await?;
-        let lost = held.iter().filter(|(user, _)| match user {
+        let assigned = self.unanswered().await?;
+        let unassigned = assigned.iter().filter(|(user, _)| match user {
             Some(user) => !present.contains(user),
             None => true,
         });
-        let lost = lost.map(|(_, requests)| requests.len()).sum();
-        Ok((apart.map_or(0, |(most, least)| most - least), lost))
+        let unassigned = unassigned.map(|(_, requests)| requests.len()).sum();
+        Ok((apart.map_or(0, |(most, least)| most - least), unassigned))
     }
 
     /// Kills the node that leads the desk, and waits until it is back.
@@ -238,7 +238,7 @@ async fn change_presence(
     Ok(())
 }
 
-async fn file(desk: Uuid, clients: &mut [Person], round: u32) -> anyhow::Result<()> {
+async fn file_requests(desk: Uuid, clients: &mut [Person], round: u32) -> anyhow::Result<()> {
     let request = json!({
         "desk_id": desk, "subject": format!("Question {round}"), "text": "Where is my seat?",
     });
@@ -304,10 +304,11 @@ pub(crate) async fn run(output: Output, plan: &DeskPlan, api: &Api) -> anyhow::R
                 false => Ok(()),
             }
         };
-        tokio::try_join!(file(desk.id, &mut clients, number), kill)?;
-        let (apart, lost) = desk.check_assignments(clients.len()).await?;
+        tokio::try_join!(file_requests(desk.id, &mut clients, number), kill)?;
+        let (apart, unassigned) = desk.check_assignments(clients.len()).await?;
         change_presence(desk.id, &mut staff, &mut random).await?;
-        let (apart_after_change, lost_after_change) = desk.check_assignments(clients.len()).await?;
+        let (apart_after_change, unassigned_after_change) =
+            desk.check_assignments(clients.len()).await?;
         solved += solve(desk.id, &mut staff).await?;
         desk.await_stable(0).await?;
         rounds.push(Round {
@@ -315,7 +316,7 @@ pub(crate) async fn run(output: Output, plan: &DeskPlan, api: &Api) -> anyhow::R
             requests: clients.len(),
             apart,
             apart_after_change,
-            without_anybody: lost + lost_after_change,
+            without_anybody: unassigned + unassigned_after_change,
             killed,
             seconds: began.elapsed().as_secs_f64(),
         });
@@ -328,14 +329,14 @@ pub(crate) async fn run(output: Output, plan: &DeskPlan, api: &Api) -> anyhow::R
                     signals.allowed = [\"127.0.0.1\"] and signals.allow_http = true";
         return Err(Failure::Usage(text.to_owned()).into());
     }
-    let is_even = |round: &Round| {
+    let is_balanced = |round: &Round| {
         round.apart <= 1 && round.apart_after_change <= 1 && round.without_anybody == 0
     };
     let all = plan.clients * plan.rounds as usize;
     Ok(DeskReport {
         clients: plan.clients,
         staff: plan.staff,
-        ok: rounds.iter().all(is_even) && solved == all && signals == all,
+        ok: rounds.iter().all(is_balanced) && solved == all && signals == all,
         rounds,
         solved,
         signals,

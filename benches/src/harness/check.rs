@@ -21,7 +21,6 @@ const DIFFERENCES_LISTED_MAX: usize = 20;
 /// The result of a consistency check.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct Check {
-    /// Whether the check passed.
     pub(crate) ok: bool,
     /// Whether the database was checked.
     pub(crate) sql: &'static str,
@@ -198,7 +197,7 @@ impl<'a> Checker<'a> {
         Ok(deadline)
     }
 
-    fn begin(&self) -> Check {
+    fn empty_check(&self) -> Check {
         let sql = if self.database.is_some() {
             "checked"
         } else {
@@ -217,7 +216,7 @@ impl<'a> Checker<'a> {
         writes: &AcknowledgedWrites,
     ) -> anyhow::Result<Check> {
         let deadline = self.await_database().await?;
-        let mut check = self.begin();
+        let mut check = self.empty_check();
         check.acknowledged = writes.tickets.len() as u64;
         check.acknowledged_holds = writes.holds;
         check.held_twice = writes.held_twice;
@@ -287,7 +286,7 @@ impl<'a> Checker<'a> {
         copies: &[std::sync::Arc<EventCopy>],
     ) -> anyhow::Result<Check> {
         let deadline = self.await_database().await?;
-        let mut check = self.begin();
+        let mut check = self.empty_check();
         let mut in_sql = 0;
         let bar = self.output.bar(copies.len() as u64, "events checked");
         for copy in copies {
@@ -327,7 +326,7 @@ impl<'a> Checker<'a> {
     /// Checks auctions.
     pub(crate) async fn bids(mut self, lots: &[std::sync::Arc<Lot>]) -> anyhow::Result<Check> {
         let deadline = self.await_database().await?;
-        let mut check = self.begin();
+        let mut check = self.empty_check();
         let mut in_sql = 0;
         let bar = self.output.bar(lots.len() as u64, "auctions checked");
         for lot in lots {

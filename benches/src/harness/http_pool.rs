@@ -78,9 +78,7 @@ impl HttpPool {
     }
 
     /// Sends a request, whose URI is a path, to the gateway that `turn` selects round-robin. Returns the status and the whole body.
-    ///
-    /// # Errors
-    /// See [`HttpError`]; it is unknown whether the request was executed.
+    /// After an error it is unknown whether the request was executed.
     pub(crate) async fn request(
         &self,
         turn: usize,

@@ -7,7 +7,7 @@ use nix::sys::time::TimeValLike;
 use serde::Serialize;
 
 /// Raises the limit of open files to the maximum, since each buyer's connection needs one.
-pub(crate) fn allow_open_files() {
+pub(crate) fn raise_open_files_limit() {
     if let Ok((_, most)) = getrlimit(Resource::RLIMIT_NOFILE) {
         // If this fails, the connections beyond the limit report their own errors.
         let _ = setrlimit(Resource::RLIMIT_NOFILE, most, most);

@@ -6,11 +6,12 @@ use std::time::{Duration, Instant};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use tokio::task::JoinSet;
 
+use crate::api::{Api, random_uuid};
 use crate::failure::Failure;
 use crate::harness::fault::Fault;
 use crate::harness::pace::{Pace, StopSignal};
 use crate::harness::recorder::Recorder;
-use crate::harness::session::{Session, Target};
+use crate::harness::session::{GatewayAddresses, Session};
 use crate::output::Output;
 use crate::sequence::Sequence;
 
@@ -41,9 +42,27 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
+    /// A plan for all gateways, with a random seed and no kill.
+    pub(crate) fn new(
+        api: &Api,
+        connections: u32,
+        rate: Option<u32>,
+        duration: Duration,
+    ) -> anyhow::Result<Self> {
+        Ok(Self {
+            gateways: api.gateways().to_vec(),
+            connections: connections as usize,
+            rate: rate.map(f64::from),
+            duration,
+            seed: random_uuid()?.as_u128() as u64,
+            fault: None,
+            stop: StopSignal::default(),
+        })
+    }
+
     /// Opens all connections in advance, so that no measured request waits for a handshake.
     pub(crate) async fn connect(&self, recorder: &Arc<Recorder>) -> anyhow::Result<Vec<Session>> {
-        let target = Arc::new(Target::new(&self.gateways)?);
+        let target = Arc::new(GatewayAddresses::new(&self.gateways)?);
         let sessions = (0..self.connections).map(|number| {
             let (target, recorder) = (Arc::clone(&target), Arc::clone(recorder));
             let mut sequence = Sequence::new(self.seed ^ ((number as u64) << 32));

@@ -23,11 +23,10 @@ const RETRY_PAUSE_MAX: Duration = Duration::from_millis(500);
 /// The cap on the retry delay that a gateway requests.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(5);
 
-/// The gateways.
 #[derive(Debug)]
-pub(crate) struct Target(Gateways);
+pub(crate) struct GatewayAddresses(Gateways);
 
-impl Target {
+impl GatewayAddresses {
     /// From addresses such as `http://127.0.0.1:7700`.
     pub(crate) fn new(gateways: &[String]) -> Result<Self, Failure> {
         Gateways::new(gateways)
@@ -77,7 +76,7 @@ fn lot_rejection(message: &str) -> Code {
 /// A connection that reconnects automatically.
 #[derive(Debug)]
 pub(crate) struct Session {
-    target: Arc<Target>,
+    target: Arc<GatewayAddresses>,
     recorder: Arc<Recorder>,
     number: usize,
     gateway: usize,
@@ -88,7 +87,7 @@ pub(crate) struct Session {
 
 impl Session {
     pub(crate) fn new(
-        target: Arc<Target>,
+        target: Arc<GatewayAddresses>,
         recorder: Arc<Recorder>,
         number: usize,
         user: Uuid,
@@ -105,7 +104,7 @@ impl Session {
     }
 
     /// Records all further requests in `recorder`.
-    pub(crate) fn counted_by(mut self, recorder: Arc<Recorder>) -> Self {
+    pub(crate) fn with_recorder(mut self, recorder: Arc<Recorder>) -> Self {
         self.recorder = recorder;
         self
     }
@@ -317,7 +316,7 @@ mod tests {
     async fn an_idle_session_moves_to_another_gateway_after_a_goodbye() {
         let (first, one) = gateway().await;
         let (second, other) = gateway().await;
-        let target = Arc::new(Target::new(&[one, other]).expect("addresses"));
+        let target = Arc::new(GatewayAddresses::new(&[one, other]).expect("addresses"));
         let start = Instant::now();
         let hour = Duration::from_secs(3_600);
         let recorder = Arc::new(Recorder::new(start, hour, 1).expect("bounds"));

@@ -49,12 +49,12 @@ impl Usage {
 
 /// The machine's cumulative busy and idle CPU time, in ticks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Processors {
+pub(crate) struct CpuTimes {
     busy: u64,
     idle: u64,
 }
 
-impl Processors {
+impl CpuTimes {
     /// The current totals; `None` if /proc/stat cannot be read.
     pub(crate) fn read() -> Option<Self> {
         Self::parse(&std::fs::read_to_string("/proc/stat").ok()?)
@@ -112,13 +112,13 @@ mod tests {
 
     #[test]
     fn processors_are_idle_while_they_wait_for_a_disk() {
-        let read = |line: &str| Processors::parse(&format!("{line}\ncpu0 1 1 1 1 1 1 1 1 1 1"));
+        let read = |line: &str| CpuTimes::parse(&format!("{line}\ncpu0 1 1 1 1 1 1 1 1 1 1"));
         let before = read("cpu  100 0 50 1000 20 0 5 5 60 0").expect("a line");
         let after = read("cpu  160 5 60 1070 50 1 6 18 99 0").expect("a line");
         assert!((after.busy_percent_since(before) - 47.368).abs() < 0.001);
         assert!(before.busy_percent_since(before) < 0.001);
         assert_eq!(read("cpu  100 x"), None);
-        assert!(Processors::read().is_some(), "of this machine");
+        assert!(CpuTimes::read().is_some(), "of this machine");
     }
 
     #[test]

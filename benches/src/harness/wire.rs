@@ -27,7 +27,6 @@ pub(crate) struct TicketsReply {
     pub(crate) tickets: Vec<TicketReply>,
 }
 
-/// One ticket.
 #[derive(Debug, Deserialize)]
 pub(crate) struct TicketReply {
     pub(crate) ticket_id: Uuid,

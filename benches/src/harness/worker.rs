@@ -44,7 +44,6 @@ impl Worker {
         Ok(())
     }
 
-    /// The next answer.
     pub(crate) async fn receive<T: DeserializeOwned>(&mut self) -> anyhow::Result<T> {
         let line = tokio::time::timeout(self.timeout, self.responses.next_line())
             .await

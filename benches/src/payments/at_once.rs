@@ -21,7 +21,7 @@ use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
 
 use super::Provider;
-use crate::harness::session::Target;
+use crate::harness::session::GatewayAddresses;
 use crate::harness::wire::BestReply;
 use crate::output::Output;
 use crate::sequence::Sequence;
@@ -88,7 +88,7 @@ impl AtOnceReport {
     }
 }
 
-fn took(times: &[Duration]) -> anyhow::Result<Percentiles> {
+fn percentiles(times: &[Duration]) -> anyhow::Result<Percentiles> {
     let mut histogram: Histogram<u64> = Histogram::new_with_bounds(1, LATENCY_MS_MAX, 3)?;
     for time in times {
         histogram.saturating_record(u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
@@ -124,7 +124,7 @@ struct Order {
 }
 
 struct Buyer {
-    target: Arc<Target>,
+    target: Arc<GatewayAddresses>,
     number: usize,
     user: Uuid,
     socket: Option<Socket>,
@@ -257,7 +257,7 @@ struct Shared {
 async fn buy(
     shared: Arc<Shared>,
     mut buyer: Buyer,
-    at_the_page: mpsc::Sender<()>,
+    at_payment_page: mpsc::Sender<()>,
     mut go: watch::Receiver<Instant>,
 ) -> anyhow::Result<BuyerOutcome> {
     let event_id = shared.plan.event_id;
@@ -278,13 +278,13 @@ async fn buy(
     let check_out = Request::CheckOut { event_id, hold_id };
     buyer.request(|id| check_out.write(id)).await?;
     let order = buyer
-        .until(|order| order.url.is_some() || is_over(order))
+        .until(|order| order.url.is_some() || has_outcome(order))
         .await;
     let url = order.url.clone();
     let url =
         url.with_context(|| format!("an order ended without a payment page: {}", order.stage))?;
     let page = began.elapsed();
-    at_the_page.send(()).await?;
+    at_payment_page.send(()).await?;
     // Keep reading, or the gateway closes the connection as dead.
     loop {
         tokio::select! {
@@ -309,7 +309,7 @@ async fn buy(
     };
     // Errors can be ignored: without the refresh, the update only arrives later.
     let _ = buyer.request(refresh).await;
-    let order = buyer.until(is_over).await;
+    let order = buyer.until(has_outcome).await;
     Ok(BuyerOutcome {
         page,
         tickets: paid.elapsed(),
@@ -318,7 +318,7 @@ async fn buy(
 }
 
 /// Whether the payment's outcome is known.
-fn is_over(order: &Order) -> bool {
+fn has_outcome(order: &Order) -> bool {
     !matches!(order.stage.as_str(), "opening" | "open" | "promised")
 }
 
@@ -328,7 +328,7 @@ impl AtOnceReport {
         provider: Arc<Provider>,
         plan: AtOncePlan,
     ) -> anyhow::Result<Self> {
-        let target = Arc::new(Target::new(&plan.gateways)?);
+        let target = Arc::new(GatewayAddresses::new(&plan.gateways)?);
         let people = plan.people;
         let mut sequence = Sequence::new(plan.seed);
         let shared = Arc::new(Shared {
@@ -337,7 +337,7 @@ impl AtOnceReport {
             connecting: Semaphore::new(CONNECTING_MAX),
             paying: Semaphore::new(PAYING_AT_A_TIME),
         });
-        let (at_the_page, mut arrived) = mpsc::channel(people.max(1));
+        let (at_payment_page, mut arrived) = mpsc::channel(people.max(1));
         let (start, go) = watch::channel(Instant::now());
         let mut buying = JoinSet::new();
         for number in 0..people {
@@ -350,9 +350,9 @@ impl AtOnceReport {
                 order: None,
             };
             let shared = Arc::clone(&shared);
-            buying.spawn(buy(shared, buyer, at_the_page.clone(), go.clone()));
+            buying.spawn(buy(shared, buyer, at_payment_page.clone(), go.clone()));
         }
-        drop((at_the_page, go));
+        drop((at_payment_page, go));
         let all = async {
             let bar = output.bar(people as u64, "buyers at the payment page");
             for _ in 0..people {
@@ -379,7 +379,7 @@ impl AtOnceReport {
             .context("timed out waiting for the outcome of some payments")??;
         ensure!(outcomes.len() == people, "some buyers were lost");
         let of = |time: fn(&BuyerOutcome) -> Duration| {
-            took(&outcomes.iter().map(time).collect::<Vec<_>>())
+            percentiles(&outcomes.iter().map(time).collect::<Vec<_>>())
         };
         let others = outcomes.iter().filter(|outcome| outcome.stage != "paid");
         let told_otherwise: Vec<String> = others.map(|outcome| outcome.stage.clone()).collect();

@@ -17,5 +17,5 @@ pub(crate) mod transfers;
 
 pub(crate) use at_once::{AtOncePlan, AtOnceReport};
 pub(crate) use buyers::{ActionCounts, BehaviourShares, BuyerHold, Buyers};
-pub(crate) use reconciliation::{Order, PaymentRecords, Reconciliation, orders, settled};
-pub(crate) use sandbox::{Provider, choose, top_up};
+pub(crate) use reconciliation::{Order, PaymentRecords, Reconciliation, await_settled, orders};
+pub(crate) use sandbox::{Provider, submit_payment_page, top_up};

@@ -104,8 +104,8 @@ impl Order {
         let own = own.filter(|refund| refund.payment_reference.is_none());
         let refunded = sum(own.map(|refund| &refund.money));
         let net = self.total.minor().ok().zip(refunded);
-        let worth = sum(self.tickets.iter().map(|ticket| &ticket.price));
-        net.is_none_or(|(total, refunded)| worth > Some(total - refunded))
+        let tickets_price = sum(self.tickets.iter().map(|ticket| &ticket.price));
+        net.is_none_or(|(total, refunded)| tickets_price > Some(total - refunded))
     }
 
     fn is_paid(&self) -> bool {
@@ -178,7 +178,7 @@ async fn resolve_as_host(api: &Api, event_id: Uuid, orders: &[Order]) -> anyhow:
 }
 
 /// Waits until no payment or refund of an event is pending. Late payments may arrive until `last`.
-pub(crate) async fn settled(
+pub(crate) async fn await_settled(
     output: Output,
     api: &Api,
     provider: &Provider,
@@ -188,18 +188,22 @@ pub(crate) async fn settled(
     let bar = output.bar(1, "orders settled");
     loop {
         let mut orders: Vec<Order> = orders(api, event_id).await?;
-        let book = provider.book(event_id).await?;
-        fill_payment_references(&mut orders, &book);
+        let provider_payments = provider.payments(event_id).await?;
+        fill_payment_references(&mut orders, &provider_payments);
         let settled = orders.iter().filter(|order| order.is_settled()).count();
         bar.set_length(orders.len() as u64);
         bar.set_position(settled as u64);
-        let is_quiet = settled == orders.len() && !book.iter().any(Payment::is_under_way);
+        let is_quiet =
+            settled == orders.len() && !provider_payments.iter().any(Payment::is_under_way);
         let is_over = (is_quiet || Instant::now() > last)
             && settled == orders.len()
-            && differences(&orders, &book, None).is_empty();
+            && differences(&orders, &provider_payments, None).is_empty();
         if is_over || Instant::now() > last + SETTLE_TIMEOUT {
             bar.finish_and_clear();
-            return Ok(PaymentRecords { orders, book });
+            return Ok(PaymentRecords {
+                orders,
+                provider_payments,
+            });
         }
         resolve_as_host(api, event_id, &orders).await?;
         tokio::time::sleep(POLL_PAUSE).await;
@@ -210,7 +214,7 @@ pub(crate) async fn settled(
 #[derive(Debug)]
 pub(crate) struct PaymentRecords {
     orders: Vec<Order>,
-    book: Vec<Payment>,
+    provider_payments: Vec<Payment>,
 }
 
 impl PaymentRecords {
@@ -221,13 +225,13 @@ impl PaymentRecords {
         provider: &Provider,
         event_id: Uuid,
     ) -> anyhow::Result<bool> {
-        Ok(provider.book(event_id).await? == self.book)
+        Ok(provider.payments(event_id).await? == self.provider_payments)
     }
 }
 
 /// Fills in each order's payment reference, which the grid shows only to the buyer. It is the order's paid payment that no refund
 /// names separately.
-fn fill_payment_references(orders: &mut [Order], book: &[Payment]) {
+fn fill_payment_references(orders: &mut [Order], provider_payments: &[Payment]) {
     for order in orders {
         let is_own = |payment: &&Payment| {
             let name = Some(payment.reference.as_str());
@@ -236,7 +240,7 @@ fn fill_payment_references(orders: &mut [Order], book: &[Payment]) {
                 && payment.is_paid()
                 && !refunds.any(|refund| refund.payment_reference.as_deref() == name)
         };
-        let own = book.iter().find(is_own);
+        let own = provider_payments.iter().find(is_own);
         order.payment_reference = own.map(|payment| payment.reference.clone());
     }
 }
@@ -260,13 +264,13 @@ fn refunded_by_grid(orders: &[Order]) -> BTreeMap<&str, i64> {
 /// Describes the differences between the grid, the provider and SQL.
 fn differences(
     orders: &[Order],
-    book: &[Payment],
-    written: Option<&[WrittenOrder]>,
+    provider_payments: &[Payment],
+    sql_orders: Option<&[WrittenOrder]>,
 ) -> Vec<String> {
     let mut found = Vec::new();
     let mut refunded_by_grid = refunded_by_grid(orders);
     let mut payments: BTreeMap<Uuid, Vec<&Payment>> = BTreeMap::new();
-    for payment in book {
+    for payment in provider_payments {
         payments
             .entry(payment.payment_id)
             .or_default()
@@ -300,8 +304,8 @@ fn differences(
     let orphans = orphans.filter(|payment| payment.is_paid());
     found
         .extend(orphans.map(|payment| format!("{} was paid, but has no order", payment.reference)));
-    if let Some(written) = written {
-        found.extend(sql_differences(orders, written));
+    if let Some(sql_orders) = sql_orders {
+        found.extend(sql_differences(orders, sql_orders));
     }
     found
 }
@@ -318,7 +322,7 @@ fn differences_of(order: &Order, payments: &[&Payment]) -> Vec<String> {
     let at_provider = of_all(Payment::paid).zip(of_all(Payment::reversed));
     let at_provider = at_provider.map(|(paid, refunded)| paid - refunded);
     let net = at_provider.zip(order.net_outside_provider());
-    let net = net.map(|(provider, beside)| provider + beside);
+    let net = net.map(|(provider, outside)| provider + outside);
     let prices = sum(order.tickets.iter().map(|ticket| &ticket.price));
     // The net amount paid must equal the price of the remaining tickets.
     if net.is_none() || prices != net {
@@ -349,9 +353,9 @@ fn differences_of(order: &Order, payments: &[&Payment]) -> Vec<String> {
 }
 
 /// Describes the differences between SQL and the grid.
-fn sql_differences(orders: &[Order], written: &[WrittenOrder]) -> Vec<String> {
+fn sql_differences(orders: &[Order], sql_orders: &[WrittenOrder]) -> Vec<String> {
     let rows: BTreeMap<Uuid, &WrittenOrder> =
-        written.iter().map(|row| (row.order_id, row)).collect();
+        sql_orders.iter().map(|row| (row.order_id, row)).collect();
     let matches_row = |order: &Order, row: &WrittenOrder| {
         let currency = &order.total.currency;
         row.stage == order.stage
@@ -366,7 +370,7 @@ fn sql_differences(orders: &[Order], written: &[WrittenOrder]) -> Vec<String> {
         (!matches_row).then(|| format!("{} is in SQL as {row:?}", order.order_id))
     });
     let mut found: Vec<String> = others.collect();
-    if written.len() != orders.len() {
+    if sql_orders.len() != orders.len() {
         found.push("SQL has a different number of orders".to_owned());
     }
     found
@@ -395,11 +399,14 @@ pub(crate) struct Reconciliation {
 
 impl Reconciliation {
     pub(crate) fn compare(
-        PaymentRecords { orders, book }: &PaymentRecords,
-        written: Option<&[WrittenOrder]>,
+        PaymentRecords {
+            orders,
+            provider_payments,
+        }: &PaymentRecords,
+        sql_orders: Option<&[WrittenOrder]>,
         map: &SeatMap,
     ) -> Self {
-        let mut differences = differences(orders, book, written);
+        let mut differences = differences(orders, provider_payments, sql_orders);
         let seats_sold: usize = orders.iter().map(|order| order.tickets.len()).sum();
         if map.count(b's') != seats_sold as u64 {
             let sold = map.count(b's');
@@ -412,7 +419,7 @@ impl Reconciliation {
             *stages.entry(order.stage.clone()).or_default() += 1;
         }
         let mut tries: BTreeMap<Uuid, u64> = BTreeMap::new();
-        for payment in book {
+        for payment in provider_payments {
             *tries.entry(payment.payment_id).or_default() += 1;
         }
         let mut other_refunds = BTreeMap::new();
@@ -421,8 +428,13 @@ impl Reconciliation {
             *other_refunds.entry(detail).or_default() += 1;
         }
         let currency = orders.first().map_or("", |order| &order.total.currency);
-        let digits = minor("1", currency).unwrap_or(1);
-        let shown = |sum: i64| format!("{} {currency}", grouped((sum / digits).unsigned_abs()));
+        let minor_per_unit = minor("1", currency).unwrap_or(1);
+        let format_amount = |sum: i64| {
+            format!(
+                "{} {currency}",
+                grouped((sum / minor_per_unit).unsigned_abs())
+            )
+        };
         let ok = differences.is_empty();
         let more = differences.len().saturating_sub(DIFFERENCES_LISTED_MAX);
         differences.truncate(DIFFERENCES_LISTED_MAX);
@@ -433,12 +445,12 @@ impl Reconciliation {
             ok,
             stages,
             seats_sold: seats_sold as u64,
-            paid: shown(book.iter().filter_map(Payment::paid).sum()),
+            paid: format_amount(provider_payments.iter().filter_map(Payment::paid).sum()),
             refunds: refunded.count() as u64,
-            sent_back: shown(book.iter().filter_map(Payment::reversed).sum()),
+            sent_back: format_amount(provider_payments.iter().filter_map(Payment::reversed).sum()),
             other_refunds,
             paid_in_tries: tries.values().filter(|tries| **tries > 1).count() as u64,
-            sql: written.is_some(),
+            sql: sql_orders.is_some(),
             differences,
         }
     }
@@ -574,7 +586,7 @@ mod tests {
             from_wallet,
         ];
         let sent = |amount| part(amount, "sent");
-        let book = vec![
+        let provider_payments = vec![
             payment(1, "paid", none(), json!([part("20.00", "won")])),
             payment(
                 2,
@@ -590,7 +602,7 @@ mod tests {
             less,
             named_payment("declined before", 1, "declined", none(), none()),
         ];
-        let written = vec![
+        let sql_orders = vec![
             row(1, "paid", "0", 2),
             row(2, "paid", "10.00", 1),
             row(3, "too_late", "20.00", 0),
@@ -600,15 +612,18 @@ mod tests {
             row(7, "paid", "10.00", 1),
             row(8, "paid", "0", 2),
         ];
-        (orders, book, written)
+        (orders, provider_payments, sql_orders)
     }
 
     const NONE: [String; 0] = [];
 
     #[test]
     fn consistent_records_reconcile_and_each_inconsistency_is_reported() {
-        let (orders, book, written) = consistent_records();
-        assert_eq!(differences(&orders, &book, Some(&written)), NONE);
+        let (orders, provider_payments, sql_orders) = consistent_records();
+        assert_eq!(
+            differences(&orders, &provider_payments, Some(&sql_orders)),
+            NONE
+        );
         let none = || json!([]);
         let sent = || json!([part("20.00", "sent")]);
         for (place, wrong) in [
@@ -642,9 +657,9 @@ mod tests {
                 named_payment("without an order", 9, "paid", none(), none()),
             ),
         ] {
-            let mut book = book.clone();
-            book[place] = wrong;
-            let found = differences(&orders, &book, None);
+            let mut provider_payments = provider_payments.clone();
+            provider_payments[place] = wrong;
+            let found = differences(&orders, &provider_payments, None);
             assert_ne!(found, NONE, "payment {place}");
         }
         for (place, wrong) in [
@@ -664,31 +679,38 @@ mod tests {
         ] {
             let mut orders = orders.clone();
             orders[place] = wrong;
-            assert_ne!(differences(&orders, &book, None), NONE, "order {place}");
+            assert_ne!(
+                differences(&orders, &provider_payments, None),
+                NONE,
+                "order {place}"
+            );
         }
         for wrong in [
             row(4, "paid", "0", 0),
             row(4, "lapsed", "0", 1),
             row(5, "lapsed", "0", 0),
         ] {
-            let mut written = written.clone();
-            written[3] = wrong;
-            assert_ne!(differences(&orders, &book, Some(&written)), NONE);
+            let mut sql_orders = sql_orders.clone();
+            sql_orders[3] = wrong;
+            assert_ne!(
+                differences(&orders, &provider_payments, Some(&sql_orders)),
+                NONE
+            );
         }
     }
 
     #[test]
     fn the_refund_of_a_second_payment_must_name_that_payment() {
-        let (mut orders, mut book, _) = consistent_records();
+        let (mut orders, mut provider_payments, _) = consistent_records();
         let sent = json!([part("20.00", "sent")]);
-        book.push(named_payment("old page", 1, "paid", sent, json!([])));
-        assert_ne!(differences(&orders, &book, None), NONE);
+        provider_payments.push(named_payment("old page", 1, "paid", sent, json!([])));
+        assert_ne!(differences(&orders, &provider_payments, None), NONE);
         let mut refund = sent_refund("20.00", None);
         refund["payment_reference"] = json!("old page");
         orders[0].refunds = serde_json::from_value(json!([refund])).expect("refunds");
-        assert_eq!(differences(&orders, &book, None), NONE);
+        assert_eq!(differences(&orders, &provider_payments, None), NONE);
         refund["payment_reference"] = json!("unknown");
         orders[0].refunds = serde_json::from_value(json!([refund])).expect("refunds");
-        assert_ne!(differences(&orders, &book, None), NONE);
+        assert_ne!(differences(&orders, &provider_payments, None), NONE);
     }
 }

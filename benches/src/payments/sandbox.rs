@@ -108,7 +108,7 @@ pub(crate) async fn top_up(api: &Api, minor: i64, choice: &str) -> anyhow::Resul
             .filter_map(|payment| payment.url.clone());
         match (urls.next(), &page_url) {
             (Some(url), None) => {
-                choose(&http_client::plain(), &url, choice).await?;
+                submit_payment_page(&http_client::plain(), &url, choice).await?;
                 page_url = Some(url);
             }
             (None, Some(url)) => return Ok(url.clone()),
@@ -126,7 +126,11 @@ pub(crate) async fn top_up(api: &Api, minor: i64, choice: &str) -> anyhow::Resul
 }
 
 /// Submits a choice on a payment page: `pay` or `decline`.
-pub(crate) async fn choose(http: &reqwest::Client, url: &str, choice: &str) -> anyhow::Result<()> {
+pub(crate) async fn submit_payment_page(
+    http: &reqwest::Client,
+    url: &str,
+    choice: &str,
+) -> anyhow::Result<()> {
     let page = http.post(url);
     let page = page.header("content-type", "application/x-www-form-urlencoded");
     let chosen = page.body(format!("choice={choice}")).send().await?;
@@ -157,7 +161,7 @@ impl Provider {
 
     /// Pays at a payment's page.
     pub(super) async fn pay(&self, url: &str) -> anyhow::Result<()> {
-        choose(&self.http, url, "pay").await
+        submit_payment_page(&self.http, url, "pay").await
     }
 
     /// The completed payments for an event, each with its order ID.
@@ -165,7 +169,7 @@ impl Provider {
         &self,
         event_id: Uuid,
     ) -> anyhow::Result<Vec<(Uuid, Money)>> {
-        let paid = self.book(event_id).await?.into_iter();
+        let paid = self.payments(event_id).await?.into_iter();
         let paid = paid.filter(Payment::is_paid).map(|payment| {
             let (amount, currency) = (payment.amount, payment.currency);
             (payment.payment_id, Money { amount, currency })
@@ -174,10 +178,10 @@ impl Provider {
     }
 
     /// The provider's records of all payments for an event.
-    pub(super) async fn book(&self, event_id: Uuid) -> anyhow::Result<Vec<Payment>> {
-        let book = self.http.get(format!("{}/book", self.origin)).send();
-        let mut book: Vec<Payment> = book.await?.error_for_status()?.json().await?;
-        book.retain(|payment| payment.entity == event_id);
-        Ok(book)
+    pub(super) async fn payments(&self, event_id: Uuid) -> anyhow::Result<Vec<Payment>> {
+        let payments = self.http.get(format!("{}/book", self.origin)).send();
+        let mut payments: Vec<Payment> = payments.await?.error_for_status()?.json().await?;
+        payments.retain(|payment| payment.entity == event_id);
+        Ok(payments)
     }
 }

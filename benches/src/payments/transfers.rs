@@ -26,7 +26,7 @@ use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
 
 use crate::api::Api;
-use crate::harness::session::Target;
+use crate::harness::session::GatewayAddresses;
 use crate::output::{Output, grouped, table};
 use crate::payments::top_up;
 use crate::sequence::Sequence;
@@ -117,12 +117,11 @@ impl Zipf {
 }
 
 struct Bank {
-    target: Target,
+    target: GatewayAddresses,
     treasurer: Uuid,
     accounts: Vec<Uuid>,
     /// The balances expected from the acknowledged transfers, in cents.
     balances: Vec<AtomicI64>,
-    treasury: AtomicI64,
     keys: AtomicU64,
     seed: u64,
 }
@@ -159,11 +158,10 @@ impl Bank {
         text.into()
     }
 
-    fn book(&self, transfer: Transfer) {
-        match transfer.from {
-            Some(from) => self.balances[from].fetch_sub(transfer.minor, Ordering::Relaxed),
-            None => self.treasury.fetch_sub(transfer.minor, Ordering::Relaxed),
-        };
+    fn record_transfer(&self, transfer: Transfer) {
+        if let Some(from) = transfer.from {
+            self.balances[from].fetch_sub(transfer.minor, Ordering::Relaxed);
+        }
         self.balances[transfer.to].fetch_add(transfer.minor, Ordering::Relaxed);
     }
 
@@ -186,7 +184,7 @@ struct TransferResponse {
 }
 
 struct ConnectionCounts {
-    moved: u64,
+    succeeded: u64,
     refused: u64,
     repeated: u64,
     latency: Histogram<u64>,
@@ -206,7 +204,7 @@ async fn run_connection(
     mut next: impl FnMut(&Bank) -> Option<Vec<Transfer>> + Send,
 ) -> anyhow::Result<ConnectionCounts> {
     let mut counted = ConnectionCounts {
-        moved: 0,
+        succeeded: 0,
         refused: 0,
         repeated: 0,
         latency: Histogram::new_with_bounds(1, 120_000_000, 3)?,
@@ -300,8 +298,8 @@ fn handle_response(
             .context("a response names no transfer of its batch")?;
         match code.as_deref() {
             None => {
-                counted.moved += 1;
-                bank.book(transfer);
+                counted.succeeded += 1;
+                bank.record_transfer(transfer);
             }
             Some("insufficient_funds") => counted.refused += 1,
             Some("overloaded" | "unavailable" | "rate_limited") => to_retry.push_back(transfer),
@@ -336,8 +334,8 @@ async fn fund(bank: &Arc<Bank>, plan: &TransferPlan, output: Output) -> anyhow::
         };
         workers.spawn(run_connection(Arc::clone(bank), number, 4, next));
     }
-    while let Some(worked) = workers.join_next().await {
-        worked??;
+    while let Some(finished) = workers.join_next().await {
+        finished??;
     }
     bar.finish_and_clear();
     Ok(())
@@ -373,10 +371,10 @@ async fn phase(bank: &Arc<Bank>, plan: &TransferPlan, alpha: f64) -> anyhow::Res
     }
     let mut latency = Histogram::<u64>::new_with_bounds(1, 120_000_000, 3)?;
     let (mut transfers, mut refused, mut repeated) = (0, 0, 0);
-    while let Some(worked) = workers.join_next().await {
-        let counted = worked??;
+    while let Some(finished) = workers.join_next().await {
+        let counted = finished??;
         latency.add(&counted.latency)?;
-        transfers += counted.moved;
+        transfers += counted.succeeded;
         refused += counted.refused;
         repeated += counted.repeated;
     }
@@ -453,11 +451,10 @@ pub(crate) async fn run(
 ) -> anyhow::Result<TransfersReport> {
     let mut random = Sequence::new(plan.seed);
     let bank = Arc::new(Bank {
-        target: Target::new(&plan.gateways)?,
+        target: GatewayAddresses::new(&plan.gateways)?,
         treasurer,
         accounts: (0..plan.accounts).map(|_| random.uuid()).collect(),
         balances: (0..plan.accounts).map(|_| AtomicI64::new(0)).collect(),
-        treasury: AtomicI64::new(0),
         keys: AtomicU64::new(0),
         seed: plan.seed,
     });

@@ -76,21 +76,21 @@ struct Memory {
 }
 
 /// Samples the nodes' memory.
-struct Meter<'a> {
+struct MemoryMeter<'a> {
     env: ScriptEnv<'a>,
     /// The latest samples of each node.
     latest: BTreeMap<NodeId, VecDeque<u64>>,
-    most: BTreeMap<NodeId, u64>,
+    peaks: BTreeMap<NodeId, u64>,
 }
 
-impl<'a> Meter<'a> {
+impl<'a> MemoryMeter<'a> {
     fn new(env: ScriptEnv<'a>) -> anyhow::Result<Self> {
         let grid = env.data_dir.read()?;
         let nodes = grid.iter().flat_map(|grid| &grid.nodes);
         Ok(Self {
             env,
             latest: nodes.map(|node| (node.id, VecDeque::new())).collect(),
-            most: BTreeMap::new(),
+            peaks: BTreeMap::new(),
         })
     }
 
@@ -104,8 +104,8 @@ impl<'a> Meter<'a> {
             if latest.len() > MEMORY_SAMPLES {
                 latest.pop_front();
             }
-            let most = self.most.entry(*node).or_default();
-            *most = mib.max(*most);
+            let peaks = self.peaks.entry(*node).or_default();
+            *peaks = mib.max(*peaks);
         }
     }
 
@@ -170,20 +170,20 @@ pub(crate) async fn script(
     must_be_private(database).await?;
     // A new database has no tables until the first pump has connected.
     await_running(env.api, RUN_WAIT).await?;
-    let mut meter = Meter::new(env)?;
+    let mut meter = MemoryMeter::new(env)?;
     let bar = env.output.bar(plan.expected().as_secs(), "seconds");
     meter.sample_for(plan.warm_up).await;
     bar.set_position(plan.warm_up.as_secs());
     // Use medians, so that memory freed between two samples does not count as growth.
     let before = meter.medians();
-    meter.most.clear();
+    meter.peaks.clear();
     recorder.take_window()?;
     let before_outage: Places = database.query(&DatabaseQuery::HideServer).await?;
     meter.sample_for(plan.away).await;
     let window = recorder.take_window()?;
     stop.end();
     bar.finish_and_clear();
-    let (end, most) = (meter.medians(), meter.most.clone());
+    let (end, peaks) = (meter.medians(), meter.peaks.clone());
     let backlog_mib = backlog(env.api).await?;
     // Wait for the last responses, so that the catch-up target is final.
     tokio::time::sleep(env.calm).await;
@@ -203,14 +203,14 @@ pub(crate) async fn script(
             changes_per_s: database.query(&rate).await?,
         });
     }
-    let most_bare = bare.iter().map(|rate| rate.changes_per_s);
-    let most_bare = most_bare.fold(1.0, f64::max);
+    let best_raw_rate = bare.iter().map(|rate| rate.changes_per_s);
+    let best_raw_rate = best_raw_rate.fold(1.0, f64::max);
     let memory = before.iter().map(|(node, before_mib)| {
         let at = |of: &BTreeMap<NodeId, u64>| of.get(node).copied().unwrap_or(0);
         let memory = Memory {
             before_mib: *before_mib,
             end_mib: at(&end),
-            most_mib: at(&most),
+            most_mib: at(&peaks),
         };
         (*node, memory)
     });
@@ -223,7 +223,7 @@ pub(crate) async fn script(
         caught_up_in_ms: millis(caught_up.took),
         first_commit_after_ms: millis(caught_up.first_after),
         changes_per_s: caught_up.changes_per_s,
-        part_of_bare: caught_up.changes_per_s / most_bare,
+        part_of_bare: caught_up.changes_per_s / best_raw_rate,
         bare,
         goal_per_s: RATE_GOAL_PER_S,
         met: caught_up.changes_per_s >= RATE_GOAL_PER_S,
@@ -234,10 +234,10 @@ pub(crate) async fn script(
 
 async fn applied(api: &Api) -> anyhow::Result<Places> {
     let applied = ClusterView::fetch(api).await?.applied();
-    let place = |(partition, index): (u32, u64)| {
+    let checkpoint = |(partition, index): (u32, u64)| {
         anyhow::Ok((i32::try_from(partition)?, i64::try_from(index)?))
     };
-    applied.into_iter().map(place).collect()
+    applied.into_iter().map(checkpoint).collect()
 }
 
 async fn backlog(api: &Api) -> anyhow::Result<BTreeMap<NodeId, u64>> {
@@ -262,11 +262,11 @@ async fn catch_up(
     before_outage: &Places,
     wanted: &Places,
 ) -> anyhow::Result<CaughtUp> {
-    let back = Instant::now();
+    let restored_at = Instant::now();
     let missing = |checkpoints: &Places| -> i64 {
         let each = wanted.iter().map(|(partition, wanted)| {
-            let place = checkpoints.get(partition).copied().unwrap_or(0);
-            (wanted - place).max(0)
+            let checkpoint = checkpoints.get(partition).copied().unwrap_or(0);
+            (wanted - checkpoint).max(0)
         });
         each.sum()
     };
@@ -284,17 +284,17 @@ async fn catch_up(
             .last()
             .is_none_or(|(_, known)| *known != checkpoints)
         {
-            history.push((back.elapsed(), checkpoints));
+            history.push((restored_at.elapsed(), checkpoints));
         }
         bar.set_position(u64::try_from(entries - left).unwrap_or(0));
         if left < entries && first_after.is_none() {
             // The first commit happened since the previous poll.
-            first_after = Some(back.elapsed().saturating_sub(CHECKPOINT_PERIOD));
+            first_after = Some(restored_at.elapsed().saturating_sub(CHECKPOINT_PERIOD));
         }
         if left == 0 {
             break;
         }
-        if back.elapsed() > CATCH_UP_WAIT {
+        if restored_at.elapsed() > CATCH_UP_WAIT {
             let text =
                 format!("the database is still {left} log entries behind; see `grid pump status`");
             return Err(Failure::Database(text).into());
@@ -308,11 +308,11 @@ async fn catch_up(
         last.all(|(partition, index)| {
             checkpoints
                 .get(partition)
-                .is_some_and(|place| place >= index)
+                .is_some_and(|checkpoint| checkpoint >= index)
         })
     };
     let took = history.iter().find(has_all).map(|(at, _)| *at);
-    let took = took.unwrap_or_else(|| back.elapsed());
+    let took = took.unwrap_or_else(|| restored_at.elapsed());
     let first_after = first_after.unwrap_or(took);
     let after = DatabaseQuery::ChangesAfter(before_outage.clone());
     let changes: i64 = database.query(&after).await?;

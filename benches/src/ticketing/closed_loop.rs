@@ -16,8 +16,7 @@ use uuid::Uuid;
 use crate::api::Api;
 use crate::harness::pace::Pace;
 use crate::harness::plan::{Plan, START_PAUSE};
-use crate::harness::recorder::Kind;
-use crate::harness::recorder::Recorder;
+use crate::harness::recorder::{Kind, Recorder};
 use crate::harness::session::{Outcome, Session};
 use crate::harness::wire::HoldReply;
 use crate::output::Output;
@@ -28,9 +27,9 @@ use crate::ticketing::venue::{EventView, create};
 /// Copies that are ready before they are needed.
 const COPIES_AHEAD: u64 = 3;
 /// The hold rate for which copies are created before the measurement starts.
-const HOLDS_FORESEEN_PER_S: f64 = 40_000.0;
+const EXPECTED_HOLDS_PER_S: f64 = 40_000.0;
 /// The most seats that are created before the measurement starts.
-const SEATS_FORESEEN_MAX: f64 = 600_000.0;
+const INITIAL_SEATS_MAX: f64 = 600_000.0;
 const POLL_PAUSE: Duration = Duration::from_millis(20);
 
 /// The state of a seat's hold, as the client knows it.
@@ -59,7 +58,7 @@ impl EventCopy {
         let seats = self.seats.iter().enumerate();
         seats
             .filter(move |(_, seat)| seat.load(Ordering::Relaxed) == wanted)
-            .map(|(place, _)| place)
+            .map(|(seat_index, _)| seat_index)
     }
 }
 
@@ -83,14 +82,14 @@ impl SeatSupply {
 
     async fn copy(&self, number: usize) -> Option<Arc<EventCopy>> {
         loop {
-            let made = self.copy_added.notified();
+            let added = self.copy_added.notified();
             if let Some(copy) = self.existing_copy(number) {
                 return Some(copy);
             }
             if self.failed.load(Ordering::Relaxed) {
                 return None;
             }
-            made.await;
+            added.await;
         }
     }
 
@@ -109,7 +108,7 @@ impl SeatSupply {
         self.copy_added.notify_waiters();
     }
 
-    fn made(&self) -> u64 {
+    fn copy_count(&self) -> u64 {
         self.copies
             .read()
             .unwrap_or_else(PoisonError::into_inner)
@@ -124,7 +123,7 @@ impl SeatSupply {
 async fn hold_seats(mut session: Session, supply: Arc<SeatSupply>, mut pace: Pace) {
     let mut current: Option<(usize, Arc<EventCopy>)> = None;
     while let Some(due) = session.next_due(&mut pace).await {
-        let (number, place) = supply.take();
+        let (number, seat_index) = supply.take();
         let copy = match &current {
             Some((known, copy)) if *known == number => Arc::clone(copy),
             _ => match supply.copy(number).await {
@@ -134,12 +133,12 @@ async fn hold_seats(mut session: Session, supply: Arc<SeatSupply>, mut pace: Pac
         };
         let request = Request::HoldSeats {
             event_id: copy.event_id,
-            labels: &[&supply.labels[place]],
+            labels: &[&supply.labels[seat_index]],
             pass: None,
         };
         match session.request::<HoldReply>(Kind::Hold, request, due).await {
-            Outcome::Reply(_) => copy.seats[place].store(ACKNOWLEDGED, Ordering::Relaxed),
-            Outcome::Unknown => copy.seats[place].store(OUTCOME_UNKNOWN, Ordering::Relaxed),
+            Outcome::Reply(_) => copy.seats[seat_index].store(ACKNOWLEDGED, Ordering::Relaxed),
+            Outcome::Unknown => copy.seats[seat_index].store(OUTCOME_UNKNOWN, Ordering::Relaxed),
             Outcome::Rejected => {}
         }
         current = Some((number, copy));
@@ -155,11 +154,11 @@ async fn make_copies(
     end: Instant,
 ) -> anyhow::Result<()> {
     while Instant::now() < end {
-        if supply.made() >= supply.needed() {
+        if supply.copy_count() >= supply.needed() {
             tokio::time::sleep(POLL_PAUSE).await;
             continue;
         }
-        let number = u32::try_from(supply.made() + 1).unwrap_or(u32::MAX);
+        let number = u32::try_from(supply.copy_count() + 1).unwrap_or(u32::MAX);
         match create(api, &event.copy(map, number, false)).await {
             Ok(event_id) => supply.add(event_id),
             Err(error) => {
@@ -187,8 +186,8 @@ pub(crate) async fn run(
         copy_added: Notify::new(),
         failed: AtomicBool::new(false),
     });
-    let foreseen = plan.duration.as_secs_f64() * HOLDS_FORESEEN_PER_S;
-    let initial_copies = foreseen.min(SEATS_FORESEEN_MAX) / map.labels.len().max(1) as f64;
+    let expected_holds = plan.duration.as_secs_f64() * EXPECTED_HOLDS_PER_S;
+    let initial_copies = expected_holds.min(INITIAL_SEATS_MAX) / map.labels.len().max(1) as f64;
     for number in 1..=(initial_copies.ceil() as u32).max(COPIES_AHEAD as u32) {
         supply.add(create(api, &event.copy(map, number, false)).await?);
     }
@@ -200,7 +199,7 @@ pub(crate) async fn run(
     let recorder = Arc::new(Recorder::new(start, plan.duration, 1)?);
     let mut tasks = JoinSet::new();
     for (number, session) in sessions.into_iter().enumerate() {
-        let session = session.counted_by(Arc::clone(&recorder));
+        let session = session.with_recorder(Arc::clone(&recorder));
         tasks.spawn(hold_seats(
             session,
             Arc::clone(&supply),

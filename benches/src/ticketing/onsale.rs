@@ -16,8 +16,7 @@ use uuid::Uuid;
 
 use crate::harness::pace::Pace;
 use crate::harness::plan::{Plan, START_PAUSE};
-use crate::harness::recorder::Kind;
-use crate::harness::recorder::Recorder;
+use crate::harness::recorder::{Kind, Recorder};
 use crate::harness::session::{Outcome, Session};
 use crate::harness::wire::{AnyReply, BestReply, HoldReply, TicketsReply};
 use crate::output::Output;
@@ -25,7 +24,7 @@ use crate::payments::{self, Buyers};
 use crate::seat_map::SeatMap;
 use crate::sequence::Sequence;
 use crate::ticketing::ledger::{AcknowledgedWrites, Ledger, Sold};
-use crate::ticketing::venue::{places, rows};
+use crate::ticketing::venue::{rows, seat_indexes};
 
 /// The share of holds that ask for the best available seats.
 const BEST_AVAILABLE_PERCENT: u64 = 15;
@@ -42,7 +41,7 @@ struct Sale {
     event_id: Uuid,
     labels: Vec<String>,
     rows: Vec<Range<u32>>,
-    places: FixedHashMap<String, u32>,
+    seat_indexes: FixedHashMap<String, u32>,
     ledger: Ledger,
     limit: u32,
     start: Instant,
@@ -54,8 +53,8 @@ struct Sale {
 }
 
 impl Sale {
-    fn new(offer: EventOnSale, start: Instant, pacing: SalePace) -> Self {
-        let map = offer.map;
+    fn new(on_sale: EventOnSale, start: Instant, pacing: SalePace) -> Self {
+        let map = on_sale.map;
         let ledger = Ledger::new(map.labels.len());
         for (seat, state) in (0u32..).zip(&map.states) {
             if *state == b's' {
@@ -63,11 +62,11 @@ impl Sale {
             }
         }
         Self {
-            event_id: offer.event_id,
+            event_id: on_sale.event_id,
             rows: rows(&map.labels),
-            places: places(&map.labels),
+            seat_indexes: seat_indexes(&map.labels),
             ledger,
-            limit: offer.limit,
+            limit: on_sale.limit,
             start,
             for_sale: (map.count(b'a') as f64 * pacing.share) as u64,
             pacing,
@@ -177,11 +176,11 @@ impl Buyer {
                 .await
             {
                 Outcome::Reply(reply) => {
-                    let places = &self.sale.places;
+                    let seat_indexes = &self.sale.seat_indexes;
                     let seats = reply
                         .seats
                         .iter()
-                        .filter_map(|label| places.get(label).copied())
+                        .filter_map(|label| seat_indexes.get(label).copied())
                         .collect();
                     ActiveHold {
                         hold_id: reply.hold_id,
@@ -241,7 +240,7 @@ impl Buyer {
                     // The check reports a ticket for an unknown seat as missing.
                     let seat = self
                         .sale
-                        .places
+                        .seat_indexes
                         .get(&ticket.seat)
                         .copied()
                         .unwrap_or(u32::MAX);
@@ -362,17 +361,17 @@ impl RunningSales {
     /// Connects the buyers, assigns them to the events round-robin, and starts them.
     pub(crate) async fn open(
         plan: &Plan,
-        offers: Vec<EventOnSale>,
+        events_on_sale: Vec<EventOnSale>,
         pacing: SalePace,
     ) -> anyhow::Result<Self> {
-        Self::open_with_recorder(None, plan, offers, pacing).await
+        Self::open_with_recorder(None, plan, events_on_sale, pacing).await
     }
 
     /// Like [`Self::open`]. With a recorder, the requests are counted together with those of other buyers.
     pub(crate) async fn open_with_recorder(
         recorder: Option<Arc<Recorder>>,
         plan: &Plan,
-        offers: Vec<EventOnSale>,
+        events_on_sale: Vec<EventOnSale>,
         pacing: SalePace,
     ) -> anyhow::Result<Self> {
         // Connecting takes time, so the real recorder starts afterwards.
@@ -381,16 +380,16 @@ impl RunningSales {
         let start = Instant::now() + START_PAUSE;
         let recorder = match recorder {
             Some(shared) => shared,
-            None => Arc::new(Recorder::new(start, plan.duration, offers.len())?),
+            None => Arc::new(Recorder::new(start, plan.duration, events_on_sale.len())?),
         };
-        let sales: Vec<Arc<Sale>> = offers
+        let sales: Vec<Arc<Sale>> = events_on_sale
             .into_iter()
-            .map(|offer| Arc::new(Sale::new(offer, start, pacing.clone())))
+            .map(|on_sale| Arc::new(Sale::new(on_sale, start, pacing.clone())))
             .collect();
         let mut tasks = JoinSet::new();
         for (number, session) in sessions.into_iter().enumerate() {
             let buyer = Buyer {
-                session: session.counted_by(Arc::clone(&recorder)),
+                session: session.with_recorder(Arc::clone(&recorder)),
                 sale: Arc::clone(&sales[number % sales.len()]),
                 sequence: Sequence::new(plan.seed.rotate_left(17) ^ (number as u64 + 1)),
                 held: None,
@@ -431,14 +430,14 @@ impl RunningSales {
 pub(crate) async fn run(
     output: Output,
     plan: &Plan,
-    offer: EventOnSale,
+    on_sale: EventOnSale,
 ) -> anyhow::Result<(Arc<Recorder>, AcknowledgedWrites)> {
     let pacing = SalePace {
         over: plan.duration.mul_f64(SOLD_OUT_AT),
         share: 1.0,
         payment_mode: PaymentMode::Shop,
     };
-    let mut selling = RunningSales::open(plan, vec![offer], pacing).await?;
+    let mut selling = RunningSales::open(plan, vec![on_sale], pacing).await?;
     let tasks = selling.take_tasks();
     plan.watch(output, "on sale, seconds", selling.start, tasks)
         .await?;

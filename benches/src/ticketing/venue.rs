@@ -94,7 +94,7 @@ pub(crate) async fn create(api: &Api, body: &Value) -> anyhow::Result<Uuid> {
 }
 
 /// The seat index of each label.
-pub(crate) fn places(labels: &[String]) -> FixedHashMap<String, u32> {
+pub(crate) fn seat_indexes(labels: &[String]) -> FixedHashMap<String, u32> {
     labels.iter().cloned().zip(0..).collect()
 }
 
@@ -126,7 +126,7 @@ mod tests {
     fn rows_are_found() {
         let labels = labels(&["A-1-1", "A-1-2", "A-2-1", "B-x-1-1", "B-x-1-2"]);
         assert_eq!(rows(&labels), [0..2, 2..3, 3..5]);
-        assert_eq!(places(&labels)["A-2-1"], 2);
+        assert_eq!(seat_indexes(&labels)["A-2-1"], 2);
     }
 
     #[test]

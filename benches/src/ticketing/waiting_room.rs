@@ -273,8 +273,8 @@ pub(crate) async fn run(output: Output, plan: &CrowdPlan, api: &Api) -> anyhow::
         crowd.have_all_joined.store(true, Ordering::Relaxed);
         Ok((joined, start.elapsed().as_secs_f64()))
     };
-    let serving = serve(api, &event, &crowd);
-    let ((), (joined, arrived_s), served) = tokio::try_join!(injecting, arriving, serving)?;
+    let purchases = run_purchases(api, &event, &crowd);
+    let ((), (joined, arrived_s), served) = tokio::try_join!(injecting, arriving, purchases)?;
     let room = Room::read(api, &event).await?;
     let rows = draw::read_order(api, &event).await?;
     let proof = draw::verify(&room, &rows)?;
@@ -346,7 +346,7 @@ async fn arrive(
 }
 
 /// Starts a purchase for each admitted user, until the seats are sold or the queue is empty. Returns the elapsed time.
-async fn serve(api: &Api, event: &str, crowd: &Arc<Crowd>) -> anyhow::Result<Duration> {
+async fn run_purchases(api: &Api, event: &str, crowd: &Arc<Crowd>) -> anyhow::Result<Duration> {
     let started = Instant::now();
     let mut drawn: Option<Vec<u32>> = None;
     let mut next = 0;

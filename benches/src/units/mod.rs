@@ -89,10 +89,10 @@ impl Report {
         output.result(self, || {
             let mut rows = table(["hold µs", "counter µs", "holds/s", "counters/s", "sale p50 ms", "beside ms", "ran", "refused"]);
             for round in &self.rounds {
-                let whole = [round.hold_us, round.counter_us, round.holds_per_s, round.counters_per_s].map(|n| format!("{n:.0}"));
+                let rounded = [round.hold_us, round.counter_us, round.holds_per_s, round.counters_per_s].map(|n| format!("{n:.0}"));
                 let medians = [round.sale_p50_ms, round.sale_beside_p50_ms].map(|ms| format!("{ms:.2}"));
                 let calls = [round.spun.ran, round.spun.refused].map(|count| count.to_string());
-                rows.add_row(whole.into_iter().chain(medians).chain(calls));
+                rows.add_row(rounded.into_iter().chain(medians).chain(calls));
             }
             format!(
                 "{}\n{rows}\na counter command costs {:.2} times the processor time of a hold\nbeside a unit that exhausts its \

@@ -18,7 +18,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::harness::plan::{Plan, START_PAUSE};
 use crate::harness::recorder::{Figures, Kind, Recorder};
-use crate::harness::session::{Outcome, Target};
+use crate::harness::session::{GatewayAddresses, Outcome};
 use crate::harness::usage::Usage;
 use crate::rolling::process_id;
 use crate::seat_map::SeatMap;
@@ -70,7 +70,7 @@ impl<'a> Phases<'a> {
             plan,
             api,
         };
-        if let Some(unit) = phases.listed().await?.first() {
+        if let Some(unit) = phases.deployed_units().await?.first() {
             let unit = &unit["status"]["unit"];
             return Err(Failure::Usage(format!(
                 "the benchmark would replace and remove the unit {unit}: use another grid"
@@ -81,7 +81,7 @@ impl<'a> Phases<'a> {
             let _: Value = phases.api.send("/admin/v1/units", module).await?;
         }
         while phases
-            .listed()
+            .deployed_units()
             .await?
             .iter()
             .any(|unit| !unit["pending"].is_null())
@@ -92,7 +92,7 @@ impl<'a> Phases<'a> {
     }
 
     /// The grid's entries for the benchmark's units.
-    async fn listed(&self) -> anyhow::Result<Vec<Value>> {
+    async fn deployed_units(&self) -> anyhow::Result<Vec<Value>> {
         let list: Value = self.api.get("/admin/v1/units").await?;
         let all = list["units"].as_array().into_iter().flatten();
         Ok(all
@@ -167,7 +167,7 @@ impl<'a> Phases<'a> {
         );
         for (number, session) in sessions.into_iter().enumerate() {
             let (mut session, mut pace) = (
-                session.counted_by(Arc::clone(&recorder)),
+                session.with_recorder(Arc::clone(&recorder)),
                 plan.pace(number, start),
             );
             let entity = format!("counter/counter/{round}-{number}");
@@ -205,14 +205,14 @@ impl<'a> Phases<'a> {
         spin_rate: u32,
     ) -> anyhow::Result<(f64, FaultyUnitCalls)> {
         let event_id = create(&self.api, &self.event.copy(&self.map, round, true)).await?;
-        let offer = EventOnSale {
+        let on_sale = EventOnSale {
             event_id,
             limit: self.event.max_seats_per_buyer,
             map: SeatMap::read(&self.api, event_id).await?,
         };
         let (entity, target) = (
             self.entity_beside(event_id)?,
-            Target::new(self.api.gateways())?,
+            GatewayAddresses::new(self.api.gateways())?,
         );
         let stop = tokio_util::sync::CancellationToken::new();
         let mut spinners = JoinSet::new();
@@ -228,13 +228,13 @@ impl<'a> Phases<'a> {
         let (recorder, _) = onsale::run(
             self.context.output,
             &self.phase(round, Some(self.plan.sale_rate)),
-            offer,
+            on_sale,
         )
         .await?;
         stop.cancel();
         let mut total = FaultyUnitCalls::default();
-        for spun in spinners.join_all().await {
-            let FaultyUnitCalls { ran, refused } = spun?;
+        for calls in spinners.join_all().await {
+            let FaultyUnitCalls { ran, refused } = calls?;
             (total.ran, total.refused) = (total.ran + ran, total.refused + refused);
         }
         ensure!(spin_rate == 0 || total.ran > 0, "the faulty unit never ran");
@@ -286,18 +286,18 @@ async fn spin(
     stop: tokio_util::sync::CancellationToken,
 ) -> anyhow::Result<FaultyUnitCalls> {
     let data = json!({"entity": entity, "name": "spin"}).to_string();
-    let (mut spun, mut id) = (FaultyUnitCalls::default(), 0);
+    let (mut calls, mut id) = (FaultyUnitCalls::default(), 0);
     loop {
         tokio::select! {
-            () = stop.cancelled() => return Ok(spun),
+            () = stop.cancelled() => return Ok(calls),
             _ = ticks.tick() => {
                 id += 1;
                 socket.send(Request::Call { name: "unit_command", data: &data }.write(id).into()).await?;
             }
             text = socket.receive() => match read(&text?) {
-                Incoming::Refused { code: Code::Overloaded, .. } => spun.refused += 1,
+                Incoming::Refused { code: Code::Overloaded, .. } => calls.refused += 1,
                 Incoming::Refused { code: Code::RateLimited, .. } => anyhow::bail!("a gateway rate-limited the calls: lower --faulty-rate"),
-                _ => spun.ran += 1,
+                _ => calls.ran += 1,
             },
         }
     }

@@ -1,4 +1,4 @@
-//! Bidders who leave a deposit, bid until the floor closes, and pay their invoices.
+//! Bidders who leave a deposit, bid until the bidding is over, and pay their invoices.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::model::Accepted;
+use super::model::AcceptedBid;
 use crate::api::{Api, Money};
 use crate::auctions::lots::{Bidder, STEP_MINOR, Sale, euros};
 use crate::sequence::Sequence;
@@ -36,19 +36,19 @@ struct OpenLot {
 
 /// The lots that the bidders choose from; `None` once the bidding is over.
 #[derive(Debug)]
-pub(super) struct Floor(Mutex<Option<Vec<OpenLot>>>);
+pub(super) struct OpenLots(Mutex<Option<Vec<OpenLot>>>);
 
-impl Floor {
+impl OpenLots {
     pub(super) fn new() -> Self {
         Self(Mutex::new(Some(Vec::new())))
     }
 
-    fn open_lots(&self) -> MutexGuard<'_, Option<Vec<OpenLot>>> {
+    fn lock(&self) -> MutexGuard<'_, Option<Vec<OpenLot>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn offer(&self, lot: u32, until: Instant) {
-        if let Some(all) = &mut *self.open_lots() {
+        if let Some(all) = &mut *self.lock() {
             all.push(OpenLot {
                 lot,
                 until,
@@ -58,12 +58,12 @@ impl Floor {
     }
 
     pub(super) fn close(&self) {
-        *self.open_lots() = None;
+        *self.lock() = None;
     }
 
     /// A lot, every other time the newest, and an amount for it.
     fn choose(&self, random: &mut Sequence) -> Option<(u32, u64)> {
-        let mut all = self.open_lots();
+        let mut all = self.lock();
         let all = all.as_mut()?;
         all.retain(|lot| lot.until > Instant::now());
         let newest = all.len().checked_sub(1)?;
@@ -78,7 +78,7 @@ impl Floor {
 
 /// The way in which a buyer pays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Method {
+pub(super) enum PaymentMethod {
     Wallet,
     /// A recorded transfer of the total.
     Transfer,
@@ -88,7 +88,7 @@ pub(super) enum Method {
     DepositAndWallet,
 }
 
-impl Method {
+impl PaymentMethod {
     pub(super) const ALL: [Self; 4] = [
         Self::Wallet,
         Self::Transfer,
@@ -119,7 +119,7 @@ pub(super) struct Paid {
 pub(super) struct SimulatedBidder {
     bidder: Bidder,
     random: Sequence,
-    pub(super) accepted: Vec<Accepted>,
+    pub(super) accepted: Vec<AcceptedBid>,
     pub(super) refused: u64,
 }
 
@@ -207,8 +207,8 @@ impl SimulatedBidder {
     }
 
     /// Consecutive paddles pay in different ways.
-    pub(super) fn method(&self) -> Method {
-        Method::ALL[self.paddle() as usize % Method::ALL.len()]
+    pub(super) fn method(&self) -> PaymentMethod {
+        PaymentMethod::ALL[self.paddle() as usize % PaymentMethod::ALL.len()]
     }
 
     /// Places a bid and records the reply. Returns whether the bidder leads, or `None` if the bid is rejected.
@@ -223,7 +223,7 @@ impl SimulatedBidder {
             return Ok(None);
         };
         let (step, paddle) = (now.step, self.paddle());
-        self.accepted.push(Accepted {
+        self.accepted.push(AcceptedBid {
             step,
             lot,
             paddle,
@@ -238,13 +238,13 @@ impl SimulatedBidder {
         Ok(self.bidder.client.call("my_sale", &query).await?)
     }
 
-    /// Bids until the floor closes. The client repeats a bid under its key until it has an answer.
-    pub(super) async fn bid(&mut self, floor: &Floor) -> anyhow::Result<()> {
-        // A leader's new maximum is no step, so the model could not place it among the bids.
+    /// Bids until the bidding is over. The client repeats a bid under its key until it has an answer.
+    pub(super) async fn bid(&mut self, lots: &OpenLots) -> anyhow::Result<()> {
+        // A leader's new maximum produces no step, so the model could not place it among the bids.
         let mut may_lead = BTreeSet::new();
-        while floor.open_lots().is_some() {
+        while lots.lock().is_some() {
             tokio::time::sleep(Duration::from_millis(self.random.below(THINKING_MS_MAX))).await;
-            let Some((lot, mut minor)) = floor.choose(&mut self.random) else {
+            let Some((lot, mut minor)) = lots.choose(&mut self.random) else {
                 continue;
             };
             let is_maximum = !may_lead.contains(&lot) && self.random.below(2) == 0;
@@ -263,11 +263,11 @@ impl SimulatedBidder {
     async fn pay_invoice(&mut self, sale: &Sale<'_>, invoice: &OwnInvoice) -> anyhow::Result<()> {
         let total = invoice.total.minor()?.cast_unsigned();
         let (transferred, calls): (u64, &[&str]) = match self.method() {
-            Method::Wallet => (0, &["pay_invoice"]),
-            Method::Transfer => (total, &[]),
+            PaymentMethod::Wallet => (0, &["pay_invoice"]),
+            PaymentMethod::Transfer => (total, &[]),
             _ if total <= DEPOSIT_MINOR => (0, &["use_deposit"]),
-            Method::TransferLessDeposit => (total - DEPOSIT_MINOR, &[]),
-            Method::DepositAndWallet => (0, &["use_deposit", "pay_invoice"]),
+            PaymentMethod::TransferLessDeposit => (total - DEPOSIT_MINOR, &[]),
+            PaymentMethod::DepositAndWallet => (0, &["use_deposit", "pay_invoice"]),
         };
         if transferred > 0 {
             let payment = json!({"number": invoice.number, "amount": euros(transferred), "method": "bank_transfer"});

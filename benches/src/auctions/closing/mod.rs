@@ -23,8 +23,8 @@ use serde_json::json;
 use uuid::Uuid;
 
 use crate::api::{Api, random_uuid};
-use crate::auctions::history::{grid, steps_of};
-use crate::auctions::lots::{LAST_LOT, Sale, euros};
+use crate::auctions::history::{run_grid, steps_of};
+use crate::auctions::lots::{KEEP_OPEN_LOT, Sale, euros};
 use crate::context::Context;
 use crate::harness::fault::{kill_and_await_recovery, leader_of};
 use crate::output::{Output, grouped};
@@ -32,8 +32,8 @@ use crate::payments::top_up;
 use crate::rolling::{RESTART_WAIT, await_healthy};
 use crate::sequence::Sequence;
 use accounts::Expected;
-use bidders::{DEPOSIT_MINOR, Floor, Method, Paid, SimulatedBidder, WALLET_MINOR};
-use model::{EXTENSION_MS, OUTAGE_EXTENSION_MS, judge};
+use bidders::{DEPOSIT_MINOR, OpenLots, Paid, PaymentMethod, SimulatedBidder, WALLET_MINOR};
+use model::{EXTENSION_MS, OUTAGE_EXTENSION_MS, check_sale};
 
 /// From adding a lot to its planned end.
 const LOT_TIME: Duration = Duration::from_secs(2);
@@ -47,7 +47,6 @@ const UNCONTESTED_MINOR: u64 = 12_345;
 /// The most violations that are reported.
 const EXAMPLES_MAX: usize = 10;
 
-/// The parameters of a run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ClosingPlan {
     pub(crate) kills: u32,
@@ -56,7 +55,6 @@ pub(crate) struct ClosingPlan {
     pub(crate) is_hurried: bool,
 }
 
-/// The result of a run.
 #[derive(Debug, Serialize)]
 pub(crate) struct ClosingReport {
     pub(crate) ok: bool,
@@ -82,12 +80,12 @@ pub(crate) struct ClosingReport {
 /// Adds a lot that gets bids until `overtime` after its planned end. Returns its number and that end.
 async fn add_lot(
     sale: &mut Sale<'_>,
-    floor: &Floor,
+    lots: &OpenLots,
     overtime: Duration,
 ) -> anyhow::Result<(u32, Instant)> {
     let end = Instant::now() + LOT_TIME;
     let lot = sale.add(&[Timestamp::now() + LOT_TIME]).await?;
-    floor.offer(lot, end + overtime);
+    lots.offer(lot, end + overtime);
     Ok((lot, end))
 }
 
@@ -108,18 +106,18 @@ async fn sell_uncontested(
     sale: &mut Sale<'_>,
     people: &mut [SimulatedBidder],
 ) -> anyhow::Result<()> {
-    for method in Method::ALL {
-        if let Some(person) = people.iter_mut().find(|person| person.method() == method) {
+    for method in PaymentMethod::ALL {
+        if let Some(bidder) = people.iter_mut().find(|bidder| bidder.method() == method) {
             let lot = sale.add(&[Timestamp::now() + LOT_TIME]).await?;
-            person.place_bid(lot, UNCONTESTED_MINOR, false).await?;
+            bidder.place_bid(lot, UNCONTESTED_MINOR, false).await?;
         }
     }
     Ok(())
 }
 
 /// Compares a bidder's invoice and wallet with the calculation, and returns the differences.
-fn check_bidder(person: &SimulatedBidder, paid: &Paid, expected: &Expected) -> Vec<String> {
-    let (paddle, mut wrong) = (person.paddle(), Vec::new());
+fn check_bidder(bidder: &SimulatedBidder, paid: &Paid, expected: &Expected) -> Vec<String> {
+    let (paddle, mut wrong) = (bidder.paddle(), Vec::new());
     let total = expected.totals.get(&paddle).copied();
     let totals: Vec<_> = paid
         .invoices
@@ -132,11 +130,11 @@ fn check_bidder(person: &SimulatedBidder, paid: &Paid, expected: &Expected) -> V
             total.as_slice()
         ));
     }
-    let left = WALLET_MINOR - person.method().wallet_share(total.unwrap_or(0));
-    let has = paid.available + paid.held;
-    if has != left.cast_signed() {
+    let left = WALLET_MINOR - bidder.method().wallet_share(total.unwrap_or(0));
+    let balance = paid.available + paid.held;
+    if balance != left.cast_signed() {
         wrong.push(format!(
-            "paddle {paddle} has {has} cents, and should have {left}"
+            "paddle {paddle} has {balance} cents, and should have {left}"
         ));
     }
     wrong
@@ -147,16 +145,16 @@ async fn kill_leaders(
     (context, api): (&Context, &Api),
     plan: ClosingPlan,
     sale: &mut Sale<'_>,
-    floor: &Floor,
+    lots: &OpenLots,
 ) -> anyhow::Result<Vec<(u32, i64)>> {
     let partitions = context.grid_file()?.partitions;
     let mut random = Sequence::new(sale.id.as_u128() as u64);
-    add_lot(sale, floor, Duration::ZERO).await?;
+    add_lot(sale, lots, Duration::ZERO).await?;
     await_ends(sale).await?;
     let bar = context.output.bar(plan.kills.into(), "kills");
     let mut kills = Vec::new();
     for _ in 0..plan.kills {
-        let (lot, end) = add_lot(sale, floor, BIDDING_OVERTIME).await?;
+        let (lot, end) = add_lot(sale, lots, BIDDING_OVERTIME).await?;
         // Leadership returns to a restarted node, so the leader is looked up as late as possible.
         let before = Duration::from_millis(300 + random.below(700));
         tokio::time::sleep_until((end - before).into()).await;
@@ -169,7 +167,7 @@ async fn kill_leaders(
     if !plan.is_hurried {
         await_ends(sale).await?;
     }
-    floor.close();
+    lots.close();
     Ok(kills)
 }
 
@@ -198,18 +196,18 @@ pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<
 
     await_healthy(api, RESTART_WAIT).await?;
     sell_uncontested(&mut sale, &mut people).await?;
-    let floor = Floor::new();
-    let bidding = try_join_all(people.iter_mut().map(|person| person.bid(&floor)));
+    let lots = OpenLots::new();
+    let bidding = try_join_all(people.iter_mut().map(|bidder| bidder.bid(&lots)));
     let (kills, _) = tokio::try_join!(
-        kill_leaders((context, api), plan, &mut sale, &floor),
+        kill_leaders((context, api), plan, &mut sale, &lots),
         bidding
     )?;
-    for lot in sale.progress().await?.1.into_iter().chain([LAST_LOT]) {
+    for lot in sale.progress().await?.1.into_iter().chain([KEEP_OPEN_LOT]) {
         sale.withdraw(lot).await?;
     }
     let paying = people.iter_mut().zip(&users);
     let paid = try_join_all(
-        paying.map(async |(person, user)| person.pay(&sale, &api.as_user(*user)).await),
+        paying.map(async |(bidder, user)| bidder.pay(&sale, &api.as_user(*user)).await),
     )
     .await?;
     let consignors_paid = accounts::pay_consignors(&sale).await?;
@@ -217,20 +215,20 @@ pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<
     let steps = steps_of(context, sale.id).await?;
     let accepted: Vec<_> = people
         .iter()
-        .flat_map(|person| person.accepted.clone())
+        .flat_map(|bidder| bidder.accepted.clone())
         .collect();
     let times: Vec<i64> = kills.iter().map(|(_, at)| *at).collect();
-    let mut verdict = judge(&steps, &accepted, &times);
+    let mut verdict = check_sale(&steps, &accepted, &times);
     let expected = Expected::new(&verdict.sold);
     let mut invoices_paid = BTreeMap::new();
-    for (person, paid) in people.iter().zip(&paid) {
-        verdict.wrong.extend(check_bidder(person, paid, &expected));
+    for (bidder, paid) in people.iter().zip(&paid) {
+        verdict.wrong.extend(check_bidder(bidder, paid, &expected));
         for (_, paid_with) in &paid.invoices {
             *invoices_paid.entry(paid_with.clone()).or_default() += 1;
         }
     }
     verdict.wrong.extend(expected.differences(&sale).await?);
-    let (verified, verify_output) = grid(context, &["verify"]).await?;
+    let (verified, verify_output) = run_grid(context, &["verify"]).await?;
     verdict.wrong.truncate(EXAMPLES_MAX);
     if !verified {
         verdict
@@ -254,7 +252,7 @@ pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<
             .count(),
         kills_before_end_ms: before_end,
         accepted_bids: accepted.len(),
-        refused_bids: people.iter().map(|person| person.refused).sum(),
+        refused_bids: people.iter().map(|bidder| bidder.refused).sum(),
         lost_bids: verdict.lost_bids,
         lots_sold: verdict.sold.len(),
         late_ends: verdict.late_ends,

@@ -11,7 +11,7 @@ pub(super) const EXTENSION_MS: i64 = 1_000;
 /// The grid checks a lot at these times before its end, in ms. Checks that are already past when the end is set are skipped.
 const CHECKS_MS: [i64; 3] = [1_000, 500, 0];
 /// The longest time from recording a kill until the node is dead, in ms.
-const DYING_MS: i64 = 50;
+const KILL_DELAY_MS: i64 = 50;
 /// A check that is delayed by more than this, in ms, indicates an outage.
 const LATE_MS: i64 = 500;
 /// After such an outage, the lot is extended by this long, in ms.
@@ -21,7 +21,7 @@ const LATE_MAX: u32 = 10;
 
 /// A bid that the gateway confirmed to its bidder.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Accepted {
+pub(super) struct AcceptedBid {
     /// The step number in the reply.
     pub(super) step: u64,
     pub(super) lot: u32,
@@ -33,7 +33,7 @@ pub(super) struct Accepted {
 #[derive(Debug, Default)]
 struct Lot {
     /// The leading bid, and the price.
-    lead: Option<(Accepted, u64)>,
+    lead: Option<(AcceptedBid, u64)>,
     ends_at: i64,
     first_check: i64,
     late: u32,
@@ -47,14 +47,14 @@ impl Lot {
         self.ends_at = ends_at;
     }
 
-    fn apply_bid(&mut self, new: Accepted) {
-        let (leader, next) = match self.lead {
+    fn apply_bid(&mut self, new: AcceptedBid) {
+        let (leader, runner_up) = match self.lead {
             None => (new, 0),
-            Some((held, _)) if held.minor >= new.minor => (held, new.minor),
-            Some((held, _)) => (new, held.minor),
+            Some((leading, _)) if leading.minor >= new.minor => (leading, new.minor),
+            Some((leading, _)) => (new, leading.minor),
         };
         let price = match leader.is_maximum {
-            true => leader.minor.min(next + STEP_MINOR),
+            true => leader.minor.min(runner_up + STEP_MINOR),
             false => leader.minor,
         };
         self.lead = Some((leader, price));
@@ -72,9 +72,9 @@ pub(super) struct Verdict {
 }
 
 /// Checks all steps of a sale whose leader was killed at the times in `kills`.
-pub(super) fn judge(steps: &[Step], accepted: &[Accepted], kills: &[i64]) -> Verdict {
+pub(super) fn check_sale(steps: &[Step], accepted: &[AcceptedBid], kills: &[i64]) -> Verdict {
     let mut verdict = Verdict::default();
-    let mut unmatched: BTreeMap<u64, Accepted> =
+    let mut unmatched: BTreeMap<u64, AcceptedBid> =
         accepted.iter().map(|bid| (bid.step, *bid)).collect();
     let same_step = accepted.len() - unmatched.len();
     let mut lots: BTreeMap<u32, Lot> = BTreeMap::new();
@@ -82,11 +82,11 @@ pub(super) fn judge(steps: &[Step], accepted: &[Accepted], kills: &[i64]) -> Ver
     for (number, step) in (1..).zip(steps) {
         let (at, data) = (&step.timestamp, &step.data);
         let (now, lot) = (&data.now, lots.entry(data.now.lot).or_default());
-        let mut require = |holds: bool, otherwise: &str| {
-            if !holds {
+        let mut require = |condition: bool, violation: &str| {
+            if !condition {
                 verdict
                     .wrong
-                    .push(format!("step {}, lot {}: {otherwise}", now.step, now.lot));
+                    .push(format!("step {}, lot {}: {violation}", now.step, now.lot));
             }
         };
         require(now.step == number, "the step numbers have a gap");
@@ -98,7 +98,7 @@ pub(super) fn judge(steps: &[Step], accepted: &[Accepted], kills: &[i64]) -> Ver
             "added" => lot.set_end(now.ends_at, *at),
             "bid" => {
                 let is_this_bid =
-                    |bid: &Accepted| (bid.lot, Some(bid.paddle)) == (now.lot, data.paddle);
+                    |bid: &AcceptedBid| (bid.lot, Some(bid.paddle)) == (now.lot, data.paddle);
                 let bid = unmatched.get(&now.step).copied().filter(is_this_bid);
                 require(bid.is_some(), "no reply acknowledged this bid");
                 require(*at < lot.ends_at, "a bid was taken after the end");
@@ -131,7 +131,7 @@ pub(super) fn judge(steps: &[Step], accepted: &[Accepted], kills: &[i64]) -> Ver
                 let last_second = (lot.ends_at - EXTENSION_MS).max(last_bid_at)..lot.ends_at;
                 let had_outage = kills
                     .iter()
-                    .any(|kill| last_second.contains(&(kill + DYING_MS)));
+                    .any(|kill| last_second.contains(&(kill + KILL_DELAY_MS)));
                 require(
                     !(may_extend && had_outage),
                     "the lot ended though a kill prevented bids in its last second",
@@ -191,8 +191,8 @@ mod tests {
         (34_002, "ended", None, Some((1, 6)), 34_001),
     ];
 
-    fn bid(step: u64, paddle: u32, minor: u64, is_maximum: bool) -> Accepted {
-        Accepted {
+    fn bid(step: u64, paddle: u32, minor: u64, is_maximum: bool) -> AcceptedBid {
+        AcceptedBid {
             step,
             lot: 2,
             paddle,
@@ -201,7 +201,7 @@ mod tests {
         }
     }
 
-    fn verdict(lines: &[Line], more: &[Accepted], kills: &[i64]) -> Verdict {
+    fn verdict(lines: &[Line], more: &[AcceptedBid], kills: &[i64]) -> Verdict {
         let step = |(step, &(at, event, paddle, lead, end)): (u64, &Line)| {
             let now = json!({
                 "lot": 2, "step": step, "state": if event == "ended" { "sold" } else { "open" },
@@ -213,7 +213,7 @@ mod tests {
             serde_json::from_value(step).expect("a step")
         };
         let steps: Vec<Step> = (1..).zip(lines).map(step).collect();
-        judge(
+        check_sale(
             &steps,
             &[&[bid(2, 1, 9, true), bid(3, 2, 5, false)], more].concat(),
             kills,

@@ -23,14 +23,14 @@ use serde_json::json;
 use tokio::time::{sleep, sleep_until};
 
 use crate::api::{Api, Money};
-use crate::auctions::history::{grid, steps_of};
-use crate::auctions::lots::{LAST_LOT, Sale};
+use crate::auctions::history::{run_grid, steps_of};
+use crate::auctions::lots::{KEEP_OPEN_LOT, Sale};
 use crate::auctions::watch::audience::{Audience, SendTimes};
 use crate::context::Context;
 use crate::harness::fault::{kill_and_await_recovery, leader_of};
 use crate::harness::machine::Machine;
 use crate::rolling::{RESTART_WAIT, await_healthy};
-use model::{Action, GRACE_MS, Lead, judge};
+use model::{Action, GRACE_MS, Lead, check_sale};
 use report::{Delays, LiveReport};
 use ring::{CLERK_ACTIONS, HAMMER_WAIT, Ring};
 
@@ -40,7 +40,6 @@ const LOTS_PER_KILL_MAX: u32 = 30;
 const INVOICE_WAIT: Duration = Duration::from_secs(30);
 const POLL_PAUSE: Duration = Duration::from_millis(100);
 
-/// The parameters of a run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LivePlan {
     pub(crate) watchers: usize,
@@ -216,18 +215,18 @@ pub(crate) async fn run(context: &Context, plan: LivePlan) -> anyhow::Result<Liv
     let mut live = Box::pin(LiveSale::open(context, api, plan.watchers)).await?;
     let delays = Box::pin(live.measure(plan)).await?;
     let kills = live.kill_leaders(plan.kills).await?;
-    live.sale.withdraw(LAST_LOT).await?;
+    live.sale.withdraw(KEEP_OPEN_LOT).await?;
     live.ring.end_sale().await?;
 
     let receipts = live.ring.receipts();
     let count = |action| receipts.iter().filter(|it| it.action == action).count();
     let invoiced = live.invoice_lines(count(Action::Sell)).await?;
-    let verdict = judge(
+    let verdict = check_sale(
         &steps_of(context, live.sale.id).await?,
         &receipts,
         &invoiced,
     );
-    let (is_verified, verify_output) = grid(context, &["verify"]).await?;
+    let (is_verified, verify_output) = run_grid(context, &["verify"]).await?;
     // Counted last, so that a late duplicate is included.
     let (step, _) = live.sale.progress().await?;
     let watchers = live.watchers.catch_up(step).await?;

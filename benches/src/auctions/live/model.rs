@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use crate::auctions::history::Step;
-use crate::auctions::lots::{LotNow, STEP_MINOR};
+use crate::auctions::lots::{LotState, STEP_MINOR};
 
 /// The sale's grace time between fair warning and hammer, in ms.
 pub(super) const GRACE_MS: u64 = 300;
@@ -39,7 +39,7 @@ impl Action {
 /// A leader's paddle, and the price in cents.
 pub(super) type Lead = (u32, i64);
 
-pub(super) fn lead_of(now: &LotNow) -> Option<Lead> {
+pub(super) fn lead_of(now: &LotState) -> Option<Lead> {
     now.leader.zip(now.price.as_ref()?.minor().ok())
 }
 
@@ -97,7 +97,11 @@ pub(super) struct Verdict {
 }
 
 /// `invoiced` has the lot, buyer and hammer price of every invoice line.
-pub(super) fn judge(steps: &[Step], receipts: &[Receipt], invoiced: &[(u32, Lead)]) -> Verdict {
+pub(super) fn check_sale(
+    steps: &[Step],
+    receipts: &[Receipt],
+    invoiced: &[(u32, Lead)],
+) -> Verdict {
     let mut verdict = Verdict::default();
     let acknowledged = verdict.match_receipts(steps, receipts);
     verdict.follow_ring(steps, &acknowledged);
@@ -252,7 +256,7 @@ mod tests {
         }
 
         fn failed_checks(&self) -> Vec<&'static str> {
-            let found = judge(&self.steps, &self.receipts, &self.invoiced).violations;
+            let found = check_sale(&self.steps, &self.receipts, &self.invoiced).violations;
             let failed = found.by_check().into_iter();
             let failed = failed.filter(|(_, found)| !found.is_empty());
             let failed: Vec<_> = failed.map(|(check, _)| check).collect();

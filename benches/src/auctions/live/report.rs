@@ -25,7 +25,6 @@ pub(super) struct Delays {
     pub(super) bare_loop: Latency,
 }
 
-/// The result of a run.
 #[derive(Debug, Serialize)]
 pub(crate) struct LiveReport {
     /// Whether all checks passed.

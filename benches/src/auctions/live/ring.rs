@@ -17,7 +17,7 @@ use uuid::Uuid;
 
 use super::model::{Action, GRACE_MS, Receipt, lead_of};
 use crate::api::random_uuid;
-use crate::auctions::lots::{Bidder, LotNow, STEP_MINOR, Sale, euros, party};
+use crate::auctions::lots::{Bidder, LotState, STEP_MINOR, Sale, billing_party, euros};
 use crate::sequence::Sequence;
 
 /// The number of online bidders. They bid in turn, so that no connection is closed as idle.
@@ -46,11 +46,11 @@ async fn await_due(due: Instant) -> u64 {
 
 #[derive(Deserialize)]
 struct RingStatus {
-    now: LotNow,
+    now: LotState,
 }
 
 /// Returns the state of the ring's latest lot.
-async fn read_ring(client: &mut Client, sale_id: Uuid) -> anyhow::Result<LotNow> {
+async fn read_ring(client: &mut Client, sale_id: Uuid) -> anyhow::Result<LotState> {
     #[derive(Deserialize)]
     struct Rings {
         rings: [RingStatus; 1],
@@ -73,7 +73,7 @@ impl Clerk {
         action: Action,
         paddle: Option<u32>,
         due: Instant,
-    ) -> Result<LotNow, Error> {
+    ) -> Result<LotState, Error> {
         let sent_us = await_due(due).await;
         let request =
             json!({"sale_id": self.sale_id, "step": self.step, "action": action, "paddle": paddle});
@@ -101,14 +101,14 @@ impl OnlineBidder {
     /// Offers the ask of `seen` plus some increments. Returns the lot's state after the bid.
     async fn bid(
         &mut self,
-        seen: &LotNow,
+        seen: &LotState,
         increments: u64,
         due: Instant,
-    ) -> anyhow::Result<LotNow> {
+    ) -> anyhow::Result<LotState> {
         #[derive(Deserialize)]
         struct BidResult {
             outcome: String,
-            now: LotNow,
+            now: LotState,
         }
         let ask = seen.ask.as_ref().context("an open lot has no ask")?;
         let amount = euros(ask.minor()?.cast_unsigned() + increments * STEP_MINOR);
@@ -147,7 +147,7 @@ impl Ring {
             paddle: u32,
         }
         let mut client = sale.connect(host).await?;
-        let at_desk = json!({"sale_id": sale.id, "billing": party()});
+        let at_desk = json!({"sale_id": sale.id, "billing": billing_party()});
         let floor: Registered = client.call("register_floor_bidder", &at_desk).await?;
         let mut online = Vec::new();
         for _ in 0..BIDDERS {
@@ -172,7 +172,7 @@ impl Ring {
     }
 
     /// Opens the next lot, alternates floor and online bids, and gives fair warning, with one step every `pace`.
-    pub(super) async fn call_lot(&mut self, pace: Duration) -> anyhow::Result<LotNow> {
+    pub(super) async fn call_lot(&mut self, pace: Duration) -> anyhow::Result<LotState> {
         let mut due = Instant::now();
         let mut next = || {
             due += pace;
@@ -207,7 +207,7 @@ impl Ring {
     /// clerk has the hammer's reply.
     pub(super) async fn sell(
         &mut self,
-        mut seen: LotNow,
+        mut seen: LotState,
         (mut hammer_from, mut race_from): (Instant, Option<Instant>),
         is_sold: &Cell<bool>,
     ) -> anyhow::Result<()> {
@@ -236,7 +236,7 @@ impl Ring {
 
     async fn try_hammer(
         &mut self,
-        seen: &LotNow,
+        seen: &LotState,
         (mut hammer_at, race_from): (Instant, Option<Instant>),
         is_sold: &Cell<bool>,
     ) -> anyhow::Result<()> {

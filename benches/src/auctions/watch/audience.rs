@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::baselines::Baseline;
 use super::report::{Latency, latency_ms};
-use super::watchers::{Arrivals, Handshake, WatcherStats, addresses_of};
+use super::watchers::{Arrivals, Handshake, WatcherStats, source_address_count};
 use super::worker_pool::WorkerPool;
 use super::{WatchPlan, await_deliveries};
 
@@ -86,7 +86,7 @@ impl Audience {
 
     /// Connects one more subscriber to each gateway. A gateway writes in the order of user IDs, and theirs come last.
     pub(crate) async fn connect_last_in_line(&self) -> anyhow::Result<Self> {
-        let used = u32::try_from(addresses_of(self.plan.watchers))?;
+        let used = u32::try_from(source_address_count(self.plan.watchers))?;
         let plan = WatchPlan {
             watchers: self.plan.gateways.len(),
             first_local: Ipv4Addr::from_bits(self.plan.first_local.to_bits() + used),
@@ -145,7 +145,8 @@ impl Audience {
     pub(crate) async fn bare_loop(&self) -> anyhow::Result<BareLoop> {
         let bytes = self.stats.bytes / self.stats.delivered.max(1);
         Ok(BareLoop {
-            baseline: Baseline::bare_to(&self.plan, (self.plan.watchers, bytes), 0).await?,
+            baseline: Baseline::bare_with_sockets(&self.plan, (self.plan.watchers, bytes), 0)
+                .await?,
             latencies: Vec::new(),
         })
     }

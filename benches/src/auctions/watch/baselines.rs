@@ -35,7 +35,7 @@ const TURN_PAUSE: Duration = Duration::from_millis(50);
 #[derive(Clone, Debug)]
 pub(crate) struct Peer {
     name: String,
-    greeting: Handshake,
+    handshake: Handshake,
     command_line: Vec<String>,
 }
 
@@ -49,14 +49,14 @@ impl FromStr for Peer {
             ))
         };
         let (name, command) = text.split_once('=').ok_or_else(usage_error)?;
-        let greeting = match name {
+        let handshake = match name {
             "uws" => Handshake::Websocket,
             "nats" => Handshake::Nats,
             _ => return Err(usage_error()),
         };
         Ok(Self {
             name: name.to_owned(),
-            greeting,
+            handshake,
             command_line: command.split_whitespace().map(str::to_owned).collect(),
         })
     }
@@ -74,7 +74,7 @@ pub(super) struct Baseline {
 impl Baseline {
     /// Starts the bare write loop, with as many sockets as one gateway has.
     pub(super) async fn bare(watched: &WatchedAuction, plan: &WatchPlan) -> anyhow::Result<Self> {
-        Self::bare_to(
+        Self::bare_with_sockets(
             plan,
             (sockets(watched, plan), 0),
             watched.publisher.epoch_ms(),
@@ -83,7 +83,7 @@ impl Baseline {
     }
 
     /// Starts the bare write loop, with messages of at least `bytes`.
-    pub(super) async fn bare_to(
+    pub(super) async fn bare_with_sockets(
         plan: &WatchPlan,
         (sockets, bytes): (usize, u64),
         epoch_ms: u64,
@@ -108,7 +108,7 @@ impl Baseline {
         })?;
         let watchers = (
             sockets(watched, plan),
-            peer.greeting,
+            peer.handshake,
             watched.publisher.epoch_ms(),
         );
         Self::join(&peer.name, writer, &listening, plan, watchers).await
@@ -119,14 +119,14 @@ impl Baseline {
         writer: Worker,
         listening: &Listening,
         plan: &WatchPlan,
-        (sockets, greeting, epoch_ms): (usize, Handshake, u64),
+        (sockets, handshake, epoch_ms): (usize, Handshake, u64),
     ) -> anyhow::Result<Self> {
         let at = SocketAddr::from((Ipv4Addr::LOCALHOST, listening.port));
         let plan = WatchPlan {
             watchers: sockets,
             ..plan.clone()
         };
-        let mut workers = plan.start_workers(&[at], (greeting, Uuid::nil()), epoch_ms)?;
+        let mut workers = plan.start_workers(&[at], (handshake, Uuid::nil()), epoch_ms)?;
         let opened = workers.connect().await?;
         anyhow::ensure!(
             opened.connected == sockets,
@@ -263,7 +263,7 @@ mod tests {
         let peer: Peer = "nats=python3 benches/peers/fan-out/nats.py"
             .parse()
             .expect("good");
-        assert_eq!(peer.greeting, Handshake::Nats);
+        assert_eq!(peer.handshake, Handshake::Nats);
         assert_eq!(
             peer.command_line,
             ["python3", "benches/peers/fan-out/nats.py"]

@@ -27,7 +27,7 @@ pub(super) enum WatcherMessage<'a> {
     },
     Ping,
     /// The upgrade succeeded.
-    Switched,
+    Upgraded,
     /// The upgrade was rejected with this status line, or the subscription with this error code.
     Refused(&'a str),
     /// The server is about to close the connection, for this reason.
@@ -91,17 +91,17 @@ impl Frames {
                 on_message(WatcherMessage::Refused(line));
                 return bytes.len();
             }
-            on_message(WatcherMessage::Switched);
+            on_message(WatcherMessage::Upgraded);
         }
-        while let Some((opcode, head, length)) = head(&bytes[used..]) {
-            let Some(payload) = bytes.get(used + head..used + head + length) else {
+        while let Some((opcode, header_bytes, length)) = parse_header(&bytes[used..]) {
+            let Some(payload) = bytes.get(used + header_bytes..used + header_bytes + length) else {
                 break;
             };
-            used += head + length;
+            used += header_bytes + length;
             let text = || std::str::from_utf8(payload).unwrap_or_default();
             match opcode {
-                1 => on_message(read(text(), head)),
-                2 => parse_nats(text(), head, on_message),
+                1 => on_message(parse_message(text(), header_bytes)),
+                2 => parse_nats(text(), header_bytes, on_message),
                 9 => on_message(WatcherMessage::Ping),
                 _ => on_message(WatcherMessage::Other),
             }
@@ -111,7 +111,7 @@ impl Frames {
 }
 
 /// The frame's opcode, header length and payload length.
-fn head(bytes: &[u8]) -> Option<(u8, usize, usize)> {
+fn parse_header(bytes: &[u8]) -> Option<(u8, usize, usize)> {
     let opcode = bytes.first()? & 0x0f;
     match bytes.get(1)? & 0x7f {
         126 => {
@@ -131,20 +131,20 @@ fn head(bytes: &[u8]) -> Option<(u8, usize, usize)> {
 }
 
 /// Parses a frame from `nats-server`, one protocol line at a time.
-fn parse_nats(text: &str, head: usize, on_message: &mut impl FnMut(WatcherMessage<'_>)) {
+fn parse_nats(text: &str, header_bytes: usize, on_message: &mut impl FnMut(WatcherMessage<'_>)) {
     for line in text.split("\r\n") {
         match line {
             "PONG" => on_message(WatcherMessage::Opened {
                 cursor: None,
                 replayed: None,
             }),
-            line if line.starts_with('{') => on_message(read(line, head)),
+            line if line.starts_with('{') => on_message(parse_message(line, header_bytes)),
             _ => {}
         }
     }
 }
 
-fn read(text: &str, head: usize) -> WatcherMessage<'_> {
+fn parse_message(text: &str, header_bytes: usize) -> WatcherMessage<'_> {
     let kind = after(text, r#"{"type":""#).unwrap_or_default();
     if kind.starts_with("bid_placed") {
         let bid = || {
@@ -156,7 +156,7 @@ fn read(text: &str, head: usize) -> WatcherMessage<'_> {
                 number: digits(after(text, r#""bids":"#)?)?,
                 offset_ms: minor.checked_sub(FIRST_AMOUNT)?,
                 cursor: quoted(after(text, r#""cursor":""#)?)?,
-                bytes: head + text.len(),
+                bytes: header_bytes + text.len(),
             })
         };
         return bid().unwrap_or(WatcherMessage::Other);
@@ -167,7 +167,7 @@ fn read(text: &str, head: usize) -> WatcherMessage<'_> {
                 number: digits(after(text, r#""step":"#)?)?,
                 offset_ms: digits(after(text, r#""timestamp":"#)?)?,
                 cursor: quoted(after(text, r#""cursor":""#)?)?,
-                bytes: head + text.len(),
+                bytes: header_bytes + text.len(),
             })
         };
         return step().unwrap_or(WatcherMessage::Other);
@@ -264,7 +264,7 @@ mod tests {
                 frames.take(piece, |one| received.push(format!("{one:?}")));
             }
             assert_eq!(received.len(), 4, "{received:?}");
-            assert_eq!(received[0], "Switched");
+            assert_eq!(received[0], "Upgraded");
             assert!(received[1].contains("replayed: Some(true)"), "{received:?}");
             assert!(
                 received[2].contains(r#"number: 7, offset_ms: 1234, cursor: "2:7:0""#),

@@ -57,7 +57,6 @@ const ROUNDS: usize = 3;
 const FIRST_LOCAL: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 const POLL_PAUSE: Duration = Duration::from_millis(250);
 
-/// The benchmark's parameters.
 #[derive(Clone, Debug)]
 pub(crate) struct WatchPlan {
     /// The URLs of the gateways to connect to.
@@ -112,7 +111,7 @@ impl WatchPlan {
     fn start_workers(
         &self,
         at: &[SocketAddr],
-        (greeting, auction): (Handshake, Uuid),
+        (handshake, auction): (Handshake, Uuid),
         epoch_ms: u64,
     ) -> anyhow::Result<WorkerPool> {
         let processes = self.watchers.div_ceil(WATCHERS_PER_PROCESS_MAX).max(1);
@@ -121,13 +120,13 @@ impl WatchPlan {
             // The first processes share the remainder.
             let extra = usize::from(number < self.watchers % processes);
             let count = self.watchers / processes + extra;
-            let first = number * watchers::addresses_of(WATCHERS_PER_PROCESS_MAX);
+            let first = number * watchers::source_address_count(WATCHERS_PER_PROCESS_MAX);
             let local = Ipv4Addr::from_bits(self.first_local.to_bits() + u32::try_from(first)?);
-            let greeting = greeting.to_possible_value();
-            let greeting = greeting.context("every greeting has a name")?;
+            let handshake = handshake.to_possible_value();
+            let handshake = handshake.context("every greeting has a name")?;
             worker_pool::start(&[
                 "watchers".to_owned(),
-                format!("--greeting={}", greeting.get_name()),
+                format!("--greeting={}", handshake.get_name()),
                 format!("--auction={auction}"),
                 format!("--gateways={}", gateways.join(",")),
                 format!("--local={local}"),

@@ -11,7 +11,7 @@ use uuid::Uuid;
 use super::frames::FIRST_AMOUNT;
 use crate::api::{Api, random_uuid};
 use crate::failure::Failure;
-use crate::harness::session::Target;
+use crate::harness::session::GatewayAddresses;
 use crate::harness::wire::decimal;
 
 /// How long the auction stays open.
@@ -43,7 +43,7 @@ impl Publisher {
             "start_time": start.to_string(), "end_time": end.to_string(),
         });
         let created: Created = api.post("/v1/auctions", &body, None).await?;
-        let target = Target::new(api.gateways())?;
+        let target = GatewayAddresses::new(api.gateways())?;
         let mut bidders = Vec::new();
         for _ in 0..2 {
             let opened = Socket::open(target.authority(0), random_uuid()?).await;

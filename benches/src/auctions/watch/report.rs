@@ -215,7 +215,6 @@ fn sides_text(sides: &[Side]) -> String {
     format!("{rows}\n\n")
 }
 
-/// The complete report.
 #[derive(Debug, Serialize)]
 pub(crate) struct WatchReport {
     machine: Machine,
@@ -226,6 +225,7 @@ pub(crate) struct WatchReport {
     connect_seconds: f64,
     gateways: usize,
     rate: f64,
+    /// The steady phase, at the requested rate.
     offered: Phase,
     latency: Latency,
     #[serde(flatten)]
@@ -297,7 +297,6 @@ impl WatchReport {
         self
     }
 
-    /// Prints the report as text or JSON.
     pub(crate) fn print(&self, output: Output) -> anyhow::Result<()> {
         output.result(&json!(self), || self.text())
     }
@@ -357,13 +356,13 @@ impl WatchReport {
             if self.ok {
                 "every watcher got every update once".to_owned()
             } else {
-                self.shortfall()
+                self.failure_text()
             }
         )
     }
 
     /// Describes why the run failed.
-    fn shortfall(&self) -> String {
+    fn failure_text(&self) -> String {
         let mut lines = vec!["NOT EVERY WATCHER GOT EVERY UPDATE ONCE".to_owned()];
         let failures = self.failures.iter();
         lines.extend(failures.map(|(why, count)| format!("{count} could not connect: {why}")));
@@ -406,17 +405,17 @@ mod tests {
             delivered: 20,
             ..WatcherStats::default()
         };
-        let whole =
+        let is_complete =
             |stats: &WatcherStats| Phase::new(stats, 2, Duration::from_secs(1)).is_complete(10);
-        assert!(whole(&stats));
-        assert!(!whole(&WatcherStats {
+        assert!(is_complete(&stats));
+        assert!(!is_complete(&WatcherStats {
             delivered: 19,
             ..stats.clone()
         }));
-        assert!(!whole(&WatcherStats {
+        assert!(!is_complete(&WatcherStats {
             doubled: 1,
             ..stats.clone()
         }));
-        assert!(!whole(&WatcherStats { missed: 1, ..stats }));
+        assert!(!is_complete(&WatcherStats { missed: 1, ..stats }));
     }
 }

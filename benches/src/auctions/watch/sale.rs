@@ -13,7 +13,7 @@ use super::watchers::{Handshake, WatcherStats};
 use super::worker_pool::WorkerPool;
 use super::{POLL_PAUSE, SETTLE, WatchPlan, WatchedAuction, await_deliveries, usage};
 use crate::api::{Api, random_uuid};
-use crate::auctions::lots::{Bidder, LAST_LOT, STEP_MINOR, Sale};
+use crate::auctions::lots::{Bidder, KEEP_OPEN_LOT, STEP_MINOR, Sale};
 use crate::output::{Output, grouped, table};
 
 /// From one lot's end to the next one's.
@@ -134,7 +134,7 @@ impl Saleroom<'_> {
             let lot = if nth + 1 < round_plan.lots {
                 first + nth + 1
             } else {
-                LAST_LOT
+                KEEP_OPEN_LOT
             };
             for bid in 0..round_plan.bids {
                 tokio::time::sleep_until((start + PACE * nth + slot * bid).into()).await;
@@ -221,7 +221,7 @@ pub(crate) async fn run(
         bar.inc(1);
     }
     bar.finish_and_clear();
-    saleroom.sale.withdraw(LAST_LOT).await?;
+    saleroom.sale.withdraw(KEEP_OPEN_LOT).await?;
     saleroom.catch_up().await?;
     // A duplicate may arrive last.
     tokio::time::sleep(SETTLE).await;

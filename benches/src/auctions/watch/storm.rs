@@ -54,13 +54,13 @@ pub(crate) async fn run(
         let mut published = 0;
         loop {
             let second = Duration::from_secs(1);
-            let (bids, back) = tokio::join!(
+            let (bids, reconnected) = tokio::join!(
                 publisher.publish(plan.rate, second),
                 tokio::time::timeout(second, &mut reconnecting)
             );
             published += bids?;
-            if let Ok(back) = back {
-                break (back?, published);
+            if let Ok(reconnected) = reconnected {
+                break (reconnected?, published);
             }
         }
     };
@@ -111,7 +111,6 @@ async fn resumes(gateways: &[String]) -> anyhow::Result<BTreeMap<String, u64>> {
 }
 
 impl StormReport {
-    /// Prints the report as text or JSON.
     pub(crate) fn print(&self, output: Output) -> anyhow::Result<()> {
         output.result(&json!(self), || self.text())
     }

@@ -67,7 +67,7 @@ pub(crate) struct WorkerOptions {
     /// The first source address. The next one is used after every [`WATCHERS_PER_ADDRESS_MAX`] watchers.
     pub(crate) local: Ipv4Addr,
     /// The handshake that the server expects.
-    pub(crate) greeting: Handshake,
+    pub(crate) handshake: Handshake,
     /// The auction or sale to subscribe to at a gateway.
     pub(crate) auction: Uuid,
     /// The number of watchers in this process.
@@ -196,13 +196,13 @@ pub(crate) struct Connected {
 }
 
 /// The source address for the watcher with this number.
-fn local_of(first: Ipv4Addr, number: usize) -> Ipv4Addr {
+fn source_address(first: Ipv4Addr, number: usize) -> Ipv4Addr {
     let further = u32::try_from(number / WATCHERS_PER_ADDRESS_MAX).unwrap_or(0);
     Ipv4Addr::from_bits(first.to_bits().wrapping_add(further))
 }
 
 /// The number of source addresses that these watchers need.
-pub(crate) fn addresses_of(watchers: usize) -> usize {
+pub(crate) fn source_address_count(watchers: usize) -> usize {
     watchers.div_ceil(WATCHERS_PER_ADDRESS_MAX)
 }
 
@@ -333,11 +333,11 @@ impl Watcher {
         let turn = self.number + attempt as usize - 1;
         let gateway = options.gateways[turn % options.gateways.len()];
         let socket = TcpSocket::new_v4()?;
-        socket.bind((local_of(options.local, self.number), 0).into())?;
+        socket.bind((source_address(options.local, self.number), 0).into())?;
         let mut stream = socket.connect(gateway).await?;
-        let (path, first) = match options.greeting {
+        let (path, first) = match options.handshake {
             Handshake::Nothing => return Ok(stream),
-            Handshake::Gateway | Handshake::Saleroom => self.gateway_greeting(options),
+            Handshake::Gateway | Handshake::Saleroom => self.subscription_request(options),
             Handshake::Websocket => ("/v1/ws".to_owned(), String::new()),
             Handshake::Nats => {
                 let text = "CONNECT {\"verbose\":false}\r\nSUB updates 1\r\nPING\r\n";
@@ -372,13 +372,13 @@ impl Watcher {
     }
 
     /// The path of a gateway's WebSocket, and the subscription request.
-    fn gateway_greeting(&self, options: &WorkerOptions) -> (String, String) {
+    fn subscription_request(&self, options: &WorkerOptions) -> (String, String) {
         let user = Uuid::from_u128(
             (0xf4_u128 << 96) | u128::from(options.local.to_bits()) << 64 | self.number as u128,
         );
         let path = format!("/v1/ws?user_id={user}");
         let from = Some(self.cursor.as_str()).filter(|cursor| !cursor.is_empty());
-        if options.greeting == Handshake::Saleroom {
+        if options.handshake == Handshake::Saleroom {
             let subscribe = json!({"type": "subscribe", "id": 1, "topic": "saleroom", "topic_id": options.auction, "from": from});
             return (path, subscribe.to_string());
         }
@@ -475,15 +475,15 @@ impl Watcher {
                     stats.bytes += bytes as u64;
                     stats.first_us.get_or_insert(now_us);
                     stats.last_us = now_us;
-                    if shared.options.greeting == Handshake::Saleroom {
+                    if shared.options.handshake == Handshake::Saleroom {
                         stats.note_arrival(number, now_us);
                     }
                     at.clone_into(cursor);
                     let latency_us = now_us.saturating_sub(offset_ms * 1_000);
                     counts.latencies.saturating_record(latency_us);
                 }
-                WatcherMessage::Switched => {
-                    opened |= shared.options.greeting == Handshake::Websocket
+                WatcherMessage::Upgraded => {
+                    opened |= shared.options.handshake == Handshake::Websocket
                 }
                 WatcherMessage::Refused(status) => refused = Some(status.to_owned()),
                 WatcherMessage::Goodbye(reason) => {
@@ -507,11 +507,11 @@ mod tests {
     #[test]
     fn watchers_are_spread_over_local_addresses() {
         let first = Ipv4Addr::new(127, 0, 0, 254);
-        assert_eq!(local_of(first, 0), first);
-        assert_eq!(local_of(first, WATCHERS_PER_ADDRESS_MAX - 1), first);
-        let last = local_of(first, 2 * WATCHERS_PER_ADDRESS_MAX);
+        assert_eq!(source_address(first, 0), first);
+        assert_eq!(source_address(first, WATCHERS_PER_ADDRESS_MAX - 1), first);
+        let last = source_address(first, 2 * WATCHERS_PER_ADDRESS_MAX);
         assert_eq!(last, Ipv4Addr::new(127, 0, 1, 0));
-        assert_eq!(addresses_of(2 * WATCHERS_PER_ADDRESS_MAX), 2);
-        assert_eq!(addresses_of(2 * WATCHERS_PER_ADDRESS_MAX + 1), 3);
+        assert_eq!(source_address_count(2 * WATCHERS_PER_ADDRESS_MAX), 2);
+        assert_eq!(source_address_count(2 * WATCHERS_PER_ADDRESS_MAX + 1), 3);
     }
 }

@@ -157,14 +157,19 @@ pub(crate) async fn run(
 
 async fn play(output: Output, api: &Api, plan: &DayPlan) -> anyhow::Result<ScenarioReport<Day>> {
     let steady = plan.wave(0, STEADY_LOAD, api.gateways().to_vec());
-    let offers = vec![plan.old_event(api, "All day").await?];
+    let events_on_sale = vec![plan.old_event(api, "All day").await?];
     let mut event_writes = Vec::new();
     let expected = 20 * plan.peak();
-    let mut report = scenario::play(&steady, offers, expected, async |recorder, start| {
-        let mut observer = Observer::new(output, api, recorder, start);
-        event_writes = Box::pin(script(api, plan, recorder, &mut observer)).await?;
-        Ok(observer.finish())
-    })
+    let mut report = scenario::play(
+        &steady,
+        events_on_sale,
+        expected,
+        async |recorder, start| {
+            let mut observer = Observer::new(output, api, recorder, start);
+            event_writes = Box::pin(script(api, plan, recorder, &mut observer)).await?;
+            Ok(observer.finish())
+        },
+    )
     .await?;
     report.include(event_writes, plan.buyers.connections);
     Ok(report)
@@ -176,20 +181,20 @@ async fn script(
     recorder: &Arc<Recorder>,
     observer: &mut Observer<'_>,
 ) -> anyhow::Result<Vec<(Uuid, AcknowledgedWrites)>> {
-    let start = async |number, load, offers| {
+    let start = async |number, load, events_on_sale| {
         Wave::start(
             plan.wave(number, load, gateways(api).await?),
-            offers,
+            events_on_sale,
             recorder,
             plan,
         )
         .await
     };
     let (quiet, lead) = (plan.peak() / 2, Duration::from_secs(plan.lead_s.into()));
-    let late_offers = vec![plan.old_event(api, "Late buyers").await?];
-    let mut rush_offers = Vec::new();
+    let late_events = vec![plan.old_event(api, "Late buyers").await?];
+    let mut rush_events = Vec::new();
     for _ in 0..RUSH_EVENTS {
-        rush_offers.push(plan.old_event(api, "Rush").await?);
+        rush_events.push(plan.old_event(api, "Rush").await?);
     }
     let (on_sale_at, opens) = (
         Timestamp::now() + quiet + lead,
@@ -203,7 +208,7 @@ async fn script(
     observer.end_phase("lead time")?;
 
     let on_sale = start(1, PEAK_LOAD, vec![tour]).await?;
-    let late = start(2, STEADY_LOAD, late_offers).await?;
+    let late = start(2, STEADY_LOAD, late_events).await?;
     observer.watch_until(opens + plan.peak()).await?;
     let mut event_writes = on_sale.stop().await?;
     observer.end_phase("on-sale")?;
@@ -213,7 +218,7 @@ async fn script(
     observer.watch_until(Instant::now() + quiet).await?;
     observer.end_phase("afternoon")?;
 
-    let rush = start(3, PEAK_LOAD, rush_offers).await?;
+    let rush = start(3, PEAK_LOAD, rush_events).await?;
     observer
         .await_size(|size| size.nodes >= NODES_AT_PEAK)
         .await?;
@@ -256,7 +261,7 @@ struct Wave {
 impl Wave {
     async fn start(
         plan: Plan,
-        offers: Vec<EventOnSale>,
+        events_on_sale: Vec<EventOnSale>,
         recorder: &Arc<Recorder>,
         day: &DayPlan,
     ) -> anyhow::Result<Self> {
@@ -269,7 +274,7 @@ impl Wave {
             selling: RunningSales::open_with_recorder(
                 Some(Arc::clone(recorder)),
                 &plan,
-                offers,
+                events_on_sale,
                 pacing,
             )
             .await?,

@@ -9,7 +9,7 @@ use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
 
 use super::meter::Meter;
-use crate::harness::session::Target;
+use crate::harness::session::GatewayAddresses;
 use crate::harness::wire::HoldReply;
 
 /// Due requests are sent in batches at this interval, so that thousands of connections cost little CPU.
@@ -44,8 +44,8 @@ struct Seat {
 
 /// A connection with its seats. A request's ID encodes its seat.
 #[derive(Debug)]
-pub(super) struct Flood {
-    target: Arc<Target>,
+pub(super) struct Connection {
+    target: Arc<GatewayAddresses>,
     gateway: usize,
     number: usize,
     user: Uuid,
@@ -60,9 +60,9 @@ pub(super) struct Flood {
     pub(super) is_impatient: bool,
 }
 
-impl Flood {
+impl Connection {
     pub(super) fn new(
-        target: Arc<Target>,
+        target: Arc<GatewayAddresses>,
         number: usize,
         user: Uuid,
         event_id: Uuid,
@@ -115,8 +115,10 @@ impl Flood {
             }
             if let Err(error) = self.step(&schedule, now, stagger, &mut issued).await {
                 tracing::debug!(%error, connection = self.number, "a connection was lost");
-                let after = schedule.start.elapsed();
-                schedule.meter.count(after, |second| second.errors += 1);
+                let since_start = schedule.start.elapsed();
+                schedule
+                    .meter
+                    .count(since_start, |second| second.errors += 1);
                 self.switch_gateway().await;
             }
         }
@@ -150,8 +152,8 @@ impl Flood {
                 None => 0,
             };
             if wanted > 0 {
-                let after = now - schedule.start;
-                schedule.meter.count(after, |second| {
+                let since_start = now - schedule.start;
+                schedule.meter.count(since_start, |second| {
                     second.sent += sent;
                     second.unsent += unsent;
                 });
@@ -174,11 +176,11 @@ impl Flood {
         let ready: Vec<usize> = self
             .backing_off
             .extract_if(.., |(until, _)| *until <= now)
-            .map(|(_, place)| place)
+            .map(|(_, seat_index)| seat_index)
             .collect();
-        for place in ready {
-            match &self.seats[place].in_flight {
-                None => self.free.push_back(place),
+        for seat_index in ready {
+            match &self.seats[seat_index].in_flight {
+                None => self.free.push_back(seat_index),
                 Some((text, _)) => {
                     let text = text.clone();
                     self.send(text).await?;
@@ -199,12 +201,12 @@ impl Flood {
     async fn request(&mut self, wanted: u64, now: Instant) -> Result<u64, SocketError> {
         let mut sent = 0;
         while sent < wanted {
-            let Some(place) = self.free.pop_front() else {
+            let Some(seat_index) = self.free.pop_front() else {
                 break;
             };
-            let id = self.next_number * self.seats.len() as u64 + place as u64;
+            let id = self.next_number * self.seats.len() as u64 + seat_index as u64;
             self.next_number += 1;
-            let seat = &mut self.seats[place];
+            let seat = &mut self.seats[seat_index];
             let event_id = self.event_id;
             let text = match seat.hold {
                 None => Request::HoldSeats {
@@ -224,20 +226,20 @@ impl Flood {
     }
 
     fn handle_message(&mut self, text: &str, schedule: &Schedule) -> Result<(), SocketError> {
-        let after = schedule.start.elapsed();
+        let since_start = schedule.start.elapsed();
         match spacegrid_client::read(text) {
             Incoming::Reply { id, data } => {
-                let place = (id % self.seats.len() as u64) as usize;
-                let seat = &mut self.seats[place];
+                let seat_index = (id % self.seats.len() as u64) as usize;
+                let seat = &mut self.seats[seat_index];
                 if let Some((_, due)) = seat.in_flight.take() {
-                    schedule.meter.done(after, due.elapsed());
+                    schedule.meter.done(since_start, due.elapsed());
                     seat.hold = match seat.hold {
                         None => serde_json::from_str::<HoldReply>(data)
                             .ok()
                             .map(|reply| reply.hold_id),
                         Some(_) => None,
                     };
-                    self.free.push_back(place);
+                    self.free.push_back(seat_index);
                 }
                 Ok(())
             }
@@ -247,8 +249,8 @@ impl Flood {
                 retry_after,
                 ..
             } => {
-                let place = (id % self.seats.len() as u64) as usize;
-                self.refused(place, code, retry_after, after, schedule);
+                let seat_index = (id % self.seats.len() as u64) as usize;
+                self.handle_rejection(seat_index, code, retry_after, since_start, schedule);
                 Ok(())
             }
             Incoming::Goodbye { .. } => Err(SocketError::Closed),
@@ -256,21 +258,21 @@ impl Flood {
         }
     }
 
-    fn refused(
+    fn handle_rejection(
         &mut self,
-        place: usize,
+        seat_index: usize,
         code: Code,
         retry_after: Option<Duration>,
-        after: Duration,
+        since_start: Duration,
         schedule: &Schedule,
     ) {
-        let seat = &mut self.seats[place];
+        let seat = &mut self.seats[seat_index];
         let Some((_, due)) = &seat.in_flight else {
             return;
         };
         let latency_us = due.elapsed().as_micros() as u64;
         let is_overload = code.is_overload();
-        schedule.meter.count(after, |second| {
+        schedule.meter.count(since_start, |second| {
             second.refused += u64::from(is_overload);
             second.errors += u64::from(!is_overload);
             second.decided += 1;
@@ -282,17 +284,17 @@ impl Flood {
             seat.in_flight = None;
             let wait = retry_after.unwrap_or(RETRY_PAUSE).min(RETRY_AFTER_MAX);
             match self.is_impatient {
-                true => self.free.push_back(place),
-                false => self.backing_off.push((now + wait, place)),
+                true => self.free.push_back(seat_index),
+                false => self.backing_off.push((now + wait, seat_index)),
             }
         } else if code.is_retryable() {
-            self.backing_off.push((now + RETRY_PAUSE, place));
+            self.backing_off.push((now + RETRY_PAUSE, seat_index));
         } else {
             // The seat's state is unknown, so stop using it. After a failed release the hold is gone, and the seat can be held
             // again.
             seat.in_flight = None;
             if seat.hold.take().is_some() {
-                self.free.push_back(place);
+                self.free.push_back(seat_index);
             }
         }
     }
@@ -304,10 +306,10 @@ impl Flood {
         tokio::time::sleep(RETRY_PAUSE).await;
         let now = Instant::now();
         self.backing_off
-            .retain(|(_, place)| self.seats[*place].in_flight.is_none());
-        for (place, seat) in self.seats.iter().enumerate() {
+            .retain(|(_, seat_index)| self.seats[*seat_index].in_flight.is_none());
+        for (seat_index, seat) in self.seats.iter().enumerate() {
             if seat.in_flight.is_some() {
-                self.backing_off.push((now, place));
+                self.backing_off.push((now, seat_index));
             }
         }
     }

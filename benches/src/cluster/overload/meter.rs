@@ -12,7 +12,7 @@ const SIGNIFICANT_DIGITS: u8 = 3;
 
 /// The counters of one second. Responses count when they arrive, and requests when they are due.
 #[derive(Clone, Debug, Default, Serialize)]
-pub(super) struct Second {
+pub(super) struct SecondCounts {
     pub(super) sent: u64,
     /// Requests that were due and for which no seat was free.
     pub(super) unsent: u64,
@@ -28,7 +28,7 @@ pub(super) struct Second {
     pub(super) latency_us: u64,
 }
 
-impl Second {
+impl SecondCounts {
     pub(super) fn mean_ms(&self) -> f64 {
         self.latency_us as f64 / 1e3 / self.decided.max(1) as f64
     }
@@ -36,7 +36,7 @@ impl Second {
 
 #[derive(Debug)]
 struct PhaseCounts {
-    seconds: Vec<Second>,
+    seconds: Vec<SecondCounts>,
     done: Histogram<u64>,
 }
 
@@ -62,13 +62,13 @@ impl Meter {
     pub(super) fn new(duration: Duration) -> anyhow::Result<Self> {
         let seconds = duration.as_secs_f64().ceil().max(1.0) as usize;
         Ok(Self(Mutex::new(PhaseCounts {
-            seconds: vec![Second::default(); seconds],
+            seconds: vec![SecondCounts::default(); seconds],
             done: Histogram::new_with_bounds(1, LATENCY_US_MAX, SIGNIFICANT_DIGITS)?,
         })))
     }
 
     /// Updates the counters of the second that is `after` the phase's start. Times past the phase's end are ignored.
-    pub(super) fn count(&self, after: Duration, count: impl FnOnce(&mut Second)) {
+    pub(super) fn count(&self, after: Duration, count: impl FnOnce(&mut SecondCounts)) {
         let mut counted = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(second) = counted.seconds.get_mut(after.as_secs() as usize) {
             count(second);
@@ -87,14 +87,14 @@ impl Meter {
         counted.done.saturating_record(latency_us);
     }
 
-    pub(super) fn seconds(&self) -> Vec<Second> {
+    pub(super) fn seconds(&self) -> Vec<SecondCounts> {
         let counted = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         counted.seconds.clone()
     }
 
     pub(super) fn figures(&self) -> PhaseFigures {
         let counted = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let sum = |of: fn(&Second) -> u64| counted.seconds.iter().map(of).sum::<u64>();
+        let sum = |of: fn(&SecondCounts) -> u64| counted.seconds.iter().map(of).sum::<u64>();
         let per_s = |of| sum(of) as f64 / counted.seconds.len() as f64;
         let at = |quantile| counted.done.value_at_quantile(quantile) as f64 / 1e3;
         PhaseFigures {

@@ -27,16 +27,16 @@ use crate::data_dir::DataDir;
 use crate::failure::Failure;
 use crate::harness::machine::Machine;
 use crate::harness::plan::{CONNECTING_MAX, START_PAUSE};
-use crate::harness::session::Target;
-use crate::harness::usage::Processors;
+use crate::harness::session::GatewayAddresses;
+use crate::harness::usage::CpuTimes;
 use crate::output::{Output, grouped, table};
 use crate::pump::await_events_written;
 use crate::seat_map::SeatMap;
 use crate::sequence::Sequence;
 use crate::ticketing::venue::{EventView, create};
-use flood::{Flood, Schedule};
+use flood::{Connection, Schedule};
 use memory::Memory;
-use meter::{Meter, PhaseFigures, Second};
+use meter::{Meter, PhaseFigures, SecondCounts};
 
 /// The minimum goodput under overload, as a fraction of the peak.
 const GOODPUT_RATIO_MIN: f64 = 0.8;
@@ -83,7 +83,7 @@ struct Phase {
     rss_mib: Vec<(u64, u64)>,
     /// The CPU utilisation of the whole machine, including other processes.
     busy_percent: Option<f64>,
-    seconds: Vec<Second>,
+    seconds: Vec<SecondCounts>,
 }
 
 #[derive(Debug, Serialize)]
@@ -104,7 +104,7 @@ async fn open(
     api: &Api,
     event: &EventView,
     map: &SeatMap,
-) -> anyhow::Result<Vec<Flood>> {
+) -> anyhow::Result<Vec<Connection>> {
     let mut events = Vec::new();
     for number in 1..=u32::try_from(plan.events).unwrap_or(u32::MAX) {
         events.push(create(api, &event.copy(map, number, false)).await?);
@@ -122,12 +122,12 @@ async fn open(
         );
         return Err(Failure::Usage(text).into());
     }
-    let target = Arc::new(Target::new(&plan.gateways)?);
+    let target = Arc::new(GatewayAddresses::new(&plan.gateways)?);
     let opening = (0..plan.connections).map(|number| {
         let (event, place) = (number % events.len(), number / events.len());
         let seats = labels[place * each..(place + 1) * each].to_vec();
         let user = Sequence::new(plan.seed ^ ((number as u64) << 32)).uuid();
-        let mut flood = Flood::new(Arc::clone(&target), number, user, events[event], seats);
+        let mut flood = Connection::new(Arc::clone(&target), number, user, events[event], seats);
         flood.is_impatient = plan.impatient;
         async move { flood.open().await.map(|()| flood) }
     });
@@ -144,18 +144,18 @@ async fn open(
 /// Runs one phase on all connections, and returns them for reuse.
 async fn phase(
     output: Output,
-    floods: Vec<Flood>,
+    clients: Vec<Connection>,
     memory: &Memory,
     name: &'static str,
     rate: Option<f64>,
     duration: Duration,
-) -> anyhow::Result<(Vec<Flood>, Phase)> {
+) -> anyhow::Result<(Vec<Connection>, Phase)> {
     let meter = Arc::new(Meter::new(duration)?);
-    let processors = Processors::read();
+    let processors = CpuTimes::read();
     let start = Instant::now() + START_PAUSE;
-    let connections = floods.len();
+    let connections = clients.len();
     let mut tasks = JoinSet::new();
-    for flood in floods {
+    for flood in clients {
         let schedule = Schedule {
             start,
             end: start + duration,
@@ -181,7 +181,7 @@ async fn phase(
         }
     }
     bar.finish_and_clear();
-    let busy = Processors::read().zip(processors);
+    let busy = CpuTimes::read().zip(processors);
     let phase = Phase {
         name,
         wanted_per_s: rate,
@@ -203,15 +203,15 @@ pub(crate) async fn run(
     map: &SeatMap,
 ) -> anyhow::Result<OverloadReport> {
     let memory = Memory::new(data_dir);
-    let floods = open(plan, api, event, map).await?;
-    let (floods, peak) = phase(output, floods, &memory, "peak", None, plan.calm).await?;
+    let clients = open(plan, api, event, map).await?;
+    let (clients, peak) = phase(output, clients, &memory, "peak", None, plan.calm).await?;
     let sustainable = peak.figures.goodput_per_s.max(1.0);
     let base_rate = Some(sustainable * plan.base);
-    let (floods, before) = phase(output, floods, &memory, "base", base_rate, plan.calm).await?;
+    let (clients, before) = phase(output, clients, &memory, "base", base_rate, plan.calm).await?;
     let rate = Some(sustainable * plan.factor);
-    let (floods, overload) =
-        phase(output, floods, &memory, "overload", rate, plan.overload).await?;
-    let (_, after) = phase(output, floods, &memory, "base again", base_rate, plan.calm).await?;
+    let (clients, overload) =
+        phase(output, clients, &memory, "overload", rate, plan.overload).await?;
+    let (_, after) = phase(output, clients, &memory, "base again", base_rate, plan.calm).await?;
     let goodput_ratio = overload.figures.goodput_per_s / sustainable;
     let recovered_in_s = recovered_in_s(&before, &after);
     Ok(OverloadReport {
@@ -230,7 +230,8 @@ fn recovered_in_s(before: &Phase, after: &Phase) -> Option<usize> {
     let goodput = before.figures.goodput_per_s * NORMAL_GOODPUT_RATIO;
     let usual_ms = before.figures.mean_ms;
     let slow_ms = (usual_ms + NORMAL_LATENCY_EXTRA_MS).max(usual_ms * NORMAL_LATENCY_FACTOR);
-    let is_abnormal = |second: &Second| (second.ok as f64) < goodput || second.mean_ms() > slow_ms;
+    let is_abnormal =
+        |second: &SecondCounts| (second.ok as f64) < goodput || second.mean_ms() > slow_ms;
     let abnormal: Vec<bool> = after.seconds.iter().map(is_abnormal).collect();
     let is_disturbed = |second: &usize| {
         let has_abnormal_neighbour = *second == 0
@@ -308,13 +309,13 @@ mod tests {
     use super::*;
 
     fn phase_of(seconds: &[(u64, u64)]) -> Phase {
-        let seconds: Vec<Second> = seconds
+        let seconds: Vec<SecondCounts> = seconds
             .iter()
-            .map(|(ok, mean_us)| Second {
+            .map(|(ok, mean_us)| SecondCounts {
                 ok: *ok,
                 decided: *ok,
                 latency_us: ok * mean_us,
-                ..Second::default()
+                ..SecondCounts::default()
             })
             .collect();
         Phase {

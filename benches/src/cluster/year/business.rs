@@ -10,10 +10,10 @@ use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::ledger::{Ledger, Rows};
+use super::ledger::{Ledger, RowKind};
 use crate::api::{Api, random_uuid};
-use crate::auctions::lots::{euros, party};
-use crate::payments::choose;
+use crate::auctions::lots::{billing_party, euros};
+use crate::payments::submit_payment_page;
 
 /// The seats per row; each party buys a whole row.
 const PARTY_SEATS: u32 = 8;
@@ -21,7 +21,7 @@ const PARTY_SEATS: u32 = 8;
 const SECTION_ROWS: u32 = 25;
 const BIDS_OF_AUCTION: u128 = 5;
 /// The size of the pool of users who buy and bid.
-const PEOPLE: u128 = 50_000;
+const USERS: u128 = 50_000;
 const IN_FLIGHT_MAX: usize = 192;
 /// The time until an event starts. Its on-sale continues after that.
 const BEGINS_AFTER: SignedDuration = SignedDuration::from_secs(5);
@@ -90,7 +90,7 @@ impl<'a> Business<'a> {
 
     /// One of an entity's customers.
     fn person(&self, entity: Uuid, number: u128) -> Uuid {
-        Uuid::from_u128(self.seed.as_u128() ^ ((entity.as_u128() % PEOPLE + number) % PEOPLE))
+        Uuid::from_u128(self.seed.as_u128() ^ ((entity.as_u128() % USERS + number) % USERS))
     }
 
     /// Sells out an event. The first `orders` parties pay at the provider, and a shop confirms the other holds.
@@ -124,13 +124,18 @@ impl<'a> Business<'a> {
                 .map(drop)
         });
         run_all(buying).await?;
-        self.expect_rows(Rows::Tickets, id, (parties * PARTY_SEATS).into())
+        self.expect_rows(RowKind::Tickets, id, (parties * PARTY_SEATS).into())
             .await
             .map(drop)
     }
 
     /// Waits until an entity in memory has this many rows, and expects the same rows from the archive.
-    async fn expect_rows(&self, kind: Rows, id: Uuid, count: u128) -> anyhow::Result<Vec<Value>> {
+    async fn expect_rows(
+        &self,
+        kind: RowKind,
+        id: Uuid,
+        count: u128,
+    ) -> anyhow::Result<Vec<Value>> {
         let complete = async || {
             Ok(Some(kind.read(self.api, id).await?).filter(|rows| rows.len() as u128 == count))
         };
@@ -157,12 +162,12 @@ impl<'a> Business<'a> {
             Ok(current().await?["url"].as_str().map(str::to_owned))
         })
         .await?;
-        choose(&self.browser, &url, "pay").await?;
+        submit_payment_page(&self.browser, &url, "pay").await?;
         poll("a payment", async || {
             Ok((current().await?["stage"] == "paid").then_some(()))
         })
         .await?;
-        self.ledger.expect(Rows::Orders, buyer, &[order])
+        self.ledger.expect(RowKind::Orders, buyer, &[order])
     }
 
     pub(super) async fn auction(&self) -> anyhow::Result<()> {
@@ -177,7 +182,7 @@ impl<'a> Business<'a> {
             let bidder = self.api.as_user(self.person(id, number));
             let (bids, amount) = (format!("/v1/auctions/{id}/bids"), number.to_string());
             let bid = bidder.post(&bids, &json!({"amount": amount}), None).await?;
-            self.ledger.expect(Rows::Bids, id, &[bid])?;
+            self.ledger.expect(RowKind::Bids, id, &[bid])?;
         }
         self.api
             .post::<IgnoredAny>(&format!("/v1/auctions/{id}/close"), &json!({}), None)
@@ -188,7 +193,7 @@ impl<'a> Business<'a> {
     /// A sale with absentee bids, whose invoices are paid by bank transfer. Its lots are live, so that the run waits for no clock.
     pub(super) async fn sale(&self) -> anyhow::Result<()> {
         let end = Timestamp::now() + SignedDuration::from_hours(1);
-        let terms = json!({"title": "Load sale", "currency": "EUR", "first_end": end.to_string(), "issuer": party()});
+        let terms = json!({"title": "Load sale", "currency": "EUR", "first_end": end.to_string(), "issuer": billing_party()});
         let CreatedId { id } = self
             .api
             .post("/v1/saleroom/create", &json!({"terms": terms}), None)
@@ -208,7 +213,7 @@ impl<'a> Business<'a> {
             send(
                 &bidder(number),
                 "saleroom/register",
-                json!({"billing": party()}),
+                json!({"billing": billing_party()}),
             )
             .await
             .map(drop)
@@ -236,14 +241,14 @@ impl<'a> Business<'a> {
                 .clone();
         }
         for page in self
-            .expect_rows(Rows::Invoices, id, BIDDERS_OF_SALE)
+            .expect_rows(RowKind::Invoices, id, BIDDERS_OF_SALE)
             .await?
         {
             let invoice = &page["invoice"];
             let payment = json!({"number": invoice["number"], "amount": invoice["due"], "method": "bank_transfer"});
             send(self.api, "invoices/record-payment", payment).await?;
         }
-        self.expect_rows(Rows::Lots, id, LOTS_OF_SALE)
+        self.expect_rows(RowKind::Lots, id, LOTS_OF_SALE)
             .await
             .map(drop)
     }
@@ -271,6 +276,7 @@ impl<'a> Business<'a> {
                 None,
             )
             .await?;
-        self.ledger.expect(Rows::Messages, id, &[question, answer])
+        self.ledger
+            .expect(RowKind::Messages, id, &[question, answer])
     }
 }

@@ -17,7 +17,7 @@ const READS_IN_FLIGHT_MAX: usize = 16;
 /// The kinds of row that are read back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Rows {
+pub(super) enum RowKind {
     Tickets,
     Orders,
     Bids,
@@ -26,7 +26,7 @@ pub(super) enum Rows {
     Messages,
 }
 
-impl Rows {
+impl RowKind {
     /// The JSON pointer to the field that identifies a row.
     const fn key(self) -> &'static str {
         match self {
@@ -79,7 +79,7 @@ struct Tally {
 }
 
 impl Tally {
-    fn add(&mut self, kind: Rows, rows: &[Value]) -> anyhow::Result<()> {
+    fn add(&mut self, kind: RowKind, rows: &[Value]) -> anyhow::Result<()> {
         for row in rows {
             let key = row
                 .pointer(kind.key())
@@ -93,19 +93,19 @@ impl Tally {
 
 /// The expected rows of each entity.
 #[derive(Debug, Default)]
-pub(super) struct Ledger(Mutex<BTreeMap<(Rows, Uuid), Tally>>);
+pub(super) struct Ledger(Mutex<BTreeMap<(RowKind, Uuid), Tally>>);
 
 /// The result of reading everything back.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct ReadBack {
     #[serde(flatten)]
-    pub(super) counts: BTreeMap<Rows, u64>,
+    pub(super) counts: BTreeMap<RowKind, u64>,
     /// The entities and buyers whose rows differ from the written ones.
     pub(super) missing: Vec<Uuid>,
 }
 
 impl Ledger {
-    pub(super) fn expect(&self, kind: Rows, id: Uuid, rows: &[Value]) -> anyhow::Result<()> {
+    pub(super) fn expect(&self, kind: RowKind, id: Uuid, rows: &[Value]) -> anyhow::Result<()> {
         let mut tallies = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         tallies.entry((kind, id)).or_default().add(kind, rows)
     }
@@ -123,7 +123,9 @@ impl Ledger {
         let mut reading = stream::iter(reading).buffer_unordered(READS_IN_FLIGHT_MAX);
         let mut result = ReadBack::default();
         // Released clients expect these two fields even if the run wrote no such rows.
-        result.counts.extend([(Rows::Tickets, 0), (Rows::Bids, 0)]);
+        result
+            .counts
+            .extend([(RowKind::Tickets, 0), (RowKind::Bids, 0)]);
         while let Some((kind, count, missing)) = reading.try_next().await? {
             *result.counts.entry(kind).or_default() += count;
             result.missing.extend(missing);

@@ -21,7 +21,7 @@ use crate::harness::plan::Plan;
 use crate::harness::report::{Run, Stopwatch};
 use crate::payments::{
     ActionCounts, AtOncePlan, AtOnceReport, BehaviourShares, Buyers, Order, PaymentRecords,
-    Provider, Reconciliation, orders, settled,
+    Provider, Reconciliation, await_settled, orders,
 };
 use crate::seat_map::SeatMap;
 use crate::ticketing::onsale::{EventOnSale, PaymentMode, RunningSales, SalePace};
@@ -113,10 +113,10 @@ impl PaymentsRun<'_> {
     pub(super) async fn copy(&self, number: u32) -> anyhow::Result<EventOnSale> {
         let mut body = self.event.copy(&self.map, number, true);
         body["hold_seconds"] = json!(HOLD_S);
-        self.offer(create(self.api, &body).await?).await
+        self.on_sale(create(self.api, &body).await?).await
     }
 
-    async fn offer(&self, event_id: Uuid) -> anyhow::Result<EventOnSale> {
+    async fn on_sale(&self, event_id: Uuid) -> anyhow::Result<EventOnSale> {
         Ok(EventOnSale {
             event_id,
             limit: self.event.max_seats_per_buyer,
@@ -154,13 +154,13 @@ impl PaymentsRun<'_> {
             duration + Duration::from_secs(LATE_S),
         )?;
         plan.rate = plan.rate.map(|rate| rate * SECOND_WAVE);
-        let offer = self.offer(event_id).await?;
+        let on_sale = self.on_sale(event_id).await?;
         let pacing = SalePace {
             over: plan.duration,
             share: DEMAND,
             payment_mode: PaymentMode::Provider(None),
         };
-        let mut selling = RunningSales::open(&plan, vec![offer], pacing).await?;
+        let mut selling = RunningSales::open(&plan, vec![on_sale], pacing).await?;
         let tasks = selling.take_tasks();
         let output = self.context.output;
         plan.watch(output, "on sale again, seconds", selling.start, tasks)
@@ -170,17 +170,17 @@ impl PaymentsRun<'_> {
     /// Sells a copy of the event, with the configured faults.
     pub(super) async fn sell(
         &self,
-        offer: EventOnSale,
+        on_sale: EventOnSale,
     ) -> anyhow::Result<(Run, Vec<Killed>, ActionCounts)> {
-        let (buyers, serving) = Buyers::serve(self.api, offer.event_id, self.behaviours());
-        let selling = self.sell_to(offer, buyers);
+        let (buyers, serving) = Buyers::serve(self.api, on_sale.event_id, self.behaviours());
+        let selling = self.sell_to(on_sale, buyers);
         let ((sale, killed), served) = tokio::try_join!(selling, serving)?;
         Ok((sale, killed, served))
     }
 
     async fn sell_to(
         &self,
-        offer: EventOnSale,
+        on_sale: EventOnSale,
         buyers: Buyers,
     ) -> anyhow::Result<(Run, Vec<Killed>)> {
         let duration = positive(self.args.common.duration, "--duration")?;
@@ -191,7 +191,7 @@ impl PaymentsRun<'_> {
             payment_mode: PaymentMode::Provider(Some(buyers)),
         };
         let watch = Stopwatch::start();
-        let mut selling = RunningSales::open(&plan, vec![offer], pacing).await?;
+        let mut selling = RunningSales::open(&plan, vec![on_sale], pacing).await?;
         let start = selling.start;
         let faults = self.faults(duration)?;
         let inject = async {
@@ -232,7 +232,7 @@ impl PaymentsRun<'_> {
         let output = self.context.output;
         let mut attempts = 1;
         loop {
-            let records = settled(output, self.api, &self.provider, event_id, last).await?;
+            let records = await_settled(output, self.api, &self.provider, event_id, last).await?;
             let result = self.reconcile(event_id, &records).await?;
             if result.ok
                 || attempts == RECONCILIATIONS_MAX
@@ -254,18 +254,22 @@ impl PaymentsRun<'_> {
             true => None,
             false => self.context.database_url(check.database_url())?,
         };
-        let written: Option<Vec<WrittenOrder>> = match url {
+        let sql_orders: Option<Vec<WrittenOrder>> = match url {
             None => None,
             Some(url) => {
                 let mut database = Database::open(self.context, &url)?;
                 let patience = Duration::from_secs(check.patience);
-                let written = DatabaseQuery::AwaitWritten { patience };
-                database.query::<()>(&written).await?;
+                let catch_up = DatabaseQuery::AwaitWritten { patience };
+                database.query::<()>(&catch_up).await?;
                 Some(database.query(&DatabaseQuery::Orders { event_id }).await?)
             }
         };
         let map = SeatMap::read(self.api, event_id).await?;
-        Ok(Reconciliation::compare(records, written.as_deref(), &map))
+        Ok(Reconciliation::compare(
+            records,
+            sql_orders.as_deref(),
+            &map,
+        ))
     }
 
     /// Cancels the event while another one sells.
@@ -306,11 +310,11 @@ impl PaymentsRun<'_> {
     /// Has all buyers pay at the same time.
     pub(super) async fn at_once(
         &self,
-        offer: EventOnSale,
+        on_sale: EventOnSale,
         within: SignedDuration,
     ) -> anyhow::Result<PaymentsReport> {
         let people = self.args.common.connections;
-        let free = offer.map.count(b'a');
+        let free = on_sale.map.count(b'a');
         let seats = free.checked_div(people.into()).unwrap_or(0).min(2);
         if seats == 0 {
             let text = format!("--buyers: the sale has {free} seats");
@@ -318,7 +322,7 @@ impl PaymentsRun<'_> {
         }
         let crowd = AtOncePlan {
             gateways: self.api.gateways().to_vec(),
-            event_id: offer.event_id,
+            event_id: on_sale.event_id,
             people: people as usize,
             seats: seats as u32,
             within: positive(within, "--at-once")?,
@@ -326,7 +330,7 @@ impl PaymentsRun<'_> {
         };
         let provider = Arc::clone(&self.provider);
         let at_once = AtOnceReport::run(self.context.output, provider, crowd).await?;
-        let settled = self.settle(offer.event_id, Instant::now()).await?;
+        let settled = self.settle(on_sale.event_id, Instant::now()).await?;
         Ok(PaymentsReport {
             ok: settled.ok && at_once.without_tickets == 0,
             at_once: Some(at_once),

@@ -156,11 +156,11 @@ struct Row {
     name: String,
     seats: usize,
     #[serde(default)]
-    prices: Vec<OwnPrice>,
+    prices: Vec<SeatPrice>,
 }
 
 #[derive(Debug, Deserialize)]
-struct OwnPrice {
+struct SeatPrice {
     price: String,
     seats: Vec<String>,
 }

@@ -138,7 +138,7 @@ pub(crate) async fn run(
     let mut edit_log = EditLog {
         event_id,
         arrived_s: began.elapsed().as_secs_f64(),
-        editions: vec![first],
+        event_versions: vec![first],
         edits: Vec::new(),
     };
 
@@ -149,12 +149,15 @@ pub(crate) async fn run(
         let edit = hall.edit(event_id, number);
         edit_log.edits.push((edit.what, now_ms()));
         let _: Value = api.post(edit.path, &edit.body, None).await?;
-        edit_log.editions.push(api.get(&show).await?);
+        edit_log.event_versions.push(api.get(&show).await?);
         bar.inc(1);
     }
     bar.finish_and_clear();
 
-    let last = edit_log.editions.last().map_or(0, |last| last.version);
+    let last = edit_log
+        .event_versions
+        .last()
+        .map_or(0, |last| last.version);
     send_to_all(&mut workers, &format!("report {last}")).await?;
     let mut stats = VisitorStats::default();
     for worker in &mut workers {

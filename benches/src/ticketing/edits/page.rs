@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use super::hall::{EventVersion, Layout};
 use crate::harness::http_pool::HttpPool;
-use crate::harness::session::Target;
+use crate::harness::session::GatewayAddresses;
 
 /// Connections that a process opens at a time.
 const CONNECTING_MAX: usize = 64;
@@ -37,7 +37,7 @@ pub(super) fn now_ms() -> u64 {
 pub(super) struct Site {
     pub(super) event_id: Uuid,
     updates_per_s: Option<f64>,
-    target: Target,
+    target: GatewayAddresses,
     http: HttpPool,
     connecting: Semaphore,
     fetching: Semaphore,
@@ -52,7 +52,7 @@ impl Site {
         Ok(Self {
             event_id,
             updates_per_s,
-            target: Target::new(gateways)?,
+            target: GatewayAddresses::new(gateways)?,
             http: HttpPool::new(gateways),
             connecting: Semaphore::new(CONNECTING_MAX),
             fetching: Semaphore::new(FETCHING_MAX),
@@ -86,22 +86,22 @@ async fn fetch_layouts(
     site: Arc<Site>,
     (mut turn, user, row): (usize, Uuid, Option<String>),
     mut wanted: watch::Receiver<u32>,
-    drawn: watch::Sender<ShownLayout>,
+    shown_layout: watch::Sender<ShownLayout>,
 ) {
     while wanted.changed().await.is_ok() {
         let version = *wanted.borrow_and_update();
-        while drawn.borrow().arrivals.is_empty() || drawn.borrow().version < version {
+        while shown_layout.borrow().arrivals.is_empty() || shown_layout.borrow().version < version {
             match site.layout(turn, user, version).await {
                 Some(layout) if layout.version >= version => {
-                    drawn.send_modify(|drawn| {
-                        drawn.version = layout.version;
-                        drawn.seats = layout.seats();
-                        drawn.price = layout.price(row.as_deref());
-                        drawn.arrivals.push((layout.version, now_ms()));
+                    shown_layout.send_modify(|shown_layout| {
+                        shown_layout.version = layout.version;
+                        shown_layout.seats = layout.seats();
+                        shown_layout.price = layout.price(row.as_deref());
+                        shown_layout.arrivals.push((layout.version, now_ms()));
                     });
                     break;
                 }
-                Some(_) => drawn.send_modify(|drawn| drawn.stale += 1),
+                Some(_) => shown_layout.send_modify(|shown_layout| shown_layout.stale += 1),
                 None => turn += 1,
             }
             tokio::time::sleep(RETRY_PAUSE).await;
@@ -161,9 +161,9 @@ pub(super) struct Page {
     /// The cursor and epoch from which the `show` subscription resumes.
     resume: (Option<String>, Option<String>),
     wanted: watch::Sender<u32>,
-    pub(super) drawn: watch::Receiver<ShownLayout>,
+    pub(super) shown_layout: watch::Receiver<ShownLayout>,
     /// The initial state and each edit received, with their arrival times.
-    pub(super) editions: Vec<(EventVersion, u64)>,
+    pub(super) event_versions: Vec<(EventVersion, u64)>,
     /// The number of seats in the last seat snapshot.
     pub(super) states: usize,
     pub(super) order: Option<Order>,
@@ -181,13 +181,13 @@ impl Page {
         row: Option<String>,
     ) -> Self {
         let (wanted, wanted_versions) = watch::channel(0);
-        let (drawing, drawn) = watch::channel(ShownLayout::default());
+        let (layout_sender, shown_layout) = watch::channel(ShownLayout::default());
         let visitor = (number, user, row);
         tokio::spawn(fetch_layouts(
             Arc::clone(&site),
             visitor,
             wanted_versions,
-            drawing,
+            layout_sender,
         ));
         Self {
             site,
@@ -199,8 +199,8 @@ impl Page {
             answer: None,
             resume: (None, None),
             wanted,
-            drawn,
-            editions: Vec::new(),
+            shown_layout,
+            event_versions: Vec::new(),
             states: 0,
             order: None,
             seat_messages: 0,
@@ -210,10 +210,11 @@ impl Page {
 
     /// Whether it shows that version of the event or a later one, with its hall and the states of all its seats.
     pub(super) fn shows(&self, version: u32) -> bool {
-        let drawn = self.drawn.borrow();
-        self.editions.last().is_some_and(|(last, _)| {
-            let has_hall = !drawn.arrivals.is_empty() && drawn.version >= last.hall_version;
-            last.version >= version && has_hall && self.states == drawn.seats
+        let shown_layout = self.shown_layout.borrow();
+        self.event_versions.last().is_some_and(|(last, _)| {
+            let has_hall =
+                !shown_layout.arrivals.is_empty() && shown_layout.version >= last.hall_version;
+            last.version >= version && has_hall && self.states == shown_layout.seats
         })
     }
 
@@ -254,7 +255,7 @@ impl Page {
                 Ok(text) => self.handle_message(text.as_str()),
                 Err(error) => Err(error.into()),
             },
-            Ok(()) = self.drawn.changed() => Ok(()),
+            Ok(()) = self.shown_layout.changed() => Ok(()),
         };
         if let Err(error) = handled {
             self.disconnect(error.to_string()).await;
@@ -280,15 +281,18 @@ impl Page {
             ("reply", _) => self.answer = Some(Ok(serde_json::from_str(data)?)),
             ("error", _) => self.answer = Some(Err(code.to_owned())),
             ("snapshot", Some("show")) | ("show_changed", _) => {
-                let edition: EventVersion = serde_json::from_str(data)?;
+                let event_version: EventVersion = serde_json::from_str(data)?;
                 self.resume.0 = message.cursor.map(str::to_owned);
                 if let Some(epoch) = message.epoch {
                     self.resume.1 = Some(epoch.to_owned());
                 }
-                self.wanted.send_replace(edition.hall_version);
-                let is_known = self.editions.last().is_some_and(|last| last.0 == edition);
+                self.wanted.send_replace(event_version.hall_version);
+                let is_known = self
+                    .event_versions
+                    .last()
+                    .is_some_and(|last| last.0 == event_version);
                 if message.kind != "snapshot" || !is_known {
-                    self.editions.push((edition, now_ms()));
+                    self.event_versions.push((event_version, now_ms()));
                 }
             }
             ("snapshot", None) => {

@@ -21,7 +21,7 @@ pub(super) struct EditLog {
     pub(super) event_id: Uuid,
     pub(super) arrived_s: f64,
     /// The event before the first edit, and after each.
-    pub(super) editions: Vec<EventVersion>,
+    pub(super) event_versions: Vec<EventVersion>,
     /// Each edit, and when it was sent, in ms since the Unix epoch.
     pub(super) edits: Vec<(&'static str, u64)>,
 }
@@ -68,6 +68,7 @@ impl fmt::Display for EditLatency {
 struct EditDelivery {
     what: &'static str,
     version: u32,
+    /// Until the pages were notified of the edit.
     told: EditLatency,
     /// Present if the edit changed the hall.
     layout: Option<EditLatency>,
@@ -84,6 +85,7 @@ pub(crate) struct EditsReport {
     /// Pages that received each edit once, in order, and nothing else.
     once_in_order: u64,
     seat_messages: u64,
+    /// Disconnects, by reason.
     cuts: BTreeMap<String, u64>,
     /// The number of shoppers by outcome.
     shoppers: BTreeMap<String, u64>,
@@ -109,11 +111,13 @@ impl EditsReport {
         let mut wrong = Vec::new();
         let mut once_in_order = 0;
         for (history, pages) in &stats.stories {
-            match *history == edit_log.editions {
+            match *history == edit_log.event_versions {
                 true => once_in_order += pages,
                 false => {
-                    let versions: Vec<u32> =
-                        history.iter().map(|edition| edition.version).collect();
+                    let versions: Vec<u32> = history
+                        .iter()
+                        .map(|event_version| event_version.version)
+                        .collect();
                     wrong.push(format!(
                         "{pages} pages received other versions: {versions:?}"
                     ));
@@ -132,9 +136,9 @@ impl EditsReport {
         wrong.truncate(EXAMPLES_MAX);
 
         let steps = edit_log
-            .editions
+            .event_versions
             .iter()
-            .zip(edit_log.editions.iter().skip(1));
+            .zip(edit_log.event_versions.iter().skip(1));
         let edits = steps.zip(&edit_log.edits);
         let edits = edits.map(|((before, after), &(what, sent_ms))| EditDelivery {
             what,

@@ -12,7 +12,7 @@ use super::hall::{BALCONY, PARTY_MAX, label, picked};
 use super::page::Page;
 use crate::auctions::lots::euros;
 use crate::harness::wire::HoldReply;
-use crate::payments::choose;
+use crate::payments::submit_payment_page;
 use crate::sequence::Sequence;
 
 /// The most concurrent requests to payment pages. The process's file descriptors are needed for the pages' sockets.
@@ -39,7 +39,7 @@ impl SandboxClient {
 
     async fn pay(&self, url: &str) -> anyhow::Result<()> {
         let _turn = self.turns.acquire().await?;
-        choose(&self.http, url, "pay").await
+        submit_payment_page(&self.http, url, "pay").await
     }
 }
 
@@ -86,8 +86,8 @@ pub(super) struct Shopper {
     pub(super) purchase: Purchase,
 }
 
-fn shown(page: &Page) -> anyhow::Result<u64> {
-    let price = page.drawn.borrow().price;
+fn shown_price(page: &Page) -> anyhow::Result<u64> {
+    let price = page.shown_layout.borrow().price;
     price.context("the layout has no price for a shopper's seats")
 }
 
@@ -114,7 +114,7 @@ impl Shopper {
 
     /// The shopper's actions before the first edit.
     pub(super) async fn arrive(&mut self, page: &mut Page) -> anyhow::Result<()> {
-        self.purchase.shown_minor = shown(page)?;
+        self.purchase.shown_minor = shown_price(page)?;
         if self.timing == ShopperTiming::Early {
             self.hold(page).await?;
         }
@@ -131,7 +131,7 @@ impl Shopper {
         page.during(tokio::time::sleep(over.mul_f64(self.random.fraction())))
             .await;
         if self.timing == ShopperTiming::Usual {
-            self.purchase.shown_minor = shown(page)?;
+            self.purchase.shown_minor = shown_price(page)?;
             self.think(page).await;
         } else {
             self.await_other_price(page).await;
@@ -143,7 +143,7 @@ impl Shopper {
         let Some(hold_id) = self.purchase.hold_id else {
             return Ok(());
         };
-        self.purchase.was_repriced = shown(page)? != self.purchase.shown_minor;
+        self.purchase.was_repriced = shown_price(page)? != self.purchase.shown_minor;
         self.purchase.end = Some(match self.purchase.is_paying {
             true => pay(page, sandbox, hold_id).await?,
             false => {
@@ -162,7 +162,8 @@ impl Shopper {
 
     async fn await_other_price(&self, page: &mut Page) {
         let before = Some(self.purchase.shown_minor);
-        page.until(|page| page.drawn.borrow().price != before).await;
+        page.until(|page| page.shown_layout.borrow().price != before)
+            .await;
     }
 
     /// Holds the seats. After `price_changed`, it retries with the new price from the page, not from the rejection.
@@ -184,7 +185,7 @@ impl Shopper {
                 Err(code) if code == "price_changed" => {
                     self.purchase.prices_changed += 1;
                     self.await_other_price(page).await;
-                    self.purchase.shown_minor = shown(page)?;
+                    self.purchase.shown_minor = shown_price(page)?;
                 }
                 Err(code) => {
                     self.purchase.end = Some(code);
@@ -196,7 +197,7 @@ impl Shopper {
 }
 
 /// The stage of the page's order, once it cannot be paid any more.
-fn ended(page: &Page) -> Option<&str> {
+fn final_stage(page: &Page) -> Option<&str> {
     let stage = page.order.as_ref()?.stage.as_str();
     Some(stage).filter(|stage| !matches!(*stage, "opening" | "open" | "promised"))
 }
@@ -209,7 +210,7 @@ async fn pay(page: &mut Page, sandbox: &SandboxClient, hold_id: Uuid) -> anyhow:
         return Ok(code);
     }
     let url = |page: &Page| page.order.as_ref()?.url.clone();
-    page.until(|page| url(page).is_some() || ended(page).is_some())
+    page.until(|page| url(page).is_some() || final_stage(page).is_some())
         .await;
     if let Some(url) = url(page) {
         let paid = page.during(sandbox.pay(&url)).await;
@@ -222,6 +223,6 @@ async fn pay(page: &mut Page, sandbox: &SandboxClient, hold_id: Uuid) -> anyhow:
             .request("look_again", json!({"order_id": hold_id}))
             .await?;
     }
-    page.until(|page| ended(page).is_some()).await;
-    Ok(ended(page).unwrap_or_default().to_owned())
+    page.until(|page| final_stage(page).is_some()).await;
+    Ok(final_stage(page).unwrap_or_default().to_owned())
 }

@@ -54,7 +54,7 @@ pub(crate) struct VisitorsArgs {
 
 #[derive(Debug, Default, Deserialize, Serialize)]
 pub(super) struct VisitorStats {
-    /// Each distinct sequence of editions, with the number of pages that received it.
+    /// Each distinct sequence of event versions, with the number of pages that received it.
     pub(super) stories: Vec<(Vec<EventVersion>, u64)>,
     /// The arrival times of each event version at the pages, in ms since the Unix epoch.
     pub(super) told_ms: BTreeMap<u32, Vec<u64>>,
@@ -70,24 +70,34 @@ pub(super) struct VisitorStats {
 }
 
 impl VisitorStats {
-    fn note(&mut self, page: &Page, last: u32) {
-        for (edition, at) in page.editions.iter().skip(1) {
-            self.told_ms.entry(edition.version).or_default().push(*at);
+    fn add_page(&mut self, page: &Page, last: u32) {
+        for (event_version, at) in page.event_versions.iter().skip(1) {
+            self.told_ms
+                .entry(event_version.version)
+                .or_default()
+                .push(*at);
         }
-        let history = page.editions.iter().map(|(edition, _)| edition.clone());
+        let history = page
+            .event_versions
+            .iter()
+            .map(|(event_version, _)| event_version.clone());
         let history: Vec<EventVersion> = history.collect();
         match self.stories.iter_mut().find(|(known, _)| *known == history) {
             Some((_, pages)) => *pages += 1,
             None => self.stories.push((history, 1)),
         }
-        let drawn = page.drawn.borrow();
-        for ((before, _), (after, at)) in drawn.arrivals.iter().zip(drawn.arrivals.iter().skip(1)) {
+        let shown_layout = page.shown_layout.borrow();
+        for ((before, _), (after, at)) in shown_layout
+            .arrivals
+            .iter()
+            .zip(shown_layout.arrivals.iter().skip(1))
+        {
             for version in before + 1..=*after {
                 self.drawn_ms.entry(version).or_default().push(*at);
             }
         }
-        self.stale_layouts += drawn.stale;
-        drop(drawn);
+        self.stale_layouts += shown_layout.stale;
+        drop(shown_layout);
         self.behind += u64::from(!page.shows(last));
         self.seat_messages += page.seat_messages;
         for reason in &page.cuts {
@@ -115,7 +125,7 @@ impl VisitorStats {
 }
 
 /// Synchronises the visitors of a process with the commands from its parent.
-struct Cues {
+struct Coordinator {
     sandbox: SandboxClient,
     over: Duration,
     /// Each visitor adds a permit when its page has loaded, and another when it has finished.
@@ -126,7 +136,7 @@ struct Cues {
     leave: CancellationToken,
 }
 
-impl Cues {
+impl Coordinator {
     /// Waits until `visitors` have reached their next checkpoint, at most [`VISITOR_TIMEOUT`]. Returns how many have.
     async fn await_all(&self, visitors: u32) -> usize {
         let all = tokio::time::timeout(VISITOR_TIMEOUT, self.reached.acquire_many(visitors)).await;
@@ -136,7 +146,7 @@ impl Cues {
 }
 
 async fn visit(
-    cues: &Cues,
+    coordinator: &Coordinator,
     page: &mut Page,
     mut shopper: Option<&mut Shopper>,
 ) -> anyhow::Result<()> {
@@ -144,23 +154,25 @@ async fn visit(
     if let Some(shopper) = &mut shopper {
         shopper.arrive(page).await?;
     }
-    cues.reached.add_permits(1);
+    coordinator.reached.add_permits(1);
     if let Some(shopper) = shopper {
-        page.during(cues.shop.cancelled()).await;
-        shopper.shop(page, &cues.sandbox, cues.over).await?;
+        page.during(coordinator.shop.cancelled()).await;
+        shopper
+            .shop(page, &coordinator.sandbox, coordinator.over)
+            .await?;
     }
-    let mut last = cues.last.subscribe();
+    let mut last = coordinator.last.subscribe();
     let last = page.during(async { last.wait_for(Option::is_some).await.map(|last| *last) });
     let last = last.await?.unwrap_or_default();
     page.until(|page| page.shows(last)).await;
-    cues.reached.add_permits(1);
+    coordinator.reached.add_permits(1);
     // Keep listening, because a duplicate may arrive late.
     page.during(std::future::pending()).await
 }
 
 type Visits = JoinSet<anyhow::Result<(Page, Option<Purchase>)>>;
 
-fn spawn_visitors(args: &VisitorsArgs, cues: &Arc<Cues>) -> anyhow::Result<Visits> {
+fn spawn_visitors(args: &VisitorsArgs, coordinator: &Arc<Coordinator>) -> anyhow::Result<Visits> {
     let site = Arc::new(Site::new(&args.gateways, args.event, args.updates_per_s)?);
     let mut random = Sequence::new(args.event.as_u128() as u64 ^ u64::from(args.first));
     let mut visits = JoinSet::new();
@@ -171,10 +183,14 @@ fn spawn_visitors(args: &VisitorsArgs, cues: &Arc<Cues>) -> anyhow::Result<Visit
         let picked = shopper.as_ref().and_then(|shopper| shopper.picked.as_ref());
         let row = picked.map(|(row, _)| row.clone());
         let mut page = Page::new(Arc::clone(&site), (turn, user), shopper.is_some(), row);
-        let cues = Arc::clone(cues);
+        let coordinator = Arc::clone(coordinator);
         visits.spawn(async move {
-            let visit = visit(&cues, &mut page, shopper.as_mut());
-            cues.leave.run_until_cancelled(visit).await.transpose()?;
+            let visit = visit(&coordinator, &mut page, shopper.as_mut());
+            coordinator
+                .leave
+                .run_until_cancelled(visit)
+                .await
+                .transpose()?;
             Ok((page, shopper.map(|shopper| shopper.purchase)))
         });
     }
@@ -184,7 +200,7 @@ fn spawn_visitors(args: &VisitorsArgs, cues: &Arc<Cues>) -> anyhow::Result<Visit
 pub(crate) async fn run(args: &VisitorsArgs) -> anyhow::Result<()> {
     // The parent process parses the output, so it is always JSON.
     let output = Output { json: true };
-    let cues = Arc::new(Cues {
+    let coordinator = Arc::new(Coordinator {
         sandbox: SandboxClient::new()?,
         over: Duration::from_millis(args.over_ms),
         reached: Semaphore::new(0),
@@ -197,20 +213,20 @@ pub(crate) async fn run(args: &VisitorsArgs) -> anyhow::Result<()> {
     while let Some(line) = lines.next_line().await? {
         match line.split_once(' ').unwrap_or((&line, "")) {
             ("arrive", _) => {
-                visits = spawn_visitors(args, &cues)?;
-                let arrived = cues.await_all(u32::try_from(visits.len())?).await;
+                visits = spawn_visitors(args, &coordinator)?;
+                let arrived = coordinator.await_all(u32::try_from(visits.len())?).await;
                 output.result(&arrived, String::new)?;
             }
-            ("shop", _) => cues.shop.cancel(),
+            ("shop", _) => coordinator.shop.cancel(),
             ("report", last) => {
                 let last = last.parse().context("no version is named")?;
-                cues.last.send_replace(Some(last));
-                cues.await_all(u32::try_from(visits.len())?).await;
-                cues.leave.cancel();
+                coordinator.last.send_replace(Some(last));
+                coordinator.await_all(u32::try_from(visits.len())?).await;
+                coordinator.leave.cancel();
                 let mut stats = VisitorStats::default();
                 while let Some(visit) = visits.join_next().await {
                     let (page, purchase) = visit??;
-                    stats.note(&page, last);
+                    stats.add_page(&page, last);
                     stats.purchases.extend(purchase);
                 }
                 return output.result(&stats, String::new);

@@ -10,7 +10,7 @@ use spacegrid_client::{Incoming, Request, Socket, Topic};
 use crate::api::random_uuid;
 use crate::ticketing::ledger::Sold;
 use crate::ticketing::onsale::EventOnSale;
-use crate::ticketing::venue::places;
+use crate::ticketing::venue::seat_indexes;
 
 /// How long the snapshot, and after the sale each further update, may take.
 const UPDATE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -62,15 +62,15 @@ impl MapAge {
 #[derive(Debug)]
 pub(super) struct Subscriber {
     socket: Socket,
-    places: FixedHashMap<String, u32>,
+    seat_indexes: FixedHashMap<String, u32>,
     shown_at: FixedHashMap<u32, Instant>,
 }
 
 impl Subscriber {
-    pub(super) async fn open(authority: &str, offer: &EventOnSale) -> anyhow::Result<Self> {
+    pub(super) async fn open(authority: &str, on_sale: &EventOnSale) -> anyhow::Result<Self> {
         let mut socket = Socket::open(authority, random_uuid()?).await?;
         let request = Request::Subscribe {
-            topic: Topic::Event(offer.event_id),
+            topic: Topic::Event(on_sale.event_id),
             from: None,
             epoch: None,
             updates_per_s: None,
@@ -83,7 +83,7 @@ impl Subscriber {
         );
         Ok(Self {
             socket,
-            places: places(&offer.map.labels),
+            seat_indexes: seat_indexes(&on_sale.map.labels),
             shown_at: FixedHashMap::default(),
         })
     }
@@ -95,7 +95,7 @@ impl Subscriber {
         let now = Instant::now();
         for (label, state) in serde_json::from_str::<Update<'_>>(&text)?.data.seats {
             if state == "sold"
-                && let Some(seat) = self.places.get(label)
+                && let Some(seat) = self.seat_indexes.get(label)
             {
                 self.shown_at.entry(*seat).or_insert(now);
             }

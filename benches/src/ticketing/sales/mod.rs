@@ -18,7 +18,7 @@ use crate::api::Api;
 use crate::harness::check::Check;
 use crate::harness::plan::Plan;
 use crate::harness::recorder::{Figures, Window};
-use crate::harness::session::Target;
+use crate::harness::session::GatewayAddresses;
 use crate::output::Output;
 use crate::pump::await_events_written;
 use crate::seat_map::SeatMap;
@@ -111,10 +111,10 @@ pub(crate) async fn run(
     api: &Api,
     plan: &SalesPlan,
 ) -> anyhow::Result<(SalesReport, Vec<(Uuid, AcknowledgedWrites)>)> {
-    let mut offers = Vec::new();
+    let mut events_on_sale = Vec::new();
     for number in 1..=plan.events {
         let event_id = create(api, &new_event(number, plan.seats)).await?;
-        offers.push(EventOnSale {
+        events_on_sale.push(EventOnSale {
             event_id,
             limit: SEATS_PER_BUYER_MAX,
             map: SeatMap::read(api, event_id).await?,
@@ -122,13 +122,13 @@ pub(crate) async fn run(
     }
     await_events_written(api).await?;
     let mut steps = Steps::new(plan.is_stepwise);
-    let first = &offers[0];
+    let first = &events_on_sale[0];
     steps
         .pause_at(&format!("created {}", first.event_id))
         .await?;
     let mut subscriber = None;
     if plan.watches_seat_map {
-        let target = Target::new(&plan.load.gateways)?;
+        let target = GatewayAddresses::new(&plan.load.gateways)?;
         subscriber = Some(Subscriber::open(target.authority(0), first).await?);
     }
 
@@ -139,7 +139,7 @@ pub(crate) async fn run(
             percent: plan.paying_percent,
         },
     };
-    let mut selling = RunningSales::open(&plan.load, offers, pacing).await?;
+    let mut selling = RunningSales::open(&plan.load, events_on_sale, pacing).await?;
     tokio::time::sleep_until(selling.start.into()).await;
     steps.announce("started").await?;
     let tasks = selling.take_tasks();
