@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::accounts::identity_provider::{bearer, own_key};
 use crate::accounts::tokens::own_token;
 use crate::harness::{Grid, event_body, text};
-use crate::ticketing::phones::{PASS_TYPE, account, described};
+use crate::ticketing::phones::{PASS_TYPE, apple_settings, pass_json};
 
 fn token_mode() -> Mode {
     let own_key = Some(own_key().public());
@@ -53,7 +53,7 @@ async fn apple_wallet_registers_and_updates_a_pass_with_its_own_token() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::in_mode(token_mode(), |settings| {
         settings.public_url = Some("https://tickets.example".to_owned());
-        settings.passes.apple = Some(account(folder.path()));
+        settings.passes.apple = Some(apple_settings(folder.path()));
         settings.identity.buyers_may_confirm = true;
     })
     .await;
@@ -74,7 +74,7 @@ async fn apple_wallet_registers_and_updates_a_pass_with_its_own_token() {
     let confirm = format!("{holds}/{}/confirm", text(&held["hold_id"]));
     let (_, sold) = post(&buyer, &confirm, json!({"payment_reference": "p"})).await;
     let ticket = text(&sold["tickets"][0]["ticket_id"]);
-    let pass = described(get(&buyer, format!("/v1/me/tickets/{ticket}/pkpass")).await).await;
+    let pass = pass_json(get(&buyer, format!("/v1/me/tickets/{ticket}/pkpass")).await).await;
 
     let serial = text(&pass["serialNumber"]);
     let wallet = format!("ApplePass {}", text(&pass["authenticationToken"]));
@@ -88,7 +88,7 @@ async fn apple_wallet_registers_and_updates_a_pass_with_its_own_token() {
         assert_eq!(status, expected, "{login}");
     }
     let latest = get(&wallet, format!("/passes/v1/passes/{PASS_TYPE}/{serial}")).await;
-    assert_eq!(described(latest).await["barcodes"], pass["barcodes"]);
+    assert_eq!(pass_json(latest).await["barcodes"], pass["barcodes"]);
     let elsewhere = get(&wallet, "/v1/orders".to_owned()).await;
     assert_eq!(elsewhere.status(), StatusCode::UNAUTHORIZED);
     grid.stop().await;

@@ -43,8 +43,7 @@ pub(crate) struct Grid {
     directory: tempfile::TempDir,
 }
 
-/// A node's place in its grid.
-pub(crate) struct NodePlace {
+pub(crate) struct NodeSetup {
     pub(crate) id: u64,
     /// The peer address of each node.
     pub(crate) members: BTreeMap<u64, String>,
@@ -86,8 +85,8 @@ impl Grid {
             feed_bytes_max: 1,
             ..NodeSettings::default()
         };
-        let grid = Self::at(one_place(settings), "", Mode::Trusted, None, change).await;
-        grid.is_ready().await;
+        let grid = Self::start_node(single_node(settings), "", Mode::Trusted, None, change).await;
+        grid.await_ready().await;
         grid
     }
 
@@ -121,9 +120,9 @@ impl Grid {
         tls: Option<TlsOptions>,
         change: impl FnOnce(&mut GatewaySettings),
     ) -> Self {
-        let place = one_place(NodeSettings::default());
-        let grid = Self::at(place, gateway_address, mode, tls, change).await;
-        grid.is_ready().await;
+        let setup = single_node(NodeSettings::default());
+        let grid = Self::start_node(setup, gateway_address, mode, tls, change).await;
+        grid.await_ready().await;
         grid
     }
 
@@ -142,7 +141,7 @@ impl Grid {
         let members: BTreeMap<u64, String> = (1..).zip(listeners.iter().map(address)).collect();
         let mut ids = 1..;
         let starting = listeners.map(|listener| {
-            let place = NodePlace {
+            let setup = NodeSetup {
                 id: ids.next().expect("endless"),
                 members: members.clone(),
                 replicas,
@@ -150,39 +149,39 @@ impl Grid {
                 directory: tempfile::tempdir().expect("temporary directory"),
                 settings: NodeSettings::default(),
             };
-            Self::at(place, "", mode(), None, change)
+            Self::start_node(setup, "", mode(), None, change)
         });
         let [one, two, three] = starting;
         let (one, two, three) = tokio::join!(one, two, three);
         let nodes = [one, two, three];
         for node in &nodes {
-            node.is_ready().await;
+            node.await_ready().await;
         }
         nodes
     }
 
     /// Starts a node and its gateway, which need not be ready yet.
-    pub(crate) async fn at(
-        place: NodePlace,
+    pub(crate) async fn start_node(
+        setup: NodeSetup,
         gateway_address: &str,
         mode: Mode,
         tls: Option<TlsOptions>,
         change: impl FnOnce(&mut GatewaySettings),
     ) -> Self {
-        Self::launch(true, place, gateway_address, mode, tls, change).await
+        Self::launch(true, setup, gateway_address, mode, tls, change).await
     }
 
     /// The platform alone. Its node does not run the applications' space, so use only its gateway.
     pub(crate) async fn without_apps(mode: Mode) -> Self {
-        let place = one_place(NodeSettings::default());
-        let grid = Self::launch(false, place, "", mode, None, |_| ()).await;
-        grid.is_ready().await;
+        let setup = single_node(NodeSettings::default());
+        let grid = Self::launch(false, setup, "", mode, None, |_| ()).await;
+        grid.await_ready().await;
         grid
     }
 
     async fn launch(
         apps: bool,
-        place: NodePlace,
+        setup: NodeSetup,
         gateway_address: &str,
         mode: Mode,
         tls: Option<TlsOptions>,
@@ -200,18 +199,18 @@ impl Grid {
                 files_in("../../web"),
             ),
         };
-        let peers = place.members[&place.id].clone();
-        let replicas = place.replicas;
+        let peers = setup.members[&setup.id].clone();
+        let replicas = setup.replicas;
         let node = GridNode::<Unit>::start_as(
             space,
             NodeOptions {
                 grid_id: 1,
-                node_id: place.id,
-                members: place.members,
+                node_id: setup.id,
+                members: setup.members,
                 seeds: Vec::new(),
                 peer_address: None,
                 gateway_address: gateway_address.to_owned(),
-                listener: place.listener,
+                listener: setup.listener,
                 cluster: ClusterSettings {
                     partitions: 4,
                     apps,
@@ -219,8 +218,8 @@ impl Grid {
                     ..ClusterSettings::default()
                 },
                 settings: NodeSettings {
-                    data_dir: place.directory.path().to_owned(),
-                    ..place.settings
+                    data_dir: setup.directory.path().to_owned(),
+                    ..setup.settings
                 },
                 keep_for_pump: false,
             },
@@ -249,17 +248,17 @@ impl Grid {
             node: Some(node),
             http: http_client::plain(),
             peers,
-            directory: place.directory,
+            directory: setup.directory,
         }
     }
 
     /// Waits until the gateway reports that it is ready.
-    pub(crate) async fn is_ready(&self) {
-        self.says_ready(StatusCode::OK).await;
+    pub(crate) async fn await_ready(&self) {
+        self.await_readiness(StatusCode::OK).await;
     }
 
     /// Waits until `/ready` returns this status.
-    pub(crate) async fn says_ready(&self, status: StatusCode) {
+    pub(crate) async fn await_readiness(&self, status: StatusCode) {
         with_timeout("readiness", async {
             while self.get("/ready").await.0 != status {
                 tokio::time::sleep(Duration::from_millis(20)).await;
@@ -335,7 +334,7 @@ impl Grid {
     }
 
     /// Sends a POST with the admin token.
-    pub(crate) async fn order(&self, path: &str, body: Value) -> (StatusCode, Value) {
+    pub(crate) async fn admin_post(&self, path: &str, body: Value) -> (StatusCode, Value) {
         let token = format!("Bearer {ADMIN_TOKEN}");
         let headers = [("authorization", token.as_str())];
         self.call(Method::POST, path, None, &headers, Some(body))
@@ -402,11 +401,10 @@ impl Grid {
     }
 }
 
-/// The place of the only node in a grid.
-fn one_place(settings: NodeSettings) -> NodePlace {
+fn single_node(settings: NodeSettings) -> NodeSetup {
     let listener = free_port();
     let peers = listener.local_addr().expect("bound").to_string();
-    NodePlace {
+    NodeSetup {
         id: 1,
         members: BTreeMap::from([(1, peers)]),
         replicas: 1,
@@ -468,7 +466,7 @@ pub(crate) struct Client {
 
 impl Client {
     /// Shrinks the socket's receive buffer.
-    pub(crate) fn receive_little(&self) {
+    pub(crate) fn shrink_receive_buffer(&self) {
         let MaybeTlsStream::Plain(stream) = self.socket.get_ref() else {
             panic!("in plain text");
         };
@@ -549,7 +547,7 @@ impl Client {
     }
 
     /// As [`Self::request`], for a request that must fail with a code.
-    pub(crate) async fn refused(&mut self, request: Value, code: &str) -> Value {
+    pub(crate) async fn expect_error(&mut self, request: Value, code: &str) -> Value {
         let reply = self.request(request).await;
         assert_eq!(reply["type"], "error", "{reply}");
         assert_eq!(reply["code"], code, "{reply}");

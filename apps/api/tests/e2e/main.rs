@@ -1,4 +1,4 @@
-//! The gateway against a real grid of one node, over real sockets.
+//! The gateway and the applications' API against a real grid, over real sockets.
 
 mod abuse;
 mod accounts;

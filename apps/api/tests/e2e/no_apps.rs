@@ -25,10 +25,10 @@ async fn units_and_the_console_are_served_and_the_applications_are_not() {
     assert!(records["items"][0]["data"].is_object(), "{records}");
 
     watcher
-        .refused(json!({"type": "wallets"}), "bad_request")
+        .expect_error(json!({"type": "wallets"}), "bad_request")
         .await;
     watcher
-        .refused(
+        .expect_error(
             json!({"type": "subscribe", "event_id": person(1)}),
             "not_found",
         )

@@ -9,7 +9,7 @@ use grid_config::{GatewaySettings, NodeSettings};
 use reqwest::{Method, StatusCode};
 use serde_json::json;
 
-use crate::harness::{Grid, NodePlace, free_port, person, with_timeout};
+use crate::harness::{Grid, NodeSetup, free_port, person, with_timeout};
 
 /// A follower learns of a commit slightly later than the client does.
 const ROUNDS: u128 = 20;
@@ -64,7 +64,7 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
     )
     .await
     .expect("a connection");
-    let alone = Gateway::start(GatewayOptions {
+    let standalone = Gateway::start(GatewayOptions {
         application: app_api::application,
         web_files: crate::harness::web_files().clone(),
         listener: free_port(),
@@ -77,8 +77,8 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
         mode: Mode::Trusted,
     })
     .expect("a gateway");
-    let url = format!("http://{}/ready", alone.address());
-    let alone_says = async |wanted: StatusCode| {
+    let url = format!("http://{}/ready", standalone.address());
+    let await_standalone = async |wanted: StatusCode| {
         with_timeout("the other gateway's readiness", async {
             while http_client::plain()
                 .get(&url)
@@ -93,7 +93,7 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
         })
         .await;
     };
-    alone_says(StatusCode::OK).await;
+    await_standalone(StatusCode::OK).await;
 
     // One node of three is lost. Its partitions elect new leaders, and the other gateways stay ready meanwhile.
     let address = three.peers().to_owned();
@@ -113,11 +113,11 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
     // No entry can be committed now, even in partitions that the last node believes it leads.
     two.stop().await;
     let lost = Instant::now();
-    one.says_ready(StatusCode::SERVICE_UNAVAILABLE).await;
-    alone_says(StatusCode::SERVICE_UNAVAILABLE).await;
+    one.await_readiness(StatusCode::SERVICE_UNAVAILABLE).await;
+    await_standalone(StatusCode::SERVICE_UNAVAILABLE).await;
     assert!(lost.elapsed() < UNREADY_MAX, "{:?}", lost.elapsed());
 
-    let place = NodePlace {
+    let setup = NodeSetup {
         id: 3,
         replicas: 3,
         members: (1..).zip(members).collect(),
@@ -125,10 +125,10 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
         directory,
         settings: NodeSettings::default(),
     };
-    let three = Grid::at(place, "", Mode::Trusted, None, |_| ()).await;
-    one.is_ready().await;
-    alone_says(StatusCode::OK).await;
-    alone.shutdown().await;
+    let three = Grid::start_node(setup, "", Mode::Trusted, None, |_| ()).await;
+    one.await_ready().await;
+    await_standalone(StatusCode::OK).await;
+    standalone.shutdown().await;
     connection.shutdown().await;
     one.stop().await;
     three.stop().await;

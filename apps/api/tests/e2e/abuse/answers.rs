@@ -1,6 +1,6 @@
 //! Responses that a browser could be tricked into misinterpreting.
 
-use super::wire::{ONE, Raw, get, send_raw, upgrade};
+use super::wire::{CLIENT_IP, RawSocket, get, send_raw, upgrade};
 use crate::harness::Grid;
 
 #[tokio::test]
@@ -18,7 +18,7 @@ async fn a25_responses_forbid_framing_and_content_sniffing() {
         "/admin/v1/node",
         "/nowhere",
     ] {
-        let answer = send_raw(&grid, ONE, &get(path, "")).await;
+        let answer = send_raw(&grid, CLIENT_IP, &get(path, "")).await;
         let head = answer.split("\r\n\r\n").next().unwrap_or_default();
         let head = head.to_lowercase();
         for header in [
@@ -34,7 +34,7 @@ async fn a25_responses_forbid_framing_and_content_sniffing() {
         assert!(!head.contains("access-control-allow-origin"), "{head}");
         assert!(!head.contains("\r\nserver:"), "{head}");
     }
-    let refused = Raw::open(&grid, ONE, &upgrade("/v1/ws", "origin: null\r\n")).await;
+    let refused = RawSocket::open(&grid, CLIENT_IP, &upgrade("/v1/ws", "origin: null\r\n")).await;
     assert!(
         refused.head.contains("x-content-type-options: nosniff"),
         "{}",

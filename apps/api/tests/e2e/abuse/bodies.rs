@@ -4,9 +4,9 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use super::public::{CAFE, HERE, Visitor, code, event_of, public_grid};
+use super::public::{CAFE_IP, EXEMPT_IP, Visitor, code, create_event, public_grid};
 use crate::accounts::identity_provider::bearer;
-use crate::accounts::mock_services::once;
+use crate::accounts::mock_services::poll_until;
 use crate::harness::{in_hours, person, text, with_timeout};
 
 const HALL: &str = "/v1/shows/hall";
@@ -41,12 +41,12 @@ fn section(name: &str, rows: u32) -> Value {
 #[tokio::test]
 async fn a_large_body_is_rejected_by_its_start_unless_the_caller_may_edit_that_entity() {
     let grid = public_grid(|_| ()).await;
-    let [host, rival] = [1, 2].map(|n| Visitor::with_role(&grid, (person(n), "host"), CAFE));
-    let (event, guest) = tokio::join!(event_of(&host), Visitor::guest(&grid, CAFE));
+    let [host, rival] = [1, 2].map(|n| Visitor::with_role(&grid, (person(n), "host"), CAFE_IP));
+    let (event, guest) = tokio::join!(create_event(&host), Visitor::guest(&grid, CAFE_IP));
     let issuer = json!({"name": "Hall & Sons", "address": "Quay 1"});
     let terms =
         json!({"title": "Sale", "currency": "EUR", "first_end": in_hours(2), "issuer": issuer});
-    let sale = text(&host.done("create_sale", json!({ "terms": terms })).await["sale_id"]);
+    let sale = text(&host.call_ok("create_sale", json!({ "terms": terms })).await["sale_id"]);
     let padding = " ".repeat(20 << 10);
     let of_event = format!(r#"{{"event_id":"{event}",{padding}"#);
     let of_sale = format!(r#"{{"sale_id":"{sale}",{padding}"#);
@@ -89,14 +89,14 @@ async fn a_large_body_is_rejected_by_its_start_unless_the_caller_may_edit_that_e
     let headers = [("authorization", &*bearer(&guest.token))];
     let mut socket = grid.try_connect("", &headers).await.expect("a socket");
     socket
-        .refused(json!({"type": "edit_hall", "data": invalid}), "forbidden")
+        .expect_error(json!({"type": "edit_hall", "data": invalid}), "forbidden")
         .await;
 
     // Staff without a role may name the event last, as clients that sort their keys do.
     let staff = json!([{"user": person(3), "may": ["edit"]}]);
-    host.done("edit_event", json!({"event_id": event, "staff": staff}))
+    host.call_ok("edit_event", json!({"event_id": event, "staff": staff}))
         .await;
-    let editor = Visitor::with_role(&grid, (person(3), "bidder"), CAFE);
+    let editor = Visitor::with_role(&grid, (person(3), "bidder"), CAFE_IP);
     let body = format!(r#"{{"add":{},"event_id":"{event}"}}"#, section("C", 2_000));
     let edited = editor.post_text(HALL, body).await;
     assert_eq!(code(&edited), "", "{edited}");
@@ -123,20 +123,20 @@ async fn strangers_who_stall_large_bodies_block_neither_staff_nor_small_requests
         settings.work_bytes_max = 200_000;
     })
     .await;
-    let host = Visitor::with_role(&grid, (person(1), "host"), HERE);
-    let (event, guest) = tokio::join!(event_of(&host), Visitor::guest(&grid, HERE));
+    let host = Visitor::with_role(&grid, (person(1), "host"), EXEMPT_IP);
+    let (event, guest) = tokio::join!(create_event(&host), Visitor::guest(&grid, EXEMPT_IP));
     let holds = format!("/v1/events/{event}/holds");
     let padded = json!({"quantity": 0, "comment": "x".repeat(20 << 10)});
     assert_eq!(code(&guest.post(&holds, &padded).await), "bad_request");
 
     // The public share is 256 KiB.
-    let stalled = once("the public share is taken", async || {
+    let stalled = poll_until("the public share is taken", async || {
         let stalled = send_start(&guest, &holds, 256 << 10, &" ".repeat(20 << 10)).await;
         (code(&guest.post(&holds, &padded).await) == "overloaded").then_some(stalled)
     })
     .await;
     guest.buy(&event).await;
-    host.done(
+    host.call_ok(
         "edit_hall",
         json!({"event_id": event, "add": section("C", 2_000)}),
     )
@@ -147,7 +147,7 @@ async fn strangers_who_stall_large_bodies_block_neither_staff_nor_small_requests
         "message_too_large"
     );
     drop(stalled);
-    once("the public share is free", async || {
+    poll_until("the public share is free", async || {
         (code(&guest.post(&holds, &padded).await) == "bad_request").then_some(())
     })
     .await;

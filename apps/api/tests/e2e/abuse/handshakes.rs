@@ -4,7 +4,7 @@ use gateway::{Mode, TokenOrder};
 use reqwest::StatusCode;
 use serde_json::json;
 
-use super::wire::{ONE, Raw, body, of, send_raw, upgrade};
+use super::wire::{CLIENT_IP, RawSocket, body, send_raw, socket_path, upgrade};
 use crate::accounts::identity_provider::{now_s, own_key};
 use crate::harness::{Grid, person};
 
@@ -18,7 +18,8 @@ async fn a01_pages_of_other_origins_get_no_socket() {
         "file://",
     ] {
         let header = format!("origin: {origin}\r\n");
-        let raw = Raw::open(&grid, ONE, &upgrade(&of(person(1)), &header)).await;
+        let raw =
+            RawSocket::open(&grid, CLIENT_IP, &upgrade(&socket_path(person(1)), &header)).await;
         assert!(
             raw.head.starts_with("HTTP/1.1 403 "),
             "{origin}: {}",
@@ -26,10 +27,10 @@ async fn a01_pages_of_other_origins_get_no_socket() {
         );
     }
     let twice = "origin: http://localhost\r\norigin: http://evil.example\r\n";
-    let raw = Raw::open(&grid, ONE, &upgrade(&of(person(1)), twice)).await;
+    let raw = RawSocket::open(&grid, CLIENT_IP, &upgrade(&socket_path(person(1)), twice)).await;
     assert!(raw.head.starts_with("HTTP/1.1 403 "), "{}", raw.head);
     let own = "origin: http://localhost:8080\r\n";
-    let raw = Raw::open(&grid, ONE, &upgrade(&of(person(1)), own)).await;
+    let raw = RawSocket::open(&grid, CLIENT_IP, &upgrade(&socket_path(person(1)), own)).await;
     assert!(raw.is_open(), "{}", raw.head);
     grid.stop().await;
 }
@@ -37,7 +38,7 @@ async fn a01_pages_of_other_origins_get_no_socket() {
 #[tokio::test]
 async fn a02_a_handshake_that_violates_rfc_6455_is_rejected() {
     let grid = Grid::start().await;
-    let good = upgrade(&of(person(1)), "");
+    let good = upgrade(&socket_path(person(1)), "");
     let bad = [
         (good.replace("version: 13", "version: 8"), 426),
         (good.replace("upgrade: websocket", "upgrade: h2c"), 426),
@@ -48,12 +49,12 @@ async fn a02_a_handshake_that_violates_rfc_6455_is_rejected() {
         (good.replacen("GET", "POST", 1), 426),
         (good.replace("sec-websocket-key", "x-key"), 400),
         (
-            upgrade(&of(person(1)), "sec-websocket-protocol: other\r\n"),
+            upgrade(&socket_path(person(1)), "sec-websocket-protocol: other\r\n"),
             400,
         ),
     ];
     for (request, status) in bad {
-        let raw = Raw::open(&grid, ONE, &request).await;
+        let raw = RawSocket::open(&grid, CLIENT_IP, &request).await;
         let expected = format!("HTTP/1.1 {status} ");
         assert!(raw.head.starts_with(&expected), "{request}{}", raw.head);
     }
@@ -78,20 +79,20 @@ async fn a04_a_token_in_the_url_is_ignored() {
         assert_eq!(refused.err(), Some(StatusCode::UNAUTHORIZED), "{name}");
     }
     // A self-declared user ID is rejected too.
-    let own_word = grid
+    let self_declared = grid
         .try_connect(&format!("user_id={}", person(7)), &[])
         .await;
-    assert_eq!(own_word.err(), Some(StatusCode::UNAUTHORIZED));
+    assert_eq!(self_declared.err(), Some(StatusCode::UNAUTHORIZED));
     let request = format!(
         "GET /v1/me/bids?access_token={token} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\
          x-user-id: {}\r\n\r\n",
         person(7)
     );
-    let answer = send_raw(&grid, ONE, &request).await;
+    let answer = send_raw(&grid, CLIENT_IP, &request).await;
     assert_eq!(body(&answer)["code"], "unauthenticated", "{answer}");
-    let shown = format!("Bearer {token}");
+    let auth = format!("Bearer {token}");
     let mut client = grid
-        .try_connect("", &[("authorization", &shown)])
+        .try_connect("", &[("authorization", &auth)])
         .await
         .expect("in the header it counts");
     client.data(json!({"type": "ping"})).await;

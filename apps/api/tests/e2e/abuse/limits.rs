@@ -9,13 +9,13 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::wire::{
-    ONE, OTHER, Raw, assert_limited, connect, frame, get, of, only_the_harness_is_exempt,
-    request_and_keep_open, send_raw, upgrade,
+    CLIENT_IP, OTHER_IP, RawSocket, assert_limited, connect, frame, get,
+    only_the_harness_is_exempt, request_and_keep_open, send_raw, socket_path, upgrade,
 };
 use crate::harness::{Grid, person, with_timeout};
 
 /// How many of `count` requests for a page are let through.
-async fn passed(
+async fn count_admitted(
     grid: &Grid,
     from: Ipv4Addr,
     count: usize,
@@ -37,22 +37,22 @@ async fn passed(
 async fn a08_forged_addresses_do_not_evade_a_clients_limit() {
     let grid = Grid::with(|settings| {
         only_the_harness_is_exempt(settings);
-        settings.identity.trusted_proxies = vec![OTHER.to_string()];
+        settings.identity.trusted_proxies = vec![OTHER_IP.to_string()];
         settings.edge.address_requests_per_s = 1;
     })
     .await;
-    let made_up = |number: usize| format!("x-forwarded-for: 203.0.113.{number}\r\n");
-    let count = passed(&grid, ONE, 40, made_up).await;
+    let forged = |number: usize| format!("x-forwarded-for: 203.0.113.{number}\r\n");
+    let count = count_admitted(&grid, CLIENT_IP, 40, forged).await;
     assert!((5..40).contains(&count), "{count} passed");
     let exempt = |_| "x-forwarded-for: 127.0.0.1\r\n".to_owned();
-    let count = passed(&grid, ONE, 40, exempt).await;
+    let count = count_admitted(&grid, CLIENT_IP, 40, exempt).await;
     assert!(count < 40, "it passed for an exempt address");
     // The address that a trusted proxy appends counts. The addresses that the client put before it do not.
     let forwarded =
         |number: usize| format!("x-forwarded-for: 203.0.113.{number}, 198.51.100.1\r\n");
-    let count = passed(&grid, OTHER, 40, forwarded).await;
+    let count = count_admitted(&grid, OTHER_IP, 40, forwarded).await;
     assert!((5..40).contains(&count), "{count} passed");
-    assert_eq!(passed(&grid, OTHER, 40, made_up).await, 40);
+    assert_eq!(count_admitted(&grid, OTHER_IP, 40, forged).await, 40);
     grid.stop().await;
 }
 
@@ -65,15 +65,15 @@ async fn a09_connections_of_one_address_are_bounded() {
     .await;
     let mut sockets = Vec::new();
     for number in 0..3 {
-        sockets.push(Raw::of_person(&grid, ONE, person(number)).await);
+        sockets.push(RawSocket::connect_as(&grid, CLIENT_IP, person(number)).await);
     }
-    assert_limited(&send_raw(&grid, ONE, &get("/health", "")).await);
-    let other = send_raw(&grid, OTHER, &get("/health", "")).await;
+    assert_limited(&send_raw(&grid, CLIENT_IP, &get("/health", "")).await);
+    let other = send_raw(&grid, OTHER_IP, &get("/health", "")).await;
     assert!(other.starts_with("HTTP/1.1 200 "), "{other}");
     // Closing a connection frees its slot.
     sockets.pop();
-    with_timeout("a place", async {
-        while !send_raw(&grid, ONE, &get("/health", ""))
+    with_timeout("a free slot", async {
+        while !send_raw(&grid, CLIENT_IP, &get("/health", ""))
             .await
             .starts_with("HTTP/1.1 200 ")
         {}
@@ -91,7 +91,7 @@ async fn a09_busy_connections_are_never_evicted() {
     .await;
     let mut busy = Vec::new();
     for _ in 0..3 {
-        let mut connection = connect(&grid, ONE).await;
+        let mut connection = connect(&grid, CLIENT_IP).await;
         let head = request_and_keep_open(&mut connection, "/health").await;
         assert!(head.starts_with("http/1.1 200 "), "{head}");
         // The gateway sends `100 Continue` once it has started to handle the request.
@@ -108,12 +108,12 @@ async fn a09_busy_connections_are_never_evicted() {
         assert_eq!(&interim, b"HTTP/1.1 100 Continue\r\n\r\n");
         busy.push(connection);
     }
-    assert_limited(&send_raw(&grid, ONE, &get("/health", "")).await);
+    assert_limited(&send_raw(&grid, CLIENT_IP, &get("/health", "")).await);
     // After its response the connection is idle, so it can be evicted.
     let sent = busy[0].write_all(br#"{"name":"Vase"}"#).await;
     sent.expect("still open");
-    with_timeout("a place", async {
-        while !send_raw(&grid, ONE, &get("/health", ""))
+    with_timeout("a free slot", async {
+        while !send_raw(&grid, CLIENT_IP, &get("/health", ""))
             .await
             .starts_with("HTTP/1.1 200 ")
         {}
@@ -129,30 +129,33 @@ async fn a10_connection_attempts_of_one_address_are_rate_limited() {
         settings.edge.address_connects_per_s = 1;
     })
     .await;
-    let count = passed(&grid, ONE, 40, |_| String::new()).await;
+    let count = count_admitted(&grid, CLIENT_IP, 40, |_| String::new()).await;
     assert!((5..40).contains(&count), "{count} passed");
-    let other = send_raw(&grid, OTHER, &get("/health", "")).await;
+    let other = send_raw(&grid, OTHER_IP, &get("/health", "")).await;
     assert!(other.starts_with("HTTP/1.1 200 "), "{other}");
     grid.stop().await;
 }
 
 /// Makes the initial requests of a ticket buyer's browser over six connections, and leaves them open.
-async fn arrive(grid: &Grid, number: u128) -> (Vec<TcpStream>, Raw) {
+async fn arrive(grid: &Grid, number: u128) -> (Vec<TcpStream>, RawSocket) {
     let mut connections = Vec::new();
     for _ in 0..6 {
-        let mut connection = connect(grid, ONE).await;
+        let mut connection = connect(grid, CLIENT_IP).await;
         for path in ["/", "/v1/login"] {
             let mut head = request_and_keep_open(&mut connection, path).await;
             while head.is_empty() {
                 // The connection was evicted for another client's. Browsers then open a new one.
-                connection = connect(grid, ONE).await;
+                connection = connect(grid, CLIENT_IP).await;
                 head = request_and_keep_open(&mut connection, path).await;
             }
             assert!(head.starts_with("http/1.1 200 "), "{number}: {head}");
         }
         connections.push(connection);
     }
-    (connections, Raw::of_person(grid, ONE, person(number)).await)
+    (
+        connections,
+        RawSocket::connect_as(grid, CLIENT_IP, person(number)).await,
+    )
 }
 
 /// Models 300 buyers who arrive at once over a hall's Wi-Fi, with a tenth of the buyers and a tenth of the limits.
@@ -170,7 +173,7 @@ async fn a_crowd_behind_one_address_gets_in_and_a_flood_does_not() {
     for (_, socket) in &mut people {
         assert_eq!(socket.request(r#"{"type":"ping"}"#).await["type"], "reply");
     }
-    assert!(passed(&grid, ONE, 1_000, |_| String::new()).await < 1_000);
+    assert!(count_admitted(&grid, CLIENT_IP, 1_000, |_| String::new()).await < 1_000);
     grid.stop().await;
 }
 
@@ -179,19 +182,19 @@ async fn a12_idle_connections_are_evicted() {
     let grid = Grid::with(|settings| settings.edge.handshakes_max = 4).await;
     let mut idle = Vec::new();
     for _ in 0..40 {
-        idle.push(connect(&grid, ONE).await);
+        idle.push(connect(&grid, CLIENT_IP).await);
     }
     // The oldest idle connections are evicted before any timeout.
     for stream in &mut idle[..30] {
         let end = with_timeout("the end", stream.read(&mut [0; 1])).await;
         assert!(matches!(end, Ok(0) | Err(_)), "{end:?}");
     }
-    let answer = send_raw(&grid, ONE, &get("/health", "")).await;
+    let answer = send_raw(&grid, CLIENT_IP, &get("/health", "")).await;
     assert!(answer.starts_with("HTTP/1.1 200 "), "{answer}");
     // An established WebSocket is never evicted.
-    let mut socket = Raw::of_person(&grid, ONE, person(1)).await;
+    let mut socket = RawSocket::connect_as(&grid, CLIENT_IP, person(1)).await;
     for _ in 0..40 {
-        idle.push(connect(&grid, ONE).await);
+        idle.push(connect(&grid, CLIENT_IP).await);
     }
     let _ = with_timeout("the end", idle[60].read(&mut [0; 1])).await;
     assert_eq!(socket.request(r#"{"type":"ping"}"#).await["type"], "reply");
@@ -201,10 +204,10 @@ async fn a12_idle_connections_are_evicted() {
 #[tokio::test]
 async fn a21_control_frames_without_end_close_the_connection() {
     let grid = Grid::start().await;
-    let mut socket = Raw::of_person(&grid, ONE, person(1)).await;
+    let mut socket = RawSocket::connect_as(&grid, CLIENT_IP, person(1)).await;
     let pings = frame(0x89, b"x").repeat(1_000);
     socket.assert_flood_ends(&pings, "flood", 1008).await;
-    let answer = send_raw(&grid, ONE, &get("/health", "")).await;
+    let answer = send_raw(&grid, CLIENT_IP, &get("/health", "")).await;
     assert!(answer.starts_with("HTTP/1.1 200 "), "{answer}");
     grid.stop().await;
 }
@@ -218,12 +221,12 @@ async fn a22_a_users_limits_span_all_their_sockets() {
     })
     .await;
     let mut sockets = Vec::new();
-    for from in [ONE, OTHER, ONE] {
-        sockets.push(Raw::of_person(&grid, from, person(1)).await);
+    for from in [CLIENT_IP, OTHER_IP, CLIENT_IP] {
+        sockets.push(RawSocket::connect_as(&grid, from, person(1)).await);
     }
-    let fourth = Raw::open(&grid, OTHER, &upgrade(&of(person(1)), "")).await;
+    let fourth = RawSocket::open(&grid, OTHER_IP, &upgrade(&socket_path(person(1)), "")).await;
     assert!(fourth.head.starts_with("HTTP/1.1 429 "), "{}", fourth.head);
-    let mut other = Raw::of_person(&grid, OTHER, person(2)).await;
+    let mut other = RawSocket::connect_as(&grid, OTHER_IP, person(2)).await;
 
     let ping = json!({"type": "ping", "id": 1}).to_string();
     let (mut passed, mut limited) = (0, 0);
@@ -247,7 +250,7 @@ async fn a22_a_users_limits_span_all_their_sockets() {
     let mine = format!("x-user-id: {}\r\n", person(1));
     let mut answers = Vec::new();
     for _ in 0..10 {
-        answers.push(send_raw(&grid, ONE, &get("/v1/me/bids", &mine)).await);
+        answers.push(send_raw(&grid, CLIENT_IP, &get("/v1/me/bids", &mine)).await);
     }
     let limited = answers
         .iter()
@@ -255,8 +258,8 @@ async fn a22_a_users_limits_span_all_their_sockets() {
     assert_limited(limited.expect("one that was too many"));
     // A socket that is closed makes room.
     sockets.pop();
-    with_timeout("a place", async {
-        while !Raw::open(&grid, OTHER, &upgrade(&of(person(1)), ""))
+    with_timeout("a free slot", async {
+        while !RawSocket::open(&grid, OTHER_IP, &upgrade(&socket_path(person(1)), ""))
             .await
             .is_open()
         {}
@@ -282,12 +285,12 @@ async fn a23_requests_of_one_address_are_bounded() {
     ] {
         let mut limited = 0;
         for _ in 0..30 {
-            let answer = send_raw(&grid, ONE, &get(path, "")).await;
+            let answer = send_raw(&grid, CLIENT_IP, &get(path, "")).await;
             limited += usize::from(answer.starts_with("HTTP/1.1 429 "));
         }
         assert!(limited > 0, "{path} has no limit");
     }
-    let other = send_raw(&grid, OTHER, &get("/v1/auctions", "")).await;
+    let other = send_raw(&grid, OTHER_IP, &get("/v1/auctions", "")).await;
     assert!(other.starts_with("HTTP/1.1 200 "), "{other}");
     grid.stop().await;
 }
@@ -295,7 +298,7 @@ async fn a23_requests_of_one_address_are_bounded() {
 #[tokio::test]
 async fn a33_an_address_logs_out_a_thousand_times_and_no_more() {
     let mut grid = Grid::with(only_the_harness_is_exempt).await;
-    let from_there = http_client::plain_builder().local_address(IpAddr::V4(ONE));
+    let from_there = http_client::plain_builder().local_address(IpAddr::V4(CLIENT_IP));
     grid.http = from_there.build().expect("a client");
     // This mode has no sessions to end, but logout requests still count against the limit.
     for number in 0..=1_000 {
@@ -319,7 +322,7 @@ async fn a34_a_list_is_charged_by_its_cost() {
     .await;
     let mut passed = 0;
     for _ in 0..40 {
-        let answer = send_raw(&grid, ONE, &get("/v1/auctions?q=nothing&limit=1", "")).await;
+        let answer = send_raw(&grid, CLIENT_IP, &get("/v1/auctions?q=nothing&limit=1", "")).await;
         match answer.starts_with("HTTP/1.1 200 ") {
             true => passed += 1,
             false => assert_limited(&answer),
@@ -331,7 +334,7 @@ async fn a34_a_list_is_charged_by_its_cost() {
 
 /// The current partition and log index of the topic at `path`.
 async fn position(grid: &Grid, path: &str) -> (String, u64) {
-    let answer = send_raw(grid, ONE, &get(path, "")).await;
+    let answer = send_raw(grid, CLIENT_IP, &get(path, "")).await;
     let position = answer
         .lines()
         .find_map(|line| line.strip_prefix("grid-position: "));
@@ -352,7 +355,7 @@ fn resume(field: &str, id: &str, (partition, index): &(String, u64)) -> String {
 /// More users of one IP address than its quota of log reads allows resume from the same cursor at once. They must share a read.
 async fn assert_shared(grid: &Grid, request: &str) {
     let requests = (0..24).map(async |number| {
-        let mut socket = Raw::of_person(grid, ONE, person(100 + number)).await;
+        let mut socket = RawSocket::connect_as(grid, CLIENT_IP, person(100 + number)).await;
         socket.request(request).await
     });
     for resumed in join_all(requests).await {
@@ -392,7 +395,7 @@ async fn a35_log_replays_run_one_at_a_time_and_are_limited_per_address() {
     // Each cursor is older than the previous ones, so no earlier replay covers it.
     let (mut refused, mut replayed) = (Value::Null, 0);
     for older in 1..50 {
-        let mut socket = Raw::of_person(&grid, ONE, person(3)).await;
+        let mut socket = RawSocket::connect_as(&grid, CLIENT_IP, person(3)).await;
         let answer = socket.request(&since(index - older)).await;
         if answer["type"] == "error" {
             refused = answer;
@@ -407,7 +410,7 @@ async fn a35_log_replays_run_one_at_a_time_and_are_limited_per_address() {
     let wait_ms = refused["detail"]["retry_after_ms"].as_u64();
     assert!(wait_ms > Some(0), "{refused}");
     // A subscription without a replay is still accepted.
-    let mut socket = Raw::of_person(&grid, ONE, person(4)).await;
+    let mut socket = RawSocket::connect_as(&grid, CLIENT_IP, person(4)).await;
     let afresh = json!({"type": "subscribe", "auction_id": auction}).to_string();
     assert_eq!(socket.request(&afresh).await["type"], "snapshot");
     grid.stop().await;

@@ -3,7 +3,7 @@
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use super::wire::{ONE, Raw, frame, of, upgrade};
+use super::wire::{CLIENT_IP, RawSocket, frame, socket_path, upgrade};
 use crate::harness::{Grid, auction_body, person};
 
 const TEXT: u8 = 0x81;
@@ -11,7 +11,7 @@ const TEXT: u8 = 0x81;
 #[tokio::test]
 async fn a16_fragments_are_counted_together() {
     let grid = Grid::with(|settings| settings.message_bytes_max = 1_024).await;
-    let mut socket = Raw::of_person(&grid, ONE, person(1)).await;
+    let mut socket = RawSocket::connect_as(&grid, CLIENT_IP, person(1)).await;
     socket.send(&frame(0x01, &[b' '; 200])).await;
     for _ in 0..9 {
         socket.send(&frame(0x00, &[b' '; 200])).await;
@@ -20,7 +20,7 @@ async fn a16_fragments_are_counted_together() {
         .assert_goodbye("message_too_large", 1009, "ten fragments")
         .await;
     // The gateway neither waits for the announced length nor allocates it.
-    let mut socket = Raw::of_person(&grid, ONE, person(1)).await;
+    let mut socket = RawSocket::connect_as(&grid, CLIENT_IP, person(1)).await;
     let mut huge = vec![TEXT, 0xff];
     huge.extend((1_u64 << 62).to_be_bytes());
     huge.extend([1, 2, 3, 4]);
@@ -35,7 +35,8 @@ async fn a16_fragments_are_counted_together() {
 async fn a17_nothing_is_ever_decompressed() {
     let grid = Grid::start().await;
     let offer = "sec-websocket-extensions: permessage-deflate; client_max_window_bits\r\n";
-    let mut socket = Raw::open(&grid, ONE, &upgrade(&of(person(1)), offer)).await;
+    let mut socket =
+        RawSocket::open(&grid, CLIENT_IP, &upgrade(&socket_path(person(1)), offer)).await;
     assert!(socket.is_open(), "{}", socket.head);
     let head = socket.head.to_lowercase();
     assert!(!head.contains("sec-websocket-extensions"), "{head}");
@@ -65,7 +66,7 @@ async fn a18_frames_against_rfc_6455_close_the_connection() {
         ),
     ];
     for (what, bytes) in broken {
-        let mut socket = Raw::of_person(&grid, ONE, person(1)).await;
+        let mut socket = RawSocket::connect_as(&grid, CLIENT_IP, person(1)).await;
         socket.send(&bytes).await;
         socket.assert_goodbye("protocol_error", 1002, what).await;
     }
@@ -75,7 +76,7 @@ async fn a18_frames_against_rfc_6455_close_the_connection() {
         b"\xff",
         b"\xf8\x88\x80\x80\x80",
     ] {
-        let mut socket = Raw::of_person(&grid, ONE, person(1)).await;
+        let mut socket = RawSocket::connect_as(&grid, CLIENT_IP, person(1)).await;
         socket.send(&frame(TEXT, bad)).await;
         socket
             .assert_goodbye("invalid_utf8", 1007, "bad UTF-8")
@@ -98,7 +99,7 @@ async fn post(grid: &Grid, path: &str, body: Vec<u8>) -> (StatusCode, Value) {
 #[tokio::test]
 async fn a19_nesting_depth_is_bounded() {
     let grid = Grid::start().await;
-    let mut socket = Raw::of_person(&grid, ONE, person(1)).await;
+    let mut socket = RawSocket::connect_as(&grid, CLIENT_IP, person(1)).await;
     for (open, close) in [("[", "]"), ("{\"x\":", "}")] {
         let deep = format!("{}1{}", open.repeat(100), close.repeat(100));
         let unclosed = open.repeat(12_000);
@@ -120,7 +121,7 @@ async fn a19_nesting_depth_is_bounded() {
 async fn a20_ambiguous_input_is_rejected() {
     let grid = Grid::start().await;
     let auction = grid.open_auction(person(9)).await;
-    let mut socket = Raw::of_person(&grid, ONE, person(1)).await;
+    let mut socket = RawSocket::connect_as(&grid, CLIENT_IP, person(1)).await;
     let bid = format!(r#""type":"place_bid","auction_id":"{auction}""#);
     let digits = "9".repeat(5_000);
     let messages = [

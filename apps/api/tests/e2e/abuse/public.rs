@@ -10,16 +10,16 @@ use crate::accounts::identity_provider::{bearer, now_s, own_key};
 use crate::harness::{Grid, event_body, person, text, with_timeout};
 
 /// Exempt from all limits.
-pub(super) const HERE: &str = "127.0.0.1";
-pub(super) const CAFE: &str = "192.0.2.1";
-pub(super) const HOME: &str = "192.0.2.2";
+pub(super) const EXEMPT_IP: &str = "127.0.0.1";
+pub(super) const CAFE_IP: &str = "192.0.2.1";
+pub(super) const HOME_IP: &str = "192.0.2.2";
 
 pub(super) async fn public_grid(change: impl FnOnce(&mut GatewaySettings)) -> Grid {
     let own_key = Some(own_key().public());
     Grid::in_mode(Mode::Token { own_key }, |settings| {
         settings.identity.guests_may_buy = true;
         settings.identity.accounts = Some(true);
-        settings.identity.trusted_proxies = vec![HERE.to_owned()];
+        settings.identity.trusted_proxies = vec![EXEMPT_IP.to_owned()];
         change(settings);
     })
     .await
@@ -101,7 +101,7 @@ impl<'a> Visitor<'a> {
         .to_owned()
     }
 
-    pub(super) async fn done(&self, name: &str, body: Value) -> Value {
+    pub(super) async fn call_ok(&self, name: &str, body: Value) -> Value {
         let answer = self
             .post(CALLS.named(name).expect("a call").path, &body)
             .await;
@@ -114,7 +114,7 @@ impl<'a> Visitor<'a> {
         let holds = format!("/v1/events/{event}/holds");
         let held = self.post(&holds, &json!({"quantity": 1})).await;
         let path = format!("{holds}/{}/confirm", text(&held["hold_id"]));
-        let cashier = Self::with_role(self.grid, (person(98), "cashier"), HERE);
+        let cashier = Self::with_role(self.grid, (person(98), "cashier"), EXEMPT_IP);
         let sold = cashier
             .post(&path, &json!({"payment_reference": "paid"}))
             .await;
@@ -127,8 +127,8 @@ pub(super) fn code(answer: &Value) -> &str {
 }
 
 /// An event with the price code `1999`.
-pub(super) async fn event_of(host: &Visitor<'_>) -> String {
+pub(super) async fn create_event(host: &Visitor<'_>) -> String {
     let mut event = event_body(60);
     event["codes"] = json!([{"code": "1999", "off": {"percent": 50}}]);
-    text(&host.done("create_event", event).await["event_id"])
+    text(&host.call_ok("create_event", event).await["event_id"])
 }

@@ -4,14 +4,14 @@ use futures_util::future::join_all;
 use grid_config::QuotaLimits;
 use serde_json::json;
 
-use super::public::{CAFE, HERE, HOME, Visitor, code, event_of, public_grid};
+use super::public::{CAFE_IP, EXEMPT_IP, HOME_IP, Visitor, code, create_event, public_grid};
 use crate::accounts::identity_provider::bearer;
 use crate::accounts::mock_services::MockServices;
 use crate::harness::{Grid, person, text};
 
 const EXCEEDED: &str = "quota_exceeded";
 
-const fn a_day(account: u64, address: u64, total: u64) -> QuotaLimits {
+const fn per_day(account: u64, address: u64, total: u64) -> QuotaLimits {
     let period_s = 86_400;
     QuotaLimits {
         account,
@@ -23,14 +23,14 @@ const fn a_day(account: u64, address: u64, total: u64) -> QuotaLimits {
 
 #[tokio::test]
 async fn wrong_price_codes_are_limited_and_right_ones_cost_nothing() {
-    let grid = public_grid(|settings| settings.quotas.wrong_codes = a_day(3, 5, 0)).await;
-    let event = event_of(&Visitor::with_role(&grid, (person(1), "host"), HERE)).await;
+    let grid = public_grid(|settings| settings.quotas.wrong_codes = per_day(3, 5, 0)).await;
+    let event = create_event(&Visitor::with_role(&grid, (person(1), "host"), EXEMPT_IP)).await;
     let holds = format!("/v1/events/{event}/holds");
     let hold = async |by: &Visitor<'_>, typed: &str| {
         by.post(&holds, &json!({"quantity": 1, "code": typed}))
             .await
     };
-    let guesser = Visitor::guest(&grid, CAFE).await;
+    let guesser = Visitor::guest(&grid, CAFE_IP).await;
     for _ in 0..4 {
         assert_eq!(code(&hold(&guesser, "1999").await), "");
     }
@@ -38,7 +38,7 @@ async fn wrong_price_codes_are_limited_and_right_ones_cost_nothing() {
     let count = |wanted| at_once.iter().filter(|it| code(it) == wanted).count();
     assert_eq!((count("code_unknown"), count(EXCEEDED)), (3, 17));
 
-    let rejected = hold(&guesser.at(HOME), "1999").await;
+    let rejected = hold(&guesser.at(HOME_IP), "1999").await;
     assert_eq!(
         (code(&rejected), &rejected["status"]),
         (EXCEEDED, &json!(429))
@@ -56,19 +56,22 @@ async fn wrong_price_codes_are_limited_and_right_ones_cost_nothing() {
     }
     let headers = [
         ("authorization", &*bearer(&guesser.token)),
-        ("x-forwarded-for", CAFE),
+        ("x-forwarded-for", CAFE_IP),
     ];
     let mut socket = grid.try_connect("", &headers).await.expect("a socket");
     let message = json!({"type": "hold_seats", "event_id": event, "quantity": 1, "code": "1999"});
-    socket.refused(message, EXCEEDED).await;
+    socket.expect_error(message, EXCEEDED).await;
 
     // A new guest gets only the rest of the address's quota.
-    let next = Visitor::guest(&grid, CAFE).await;
+    let next = Visitor::guest(&grid, CAFE_IP).await;
     for expected in ["code_unknown", "code_unknown", EXCEEDED] {
         assert_eq!(code(&hold(&next, "0000").await), expected);
     }
-    assert_eq!(code(&hold(&next.at(HOME), "1999").await), "");
-    assert_eq!(code(&hold(&guesser.at(HERE), "0000").await), "code_unknown");
+    assert_eq!(code(&hold(&next.at(HOME_IP), "1999").await), "");
+    assert_eq!(
+        code(&hold(&guesser.at(EXEMPT_IP), "0000").await),
+        "code_unknown"
+    );
     drop(socket);
     grid.stop().await;
 }
@@ -76,15 +79,15 @@ async fn wrong_price_codes_are_limited_and_right_ones_cost_nothing() {
 #[tokio::test]
 async fn guests_who_flood_the_desk_leave_room_for_accounts_customers_and_staff() {
     let grid = public_grid(|settings| {
-        settings.quotas.desk_requests = a_day(2, 3, 4);
-        settings.quotas.desk_bytes = a_day(6_000, 0, 0);
+        settings.quotas.desk_requests = per_day(2, 3, 4);
+        settings.quotas.desk_bytes = per_day(6_000, 0, 0);
     })
     .await;
-    let manager = Visitor::with_role(&grid, (person(1), "manager"), CAFE);
+    let manager = Visitor::with_role(&grid, (person(1), "manager"), CAFE_IP);
     let staff = json!({"staff": [{"user": person(2), "role": "agent"}]});
-    manager.done("set_desk", staff).await;
+    manager.call_ok("set_desk", staff).await;
     let mut outcomes = Vec::new();
-    for address in [CAFE, CAFE, HOME] {
+    for address in [CAFE_IP, CAFE_IP, HOME_IP] {
         let guest = Visitor::guest(&grid, address).await;
         for number in 0..3 {
             let request = json!({"subject": "Hello", "text": format!("No. {number}")});
@@ -98,18 +101,18 @@ async fn guests_who_flood_the_desk_leave_room_for_accounts_customers_and_staff()
     assert_eq!(outcomes, expected);
 
     let request = json!({"subject": "Seats", "text": "Where are they?"});
-    let account = Visitor::with_role(&grid, (person(3), "bidder"), CAFE);
-    account.done("file_request", request.clone()).await;
-    let customer = Visitor::guest(&grid, CAFE).await;
-    customer.buy(&event_of(&manager).await).await;
-    let id = customer.done("file_request", request).await["request_id"].clone();
+    let account = Visitor::with_role(&grid, (person(3), "bidder"), CAFE_IP);
+    account.call_ok("file_request", request.clone()).await;
+    let customer = Visitor::guest(&grid, CAFE_IP).await;
+    customer.buy(&create_event(&manager).await).await;
+    let id = customer.call_ok("file_request", request).await["request_id"].clone();
     let long =
         |number: u32| json!({"request_id": id, "text": format!("{number:04}").repeat(1_000)});
-    customer.done("write_message", long(0)).await;
+    customer.call_ok("write_message", long(0)).await;
     assert_eq!(customer.code_of("write_message", long(1)).await, EXCEEDED);
-    let agent = Visitor::with_role(&grid, (person(2), "bidder"), CAFE);
+    let agent = Visitor::with_role(&grid, (person(2), "bidder"), CAFE_IP);
     for number in 0..3 {
-        agent.done("write_message", long(number)).await;
+        agent.call_ok("write_message", long(number)).await;
     }
     grid.stop().await;
 }
@@ -117,29 +120,32 @@ async fn guests_who_flood_the_desk_leave_room_for_accounts_customers_and_staff()
 #[tokio::test]
 async fn a_desk_that_is_nearly_full_takes_only_customers_until_staff_close_requests() {
     let grid = public_grid(|settings| settings.quotas.desk_strangers_percent = 1).await;
-    let manager = Visitor::with_role(&grid, (person(1), "manager"), HERE);
+    let manager = Visitor::with_role(&grid, (person(1), "manager"), EXEMPT_IP);
     let request = json!({"subject": "Hello", "text": "Hello"});
-    let exempt = Visitor::guest(&grid, HERE).await;
-    let id = exempt.done("file_request", request.clone()).await["request_id"].clone();
+    let exempt = Visitor::guest(&grid, EXEMPT_IP).await;
+    let id = exempt.call_ok("file_request", request.clone()).await["request_id"].clone();
     let long =
         |number: u32| json!({"request_id": id, "text": format!("{number:04}").repeat(1_000)});
     // More than 1 % of 64 MiB.
     for first in (0..170).step_by(5) {
-        join_all((first..first + 5).map(|number| exempt.done("write_message", long(number)))).await;
+        join_all((first..first + 5).map(|number| exempt.call_ok("write_message", long(number))))
+            .await;
     }
 
-    let (stranger, customer) =
-        tokio::join!(Visitor::guest(&grid, CAFE), Visitor::guest(&grid, CAFE));
+    let (stranger, customer) = tokio::join!(
+        Visitor::guest(&grid, CAFE_IP),
+        Visitor::guest(&grid, CAFE_IP)
+    );
     assert_eq!(
         stranger.code_of("file_request", request.clone()).await,
         EXCEEDED
     );
-    customer.buy(&event_of(&manager).await).await;
-    customer.done("file_request", request.clone()).await;
+    customer.buy(&create_event(&manager).await).await;
+    customer.call_ok("file_request", request.clone()).await;
     manager
-        .done("set_status", json!({"request_id": id, "status": "closed"}))
+        .call_ok("set_status", json!({"request_id": id, "status": "closed"}))
         .await;
-    stranger.done("file_request", request).await;
+    stranger.call_ok("file_request", request).await;
     grid.stop().await;
 }
 
@@ -148,19 +154,19 @@ async fn texts_and_mails_are_limited_by_account_recipient_address_and_country() 
     let grid = public_grid(|settings| {
         settings.identity.phone_mail = Some("{phone}@sms.example".to_owned());
         let quotas = &mut settings.quotas;
-        (quotas.texts, quotas.texts_per_recipient) = (a_day(3, 0, 0), 2);
-        (quotas.mails, quotas.mails_per_recipient) = (a_day(0, 4, 0), 2);
+        (quotas.texts, quotas.texts_per_recipient) = (per_day(3, 0, 0), 2);
+        (quotas.mails, quotas.mails_per_recipient) = (per_day(0, 4, 0), 2);
         quotas.text_countries = vec!["+49".to_owned(), "+1".to_owned()];
         quotas.text_countries_blocked = vec!["+1876".to_owned()];
     })
     .await;
-    let post = MockServices::start(&grid, &[]).await;
-    let login = post.enter("ann@example.com").await;
-    let nobody = Visitor::anonymous(&grid, CAFE);
+    let services = MockServices::start(&grid, &[]).await;
+    let login = services.log_in("ann@example.com").await;
+    let nobody = Visitor::anonymous(&grid, CAFE_IP);
     let token = text(&login["access_token"]);
     let ann = Visitor {
         token,
-        ..nobody.at(HOME)
+        ..nobody.at(HOME_IP)
     };
     for (by, who, expected) in [
         (&ann, "+33612345678", "bad_request"),
@@ -184,28 +190,28 @@ async fn texts_and_mails_are_limited_by_account_recipient_address_and_country() 
             "{who}"
         );
     }
-    let guest = Visitor::guest(&grid, CAFE).await;
+    let guest = Visitor::guest(&grid, CAFE_IP).await;
     let mail = json!({"mail": "eve@example.com"});
     assert_eq!(guest.code_of("set_person", mail).await, EXCEEDED);
     let own_device = json!({"who": "ann@example.com", "device": login["device"]});
-    nobody.done("ask_code", own_device).await;
+    nobody.call_ok("ask_code", own_device).await;
 }
 
 #[tokio::test]
 async fn commands_drafts_and_pictures_are_limited_and_an_events_staff_keeps_working() {
     let grid = public_grid(|settings| {
-        settings.quotas.commands = a_day(2, 0, 0);
-        settings.quotas.command_bytes = a_day(3_000, 0, 0);
-        settings.quotas.drafts = a_day(1, 0, 0);
-        settings.quotas.pictures = a_day(1, 0, 0);
+        settings.quotas.commands = per_day(2, 0, 0);
+        settings.quotas.command_bytes = per_day(3_000, 0, 0);
+        settings.quotas.drafts = per_day(1, 0, 0);
+        settings.quotas.pictures = per_day(1, 0, 0);
     })
     .await;
-    let host = Visitor::with_role(&grid, (person(1), "host"), CAFE);
+    let host = Visitor::with_role(&grid, (person(1), "host"), CAFE_IP);
     assert_eq!(
         host.code_of("create_item", json!({"name": ""})).await,
         "bad_request"
     );
-    let event = event_of(&host).await;
+    let event = create_event(&host).await;
     assert_eq!(
         host.code_of("create_item", json!({"name": "Vase"})).await,
         EXCEEDED
@@ -217,12 +223,12 @@ async fn commands_drafts_and_pictures_are_limited_and_an_events_staff_keeps_work
     assert_ne!(code(&upload(picture).await), EXCEEDED);
     assert_eq!(code(&upload(picture).await), EXCEEDED);
     let staff = json!([{"user": person(2), "may": ["doors"]}]);
-    host.done("edit_event", json!({"event_id": event, "staff": staff}))
+    host.call_ok("edit_event", json!({"event_id": event, "staff": staff}))
         .await;
 
     let scan = json!({"event_id": event, "ticket_id": person(7), "seat": "A-1-1"});
     let [door, stranger, writer] =
-        [2, 3, 4].map(|n| Visitor::with_role(&grid, (person(n), "bidder"), CAFE));
+        [2, 3, 4].map(|n| Visitor::with_role(&grid, (person(n), "bidder"), CAFE_IP));
     for expected in ["forbidden", "forbidden", EXCEEDED] {
         assert_eq!(stranger.code_of("let_in", scan.clone()).await, expected);
         assert_ne!(door.code_of("let_in", scan.clone()).await, EXCEEDED);
@@ -240,7 +246,7 @@ async fn commands_drafts_and_pictures_are_limited_and_an_events_staff_keeps_work
 async fn mode_trusted_has_no_quotas() {
     let grid = Grid::with(|settings| {
         settings.edge.exempt.clear();
-        settings.quotas.drafts = a_day(1, 1, 1);
+        settings.quotas.drafts = per_day(1, 1, 1);
     })
     .await;
     for _ in 0..2 {

@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::wire::{ONE, body, connect, exchange, get, rest, send_raw};
+use super::wire::{CLIENT_IP, body, connect, exchange, get, read_until_closed, send_raw};
 use crate::harness::{Grid, person, with_timeout};
 
 #[tokio::test]
 async fn a11_trickling_headers_time_out() {
     let grid = Grid::with(|settings| settings.edge.header_timeout_ms = 300).await;
-    let mut stream = connect(&grid, ONE).await;
+    let mut stream = connect(&grid, CLIENT_IP).await;
     stream
         .write_all(b"GET /health HTTP/1.1\r\nhost: localhost\r\n")
         .await
@@ -29,7 +29,7 @@ async fn a11_trickling_headers_time_out() {
 #[tokio::test]
 async fn a_used_connection_is_kept_alive_for_the_next_request() {
     let grid = Grid::with(|settings| settings.edge.header_timeout_ms = 100).await;
-    let mut stream = connect(&grid, ONE).await;
+    let mut stream = connect(&grid, CLIENT_IP).await;
     for _ in 0..3 {
         let request = b"GET /health HTTP/1.1\r\nhost: localhost\r\n\r\n";
         stream.write_all(request).await.expect("still open");
@@ -51,9 +51,9 @@ async fn a13_a_stalled_body_times_out() {
         "POST /v1/items HTTP/1.1\r\nhost: localhost\r\nx-user-id: {}\r\ncontent-length: 99\r\n\r\n{{",
         person(1)
     );
-    let mut stream = connect(&grid, ONE).await;
+    let mut stream = connect(&grid, CLIENT_IP).await;
     stream.write_all(request.as_bytes()).await.expect("sent");
-    let answer = rest(&mut stream).await;
+    let answer = read_until_closed(&mut stream).await;
     assert!(answer.starts_with("HTTP/1.1 400 "), "{answer}");
     assert!(answer.contains("did not arrive in time"), "{answer}");
     grid.stop().await;
@@ -66,7 +66,7 @@ async fn a14_header_and_body_sizes_are_bounded() {
     let many: String = (0..100).map(|n| format!("x-{n}: x\r\n")).collect();
     let path = format!("/{}", "x".repeat(80 << 10));
     for request in [get("/health", &long), get("/health", &many), get(&path, "")] {
-        let answer = exchange(connect(&grid, ONE).await, request.as_bytes()).await;
+        let answer = exchange(connect(&grid, CLIENT_IP).await, request.as_bytes()).await;
         let is_refused = ["431", "414"]
             .iter()
             .any(|status| answer.starts_with(&format!("HTTP/1.1 {status} ")));
@@ -88,13 +88,13 @@ async fn a14_header_and_body_sizes_are_bounded() {
         item.len()
     );
     for request in [announced, chunked] {
-        let answer = exchange(connect(&grid, ONE).await, request.as_bytes()).await;
+        let answer = exchange(connect(&grid, CLIENT_IP).await, request.as_bytes()).await;
         // A connection that is closed with bytes unread may break before the answer is read.
         let is_too_large = body(&answer)["code"] == "message_too_large";
         assert!(is_too_large || answer.is_empty(), "{answer:.300}");
     }
     let small = "POST /v1/items HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\ncontent-length: 999999999999\r\n\r\n";
-    let answer = send_raw(&grid, ONE, small).await;
+    let answer = send_raw(&grid, CLIENT_IP, small).await;
     assert_eq!(body(&answer)["code"], "unauthenticated", "{answer}");
     grid.stop().await;
 }
@@ -113,7 +113,7 @@ async fn a15_a_request_is_read_in_one_way_only() {
          0\r\n\r\n{smuggled}"
     );
     for request in [both, swapped] {
-        let answer = send_raw(&grid, ONE, &request).await;
+        let answer = send_raw(&grid, CLIENT_IP, &request).await;
         assert_eq!(answer.matches("HTTP/1.1 ").count(), 1, "{answer}");
     }
     for headers in [
@@ -128,7 +128,7 @@ async fn a15_a_request_is_read_in_one_way_only() {
         let request = format!(
             "POST /v1/items HTTP/1.1\r\nhost: localhost\r\n{headers}\r\n0\r\n\r\n{smuggled}"
         );
-        let answer = send_raw(&grid, ONE, &request).await;
+        let answer = send_raw(&grid, CLIENT_IP, &request).await;
         assert!(answer.starts_with("HTTP/1.1 400 "), "{headers}{answer}");
         assert_eq!(answer.matches("HTTP/1.1 ").count(), 1, "{headers}{answer}");
     }
@@ -138,7 +138,7 @@ async fn a15_a_request_is_read_in_one_way_only() {
 #[tokio::test]
 async fn a24_an_unread_response_times_out() {
     let grid = Grid::with(|settings| settings.edge.answer_timeout_ms = 300).await;
-    let mut stream = connect(&grid, ONE).await;
+    let mut stream = connect(&grid, CLIENT_IP).await;
     // More responses than the socket buffers hold for a client that does not read.
     let request = b"GET /web/spacegrid.js HTTP/1.1\r\nhost: localhost\r\n\r\n";
     with_timeout("the end", async {

@@ -11,7 +11,6 @@ const FOLDERS: &[&str] = &[
     "apps/integrations/providers/src",
     "apps/rules/tests/declared",
     "apps/sql/src",
-    "cli/src",
     "cli/platform/src",
     "cli/shared/src",
     "data-pump/src",
@@ -43,13 +42,13 @@ fn every_row_of_the_table_names_tests_that_exist() {
         for test in tests {
             let (module, name) = test.rsplit_once("::").expect("module::name");
             let module = module.replace("::", "/");
-            let has_it = FOLDERS.iter().any(|folder| {
+            let exists = FOLDERS.iter().any(|folder| {
                 let file = root.join(folder).join(&module);
                 let files = [file.with_extension("rs"), file.join("mod.rs")];
                 let mut sources = files.iter().flat_map(std::fs::read_to_string);
                 sources.any(|source| source.contains(&format!("fn {name}()")))
             });
-            assert!(has_it, "{test} of row {} does not exist", row[0]);
+            assert!(exists, "{test} of row {} does not exist", row[0]);
         }
     }
 }

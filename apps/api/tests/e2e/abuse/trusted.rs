@@ -2,7 +2,7 @@
 
 use reqwest::{Method, StatusCode};
 
-use super::wire::{ONE, Raw, get, of, send_raw, upgrade};
+use super::wire::{CLIENT_IP, RawSocket, get, send_raw, socket_path, upgrade};
 use crate::harness::{Grid, person};
 
 #[tokio::test]
@@ -10,12 +10,17 @@ async fn a28_dns_rebinding_is_rejected() {
     let grid = Grid::start().await;
     let rebound = |request: String| request.replace("host: localhost", "host: evil.example:7700");
     for path in ["/", "/v1/auctions", "/metrics", "/admin/v1/status"] {
-        let answer = send_raw(&grid, ONE, &rebound(get(path, ""))).await;
+        let answer = send_raw(&grid, CLIENT_IP, &rebound(get(path, ""))).await;
         assert!(answer.starts_with("HTTP/1.1 403 "), "{path}: {answer}");
     }
-    let raw = Raw::open(&grid, ONE, &rebound(upgrade(&of(person(1)), ""))).await;
+    let raw = RawSocket::open(
+        &grid,
+        CLIENT_IP,
+        &rebound(upgrade(&socket_path(person(1)), "")),
+    )
+    .await;
     assert!(raw.head.starts_with("HTTP/1.1 403 "), "{}", raw.head);
-    let answer = send_raw(&grid, ONE, &rebound(get("/ready", ""))).await;
+    let answer = send_raw(&grid, CLIENT_IP, &rebound(get("/ready", ""))).await;
     assert!(answer.starts_with("HTTP/1.1 200 "), "{answer}");
     grid.stop().await;
 }

@@ -10,9 +10,8 @@ use tokio::net::{TcpSocket, TcpStream};
 use crate::harness::{Grid, with_timeout};
 
 /// A client address that is subject to the limits, unlike the harness's own.
-pub(super) const ONE: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 9);
-/// See [`ONE`].
-pub(super) const OTHER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 10);
+pub(super) const CLIENT_IP: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 9);
+pub(super) const OTHER_IP: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 10);
 
 const TEXT: u8 = 0x81;
 const CLOSE: u8 = 0x88;
@@ -61,10 +60,10 @@ pub(super) async fn request_and_keep_open(stream: &mut TcpStream, path: &str) ->
 /// Sends the bytes, and reads until the connection closes or breaks.
 pub(super) async fn exchange(mut stream: TcpStream, bytes: &[u8]) -> String {
     let _ = stream.write_all(bytes).await;
-    rest(&mut stream).await
+    read_until_closed(&mut stream).await
 }
 
-pub(super) async fn rest(stream: &mut TcpStream) -> String {
+pub(super) async fn read_until_closed(stream: &mut TcpStream) -> String {
     let mut received = Vec::new();
     let _ = with_timeout("the end", stream.read_to_end(&mut received)).await;
     String::from_utf8_lossy(&received).into_owned()
@@ -111,18 +110,18 @@ pub(super) fn upgrade(path: &str, headers: &str) -> String {
 }
 
 /// The WebSocket path for a user.
-pub(super) fn of(user: uuid::Uuid) -> String {
+pub(super) fn socket_path(user: uuid::Uuid) -> String {
     format!("/v1/ws?user_id={user}")
 }
 
 /// A WebSocket client that sends raw bytes.
-pub(super) struct Raw {
+pub(super) struct RawSocket {
     stream: TcpStream,
     /// The answer to the handshake.
     pub(super) head: String,
 }
 
-impl Raw {
+impl RawSocket {
     /// Sends the handshake, which may be rejected.
     pub(super) async fn open(grid: &Grid, from: Ipv4Addr, request: &str) -> Self {
         let mut stream = connect(grid, from).await;
@@ -138,8 +137,8 @@ impl Raw {
         Self { stream, head }
     }
 
-    pub(super) async fn of_person(grid: &Grid, from: Ipv4Addr, user: uuid::Uuid) -> Self {
-        let raw = Self::open(grid, from, &upgrade(&of(user), "")).await;
+    pub(super) async fn connect_as(grid: &Grid, from: Ipv4Addr, user: uuid::Uuid) -> Self {
+        let raw = Self::open(grid, from, &upgrade(&socket_path(user), "")).await;
         assert!(raw.is_open(), "{}", raw.head);
         raw
     }
@@ -157,12 +156,15 @@ impl Raw {
 
     /// The next text message, or the code and reason of the close; `None` at the end.
     async fn next(&mut self) -> Option<Result<Value, (u16, String)>> {
-        with_timeout("a frame", next_of(&mut self.stream)).await
+        with_timeout("a frame", next_frame(&mut self.stream)).await
     }
 
     /// Sends a text message and returns the answer.
     pub(super) async fn request(&mut self, text: &str) -> Value {
-        assert!(self.send(&frame(TEXT, text.as_bytes())).await, "it was cut");
+        assert!(
+            self.send(&frame(TEXT, text.as_bytes())).await,
+            "the connection was closed"
+        );
         match self.next().await {
             Some(Ok(answer)) => answer,
             other => panic!("an answer to {text:.200}, not {other:?}"),
@@ -171,7 +173,7 @@ impl Raw {
 
     /// Asserts that a `goodbye` comes next, followed by the matching close frame.
     pub(super) async fn assert_goodbye(&mut self, reason: &str, code: u16, what: &str) {
-        with_timeout(what, goodbye_of(&mut self.stream, reason, code, what)).await;
+        with_timeout(what, expect_goodbye(&mut self.stream, reason, code, what)).await;
     }
 
     /// Sends the same bytes repeatedly until the server sends this `goodbye`.
@@ -181,7 +183,7 @@ impl Raw {
             while write.write_all(bytes).await.is_ok() {}
             std::future::pending::<()>().await;
         };
-        let goodbye = goodbye_of(&mut read, reason, code, "a flood");
+        let goodbye = expect_goodbye(&mut read, reason, code, "a flood");
         with_timeout("the goodbye", async {
             tokio::select! { () = flood => {}, () = goodbye => {} }
         })
@@ -189,8 +191,7 @@ impl Raw {
     }
 }
 
-/// See [`Raw::next`].
-async fn next_of(stream: &mut (impl AsyncRead + Unpin)) -> Option<Result<Value, (u16, String)>> {
+async fn next_frame(stream: &mut (impl AsyncRead + Unpin)) -> Option<Result<Value, (u16, String)>> {
     loop {
         let first = stream.read_u8().await.ok()?;
         let length = match stream.read_u8().await.ok()? {
@@ -212,9 +213,14 @@ async fn next_of(stream: &mut (impl AsyncRead + Unpin)) -> Option<Result<Value, 
     }
 }
 
-async fn goodbye_of(stream: &mut (impl AsyncRead + Unpin), reason: &str, code: u16, what: &str) {
+async fn expect_goodbye(
+    stream: &mut (impl AsyncRead + Unpin),
+    reason: &str,
+    code: u16,
+    what: &str,
+) {
     loop {
-        match next_of(stream).await {
+        match next_frame(stream).await {
             Some(Ok(message)) if message["type"] == "goodbye" => {
                 assert_eq!(message["data"]["reason"], reason, "{what}");
             }

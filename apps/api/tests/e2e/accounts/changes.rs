@@ -3,7 +3,7 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::mock_services::{By, MockServices, PASSWORD, code_in, link_in, once};
+use super::mock_services::{By, MockServices, PASSWORD, code_in, link_in, poll_until};
 use crate::accounts::identity_provider::{Provider, RSA, bearer, claims};
 use crate::harness::{Grid, person, text};
 
@@ -12,21 +12,23 @@ const ANN: &str = "ann@example.com";
 #[tokio::test]
 async fn a_stolen_phone_is_logged_out_and_the_other_devices_stay() {
     let grid = Grid::start().await;
-    let post = MockServices::start(&grid, &[]).await;
-    let phone = post
-        .enter_with(By::Anonymous, ANN, json!({"label": "Phone"}))
+    let services = MockServices::start(&grid, &[]).await;
+    let phone = services
+        .log_in_with(By::Anonymous, ANN, json!({"label": "Phone"}))
         .await;
-    let tablet = post.enter(ANN).await;
-    let laptop = post.enter(ANN).await;
-    let shown = bearer(&text(&phone["access_token"]));
-    let shown = [("authorization", shown.as_str())];
+    let tablet = services.log_in(ANN).await;
+    let laptop = services.log_in(ANN).await;
+    let auth = bearer(&text(&phone["access_token"]));
+    let auth = [("authorization", auth.as_str())];
     let (_, ticket) = grid
-        .call(Method::POST, "/v1/ws-tickets", None, &shown, None)
+        .call(Method::POST, "/v1/ws-tickets", None, &auth, None)
         .await;
     let query = format!("ticket={}", text(&ticket["ticket"]));
     let mut socket = grid.try_connect(&query, &[]).await.expect("a connection");
 
-    let account = post.done(By::Login(&laptop), "account", json!({})).await;
+    let account = services
+        .call_ok(By::Login(&laptop), "account", json!({}))
+        .await;
     let sessions = account["sessions"].as_array().expect("a list");
     assert_eq!(
         sessions
@@ -40,86 +42,104 @@ async fn a_stolen_phone_is_logged_out_and_the_other_devices_stay() {
         .find(|one| one["label"] == "Phone")
         .expect("listed");
     let end = json!({"session_id": stolen["session_id"]});
-    let eve = post.enter("eve@example.com").await;
-    post.done(By::Login(&eve), "end_session", end.clone()).await;
+    let eve = services.log_in("eve@example.com").await;
+    services
+        .call_ok(By::Login(&eve), "end_session", end.clone())
+        .await;
     assert_eq!(
-        post.renewed(&phone).await["user"],
+        services.renewed(&phone).await["user"],
         phone["user"],
         "a user cannot end another user's session"
     );
-    post.done(By::Login(&laptop), "end_session", end).await;
+    services
+        .call_ok(By::Login(&laptop), "end_session", end)
+        .await;
     assert_eq!(
         socket.expect_type("goodbye").await["data"]["reason"],
         "session_revoked"
     );
-    post.has_ended(&phone).await;
-    assert_eq!(post.renewed(&tablet).await["user"], phone["user"]);
+    services.await_session_end(&phone).await;
+    assert_eq!(services.renewed(&tablet).await["user"], phone["user"]);
 
-    let again = post.enter_with(By::Login(&laptop), ANN, json!({})).await;
+    let again = services
+        .log_in_with(By::Login(&laptop), ANN, json!({}))
+        .await;
     assert_eq!(
-        post.renewed(&laptop).await["code"],
+        services.renewed(&laptop).await["code"],
         "unauthenticated",
         "each login has tokens of its own"
     );
-    let shown = bearer(&text(&again["access_token"]));
+    let auth = bearer(&text(&again["access_token"]));
     grid.call(
         Method::POST,
         "/v1/logout",
         None,
-        &[("authorization", &shown)],
+        &[("authorization", &auth)],
         None,
     )
     .await;
     for login in [&tablet, &again] {
-        post.has_ended(login).await;
+        services.await_session_end(login).await;
     }
-    let back = post.enter(ANN).await;
-    post.done(By::Login(&back), "account", json!({})).await;
+    let back = services.log_in(ANN).await;
+    services
+        .call_ok(By::Login(&back), "account", json!({}))
+        .await;
 }
 
 #[tokio::test]
 async fn a_new_password_needs_the_old_one_or_a_code_and_ends_the_other_sessions() {
     let grid = Grid::start().await;
-    let post = MockServices::start(&grid, &[]).await;
-    let first = post
-        .enter_with(By::Anonymous, ANN, json!({"new_password": PASSWORD}))
+    let services = MockServices::start(&grid, &[]).await;
+    let first = services
+        .log_in_with(By::Anonymous, ANN, json!({"new_password": PASSWORD}))
         .await;
     let by = |password: &str| json!({"who": ANN, "password": password});
-    let second = post.done(By::Anonymous, "log_in", by(PASSWORD)).await;
+    let second = services
+        .call_ok(By::Anonymous, "log_in", by(PASSWORD))
+        .await;
     let long = "ночью все кошки серы, ".repeat(4);
     let change = |old: &str| json!({"password": long, "old_password": old});
     assert_eq!(
-        post.rejection_code(By::Login(&second), "change_account", change(""))
+        services
+            .rejection_code(By::Login(&second), "change_account", change(""))
             .await,
         "wrong_login"
     );
-    post.done(By::Login(&second), "change_account", change(PASSWORD))
+    services
+        .call_ok(By::Login(&second), "change_account", change(PASSWORD))
         .await;
-    post.has_ended(&first).await;
-    post.mail(ANN, "The password of your account was changed")
+    services.await_session_end(&first).await;
+    services
+        .mail(ANN, "The password of your account was changed")
         .await;
     assert_eq!(
-        post.rejection_code(By::Anonymous, "log_in", by(PASSWORD))
+        services
+            .rejection_code(By::Anonymous, "log_in", by(PASSWORD))
             .await,
         "wrong_login"
     );
     assert_eq!(
-        post.rejection_code(By::Anonymous, "log_in", by(long.trim()))
+        services
+            .rejection_code(By::Anonymous, "log_in", by(long.trim()))
             .await,
         "wrong_login"
     );
-    post.done(By::Anonymous, "log_in", by(&long)).await;
+    services.call_ok(By::Anonymous, "log_in", by(&long)).await;
 
-    post.enter_with(
-        By::Anonymous,
-        ANN,
-        json!({"new_password": "it was forgotten again"}),
-    )
-    .await;
-    post.has_ended(&second).await;
-    post.mail(ANN, "The password of your account was changed")
+    services
+        .log_in_with(
+            By::Anonymous,
+            ANN,
+            json!({"new_password": "it was forgotten again"}),
+        )
         .await;
-    post.done(By::Anonymous, "log_in", by("it was forgotten again"))
+    services.await_session_end(&second).await;
+    services
+        .mail(ANN, "The password of your account was changed")
+        .await;
+    services
+        .call_ok(By::Anonymous, "log_in", by("it was forgotten again"))
         .await;
 }
 
@@ -128,18 +148,22 @@ async fn phone_and_login_are_unique_and_a_new_phone_or_email_notifies_the_owner(
     let grid =
         Grid::with(|settings| settings.identity.phone_mail = Some("{phone}@sms.test".to_owned()))
             .await;
-    let post = MockServices::start(&grid, &[]).await;
-    let (ann, ben) = (post.enter(ANN).await, post.enter("ben@example.com").await);
+    let services = MockServices::start(&grid, &[]).await;
+    let (ann, ben) = (
+        services.log_in(ANN).await,
+        services.log_in("ben@example.com").await,
+    );
     let change = async |of: &Value, what| {
-        post.rejection_code(By::Login(of), "change_account", what)
+        services
+            .rejection_code(By::Login(of), "change_account", what)
             .await
     };
 
     assert_eq!(change(&ann, json!({"login": "Annie"})).await, "");
     assert_eq!(change(&ben, json!({"login": "ANNIE"})).await, "taken");
-    let code = code_in(&post.code_mail(By::Anonymous, "annie", ANN).await);
-    let by_login = post
-        .done(
+    let code = code_in(&services.code_mail(By::Anonymous, "annie", ANN).await);
+    let by_login = services
+        .call_ok(
             By::Anonymous,
             "log_in",
             json!({"who": "annie", "code": code}),
@@ -153,33 +177,35 @@ async fn phone_and_login_are_unique_and_a_new_phone_or_email_notifies_the_owner(
         "code_expired"
     );
     for (who, outcome) in [(&ann, ""), (&ben, "taken")] {
-        let code = code_in(&post.code_mail(By::Login(who), phone, sms).await);
+        let code = code_in(&services.code_mail(By::Login(who), phone, sms).await);
         assert_eq!(
             change(who, json!({"phone": "00491701234567", "code": code})).await,
             outcome
         );
     }
-    post.mail(ANN, "The phone number of your account was changed")
+    services
+        .mail(ANN, "The phone number of your account was changed")
         .await;
 
     let new = "ann@new.example";
-    let around = post.rejection_code(By::Login(&ann), "set_person", json!({ "mail": new }));
-    assert_eq!(around.await, "bad_request");
-    let mail = post.code_mail(By::Login(&ann), new, new).await;
+    let bypass = services.rejection_code(By::Login(&ann), "set_person", json!({ "mail": new }));
+    assert_eq!(bypass.await, "bad_request");
+    let mail = services.code_mail(By::Login(&ann), new, new).await;
     assert_eq!(link_in(&mail, "#link="), None);
     assert_eq!(
         change(&ann, json!({"mail": new, "code": code_in(&mail)})).await,
         ""
     );
     for address in [ANN, new] {
-        post.mail(address, "The email address of your account was changed")
+        services
+            .mail(address, "The email address of your account was changed")
             .await;
     }
-    assert_eq!(post.enter(new).await["user"], ann["user"]);
+    assert_eq!(services.log_in(new).await["user"], ann["user"]);
     assert_ne!(
-        post.enter(ANN).await["user"],
+        services.log_in(ANN).await["user"],
         ann["user"],
-        "the old one opens it no more"
+        "the old address no longer logs in to the account"
     );
 }
 
@@ -189,36 +215,48 @@ async fn managers_grant_roles_and_revocation_is_immediate() {
     let grid = provider
         .grid(|identity| identity.accounts = Some(true))
         .await;
-    let post = MockServices::start(&grid, &[]).await;
+    let services = MockServices::start(&grid, &[]).await;
     let manager = RSA.sign(&claims(person(9), &["manager"]));
-    let ann = post.enter(ANN).await;
+    let ann = services.log_in(ANN).await;
     let roles = |roles: &[&str]| json!({"who": "ANN@example.com", "roles": roles});
     assert_eq!(
-        post.rejection_code(By::Login(&ann), "set_roles", roles(&["manager"]))
+        services
+            .rejection_code(By::Login(&ann), "set_roles", roles(&["manager"]))
             .await,
         "forbidden"
     );
-    post.done(By::Token(&manager), "set_roles", roles(&["manager"]))
+    services
+        .call_ok(By::Token(&manager), "set_roles", roles(&["manager"]))
         .await;
-    post.token_ends(&text(&ann["access_token"])).await;
-    let risen = post.renewed(&ann).await;
+    services
+        .await_token_rejected(&text(&ann["access_token"]))
+        .await;
+    let promoted = services.renewed(&ann).await;
     let listed = json!({"staff": [{"user": ann["user"], "mail": ANN, "roles": ["manager"]}]});
     assert_eq!(
-        post.done(By::Login(&risen), "staff", json!({})).await,
+        services
+            .call_ok(By::Login(&promoted), "staff", json!({}))
+            .await,
         listed
     );
 
-    post.done(By::Token(&manager), "set_roles", roles(&[]))
+    services
+        .call_ok(By::Token(&manager), "set_roles", roles(&[]))
         .await;
-    post.token_ends(&text(&risen["access_token"])).await;
-    let fallen = post.renewed(&ann).await;
+    services
+        .await_token_rejected(&text(&promoted["access_token"]))
+        .await;
+    let demoted = services.renewed(&ann).await;
     assert_eq!(
-        post.rejection_code(By::Login(&fallen), "staff", json!({}))
+        services
+            .rejection_code(By::Login(&demoted), "staff", json!({}))
             .await,
         "forbidden"
     );
     assert_eq!(
-        post.done(By::Token(&manager), "staff", json!({})).await,
+        services
+            .call_ok(By::Token(&manager), "staff", json!({}))
+            .await,
         json!({"staff": []})
     );
 }
@@ -226,22 +264,28 @@ async fn managers_grant_roles_and_revocation_is_immediate() {
 #[tokio::test]
 async fn an_erased_user_is_logged_out_and_their_handles_are_released() {
     let grid = Grid::start().await;
-    let post = MockServices::start(&grid, &[]).await;
-    let (ann, ben) = (post.enter(ANN).await, post.enter("ben@example.com").await);
+    let services = MockServices::start(&grid, &[]).await;
+    let (ann, ben) = (
+        services.log_in(ANN).await,
+        services.log_in("ben@example.com").await,
+    );
     let login = json!({"login": "annie"});
-    post.done(By::Login(&ann), "change_account", login.clone())
+    services
+        .call_ok(By::Login(&ann), "change_account", login.clone())
         .await;
-    post.done(By::Login(&ann), "forget_person", json!({})).await;
-    post.has_ended(&ann).await;
-    once("her login is free", async || {
-        let rejection = post
+    services
+        .call_ok(By::Login(&ann), "forget_person", json!({}))
+        .await;
+    services.await_session_end(&ann).await;
+    poll_until("her login is free", async || {
+        let rejection = services
             .rejection_code(By::Login(&ben), "change_account", login.clone())
             .await;
         rejection.is_empty().then_some(())
     })
     .await;
-    let whom = post
-        .done(By::Login(&ben), "whom", json!({ "mail": ANN }))
+    let whom = services
+        .call_ok(By::Login(&ben), "whom", json!({ "mail": ANN }))
         .await;
     assert_eq!(whom, json!({"is_known": false}));
 }

@@ -18,29 +18,32 @@ async fn with_terms(is_required: bool) -> Grid {
     grid.await
 }
 
-async fn consent_of(post: &MockServices<'_>, login: &Value) -> Value {
-    post.done(By::Login(login), "person", json!({})).await["consents"][0].clone()
+async fn consent_of(services: &MockServices<'_>, login: &Value) -> Value {
+    services
+        .call_ok(By::Login(login), "person", json!({}))
+        .await["consents"][0]
+        .clone()
 }
 
 #[tokio::test]
 async fn an_old_client_registers_without_consent_and_the_user_accepts_later() {
     let grid = with_terms(false).await;
-    let post = MockServices::start(&grid, &[]).await;
+    let services = MockServices::start(&grid, &[]).await;
     let terms = json!({"version": VERSION, "url": URL});
     assert_eq!(grid.get("/v1/login").await.1["accounts"]["consent"], terms);
-    let ann = post.enter(ANN).await;
-    assert_eq!(consent_of(&post, &ann).await, Value::Null);
+    let ann = services.log_in(ANN).await;
+    assert_eq!(consent_of(&services, &ann).await, Value::Null);
 
     let by = By::Login(&ann);
-    let outdated = post.call(by, "accept_terms", json!({"consent": "2025"}));
+    let outdated = services.call(by, "accept_terms", json!({"consent": "2025"}));
     assert_eq!(outdated.await["data"], terms);
     let accept = json!({ "consent": VERSION });
-    post.done(by, "accept_terms", accept).await;
-    let consent = consent_of(&post, &ann).await;
+    services.call_ok(by, "accept_terms", accept).await;
+    let consent = consent_of(&services, &ann).await;
     assert_eq!(consent["version"], VERSION);
     assert!(consent["purpose"] == "personal_data" && consent["at"].is_string());
 
-    let path = format!("/v1/person?user={}", super::mock_services::number(&ann));
+    let path = format!("/v1/person?user={}", super::mock_services::user_id(&ann));
     let (get, manager) = (reqwest::Method::GET, [("x-roles", "manager")]);
     let (_, shown) = grid.call(get, &path, Some(person(9)), &manager, None).await;
     assert_eq!(shown["consents"][0], consent);
@@ -49,29 +52,31 @@ async fn an_old_client_registers_without_consent_and_the_user_accepts_later() {
 #[tokio::test]
 async fn required_consent_rejects_only_registrations_and_leaves_their_code_valid() {
     let grid = with_terms(true).await;
-    let post = MockServices::start(&grid, &[]).await;
-    let anns = post.code_mail(By::Anonymous, ANN, ANN).await;
+    let services = MockServices::start(&grid, &[]).await;
+    let anns = services.code_mail(By::Anonymous, ANN, ANN).await;
     let guess = json!({"who": ANN, "code": "none"});
-    let guessed = post.rejection_code(By::Anonymous, "log_in", guess).await;
+    let guessed = services
+        .rejection_code(By::Anonymous, "log_in", guess)
+        .await;
     assert_eq!(guessed, "wrong_code", "it reveals nothing about accounts");
     let ben = "ben@example.com";
-    let bens = post.code_mail(By::Anonymous, ben, ben).await;
+    let bens = services.code_mail(By::Anonymous, ben, ben).await;
     for (by, mut login) in [
         (
-            By::Number(person(1)),
+            By::UserId(person(1)),
             json!({"who": ANN, "code": code_in(&anns)}),
         ),
         (By::Anonymous, json!({"link": link_in(&bens, "#link=")})),
     ] {
         for version in [Value::Null, "2025".into()] {
             login["consent"] = version;
-            let rejected = post.rejection_code(by, "log_in", login.clone()).await;
+            let rejected = services.rejection_code(by, "log_in", login.clone()).await;
             assert_eq!(rejected, "consent_needed");
         }
         login["consent"] = VERSION.into();
-        let registered = post.done(by, "log_in", login).await;
+        let registered = services.call_ok(by, "log_in", login).await;
         assert_eq!(registered["is_new"], true);
-        assert_eq!(consent_of(&post, &registered).await["version"], VERSION);
+        assert_eq!(consent_of(&services, &registered).await["version"], VERSION);
     }
-    assert_eq!(post.enter(ANN).await["is_new"], false);
+    assert_eq!(services.log_in(ANN).await["is_new"], false);
 }

@@ -2,35 +2,41 @@
 
 use serde_json::json;
 
-use super::mock_services::{By, MockServices, link_in, number, once};
+use super::mock_services::{By, MockServices, link_in, poll_until, user_id};
 use crate::harness::{Grid, person, text};
-use crate::payments::wallets::{euros, pay_in, wallets_when};
+use crate::payments::wallets::{await_wallets, euros, fund_wallet};
 use crate::ticketing::orders::buy;
 
 #[tokio::test]
 async fn a_ticket_goes_to_a_friend_without_an_account_and_its_sender_is_notified() {
     let grid = Grid::start().await;
-    let post = MockServices::start(&grid, &[]).await;
+    let services = MockServices::start(&grid, &[]).await;
     let event = grid.event(60).await;
     let (anns, bens) = ("ann@example.com", "ben@example.com");
-    let ann = post
-        .enter_with(By::Anonymous, anns, json!({"name": "Ann Lee"}))
+    let ann = services
+        .log_in_with(By::Anonymous, anns, json!({"name": "Ann Lee"}))
         .await;
-    buy(&grid, &event, number(&ann), &["A-1-1"]).await;
-    let tickets =
-        async |of| post.done(By::Login(of), "own_tickets", json!({})).await["items"].clone();
+    buy(&grid, &event, user_id(&ann), &["A-1-1"]).await;
+    let tickets = async |of| {
+        services
+            .call_ok(By::Login(of), "own_tickets", json!({}))
+            .await["items"]
+            .clone()
+    };
     let ticket = json!({"event_id": event, "ticket_id": tickets(&ann).await[0]["ticket_id"]});
     let offer = json!({"ticket": ticket, "mail": bens, "language": "de"});
     assert_eq!(
-        post.rejection_code(By::Number(person(5)), "offer_gift", offer.clone())
+        services
+            .rejection_code(By::UserId(person(5)), "offer_gift", offer.clone())
             .await,
         "not_found"
     );
-    let gift = post
-        .done(By::Login(&ann), "offer_gift", offer.clone())
+    let gift = services
+        .call_ok(By::Login(&ann), "offer_gift", offer.clone())
         .await;
     assert_eq!(
-        post.rejection_code(By::Login(&ann), "offer_gift", offer)
+        services
+            .rejection_code(By::Login(&ann), "offer_gift", offer)
             .await,
         "bad_request"
     );
@@ -40,38 +46,40 @@ async fn a_ticket_goes_to_a_friend_without_an_account_and_its_sender_is_notified
         "hers until it is accepted"
     );
 
-    let mail = post.mail(bens, "/gift#").await;
+    let mail = services.mail(bens, "/gift#").await;
     assert!(
         !mail.to_string().contains("Ann") && text(&mail["text"]).starts_with("Guten Tag"),
         "{mail}"
     );
     let link = link_in(&mail, "http://pages.test/gift#").expect("a link");
     assert_eq!(gift["link"], link);
-    let seen = post
-        .done(By::Anonymous, "gift", json!({ "link": link }))
+    let seen = services
+        .call_ok(By::Anonymous, "gift", json!({ "link": link }))
         .await;
     assert_eq!(
         (&seen["from_name"], seen.get("to_mail")),
         (&json!("Ann L."), None)
     );
-    let ben = post.enter(bens).await;
+    let ben = services.log_in(bens).await;
     let (signed, _) = link.rsplit_once('.').expect("signed");
     let guessed = json!({"link": format!("{signed}.{}", person(1).simple())});
     assert_eq!(
-        post.rejection_code(By::Login(&ben), "take_gift", guessed)
+        services
+            .rejection_code(By::Login(&ben), "take_gift", guessed)
             .await,
         "not_found"
     );
-    post.done(By::Login(&ben), "take_gift", json!({ "link": link }))
+    services
+        .call_ok(By::Login(&ben), "take_gift", json!({ "link": link }))
         .await;
-    post.mail(anns, "was accepted").await;
+    services.mail(anns, "was accepted").await;
     assert_eq!(
         (tickets(&ann).await, &tickets(&ben).await[0]["seat"]),
         (json!([]), &json!("A-1-1"))
     );
-    let late = post.rejection_code(By::Number(person(5)), "take_gift", json!({ "link": link }));
+    let late = services.rejection_code(By::UserId(person(5)), "take_gift", json!({ "link": link }));
     assert_eq!(late.await, "gift_ended");
-    let gifts = post.done(By::Login(&ann), "gifts", json!({})).await;
+    let gifts = services.call_ok(By::Login(&ann), "gifts", json!({})).await;
     assert_eq!(
         (
             &gifts["gifts"][0]["taken_by"],
@@ -91,30 +99,34 @@ async fn a_ticket_goes_to_a_friend_without_an_account_and_its_sender_is_notified
         ),
         (json!({"user": person(77)}), json!({"is_known": false})),
     ] {
-        assert_eq!(post.done(By::Login(&ben), "whom", request).await, whom);
+        assert_eq!(
+            services.call_ok(By::Login(&ben), "whom", request).await,
+            whom
+        );
     }
 }
 
 #[tokio::test]
 async fn a_money_gift_by_link_goes_to_exactly_one_taker_unless_transfers_are_disabled() {
     let grid = Grid::start().await;
-    let post = MockServices::start(&grid, &[]).await;
+    let services = MockServices::start(&grid, &[]).await;
     let ann = person(1);
-    pay_in(&grid, ann, "20.00").await;
+    fund_wallet(&grid, ann, "20.00").await;
     let offer = |amount| json!({"money": euros(amount)});
-    let gift = post
-        .done(By::Number(ann), "offer_gift", offer("15.00"))
+    let gift = services
+        .call_ok(By::UserId(ann), "offer_gift", offer("15.00"))
         .await;
     assert_eq!(
-        post.rejection_code(By::Number(ann), "offer_gift", offer("15.00"))
+        services
+            .rejection_code(By::UserId(ann), "offer_gift", offer("15.00"))
             .await,
         "insufficient_funds"
     );
     let request = json!({"link": gift["link"], "page": "https://tickets.example/gift"});
-    assert!(text(&post.done(By::Anonymous, "gift", request).await["qr"]).contains("<svg"));
+    assert!(text(&services.call_ok(By::Anonymous, "gift", request).await["qr"]).contains("<svg"));
     let take = (2..10).map(|one| {
-        post.call(
-            By::Number(person(one)),
+        services.call(
+            By::UserId(person(one)),
             "take_gift",
             json!({"link": gift["link"]}),
         )
@@ -123,12 +135,14 @@ async fn a_money_gift_by_link_goes_to_exactly_one_taker_unless_transfers_are_dis
     taken.retain(|one| one["code"] != "gift_ended");
     assert_eq!(taken.len(), 1, "{taken:?}");
     let lucky = text(&taken[0]["taken_by"]).parse().expect("a number");
-    wallets_when(&grid, lucky, |has| {
+    await_wallets(&grid, lucky, |has| {
         has["wallets"][0]["balance"]["available"] == euros("15.00")
     })
     .await;
-    once("five are left", async || {
-        let has = post.done(By::Number(ann), "wallets", json!({})).await;
+    poll_until("five are left", async || {
+        let has = services
+            .call_ok(By::UserId(ann), "wallets", json!({}))
+            .await;
         (has["wallets"][0]["balance"]["available"] == euros("5.00")
             && has["wallets"][0]["balance"]["held"] == euros("0.00"))
         .then_some(())

@@ -98,7 +98,7 @@ pub(crate) fn claims(user: Uuid, roles: &[&str]) -> Value {
 struct Published {
     keys: Mutex<Vec<Value>>,
     fetches: AtomicUsize,
-    is_away: AtomicBool,
+    is_unavailable: AtomicBool,
 }
 
 pub(crate) struct Provider {
@@ -111,7 +111,7 @@ impl Provider {
         let published = Arc::new(Published::default());
         let certs = |State(published): State<Arc<Published>>| async move {
             published.fetches.fetch_add(1, Ordering::SeqCst);
-            if published.is_away.load(Ordering::SeqCst) {
+            if published.is_unavailable.load(Ordering::SeqCst) {
                 return Err(StatusCode::BAD_GATEWAY);
             }
             Ok(json!({"keys": *published.keys.lock()}).to_string())
@@ -143,8 +143,10 @@ impl Provider {
         *self.published.keys.lock() = keys.iter().map(with_issuer).collect();
     }
 
-    pub(crate) fn set_away(&self, is_away: bool) {
-        self.published.is_away.store(is_away, Ordering::SeqCst);
+    pub(crate) fn set_unavailable(&self, is_unavailable: bool) {
+        self.published
+            .is_unavailable
+            .store(is_unavailable, Ordering::SeqCst);
     }
 
     pub(crate) fn fetches(&self) -> usize {

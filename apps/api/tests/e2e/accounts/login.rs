@@ -6,18 +6,18 @@ use credentials::testing::Authenticator;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 
-use super::mock_services::{By, MockServices, PASSWORD, code_in, link_in, number};
+use super::mock_services::{By, MockServices, PASSWORD, code_in, link_in, user_id};
 use crate::accounts::identity_provider::{Provider, RSA, claims};
 use crate::accounts::profiles::link_in_mail;
-use crate::accounts::tokens::{from_mail, user_of};
+use crate::accounts::tokens::{redeem_link, user_of};
 use crate::harness::{Grid, person, text};
-use crate::payments::wallets::{euros, pay_in};
+use crate::payments::wallets::{euros, fund_wallet};
 use crate::ticketing::orders::buy;
 
 #[tokio::test]
 async fn an_address_gets_one_account_across_spellings_and_concurrent_logins() {
     let grid = Grid::start().await;
-    let post = MockServices::start(&grid, &[]).await;
+    let services = MockServices::start(&grid, &[]).await;
     for (address, mailed_to, others) in [
         (
             "ann.lee@gmail.com",
@@ -30,28 +30,28 @@ async fn an_address_gets_one_account_across_spellings_and_concurrent_logins() {
             ["ANN@ПОЧТА.РФ", "ann@xn--80a1acny.xn--p1ai"],
         ),
     ] {
-        let code = code_in(&post.code_mail(By::Anonymous, address, mailed_to).await);
-        let shown = json!({"who": address, "code": code});
+        let code = code_in(&services.code_mail(By::Anonymous, address, mailed_to).await);
+        let attempt = json!({"who": address, "code": code});
         let at_once = (1..=8).map(|one| {
-            post.call(
-                By::Number(person(one + address.len() as u128 * 100)),
+            services.call(
+                By::UserId(person(one + address.len() as u128 * 100)),
                 "log_in",
-                shown.clone(),
+                attempt.clone(),
             )
         });
-        let (entered, refused): (Vec<_>, Vec<_>) = join_all(at_once)
+        let (accepted, refused): (Vec<_>, Vec<_>) = join_all(at_once)
             .await
             .into_iter()
             .partition(|one| one["code"].is_null());
-        assert_eq!(entered.len(), 1, "a code is good once: {refused:?}");
+        assert_eq!(accepted.len(), 1, "a code is good once: {refused:?}");
         assert!(refused.iter().all(|one| one["code"] == "code_expired"));
-        assert_eq!(entered[0]["is_new"], true);
+        assert_eq!(accepted[0]["is_new"], true);
         for other in others {
             // The code is not sent to the typed spelling, which may be another person's address.
-            let code = code_in(&post.code_mail(By::Anonymous, other, mailed_to).await);
+            let code = code_in(&services.code_mail(By::Anonymous, other, mailed_to).await);
             let spaced = format!(" {} {}", &code[..3], &code[3..]);
-            let again = post
-                .done(
+            let again = services
+                .call_ok(
                     By::Anonymous,
                     "log_in",
                     json!({"who": other, "code": spaced}),
@@ -59,7 +59,7 @@ async fn an_address_gets_one_account_across_spellings_and_concurrent_logins() {
                 .await;
             assert_eq!(
                 (&again["user"], &again["is_new"]),
-                (&entered[0]["user"], &json!(false)),
+                (&accepted[0]["user"], &json!(false)),
                 "{other}"
             );
         }
@@ -69,15 +69,16 @@ async fn an_address_gets_one_account_across_spellings_and_concurrent_logins() {
 #[tokio::test]
 async fn wrong_guesses_void_a_code_but_not_its_link_and_reveal_no_accounts() {
     let grid = Grid::start().await;
-    let post = MockServices::start(&grid, &[]).await;
+    let services = MockServices::start(&grid, &[]).await;
     let who = "ann@example.com";
-    let mail = post.code_mail(By::Anonymous, who, who).await;
-    let show = async |code: &str| {
-        post.rejection_code(By::Anonymous, "log_in", json!({"who": who, "code": code}))
+    let mail = services.code_mail(By::Anonymous, who, who).await;
+    let try_login = async |code: &str| {
+        services
+            .rejection_code(By::Anonymous, "log_in", json!({"who": who, "code": code}))
             .await
     };
     let bens = code_in(
-        &post
+        &services
             .code_mail(By::Anonymous, "ben@example.com", "ben@example.com")
             .await,
     );
@@ -87,27 +88,35 @@ async fn wrong_guesses_void_a_code_but_not_its_link_and_reveal_no_accounts() {
         &bens
     };
     for _ in 0..5 {
-        assert_eq!(show(wrong).await, "wrong_code");
+        assert_eq!(try_login(wrong).await, "wrong_code");
     }
-    assert_eq!(show(&code_in(&mail)).await, "wrong_code", "the sixth try");
-    let link = json!({"link": link_in(&mail, "http://pages.test/login#link=")});
-    post.done(By::Anonymous, "log_in", link.clone()).await;
     assert_eq!(
-        post.rejection_code(By::Anonymous, "log_in", link).await,
+        try_login(&code_in(&mail)).await,
+        "wrong_code",
+        "the sixth try"
+    );
+    let link = json!({"link": link_in(&mail, "http://pages.test/login#link=")});
+    services
+        .call_ok(By::Anonymous, "log_in", link.clone())
+        .await;
+    assert_eq!(
+        services.rejection_code(By::Anonymous, "log_in", link).await,
         "code_expired"
     );
 
     let ask = async |who: &str| {
-        post.call(By::Anonymous, "ask_code", json!({ "who": who }))
+        services
+            .call(By::Anonymous, "ask_code", json!({ "who": who }))
             .await
     };
     let guess = async |who: &str| {
-        post.call(
-            By::Anonymous,
-            "log_in",
-            json!({"who": who, "password": PASSWORD}),
-        )
-        .await
+        services
+            .call(
+                By::Anonymous,
+                "log_in",
+                json!({"who": who, "password": PASSWORD}),
+            )
+            .await
     };
     for nobody in ["nobody@example.com", "nobody"] {
         assert_eq!(ask(nobody).await, ask(who).await);
@@ -118,66 +127,73 @@ async fn wrong_guesses_void_a_code_but_not_its_link_and_reveal_no_accounts() {
 #[tokio::test]
 async fn strangers_who_guess_are_slowed_and_the_owner_is_not_locked_out() {
     let grid = Grid::start().await;
-    let post = MockServices::start(&grid, &[]).await;
+    let services = MockServices::start(&grid, &[]).await;
     let who = "quandt@example.com";
-    let code = code_in(&post.code_mail(By::Anonymous, who, who).await);
+    let code = code_in(&services.code_mail(By::Anonymous, who, who).await);
     for (weak, why) in [
         ("otters", "short"),
         ("1234567890", "common"),
         ("quandt@example.com", "common"),
         (&"otter ".repeat(50), "long"),
     ] {
-        let shown = json!({"who": who, "code": code, "new_password": weak});
-        let refused = post.call(By::Anonymous, "log_in", shown).await;
+        let attempt = json!({"who": who, "code": code, "new_password": weak});
+        let refused = services.call(By::Anonymous, "log_in", attempt).await;
         assert_eq!(
             (&refused["code"], &refused["data"]["why"]),
             (&json!("weak_password"), &json!(why))
         );
     }
-    let shown = json!({"who": who, "code": code, "new_password": PASSWORD});
-    let first = post.done(By::Anonymous, "log_in", shown).await;
-    let show = async |password: &str, device: &Value| {
-        let shown = json!({"who": who, "password": password, "device": device});
-        post.rejection_code(By::Anonymous, "log_in", shown).await
+    let attempt = json!({"who": who, "code": code, "new_password": PASSWORD});
+    let first = services.call_ok(By::Anonymous, "log_in", attempt).await;
+    let try_login = async |password: &str, device: &Value| {
+        let attempt = json!({"who": who, "password": password, "device": device});
+        services
+            .rejection_code(By::Anonymous, "log_in", attempt)
+            .await
     };
     assert_eq!(
-        show(&PASSWORD.to_uppercase(), &first["device"]).await,
+        try_login(&PASSWORD.to_uppercase(), &first["device"]).await,
         "wrong_login"
     );
 
     // Another account's device token counts as an unknown device.
-    let strangers = post.enter("eve@example.com").await;
-    let guesses = join_all((0..200).map(|_| show("a wrong one", &strangers["device"]))).await;
-    let looked_at = guesses.iter().filter(|code| *code == "wrong_login").count();
+    let strangers = services.log_in("eve@example.com").await;
+    let guesses = join_all((0..200).map(|_| try_login("a wrong one", &strangers["device"]))).await;
+    let checked = guesses.iter().filter(|code| *code == "wrong_login").count();
     let slowed = guesses.iter().filter(|code| *code == "slow_down").count();
     assert!(
-        (5..12).contains(&looked_at) && looked_at + slowed == 200,
+        (5..12).contains(&checked) && checked + slowed == 200,
         "{guesses:?}"
     );
-    assert_eq!(show(PASSWORD, &first["device"]).await, "");
+    assert_eq!(try_login(PASSWORD, &first["device"]).await, "");
 
-    while post
+    while services
         .rejection_code(By::Anonymous, "ask_code", json!({ "who": who }))
         .await
         != "too_many_codes"
     {}
-    post.done(
-        By::Anonymous,
-        "ask_code",
-        json!({"who": who, "device": first["device"]}),
-    )
-    .await;
+    services
+        .call_ok(
+            By::Anonymous,
+            "ask_code",
+            json!({"who": who, "device": first["device"]}),
+        )
+        .await;
 }
 
 #[tokio::test]
 async fn password_spraying_is_limited_by_source_address() {
     let grid = Grid::with(|settings| settings.edge.exempt.clear()).await;
-    let post = MockServices::start(&grid, &[]).await;
+    let services = MockServices::start(&grid, &[]).await;
     let mut tried = 0;
     while tried < 1_000 {
         // The attempt is counted before it is checked, and a code needs no password hashing.
-        let shown = json!({"who": format!("person{tried}@example.com"), "code": "123456"});
-        if post.rejection_code(By::Anonymous, "log_in", shown).await == "rate_limited" {
+        let attempt = json!({"who": format!("person{tried}@example.com"), "code": "123456"});
+        if services
+            .rejection_code(By::Anonymous, "log_in", attempt)
+            .await
+            == "rate_limited"
+        {
             break;
         }
         tried += 1;
@@ -188,11 +204,11 @@ async fn password_spraying_is_limited_by_source_address() {
 #[tokio::test]
 async fn a_passkey_logs_in_once_per_challenge_and_only_from_the_sites_origin() {
     let grid = Grid::start().await;
-    let post = MockServices::start(&grid, &[]).await;
-    let ann = post.enter("ann@example.com").await;
+    let services = MockServices::start(&grid, &[]).await;
+    let ann = services.log_in("ann@example.com").await;
     let challenge = async || {
-        let response = post
-            .done(By::Anonymous, "passkey_challenge", json!({}))
+        let response = services
+            .call_ok(By::Anonymous, "passkey_challenge", json!({}))
             .await;
         URL_SAFE_NO_PAD
             .decode(text(&response["challenge"]))
@@ -205,46 +221,54 @@ async fn a_passkey_logs_in_once_per_challenge_and_only_from_the_sites_origin() {
     );
     let add =
         |challenge: &[u8], origin| json!({"add_passkey": key.create(challenge, origin).to_json()});
-    let rejection = post.rejection_code(
+    let rejection = services.rejection_code(
         By::Login(&ann),
         "change_account",
         add(&challenge().await, foreign),
     );
     assert_eq!(rejection.await, "bad_request");
-    let account = post
-        .done(
+    let account = services
+        .call_ok(
             By::Login(&ann),
             "change_account",
             add(&challenge().await, own),
         )
         .await;
-    let shown = |key: &Authenticator, challenge: &[u8], origin| {
+    let attempt = |key: &Authenticator, challenge: &[u8], origin| {
         let mut passkey = key.get(challenge, origin).to_json();
         passkey["id"] = account["passkeys"][0]["id"].clone();
-        passkey["user_handle"] = URL_SAFE_NO_PAD.encode(number(&ann)).into();
+        passkey["user_handle"] = URL_SAFE_NO_PAD.encode(user_id(&ann)).into();
         json!({ "passkey": passkey })
     };
-    let right = shown(&key, &challenge().await, own);
+    let right = attempt(&key, &challenge().await, own);
     assert_eq!(
-        post.done(By::Anonymous, "log_in", right.clone()).await["user"],
+        services
+            .call_ok(By::Anonymous, "log_in", right.clone())
+            .await["user"],
         ann["user"]
     );
     for wrong in [
         right,
-        shown(&key, &challenge().await, foreign),
-        shown(&key, b"a challenge of one's own making", own),
-        shown(&Authenticator::new(), &challenge().await, own),
+        attempt(&key, &challenge().await, foreign),
+        attempt(&key, b"a challenge of one's own making", own),
+        attempt(&Authenticator::new(), &challenge().await, own),
     ] {
         assert_eq!(
-            post.rejection_code(By::Anonymous, "log_in", wrong).await,
+            services
+                .rejection_code(By::Anonymous, "log_in", wrong)
+                .await,
             "wrong_login"
         );
     }
     let remove = json!({"remove_passkey": account["passkeys"][0]["id"]});
-    post.done(By::Login(&ann), "change_account", remove).await;
-    let removed = shown(&key, &challenge().await, own);
+    services
+        .call_ok(By::Login(&ann), "change_account", remove)
+        .await;
+    let removed = attempt(&key, &challenge().await, own);
     assert_eq!(
-        post.rejection_code(By::Anonymous, "log_in", removed).await,
+        services
+            .rejection_code(By::Anonymous, "log_in", removed)
+            .await,
         "wrong_login"
     );
 }
@@ -252,53 +276,62 @@ async fn a_passkey_logs_in_once_per_challenge_and_only_from_the_sites_origin() {
 #[tokio::test]
 async fn a_guests_purchases_merge_into_the_account_with_their_codes() {
     let grid = Grid::start().await;
-    let post = MockServices::start(&grid, &[]).await;
+    let services = MockServices::start(&grid, &[]).await;
     let event = grid.event(60).await;
     let (first, second, mail) = (person(1), person(2), "ann@example.com");
-    let tickets = async |by| post.done(by, "own_tickets", json!({})).await["items"].clone();
+    let tickets = async |by| services.call_ok(by, "own_tickets", json!({})).await["items"].clone();
     buy(&grid, &event, first, &["A-1-1"]).await;
     buy(&grid, &event, second, &["A-1-2"]).await;
-    pay_in(&grid, second, "20.00").await;
+    fund_wallet(&grid, second, "20.00").await;
     let (firsts, seconds) = (
-        tickets(By::Number(first)).await,
-        tickets(By::Number(second)).await,
+        tickets(By::UserId(first)).await,
+        tickets(By::UserId(second)).await,
     );
 
-    let phone = post.enter_with(By::Number(first), mail, json!({})).await;
-    assert_eq!(tickets(By::Login(&phone)).await, firsts);
-    let laptop = post.enter_with(By::Number(second), mail, json!({})).await;
-    post.enter_with(By::Number(person(3)), mail, json!({}))
+    let phone = services
+        .log_in_with(By::UserId(first), mail, json!({}))
         .await;
-    let account = post.done(By::Login(&laptop), "account", json!({})).await;
+    assert_eq!(tickets(By::Login(&phone)).await, firsts);
+    let laptop = services
+        .log_in_with(By::UserId(second), mail, json!({}))
+        .await;
+    services
+        .log_in_with(By::UserId(person(3)), mail, json!({}))
+        .await;
+    let account = services
+        .call_ok(By::Login(&laptop), "account", json!({}))
+        .await;
     assert_eq!(
         account["moved_in"],
         json!([second]),
         "a guest without purchases is not merged"
     );
     let acting = |user| json!({"refresh_token": phone["refresh_token"], "user": user});
-    let as_second = post
-        .done(By::Anonymous, "renew_login", acting(second))
+    let as_second = services
+        .call_ok(By::Anonymous, "renew_login", acting(second))
         .await;
     assert_eq!(tickets(By::Login(&as_second)).await, seconds);
     assert_eq!(
-        post.rejection_code(By::Anonymous, "renew_login", acting(person(3)))
+        services
+            .rejection_code(By::Anonymous, "renew_login", acting(person(3)))
             .await,
         "forbidden"
     );
-    crate::payments::wallets::wallets_when(&grid, first, |has| {
+    crate::payments::wallets::await_wallets(&grid, first, |has| {
         has["wallets"][0]["balance"]["available"] == euros("20.00")
     })
     .await;
-    guests_join_the_account_of_their_confirmed_address(&post).await;
+    guests_join_the_account_of_their_confirmed_address(&services).await;
 }
 
-async fn guests_join_the_account_of_their_confirmed_address(post: &MockServices<'_>) {
+async fn guests_join_the_account_of_their_confirmed_address(services: &MockServices<'_>) {
     let mail = "bea@example.com";
     let [early, unconfirmed, moved_away, erased, late] = [11, 12, 13, 14, 15].map(person);
     let enter_address = async |guest, address: &str| {
-        post.done(By::Number(guest), "set_person", json!({"mail": address}))
+        services
+            .call_ok(By::UserId(guest), "set_person", json!({"mail": address}))
             .await;
-        code_in(&post.mail(address, "").await)
+        code_in(&services.mail(address, "").await)
     };
     let confirm = async |guest, address: &str| {
         // As a Japanese keyboard types it.
@@ -308,7 +341,8 @@ async fn guests_join_the_account_of_their_confirmed_address(post: &MockServices<
             .chars()
             .filter_map(wide)
             .collect();
-        post.done(By::Number(guest), "confirm_mail", json!({"code": code}))
+        services
+            .call_ok(By::UserId(guest), "confirm_mail", json!({"code": code}))
             .await;
     };
     confirm(early, "Bea@example.com").await;
@@ -316,12 +350,17 @@ async fn guests_join_the_account_of_their_confirmed_address(post: &MockServices<
     confirm(moved_away, mail).await;
     confirm(moved_away, "cat@example.com").await;
     confirm(erased, mail).await;
-    post.done(By::Number(erased), "forget_person", json!({}))
+    services
+        .call_ok(By::UserId(erased), "forget_person", json!({}))
         .await;
 
-    let bea = post.enter(mail).await;
-    let moved_in =
-        async || post.done(By::Login(&bea), "account", json!({})).await["moved_in"].clone();
+    let bea = services.log_in(mail).await;
+    let moved_in = async || {
+        services
+            .call_ok(By::Login(&bea), "account", json!({}))
+            .await["moved_in"]
+            .clone()
+    };
     assert_eq!(moved_in().await, json!([early]));
     confirm(late, mail).await;
     assert_eq!(
@@ -338,41 +377,46 @@ async fn a_guests_token_and_links_end_with_the_account_and_a_forwarded_link_take
         (identity.guests_may_buy, identity.accounts) = (true, Some(true));
     };
     let grid = provider.grid(with_both).await;
-    let post = MockServices::start(&grid, &[]).await;
+    let services = MockServices::start(&grid, &[]).await;
     let (_, guest) = grid
         .call(reqwest::Method::POST, "/v1/guests", None, &[], None)
         .await;
     let token = text(&guest["access_token"]);
     let link = link_in_mail(&grid, user_of(&token), "orders").await;
-    let (_, forwarded) = from_mail(&grid, &link).await;
-    let eve = post
-        .enter_with(By::Login(&forwarded), "eve@example.com", json!({}))
+    let (_, forwarded) = redeem_link(&grid, &link).await;
+    let eve = services
+        .log_in_with(By::Login(&forwarded), "eve@example.com", json!({}))
         .await;
-    assert_ne!(number(&eve), user_of(&token));
+    assert_ne!(user_id(&eve), user_of(&token));
 
     let (_, other) = grid
         .call(reqwest::Method::POST, "/v1/guests", None, &[], None)
         .await;
-    let mallorys = post
+    let mallorys = services
         .code_mail(By::Anonymous, "mal@example.com", "mal@example.com")
         .await;
-    let lured = post
-        .done(
+    let lured = services
+        .call_ok(
             By::Login(&other),
             "log_in",
             json!({"link": link_in(&mallorys, "#link=")}),
         )
         .await;
-    assert_ne!(number(&lured), user_of(&text(&other["access_token"])));
+    assert_ne!(user_id(&lured), user_of(&text(&other["access_token"])));
 
-    let ann = post
-        .enter_with(By::Token(&token), "ann@example.com", json!({}))
+    let ann = services
+        .log_in_with(By::Token(&token), "ann@example.com", json!({}))
         .await;
-    assert_eq!(number(&ann), user_of(&token));
-    post.token_ends(&token).await;
-    post.done(By::Login(&ann), "account", json!({})).await;
-    assert_eq!(from_mail(&grid, &link).await.1["code"], "forbidden");
-    assert_eq!(link_in_mail(&grid, number(&ann), "orders").await, "/orders");
+    assert_eq!(user_id(&ann), user_of(&token));
+    services.await_token_rejected(&token).await;
+    services
+        .call_ok(By::Login(&ann), "account", json!({}))
+        .await;
+    assert_eq!(redeem_link(&grid, &link).await.1["code"], "forbidden");
+    assert_eq!(
+        link_in_mail(&grid, user_id(&ann), "orders").await,
+        "/orders"
+    );
 }
 
 #[tokio::test]
@@ -397,9 +441,9 @@ async fn a_providers_login_links_to_the_account_of_the_address_that_it_vouches_f
     let grid = provider
         .grid(|identity| identity.accounts = Some(true))
         .await;
-    let post = MockServices::start(&grid, &[]).await;
+    let services = MockServices::start(&grid, &[]).await;
     let mail = "ann@example.com";
-    let ann = post.enter(mail).await;
+    let ann = services.log_in(mail).await;
     for (who, is_proven, linked) in [
         (person(1), false, Value::Null),
         (person(2), true, ann["user"].clone()),
@@ -408,15 +452,18 @@ async fn a_providers_login_links_to_the_account_of_the_address_that_it_vouches_f
         (token_claims["email"], token_claims["email_verified"]) = (mail.into(), is_proven.into());
         let token = RSA.sign(&token_claims);
         let by_provider = async || {
-            post.call(By::Token(&token), "log_in", json!({"provider": true}))
+            services
+                .call(By::Token(&token), "log_in", json!({"provider": true}))
                 .await
         };
         assert_eq!(
             by_provider().await["code"],
             "not_found",
-            "its word alone opens no account"
+            "a provider's token alone creates no account"
         );
-        post.enter_with(By::Token(&token), mail, json!({})).await;
+        services
+            .log_in_with(By::Token(&token), mail, json!({}))
+            .await;
         assert_eq!(by_provider().await["user"], linked);
     }
 }

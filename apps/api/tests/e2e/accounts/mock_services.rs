@@ -21,7 +21,7 @@ pub(crate) struct MockServices<'a> {
     pub(crate) grid: &'a Grid,
     /// The sandbox's URL.
     pub(crate) url: String,
-    read: Mutex<BTreeSet<u64>>,
+    read_mails: Mutex<BTreeSet<u64>>,
     _book: tempfile::TempDir,
     _stop: DropGuard,
 }
@@ -31,18 +31,18 @@ pub(crate) struct MockServices<'a> {
 pub(crate) enum By<'a> {
     Anonymous,
     /// In mode `trusted`.
-    Number(Uuid),
+    UserId(Uuid),
     /// The response to a login.
     Login(&'a Value),
     Token(&'a str),
 }
 
-/// Polls until `look` returns a value.
-pub(crate) async fn once<T>(what: &str, look: impl AsyncFn() -> Option<T>) -> T {
-    with_timeout(what, async {
+/// Polls until `attempt` returns a value.
+pub(crate) async fn poll_until<T>(awaited: &str, attempt: impl AsyncFn() -> Option<T>) -> T {
+    with_timeout(awaited, async {
         loop {
-            match look().await {
-                Some(there) => return there,
+            match attempt().await {
+                Some(value) => return value,
                 None => tokio::time::sleep(Duration::from_millis(20)).await,
             }
         }
@@ -50,7 +50,7 @@ pub(crate) async fn once<T>(what: &str, look: impl AsyncFn() -> Option<T>) -> T 
     .await
 }
 
-pub(crate) fn number(login: &Value) -> Uuid {
+pub(crate) fn user_id(login: &Value) -> Uuid {
     text(&login["user"]).parse().expect("a number")
 }
 
@@ -105,7 +105,7 @@ impl<'a> MockServices<'a> {
         Self {
             grid,
             url: sandbox.url,
-            read: Mutex::default(),
+            read_mails: Mutex::default(),
             _book: book,
             _stop: stop.drop_guard(),
         }
@@ -113,15 +113,15 @@ impl<'a> MockServices<'a> {
 
     /// The oldest mail to an address that has these words and was not read yet.
     pub(crate) async fn mail(&self, to: &str, words: &str) -> Value {
-        once(&format!("a mail to {to} with {words:?}"), async || {
+        poll_until(&format!("a mail to {to} with {words:?}"), async || {
             let request = self.grid.http.get(format!("{}/mail.json", self.url)).send();
             let all: Vec<Value> = request.await.expect("mails").json().await.expect("JSON");
-            let mut its = all.into_iter().rev();
-            its.find(|mail| {
+            let mut oldest_first = all.into_iter().rev();
+            oldest_first.find(|mail| {
                 mail["to"] == to
                     && mail.to_string().contains(words)
                     && self
-                        .read
+                        .read_mails
                         .lock()
                         .insert(mail["number"].as_u64().expect("a number"))
             })
@@ -138,7 +138,7 @@ impl<'a> MockServices<'a> {
             .request(call.method.clone(), self.grid.url(call.path));
         request = match by {
             By::Anonymous => request,
-            By::Number(user) => request.header("x-user-id", user.to_string()),
+            By::UserId(user) => request.header("x-user-id", user.to_string()),
             By::Login(login) => {
                 request.header("authorization", bearer(&text(&login["access_token"])))
             }
@@ -152,7 +152,7 @@ impl<'a> MockServices<'a> {
         answered.json().await.expect("JSON")
     }
 
-    pub(crate) async fn done(&self, by: By<'_>, name: &str, data: Value) -> Value {
+    pub(crate) async fn call_ok(&self, by: By<'_>, name: &str, data: Value) -> Value {
         let answer = self.call(by, name, data).await;
         assert!(answer["code"].is_null(), "{name}: {answer}");
         answer
@@ -166,19 +166,19 @@ impl<'a> MockServices<'a> {
 
     /// Requests a code, and returns its email.
     pub(crate) async fn code_mail(&self, by: By<'_>, who: &str, to: &str) -> Value {
-        self.done(by, "ask_code", json!({ "who": who })).await;
+        self.call_ok(by, "ask_code", json!({ "who": who })).await;
         self.mail(to, "10 minutes").await
     }
 
     /// Logs in with an emailed code. `more` adds fields to the request.
-    pub(crate) async fn enter_with(&self, by: By<'_>, mail: &str, mut more: Value) -> Value {
+    pub(crate) async fn log_in_with(&self, by: By<'_>, mail: &str, mut more: Value) -> Value {
         more["code"] = code_in(&self.code_mail(By::Anonymous, mail, mail).await).into();
         more["who"] = mail.into();
-        self.done(by, "log_in", more).await
+        self.call_ok(by, "log_in", more).await
     }
 
-    pub(crate) async fn enter(&self, mail: &str) -> Value {
-        self.enter_with(By::Anonymous, mail, json!({})).await
+    pub(crate) async fn log_in(&self, mail: &str) -> Value {
+        self.log_in_with(By::Anonymous, mail, json!({})).await
     }
 
     pub(crate) async fn renewed(&self, login: &Value) -> Value {
@@ -187,13 +187,14 @@ impl<'a> MockServices<'a> {
     }
 
     /// Waits until both tokens of a session are rejected.
-    pub(crate) async fn has_ended(&self, login: &Value) {
+    pub(crate) async fn await_session_end(&self, login: &Value) {
         assert_eq!(self.renewed(login).await["code"], "unauthenticated");
-        self.token_ends(&text(&login["access_token"])).await;
+        self.await_token_rejected(&text(&login["access_token"]))
+            .await;
     }
 
-    pub(crate) async fn token_ends(&self, token: &str) {
-        once("the token's end", async || {
+    pub(crate) async fn await_token_rejected(&self, token: &str) {
+        poll_until("the token's end", async || {
             let rejection = self
                 .rejection_code(By::Token(token), "person", json!({}))
                 .await;

@@ -9,7 +9,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
-use super::mock_services::{By, MockServices, link_in, number};
+use super::mock_services::{By, MockServices, link_in, user_id};
 use crate::harness::{Grid, person, text, with_timeout};
 
 /// A mock push service. It rejects the first push as overloaded, and accepts the others.
@@ -18,50 +18,59 @@ async fn push_service() -> (String, mpsc::Receiver<(Uri, HeaderMap, Bytes)>) {
         .await
         .expect("a port");
     let origin = format!("http://{}", listener.local_addr().expect("bound"));
-    let (took, taken) = mpsc::channel(16);
+    let (sender, pushes) = mpsc::channel(16);
     let first = std::sync::Arc::new(std::sync::Once::new());
-    let take = move |uri: Uri, headers: HeaderMap, body: Bytes| async move {
+    let accept_push = move |uri: Uri, headers: HeaderMap, body: Bytes| async move {
         let mut status = StatusCode::CREATED;
         first.call_once(|| status = StatusCode::TOO_MANY_REQUESTS);
         if status.is_success() {
-            took.send((uri, headers, body))
+            sender
+                .send((uri, headers, body))
                 .await
                 .expect("somebody reads");
         }
         status
     };
-    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(take)).into_future());
-    (origin, taken)
+    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(accept_push)).into_future());
+    (origin, pushes)
 }
 
 #[tokio::test]
 async fn an_outbid_user_is_notified_on_the_page_by_email_and_by_push_and_can_stop_each() {
-    let (origin, mut taken) = push_service().await;
-    let services = vec![origin.clone()];
-    let grid = Grid::with(|settings| settings.identity.push_services.clone_from(&services)).await;
-    let post = MockServices::start(&grid, &services).await;
+    let (origin, mut pushes) = push_service().await;
+    let push_origins = vec![origin.clone()];
+    let grid =
+        Grid::with(|settings| settings.identity.push_services.clone_from(&push_origins)).await;
+    let services = MockServices::start(&grid, &push_origins).await;
     let mail = "ann@example.com";
-    let ann = post
-        .enter_with(By::Anonymous, mail, json!({"language": "ru"}))
+    let ann = services
+        .log_in_with(By::Anonymous, mail, json!({"language": "ru"}))
         .await;
     let browser = Browser::new();
-    let at = |endpoint: String| {
+    let subscription = |endpoint: String| {
         let [p256dh, auth] =
             [browser.p256dh(), browser.auth()].map(|key| URL_SAFE_NO_PAD.encode(key));
         json!({"endpoint": endpoint, "p256dh": p256dh, "auth": auth})
     };
-    let elsewhere = post.rejection_code(By::Login(&ann), "set_push", at(grid.url("/ann")));
+    let elsewhere =
+        services.rejection_code(By::Login(&ann), "set_push", subscription(grid.url("/ann")));
     assert_eq!(elsewhere.await, "bad_request");
-    post.done(By::Login(&ann), "set_push", at(format!("{origin}/ann")))
+    services
+        .call_ok(
+            By::Login(&ann),
+            "set_push",
+            subscription(format!("{origin}/ann")),
+        )
         .await;
-    let mut page = grid.connect(number(&ann)).await;
+    let mut page = grid.connect(user_id(&ann)).await;
     page.request(json!({"type": "subscribe", "topic": "own"}))
         .await;
 
     let auction = grid.open_auction(person(9)).await;
-    post.done(By::Login(&ann), "follow", json!({ "auction_id": auction }))
+    services
+        .call_ok(By::Login(&ann), "follow", json!({ "auction_id": auction }))
         .await;
-    for (bidder, amount) in [(number(&ann), "100.00"), (person(2), "1200.00")] {
+    for (bidder, amount) in [(user_id(&ann), "100.00"), (person(2), "1200.00")] {
         let bids = format!("/v1/auctions/{auction}/bids");
         assert!(
             grid.post(&bids, bidder, json!({ "amount": amount }))
@@ -76,13 +85,13 @@ async fn an_outbid_user_is_notified_on_the_page_by_email_and_by_push_and_can_sto
         (&json!("outbid"), &json!(auction))
     );
     assert_eq!(
-        post.done(By::Login(&ann), "news", json!({})).await,
+        services.call_ok(By::Login(&ann), "news", json!({})).await,
         json!({"news": [notification]})
     );
-    let mailed = post
+    let mailed = services
         .mail(mail, &format!("http://pages.test/auction/{auction}"))
         .await;
-    let (uri, headers, sealed) = with_timeout("a push", taken.recv()).await.expect("one");
+    let (uri, headers, encrypted) = with_timeout("a push", pushes.recv()).await.expect("one");
     let (_, login) = grid.get("/v1/login").await;
     let signed = headers["authorization"].to_str().expect("text");
     assert!(
@@ -94,7 +103,7 @@ async fn an_outbid_user_is_notified_on_the_page_by_email_and_by_push_and_can_sto
         ("/ann", &"aes128gcm".parse().expect("plain"), &900.into())
     );
     let pushed: Value =
-        serde_json::from_slice(&browser.open(&sealed).expect("hers")).expect("JSON");
+        serde_json::from_slice(&browser.open(&encrypted).expect("hers")).expect("JSON");
     assert_eq!(
         (&pushed["title"], text(&pushed["url"])),
         (&mailed["subject"], format!("/auction/{auction}"))
@@ -104,18 +113,18 @@ async fn an_outbid_user_is_notified_on_the_page_by_email_and_by_push_and_can_sto
         "{pushed}"
     );
 
-    let chosen = async |stop: String| {
+    let unsubscribe = async |stop: String| {
         grid.call(Method::POST, &stop, None, &[], None).await;
-        let person = post.done(By::Login(&ann), "person", json!({})).await;
+        let person = services.call_ok(By::Login(&ann), "person", json!({})).await;
         (person["muted_push"].clone(), person["muted"].clone())
     };
     assert_eq!(
-        chosen(text(&pushed["stop"])).await,
+        unsubscribe(text(&pushed["stop"])).await,
         (json!(["outbid"]), Value::Null)
     );
     let stop = link_in(&mailed, "http://pages.test/stop-mail").expect("a way to stop it");
     assert_eq!(
-        chosen(format!("/stop-mail{stop}")).await,
+        unsubscribe(format!("/stop-mail{stop}")).await,
         (json!(["outbid"]), json!(["outbid"]))
     );
 }

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::accounts::identity_provider::{Provider, RSA, bearer, claims};
-use crate::accounts::tokens::{from_mail, user_of};
+use crate::accounts::tokens::{redeem_link, user_of};
 use crate::harness::{Grid, event_body, person, text};
 
 /// The code that was sent to a new email address.
@@ -23,14 +23,14 @@ pub(crate) async fn mail_code(grid: &Grid, user: Uuid) -> String {
 async fn code_in(grid: &Grid, user: Uuid, kind: MailKind) -> String {
     let client = grid.node.as_ref().expect("it runs").client();
     let user = UserId(user);
-    let question = DomainQuery::Person(person::Query::Addressee {
+    let addressee = DomainQuery::Person(person::Query::Addressee {
         user,
         kind,
         about: None,
     });
     let partition = client.layout().partition_of(user.0);
     let deadline = Instant::now() + Duration::from_secs(10);
-    let query = Query::Domain(Named(question));
+    let query = Query::Domain(Named(addressee));
     let request = client.query(partition, query, Read::Linearizable, deadline);
     let response = match request.await.expect("an answer").answer {
         Answer::Domain(Named(domains::Answer::Person(person::Answer::Addressee(response)))) => {
@@ -43,7 +43,7 @@ async fn code_in(grid: &Grid, user: Uuid, kind: MailKind) -> String {
 }
 
 /// The unsubscribe link in an email about a user's tickets.
-pub(crate) async fn link_to_stop(grid: &Grid, user: Uuid) -> String {
+pub(crate) async fn unsubscribe_link(grid: &Grid, user: Uuid) -> String {
     link_in_mail(grid, user, "stop").await
 }
 
@@ -64,7 +64,7 @@ async fn an_unsubscribe_link_stops_that_kind_of_email_for_its_user() {
         grid.post("/v1/person/set", ann, set).await.0,
         StatusCode::OK
     );
-    let link = link_to_stop(&grid, ann).await;
+    let link = unsubscribe_link(&grid, ann).await;
     let (status, _) = grid.call(Method::POST, &link, None, &[], None).await;
     assert_eq!(status, StatusCode::OK);
     let other = link.replace(&ann.to_string(), &person(2).to_string());
@@ -88,13 +88,13 @@ async fn an_unsubscribe_link_stops_that_kind_of_email_for_its_user() {
 
 /// A request with a login.
 async fn with_login(grid: &Grid, login: &str, path: &str, body: Value) -> (StatusCode, Value) {
-    let shown = bearer(login);
-    let shown = [("authorization", shown.as_str())];
+    let auth = bearer(login);
+    let auth = [("authorization", auth.as_str())];
     let (method, body) = match body {
         Value::Null => (Method::GET, None),
         body => (Method::POST, Some(body)),
     };
-    grid.call(method, path, None, &shown, body).await
+    grid.call(method, path, None, &auth, body).await
 }
 
 #[tokio::test]
@@ -103,7 +103,7 @@ async fn a_link_in_a_mail_shows_tickets_and_does_more_only_with_a_code() {
     let grid = provider
         .grid(|identity| identity.guests_may_buy = true)
         .await;
-    let noted = grid.gateway.as_ref().expect("it runs").purchases();
+    let purchase_notes = grid.gateway.as_ref().expect("it runs").purchases();
     let host = RSA.sign(&claims(person(9), &["host"]));
     let (_, made) = with_login(&grid, &host, "/v1/events", event_body(60)).await;
     let holds = format!("/v1/events/{}/holds", text(&made["event_id"]));
@@ -121,7 +121,7 @@ async fn a_link_in_a_mail_shows_tickets_and_does_more_only_with_a_code() {
     assert_eq!(saved["needs_code"], true, "{saved}");
 
     let link = link_in_mail(&grid, user, "orders").await;
-    let (_, response) = from_mail(&grid, &link).await;
+    let (_, response) = redeem_link(&grid, &link).await;
     let holder = text(&response["access_token"]);
     for own in ["/v1/orders", "/v1/me/tickets", "/v1/me/holds", "/v1/person"] {
         assert_eq!(
@@ -130,8 +130,11 @@ async fn a_link_in_a_mail_shows_tickets_and_does_more_only_with_a_code() {
             "{own}"
         );
     }
-    let taken = json!({"name": "Eve", "mail": "eve@example.com"});
-    for (path, body) in [(holds.as_str(), wanted.clone()), ("/v1/person/set", taken)] {
+    let takeover = json!({"name": "Eve", "mail": "eve@example.com"});
+    for (path, body) in [
+        (holds.as_str(), wanted.clone()),
+        ("/v1/person/set", takeover),
+    ] {
         let (status, refused) = with_login(&grid, &holder, path, body).await;
         assert_eq!(
             (status, &refused["data"]["reason"]),
@@ -144,28 +147,30 @@ async fn a_link_in_a_mail_shows_tickets_and_does_more_only_with_a_code() {
     let wrong = json!({"code": if code == "000000" { "000001" } else { "000000" }});
     let (_, refused) = with_login(&grid, &holder, "/v1/guests/login", wrong).await;
     assert_eq!(refused["code"], "wrong_code");
-    let (status, known) =
+    let (status, verified) =
         with_login(&grid, &holder, "/v1/guests/login", json!({ "code": code })).await;
-    assert_eq!(status, StatusCode::CREATED, "{known}");
-    let known = text(&known["access_token"]);
+    assert_eq!(status, StatusCode::CREATED, "{verified}");
+    let verified = text(&verified["access_token"]);
     assert_eq!(
-        with_login(&grid, &known, &holds, wanted).await.0,
+        with_login(&grid, &verified, &holds, wanted).await.0,
         StatusCode::CREATED
     );
 
-    let (status, _) = with_login(&grid, &known, "/v1/logout", json!({})).await;
+    let (status, _) = with_login(&grid, &verified, "/v1/logout", json!({})).await;
     assert_eq!(status, StatusCode::OK);
-    let (status, refused) = from_mail(&grid, &link).await;
+    let (status, refused) = redeem_link(&grid, &link).await;
     assert_eq!(status, StatusCode::FORBIDDEN, "{refused}");
     let later = link_in_mail(&grid, user, "orders").await;
-    assert_eq!(from_mail(&grid, &later).await.0, StatusCode::CREATED);
+    assert_eq!(redeem_link(&grid, &later).await.0, StatusCode::CREATED);
     grid.stop().await;
-    let noted = noted();
-    let refused = noted.iter().find(|note| note.outcome == "forbidden");
+    let purchase_notes = purchase_notes();
+    let refused = purchase_notes
+        .iter()
+        .find(|note| note.outcome == "forbidden");
     assert_eq!(
         refused.map(|note| (note.person, note.times)),
         Some((user, 1)),
-        "{noted:?}"
+        "{purchase_notes:?}"
     );
 }
 

@@ -15,8 +15,8 @@ use crate::harness::{Grid, person};
 
 /// Bids on an auction that does not exist. Returns `not_found` if the token may bid, or else the reason for its rejection.
 async fn bid(grid: &Grid, token: &str) -> String {
-    let shown = bearer(token);
-    let headers = [("authorization", shown.as_str())];
+    let auth = bearer(token);
+    let headers = [("authorization", auth.as_str())];
     let path = format!("/v1/auctions/{}/bids", person(5));
     let amount = Some(json!({"amount": "1.00"}));
     let (_, answer) = grid.call(Method::POST, &path, None, &headers, amount).await;
@@ -61,7 +61,7 @@ const PERSONAL: &str = "9188040d-6c67-4c5b-b112-36a304b66dad";
 const OTHER: &str = "b7d1f0c2-55d4-4f0e-8f6a-9be1c2d3e4f5";
 const API: &str = "0f6a2c7e-1b3d-4e5f-8a9b-7c6d5e4f3a2b";
 
-fn of_entra(issuer: &str, audience: &str) -> Value {
+fn entra_claims(issuer: &str, audience: &str) -> Value {
     json!({
         "iss": issuer, "aud": audience, "sub": "pL0nQ7vTz1-anna-at-this-api-only-Xw9Yk3",
         "iat": now_s(), "nbf": now_s(), "exp": now_s() + 4_500, "scp": "access", "roles": ["bidder"]
@@ -86,7 +86,7 @@ async fn entra_id_tenants_cannot_impersonate_each_other() {
         (RSA_NEXT, HOUSE, "issuer"),
         (RSA, OTHER, "issuer"),
     ] {
-        let token = key.sign(&of_entra(&issuer(tenant), API));
+        let token = key.sign(&entra_claims(&issuer(tenant), API));
         assert_eq!(bid(&grid, &token).await, answer, "{} {tenant}", key.id);
     }
     grid.stop().await;
@@ -100,7 +100,7 @@ async fn entra_id_tenants_cannot_impersonate_each_other() {
             identity.audience = "api://spacegrid".to_owned();
         })
         .await;
-    let token = RSA.sign(&of_entra(&first_version, "api://spacegrid"));
+    let token = RSA.sign(&entra_claims(&first_version, "api://spacegrid"));
     assert_eq!(bid(&grid, &token).await, "not_found");
     grid.stop().await;
 }
@@ -133,7 +133,7 @@ async fn google_id_tokens_are_accepted_if_issued_for_the_pages() {
 }
 
 /// A token endpoint that requires the client secret. The refresh token selects the response.
-async fn give(body: String) -> (StatusCode, String) {
+async fn token_endpoint(body: String) -> (StatusCode, String) {
     let form: Uri = format!("/?{body}").parse().expect("a form");
     let Query(form) = Query::<BTreeMap<String, String>>::try_from_uri(&form).expect("a form");
     let refuse = |error: &str| (StatusCode::BAD_REQUEST, json!({"error": error}).to_string());
@@ -160,7 +160,7 @@ async fn a_gateway_with_the_pages_secret_gets_tokens_for_them() {
     };
     let router = Router::new()
         .route("/all/.well-known/openid-configuration", get(describe))
-        .route("/token", post(give))
+        .route("/token", post(token_endpoint))
         .with_state(address.clone());
     tokio::spawn(async move { axum::serve(listener, router).await });
     let secret = tempfile::NamedTempFile::new().expect("a file");

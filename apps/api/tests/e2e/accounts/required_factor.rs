@@ -7,8 +7,8 @@ use gateway::TokenOrder;
 use grid_config::ProtectedRole;
 use serde_json::{Value, json};
 
-use super::mock_services::{By, MockServices, number};
-use super::second_factor::{ANN, App, by_password, register, with_factor};
+use super::mock_services::{By, MockServices, user_id};
+use super::second_factor::{ANN, TotpApp, by_password, register, with_factor};
 use crate::accounts::identity_provider::{Provider, RSA, bearer, claims, now_s, own_key};
 use crate::harness::{Client, Grid, event_body, in_hours, person, text};
 
@@ -39,8 +39,8 @@ fn providers_token(user: u128, role: &str, amr: &[&str]) -> String {
 }
 
 /// The `reason` of a rejection, or else its code; empty if the call succeeds.
-async fn reason(post: &MockServices<'_>, by: By<'_>, name: &str, data: Value) -> String {
-    let answer = post.call(by, name, data).await;
+async fn reason(services: &MockServices<'_>, by: By<'_>, name: &str, data: Value) -> String {
+    let answer = services.call(by, name, data).await;
     let reason = answer["data"]["reason"].as_str();
     reason.or(answer["code"].as_str()).unwrap_or("").to_owned()
 }
@@ -52,57 +52,66 @@ async fn connect(grid: &Grid, token: &str) -> Client {
 }
 
 /// Registers Ann as a manager and host, and returns her login without a second factor.
-async fn appoint(post: &MockServices<'_>, operator: &str) -> Value {
-    let ann = register(post).await;
+async fn appoint(services: &MockServices<'_>, operator: &str) -> Value {
+    let ann = register(services).await;
     let roles = json!({"who": ANN, "roles": ["manager", "host"]});
-    post.done(By::Token(operator), "set_roles", roles).await;
-    post.token_ends(&text(&ann["access_token"])).await;
-    post.renewed(&ann).await
+    services
+        .call_ok(By::Token(operator), "set_roles", roles)
+        .await;
+    services
+        .await_token_rejected(&text(&ann["access_token"]))
+        .await;
+    services.renewed(&ann).await
 }
 
 #[tokio::test]
 async fn listed_roles_count_only_with_a_second_factor_until_a_manager_resets_it() {
     let provider = Provider::start(&[RSA]).await;
     let grid = requiring(&provider, &[ProtectedRole::Manager, ProtectedRole::Host]).await;
-    let (post, operator) = (MockServices::start(&grid, &[]).await, operators_token());
-    let ann = appoint(&post, &operator).await;
+    let (services, operator) = (MockServices::start(&grid, &[]).await, operators_token());
+    let ann = appoint(&services, &operator).await;
     let by = By::Login(&ann);
-    let event = post.done(By::Token(&operator), "create_event", event_body(60));
+    let event = services.call_ok(By::Token(&operator), "create_event", event_body(60));
     let event_id = event.await["event_id"].clone();
     for (name, data) in [
         ("staff", json!({})),
         ("create_event", event_body(60)),
         ("event_office", json!({ "event_id": event_id })),
     ] {
-        assert_eq!(reason(&post, by, name, data).await, NEEDED, "{name}");
+        assert_eq!(reason(&services, by, name, data).await, NEEDED, "{name}");
     }
-    let account = post.done(by, "account", json!({})).await;
+    let account = services.call_ok(by, "account", json!({})).await;
     assert_eq!(account["needs_second_factor"], true);
     let mut socket = connect(&grid, &text(&ann["access_token"])).await;
-    let rejected = socket.refused(json!({"type": "staff"}), "forbidden").await;
+    let rejected = socket
+        .expect_error(json!({"type": "staff"}), "forbidden")
+        .await;
     assert_eq!(rejected["detail"]["reason"], NEEDED);
     let hold = json!({"type": "hold_seats", "event_id": event_id, "seats": ["A-1-1"], "key": "h"});
     socket.data(hold).await;
 
-    let app = App::enrol(&post, &ann).await;
-    let verified = post.renewed(&ann).await;
+    let app = TotpApp::enrol(&services, &ann).await;
+    let verified = services.renewed(&ann).await;
     let renew = json!({"type": "authenticate", "token": verified["access_token"]});
     socket.data(renew).await;
     let staff = socket.data(json!({"type": "staff"})).await;
     assert_eq!(staff["staff"][0]["has_second_factor"], true);
     let login = with_factor(&by_password(), &app.recovery_codes[0]);
-    let second = post.done(By::Anonymous, "log_in", login).await;
+    let second = services.call_ok(By::Anonymous, "log_in", login).await;
     let (by, reset) = (By::Login(&second), json!({ "who": ANN }));
-    post.done(by, "create_event", event_body(60)).await;
+    services.call_ok(by, "create_event", event_body(60)).await;
 
-    let own = reason(&post, by, "reset_second_factor", reset.clone()).await;
+    let own = reason(&services, by, "reset_second_factor", reset.clone()).await;
     assert_eq!(own, "forbidden");
-    post.done(By::Token(&operator), "reset_second_factor", reset)
+    services
+        .call_ok(By::Token(&operator), "reset_second_factor", reset)
         .await;
-    post.has_ended(&second).await;
-    post.mail(ANN, "A manager has reset").await;
-    let again = post.done(By::Anonymous, "log_in", by_password()).await;
-    let listed = reason(&post, By::Login(&again), "staff", json!({})).await;
+    services.await_session_end(&second).await;
+    services.mail(ANN, "A manager has reset").await;
+    let again = services
+        .call_ok(By::Anonymous, "log_in", by_password())
+        .await;
+    let listed = reason(&services, By::Login(&again), "staff", json!({})).await;
     assert_eq!(listed, NEEDED);
 }
 
@@ -110,11 +119,11 @@ async fn listed_roles_count_only_with_a_second_factor_until_a_manager_resets_it(
 async fn a_passkey_is_two_factors_and_a_password_alone_cannot_add_another() {
     let provider = Provider::start(&[RSA]).await;
     let grid = requiring(&provider, &[ProtectedRole::Manager]).await;
-    let post = MockServices::start(&grid, &[]).await;
-    let ann = appoint(&post, &operators_token()).await;
+    let services = MockServices::start(&grid, &[]).await;
+    let ann = appoint(&services, &operators_token()).await;
     let challenge = async || {
-        let reply = post
-            .done(By::Anonymous, "passkey_challenge", json!({}))
+        let reply = services
+            .call_ok(By::Anonymous, "passkey_challenge", json!({}))
             .await;
         let bytes = URL_SAFE_NO_PAD.decode(text(&reply["challenge"]));
         bytes.expect("base64url")
@@ -122,29 +131,32 @@ async fn a_passkey_is_two_factors_and_a_password_alone_cannot_add_another() {
     let (key, origin) = (Authenticator::new(), "http://localhost:7700");
     let add = async |key: &Authenticator| json!({"add_passkey": key.create(&challenge().await, origin).to_json()});
     let by = By::Login(&ann);
-    let account = post.done(by, "change_account", add(&key).await).await;
+    let account = services
+        .call_ok(by, "change_account", add(&key).await)
+        .await;
     let id = &account["passkeys"][0]["id"];
     for (name, data) in [
         ("start_totp", json!({})),
         ("change_account", add(&Authenticator::new()).await),
         ("change_account", json!({ "remove_passkey": id })),
     ] {
-        assert_eq!(reason(&post, by, name, data).await, NEEDED, "{name}");
+        assert_eq!(reason(&services, by, name, data).await, NEEDED, "{name}");
     }
-    let renewed = post.renewed(&ann).await;
-    let listed = reason(&post, By::Login(&renewed), "staff", json!({})).await;
+    let renewed = services.renewed(&ann).await;
+    let listed = reason(&services, By::Login(&renewed), "staff", json!({})).await;
     assert_eq!(listed, NEEDED);
 
     let by_passkey = async || {
         let mut passkey = key.get(&challenge().await, origin).to_json();
         passkey["id"] = id.clone();
-        passkey["user_handle"] = URL_SAFE_NO_PAD.encode(number(&ann)).into();
+        passkey["user_handle"] = URL_SAFE_NO_PAD.encode(user_id(&ann)).into();
         let login = json!({ "passkey": passkey });
-        post.done(By::Anonymous, "log_in", login).await
+        services.call_ok(By::Anonymous, "log_in", login).await
     };
-    App::enrol(&post, &by_passkey().await).await;
+    TotpApp::enrol(&services, &by_passkey().await).await;
     let without_code = by_passkey().await;
-    post.done(By::Login(&without_code), "staff", json!({}))
+    services
+        .call_ok(By::Login(&without_code), "staff", json!({}))
         .await;
 }
 
@@ -152,7 +164,7 @@ async fn a_passkey_is_two_factors_and_a_password_alone_cannot_add_another() {
 async fn a_providers_roles_and_named_staff_need_the_claim_amr() {
     let provider = Provider::start(&[RSA]).await;
     let grid = requiring(&provider, &[ProtectedRole::Manager, ProtectedRole::Staff]).await;
-    let post = MockServices::start(&grid, &[]).await;
+    let services = MockServices::start(&grid, &[]).await;
     for (role, amr, expected) in [
         ("manager", &["pwd"][..], NEEDED),
         ("admin", &[][..], NEEDED),
@@ -160,23 +172,27 @@ async fn a_providers_roles_and_named_staff_need_the_claim_amr() {
         ("manager", &["pwd", "mfa"][..], ""),
     ] {
         let token = providers_token(1, role, amr);
-        let listed = reason(&post, By::Token(&token), "staff", json!({})).await;
+        let listed = reason(&services, By::Token(&token), "staff", json!({})).await;
         assert_eq!(listed, expected, "{role} {amr:?}");
     }
 
     // The role `host` is not listed, so the host needs no second factor.
     let (host, operator) = (providers_token(2, "host", &[]), operators_token());
     let host = By::Token(&host);
-    let event_id = post.done(host, "create_event", event_body(60)).await["event_id"].clone();
+    let event_id = services.call_ok(host, "create_event", event_body(60)).await["event_id"].clone();
     let edit = json!({"event_id": event_id, "staff": [{"user": person(3), "may": ["orders"]}]});
-    post.done(host, "edit_event", edit).await;
+    services.call_ok(host, "edit_event", edit).await;
     let issuer = json!({"name": "Hall & Sons", "address": "York"});
     let terms = json!({"title": "Sale", "currency": "EUR", "first_end": in_hours(2), "issuer": issuer, "staff": [person(3)]});
-    let sale = post.done(host, "create_sale", json!({ "terms": terms }));
+    let sale = services.call_ok(host, "create_sale", json!({ "terms": terms }));
     let of_sale = json!({"sale_id": sale.await["sale_id"]});
-    post.done(host, "sale_paddles", of_sale.clone()).await;
+    services
+        .call_ok(host, "sale_paddles", of_sale.clone())
+        .await;
     let agents = json!({"staff": [{"user": person(3), "role": "agent"}]});
-    post.done(By::Token(&operator), "set_desk", agents).await;
+    services
+        .call_ok(By::Token(&operator), "set_desk", agents)
+        .await;
     for (amr, is_staff) in [("pwd", false), ("mfa", true)] {
         let token = providers_token(3, "bidder", &[amr]);
         for (name, data) in [
@@ -185,7 +201,7 @@ async fn a_providers_roles_and_named_staff_need_the_claim_amr() {
             ("desk", json!({})),
             ("be_present", json!({})),
         ] {
-            let rejection = reason(&post, By::Token(&token), name, data).await;
+            let rejection = reason(&services, By::Token(&token), name, data).await;
             assert_eq!(rejection.is_empty(), is_staff, "{name}: {rejection}");
         }
         let mut socket = connect(&grid, &token).await;

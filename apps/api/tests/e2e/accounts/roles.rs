@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::accounts::identity_provider::{Provider, RSA, bearer, claims};
 use crate::accounts::profiles::link_in_mail;
-use crate::accounts::tokens::{from_mail, user_of};
+use crate::accounts::tokens::{redeem_link, user_of};
 use crate::harness::{Grid, auction_body, event_body, person, text};
 
 const DOCUMENT: &str = include_str!("../../../../../docs/operating/identity.md");
@@ -68,11 +68,11 @@ fn row_of<'a>(table: &'a [Row], name: &str, address: &str) -> &'a Row {
         .iter()
         .find(|row| names.iter().any(|name| row.calls.contains(name)));
     let length = |row: &&Row| {
-        let beginnings = row
+        let prefixes = row
             .calls
             .iter()
             .filter(|call| address.starts_with(**call) || standard.starts_with(**call));
-        beginnings.map(|call| call.len()).max()
+        prefixes.map(|call| call.len()).max()
     };
     let nearest = || {
         table
@@ -160,7 +160,7 @@ impl Caller {
     async fn all(grid: &Grid) -> Vec<Self> {
         let guest = Self::without_account(grid, 1).await;
         let link = link_in_mail(grid, user_of(&guest.login.expect("a login")), "orders").await;
-        let (_, response) = from_mail(grid, &link).await;
+        let (_, response) = redeem_link(grid, &link).await;
         let mut all = vec![
             Self {
                 column: 0,
@@ -181,7 +181,7 @@ impl Caller {
         all
     }
 
-    fn shown(&self) -> Vec<(&'static str, String)> {
+    fn auth(&self) -> Vec<(&'static str, String)> {
         let login = self.login.iter();
         login
             .map(|login| ("authorization", bearer(login)))
@@ -190,30 +190,30 @@ impl Caller {
 
     /// Sends an HTTP request as this caller, and returns its `denial`.
     async fn call(&self, grid: &Grid, method: &Method, path: &str, body: &Value) -> String {
-        let shown = self.shown();
-        let shown: Vec<_> = shown
+        let auth = self.auth();
+        let auth: Vec<_> = auth
             .iter()
             .map(|(name, value)| (*name, value.as_str()))
             .collect();
         let body = (method != Method::GET).then(|| body.clone());
-        let (_, answer) = grid.call(method.clone(), path, None, &shown, body).await;
+        let (_, answer) = grid.call(method.clone(), path, None, &auth, body).await;
         denial(&answer["code"], &answer["data"]["reason"]).to_owned()
     }
 
     /// Sends WebSocket messages as this caller, and returns the `denial` to each.
-    async fn say(&self, grid: &Grid, messages: &[Value]) -> Vec<String> {
-        let shown = self.shown();
-        let shown: Vec<_> = shown
+    async fn send_messages(&self, grid: &Grid, messages: &[Value]) -> Vec<String> {
+        let auth = self.auth();
+        let auth: Vec<_> = auth
             .iter()
             .map(|(name, value)| (*name, value.as_str()))
             .collect();
-        let mut socket = grid.try_connect("", &shown).await.expect("a connection");
-        let mut objections = Vec::new();
+        let mut socket = grid.try_connect("", &auth).await.expect("a connection");
+        let mut denials = Vec::new();
         for message in messages {
             let answer = socket.request(message.clone()).await;
-            objections.push(denial(&answer["code"], &answer["detail"]["reason"]).to_owned());
+            denials.push(denial(&answer["code"], &answer["detail"]["reason"]).to_owned());
         }
-        objections
+        denials
     }
 
     fn check(&self, row: &Row, what: &str, denial: &str) {
@@ -237,7 +237,7 @@ impl Caller {
 
 /// The entities that a request refers to.
 #[derive(Clone, Copy)]
-struct About<'a> {
+struct EntityIds<'a> {
     event: &'a str,
     auction: &'a str,
     bid: &'a str,
@@ -245,9 +245,9 @@ struct About<'a> {
     ticket: &'a str,
 }
 
-const NOTHING: &str = "00000000-0000-4000-8000-000000000000";
+const UNKNOWN_ID: &str = "00000000-0000-4000-8000-000000000000";
 
-impl About<'_> {
+impl EntityIds<'_> {
     fn path(self, path: &str) -> String {
         let id = if path.contains("/events/") {
             self.event
@@ -275,12 +275,12 @@ impl About<'_> {
             "add_date" => json!({"starts_at": "2099-06-02T19:00:00Z"}),
             "edit_event" => json!({"name": "Another"}),
             "edit_hall" => json!({"changes": [{"section": "B", "seat_use": "held_back"}]}),
-            "find_event_staff" => json!({ "who": NOTHING }),
+            "find_event_staff" => json!({ "who": UNKNOWN_ID }),
             "sell_at_counter" => json!({"wish": {"quantity": 1}, "way": "terminal"}),
             "move_ticket" => json!({"ticket_id": self.ticket, "seat": "A-1-1", "to": "A-1-2"}),
             "event_office" | "event_figures" | "find_orders" => json!({}),
             "retry_refunds" | "send_tickets" => json!({"order_id": self.order}),
-            "settle_refund" => json!({"order_id": self.order, "refund_id": NOTHING}),
+            "settle_refund" => json!({"order_id": self.order, "refund_id": UNKNOWN_ID}),
             "refund_order" => {
                 json!({"order_id": self.order, "money": {"amount": "1.00", "currency": "EUR"}})
             }
@@ -328,12 +328,12 @@ async fn every_role_has_exactly_the_documented_permissions() {
         .grid(|identity| identity.guests_may_buy = true)
         .await;
     let table = table();
-    let nothing = About {
-        event: NOTHING,
-        auction: NOTHING,
-        bid: NOTHING,
-        order: NOTHING,
-        ticket: NOTHING,
+    let unknown = EntityIds {
+        event: UNKNOWN_ID,
+        auction: UNKNOWN_ID,
+        bid: UNKNOWN_ID,
+        order: UNKNOWN_ID,
+        ticket: UNKNOWN_ID,
     };
     let (requests, names) = (requests(&grid).await, messages(&grid).await);
     assert!(
@@ -342,10 +342,10 @@ async fn every_role_has_exactly_the_documented_permissions() {
         requests.len(),
         names.len()
     );
-    let messages: Vec<_> = names.iter().map(|name| nothing.message(name)).collect();
+    let messages: Vec<_> = names.iter().map(|name| unknown.message(name)).collect();
     for caller in Caller::all(&grid).await {
-        let objections = caller.say(&grid, &messages).await;
-        for (name, denial) in names.iter().zip(&objections) {
+        let denials = caller.send_messages(&grid, &messages).await;
+        for (name, denial) in names.iter().zip(&denials) {
             // `authenticate` depends on the token's validity, not on the role.
             if name != "authenticate" {
                 let request = requests.iter().find(|(known, ..)| known == name);
@@ -357,7 +357,7 @@ async fn every_role_has_exactly_the_documented_permissions() {
         for (name, method, path) in &requests {
             let address = format!("{method} {path}");
             let denial = caller
-                .call(&grid, method, &nothing.path(path), &json!({}))
+                .call(&grid, method, &unknown.path(path), &json!({}))
                 .await;
             caller.check(row_of(&table, name, &address), &address, &denial);
         }
@@ -378,7 +378,7 @@ async fn every_role_has_exactly_the_documented_permissions() {
 
 /// An auction with a bid, and a concert with a checked-in ticket.
 #[derive(Clone)]
-struct Sale {
+struct Fixture {
     event: String,
     auction: String,
     bid: String,
@@ -386,23 +386,21 @@ struct Sale {
     ticket: String,
 }
 
-impl Sale {
+impl Fixture {
     async fn new(grid: &Grid, what: &str) -> Self {
-        let as_one = async |role: &str, number: u128, path: &str, body: Value| {
+        let post_as = async |role: &str, number: u128, path: &str, body: Value| {
             let login = Caller::with(role, number).login.expect("a login");
-            let shown = bearer(&login);
-            let shown = [("authorization", shown.as_str())];
-            let (status, answer) = grid
-                .call(Method::POST, path, None, &shown, Some(body))
-                .await;
+            let auth = bearer(&login);
+            let auth = [("authorization", auth.as_str())];
+            let (status, answer) = grid.call(Method::POST, path, None, &auth, Some(body)).await;
             assert!(status.is_success(), "{path}: {answer}");
             answer
         };
-        let made = as_one("host", 1, "/v1/auctions", auction_body()).await;
+        let made = post_as("host", 1, "/v1/auctions", auction_body()).await;
         let auction = text(&made["auction_id"]);
-        let mut bid = NOTHING.to_owned();
+        let mut bid = UNKNOWN_ID.to_owned();
         if what != "start_auction" {
-            as_one(
+            post_as(
                 "host",
                 1,
                 &format!("/v1/auctions/{auction}/start"),
@@ -410,23 +408,23 @@ impl Sale {
             )
             .await;
             let bids = format!("/v1/auctions/{auction}/bids");
-            bid = text(&as_one("bidder", 1, &bids, json!({"amount": "150.00"})).await["bid_id"]);
+            bid = text(&post_as("bidder", 1, &bids, json!({"amount": "150.00"})).await["bid_id"]);
         }
-        let made = as_one("host", 1, "/v1/events", event_body(60)).await;
+        let made = post_as("host", 1, "/v1/events", event_body(60)).await;
         let event = text(&made["event_id"]);
         let holds = format!("/v1/events/{event}/holds");
         let order =
-            text(&as_one("bidder", 1, &holds, json!({"seats": ["A-1-1"]})).await["hold_id"]);
+            text(&post_as("bidder", 1, &holds, json!({"seats": ["A-1-1"]})).await["hold_id"]);
         let paid = json!({"payment_reference": "p"});
-        let sold = as_one("cashier", 5, &format!("{holds}/{order}/confirm"), paid).await;
+        let sold = post_as("cashier", 5, &format!("{holds}/{order}/confirm"), paid).await;
         let ticket = text(&sold["tickets"][0]["ticket_id"]);
         if what == "undo_let_in" {
             let scanned = json!({"event_id": event, "ticket_id": ticket, "seat": "A-1-1"});
-            as_one("steward", 1, "/v1/tickets/let-in", scanned).await;
+            post_as("steward", 1, "/v1/tickets/let-in", scanned).await;
         }
         if what.ends_with("_waiting_room") && what != "create_waiting_room" {
             let room = format!("/v1/events/{event}/waiting-room");
-            as_one("host", 1, &room, json!({"rate_per_minute": 60})).await;
+            post_as("host", 1, &room, json!({"rate_per_minute": 60})).await;
         }
         Self {
             event,
@@ -437,8 +435,8 @@ impl Sale {
         }
     }
 
-    fn about(&self) -> About<'_> {
-        About {
+    fn ids(&self) -> EntityIds<'_> {
+        EntityIds {
             event: &self.event,
             auction: &self.auction,
             bid: &self.bid,
@@ -461,7 +459,7 @@ async fn a_permission_documented_as_own_excludes_other_users_with_the_role() {
             continue;
         }
         // A rejected request changes nothing, so all non-owners share one fixture.
-        let others = Sale::new(&grid, name).await;
+        let others = Fixture::new(&grid, name).await;
         for (column, (_, roles)) in COLUMNS.iter().enumerate() {
             // The first user of each role is the owner.
             let numbers: &[u128] = match row.cells[column] {
@@ -486,10 +484,10 @@ async fn a_permission_documented_as_own_excludes_other_users_with_the_role() {
                 };
                 let fresh = async || match number {
                     2 => others.clone(),
-                    _ => Sale::new(&grid, name).await,
+                    _ => Fixture::new(&grid, name).await,
                 };
                 let sale = fresh().await;
-                let (mut path, mut data) = (sale.about().path(path), sale.about().data(name));
+                let (mut path, mut data) = (sale.ids().path(path), sale.ids().data(name));
                 // The path already has the event's ID.
                 if path.starts_with("/v1/events/") {
                     data.as_object_mut().expect("fields").remove("event_id");
@@ -499,8 +497,8 @@ async fn a_permission_documented_as_own_excludes_other_users_with_the_role() {
                 check(&caller.call(&grid, method, &path, &data).await);
                 if names.contains(name) {
                     let sale = fresh().await;
-                    let to_send = [sale.about().message(name)];
-                    check(&caller.say(&grid, &to_send).await[0]);
+                    let to_send = [sale.ids().message(name)];
+                    check(&caller.send_messages(&grid, &to_send).await[0]);
                 }
                 tried += 1;
             }

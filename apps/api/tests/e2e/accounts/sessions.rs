@@ -7,8 +7,8 @@ use crate::accounts::identity_provider::{ISSUER, Provider, RSA, bearer, claims, 
 use crate::harness::{Client, Grid, person};
 
 async fn post(grid: &Grid, path: &str, token: &str) -> (StatusCode, Value) {
-    let shown = bearer(token);
-    let headers = [("authorization", shown.as_str())];
+    let auth = bearer(token);
+    let headers = [("authorization", auth.as_str())];
     grid.call(Method::POST, path, None, &headers, None).await
 }
 
@@ -20,8 +20,8 @@ async fn ticket(grid: &Grid, token: &str) -> String {
 }
 
 async fn connect(grid: &Grid, token: &str) -> Client {
-    let shown = bearer(token);
-    let headers = [("authorization", shown.as_str())];
+    let auth = bearer(token);
+    let headers = [("authorization", auth.as_str())];
     let connected = grid.try_connect("", &headers).await;
     connected.expect("a connection")
 }
@@ -59,7 +59,7 @@ async fn a_ticket_opens_one_socket_of_its_user() {
     assert_eq!(grid.try_connect(&own, &[]).await.err(), refused, "used");
     // The ticket authenticates the bid, and carries the user's roles.
     let unheard_of = json!({"type": "place_bid", "auction_id": person(5), "amount": "1.00"});
-    anna.refused(unheard_of, "not_found").await;
+    anna.expect_error(unheard_of, "not_found").await;
 
     // Another user's ticket together with one's own token. The attempt uses up the ticket.
     let annas = ticket(&grid, &token(1)).await;
@@ -79,7 +79,7 @@ async fn a_ticket_opens_one_socket_of_its_user() {
     let named = format!("user_id={}", person(1));
     let mut guest = grid.try_connect(&named, &[]).await.expect("a guest");
     let bid = json!({"type": "place_bid", "auction_id": person(5), "amount": "1.00"});
-    guest.refused(bid, "unauthenticated").await;
+    guest.expect_error(bid, "unauthenticated").await;
     grid.stop().await;
 }
 
@@ -95,9 +95,9 @@ async fn a_session_ends_with_its_token_unless_a_fresh_one_comes() {
     let mut anna = connect(&grid, &short(1)).await;
     let mut ben = connect(&grid, &short(2)).await;
     let fresh = |token: String| json!({"type": "authenticate", "token": token});
-    let refused = anna.refused(fresh(token(2)), "forbidden").await;
+    let refused = anna.expect_error(fresh(token(2)), "forbidden").await;
     assert!(!refused.to_string().contains("eyJ"), "{refused}");
-    anna.refused(fresh("nonsense".to_owned()), "unauthenticated")
+    anna.expect_error(fresh("nonsense".to_owned()), "unauthenticated")
         .await;
     anna.data(fresh(token(1))).await;
     assert_eq!(goodbye(&mut ben).await, "session_expired");
@@ -146,7 +146,7 @@ async fn an_operator_revokes_sessions() {
     let grid = provider.grid(|_| ()).await;
     let mut anna = connect(&grid, &token(1)).await;
     let path = format!("/admin/v1/sessions/{}/revoke", person(1));
-    let (status, _) = grid.order(&path, json!({})).await;
+    let (status, _) = grid.admin_post(&path, json!({})).await;
     assert_eq!(
         status,
         StatusCode::UNAUTHORIZED,

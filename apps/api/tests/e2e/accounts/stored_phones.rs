@@ -38,7 +38,7 @@ async fn a_number_stored_with_its_trunk_prefix_still_logs_in() {
     let grid =
         Grid::with(|settings| settings.identity.phone_mail = Some("{phone}@sms.test".to_owned()))
             .await;
-    let post = MockServices::start(&grid, &[]).await;
+    let services = MockServices::start(&grid, &[]).await;
     let act = |handle, act| domains::Command::Handle(handle::Command { handle, act });
     let seed = Uuid::from_u128(7);
     store(
@@ -48,8 +48,10 @@ async fn a_number_stored_with_its_trunk_prefix_still_logs_in() {
     )
     .await;
 
-    let ann = post.enter("ann@example.com").await;
-    let account = post.done(By::Login(&ann), "account", json!({})).await;
+    let ann = services.log_in("ann@example.com").await;
+    let account = services
+        .call_ok(By::Login(&ann), "account", json!({}))
+        .await;
     let id = |value| text(value).parse::<Uuid>().expect("an ID");
     let (user, session_id) = (
         UserId(id(&ann["user"])),
@@ -68,9 +70,9 @@ async fn a_number_stored_with_its_trunk_prefix_still_logs_in() {
     store(&grid, (3, user), command.into()).await;
 
     let typed = "+44 07400 123456";
-    let sent = post.code_mail(By::Anonymous, typed, "4407400123456@sms.test");
+    let sent = services.code_mail(By::Anonymous, typed, "4407400123456@sms.test");
     let login = json!({"who": typed, "code": code_in(&sent.await)});
-    let entered = post.done(By::Anonymous, "log_in", login).await;
+    let entered = services.call_ok(By::Anonymous, "log_in", login).await;
     assert_eq!(entered["user"], ann["user"]);
     grid.stop().await;
 }

@@ -15,22 +15,22 @@ use crate::accounts::profiles::link_in_mail;
 use crate::harness::{Grid, auction_body, event_body, person, text};
 
 /// Sends a query that any authenticated user may make.
-async fn show(grid: &Grid, token: &str) -> (StatusCode, Value) {
-    let shown = bearer(token);
-    let headers = [("authorization", shown.as_str())];
+async fn query_with(grid: &Grid, token: &str) -> (StatusCode, Value) {
+    let auth = bearer(token);
+    let headers = [("authorization", auth.as_str())];
     grid.call(Method::GET, "/v1/me/bids", None, &headers, None)
         .await
 }
 
-async fn assert_refused(grid: &Grid, token: &str, reason: &str, what: &str) {
-    let (status, problem) = show(grid, token).await;
+async fn assert_rejected(grid: &Grid, token: &str, reason: &str, what: &str) {
+    let (status, problem) = query_with(grid, token).await;
     assert_eq!(status, StatusCode::UNAUTHORIZED, "{what}: {problem}");
     assert_eq!(problem["code"], "unauthenticated", "{what}");
     assert_eq!(problem["data"]["reason"], reason, "{what}: {problem}");
 }
 
-async fn assert_taken(grid: &Grid, token: &str, what: &str) {
-    let (status, answer) = show(grid, token).await;
+async fn assert_accepted(grid: &Grid, token: &str, what: &str) {
+    let (status, answer) = query_with(grid, token).await;
     assert_eq!(status, StatusCode::OK, "{what}: {answer}");
 }
 
@@ -51,12 +51,12 @@ async fn tokens_of_each_algorithm_and_of_the_grids_own_key_are_accepted() {
     let grid = provider.grid(|_| ()).await;
     for key in [RSA, EC, ED] {
         let token = key.sign(&claims(person(1), &["bidder"]));
-        assert_taken(&grid, &token, key.id).await;
+        assert_accepted(&grid, &token, key.id).await;
     }
-    assert_taken(&grid, &own_token(&own_key(), &["bidder"]), "own").await;
+    assert_accepted(&grid, &own_token(&own_key(), &["bidder"]), "own").await;
     let stranger = IdentityKey::from_seed(&[8; 32]);
     let reason = "unknown_key";
-    assert_refused(&grid, &own_token(&stranger, &[]), reason, "another grid's").await;
+    assert_rejected(&grid, &own_token(&stranger, &[]), reason, "another grid's").await;
     grid.stop().await;
 }
 
@@ -107,13 +107,13 @@ async fn tokens_that_are_wrong_in_any_way_are_refused() {
         (String::new(), "malformed"),
         ("x".repeat(20_000), "malformed"),
     ] {
-        assert_refused(&grid, &token, reason, &token).await;
+        assert_rejected(&grid, &token, reason, &token).await;
     }
     // The signature of other claims.
     let (own, other) = (RSA.sign(&good), with("sub", json!(person(2))));
     let mixed = format!("{}.{}", parts(&own).0, parts(&other).1);
-    assert_refused(&grid, &mixed, "signature", "another's signature").await;
-    assert_taken(&grid, &RSA.sign(&good), "the good one").await;
+    assert_rejected(&grid, &mixed, "signature", "another's signature").await;
+    assert_accepted(&grid, &RSA.sign(&good), "the good one").await;
     grid.stop().await;
 }
 
@@ -130,29 +130,29 @@ async fn a_token_does_not_choose_how_it_is_checked() {
         let mut header = Header::new(Algorithm::HS256);
         header.kid = id.map(str::to_owned);
         let forged = encode(&header, &good, &EncodingKey::from_secret(&public)).expect("a token");
-        assert_refused(&grid, &forged, "algorithm", "a shared secret").await;
+        assert_rejected(&grid, &forged, "algorithm", "a shared secret").await;
     }
     for none in ["none", "None", "NONE"] {
         let part = |json: Value| URL_SAFE_NO_PAD.encode(json.to_string());
         let header = part(json!({"alg": none, "typ": "JWT", "kid": RSA.id}));
         let forged = format!("{header}.{}.", part(good.clone()));
-        assert_refused(&grid, &forged, "algorithm", none).await;
+        assert_rejected(&grid, &forged, "algorithm", none).await;
     }
     // Another key and algorithm under a known name; another key under a known name; an unknown key.
     let forged = EC.sign_as(RSA.id, &good);
-    assert_refused(&grid, &forged, "algorithm", "confused").await;
+    assert_rejected(&grid, &forged, "algorithm", "confused").await;
     let forged = RSA_NEXT.sign_as(RSA.id, &good);
-    assert_refused(&grid, &forged, "signature", "a stranger's").await;
+    assert_rejected(&grid, &forged, "signature", "a stranger's").await;
     let forged = RSA_NEXT.sign(&good);
-    assert_refused(&grid, &forged, "unknown_key", "unknown").await;
+    assert_rejected(&grid, &forged, "unknown_key", "unknown").await;
     grid.stop().await;
 
     let only_ec = |identity: &mut grid_config::IdentitySettings| {
         identity.algorithms = vec![grid_config::TokenAlgorithm::ES256];
     };
     let grid = provider.grid(only_ec).await;
-    assert_refused(&grid, &RSA.sign(&good), "algorithm", "not listed").await;
-    assert_taken(&grid, &EC.sign(&good), "listed").await;
+    assert_rejected(&grid, &RSA.sign(&good), "algorithm", "not listed").await;
+    assert_accepted(&grid, &EC.sign(&good), "listed").await;
     grid.stop().await;
 }
 
@@ -163,14 +163,14 @@ async fn a_new_key_is_fetched_once_and_the_old_ones_stay_while_the_provider_is_a
         .grid(|identity| identity.jwks_refresh_min_ms = 1)
         .await;
     let good = claims(person(1), &["bidder"]);
-    assert_taken(&grid, &RSA.sign(&good), "the first key").await;
+    assert_accepted(&grid, &RSA.sign(&good), "the first key").await;
     provider.publish(&[RSA, RSA_NEXT]);
-    assert_taken(&grid, &RSA_NEXT.sign(&good), "the next key").await;
+    assert_accepted(&grid, &RSA_NEXT.sign(&good), "the next key").await;
     let fetched = provider.fetches();
-    assert_taken(&grid, &RSA_NEXT.sign(&good), "known now").await;
+    assert_accepted(&grid, &RSA_NEXT.sign(&good), "known now").await;
     assert_eq!(provider.fetches(), fetched);
-    provider.set_away(true);
-    assert_refused(
+    provider.set_unavailable(true);
+    assert_rejected(
         &grid,
         &ED.sign(&good),
         "unknown_key",
@@ -178,24 +178,24 @@ async fn a_new_key_is_fetched_once_and_the_old_ones_stay_while_the_provider_is_a
     )
     .await;
     assert!(provider.fetches() > fetched);
-    assert_taken(&grid, &RSA.sign(&good), "while the provider is away").await;
-    provider.set_away(false);
+    assert_accepted(&grid, &RSA.sign(&good), "while the provider is away").await;
+    provider.set_unavailable(false);
     provider.publish(&[RSA_NEXT]);
-    assert_refused(&grid, &EC.sign(&good), "unknown_key", "asked again").await;
-    assert_refused(&grid, &RSA.sign(&good), "unknown_key", "taken back").await;
+    assert_rejected(&grid, &EC.sign(&good), "unknown_key", "asked again").await;
+    assert_rejected(&grid, &RSA.sign(&good), "unknown_key", "taken back").await;
     grid.stop().await;
 }
 
 #[tokio::test]
 async fn unknown_key_ids_do_not_flood_the_provider_and_its_outage_is_reported() {
     let provider = Provider::start(&[RSA]).await;
-    provider.set_away(true);
+    provider.set_unavailable(true);
     let grid = provider
         .grid(|identity| identity.jwks_refresh_min_ms = 3_600_000)
         .await;
     let good = claims(person(1), &["bidder"]);
     for _ in 0..20 {
-        let (status, problem) = show(&grid, &RSA.sign(&good)).await;
+        let (status, problem) = query_with(&grid, &RSA.sign(&good)).await;
         assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{problem}");
         assert!(problem["data"]["retry_after_ms"].as_u64().is_some());
     }
@@ -208,13 +208,13 @@ async fn roles_come_from_the_token_alone() {
     let provider = Provider::start(&[RSA]).await;
     let grid = provider.grid(|_| ()).await;
     let call = async |method: Method, path: &str, token: Option<&str>, body: Option<Value>| {
-        let shown = token.map(bearer).unwrap_or_default();
+        let auth = token.map(bearer).unwrap_or_default();
         let user = person(50).to_string();
         let mut headers = vec![
             ("x-user-id", user.as_str()),
             ("x-roles", "admin,manager,host"),
         ];
-        headers.extend(token.map(|_| ("authorization", shown.as_str())));
+        headers.extend(token.map(|_| ("authorization", auth.as_str())));
         grid.call(method, path, None, &headers, body).await
     };
     let token = |number, roles: &[&str]| RSA.sign(&claims(person(number), roles));
@@ -281,8 +281,8 @@ async fn guests_watch_and_do_nothing_else() {
     let provider = Provider::start(&[RSA]).await;
     let grid = provider.grid(|_| ()).await;
     let host = RSA.sign(&claims(person(9), &["host"]));
-    let shown = bearer(&host);
-    let headers = [("authorization", shown.as_str())];
+    let auth = bearer(&host);
+    let headers = [("authorization", auth.as_str())];
     let path = "/v1/auctions";
     let made = grid.call(Method::POST, path, None, &headers, Some(auction_body()));
     let auction = text(&made.await.1["auction_id"]);
@@ -307,11 +307,11 @@ async fn guests_watch_and_do_nothing_else() {
         json!({"type": "hold_seats", "event_id": auction, "seats": ["A-1-1"]}),
         json!({"type": "withdraw_bid", "auction_id": auction, "bid_id": auction}),
     ] {
-        guest.refused(request, "unauthenticated").await;
+        guest.expect_error(request, "unauthenticated").await;
     }
     let token = RSA.sign(&claims(person(1), &["bidder"]));
-    let become_known = json!({"type": "authenticate", "token": token});
-    guest.refused(become_known, "forbidden").await;
+    let authenticate = json!({"type": "authenticate", "token": token});
+    guest.expect_error(authenticate, "forbidden").await;
     grid.stop().await;
 
     let grid = provider
@@ -354,9 +354,9 @@ async fn public_data_does_not_identify_bidders() {
     let subscribe = json!({"type": "subscribe", "auction_id": auction});
     seen += &guest.request(subscribe.clone()).await.to_string();
     for (user, amount) in [(anna, "130.00"), (ben, "140.00")] {
-        let shown = token(user, &["bidder"]);
+        let auth = token(user, &["bidder"]);
         let mut bidder = grid
-            .try_connect("", &[("authorization", shown.as_str())])
+            .try_connect("", &[("authorization", auth.as_str())])
             .await
             .expect("a bidder");
         bidder.request(subscribe.clone()).await;
@@ -426,8 +426,8 @@ async fn people_without_an_account_buy_and_do_not_bid_where_that_is_allowed() {
         let request = grid.call(Method::POST, "/v1/guests", None, &[], None);
         let (status, login) = request.await;
         assert_eq!(status, StatusCode::CREATED, "{login}");
-        let shown = bearer(&text(&login["access_token"]));
-        let guest = [("authorization", shown.as_str())];
+        let auth = bearer(&text(&login["access_token"]));
+        let guest = [("authorization", auth.as_str())];
         let hold = Some(json!({"quantity": 1}));
         let (status, held) = grid.call(Method::POST, &holds, None, &guest, hold).await;
         assert_eq!(status, StatusCode::CREATED, "{held}");
@@ -441,9 +441,9 @@ async fn people_without_an_account_buy_and_do_not_bid_where_that_is_allowed() {
         buyers.push(held["hold_id"].clone());
 
         let id = user_of(&text(&login["access_token"]));
-        let again = from_mail(&grid, &link_in_mail(&grid, id, "orders").await).await;
-        let shown = bearer(&text(&again.1["access_token"]));
-        let guest = [("authorization", shown.as_str())];
+        let again = redeem_link(&grid, &link_in_mail(&grid, id, "orders").await).await;
+        let auth = bearer(&text(&again.1["access_token"]));
+        let guest = [("authorization", auth.as_str())];
         let (_, same) = grid
             .call(Method::GET, "/v1/me/holds", None, &guest, None)
             .await;
@@ -453,7 +453,7 @@ async fn people_without_an_account_buy_and_do_not_bid_where_that_is_allowed() {
     // A user with an account must log in instead.
     let link = link_in_mail(&grid, person(9), "orders").await;
     assert_eq!(link, "/orders");
-    assert_eq!(from_mail(&grid, &link).await.0, StatusCode::FORBIDDEN);
+    assert_eq!(redeem_link(&grid, &link).await.0, StatusCode::FORBIDDEN);
     grid.stop().await;
 }
 
@@ -465,9 +465,9 @@ pub(crate) fn user_of(token: &str) -> Uuid {
 }
 
 /// Redeems an emailed link, as the page `/login` does.
-pub(crate) async fn from_mail(grid: &Grid, link: &str) -> (StatusCode, Value) {
+pub(crate) async fn redeem_link(grid: &Grid, link: &str) -> (StatusCode, Value) {
     let link = link.trim_start_matches("/login#orders=");
-    let shown = Some(json!({ "link": link }));
-    grid.call(Method::POST, "/v1/guests/return", None, &[], shown)
+    let body = Some(json!({ "link": link }));
+    grid.call(Method::POST, "/v1/guests/return", None, &[], body)
         .await
 }

@@ -27,14 +27,19 @@ async fn bids_follow_the_rule_and_are_watched() {
     anna.request(json!({"type": "subscribe", "auction_id": auction}))
         .await;
 
-    let low = anna.refused(bid(&auction, "99.99"), "bid_too_low").await;
+    let low = anna
+        .expect_error(bid(&auction, "99.99"), "bid_too_low")
+        .await;
     assert_eq!(low["detail"]["minimum"], "100.00");
     let placed = anna.data(bid(&auction, "100.00")).await;
     assert_eq!(placed["rank"], 1);
     assert_eq!(placed["minimum_next"]["amount"], "101.00");
-    anna.refused(bid(&auction, "110.00"), "own_bid_leads").await;
+    anna.expect_error(bid(&auction, "110.00"), "own_bid_leads")
+        .await;
     let mut hosting = grid.connect(host).await;
-    hosting.refused(bid(&auction, "110.00"), "forbidden").await;
+    hosting
+        .expect_error(bid(&auction, "110.00"), "forbidden")
+        .await;
 
     let seen = ben.expect_type("bid_placed").await;
     assert_eq!(seen["data"]["user_id"], "bidder-1");
@@ -59,7 +64,7 @@ async fn bids_follow_the_rule_and_are_watched() {
     let ended = anna.expect_type("auction_ended").await;
     assert_eq!(ended["data"]["winner"], "bidder-2");
     assert_eq!(ended["data"]["amount"]["amount"], "120.50");
-    anna.refused(bid(&auction, "130.00"), "auction_not_open")
+    anna.expect_error(bid(&auction, "130.00"), "auction_not_open")
         .await;
     grid.stop().await;
 }

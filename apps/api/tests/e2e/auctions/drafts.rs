@@ -88,7 +88,7 @@ async fn a_draft_of_a_sale_looks_like_no_sale_to_all_but_its_staff() {
         }
         assert_eq!(mentions(&grid, &sale_id, user).await, [""; 0]);
         let mut client = grid.connect(user).await;
-        client.refused(subscribe.clone(), "not_found").await;
+        client.expect_error(subscribe.clone(), "not_found").await;
     }
 
     let which = json!({ "sale_id": sale_id });

@@ -65,7 +65,7 @@ async fn unreadable_messages_are_refused_and_the_connection_lives() {
         json!({"type": "release_hold", "event_id": event}),
     ];
     for message in with_id {
-        client.refused(message, "bad_request").await;
+        client.expect_error(message, "bad_request").await;
     }
     client
         .socket
@@ -92,12 +92,12 @@ async fn unknown_entities_are_not_found() {
         json!({"type": "hold_seats", "event_id": event, "seats": ["Z-1-1"]}),
         json!({"type": "hold_seats", "event_id": event, "section": "Z", "quantity": 1, "best_available": true}),
     ] {
-        client.refused(message, "not_found").await;
+        client.expect_error(message, "not_found").await;
     }
     let confirm = json!({"type": "confirm_hold", "event_id": event, "hold_id": nothing, "payment_reference": "p"});
-    client.refused(confirm, "hold_not_found").await;
+    client.expect_error(confirm, "hold_not_found").await;
     let release = json!({"type": "release_hold", "event_id": event, "hold_id": nothing});
-    client.refused(release, "hold_not_found").await;
+    client.expect_error(release, "hold_not_found").await;
     client.assert_alive().await;
     for path in [
         "/v1/nowhere".to_owned(),

@@ -105,7 +105,7 @@ async fn a_client_that_speaks_all_the_time_is_pinged_too() {
     let grid = Grid::with(|settings| settings.ping_interval_ms = 500).await;
     let client = grid.connect(person(1)).await;
     let (mut sink, mut stream) = client.socket.split();
-    let speak = async {
+    let send_pongs = async {
         while sink.send(Message::Pong(Bytes::new())).await.is_ok() {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
@@ -117,7 +117,7 @@ async fn a_client_that_speaks_all_the_time_is_pinged_too() {
         }
     };
     with_timeout("three pings", async {
-        tokio::select! { () = speak => panic!("it was cut"), () = received => {} }
+        tokio::select! { () = send_pongs => panic!("it was cut"), () = received => {} }
     })
     .await;
     grid.stop().await;
@@ -129,7 +129,7 @@ async fn a_slow_consumer_is_disconnected_and_others_are_not() {
     let auction = grid.open_auction(person(9)).await;
     let subscribe = json!({"type": "subscribe", "auction_id": auction});
     let mut slow = grid.connect(person(3)).await;
-    slow.receive_little();
+    slow.shrink_receive_buffer();
     slow.request(subscribe.clone()).await;
     // A snapshot grows with the number of sections, not of seats.
     let rows = json!([{"name": "1", "seats": 1}]);
@@ -137,7 +137,7 @@ async fn a_slow_consumer_is_disconnected_and_others_are_not() {
     let mut hall = event_body(60);
     hall["sections"] = (0..500).map(section).collect();
     let (_, hall) = grid.post("/v1/events", person(9), hall).await;
-    let ask = json!({"type": "subscribe", "event_id": hall["event_id"]}).to_string();
+    let subscribe_to_hall = json!({"type": "subscribe", "event_id": hall["event_id"]}).to_string();
     let mut good = grid.connect(person(4)).await;
     good.request(subscribe).await;
     let mut bidders = [grid.connect(person(1)).await, grid.connect(person(2)).await];
@@ -151,7 +151,7 @@ async fn a_slow_consumer_is_disconnected_and_others_are_not() {
         if activity().connections < connections {
             break;
         }
-        slow.send_text(&ask).await;
+        slow.send_text(&subscribe_to_hall).await;
         let bid = json!({"type": "place_bid", "auction_id": auction, "amount": amount.to_string()});
         bidders[(amount % 2) as usize].data(bid).await;
         good.expect_type("bid_placed").await;

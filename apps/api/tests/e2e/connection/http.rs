@@ -63,7 +63,7 @@ async fn admin_addresses_are_for_holders_of_the_token() {
 async fn operators_take_snapshots_and_fetch_them() {
     let grid = Grid::start().await;
     let (status, taken) = grid
-        .order("/admin/v1/partitions/0/snapshot", json!({"node": 1}))
+        .admin_post("/admin/v1/partitions/0/snapshot", json!({"node": 1}))
         .await;
     assert_eq!(status, StatusCode::OK, "{taken}");
     let response = grid
@@ -81,9 +81,9 @@ async fn operators_take_snapshots_and_fetch_them() {
     let bytes = response.bytes().await.expect("a body");
     assert!(bytes.starts_with(b"SGSNAP"));
     let rebuild = "/admin/v1/partitions/0/rebuild";
-    let (status, refused) = grid.order(rebuild, json!({"node": 1})).await;
+    let (status, refused) = grid.admin_post(rebuild, json!({"node": 1})).await;
     assert_eq!(status, StatusCode::BAD_REQUEST, "it leads: {refused}");
-    let (status, _) = grid.order(rebuild, json!({"node": 9})).await;
+    let (status, _) = grid.admin_post(rebuild, json!({"node": 9})).await;
     assert_eq!(status, StatusCode::NOT_FOUND);
     let (status, own) = grid.admin("/admin/v1/node").await;
     assert_eq!(status, StatusCode::OK);
@@ -152,7 +152,11 @@ async fn metrics_are_for_operators_where_others_reach_the_gateway() {
         .each_ref()
         .map(|(name, value)| (*name, value.as_str()));
     let admin = grid.call(Method::GET, "/admin/v1/status", None, &headers, None);
-    assert_eq!(admin.await.0, StatusCode::UNAUTHORIZED, "it reads no more");
+    assert_eq!(
+        admin.await.0,
+        StatusCode::UNAUTHORIZED,
+        "the metrics token is no admin token"
+    );
     grid.stop().await;
 }
 
@@ -306,7 +310,7 @@ async fn a_read_reports_its_position_and_has_the_requested_freshness() {
     for read in ["latest", "stale"] {
         assert_eq!(age(read).await, None, "{read}");
     }
-    let age = age("stale&max_age_ms=5000").await.expect("it says so");
+    let age = age("stale&max_age_ms=5000").await.expect("the age header");
     assert!(age.is_ok_and(|age| age <= 5_000));
     let (partition, _) = position.split_once(':').expect("a cursor");
     let other = format!("{}:1:0", u32::from(partition == "0"));

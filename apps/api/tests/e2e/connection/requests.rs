@@ -18,7 +18,7 @@ async fn a_batchs_key_covers_each_of_its_calls() {
     client.data(batch("b")).await;
     let holds = client.data(json!({"type": "own_holds"})).await;
     assert_eq!(holds["items"].as_array().map(Vec::len), Some(3 + 2));
-    client.refused(batch(""), "bad_request").await;
+    client.expect_error(batch(""), "bad_request").await;
 
     let item = json!({"name": "Vase"});
     let created = client
@@ -80,7 +80,7 @@ async fn overlapping_requests_for_a_topic_are_each_answered_in_order() {
         json!({"type": "subscribe", "topic": "desk", "desk_id": person(2)}),
         json!({"type": "person", "user": person(2)}),
     ] {
-        client.refused(message, "bad_request").await;
+        client.expect_error(message, "bad_request").await;
     }
     grid.stop().await;
 }
@@ -194,7 +194,7 @@ async fn admin_routes_reject_misplaced_fields() {
     expect_errors(&grid, cases).await;
     let harmless = "/admin/v1/partitions/0/snapshot?node=1&partition=0&dry_run=false&source=cron";
     assert_eq!(
-        grid.order(harmless, json!({"node": 1})).await.0,
+        grid.admin_post(harmless, json!({"node": 1})).await.0,
         StatusCode::OK
     );
     grid.stop().await;

@@ -37,12 +37,7 @@ fn options(directory: &Path, address: &str) -> TlsOptions {
 fn connector(trusted: CertificateDer<'static>) -> TlsConnector {
     let mut roots = rustls::RootCertStore::empty();
     roots.add(trusted).expect("a certificate");
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let config = rustls::ClientConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .expect("known")
-        .with_root_certificates(roots)
-        .with_no_client_auth();
+    let config = http_client::tls::trusting(roots).with_no_client_auth();
     TlsConnector::from(Arc::new(config))
 }
 
@@ -157,7 +152,7 @@ async fn only_a_public_address_sends_hsts() {
         own_key: Some(own_key().public()),
     };
     let (_directory, public) = tls_grid(mode(), "0.0.0.0:0").await;
-    let response = header(&public).await.expect("told");
+    let response = header(&public).await.expect("the HSTS header");
     assert_eq!(response, "max-age=31536000");
     public.stop().await;
     let (_directory, private) = tls_grid(mode(), "127.0.0.1:0").await;

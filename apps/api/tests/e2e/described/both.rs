@@ -9,7 +9,7 @@ use super::socket::SchemaChecker;
 use super::walk::{TestRequest, Walk, anonymous};
 
 /// Makes a call that must succeed and be applied once. Returns the HTTP response and the WebSocket reply.
-pub(super) async fn both_ways(
+pub(super) async fn call_on_both_transports(
     (walk, checker): (&mut Walk<'_>, &mut SchemaChecker),
     (user, roles): (Uuid, &str),
     name: &str,
@@ -38,7 +38,7 @@ pub(super) async fn both_ways(
     let (query, roles) = (format!("user_id={user}"), [("x-roles", roles)]);
     let connected = walk.grid.try_connect(&query, &roles).await;
     let reply = checker
-        .say(&mut connected.expect("a connection"), message)
+        .send(&mut connected.expect("a connection"), message)
         .await;
     assert_eq!(reply["type"], "reply", "{name}: {reply}");
     assert!(

@@ -9,7 +9,7 @@ pub(super) const LEAD: u128 = 5;
 /// The customer who files the request.
 pub(super) const CLIENT: u128 = 1;
 
-pub(super) fn filed() -> Value {
+pub(super) fn new_request() -> Value {
     json!({"subject": "My seats", "text": "Where are they?"})
 }
 

@@ -8,7 +8,7 @@ pub(super) struct Document(pub(super) Value);
 impl Document {
     pub(super) fn read(text: &str) -> Self {
         let mut root: Value = serde_json::from_str(text).expect("JSON");
-        close(&mut root);
+        forbid_unknown_properties(&mut root);
         Self(root)
     }
 
@@ -26,33 +26,33 @@ impl Document {
     /// Fails the test if the value does not match the schema.
     pub(super) fn check(&self, what: &str, schema: &Value, value: &Value) {
         // Copying all components for each check would take most of the test's time.
-        let mut whole = json!({"allOf": [schema]});
-        self.copy_referenced(schema, &mut whole);
+        let mut standalone = json!({"allOf": [schema]});
+        self.copy_referenced(schema, &mut standalone);
         let validator = jsonschema::options()
             .should_validate_formats(true)
-            .build(&whole)
+            .build(&standalone)
             .unwrap_or_else(|error| panic!("{what}: {error} in {schema}"));
-        let faults: Vec<String> = validator
+        let errors: Vec<String> = validator
             .iter_errors(value)
             .map(|error| format!("{} at {}", error, error.instance_path()))
             .collect();
-        assert!(faults.is_empty(), "{what}: {faults:#?}\n{value}");
+        assert!(errors.is_empty(), "{what}: {errors:#?}\n{value}");
     }
 
-    /// Copies the components that `schema` refers to, directly or not, to the same places in `whole`.
-    fn copy_referenced(&self, schema: &Value, whole: &mut Value) {
+    /// Copies the components that `schema` refers to, directly or not, to the same places in `standalone`.
+    fn copy_referenced(&self, schema: &Value, standalone: &mut Value) {
         if let Some(reference) = schema["$ref"].as_str() {
             let path = reference.split('/').skip(1);
-            let place = path.fold(&mut *whole, |place, key| &mut place[key]);
+            let place = path.fold(&mut *standalone, |place, key| &mut place[key]);
             if place.is_null() {
                 let component = self.resolve(schema);
                 *place = component.clone();
-                self.copy_referenced(component, whole);
+                self.copy_referenced(component, standalone);
             }
         }
         let fields = schema.as_object().into_iter().flat_map(Map::values);
         for part in fields.chain(schema.as_array().into_iter().flatten()) {
-            self.copy_referenced(part, whole);
+            self.copy_referenced(part, standalone);
         }
     }
 
@@ -62,7 +62,7 @@ impl Document {
     }
 }
 
-fn close(value: &mut Value) {
+fn forbid_unknown_properties(value: &mut Value) {
     match value {
         Value::Object(fields) => {
             let is_schema = fields.get("properties").is_some_and(Value::is_object)
@@ -70,9 +70,9 @@ fn close(value: &mut Value) {
             if is_schema {
                 fields.entry("additionalProperties").or_insert(json!(false));
             }
-            fields.values_mut().for_each(close);
+            fields.values_mut().for_each(forbid_unknown_properties);
         }
-        Value::Array(items) => items.iter_mut().for_each(close),
+        Value::Array(items) => items.iter_mut().for_each(forbid_unknown_properties),
         _ => {}
     }
 }

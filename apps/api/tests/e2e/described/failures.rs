@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::desk;
 use super::walk::{TestRequest, Walk, by};
-use crate::accounts::mock_services::once;
+use crate::accounts::mock_services::poll_until;
 use crate::harness::person;
 use crate::payments::wallets::provider;
 use crate::ticketing::orders::buy;
@@ -16,7 +16,7 @@ use crate::ticketing::orders::buy;
 impl Walk<'_> {
     /// Polls a user's query until the object at `pointer` has this stage.
     async fn at_stage(&self, user: u128, (path, pointer): (&str, &str), stage: &str) -> Value {
-        once(stage, async || {
+        poll_until(stage, async || {
             let (_, found) = self
                 .grid
                 .call(Method::GET, path, Some(person(user)), &[], None)
@@ -78,7 +78,7 @@ impl Walk<'_> {
             )
             .await;
         let filed = self
-            .call(by(desk::CLIENT), "file_request", desk::filed())
+            .call(by(desk::CLIENT), "file_request", desk::new_request())
             .await;
         let solved = json!({"request_id": filed["request_id"], "status": "solved"});
         self.call(by(desk::LEAD), "set_status", solved).await;

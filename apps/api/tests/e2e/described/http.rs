@@ -1,23 +1,22 @@
 //! `/openapi.json`.
 
-use app_api::CALLS;
-use app_api::{GatewayExt, PaymentSetup};
+use app_api::{CALLS, GatewayExt, PaymentSetup};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::routes::pages;
-use super::walk::{TestRequest, Walk, anonymous, by, filled, served, with};
+use super::walk::{TestRequest, Walk, anonymous, by, fill_path, served_document, with};
 use super::{desk, saleroom, shows};
-use crate::accounts::mock_services::{MockServices, code_in, once};
-use crate::accounts::profiles::{link_to_stop, mail_code};
+use crate::accounts::mock_services::{MockServices, code_in, poll_until};
+use crate::accounts::profiles::{mail_code, unsubscribe_link};
 use crate::accounts::second_factor::confirmation;
 use crate::harness::{ADMIN_TOKEN, Grid, auction_body, event_body, person, text};
-use crate::payments::wallets::{choose, euros, pay, pay_in, provider};
-use crate::ticketing::orders::{hold, order_at};
+use crate::payments::wallets::{choose, euros, fund_wallet, pay, provider};
+use crate::ticketing::orders::{await_order_stage, hold};
 
 /// Operations that always fail on a single node without a database, or in mode `trusted`.
-const REFUSED_HERE: &[&str] = &[
+const ALWAYS_REJECTED: &[&str] = &[
     "addPicture",
     "picture",
     "smallPicture",
@@ -90,7 +89,7 @@ impl Walk<'_> {
             .await;
         self.post("/v1/person/forget", &[], with(1, json!({})))
             .await;
-        let link = link_to_stop(self.grid, person(1)).await;
+        let link = unsubscribe_link(self.grid, person(1)).await;
         let (_, query) = link.split_once('?').expect("signed");
         let stop = |query| TestRequest {
             query,
@@ -103,8 +102,8 @@ impl Walk<'_> {
             .await;
     }
 
-    async fn create(&mut self, address: &str, ids: &[&str], request: TestRequest<'_>) -> Value {
-        self.request(Method::POST, address, ids, request, 201).await
+    async fn create(&mut self, route: &str, ids: &[&str], request: TestRequest<'_>) -> Value {
+        self.request(Method::POST, route, ids, request, 201).await
     }
 
     async fn auctions(&mut self) -> String {
@@ -251,8 +250,8 @@ impl Walk<'_> {
             json!({"rate_per_minute": 60, "commitment": commitment}),
         );
         self.create(room, &[&id], with(99, withheld)).await;
-        once("the room is sealed", async || {
-            (self.grid.get(&filled(room, &[&id])).await.1["phase"] == "sealed").then_some(())
+        poll_until("the room is sealed", async || {
+            (self.grid.get(&fill_path(room, &[&id])).await.1["phase"] == "sealed").then_some(())
         })
         .await;
         self.post(
@@ -305,10 +304,10 @@ impl Walk<'_> {
                 json!({"to": person(2), "money": euros(amount), "note": "hi"}),
             )
         };
-        let address = "/v1/wallets/transfer";
-        self.post(address, &[], transfer("20.00")).await;
+        let route = "/v1/wallets/transfer";
+        self.post(route, &[], transfer("20.00")).await;
         let refused = self
-            .request(Method::POST, address, &[], transfer("20.00"), 409)
+            .request(Method::POST, route, &[], transfer("20.00"), 409)
             .await;
         assert_eq!(refused["data"]["balance"], euros("10.00"));
         let money = with(1, json!({"money": euros("5.00")}));
@@ -363,11 +362,11 @@ impl Walk<'_> {
         let checkout = json!({"event_id": event, "hold_id": held["hold_id"]});
         self.post("/v1/orders/check-out", &[], with(1, checkout))
             .await;
-        let open = order_at(self.grid, person(1), "open").await;
+        let open = await_order_stage(self.grid, person(1), "open").await;
         self.post("/v1/orders/look-again", &[], with(1, order.clone()))
             .await;
         choose(self.grid, &open, "pay").await;
-        let paid = order_at(self.grid, person(1), "paid").await;
+        let paid = await_order_stage(self.grid, person(1), "paid").await;
         self.request(Method::GET, "/v1/orders", &[], by(1), 200)
             .await;
         let ticket = &paid["tickets"][0];
@@ -446,7 +445,7 @@ impl Walk<'_> {
         let path = "/v1/desk/send-again";
         self.request(Method::POST, path, &[], manager(again), 404)
             .await;
-        let filed = with(desk::CLIENT, desk::filed());
+        let filed = with(desk::CLIENT, desk::new_request());
         let filed = self.post("/v1/requests/file", &[], filed).await;
         for (who, name, data) in desk::calls(&filed["request_id"]) {
             self.call(by(who), name, data).await;
@@ -457,9 +456,9 @@ impl Walk<'_> {
     }
 
     async fn accounts(&mut self) {
-        let post = MockServices::start(self.grid, &[]).await;
+        let services = MockServices::start(self.grid, &[]).await;
         let (giver, who) = (40, "walker@example.com");
-        pay_in(self.grid, person(giver), "9.00").await;
+        fund_wallet(self.grid, person(giver), "9.00").await;
         let offer = json!({"money": euros("1.00")});
         let kept = self.call(by(giver), "offer_gift", offer.clone()).await;
         let given = self.call(by(giver), "offer_gift", offer).await;
@@ -472,7 +471,7 @@ impl Walk<'_> {
         self.call(by(giver), "gifts", Value::Null).await;
         self.call(anonymous(), "ask_code", json!({ "who": who }))
             .await;
-        let shown = json!({"who": who, "code": code_in(&post.mail(who, "").await)});
+        let shown = json!({"who": who, "code": code_in(&services.mail(who, "").await)});
         let login = self.call(anonymous(), "log_in", shown).await;
         let auction_id = self.grid.open_auction(person(giver)).await;
         let roles = json!({"who": who, "roles": ["manager"]});
@@ -485,7 +484,9 @@ impl Walk<'_> {
             roles,
         )
         .await;
-        post.token_ends(&text(&login["access_token"])).await;
+        services
+            .await_token_rejected(&text(&login["access_token"]))
+            .await;
         let renew = json!({"refresh_token": login["refresh_token"]});
         let login = self.call(anonymous(), "renew_login", renew).await;
         self.token = Some(text(&login["access_token"]));
@@ -526,7 +527,7 @@ impl Walk<'_> {
             .await;
         let gateway = self.grid.gateway.as_ref().expect("it runs");
         gateway.serve_metrics(|| "things_total 3\n".to_owned());
-        for address in [
+        for route in [
             "/health",
             "/ready",
             "/metrics",
@@ -540,28 +541,28 @@ impl Walk<'_> {
             "/openapi.json",
             "/asyncapi.json",
         ] {
-            self.get(address, &[]).await;
+            self.get(route, &[]).await;
         }
         let id = Uuid::nil().to_string();
-        for address in pages() {
-            self.get(&address, &[&id]).await;
+        for route in pages() {
+            self.get(&route, &[&id]).await;
         }
         self.get("/web/{file}", &["spacegrid.js"]).await;
-        for (address, operation) in [
+        for (route, operation) in [
             ("/v1/ws", "connect"),
             ("/ws", "connectShort"),
             ("/admin/live", "watchConsole"),
         ] {
-            self.request(Method::GET, address, &[], anonymous(), 426)
+            self.request(Method::GET, route, &[], anonymous(), 426)
                 .await;
-            self.done.insert(operation.to_owned());
+            self.covered.insert(operation.to_owned());
         }
         self.grid.connect(person(1)).await.assert_alive().await;
     }
 
     async fn operators(&mut self, auction: &str, event: &str) {
-        for address in ["/admin/v1/status", "/admin/v1/node", "/admin/v1/members"] {
-            self.get(address, &[]).await;
+        for route in ["/admin/v1/status", "/admin/v1/node", "/admin/v1/members"] {
+            self.get(route, &[]).await;
         }
         self.get("/admin/v1/digests/{partition}", &["0"]).await;
         let query = "?kind=auction";
@@ -600,8 +601,8 @@ impl Walk<'_> {
             roles: "manager",
             ..by(9)
         };
-        for address in ["/v1/ws-tickets", "/v1/logout"] {
-            self.request(Method::POST, address, &[], by(1), 400).await;
+        for route in ["/v1/ws-tickets", "/v1/logout"] {
+            self.request(Method::POST, route, &[], by(1), 400).await;
         }
         let grant = TestRequest {
             body: Some(json!({"grant_type": "refresh_token", "refresh_token": "r"})),
@@ -622,8 +623,8 @@ impl Walk<'_> {
         let body = Some(json!({"replicas": 1, "dry_run": true}));
         self.post("/admin/v1/replicas", &[], TestRequest { body, ..manager() })
             .await;
-        for address in ["/admin/v1/rules/follow-newest", "/admin/v1/clock/confirm"] {
-            self.post(address, &[], manager()).await;
+        for route in ["/admin/v1/rules/follow-newest", "/admin/v1/clock/confirm"] {
+            self.post(route, &[], manager()).await;
         }
     }
 }
@@ -651,16 +652,16 @@ async fn every_described_address_answers_as_described() {
     walk.elastic().await;
     let described = walk.document.map("/paths").iter();
     let missed: Vec<String> = described
-        .filter(|(address, _)| !saleroom::has_address(address) && !shows::has_address(address))
-        .flat_map(|(_, address)| address.as_object().expect("methods").values())
+        .filter(|(route, _)| !saleroom::covers_path(route) && !shows::covers_path(route))
+        .flat_map(|(_, route)| route.as_object().expect("methods").values())
         // `aliases` compares these with their released paths.
         .filter(|operation| operation.get("x-alias-of").is_none())
         .map(|operation| text(&operation["operationId"]))
-        .filter(|name| !walk.done.contains(name) && !REFUSED_HERE.contains(&name.as_str()))
+        .filter(|name| !walk.covered.contains(name) && !ALWAYS_REJECTED.contains(&name.as_str()))
         .collect();
     assert!(missed.is_empty(), "not covered by this test: {missed:?}");
     for call in CALLS.iter().filter(|call| call.is_command()) {
-        let is_elsewhere = saleroom::has_address(call.path) || shows::has_address(call.path);
+        let is_elsewhere = saleroom::covers_path(call.path) || shows::covers_path(call.path);
         assert!(
             is_elsewhere || walk.varied.contains(call.name),
             "{call:?} never succeeded"
@@ -672,22 +673,22 @@ async fn every_described_address_answers_as_described() {
 #[tokio::test]
 async fn a_method_that_is_not_described_is_not_there() {
     let grid = Grid::start().await;
-    let document = served(&grid).await;
-    for (address, methods) in document.map("/paths") {
-        if address.ends_with("/ws") || address == "/admin/live" {
+    let document = served_document(&grid).await;
+    for (route, methods) in document.map("/paths") {
+        if route.ends_with("/ws") || route == "/admin/live" {
             continue;
         }
         for method in METHODS {
             if methods.get(method.as_str().to_lowercase()).is_some() {
                 continue;
             }
-            let path = filled(address, &[]);
+            let path = fill_path(route, &[]);
             let token = format!("Bearer {ADMIN_TOKEN}");
             let headers = [("authorization", token.as_str())];
             let (status, _) = grid
                 .call(method.clone(), &path, Some(person(1)), &headers, None)
                 .await;
-            assert_eq!(status, StatusCode::METHOD_NOT_ALLOWED, "{method} {address}");
+            assert_eq!(status, StatusCode::METHOD_NOT_ALLOWED, "{method} {route}");
         }
     }
     grid.stop().await;

@@ -1,4 +1,4 @@
-//! The routes in the gateway's sources, and those that `/openapi.json` describes.
+//! The routes in the sources of the gateway and the applications, and those that `/openapi.json` describes.
 
 use std::collections::BTreeSet;
 use std::path::Path;

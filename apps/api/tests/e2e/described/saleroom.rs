@@ -3,18 +3,17 @@
 mod live;
 mod office;
 
-use app_api::CALLS;
-use app_api::{GatewayExt, PaymentSetup};
+use app_api::{CALLS, GatewayExt, PaymentSetup};
 use reqwest::Method;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::both::both_ways;
+use super::both::call_on_both_transports;
 use super::socket::SchemaChecker;
 use super::walk::{TestRequest, Walk, anonymous};
-use crate::accounts::mock_services::{By, MockServices, number, once};
+use crate::accounts::mock_services::{By, MockServices, poll_until, user_id};
 use crate::harness::{Client, Grid, in_hours, person, text};
-use crate::payments::wallets::{choose, euros, pay_in};
+use crate::payments::wallets::{choose, euros, fund_wallet};
 
 const EVENTS: [&str; 6] = [
     "ring_changed",
@@ -33,14 +32,14 @@ const BEN: &str = "ben@example.com";
 const SELLER: &str = "seller@example.com";
 
 /// Whether this scenario covers a path.
-pub(super) fn has_address(address: &str) -> bool {
+pub(super) fn covers_path(address: &str) -> bool {
     let ours = ["/v1/saleroom/", "/v1/invoice", "/v1/reputation"];
     ours.iter().any(|start| address.starts_with(start))
 }
 
 /// The messages that this scenario covers.
 pub(super) fn messages() -> impl Iterator<Item = &'static str> {
-    let calls = CALLS.iter().filter(|call| has_address(call.path));
+    let calls = CALLS.iter().filter(|call| covers_path(call.path));
     calls.map(|call| call.name).chain(EVENTS)
 }
 
@@ -49,7 +48,7 @@ fn party(name: &str) -> Value {
 }
 
 struct Scenario<'a> {
-    post: &'a MockServices<'a>,
+    services: &'a MockServices<'a>,
     walk: Walk<'a>,
     checker: SchemaChecker,
     ann: Uuid,
@@ -64,44 +63,45 @@ impl Scenario<'_> {
     async fn call(&mut self, user: Uuid, name: &str, data: Value) -> Value {
         let roles = if user == MANAGER { "manager" } else { "bidder" };
         let ways = (&mut self.walk, &mut self.checker);
-        let (answer, reply) = both_ways(ways, (user, roles), name, data).await;
+        let (answer, reply) = call_on_both_transports(ways, (user, roles), name, data).await;
         let reveals_maximum = format!("{answer}{reply}").contains(MAXIMUM);
         assert!(
             user == self.ann || !reveals_maximum,
-            "{name} tells a maximum: {answer}"
+            "{name} reveals a maximum bid: {answer}"
         );
         answer
     }
 
-    fn about(&self, mut data: Value) -> Value {
+    fn with_sale_id(&self, mut data: Value) -> Value {
         data["sale_id"] = self.sale.as_str().into();
         data
     }
 
     /// Like `call`, with the sale's ID added.
     async fn request(&mut self, user: Uuid, name: &str, data: Value) -> Value {
-        self.call(user, name, self.about(data)).await
+        self.call(user, name, self.with_sale_id(data)).await
     }
 
     /// Polls a query about the sale until its response satisfies the predicate.
-    async fn when(
+    async fn poll_query(
         &self,
         user: Uuid,
         (name, data): (&str, Value),
         has_state: impl Fn(&Value) -> bool,
     ) -> Value {
-        once(name, async || {
-            let request = self
-                .post
-                .call(By::Number(user), name, self.about(data.clone()));
+        poll_until(name, async || {
+            let request =
+                self.services
+                    .call(By::UserId(user), name, self.with_sale_id(data.clone()));
             Some(request.await).filter(&has_state)
         })
         .await
     }
 
-    async fn deposit_is(&self, user: Uuid, state: &str) {
+    async fn await_deposit(&self, user: Uuid, state: &str) {
         let has_state = |own: &Value| own["paddle"]["deposit"] == state;
-        self.when(user, ("my_sale", json!({})), has_state).await;
+        self.poll_query(user, ("my_sale", json!({})), has_state)
+            .await;
     }
 
     /// Registers, and returns the provider's page for the deposit.
@@ -109,14 +109,14 @@ impl Scenario<'_> {
         let sent = json!({"billing": party("A bidder"), "deposit_with": "provider", "agrees_to_promoter": true});
         self.request(user, "register_to_bid", sent).await;
         let has_page = |own: &Value| own["deposit_url"].is_string();
-        json!({"url": self.when(user, ("my_sale", json!({})), has_page).await["deposit_url"]})
+        json!({"url": self.poll_query(user, ("my_sale", json!({})), has_page).await["deposit_url"]})
     }
 
     /// Waits until the provider's record of a page's payment has this value.
-    async fn booked(&self, page: &Value, (pointer, value): (&str, &str)) {
+    async fn await_provider_record(&self, page: &Value, (pointer, value): (&str, &str)) {
         let address = text(&page["url"]).replace("/pay/", "/payments/");
-        once(&format!("{value} at the provider"), async || {
-            let response = self.post.grid.http.get(&address).send().await;
+        poll_until(&format!("{value} at the provider"), async || {
+            let response = self.services.grid.http.get(&address).send().await;
             let response: Value = response.expect("there").json().await.expect("JSON");
             (response.pointer(pointer)? == value).then_some(())
         })
@@ -125,7 +125,7 @@ impl Scenario<'_> {
 
     /// Waits for a mail with these words, which must lead to this page.
     async fn mail(&self, to: &str, words: &str, page: &str) -> String {
-        let mail = text(&self.post.mail(to, words).await["text"]);
+        let mail = text(&self.services.mail(to, words).await["text"]);
         let link = format!("http://pages.test{}", page.replace("SALE", &self.sale));
         assert!(
             mail.split_whitespace().any(|word| word == link),
@@ -138,9 +138,9 @@ impl Scenario<'_> {
         mail
     }
 
-    async fn watching(&mut self, user: Uuid, topic: Value) -> (Client, Value) {
-        let mut client = self.post.grid.connect(user).await;
-        let first = self.checker.say(&mut client, topic).await;
+    async fn connect_and_send(&mut self, user: Uuid, topic: Value) -> (Client, Value) {
+        let mut client = self.services.grid.connect(user).await;
+        let first = self.checker.send(&mut client, topic).await;
         (client, first)
     }
 
@@ -187,12 +187,12 @@ impl Scenario<'_> {
             ("lot", json!({"lot": 1})),
             ("my_sale", json!({})),
         ] {
-            let rejection = self
-                .post
-                .rejection_code(By::Number(self.ben), name, self.about(data));
+            let rejection =
+                self.services
+                    .rejection_code(By::UserId(self.ben), name, self.with_sale_id(data));
             assert_eq!(rejection.await, "not_found", "{name} of a draft");
         }
-        let (_, refused) = self.watching(self.ben, self.topic()).await;
+        let (_, refused) = self.connect_and_send(self.ben, self.topic()).await;
         assert_eq!(refused["code"], "not_found", "{refused}");
         assert_eq!(
             self.call(self.ben, "list_sales", json!({})).await["sales"],
@@ -202,7 +202,7 @@ impl Scenario<'_> {
             self.call(self.ben, "find_lots", json!({})).await["total"],
             0
         );
-        pay_in(self.post.grid, HOST, "10.00").await;
+        fund_wallet(self.services.grid, HOST, "10.00").await;
         self.request(HOST, "publish_sale", json!({})).await;
     }
 
@@ -253,17 +253,19 @@ impl Scenario<'_> {
                 .await;
         }
         let run = async |data| {
-            self.post
-                .call(By::Number(HOST), "run_lot", self.about(data))
+            self.services
+                .call(By::UserId(HOST), "run_lot", self.with_sale_id(data))
                 .await
         };
-        once("the lot's end", async || {
+        poll_until("the lot's end", async || {
             run(json!({"lot": 1, "act": "hold_back"})).await;
             let soon = jiff::Timestamp::now() + jiff::SignedDuration::from_millis(500);
             let released =
                 run(json!({"lot": 1, "act": "release", "ends_at": soon.to_string()})).await;
-            let went_on = |page: &Value| page["now"]["step"] != released["step"];
-            let page = self.when(HOST, ("lot", json!({"lot": 1})), went_on).await;
+            let has_advanced = |page: &Value| page["now"]["step"] != released["step"];
+            let page = self
+                .poll_query(HOST, ("lot", json!({"lot": 1})), has_advanced)
+                .await;
             (page["now"]["state"] == "sold").then_some(())
         })
         .await;
@@ -293,11 +295,11 @@ impl Scenario<'_> {
         )
         .await;
         let invoice = json!({"number": 3});
-        let page = self.when(ann, ("invoice", invoice.clone()), |page| {
+        let page = self.poll_query(ann, ("invoice", invoice.clone()), |page| {
             page["url"].is_string()
         });
         let page = page.await;
-        choose(self.post.grid, &page, "pay").await;
+        choose(self.services.grid, &page, "pay").await;
         self.mail(ANN, "is paid: 132.00 EUR", "/invoice/SALE?number=3")
             .await;
         self.mail(SELLER, "99.00 EUR", "/selling/SALE").await;
@@ -317,7 +319,7 @@ impl Scenario<'_> {
         self.dispute(&page).await;
 
         // No invoice lapses within a minute and a half, so there is no offer.
-        let declined = self.about(json!({"lot": 1}));
+        let declined = self.with_sale_id(json!({"lot": 1}));
         let request = TestRequest {
             user: Some(self.ben),
             body: Some(declined.clone()),
@@ -328,7 +330,7 @@ impl Scenario<'_> {
             .await;
         let declined = json!({"type": "answer_second_offer", "data": declined});
         assert_eq!(
-            self.watching(self.ben, declined).await.1["code"],
+            self.connect_and_send(self.ben, declined).await.1["code"],
             "not_found"
         );
     }
@@ -336,7 +338,7 @@ impl Scenario<'_> {
     /// Ann's bank disputes a payment, which the provider's webhook identifies.
     async fn dispute(&self, page: &Value) {
         let (grid, at) = (
-            self.post.grid,
+            self.services.grid,
             text(&page["url"]).replace("/pay/", "/payments/"),
         );
         grid.http
@@ -346,7 +348,7 @@ impl Scenario<'_> {
             .expect("taken");
         let changes = grid
             .http
-            .get(format!("{}/changes", self.post.url))
+            .get(format!("{}/changes", self.services.url))
             .send()
             .await;
         let changes: Value = changes.expect("there").json().await.expect("JSON");
@@ -358,7 +360,7 @@ impl Scenario<'_> {
         grid.post("/v1/payment-news/plain", person(1), webhook)
             .await;
         let is_disputed = |page: &Value| page["invoice"]["is_disputed"] == true;
-        self.when(self.ann, ("invoice", json!({"number": 3})), is_disputed)
+        self.poll_query(self.ann, ("invoice", json!({"number": 3})), is_disputed)
             .await;
     }
 
@@ -384,16 +386,17 @@ impl Scenario<'_> {
         assert_eq!(trusted["deposit"], "not_needed");
         let never_closes = json!({"pays_after_ms": 0, "late_percent": 100, "late_ms": 600_000});
         let order = self
-            .post
+            .services
             .grid
             .http
-            .post(format!("{}/behaviour", self.post.url));
+            .post(format!("{}/behaviour", self.services.url));
         order.json(&never_closes).send().await.expect("taken");
         let page = self.register(ben).await;
         self.request(HOST, "cancel_sale", json!({})).await;
-        self.deposit_is(ben, "failed").await;
-        choose(self.post.grid, &page, "pay").await;
-        self.booked(&page, ("/refunds/0/amount", "30.00")).await;
+        self.await_deposit(ben, "failed").await;
+        choose(self.services.grid, &page, "pay").await;
+        self.await_provider_record(&page, ("/refunds/0/amount", "30.00"))
+            .await;
     }
 
     async fn objection(&mut self) {
@@ -418,7 +421,7 @@ impl Scenario<'_> {
     }
 
     async fn single_auction(&mut self, auction: String) {
-        let (grid, at) = (self.post.grid, format!("/v1/auctions/{auction}"));
+        let (grid, at) = (self.services.grid, format!("/v1/auctions/{auction}"));
         grid.post(&format!("{at}/bids"), self.ann, json!({"amount": "150.00"}))
             .await;
         grid.post(&format!("{at}/close"), HOST, json!({})).await;
@@ -437,26 +440,30 @@ impl Scenario<'_> {
 #[tokio::test]
 async fn a_sale_goes_from_its_draft_to_its_paid_invoice_as_described() {
     let grid = Grid::with(|settings| settings.video = live::media_server()).await;
-    let post = MockServices::start(&grid, &[]).await;
-    let (ann, ben, seller) = tokio::join!(post.enter(ANN), post.enter(BEN), post.enter(SELLER));
-    let (ann, ben) = (number(&ann), number(&ben));
+    let services = MockServices::start(&grid, &[]).await;
+    let (ann, ben, seller) = tokio::join!(
+        services.log_in(ANN),
+        services.log_in(BEN),
+        services.log_in(SELLER)
+    );
+    let (ann, ben) = (user_id(&ann), user_id(&ben));
     let mut scenario = Scenario {
-        post: &post,
+        services: &services,
         walk: Walk::through(&grid).await,
         checker: SchemaChecker::with(&grid).await,
         ann,
         ben,
-        seller: number(&seller),
+        seller: user_id(&seller),
         sale: String::new(),
     };
     scenario.draft().await;
-    let (mut watcher, _) = scenario.watching(person(1), scenario.topic()).await;
+    let (mut watcher, _) = scenario.connect_and_send(person(1), scenario.topic()).await;
     let pages = [scenario.register(ann).await, scenario.register(ben).await];
     for page in &pages {
         choose(&grid, page, "pay").await;
     }
-    scenario.deposit_is(ann, "on_card").await;
-    scenario.deposit_is(ben, "on_card").await;
+    scenario.await_deposit(ann, "on_card").await;
+    scenario.await_deposit(ben, "on_card").await;
     scenario.bidding().await;
 
     let auction = grid.open_auction(HOST).await;
@@ -469,16 +476,22 @@ async fn a_sale_goes_from_its_draft_to_its_paid_invoice_as_described() {
     assert_eq!(found, ["A guitar", "Guitar stand"]);
 
     let (mut own, _) = scenario
-        .watching(ann, json!({"type": "subscribe", "topic": "own"}))
+        .connect_and_send(ann, json!({"type": "subscribe", "topic": "own"}))
         .await;
     scenario.end().await;
     scenario
         .expect_message(&mut watcher, r#""stage":"ended""#)
         .await;
-    scenario.booked(&pages[1], ("/state", "lapsed")).await;
-    scenario.booked(&pages[0], ("/state", "held")).await;
+    scenario
+        .await_provider_record(&pages[1], ("/state", "lapsed"))
+        .await;
+    scenario
+        .await_provider_record(&pages[0], ("/state", "held"))
+        .await;
     scenario.paying().await;
-    scenario.booked(&pages[0], ("/state", "lapsed")).await;
+    scenario
+        .await_provider_record(&pages[0], ("/state", "lapsed"))
+        .await;
     scenario.expect_message(&mut own, "mark_changed").await;
     scenario.second_sale().await;
     scenario.objection().await;

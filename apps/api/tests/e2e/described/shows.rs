@@ -5,10 +5,10 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::both::both_ways;
+use super::both::call_on_both_transports;
 use super::socket::SchemaChecker;
 use super::walk::{TestRequest, Walk, anonymous, by, with};
-use crate::accounts::mock_services::{MockServices, number};
+use crate::accounts::mock_services::{MockServices, user_id};
 use crate::harness::{Grid, event_body, in_hours, person, text};
 use crate::payments::wallets::euros;
 
@@ -19,7 +19,7 @@ const ORDERS_PAGE: &str = "/v1/events/{id}/orders/{order_id}/pdf";
 const PLAN: &str = "c2VjdGlvbixyb3csc2VhdCxjYXRlZ29yeQpCb3gsMSwxLEdvbGQKQm94LDEsMixHb2xkCg==";
 
 /// Whether this scenario covers a path.
-pub(super) fn has_address(address: &str) -> bool {
+pub(super) fn covers_path(address: &str) -> bool {
     let ours = [
         "/v1/shows",
         "/v1/artist",
@@ -39,7 +39,7 @@ pub(super) fn has_address(address: &str) -> bool {
 
 /// The messages that this scenario covers.
 pub(super) fn messages() -> impl Iterator<Item = &'static str> {
-    let calls = CALLS.iter().filter(|call| has_address(call.path));
+    let calls = CALLS.iter().filter(|call| covers_path(call.path));
     calls.map(|call| call.name).chain(["show_changed"])
 }
 
@@ -53,7 +53,9 @@ struct Scenario<'a> {
 impl Scenario<'_> {
     async fn call(&mut self, who: u128, name: &str, data: Value) -> Value {
         let ways = (&mut self.walk, &mut self.checker);
-        both_ways(ways, (person(who), "host"), name, data).await.0
+        call_on_both_transports(ways, (person(who), "host"), name, data)
+            .await
+            .0
     }
 
     /// Makes a call with the event's ID added.
@@ -62,7 +64,7 @@ impl Scenario<'_> {
         self.call(who, name, data).await
     }
 
-    async fn making(&mut self, clerk: Uuid) {
+    async fn set_up_event(&mut self, clerk: Uuid) {
         let about = json!({"about": {"name": "The Band", "kind": "band"}});
         let artist_id = self.call(HOST, "set_artist", about).await["artist_id"].clone();
         self.call(BUYER, "artist", json!({ "artist_id": artist_id }))
@@ -81,9 +83,9 @@ impl Scenario<'_> {
 
         let mut watcher = self.walk.grid.connect(person(2)).await;
         let watch = json!({"type": "subscribe", "topic": "show", "topic_id": self.event});
-        self.checker.say(&mut watcher, watch).await;
+        self.checker.send(&mut watcher, watch).await;
         let watch = json!({"type": "subscribe", "event_id": self.event});
-        self.checker.say(&mut watcher, watch).await;
+        self.checker.send(&mut watcher, watch).await;
         let plan = json!({"file": PLAN, "currency": "EUR", "prices": [{"category": "Gold", "price": "80"}]});
         let mut add = self.call(HOST, "read_plan", plan).await["sections"].clone();
         let row = json!({"name": "T", "seats": 2, "table": true, "held_back": true, "rank": 1, "floor": "Up",
@@ -172,21 +174,21 @@ impl Scenario<'_> {
         }
         let transfer = json!({"kind": "event", "id": event, "who": person(3)});
         let ways = (&mut self.walk, &mut self.checker);
-        both_ways(ways, (person(9), "manager"), "set_host", transfer).await;
+        call_on_both_transports(ways, (person(9), "manager"), "set_host", transfer).await;
     }
 }
 
 #[tokio::test]
 async fn an_event_is_run_as_described() {
     let grid = Grid::start().await;
-    let post = MockServices::start(&grid, &[]).await;
-    let clerk = number(&post.enter("clerk@example.com").await);
+    let services = MockServices::start(&grid, &[]).await;
+    let clerk = user_id(&services.log_in("clerk@example.com").await);
     let mut scenario = Scenario {
         walk: Walk::through(&grid).await,
         checker: SchemaChecker::with(&grid).await,
         event: String::new(),
     };
-    scenario.making(clerk).await;
+    scenario.set_up_event(clerk).await;
     scenario.selling().await;
     let missed: Vec<_> = messages()
         .filter(|name| !scenario.checker.seen.contains(*name))

@@ -8,10 +8,10 @@ use uuid::Uuid;
 
 use super::document::Document;
 use super::{desk, saleroom, shows};
-use crate::accounts::mock_services::{MockServices, code_in, number};
+use crate::accounts::mock_services::{MockServices, code_in, user_id};
 use crate::harness::{Client, Grid, auction_body, event_body, person, text};
 use crate::payments::wallets::{choose, euros, pay, provider};
-use crate::ticketing::orders::{hold, order_at};
+use crate::ticketing::orders::{await_order_stage, hold};
 
 /// Checks sent and received messages against the AsyncAPI document.
 pub(super) struct SchemaChecker {
@@ -37,10 +37,10 @@ impl SchemaChecker {
     }
 
     /// Sends a request, and returns the reply. Both must match the document.
-    pub(super) async fn say(&mut self, client: &mut Client, request: Value) -> Value {
-        let mut whole = request.clone();
-        whole["id"] = json!(1);
-        self.check(&whole);
+    pub(super) async fn send(&mut self, client: &mut Client, request: Value) -> Value {
+        let mut with_id = request.clone();
+        with_id["id"] = json!(1);
+        self.check(&with_id);
         let answer = client.request(request.clone()).await;
         self.check(&answer);
         if answer["type"] == "reply" {
@@ -75,30 +75,30 @@ impl SchemaChecker {
         };
         let mut client = grid.connect(person(1)).await;
         let subscribe = json!({"type": "subscribe", "auction_id": id});
-        let first = self.say(&mut client, subscribe).await;
+        let first = self.send(&mut client, subscribe).await;
         assert_eq!(first["type"], "snapshot");
         step("start").await;
         self.expect_message(&mut client, "auction_started").await;
         let bid = |amount: &str| json!({"type": "place_bid", "auction_id": id, "amount": amount, "key": amount});
-        let placed = self.say(&mut client, bid("100.00")).await;
-        let refused = self.say(&mut client, bid("99.00")).await;
+        let placed = self.send(&mut client, bid("100.00")).await;
+        let refused = self.send(&mut client, bid("99.00")).await;
         assert_eq!(refused["type"], "error");
         let event = self.expect_message(&mut client, "bid_placed").await;
         assert_eq!(event["data"]["own"], true);
         self.expect_message(&mut client, "auction_extended").await;
         let withdraw = json!({"type": "withdraw_bid", "auction_id": id,
                               "bid_id": placed["data"]["bid_id"], "key": "w"});
-        self.say(&mut client, withdraw).await;
+        self.send(&mut client, withdraw).await;
         self.expect_message(&mut client, "bid_withdrawn").await;
         let mut again = grid.connect(person(2)).await;
         let resume = json!({"type": "subscribe", "auction_id": id, "from": event["cursor"]});
-        let resumed = self.say(&mut again, resume).await;
+        let resumed = self.send(&mut again, resume).await;
         assert_eq!(resumed["type"], "resumed");
         self.expect_message(&mut again, "bid_withdrawn").await;
         let mut merged = grid.connect(person(3)).await;
         let subscribe = json!({"type": "subscribe", "auction_id": id, "updates_per_s": 1});
-        self.say(&mut merged, subscribe).await;
-        self.say(&mut again, bid("130")).await;
+        self.send(&mut merged, subscribe).await;
+        self.send(&mut again, bid("130")).await;
         self.expect_message(&mut merged, "price_changed").await;
         step("close").await;
         let won = self.expect_message(&mut again, "auction_ended").await;
@@ -108,33 +108,33 @@ impl SchemaChecker {
 
         let id = created(grid, "/v1/auctions", host, auction_body(), "auction_id").await;
         let subscribe = json!({"type": "subscribe", "auction_id": id});
-        self.say(&mut client, subscribe).await;
+        self.send(&mut client, subscribe).await;
         let path = format!("/v1/auctions/{id}/cancel");
         grid.call(Method::POST, &path, Some(host), &[], None).await;
         self.expect_message(&mut client, "auction_cancelled").await;
         let unsubscribe = json!({"type": "unsubscribe", "auction_id": id});
-        self.say(&mut client, unsubscribe).await;
-        self.say(&mut client, json!({"type": "ping"})).await;
+        self.send(&mut client, unsubscribe).await;
+        self.send(&mut client, json!({"type": "ping"})).await;
     }
 
     async fn accounts(&mut self, grid: &Grid) {
-        let post = MockServices::start(grid, &[]).await;
+        let services = MockServices::start(grid, &[]).await;
         let call = |name: &str, data: Value| json!({"type": name, "data": data});
         let (mut client, who) = (grid.connect(person(40)).await, "talker@example.com");
-        self.say(&mut client, call("ask_code", json!({ "who": who })))
+        self.send(&mut client, call("ask_code", json!({ "who": who })))
             .await;
-        let shown = json!({"who": who, "code": code_in(&post.mail(who, "").await)});
-        let login = self.say(&mut client, call("log_in", shown)).await["data"].clone();
-        let mut client = grid.connect(number(&login)).await;
-        self.say(&mut client, json!({"type": "subscribe", "topic": "own"}))
+        let shown = json!({"who": who, "code": code_in(&services.mail(who, "").await)});
+        let login = self.send(&mut client, call("log_in", shown)).await["data"].clone();
+        let mut client = grid.connect(user_id(&login)).await;
+        self.send(&mut client, json!({"type": "subscribe", "topic": "own"}))
             .await;
         for name in ["Ann", "Anna"] {
-            grid.post("/v1/person/set", number(&login), json!({ "name": name }))
+            grid.post("/v1/person/set", user_id(&login), json!({ "name": name }))
                 .await;
         }
         self.expect_message(&mut client, "news_came").await;
         for name in ["staff", "gifts", "news"] {
-            self.say(&mut client, json!({ "type": name })).await;
+            self.send(&mut client, json!({ "type": name })).await;
         }
         for (name, data) in [
             ("passkey_challenge", json!({})),
@@ -161,7 +161,7 @@ impl SchemaChecker {
             ("read_news", json!({"up_to": 1})),
             ("set_push", json!({"endpoint": "none", "stop": true})),
         ] {
-            self.say(&mut client, call(name, data)).await;
+            self.send(&mut client, call(name, data)).await;
         }
     }
 
@@ -169,7 +169,7 @@ impl SchemaChecker {
         let event = grid.event(1).await;
         let mut client = grid.connect(person(1)).await;
         let subscribe = json!({"type": "subscribe", "event_id": event});
-        self.say(&mut client, subscribe).await;
+        self.send(&mut client, subscribe).await;
         let hold = |rest: Value| {
             let mut message = json!({"type": "hold_seats", "event_id": event});
             for (name, value) in rest.as_object().expect("fields") {
@@ -177,7 +177,7 @@ impl SchemaChecker {
             }
             message
         };
-        self.say(&mut client, hold(json!({"seats": ["A-1-1"]})))
+        self.send(&mut client, hold(json!({"seats": ["A-1-1"]})))
             .await;
         self.expect_message(&mut client, "hold_expired").await;
         self.expect_message(&mut client, "seats_changed").await;
@@ -187,15 +187,15 @@ impl SchemaChecker {
             json!({"type": "hold_seats", "event_id": event, "section": section,
                    "quantity": 2, "best_available": true, "key": section})
         };
-        let held = self.say(&mut client, hold("A")).await;
+        let held = self.send(&mut client, hold("A")).await;
         let confirm = json!({"type": "confirm_hold", "event_id": event, "key": "c",
                              "hold_id": held["data"]["hold_id"], "payment_reference": "p"});
-        let sold = self.say(&mut client, confirm).await;
+        let sold = self.send(&mut client, confirm).await;
         assert_eq!(sold["type"], "reply", "{sold}");
-        let held = self.say(&mut client, hold("B")).await;
+        let held = self.send(&mut client, hold("B")).await;
         let release = json!({"type": "release_hold", "event_id": event, "key": "r",
                              "hold_id": held["data"]["hold_id"]});
-        let released = self.say(&mut client, release).await;
+        let released = self.send(&mut client, release).await;
         assert_eq!(released["type"], "reply", "{released}");
     }
 
@@ -211,80 +211,80 @@ impl SchemaChecker {
         let (mut first, mut second) =
             (grid.connect(person(1)).await, grid.connect(person(2)).await);
         let join = json!({"type": "join_queue", "event_id": event});
-        self.say(&mut first, join.clone()).await;
-        self.say(&mut second, join).await;
+        self.send(&mut first, join.clone()).await;
+        self.send(&mut second, join).await;
         self.expect_message(&mut second, "queue_position").await;
         let leave = json!({"type": "leave_queue", "event_id": event});
-        let left = self.say(&mut first, leave).await;
+        let left = self.send(&mut first, leave).await;
         assert_eq!(left["type"], "reply", "{left}");
         grid.post(&format!("{room}/resume"), host, json!({})).await;
         let admitted = self.expect_message(&mut second, "admitted").await;
         let hold = json!({"type": "hold_seats", "event_id": event, "quantity": 1,
                           "pass": admitted["data"]["pass"], "key": "h"});
-        let held = self.say(&mut second, hold).await;
+        let held = self.send(&mut second, hold).await;
         assert_eq!(held["type"], "reply", "{held}");
     }
 
     /// Every HTTP route is also a message, with the path parameters in its `data`.
-    async fn by_data(&mut self, grid: &Grid) {
+    async fn http_calls_as_messages(&mut self, grid: &Grid) {
         let (mut host, mut buyer) = (grid.connect(person(7)).await, grid.connect(person(8)).await);
-        let mut done = async |client: &mut Client, name: &str, data: Value| {
-            let answer = self.say(client, json!({"type": name, "data": data})).await;
+        let mut call = async |client: &mut Client, name: &str, data: Value| {
+            let answer = self.send(client, json!({"type": name, "data": data})).await;
             assert_eq!(answer["type"], "reply", "{name}: {answer}");
             answer["data"].clone()
         };
-        let item = done(&mut host, "create_item", json!({"name": "Vase"})).await;
-        assert_eq!(done(&mut host, "item", item).await["name"], "Vase");
+        let item = call(&mut host, "create_item", json!({"name": "Vase"})).await;
+        assert_eq!(call(&mut host, "item", item).await["name"], "Vase");
         let mut lot = auction_body();
         lot["details"] = json!({"delivery": "Picked up in Leeds"});
-        let made = done(&mut host, "create_auction", lot.clone()).await;
+        let made = call(&mut host, "create_auction", lot.clone()).await;
         let auction = json!({"auction_id": made["auction_id"]});
-        done(&mut host, "start_auction", auction.clone()).await;
+        call(&mut host, "start_auction", auction.clone()).await;
         let mut bid = auction.clone();
         bid["amount"] = json!("150.00");
         let placed = buyer.data(json!({"type": "place_bid", "data": bid})).await;
-        let bids = done(&mut buyer, "bids", auction.clone()).await;
+        let bids = call(&mut buyer, "bids", auction.clone()).await;
         assert_eq!(bids["items"][0]["bid_id"], placed["bid_id"]);
-        let own = done(&mut buyer, "own_bids", json!({"limit": 1})).await;
+        let own = call(&mut buyer, "own_bids", json!({"limit": 1})).await;
         assert_eq!(own["items"][0]["leads"], true);
-        let seen = done(&mut buyer, "auction", auction.clone()).await;
+        let seen = call(&mut buyer, "auction", auction.clone()).await;
         assert_eq!(
             (&seen["details"], seen.get("reserve_price")),
             (&lot["details"], None)
         );
         assert_eq!(
-            done(&mut host, "close_auction", auction).await["status"],
+            call(&mut host, "close_auction", auction).await["status"],
             "ended"
         );
-        let ended = done(&mut buyer, "auctions", json!({"status": "ended"})).await;
+        let ended = call(&mut buyer, "auctions", json!({"status": "ended"})).await;
         assert!(ended.to_string().contains(&text(&made["auction_id"])));
-        let made = done(&mut host, "create_auction", lot).await;
-        done(
+        let made = call(&mut host, "create_auction", lot).await;
+        call(
             &mut host,
             "cancel_auction",
             json!({"auction_id": made["auction_id"]}),
         )
         .await;
 
-        let made = done(&mut host, "create_event", event_body(60)).await;
+        let made = call(&mut host, "create_event", event_body(60)).await;
         let event = json!({"event_id": made["event_id"]});
         let with = |name: &str, value: Value| json!({"event_id": made["event_id"], name: value});
         let hold = json!({"type": "hold_seats", "data": with("seats", json!(["A-1-1"]))});
         let held = buyer.data(hold).await;
-        let own = done(&mut buyer, "own_holds", json!({})).await;
+        let own = call(&mut buyer, "own_holds", json!({})).await;
         assert_eq!(own["items"][0]["hold_id"], held["hold_id"]);
-        let seats = done(&mut buyer, "seats", with("section", json!("A"))).await;
+        let seats = call(&mut buyer, "seats", with("section", json!("A"))).await;
         assert!(text(&seats["states"]).starts_with("ha"), "{seats}");
         for query in ["events", "own_tickets"] {
-            done(&mut buyer, query, json!({})).await;
+            call(&mut buyer, query, json!({})).await;
         }
-        done(
+        call(
             &mut host,
             "create_waiting_room",
             with("rate_per_minute", json!(1)),
         )
         .await;
-        done(
+        call(
             &mut host,
             "rate_waiting_room",
             with("rate_per_minute", json!(2)),
@@ -300,14 +300,14 @@ impl SchemaChecker {
             "overview",
             "waiting_order",
         ] {
-            done(&mut host, name, event.clone()).await;
+            call(&mut host, name, event.clone()).await;
         }
-        done(&mut buyer, "queue_place", event.clone()).await;
-        let room = done(&mut buyer, "waiting_room", event.clone()).await;
+        call(&mut buyer, "queue_place", event.clone()).await;
+        let room = call(&mut buyer, "waiting_room", event.clone()).await;
         assert_eq!(room["rate_per_minute"], 2);
         for name in ["tickets", "open_waiting_room"] {
             let refused = self
-                .say(&mut buyer, json!({"type": name, "data": event}))
+                .send(&mut buyer, json!({"type": name, "data": event}))
                 .await;
             assert_eq!(refused["code"], "forbidden", "{refused}");
         }
@@ -327,7 +327,7 @@ impl SchemaChecker {
     }
 
     /// Long responses are not available over a WebSocket, so a client cannot make the gateway buffer many of them.
-    async fn at_length(&mut self, grid: &Grid) {
+    async fn long_responses(&mut self, grid: &Grid) {
         let mut hall = event_body(60);
         let rows = (1..=100).map(|row| json!({"name": row.to_string(), "seats": 150}));
         hall["sections"] =
@@ -335,10 +335,10 @@ impl SchemaChecker {
         let event = created(grid, "/v1/events", person(7), hall, "event_id").await;
         let mut client = grid.connect(person(8)).await;
         let seats = json!({"type": "seats", "data": {"event_id": event, "section": "Stalls"}});
-        let refused = self.say(&mut client, seats.clone()).await;
+        let refused = self.send(&mut client, seats.clone()).await;
         assert_eq!(refused["code"], "message_too_large", "{refused}");
         let many = self
-            .say(&mut client, json!({"type": "batch", "calls": [seats]}))
+            .send(&mut client, json!({"type": "batch", "calls": [seats]}))
             .await;
         assert_eq!(
             many["data"]["answers"][0]["message"],
@@ -352,16 +352,16 @@ impl SchemaChecker {
         let _provider = provider(grid).await;
         let mut client = grid.connect(person(1)).await;
         let own = |kind: &str| json!({"type": kind, "topic": "own"});
-        let first = self.say(&mut client, own("subscribe")).await;
+        let first = self.send(&mut client, own("subscribe")).await;
         assert_eq!(first["type"], "snapshot", "{first}");
         let call = |name: &str, data: Value| json!({"type": name, "key": name, "data": data});
         let rates = json!({"base": "EUR", "date": "2026-12-18", "rates": {"USD": "1.1"}});
         let refused = self
-            .say(&mut client, call("set_rates", rates.clone()))
+            .send(&mut client, call("set_rates", rates.clone()))
             .await;
         assert_eq!(refused["code"], "forbidden", "{refused}");
         let refused = self
-            .say(
+            .send(
                 &mut client,
                 call("set_budget", json!({"entity": person(1)})),
             )
@@ -369,7 +369,7 @@ impl SchemaChecker {
         assert_eq!(refused["code"], "forbidden", "{refused}");
         let mut watcher = grid.connect(person(2)).await;
         let watch = json!({"type": "subscribe", "topic": "rates"});
-        let none = self.say(&mut watcher, watch.clone()).await;
+        let none = self.send(&mut watcher, watch.clone()).await;
         assert_eq!(
             (&none["type"], &none["data"]),
             (&json!("snapshot"), &Value::Null)
@@ -383,36 +383,36 @@ impl SchemaChecker {
             Some(rates),
         );
         assert_eq!(set.await.0, StatusCode::OK);
-        let now = self.say(&mut client, json!({"type": "rates"})).await;
+        let now = self.send(&mut client, json!({"type": "rates"})).await;
         let response = self.expect_message(&mut watcher, "rates_set").await;
         assert_eq!(response["data"]["rates"], now["data"]);
         // The change has invalidated the snapshot that was cached for new subscribers.
-        let later = self.say(&mut grid.connect(person(3)).await, watch).await;
+        let later = self.send(&mut grid.connect(person(3)).await, watch).await;
         assert_eq!(later["data"], now["data"]);
         let money = json!({"money": euros("40.00")});
-        self.say(&mut client, call("top_up", money)).await;
+        self.send(&mut client, call("top_up", money)).await;
         self.expect_message(&mut client, "payment_changed").await;
         pay(grid, person(1)).await;
         let posted = self.expect_message(&mut client, "wallet_posted").await;
         assert_eq!(posted["data"]["change"], euros("40.00"));
         let wanted = json!({"sell": euros("10.00"), "buy": "USD"});
-        let quoted = self.say(&mut client, call("quote", wanted)).await;
+        let quoted = self.send(&mut client, call("quote", wanted)).await;
         let quote = json!({"quote_id": quoted["data"]["quote_id"]});
-        self.say(&mut client, call("exchange", quote)).await;
+        self.send(&mut client, call("exchange", quote)).await;
         let transfer = json!({"to": person(2), "money": euros("20.00")});
         let transfer = call("transfer", transfer);
-        self.say(&mut client, transfer.clone()).await;
-        self.say(&mut client, json!({"type": "batch", "calls": [transfer]}))
+        self.send(&mut client, transfer.clone()).await;
+        self.send(&mut client, json!({"type": "batch", "calls": [transfer]}))
             .await;
         let money = json!({"money": euros("5.00")});
-        self.say(&mut client, call("withdraw", money)).await;
+        self.send(&mut client, call("withdraw", money)).await;
         let money = json!({"money": euros("7.00")});
         let begun = json!({"type": "top_up", "key": "again", "data": money});
-        let begun = self.say(&mut client, begun).await;
+        let begun = self.send(&mut client, begun).await;
         let unwanted = json!({"payment_id": begun["data"]["payment_id"]});
-        let ended = self.say(&mut client, call("end_payment", unwanted)).await;
+        let ended = self.send(&mut client, call("end_payment", unwanted)).await;
         assert_eq!(ended["data"]["detail"], "ended", "{ended}");
-        let mine = self.say(&mut client, json!({"type": "wallets"})).await;
+        let mine = self.send(&mut client, json!({"type": "wallets"})).await;
         assert_eq!(mine["type"], "reply", "{mine}");
         self.tickets(grid, client).await;
     }
@@ -431,14 +431,14 @@ impl SchemaChecker {
         assert_eq!(set.await.0, StatusCode::OK);
         let mut lead = grid.connect(person(desk::LEAD)).await;
         let first = self
-            .say(&mut lead, json!({"type": "subscribe", "topic": "desk"}))
+            .send(&mut lead, json!({"type": "subscribe", "topic": "desk"}))
             .await;
         assert_eq!(first["type"], "snapshot", "{first}");
         for (name, data, event) in [
             ("set_desk", json!({"name": "Box office"}), "desk_set"),
             ("be_present", json!({}), "presence_changed"),
         ] {
-            self.say(&mut lead, json!({"type": name, "data": data}))
+            self.send(&mut lead, json!({"type": name, "data": data}))
                 .await;
             self.expect_message(&mut lead, event).await;
         }
@@ -454,24 +454,24 @@ impl SchemaChecker {
         let spare = hold(grid, &event, person(1), &["A-1-3"]).await;
         let leave =
             json!({"event_id": event, "hold_id": spare["hold_id"], "seats": spare["seats"]});
-        self.say(&mut client, call("leave_seats", &leave)).await;
+        self.send(&mut client, call("leave_seats", &leave)).await;
         let checkout = json!({"event_id": event, "hold_id": held["hold_id"]});
-        self.say(&mut client, call("check_out", &checkout)).await;
+        self.send(&mut client, call("check_out", &checkout)).await;
         self.expect_message(&mut client, "own_order_changed").await;
-        let open = order_at(grid, person(1), "open").await;
-        self.say(&mut client, call("look_again", &order)).await;
+        let open = await_order_stage(grid, person(1), "open").await;
+        self.send(&mut client, call("look_again", &order)).await;
         choose(grid, &open, "pay").await;
-        let paid = order_at(grid, person(1), "paid").await;
-        self.say(&mut client, json!({"type": "orders"})).await;
+        let paid = await_order_stage(grid, person(1), "paid").await;
+        self.send(&mut client, json!({"type": "orders"})).await;
         let ticket = &paid["tickets"][0];
         let pass = |ticket_id: &Value, to: Uuid| json!({"event_id": event, "ticket_id": ticket_id, "seat": ticket["seat"], "to": to});
         let away = call("pass_on", &pass(&ticket["ticket_id"], person(2)));
-        let passed = self.say(&mut client, away).await;
+        let passed = self.send(&mut client, away).await;
         let back = pass(&passed["data"]["ticket_id"], person(1));
         let (status, _) = grid.post("/v1/tickets/pass-on", person(2), back).await;
         assert_eq!(status, StatusCode::OK);
         self.expect_message(&mut client, "ticket_came").await;
-        self.say(&mut client, call("give_back", &order)).await;
+        self.send(&mut client, call("give_back", &order)).await;
         for (name, data) in [
             ("set_person", json!({"name": "Ann"})),
             ("confirm_mail", json!({"code": "none"})),
@@ -483,11 +483,11 @@ impl SchemaChecker {
             ("personal_data", json!({"user": person(1)})),
             ("forget_person", json!({})),
         ] {
-            self.say(&mut client, call(name, &data)).await;
+            self.send(&mut client, call(name, &data)).await;
         }
         let mut lead = self.lead(grid).await;
         let filed = self
-            .say(&mut client, call("file_request", &desk::filed()))
+            .send(&mut client, call("file_request", &desk::new_request()))
             .await;
         self.expect_message(&mut lead, "request_changed").await;
         self.expect_message(&mut client, "own_request_changed")
@@ -497,44 +497,44 @@ impl SchemaChecker {
                 true => json!({ "type": name }),
                 false => call(name, &data),
             };
-            self.say(&mut client, message).await;
+            self.send(&mut client, message).await;
         }
         for (name, data) in [
             ("set_desk", json!({})),
             ("set_receivers", json!({"receivers": []})),
             ("send_again", json!({"receiver": Uuid::nil(), "number": 1})),
         ] {
-            let refused = self.say(&mut client, call(name, &data)).await;
+            let refused = self.send(&mut client, call(name, &data)).await;
             assert_eq!(refused["code"], "forbidden", "{refused}");
         }
         let unsubscribe = json!({"type": "unsubscribe", "topic": "own"});
-        self.say(&mut client, unsubscribe).await;
+        self.send(&mut client, unsubscribe).await;
 
         let mut host = grid.connect(person(99)).await;
         let id = json!({ "event_id": event });
         let scanned = json!({"event_id": event, "code": "none"});
-        self.say(&mut host, call("let_in", &scanned)).await;
+        self.send(&mut host, call("let_in", &scanned)).await;
         let undone = json!({"event_id": event, "ticket_id": Uuid::nil()});
-        self.say(&mut host, call("undo_let_in", &undone)).await;
+        self.send(&mut host, call("undo_let_in", &undone)).await;
         let zone = json!({"event_id": event, "time_zone": "Europe/Berlin"});
-        self.say(&mut host, call("set_time_zone", &zone)).await;
+        self.send(&mut host, call("set_time_zone", &zone)).await;
         let returns = json!({"event_id": event, "steps": [{"hours_before": 24, "percent": 50}]});
-        self.say(&mut host, call("set_returns", &returns)).await;
+        self.send(&mut host, call("set_returns", &returns)).await;
         for query in ["sale_rules", "event_orders"] {
-            self.say(&mut host, call(query, &id)).await;
+            self.send(&mut host, call(query, &id)).await;
         }
         let with_bank_days = json!({"event_id": event, "bank_days": 2});
-        self.say(&mut host, call("set_payments", &with_bank_days))
+        self.send(&mut host, call("set_payments", &with_bank_days))
             .await;
-        self.say(&mut host, call("retry_refunds", &order)).await;
+        self.send(&mut host, call("retry_refunds", &order)).await;
         let mut unknown = order.clone();
         unknown["refund_id"] = json!(Uuid::nil());
-        self.say(&mut host, call("settle_refund", &unknown)).await;
+        self.send(&mut host, call("settle_refund", &unknown)).await;
         let moved = json!({"event_id": event, "starts_at": "2099-06-02T19:00:00Z"});
-        self.say(&mut host, call("move_event", &moved)).await;
+        self.send(&mut host, call("move_event", &moved)).await;
         let watch = json!({"type": "subscribe", "topic": "sale_rules", "topic_id": event});
-        self.say(&mut client, watch).await;
-        let cancelled = self.say(&mut host, call("cancel_event", &id)).await;
+        self.send(&mut client, watch).await;
+        let cancelled = self.send(&mut host, call("cancel_event", &id)).await;
         let response = self.expect_message(&mut client, "sale_rules_set").await;
         assert_eq!(response["data"]["rules"], cancelled["data"]);
     }
@@ -553,8 +553,8 @@ async fn every_described_message_is_as_described() {
     checker.auction(&grid).await;
     checker.seats(&grid).await;
     checker.waiting_room(&grid).await;
-    checker.by_data(&grid).await;
-    checker.at_length(&grid).await;
+    checker.http_calls_as_messages(&grid).await;
+    checker.long_responses(&grid).await;
     checker.wallets(&grid).await;
     checker.accounts(&grid).await;
     checker.units(&grid).await;
@@ -571,11 +571,11 @@ async fn every_described_message_is_as_described() {
         "requests",
     ] {
         let archived = json!({"type": format!("archived_{what}"), "data": {}});
-        let refused = checker.say(&mut client, archived).await;
+        let refused = checker.send(&mut client, archived).await;
         assert_eq!(refused["code"], "unavailable", "there is no database");
     }
     let authenticate = json!({"type": "authenticate", "token": "none"});
-    let refused = checker.say(&mut client, authenticate).await;
+    let refused = checker.send(&mut client, authenticate).await;
     assert_eq!(refused["code"], "bad_request", "{refused}");
     let gateway = grid.gateway.take().expect("it runs");
     let stopping = tokio::spawn(gateway.shutdown());

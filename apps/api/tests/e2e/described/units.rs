@@ -121,7 +121,7 @@ impl Walk<'_> {
         self.grid
             .connect(person(1))
             .await
-            .refused(message, "bad_request")
+            .expect_error(message, "bad_request")
             .await;
     }
 
@@ -133,7 +133,7 @@ impl Walk<'_> {
             &described["content"]["application/json"]["schema"],
             &started,
         );
-        self.done.insert("deploy_unit".to_owned());
+        self.covered.insert("deploy_unit".to_owned());
         self.misplaced_unit_input().await;
 
         let (handler, input) = (
@@ -165,7 +165,7 @@ impl Walk<'_> {
             .await["value"],
             2
         );
-        for address in [
+        for route in [
             "/v1/units",
             "/v1/units/{unit}",
             "/v1/units/{unit}/openapi.json",
@@ -174,7 +174,7 @@ impl Walk<'_> {
             "/admin/v1/units/{unit}",
             "/admin/v1/units/{unit}/logs",
         ] {
-            self.get(address, &["counter"]).await;
+            self.get(route, &["counter"]).await;
         }
 
         self.unit_repairs().await;
@@ -227,22 +227,22 @@ impl SchemaChecker {
             (grid.connect(person(1)).await, grid.connect(person(2)).await);
         let topic = |kind: &str| json!({"type": kind, "topic": "unit", "entity": ENTITY});
         assert_eq!(
-            self.say(&mut watcher, topic("subscribe")).await["type"],
+            self.send(&mut watcher, topic("subscribe")).await["type"],
             "snapshot"
         );
         let add = json!({"entity": ENTITY, "name": "add", "input": {"amount": 1}});
-        self.say(&mut caller, json!({"type": "unit_command", "data": add}))
+        self.send(&mut caller, json!({"type": "unit_command", "data": add}))
             .await;
         self.expect_message(&mut watcher, "unit_event").await;
         let get = json!({"type": "unit_query", "data": {"entity": ENTITY, "name": "get"}});
-        assert_eq!(self.say(&mut caller, get).await["data"]["value"], 1);
+        assert_eq!(self.send(&mut caller, get).await["data"]["value"], 1);
         assert_eq!(
-            self.say(&mut watcher, topic("unsubscribe")).await["type"],
+            self.send(&mut watcher, topic("unsubscribe")).await["type"],
             "reply"
         );
 
         // A removal ends the subscriptions, so that no later unit of this name inherits them.
-        self.say(&mut watcher, topic("subscribe")).await;
+        self.send(&mut watcher, topic("subscribe")).await;
         let manager = TestRequest {
             roles: "manager",
             ..with(1, json!({}))

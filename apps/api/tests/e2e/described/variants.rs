@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
 use super::submitted;
-use super::walk::filled;
+use super::walk::fill_path;
 use crate::harness::{Client, Grid, person, with_timeout};
 
 /// The commands that store nothing, and return a new secret each time.
@@ -32,7 +32,7 @@ type Outcome = Result<Value, String>;
 
 /// A way to send a command, named after the place of its extra fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Way {
+enum Placement {
     QueryString,
     Body,
     BesideType,
@@ -109,32 +109,41 @@ impl<'a> Variants<'a> {
         }
     }
 
-    fn ways(&self) -> Vec<Way> {
-        let mut ways = vec![Way::QueryString, Way::Body, Way::BesideType, Way::Data];
+    fn placements(&self) -> Vec<Placement> {
+        let mut placements = vec![
+            Placement::QueryString,
+            Placement::Body,
+            Placement::BesideType,
+            Placement::Data,
+        ];
         if self.call.is_flat {
-            ways.push(Way::DataOfFlatMessage);
+            placements.push(Placement::DataOfFlatMessage);
         }
         if self.call.may_be_batched() {
-            ways.extend([Way::BesideTypeInBatch, Way::BesideCalls, Way::DataOfBatch]);
+            placements.extend([
+                Placement::BesideTypeInBatch,
+                Placement::BesideCalls,
+                Placement::DataOfBatch,
+            ]);
         }
-        ways
+        placements
     }
 
-    async fn send(&mut self, way: Way, fields: &Fields, extra: &Fields) -> Outcome {
+    async fn send(&mut self, placement: Placement, fields: &Fields, extra: &Fields) -> Outcome {
         let (name, key) = (self.call.name, &self.key);
         let keyed = |data| json!({"type": name, "key": key, "data": data});
         let batch = json!({"type": "batch", "key": key, "calls": [{"type": name, "data": fields}]});
-        let message = match way {
-            Way::QueryString => return self.by_http(fields, extra, &Fields::new()).await,
-            Way::Body => return self.by_http(fields, &Fields::new(), extra).await,
-            Way::BesideType => merged(keyed(json!(fields)), extra),
-            Way::Data => keyed(merged(json!(fields), extra)),
-            Way::DataOfFlatMessage => merged(keyed(json!(extra)), fields),
-            Way::BesideTypeInBatch => {
+        let message = match placement {
+            Placement::QueryString => return self.by_http(fields, extra, &Fields::new()).await,
+            Placement::Body => return self.by_http(fields, &Fields::new(), extra).await,
+            Placement::BesideType => merged(keyed(json!(fields)), extra),
+            Placement::Data => keyed(merged(json!(fields), extra)),
+            Placement::DataOfFlatMessage => merged(keyed(json!(extra)), fields),
+            Placement::BesideTypeInBatch => {
                 json!({"type": "batch", "calls": [merged(keyed(json!(fields)), extra)]})
             }
-            Way::BesideCalls => merged(batch, extra),
-            Way::DataOfBatch => merged(
+            Placement::BesideCalls => merged(batch, extra),
+            Placement::DataOfBatch => merged(
                 batch,
                 &Fields::from_iter([("data".to_owned(), json!(extra))]),
             ),
@@ -160,7 +169,7 @@ impl<'a> Variants<'a> {
             .filter_map(|name| body.remove(name))
             .map(|id| plain(&id))
             .collect();
-        let path = filled(
+        let path = fill_path(
             self.call.path,
             &ids.iter().map(String::as_str).collect::<Vec<_>>(),
         );
@@ -193,9 +202,14 @@ impl<'a> Variants<'a> {
     }
 
     /// Expects a `bad_request` that names the field, and no command in the grid.
-    async fn expect_rejected(&mut self, way: Way, name: &str, (fields, extra): (&Fields, &Fields)) {
+    async fn expect_rejected(
+        &mut self,
+        placement: Placement,
+        name: &str,
+        (fields, extra): (&Fields, &Fields),
+    ) {
         submitted::take();
-        let outcome = self.send(way, fields, extra).await;
+        let outcome = self.send(placement, fields, extra).await;
         let is_clear = |error: &String| {
             error.starts_with("bad_request")
                 && error.contains(name)
@@ -204,7 +218,7 @@ impl<'a> Variants<'a> {
         };
         if !outcome.as_ref().is_err_and(is_clear) || !submitted::take().is_empty() {
             self.faults.push(format!(
-                "{:?}, {way:?}, `{name}`, {extra:?}: {outcome:?}",
+                "{:?}, {placement:?}, `{name}`, {extra:?}: {outcome:?}",
                 self.call
             ));
         }
@@ -228,14 +242,16 @@ impl<'a> Variants<'a> {
             let given = rest.remove(name).filter(|value| {
                 ![json!(null), json!(false), declared[name]["default"].clone()].contains(value)
             });
-            for way in self.ways() {
-                let is_wrong_place = match way {
-                    Way::Body => in_path || !declared.contains_key(name),
-                    Way::Data => !declared.contains_key(name),
-                    Way::BesideType | Way::BesideTypeInBatch | Way::BesideCalls => {
-                        name != "id" && name != "key"
-                    }
-                    Way::QueryString | Way::DataOfFlatMessage | Way::DataOfBatch => true,
+            for placement in self.placements() {
+                let is_wrong_place = match placement {
+                    Placement::Body => in_path || !declared.contains_key(name),
+                    Placement::Data => !declared.contains_key(name),
+                    Placement::BesideType
+                    | Placement::BesideTypeInBatch
+                    | Placement::BesideCalls => name != "id" && name != "key",
+                    Placement::QueryString
+                    | Placement::DataOfFlatMessage
+                    | Placement::DataOfBatch => true,
                 };
                 if !is_wrong_place {
                     continue;
@@ -246,18 +262,19 @@ impl<'a> Variants<'a> {
                 } else {
                     name
                 };
-                self.expect_rejected(way, named, (&fields, &only(json!(person(777)))))
+                self.expect_rejected(placement, named, (&fields, &only(json!(person(777)))))
                     .await;
                 if let Some(value) = given.clone().filter(|_| !in_path) {
-                    self.expect_rejected(way, name, (&rest, &only(value))).await;
+                    self.expect_rejected(placement, name, (&rest, &only(value)))
+                        .await;
                 }
             }
             // A unit's input may be any JSON.
             if declared.contains_key(name) && name != "input" {
                 let is_flag = declared[name]["type"].to_string().contains("boolean");
                 rest.extend(only(if is_flag { json!([7]) } else { json!(true) }));
-                for way in [Way::Body, Way::Data] {
-                    self.expect_rejected(way, name, (&rest, &Fields::new()))
+                for placement in [Placement::Body, Placement::Data] {
+                    self.expect_rejected(placement, name, (&rest, &Fields::new()))
                         .await;
                 }
             }
@@ -272,12 +289,14 @@ impl<'a> Variants<'a> {
             self.faults.push(format!("{name} submitted no command"));
         }
         let harmless = merged(json!({"utm_source": "newsletter"}), &fields);
-        for way in self.ways() {
+        for placement in self.placements() {
             let extra = harmless
                 .as_object()
                 .cloned()
-                .filter(|_| way != Way::Body && way != Way::Data);
-            let outcome = self.send(way, &fields, &extra.unwrap_or_default()).await;
+                .filter(|_| placement != Placement::Body && placement != Placement::Data);
+            let outcome = self
+                .send(placement, &fields, &extra.unwrap_or_default())
+                .await;
             let is_applied_once = match name {
                 // Each attempt also adds the guest to a set, which completes an interrupted first attempt.
                 "confirm_mail" => submitted::take().difference(&applied).count() == 1,
@@ -293,7 +312,7 @@ impl<'a> Variants<'a> {
                     .is_ok_and(|again| is_fresh || is_same(again, first)),
             };
             if !is_applied_once || !is_right {
-                self.faults.push(format!("{name} repeated, {way:?}, applied once: {is_applied_once}, {outcome:?} after {first}"));
+                self.faults.push(format!("{name} repeated, {placement:?}, applied once: {is_applied_once}, {outcome:?} after {first}"));
             }
         }
     }

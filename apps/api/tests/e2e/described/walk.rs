@@ -50,7 +50,7 @@ pub(super) fn with(number: u128, body: Value) -> TestRequest<'static> {
 pub(super) struct Walk<'a> {
     pub(super) grid: &'a Grid,
     pub(super) document: Document,
-    pub(super) done: BTreeSet<String>,
+    pub(super) covered: BTreeSet<String>,
     /// The token of the calling account, if any.
     pub(super) token: Option<String>,
     /// The commands whose [`Variants`] were sent.
@@ -76,8 +76,8 @@ impl<'a> Walk<'a> {
     pub(super) async fn through(grid: &'a Grid) -> Self {
         Self {
             grid,
-            document: served(grid).await,
-            done: BTreeSet::new(),
+            document: served_document(grid).await,
+            covered: BTreeSet::new(),
             token: None,
             varied: BTreeSet::new(),
             faults: Faults::default(),
@@ -88,15 +88,15 @@ impl<'a> Walk<'a> {
     pub(super) async fn request(
         &mut self,
         method: Method,
-        address: &str,
+        route: &str,
         ids: &[&str],
         test_request: TestRequest<'_>,
         expected: u16,
     ) -> Value {
         let name = method.as_str().to_lowercase();
-        let operation = self.document.0["paths"][address][&name].clone();
-        assert!(operation.is_object(), "{name} {address} is not described");
-        let what = format!("{name} {address}");
+        let operation = self.document.0["paths"][route][&name].clone();
+        assert!(operation.is_object(), "{name} {route} is not described");
+        let what = format!("{name} {route}");
         if let Some(body) = &test_request.body
             && expected < 300
         {
@@ -108,11 +108,11 @@ impl<'a> Walk<'a> {
             .as_ref()
             .is_some_and(|body| body["dry_run"] == true);
         let is_this =
-            |call: &&Call| call.is_command() && call.method == method && call.path == address;
+            |call: &&Call| call.is_command() && call.method == method && call.path == route;
         let command = CALLS.iter().find(is_this);
         let command =
             command.filter(|call| expected < 300 && !is_dry_run && self.varied.insert(call.name));
-        let mut path = filled(address, ids);
+        let mut path = fill_path(route, ids);
         path.push_str(test_request.query);
         let mut request = self.grid.http.request(method, self.grid.url(&path));
         if let Some(user) = test_request.user {
@@ -126,7 +126,7 @@ impl<'a> Walk<'a> {
         } else if let Some(call) = command {
             request = request.header("idempotency-key", format!("ключ {}", call.name));
         }
-        if address.starts_with("/admin/") {
+        if route.starts_with("/admin/") {
             request = request.bearer_auth(ADMIN_TOKEN);
         }
         if let Some(token) = &self.token {
@@ -155,13 +155,13 @@ impl<'a> Walk<'a> {
         let described = self.document.resolve(described).clone();
         if let Some(expected) = described["headers"].as_object() {
             for (name, header) in expected {
-                let is_owed = self.document.resolve(header)["required"] != false;
+                let is_required = self.document.resolve(header)["required"] != false;
                 let is_there = headers.contains_key(name);
-                assert!(is_there || !is_owed, "{what}: no header {name}");
+                assert!(is_there || !is_required, "{what}: no header {name}");
             }
         }
         if status.is_success() {
-            self.done.insert(text(&operation["operationId"]));
+            self.covered.insert(text(&operation["operationId"]));
         }
         let kind = headers["content-type"].to_str().expect("text").to_owned();
         let kind = kind.split(';').next().unwrap_or_default();
@@ -184,18 +184,18 @@ impl<'a> Walk<'a> {
         value
     }
 
-    pub(super) async fn get(&mut self, address: &str, ids: &[&str]) -> Value {
-        self.request(Method::GET, address, ids, anonymous(), 200)
+    pub(super) async fn get(&mut self, route: &str, ids: &[&str]) -> Value {
+        self.request(Method::GET, route, ids, anonymous(), 200)
             .await
     }
 
     pub(super) async fn post(
         &mut self,
-        address: &str,
+        route: &str,
         ids: &[&str],
         test_request: TestRequest<'_>,
     ) -> Value {
-        self.request(Method::POST, address, ids, test_request, 200)
+        self.request(Method::POST, route, ids, test_request, 200)
             .await
     }
 
@@ -222,16 +222,16 @@ impl<'a> Walk<'a> {
 }
 
 /// A path with its `{…}` parameters filled in.
-pub(super) fn filled(address: &str, ids: &[&str]) -> String {
+pub(super) fn fill_path(route: &str, ids: &[&str]) -> String {
     let mut ids = ids.iter();
-    let parts = address.split('/').map(|part| match part.starts_with('{') {
+    let parts = route.split('/').map(|part| match part.starts_with('{') {
         true => ids.next().copied().unwrap_or("0"),
         false => part,
     });
     parts.collect::<Vec<_>>().join("/")
 }
 
-pub(super) async fn served(grid: &Grid) -> Document {
+pub(super) async fn served_document(grid: &Grid) -> Document {
     let (status, document) = grid.get("/openapi.json").await;
     assert_eq!(status, StatusCode::OK);
     Document::read(&document.to_string())

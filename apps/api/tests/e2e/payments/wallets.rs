@@ -47,12 +47,16 @@ pub(crate) fn euros(amount: &str) -> Value {
 }
 
 /// Waits until a user's wallets satisfy the predicate, and returns them.
-pub(crate) async fn wallets_when(grid: &Grid, user: Uuid, is_so: impl Fn(&Value) -> bool) -> Value {
+pub(crate) async fn await_wallets(
+    grid: &Grid,
+    user: Uuid,
+    condition: impl Fn(&Value) -> bool,
+) -> Value {
     with_timeout("a change of the wallets", async {
         loop {
             let request = grid.call(Method::GET, "/v1/wallets", Some(user), &[], None);
             let (_, wallets) = request.await;
-            if is_so(&wallets) {
+            if condition(&wallets) {
                 return wallets;
             }
             tokio::time::sleep(Duration::from_millis(20)).await;
@@ -73,14 +77,14 @@ pub(crate) async fn choose(grid: &Grid, payment: &Value, choice: &str) {
 /// Completes a user's pending top-up on the provider's page.
 pub(crate) async fn pay(grid: &Grid, user: Uuid) {
     let has_page = |wallets: &Value| wallets["payments"][0]["url"].is_string();
-    let wallets = wallets_when(grid, user, has_page).await;
+    let wallets = await_wallets(grid, user, has_page).await;
     choose(grid, &wallets["payments"][0], "pay").await;
-    let is_there = |wallets: &Value| wallets["payments"] == json!([]);
-    wallets_when(grid, user, is_there).await;
+    let is_completed = |wallets: &Value| wallets["payments"] == json!([]);
+    await_wallets(grid, user, is_completed).await;
 }
 
 /// Tops up a user's wallet in euros.
-pub(crate) async fn pay_in(grid: &Grid, user: Uuid, amount: &str) {
+pub(crate) async fn fund_wallet(grid: &Grid, user: Uuid, amount: &str) {
     let top_up = json!({"money": euros(amount)});
     grid.post("/v1/wallets/top-up", user, top_up).await;
     pay(grid, user).await;
@@ -135,8 +139,9 @@ async fn each_call_of_a_batch_has_its_own_answer() {
     for (id, answer) in (1..).zip(answers) {
         assert_eq!(answer["id"], id);
     }
-    let has_it = |wallets: &Value| wallets["wallets"][0]["balance"]["available"] == euros("20.00");
-    wallets_when(&grid, ben, has_it).await;
+    let has_arrived =
+        |wallets: &Value| wallets["wallets"][0]["balance"]["available"] == euros("20.00");
+    await_wallets(&grid, ben, has_arrived).await;
     grid.stop().await;
 }
 
@@ -162,7 +167,7 @@ async fn disabled_features_are_reported_and_rejected_on_every_transport() {
 
     let mut client = grid.connect(anna).await;
     let call = json!({"type": "transfer", "key": "a", "data": transfer});
-    client.refused(call.clone(), "forbidden").await;
+    client.expect_error(call.clone(), "forbidden").await;
     let withdraw = json!({"type": "withdraw", "key": "b", "data": {"money": euros("1.00")}});
     let calls =
         json!([call, withdraw, {"type": "top_up", "key": "c", "data": {"money": euros("1.00")}}]);

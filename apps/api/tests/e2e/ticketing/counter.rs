@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::harness::{Grid, person, text, with_timeout};
 use crate::payments::wallets::{choose, provider};
-use crate::ticketing::orders::{hold, host, order_at};
+use crate::ticketing::orders::{await_order_stage, hold, host};
 
 /// Returns the status and the number of pages.
 async fn print(grid: &Grid, by: Uuid, path: &str) -> (u16, usize) {
@@ -34,8 +34,8 @@ async fn clerks_print_counter_sales_and_take_no_cash_beside_fiscal_receipts() {
     let held = hold(&grid, &event, buyer, &["A-2-1"]).await;
     let checkout = json!({"event_id": event, "hold_id": held["hold_id"]});
     grid.post("/v1/orders/check-out", buyer, checkout).await;
-    choose(&grid, &order_at(&grid, buyer, "open").await, "pay").await;
-    let online = order_at(&grid, buyer, "paid").await;
+    choose(&grid, &await_order_stage(&grid, buyer, "open").await, "pay").await;
+    let online = await_order_stage(&grid, buyer, "paid").await;
     let sale = |way| json!({"event_id": event, "wish": {"quantity": 2}, "way": way});
     let (_, sold) = grid.post("/v1/shows/counter", clerk, sale("cash")).await;
 

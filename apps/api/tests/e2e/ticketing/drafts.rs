@@ -51,7 +51,7 @@ async fn check(grid: &Grid, event: &str, user: Uuid, is_visible: bool) -> Vec<Cl
         let mut client = grid.connect(user).await;
         match is_visible {
             true => assert_eq!(client.request(message).await["type"], "snapshot"),
-            false => drop(client.refused(message, "not_found").await),
+            false => drop(client.expect_error(message, "not_found").await),
         }
         clients.push(client);
     }

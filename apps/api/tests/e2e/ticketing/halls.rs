@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use spacegrid_client::{Code, Error, Event, Gateways, Snapshot, Topic};
 use uuid::Uuid;
 
-use crate::accounts::mock_services::once;
+use crate::accounts::mock_services::poll_until;
 use crate::harness::{Client, Grid, event_body, in_hours, person, text, with_timeout};
 use crate::payments::wallets::euros;
 use crate::ticketing::orders::host;
@@ -22,7 +22,7 @@ struct TestEvent<'a> {
 impl<'a> TestEvent<'a> {
     /// The default event, with these fields overridden.
     async fn with(grid: &'a Grid, fields: Value) -> Self {
-        let body = joined(event_body(60), fields);
+        let body = merged(event_body(60), fields);
         let (status, made) = grid.post("/v1/events", host(), body).await;
         assert_eq!(status, StatusCode::CREATED, "{made}");
         let id = text(&made["event_id"]);
@@ -32,7 +32,7 @@ impl<'a> TestEvent<'a> {
     /// The reply to a call about this event, or its rejection.
     async fn call(&self, by: Uuid, name: &str, data: Value) -> Value {
         let call = app_api::CALLS.named(name).expect("in the table");
-        let data = joined(json!({"event_id": self.id}), data);
+        let data = merged(json!({"event_id": self.id}), data);
         let url = self.grid.url(call.path);
         let request = self.grid.http.request(call.method.clone(), url);
         let request = match call.is_command() {
@@ -44,7 +44,7 @@ impl<'a> TestEvent<'a> {
         answer.json().await.expect("JSON")
     }
 
-    async fn done(&self, name: &str, data: Value) -> Value {
+    async fn call_ok(&self, name: &str, data: Value) -> Value {
         let answer = self.call(host(), name, data).await;
         assert!(answer["code"].is_null(), "{name}: {answer}");
         answer
@@ -69,7 +69,7 @@ impl<'a> TestEvent<'a> {
 
     async fn add_row(&self, section: &str, row: Value) {
         let add = json!([{"name": section, "price": "50.00", "rows": [row]}]);
-        self.done("edit_hall", json!({ "add": add })).await;
+        self.call_ok("edit_hall", json!({ "add": add })).await;
     }
 
     /// Every seat's state as the grid has it.
@@ -85,9 +85,12 @@ impl<'a> TestEvent<'a> {
         all
     }
 
-    async fn watch(&self, past: Value) -> Watcher {
+    async fn watch(&self, resume_fields: Value) -> Watcher {
         let mut client = self.grid.connect(person(50)).await;
-        let subscribe = joined(json!({"type": "subscribe", "event_id": self.id}), past);
+        let subscribe = merged(
+            json!({"type": "subscribe", "event_id": self.id}),
+            resume_fields,
+        );
         client.send_text(&subscribe.to_string()).await;
         Watcher {
             client,
@@ -105,7 +108,7 @@ struct Watcher {
 }
 
 impl Watcher {
-    async fn take(&mut self, night: &TestEvent<'_>) {
+    async fn apply_next(&mut self, event: &TestEvent<'_>) {
         let message = self.client.expect().await;
         if message["type"] == "seats_changed" {
             for seat in list(&message["data"]["seats"]) {
@@ -114,7 +117,7 @@ impl Watcher {
                 *known.unwrap_or_else(|| panic!("no snapshot had {seat}")) = state;
             }
         } else if message["type"] == "snapshot" {
-            let layout = night.get("/layout").await;
+            let layout = event.get("/layout").await;
             let received = list(&message["data"]["sections"]);
             for (section, received) in list(&layout["sections"]).iter().zip(received) {
                 let labels = labels(section).into_iter();
@@ -126,15 +129,15 @@ impl Watcher {
     }
 
     /// Applies updates until the seat map matches the grid's.
-    async fn follows(&mut self, night: &TestEvent<'_>) {
-        let seats = night.seats().await;
+    async fn catch_up(&mut self, event: &TestEvent<'_>) {
+        let seats = event.seats().await;
         while self.seats != seats {
-            self.take(night).await;
+            self.apply_next(event).await;
         }
     }
 }
 
-fn joined(mut object: Value, more: Value) -> Value {
+fn merged(mut object: Value, more: Value) -> Value {
     if let (Some(fields), Value::Object(more)) = (object.as_object_mut(), more) {
         fields.extend(more);
     }
@@ -170,43 +173,43 @@ async fn a_hall_is_sold_with_the_labels_of_its_plan() {
         {"name": "Pit", "price": "20.00", "standing": true, "capacity": 30},
         {"name": "Side-Box", "price": "90.00", "rows": [{"name": "T-1", "seats": ["a-1", "b"], "table": true}]},
     ]);
-    let night = TestEvent::with(&grid, json!({ "sections": sections })).await;
-    let layout = night.get("/layout").await;
+    let event = TestEvent::with(&grid, json!({ "sections": sections })).await;
+    let layout = event.get("/layout").await;
     assert_eq!(layout["sections"][0], stalls);
     let standing = json!([{"name": "GA", "seats": 30, "standing": true}]);
     assert_eq!(layout["sections"][1]["rows"], standing);
-    assert_eq!(night.get("/seats/Stalls").await["states"], "haaaaaaaaa");
-    assert_eq!(night.get("").await["show"]["not_for_sale"], 1);
+    assert_eq!(event.get("/seats/Stalls").await["states"], "haaaaaaaaa");
+    assert_eq!(event.get("").await["show"]["not_for_sale"], 1);
 
-    let kept = night.hold(1, json!({"seats": ["Stalls-A-1"]})).await;
-    assert_eq!(kept["code"], "seat_taken", "{kept}");
-    let three = night.hold(1, json!({"quantity": 3})).await;
+    let held_back = event.hold(1, json!({"seats": ["Stalls-A-1"]})).await;
+    assert_eq!(held_back["code"], "seat_taken", "{held_back}");
+    let three = event.hold(1, json!({"quantity": 3})).await;
     let beyond_the_aisle = json!(["Stalls-A-4", "Stalls-A-5", "Stalls-A-6"]);
     assert_eq!(three["seats"], beyond_the_aisle);
     assert_eq!(three["total"], euros("135.00"));
-    let pair = night
+    let pair = event
         .hold(2, json!({"quantity": 2, "wheelchairs": 1}))
         .await;
     assert_eq!(pair["seats"], json!(["Stalls-B-1", "Stalls-B-2"]));
     let crowd = json!({"quantity": 8, "price": euros("20.00")});
-    assert_eq!(night.hold(3, crowd).await["total"], euros("160.00"));
+    assert_eq!(event.hold(3, crowd).await["total"], euros("160.00"));
 
     let table = ["Side-Box-T\u{2010}1-a\u{2010}1", "Side-Box-T\u{2010}1-b"];
-    let half = night.hold(4, json!({"seats": [table[1]]})).await;
+    let half = event.hold(4, json!({"seats": [table[1]]})).await;
     assert_eq!(half["code"], "whole_table", "{half}");
     let mut rust = rust_client(&grid).await;
-    let event_id = night.id.parse().expect("an id");
+    let event_id = event.id.parse().expect("an id");
     let refused = rust.hold_seats(event_id, &table[1..], None).await;
     assert!(
         matches!(&refused, Err(Error::Refused { code: Code::Other, detail, .. }) if *detail == half["data"]),
         "{refused:?}"
     );
     let typed = json!({"seats": ["Side-Box-T-1-a-1", "Side-Box-T-1-b"]});
-    assert_eq!(night.hold(4, typed).await["seats"], json!(table));
+    assert_eq!(event.hold(4, typed).await["seats"], json!(table));
 
     let row = json!({"name": "1", "seats": 2, "held_back": ["3"]});
     let wrong = json!({"sections": [{"name": "A", "price": "1.00", "rows": [row]}]});
-    let wrong = joined(event_body(60), wrong);
+    let wrong = merged(event_body(60), wrong);
     let (status, refused) = grid.post("/v1/events", host(), wrong).await;
     assert_eq!(status, StatusCode::BAD_REQUEST);
     assert!(text(&refused["detail"]).contains("`held_back` names `3`"));
@@ -223,25 +226,25 @@ async fn rust_client(grid: &Grid) -> spacegrid_client::Client {
 #[tokio::test]
 async fn layouts_and_watchers_follow_a_hall_that_is_edited() {
     let grid = Grid::start().await;
-    let night = TestEvent::with(&grid, json!({})).await;
-    assert_eq!(night.get("/layout").await["version"], 0);
-    let mut watcher = night.watch(json!({})).await;
-    watcher.follows(&night).await;
+    let event = TestEvent::with(&grid, json!({})).await;
+    assert_eq!(event.get("/layout").await["version"], 0);
+    let mut watcher = event.watch(json!({})).await;
+    watcher.catch_up(&event).await;
     let (before, first) = (watcher.seats.clone(), watcher.snapshots[0].clone());
     let mut rust = rust_client(&grid).await;
-    let topic = Topic::Event(night.id.parse().expect("an id"));
+    let topic = Topic::Event(event.id.parse().expect("an id"));
     rust.subscribe(topic, None).await.expect("open");
-    let sold = night.hold(1, json!({"seats": ["A-1-1"]})).await;
-    night.confirm(1, &sold).await;
+    let sold = event.hold(1, json!({"seats": ["A-1-1"]})).await;
+    event.confirm(1, &sold).await;
 
     let row = json!({"name": "3", "seats": 4, "held_back": ["4"]});
-    night.add_row("A", row.clone()).await;
-    night.hold(2, json!({"seats": ["A-3-1", "B-1-a"]})).await;
-    let crowd = join_all((0..20).map(|_| night.get("/layout?version=1"))).await;
+    event.add_row("A", row.clone()).await;
+    event.hold(2, json!({"seats": ["A-3-1", "B-1-a"]})).await;
+    let crowd = join_all((0..20).map(|_| event.get("/layout?version=1"))).await;
     assert!(crowd.iter().all(|got| got["sections"][0]["rows"][2] == row));
-    assert_eq!(night.get("/layout?version=2").await["code"], "not_found");
-    assert_eq!(night.get("/layout?version=x").await["code"], "bad_request");
-    watcher.follows(&night).await;
+    assert_eq!(event.get("/layout?version=2").await["code"], "not_found");
+    assert_eq!(event.get("/layout?version=x").await["code"], "bad_request");
+    watcher.catch_up(&event).await;
     assert_eq!((watcher.seats["A-3-4"], watcher.snapshots.len()), ('h', 2));
     loop {
         let update = with_timeout("an update", rust.next_update()).await;
@@ -253,36 +256,38 @@ async fn layouts_and_watchers_follow_a_hall_that_is_edited() {
     }
 
     let out = json!({"section": "A", "row": "1", "seats": ["1", "2"], "seat_use": "taken_out"});
-    let effect = night.done("edit_hall", json!({"changes": [out]})).await;
+    let effect = event.call_ok("edit_hall", json!({"changes": [out]})).await;
     assert_eq!(
         (&effect["taken_out"], &effect["tickets"]),
         (&json!(2), &json!(1))
     );
-    once("the buyer is moved", async || {
-        let office = night.done("event_office", json!({})).await;
+    poll_until("the buyer is moved", async || {
+        let office = event.call_ok("event_office", json!({})).await;
         (office["is_clearing"] != true).then_some(())
     })
     .await;
-    watcher.follows(&night).await;
+    watcher.catch_up(&event).await;
     let tickets = watcher.seats.values().filter(|state| **state == 's');
     assert_eq!((watcher.seats["A-1-1"], tickets.count()), ('h', 1));
     assert_eq!(watcher.snapshots.len(), 2, "states need no snapshot");
 
     let dearer = json!({"section": "B", "price": euros("25.00")});
-    night.done("edit_hall", json!({"changes": [dearer]})).await;
+    event
+        .call_ok("edit_hall", json!({"changes": [dearer]}))
+        .await;
     while watcher.snapshots.len() < 3 {
-        watcher.take(&night).await;
+        watcher.apply_next(&event).await;
     }
     let received = &watcher.snapshots[2]["data"]["sections"][1];
     assert_eq!(received["price"], euros("25.00"));
-    night.add_row("C", json!({"name": "1", "seats": 2})).await;
-    assert_eq!(night.get("/seats/C").await["states"], "aa");
-    assert_eq!(night.get("/layout").await["version"], 4);
-    let mut back = night
+    event.add_row("C", json!({"name": "1", "seats": 2})).await;
+    assert_eq!(event.get("/seats/C").await["states"], "aa");
+    assert_eq!(event.get("/layout").await["version"], 4);
+    let mut resumed = event
         .watch(json!({"from": first["cursor"], "epoch": first["epoch"]}))
         .await;
-    back.seats = before;
-    back.follows(&night).await;
+    resumed.seats = before;
+    resumed.catch_up(&event).await;
 
     // This event has had no subscriber at this gateway, so the replay must come from the grid.
     let other = TestEvent::with(&grid, json!({})).await;
@@ -292,9 +297,9 @@ async fn layouts_and_watchers_follow_a_hall_that_is_edited() {
     let before = other.seats().await;
     other.add_row("A", row).await;
     other.hold(2, json!({"seats": ["A-3-1"]})).await;
-    let mut back = other.watch(json!({ "from": cursor })).await;
-    back.seats = before;
-    back.follows(&other).await;
+    let mut resumed = other.watch(json!({ "from": cursor })).await;
+    resumed.seats = before;
+    resumed.catch_up(&other).await;
     grid.stop().await;
 }
 
@@ -305,27 +310,27 @@ async fn a_buyer_pays_only_the_price_that_they_were_shown() {
         "groups": [{"name": "Children", "off": {"percent": 50}}],
         "codes": [{"code": "Friends", "off": {"amount": euros("5.00")}, "seats_max": 2}],
     });
-    let night = TestEvent::with(&grid, offers).await;
-    let early = night.hold(1, json!({"seats": ["A-1-1", "A-1-2"]})).await;
-    let version = night.done("show", json!({})).await["version"].clone();
+    let event = TestEvent::with(&grid, offers).await;
+    let early = event.hold(1, json!({"seats": ["A-1-1", "A-1-2"]})).await;
+    let version = event.call_ok("show", json!({})).await["version"].clone();
     let dearer = json!([{"section": "A", "price": euros("60.00")}]);
     let edit = json!({"version": version, "changes": dearer});
-    let effect = night.done("edit_hall", edit).await;
+    let effect = event.call_ok("edit_hall", edit).await;
     let second = json!({"version": version, "name": "Another"});
-    let second = night.call(host(), "edit_event", second).await;
+    let second = event.call(host(), "edit_event", second).await;
     assert_eq!(second["code"], "edited_meanwhile", "{second}");
     assert_eq!(second["data"]["version"], effect["version"]);
 
     let shown = json!({"seats": ["A-1-3"], "total": euros("50.00")});
-    let refused = night.hold(2, shown).await;
+    let refused = event.hold(2, shown).await;
     assert_eq!(refused["code"], "price_changed", "{refused}");
     assert_eq!(refused["data"]["total"], euros("60.00"));
     let coded = |seats: &[&str], code: &str| json!({"seats": seats, "code": code});
-    let unknown = night.hold(2, coded(&["A-1-3"], "foes")).await;
+    let unknown = event.hold(2, coded(&["A-1-3"], "foes")).await;
     assert_eq!(unknown["code"], "code_unknown", "{unknown}");
-    let friend = night.hold(2, coded(&["A-1-3"], " friends ")).await;
+    let friend = event.hold(2, coded(&["A-1-3"], " friends ")).await;
     assert_eq!(friend["total"], euros("55.00"), "{friend}");
-    let more = night.hold(3, coded(&["A-1-4", "A-1-5"], "FRIENDS")).await;
+    let more = event.hold(3, coded(&["A-1-4", "A-1-5"], "FRIENDS")).await;
     assert_eq!(
         (&more["code"], &more["data"]["left"]),
         (&json!("code_used_up"), &json!(1))
@@ -333,21 +338,21 @@ async fn a_buyer_pays_only_the_price_that_they_were_shown() {
 
     let child =
         json!({"hold_id": early["hold_id"], "groups": [{"seat": "A-1-2", "group": "Children"}]});
-    let chosen = night.call(person(1), "choose_prices", child).await;
+    let chosen = event.call(person(1), "choose_prices", child).await;
     assert_eq!(chosen["total"], euros("75.00"), "{chosen}");
-    night.done("edit_event", json!({"sale": "close"})).await;
-    let late = night.hold(4, json!({"quantity": 1})).await;
+    event.call_ok("edit_event", json!({"sale": "close"})).await;
+    let late = event.hold(4, json!({"quantity": 1})).await;
     assert_eq!(late["code"], "on_sale_closed", "{late}");
     assert!(late["data"]["off_sale_at"].is_string(), "{late}");
-    let sold = night.confirm(1, &chosen).await;
+    let sold = event.confirm(1, &chosen).await;
     let prices = list(&sold["tickets"])
         .iter()
         .map(|one| one["price"].clone());
     assert_eq!(prices.collect::<Vec<_>>(), [euros("50.00"), euros("25.00")]);
 
     let next = json!({"starts_at": in_hours(72)});
-    let next = night.done("add_date", next).await;
-    assert_eq!(next["about"]["series_id"], night.id.as_str());
+    let next = event.call_ok("add_date", next).await;
+    assert_eq!(next["about"]["series_id"], event.id.as_str());
     let id = text(&next["event_id"]);
     let next = TestEvent { grid: &grid, id };
     let more = next.hold(3, coded(&["A-1-1", "A-1-2"], "friends")).await;
@@ -356,12 +361,12 @@ async fn a_buyer_pays_only_the_price_that_they_were_shown() {
         "both dates share the limit: {more}"
     );
     let third = json!({"starts_at": in_hours(96), "draft": true});
-    let id = text(&next.done("add_date", third).await["event_id"]);
+    let id = text(&next.call_ok("add_date", third).await["event_id"]);
     let third = TestEvent { grid: &grid, id };
     assert_eq!(third.get("").await["code"], "not_found");
     let unpublished = third.hold(3, coded(&["A-1-1"], "friends")).await;
     assert_eq!(unpublished["code"], "not_published", "{unpublished}");
-    third.done("edit_event", json!({"draft": false})).await;
+    third.call_ok("edit_event", json!({"draft": false})).await;
     let held = third.hold(3, json!({"seats": ["A-1-1"]})).await;
     let choice = json!({"hold_id": held["hold_id"], "code": "friends"});
     let chosen = third.call(person(3), "choose_prices", choice).await;
@@ -388,13 +393,13 @@ async fn an_added_or_moved_date_keeps_the_local_time_of_its_end() {
         "time_zone": "Europe/Berlin", "starts_at": "2036-10-18T22:00:00+02:00",
         "about": {"ends_at": "2036-10-19T05:00:00+02:00"},
     });
-    let night = TestEvent::with(&grid, fields).await;
+    let event = TestEvent::with(&grid, fields).await;
     let date = json!({"starts_at": "2036-10-25T22:00:00+02:00"});
-    let added = night.done("add_date", date).await;
+    let added = event.call_ok("add_date", date).await;
     assert_eq!(added["about"]["ends_at"], "2036-10-26T04:00:00.000Z");
     let date = json!({"starts_at": "2036-03-29T22:00:00+01:00"});
-    night.done("move_event", date).await;
-    let moved = night.done("show", json!({})).await;
+    event.call_ok("move_event", date).await;
+    let moved = event.call_ok("show", json!({})).await;
     assert_eq!(moved["about"]["ends_at"], "2036-03-30T03:00:00.000Z");
     grid.stop().await;
 }
@@ -404,11 +409,11 @@ async fn staff_have_only_the_rights_that_they_were_granted() {
     let grid = Grid::start().await;
     let row = json!({"name": "1", "seats": 4, "held_back": true});
     let hall = json!({"sections": [{"name": "A", "price": "30.00", "rows": [row]}]});
-    let night = TestEvent::with(&grid, hall).await;
+    let event = TestEvent::with(&grid, hall).await;
     let (clerk, editor) = (person(7), person(8));
     let staff =
         json!({"staff": [{"user": clerk, "may": ["counter"]}, {"user": editor, "may": ["edit"]}]});
-    night.done("edit_event", staff).await;
+    event.call_ok("edit_event", staff).await;
     let sell = json!({"wish": {"seats": ["A-1-1"]}, "way": "cash", "buyer": person(1)});
     for (who, name, data) in [
         (editor, "sell_at_counter", sell.clone()),
@@ -419,20 +424,20 @@ async fn staff_have_only_the_rights_that_they_were_granted() {
         (clerk, "set_returns", json!({"steps": []})),
         (clerk, "add_date", json!({"starts_at": in_hours(72)})),
     ] {
-        let refused = night.call(who, name, data).await;
+        let refused = event.call(who, name, data).await;
         assert_eq!(refused["code"], "forbidden", "{name}: {refused}");
     }
-    let sold = night.call(clerk, "sell_at_counter", sell.clone()).await;
+    let sold = event.call(clerk, "sell_at_counter", sell.clone()).await;
     assert_eq!(sold["total"], euros("30.00"), "{sold}");
     let own = grid.call(Method::GET, "/v1/me/tickets", Some(person(1)), &[], None);
     assert_eq!(own.await.1["items"][0]["seat"], "A-1-1");
     let release = json!({"changes": [{"section": "A", "count": 1, "seat_use": "on_sale"}]});
-    let released = night.call(editor, "edit_hall", release).await;
+    let released = event.call(editor, "edit_hall", release).await;
     assert_eq!(released["released"], 1, "{released}");
-    assert_eq!(night.get("/seats/A").await["states"], "shha");
+    assert_eq!(event.get("/seats/A").await["states"], "shha");
 
-    night.done("edit_event", json!({"staff": []})).await;
-    let gone = night.call(clerk, "sell_at_counter", sell).await;
+    event.call_ok("edit_event", json!({"staff": []})).await;
+    let gone = event.call(clerk, "sell_at_counter", sell).await;
     assert_eq!(gone["code"], "forbidden", "{gone}");
     grid.stop().await;
 }

@@ -24,7 +24,7 @@ async fn seats_are_held_confirmed_and_released_over_a_websocket() {
         json!({"amount": "100.00", "currency": "EUR"})
     );
     let taken = ben
-        .refused(hold(&event, &["A-1-2", "A-1-3"]), "seat_taken")
+        .expect_error(hold(&event, &["A-1-2", "A-1-3"]), "seat_taken")
         .await;
     assert_eq!(taken["detail"]["seats"], json!(["A-1-2"]));
 
@@ -50,10 +50,10 @@ async fn seats_are_held_confirmed_and_released_over_a_websocket() {
     assert_eq!(ben.data(release).await["released"], 3);
     let many = json!({"type": "hold_seats", "event_id": event, "quantity": 9,
                       "best_available": true});
-    ben.refused(many, "too_many_seats").await;
+    ben.expect_error(many, "too_many_seats").await;
     let wide = json!({"type": "hold_seats", "event_id": event, "section": "B", "quantity": 6,
                       "best_available": true});
-    ben.refused(wide, "not_enough_seats").await;
+    ben.expect_error(wide, "not_enough_seats").await;
     grid.stop().await;
 }
 

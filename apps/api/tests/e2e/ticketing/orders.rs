@@ -22,7 +22,7 @@ pub(crate) async fn hold(grid: &Grid, event: &str, buyer: Uuid, seats: &[&str]) 
 }
 
 /// Waits until a user's newest order reaches a stage, and returns it.
-pub(crate) async fn order_at(grid: &Grid, buyer: Uuid, stage: &str) -> Value {
+pub(crate) async fn await_order_stage(grid: &Grid, buyer: Uuid, stage: &str) -> Value {
     with_timeout(stage, async {
         loop {
             let request = grid.call(Method::GET, "/v1/orders", Some(buyer), &[], None);
@@ -45,9 +45,9 @@ pub(crate) async fn buy(grid: &Grid, event: &str, buyer: Uuid, seats: &[&str]) -
         (StatusCode::OK, &json!("opening")),
         "{order}"
     );
-    let order = order_at(grid, buyer, "open").await;
+    let order = await_order_stage(grid, buyer, "open").await;
     choose(grid, &order, "pay").await;
-    order_at(grid, buyer, "paid").await
+    await_order_stage(grid, buyer, "paid").await
 }
 
 #[tokio::test]
@@ -125,7 +125,7 @@ async fn a_ticket_is_paid_for_checked_in_transferred_and_returned() {
     );
     with_timeout("the money is back", async {
         loop {
-            let order = order_at(&grid, anna, "paid").await;
+            let order = await_order_stage(&grid, anna, "paid").await;
             if order["refunds"][0]["stage"] == "sent" {
                 return assert_eq!(order["refunds"][0]["money"]["amount"], "40.00");
             }
@@ -147,9 +147,9 @@ async fn after_a_declined_payment_another_card_may_be_tried_and_a_cancelled_even
     for _ in 0..2 {
         grid.post("/v1/orders/check-out", anna, checkout.clone())
             .await;
-        let order = order_at(&grid, anna, "open").await;
+        let order = await_order_stage(&grid, anna, "open").await;
         choose(&grid, &order, "decline").await;
-        order_at(&grid, anna, "declined").await;
+        await_order_stage(&grid, anna, "declined").await;
     }
     let mut leave = checkout;
     leave["seats"] = json!(["A-1-1"]);
@@ -163,7 +163,7 @@ async fn after_a_declined_payment_another_card_may_be_tried_and_a_cancelled_even
     );
     grid.post("/v1/sales/cancel", host(), cancel).await;
     with_timeout("his money is back", async {
-        while order_at(&grid, ben, "paid").await["refunds"][0]["stage"] != "sent" {}
+        while await_order_stage(&grid, ben, "paid").await["refunds"][0]["stage"] != "sent" {}
     })
     .await;
     let book = grid.http.get(format!("{}/book", provider.url)).send().await;

@@ -13,7 +13,7 @@ use crate::ticketing::orders::{hold, host};
 pub(crate) const PASS_TYPE: &str = "pass.example.tickets";
 
 /// The settings of an operator's Apple account, with a self-signed certificate.
-pub(crate) fn account(folder: &std::path::Path) -> ApplePassSettings {
+pub(crate) fn apple_settings(folder: &std::path::Path) -> ApplePassSettings {
     let key = include_str!("../keys/rsa-one.pem");
     let pair = rcgen::KeyPair::from_pem(key).expect("a key");
     let certificate = rcgen::CertificateParams::new(Vec::new()).expect("plain");
@@ -33,7 +33,7 @@ pub(crate) fn account(folder: &std::path::Path) -> ApplePassSettings {
 }
 
 /// The description in a pass, which is not compressed.
-pub(crate) async fn described(response: reqwest::Response) -> Value {
+pub(crate) async fn pass_json(response: reqwest::Response) -> Value {
     assert_eq!(response.status(), StatusCode::OK);
     let pass = response.bytes().await.expect("a package");
     let pass = String::from_utf8_lossy(&pass);
@@ -49,7 +49,7 @@ async fn a_phone_is_notified_of_a_rescheduled_event_and_gets_the_updated_pass() 
     let folder = tempfile::tempdir().expect("temporary");
     let grid = Grid::with(|settings| {
         settings.public_url = Some("https://tickets.example".to_owned());
-        settings.passes.apple = Some(account(folder.path()));
+        settings.passes.apple = Some(apple_settings(folder.path()));
     })
     .await;
     let (event, anna) = (grid.event(60).await, person(1));
@@ -64,25 +64,32 @@ async fn a_phone_is_notified_of_a_rescheduled_event_and_gets_the_updated_pass() 
 
     let page = grid.url(&format!("/v1/me/tickets/{ticket}/pkpass"));
     let request = grid.http.get(page).header("x-user-id", anna.to_string());
-    let pass = described(request.send().await.expect("an answer")).await;
+    let pass = pass_json(request.send().await.expect("an answer")).await;
     assert_eq!(pass["webServiceURL"], "https://tickets.example/passes");
     let (serial, token) = (
         text(&pass["serialNumber"]),
         text(&pass["authenticationToken"]),
     );
-    let shown = format!("ApplePass {token}");
+    let auth = format!("ApplePass {token}");
     let registrations = format!("/passes/v1/devices/her-phone/registrations/{PASS_TYPE}");
     let registration = format!("{registrations}/{serial}");
-    let keep = async |login: &str| {
+    let register = async |login: &str| {
         let body = Some(json!({"pushToken": "0123abcd"}));
         let login = [("authorization", login)];
         grid.call(Method::POST, &registration, None, &login, body)
             .await
             .0
     };
-    assert_eq!(keep("ApplePass another").await, StatusCode::UNAUTHORIZED);
-    assert_eq!(keep(&shown).await, StatusCode::CREATED);
-    assert_eq!(keep(&shown).await, StatusCode::OK, "it knows that already");
+    assert_eq!(
+        register("ApplePass another").await,
+        StatusCode::UNAUTHORIZED
+    );
+    assert_eq!(register(&auth).await, StatusCode::CREATED);
+    assert_eq!(
+        register(&auth).await,
+        StatusCode::OK,
+        "it knows that already"
+    );
     let (_, all) = grid.get(&registrations).await;
     assert_eq!(all["serialNumbers"], json!([serial]), "the first time");
     let since = |received: &Value| {
@@ -115,12 +122,12 @@ async fn a_phone_is_notified_of_a_rescheduled_event_and_gets_the_updated_pass() 
     assert_eq!(grid.get(&since(&changed)).await.0, StatusCode::NO_CONTENT);
 
     let latest = grid.url(&format!("/passes/v1/passes/{PASS_TYPE}/{serial}"));
-    let request = grid.http.get(latest).header("authorization", &shown);
-    let now = described(request.send().await.expect("an answer")).await;
+    let request = grid.http.get(latest).header("authorization", &auth);
+    let now = pass_json(request.send().await.expect("an answer")).await;
     assert!(now.to_string().contains("Town hall, New York"), "{now}");
     assert_eq!(now["barcodes"], pass["barcodes"], "the same ticket");
 
-    let login = [("authorization", shown.as_str())];
+    let login = [("authorization", auth.as_str())];
     let dropped = grid.call(Method::DELETE, &registration, None, &login, None);
     assert_eq!(dropped.await.0, StatusCode::OK);
     assert!(devices().await.is_empty());

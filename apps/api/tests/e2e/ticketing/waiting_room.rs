@@ -42,7 +42,7 @@ async fn a_buyer_waits_is_admitted_and_buys_with_the_pass() {
     let event = open_room(&grid, json!({"rate_per_minute": 60_000})).await;
     let mut anna = grid.connect(person(1)).await;
     let mut ben = grid.connect(person(2)).await;
-    ben.refused(hold(&event, None), "waiting_room_required")
+    ben.expect_error(hold(&event, None), "waiting_room_required")
         .await;
 
     let join = json!({"type": "join_queue", "event_id": event});
@@ -56,11 +56,11 @@ async fn a_buyer_waits_is_admitted_and_buys_with_the_pass() {
 
     // A hold is rejected without a pass, and with another user's pass.
     let refused = anna
-        .refused(hold(&event, None), "waiting_room_required")
+        .expect_error(hold(&event, None), "waiting_room_required")
         .await;
     assert_eq!(refused["detail"]["reason"], "no_pass");
     let refused = ben
-        .refused(hold(&event, Some(pass)), "waiting_room_required")
+        .expect_error(hold(&event, Some(pass)), "waiting_room_required")
         .await;
     assert_eq!(refused["detail"]["reason"], "pass_invalid");
     let held = anna.data(hold(&event, Some(pass))).await;
@@ -71,7 +71,7 @@ async fn a_buyer_waits_is_admitted_and_buys_with_the_pass() {
     assert_eq!(received["data"]["state"], "bought");
     // The signature is still valid, but the partition knows that the pass was used.
     let refused = anna
-        .refused(hold(&event, Some(pass)), "waiting_room_required")
+        .expect_error(hold(&event, Some(pass)), "waiting_room_required")
         .await;
     assert_eq!(refused["detail"]["reason"], "not_admitted");
     grid.stop().await;

@@ -143,7 +143,7 @@ async fn a_watcher_ahead_of_the_gateway_is_never_rewound() {
         let from = format!("{partition}:{}:4294967295", index + ahead);
         json!({"type": "subscribe", "auction_id": auction, "from": from, "epoch": epoch})
     };
-    let refused = watcher.refused(resume(1_000), "unavailable").await;
+    let refused = watcher.expect_error(resume(1_000), "unavailable").await;
     assert!(
         refused["detail"]["retry_after_ms"].as_u64() > Some(0),
         "{refused}"
@@ -175,13 +175,13 @@ async fn a_watcher_ahead_of_the_gateway_is_never_rewound() {
     grid.stop().await;
 }
 
-fn apply(board: &mut BTreeMap<String, String>, update: &Value) {
+fn apply(seat_map: &mut BTreeMap<String, String>, update: &Value) {
     for change in update["data"]["seats"].as_array().expect("seats") {
         let (seat, state) = (text(&change[0]), text(&change[1]));
         if state == "available" {
-            board.remove(&seat);
+            seat_map.remove(&seat);
         } else {
-            board.insert(seat, state);
+            seat_map.insert(seat, state);
         }
     }
 }
@@ -203,12 +203,12 @@ async fn seat_updates_add_up_to_the_current_state_across_a_reconnect() {
     };
     let first = hold("A-1-1").await;
     hold("A-1-2").await;
-    let mut board = BTreeMap::new();
+    let mut seat_map = BTreeMap::new();
     let mut cursor = String::new();
-    while board.len() < 2 {
+    while seat_map.len() < 2 {
         let update = watcher.expect_type("seats_changed").await;
         cursor = text(&update["cursor"]);
-        apply(&mut board, &update);
+        apply(&mut seat_map, &update);
     }
     drop(watcher);
     hold("B-1-a").await;
@@ -223,9 +223,9 @@ async fn seat_updates_add_up_to_the_current_state_across_a_reconnect() {
         ("A-1-2".to_owned(), "held".to_owned()),
         ("B-1-a".to_owned(), "held".to_owned()),
     ]);
-    while board != expected {
+    while seat_map != expected {
         let update = watcher.expect_type("seats_changed").await;
-        apply(&mut board, &update);
+        apply(&mut seat_map, &update);
         let sections = update["data"]["sections"].as_array().expect("sections");
         assert!(!sections.is_empty());
     }
@@ -252,7 +252,7 @@ async fn subscriptions_of_one_connection_are_bounded() {
     let two = grid.open_auction(person(9)).await;
     let mut watcher = grid.connect(person(3)).await;
     assert_eq!(watcher.request(subscribe(&one)).await["type"], "snapshot");
-    watcher.refused(subscribe(&two), "bad_request").await;
+    watcher.expect_error(subscribe(&two), "bad_request").await;
     watcher
         .data(json!({"type": "unsubscribe", "auction_id": one}))
         .await;
@@ -290,14 +290,17 @@ async fn a_goodbye_has_the_cursors_to_resume_from() {
     let resume = &goodbye["data"]["resume"][0];
     assert_eq!(text(&resume["auction_id"]), auction, "{goodbye}");
     // The cursor is never behind the client's. Entries without events may have followed.
-    let place = |cursor: &str| {
+    let position = |cursor: &str| {
         let parts: Vec<u64> = cursor
             .split(':')
             .map(|part| part.parse().expect("a number"))
             .collect();
         (parts[1], parts[2])
     };
-    assert!(place(&text(&resume["from"])) >= place(&cursor), "{goodbye}");
+    assert!(
+        position(&text(&resume["from"])) >= position(&cursor),
+        "{goodbye}"
+    );
     stopping.await.expect("stopped");
     grid.stop().await;
 }

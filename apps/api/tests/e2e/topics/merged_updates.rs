@@ -112,7 +112,7 @@ async fn seat_updates_arrive_at_the_requested_pace() {
     let mut watcher = grid.connect(person(3)).await;
     let subscribe =
         |per_s: f64| json!({"type": "subscribe", "event_id": event, "updates_per_s": per_s});
-    watcher.refused(subscribe(0.1), "bad_request").await;
+    watcher.expect_error(subscribe(0.1), "bad_request").await;
     // The rate is capped at the gateway's own update rate.
     assert_eq!(
         watcher.request(subscribe(100.0)).await["updates_per_s"],

@@ -4,7 +4,7 @@ use grid_config::{VideoOrigins, VideoSettings};
 use serde_json::{Value, json};
 
 use super::{ANN, HOST, MANAGER, Scenario, party};
-use crate::accounts::mock_services::{By, once};
+use crate::accounts::mock_services::{By, poll_until};
 use crate::harness::{in_hours, text};
 use crate::payments::wallets::euros;
 
@@ -51,8 +51,11 @@ impl Scenario<'_> {
             let bid = json!({"lot": 1, "amount": euros(amount), "step": seen});
             assert_eq!(self.request(ann, "bid_live", bid).await["outcome"], outcome);
         }
-        let early = self.about(json!({"action": "sell", "step": seen}));
-        let stale = self.post.call(By::Number(HOST), "run_ring", early).await;
+        let early = self.with_sale_id(json!({"action": "sell", "step": seen}));
+        let stale = self
+            .services
+            .call(By::UserId(HOST), "run_ring", early)
+            .await;
         let step = self.request(ann, "rings", json!({})).await["rings"][0]["step"].take();
         assert_eq!(stale["code"], "stale_step", "{stale}");
         assert_eq!(stale["data"]["step"], step, "{stale}");
@@ -80,7 +83,7 @@ impl Scenario<'_> {
         self.mail(ANN, "entered a written bid", "/catalogue/SALE?lot=2")
             .await;
         self.clerk(json!({"action": "open"})).await;
-        let (_watcher, before) = self.watching(self.ben, self.topic()).await;
+        let (_watcher, before) = self.connect_and_send(self.ben, self.topic()).await;
         let drawn = self
             .clerk(json!({"action": "floor_bid", "amount": euros("480.00")}))
             .await;
@@ -91,8 +94,8 @@ impl Scenario<'_> {
         let mut resumption = self.topic();
         (resumption["from"], resumption["epoch"]) =
             (before["cursor"].clone(), before["epoch"].clone());
-        Box::pin(once("the gateway has the undo", async || {
-            let mut client = self.post.grid.connect(self.ben).await;
+        Box::pin(poll_until("the gateway has the undo", async || {
+            let mut client = self.services.grid.connect(self.ben).await;
             let resumed = client.request(resumption.clone()).await;
             (resumed["data"]["mode"] == "snapshot").then_some(())
         }))
@@ -148,7 +151,7 @@ impl Scenario<'_> {
 
     async fn webcast(&mut self) {
         let ann = self.ann;
-        let (mut watcher, _) = self.watching(ann, self.topic()).await;
+        let (mut watcher, _) = self.connect_and_send(ann, self.topic()).await;
         self.request(HOST, "announce", json!({"text": "A short break"}))
             .await;
         self.expect_message(&mut watcher, "A short break").await;

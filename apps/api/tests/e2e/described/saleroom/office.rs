@@ -6,16 +6,18 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::{ANN, HOST, SELLER, Scenario, party};
-use crate::accounts::mock_services::{By, code_in, number, once};
+use crate::accounts::mock_services::{By, code_in, poll_until, user_id};
 use crate::harness::{in_hours, text};
-use crate::payments::wallets::{euros, pay_in};
+use crate::payments::wallets::{euros, fund_wallet};
 
 const CONSIGNOR: &str = "eva@example.com";
 const GUEST: &str = "guest@example.com";
 
 impl Scenario<'_> {
     async fn code_of(&self, user: Uuid, name: &str, data: Value) -> String {
-        self.post.rejection_code(By::Number(user), name, data).await
+        self.services
+            .rejection_code(By::UserId(user), name, data)
+            .await
     }
 
     async fn import(&mut self) {
@@ -25,7 +27,7 @@ impl Scenario<'_> {
         );
         let file = json!({"file": STANDARD.encode(table), "picture_files": ["2_1.JPG", "9.jpg"]});
         assert_eq!(
-            self.code_of(self.ann, "read_lots", self.about(file.clone()))
+            self.code_of(self.ann, "read_lots", self.with_sale_id(file.clone()))
                 .await,
             "not_found"
         );
@@ -52,34 +54,36 @@ impl Scenario<'_> {
     /// Ends the only open lot at once.
     async fn end_lot(&self, lot: u32) {
         let run = async |data| {
-            self.post
-                .call(By::Number(HOST), "run_lot", self.about(data))
+            self.services
+                .call(By::UserId(HOST), "run_lot", self.with_sale_id(data))
                 .await
         };
-        once("the lot's end", async || {
+        poll_until("the lot's end", async || {
             run(json!({"lot": lot, "act": "hold_back"})).await;
             let soon = jiff::Timestamp::now() + jiff::SignedDuration::from_millis(500);
             let released =
                 run(json!({"lot": lot, "act": "release", "ends_at": soon.to_string()})).await;
-            let went_on = |page: &Value| page["now"]["step"] != released["step"];
-            let page = self.when(HOST, ("lot", json!({"lot": lot})), went_on).await;
+            let has_advanced = |page: &Value| page["now"]["step"] != released["step"];
+            let page = self
+                .poll_query(HOST, ("lot", json!({"lot": lot})), has_advanced)
+                .await;
             (page["now"]["state"] != "open").then_some(())
         })
         .await;
     }
 
     /// A bidder with a mark on their record is erased, and registers again with the same email address.
-    async fn comes_back(&mut self) {
-        let login = self.post.enter(GUEST).await;
-        let first = number(&login);
-        pay_in(self.post.grid, first, "20.00").await;
+    async fn erased_bidder_returns(&mut self) {
+        let login = self.services.log_in(GUEST).await;
+        let first = user_id(&login);
+        fund_wallet(self.services.grid, first, "20.00").await;
         self.request(
             first,
             "register_to_bid",
             json!({"billing": party("Gus"), "mail": GUEST, "phone": "0170 1"}),
         )
         .await;
-        self.deposit_is(first, "in_wallet").await;
+        self.await_deposit(first, "in_wallet").await;
         self.request(
             first,
             "bid_on_lot",
@@ -87,22 +91,22 @@ impl Scenario<'_> {
         )
         .await;
         let erase = async || {
-            self.post
+            self.services
                 .call(By::Login(&login), "forget_person", json!({}))
                 .await
         };
         assert_eq!(erase().await["code"], "obligations_open");
-        self.post
-            .done(
-                By::Number(first),
+        self.services
+            .call_ok(
+                By::UserId(first),
                 "withdraw_lot_bid",
-                self.about(json!({"lot": 3})),
+                self.with_sale_id(json!({"lot": 3})),
             )
             .await;
-        once("the mark", async || {
+        poll_until("the mark", async || {
             (self
-                .post
-                .call(By::Number(first), "reputation", json!({}))
+                .services
+                .call(By::UserId(first), "reputation", json!({}))
                 .await["index"]
                 == 33)
                 .then_some(())
@@ -110,28 +114,37 @@ impl Scenario<'_> {
         .await;
         assert_eq!(erase().await["code"], Value::Null);
         let second = Uuid::new_v4();
-        self.post
-            .done(
-                By::Number(second),
+        self.services
+            .call_ok(
+                By::UserId(second),
                 "register_to_bid",
-                self.about(json!({"billing": party("Gus"), "mail": GUEST})),
+                self.with_sale_id(json!({"billing": party("Gus"), "mail": GUEST})),
             )
             .await;
-        let code = code_in(&self.post.mail(GUEST, "confirm your email address").await);
-        self.post
-            .done(By::Number(second), "confirm_mail", json!({"code": code}))
+        let code = code_in(
+            &self
+                .services
+                .mail(GUEST, "confirm your email address")
+                .await,
+        );
+        self.services
+            .call_ok(By::UserId(second), "confirm_mail", json!({"code": code}))
             .await;
-        let paddles = once("the marks follow", async || {
-            self.post
-                .done(
-                    By::Number(second),
+        let paddles = poll_until("the marks follow", async || {
+            self.services
+                .call_ok(
+                    By::UserId(second),
                     "register_to_bid",
-                    self.about(json!({"billing": party("Gus")})),
+                    self.with_sale_id(json!({"billing": party("Gus")})),
                 )
                 .await;
             let paddles = self
-                .post
-                .done(By::Number(HOST), "sale_paddles", self.about(json!({})))
+                .services
+                .call_ok(
+                    By::UserId(HOST),
+                    "sale_paddles",
+                    self.with_sale_id(json!({})),
+                )
                 .await;
             (paddles["paddles"][2]["reputation"] == 33).then_some(paddles)
         });
@@ -164,11 +177,11 @@ impl Scenario<'_> {
             json!(HOST)
         );
 
-        pay_in(self.post.grid, ann, "20.00").await;
+        fund_wallet(self.services.grid, ann, "20.00").await;
         self.request(ann, "register_to_bid", json!({"billing": party("Ann Lee")}))
             .await;
-        self.deposit_is(ann, "in_wallet").await;
-        self.comes_back().await;
+        self.await_deposit(ann, "in_wallet").await;
+        self.erased_bidder_returns().await;
         for lot in [1, 2] {
             self.request(
                 ann,
@@ -188,7 +201,7 @@ impl Scenario<'_> {
             .await;
         self.end_lot(2).await;
         self.end_lot(1).await;
-        let results = text(&self.post.mail(CONSIGNOR, "Quilt").await["text"]);
+        let results = text(&self.services.mail(CONSIGNOR, "Quilt").await["text"]);
         assert!(
             results.contains("200.00 EUR") && !results.contains("http"),
             "{results}"
@@ -251,7 +264,7 @@ impl Scenario<'_> {
             (&due, &statement["statement"]["balance"]),
             (&euros("178.22"), &due)
         );
-        let mail = self.post.mail(CONSIGNOR, "-S0001").await;
+        let mail = self.services.mail(CONSIGNOR, "-S0001").await;
         assert!(text(&mail["text"]).contains("178.22 EUR"), "{mail}");
         self.request(
             HOST,
@@ -265,7 +278,7 @@ impl Scenario<'_> {
         self.request(HOST, "mark_sellers_paid", reversal).await;
         let mail = text(
             &self
-                .post
+                .services
                 .mail(CONSIGNOR, "to reverse a mistaken entry")
                 .await["text"],
         );
