@@ -69,7 +69,7 @@ impl Release {
     fn unpack(path: &Path) -> Self {
         let folder = tempfile::tempdir().expect("temporary directory");
         let packed = std::fs::read(path).expect("a release");
-        let archive = zstd::decode_all(packed.as_slice()).expect("whole");
+        let archive = zstd::decode_all(packed.as_slice()).expect("valid zstd");
         let mut tar = Command::new("tar")
             .args(["-x", "-C"])
             .arg(folder.path())
@@ -77,7 +77,7 @@ impl Release {
             .spawn()
             .expect("tar");
         let mut pipe = tar.stdin.take().expect("piped");
-        pipe.write_all(&archive).expect("taken");
+        pipe.write_all(&archive).expect("tar reads its input");
         drop(pipe);
         assert!(tar.wait().expect("our child").success());
 
@@ -182,11 +182,11 @@ async fn get_as_manager(grid: &Grid, path: &str) -> Value {
         .header("x-roles", "manager")
         .bearer_auth(grid.admin_token())
         .send();
-    let answer = request.await.expect("an answer");
-    let status = answer.status();
-    let answer = answer.text().await.expect("a body");
-    assert!(status.is_success(), "{path}: {status} {answer}");
-    serde_json::from_str(&answer).expect("JSON")
+    let response = request.await.expect("a response");
+    let status = response.status();
+    let response = response.text().await.expect("a body");
+    assert!(status.is_success(), "{path}: {status} {response}");
+    serde_json::from_str(&response).expect("JSON")
 }
 
 /// A list with all its pages.

@@ -55,7 +55,7 @@ fn files_with_traces(folder: &Path) -> Vec<String> {
 }
 
 /// The tables that contain a trace, or a log that reaches back before the erasure.
-async fn tables_with_traces(database: &mut PgConnection, forgotten: &[(i32, i64)]) -> Vec<String> {
+async fn tables_with_traces(database: &mut PgConnection, erased_at: &[(i32, i64)]) -> Vec<String> {
     let tables = "SELECT format('%I', table_name) FROM information_schema.tables
                   WHERE table_schema = current_schema() AND table_type = 'BASE TABLE'";
     let tables = sqlx::query_scalar::<_, String>(tables)
@@ -75,7 +75,7 @@ async fn tables_with_traces(database: &mut PgConnection, forgotten: &[(i32, i64)
         }
     }
     // The archived log is compressed and cannot be searched, so check that it starts after the erasure.
-    for (partition, index) in forgotten {
+    for (partition, index) in erased_at {
         for (table, column) in [
             ("log_entries", "first_index"),
             ("log_snapshots", "log_index"),
@@ -97,7 +97,7 @@ async fn tables_with_traces(database: &mut PgConnection, forgotten: &[(i32, i64)
 }
 
 /// The end of each partition's archived log.
-async fn archived(database: &mut PgConnection) -> Vec<(i32, i64)> {
+async fn archive_ends(database: &mut PgConnection) -> Vec<(i32, i64)> {
     let rows = "SELECT partition, coalesce(last_index, 0) FROM log_archive ORDER BY partition";
     let rows = sqlx::query(rows)
         .fetch_all(database)
@@ -111,11 +111,11 @@ async fn archived(database: &mut PgConnection) -> Vec<(i32, i64)> {
 async fn await_archived_snapshots(
     clock: &FaultyClocks,
     database: &mut PgConnection,
-    forgotten: &[(i32, i64)],
+    erased_at: &[(i32, i64)],
 ) {
     clock.set(NODES[0], (RETENTION_DAYS + SNAPSHOT_DAYS) * DAY_S);
     let newer = "SELECT FROM log_snapshots WHERE partition = $1 AND log_index >= $2";
-    for &(partition, index) in forgotten {
+    for &(partition, index) in erased_at {
         wait_for(
             "a snapshot from after the erasure is archived",
             async || {
@@ -134,18 +134,18 @@ async fn await_archived_snapshots(
 async fn register(grid: &Grid, mails: &Mails, user: uuid::Uuid) {
     let [name, mail, login, browser, label, _] = TRACES;
     let code = mails.code(grid, mail).await;
-    let shown =
+    let request =
         json!({"who": mail, "code": code, "name": name, "label": label, "new_password": PASSWORD});
-    let entered = grid.post("/v1/accounts/login", user, shown).await;
+    let session = grid.post("/v1/accounts/login", user, request).await;
     // The curve's generator point serves as a valid public key.
     let key =
         "BGsX0fLhLEJH-Lzm5WOkQPJ3A32BLeszoPShOUXYmMKWT-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU";
     let endpoint = format!("{}{browser}", mails.sandbox.url);
     let push = json!({"endpoint": endpoint, "p256dh": key, "auth": "A".repeat(22)});
-    send(grid, Some(&entered), "/v1/news/push", push).await;
+    send(grid, Some(&session), "/v1/news/push", push).await;
     send(
         grid,
-        Some(&entered),
+        Some(&session),
         "/v1/account/change",
         json!({ "login": login }),
     )
@@ -164,7 +164,8 @@ async fn plant(
     let tickets = grid.get("/v1/me/tickets", ann).await;
     let mut tickets = tickets["items"].as_array().into_iter().flatten();
     let ticket = tickets.find(|ticket| ticket["event_id"] == event_id);
-    let ticket = json!({"event_id": event_id, "ticket_id": ticket.expect("hers")["ticket_id"]});
+    let ticket =
+        json!({"event_id": event_id, "ticket_id": ticket.expect("her ticket")["ticket_id"]});
     let credentials = json!({"who": login, "password": PASSWORD});
     plant_texts(grid, ann, credentials, ticket).await;
     let business = Business::begin(grid, ann).await;
@@ -218,7 +219,7 @@ async fn an_erased_user_is_in_no_file_or_table_after_the_retention_periods() {
     let environment = environment
         .each_ref()
         .map(|(name, value)| (*name, value.as_str()));
-    let grid = Grid::up_under(&data, &with_database, &environment);
+    let grid = Grid::up_with_env(&data, &with_database, &environment);
     let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
     let ann = person(1);
@@ -227,38 +228,38 @@ async fn an_erased_user_is_in_no_file_or_table_after_the_retention_periods() {
     assert_ne!(
         files_with_traces(&data),
         [""; 0],
-        "it is written down somewhere"
+        "the traces are stored before the erasure"
     );
 
     export_and_erase(&grid, &clock, ann).await;
     let mut sql = PgConnection::connect(&database.url)
         .await
         .expect("connected");
-    let forgotten = archived(&mut sql).await;
-    assert_eq!(forgotten.len(), 4);
+    let erased_at = archive_ends(&mut sql).await;
+    assert_eq!(erased_at.len(), 4);
     follow_clock(&grid).await;
 
     let mut days = 0;
-    let mut left = vec!["not looked yet".to_owned()];
+    let mut left = vec!["not searched yet".to_owned()];
     while !left.is_empty() {
         assert!(days < DAYS_MAX, "{days} days later: {left:?}");
         days += 1;
         clock.set(NODES[0], (RETENTION_DAYS + days) * DAY_S);
         if days == SNAPSHOT_DAYS {
-            await_archived_snapshots(&clock, &mut sql, &forgotten).await;
+            await_archived_snapshots(&clock, &mut sql, &erased_at).await;
         }
         tokio::time::sleep(DAY).await;
         left = files_with_traces(&data);
     }
     println!("{days} days later nothing is left in the nodes' files");
     if days < SNAPSHOT_DAYS {
-        await_archived_snapshots(&clock, &mut sql, &forgotten).await;
+        await_archived_snapshots(&clock, &mut sql, &erased_at).await;
     }
     clock.set(NODES[0], (RETENTION_DAYS + ARCHIVED_DAYS_MAX) * DAY_S);
     follow_clock(&grid).await;
     // The archive is pruned once a minute.
     wait_for("nothing is left in the tables", async || {
-        left = tables_with_traces(&mut sql, &forgotten).await;
+        left = tables_with_traces(&mut sql, &erased_at).await;
         println!("traces remain in {left:?}");
         left.is_empty().then_some(())
     })
@@ -278,7 +279,7 @@ async fn an_erased_user_is_in_no_file_or_table_after_the_retention_periods() {
     let key = data.join("ticket.key");
     let key = ["--ticket-key", key.to_str().expect("plain")];
     restore(&database, &second, &key).done();
-    let grid = Grid::up_under(&second, &with_database, &environment);
+    let grid = Grid::up_with_env(&second, &with_database, &environment);
     assert_eq!(grid.get("/v1/me/tickets", ann).await, tickets);
     assert_eq!(grid.get("/v1/person", ann).await, json!({}));
     wait_for(

@@ -85,10 +85,10 @@ pub(crate) async fn send(grid: &Grid, login: Option<&Value>, path: &str, body: V
     if let Some(login) = login {
         request = request.bearer_auth(text(&login["access_token"]));
     }
-    let answered = request.json(&body).send().await.expect("an answer");
-    let (status, answer): (_, Value) = (answered.status(), answered.json().await.expect("JSON"));
-    assert!(status.is_success(), "{path}: {answer}");
-    answer
+    let response = request.json(&body).send().await.expect("an answer");
+    let (status, reply): (_, Value) = (response.status(), response.json().await.expect("JSON"));
+    assert!(status.is_success(), "{path}: {reply}");
+    reply
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -98,8 +98,8 @@ async fn the_old_address_is_notified_despite_a_mail_outage_and_killed_leaders() 
     let arguments = ["--no-database", "--config", &mails.config];
     let grid = Grid::up_with(&folder.path().join("data"), &arguments);
     let (old, new) = ("ann@example.com", "ann@new.example");
-    let shown = json!({"who": old, "code": mails.code(&grid, old).await});
-    let ann = send(&grid, None, "/v1/accounts/login", shown).await;
+    let login = json!({"who": old, "code": mails.code(&grid, old).await});
+    let ann = send(&grid, None, "/v1/accounts/login", login).await;
     let change = json!({"mail": new, "code": mails.code(&grid, new).await});
 
     mails.is_up.send_replace(false);

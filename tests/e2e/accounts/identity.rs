@@ -5,7 +5,7 @@ use std::path::Path;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::support::{Grid, grid as grid_alone, person, text, wait_for};
+use crate::support::{Grid, grid as run_grid, person, text, wait_for};
 
 /// Without a data directory, a command authenticates with the token that it is given.
 fn sell_without_data_dir(folder: &Path, gateway: &str, token: &str) {
@@ -17,12 +17,12 @@ fn sell_without_data_dir(folder: &Path, gateway: &str, token: &str) {
         all.push(nowhere.to_str().expect("a plain path"));
         all.extend(more);
         all.extend(["auction", "create", "Clock", "--starting-price", "10.00"]);
-        grid_alone(&all)
+        run_grid(&all)
     };
-    let refused = create(&[]);
+    let rejected = create(&[]);
     assert_eq!(
-        refused.json["error"]["code"], "unauthenticated",
-        "{refused:?}"
+        rejected.json["error"]["code"], "unauthenticated",
+        "{rejected:?}"
     );
     let file = file.to_str().expect("a plain path");
     let created = create(&["--token-file", file]).done();
@@ -59,22 +59,25 @@ async fn a_token_buys_a_seat_until_it_is_revoked_on_every_gateway() {
     let call = async |gateway: usize, method: Method, path: &str, token: &str, body: Value| {
         let url = format!("{}{path}", running.gateway(gateway));
         let sent = http.request(method, url).bearer_auth(token).json(&body);
-        let answer = sent.send().await.expect("an answer");
-        let status = answer.status();
-        (status, answer.json::<Value>().await.unwrap_or(Value::Null))
+        let response = sent.send().await.expect("an answer");
+        let status = response.status();
+        (
+            status,
+            response.json::<Value>().await.unwrap_or(Value::Null),
+        )
     };
     let host = person(9).to_string();
-    let hosting = running
+    let host_token = running
         .run(&["token", "issue", "--user", &host, "--roles", "host,bidder"])
         .done();
     let event = concert();
-    let (status, refused) = call(0, Method::POST, "/v1/events", token, event.clone()).await;
-    assert_eq!(status, StatusCode::FORBIDDEN, "{refused}");
-    let hosting = text(&hosting["token"]);
-    sell_without_data_dir(folder.path(), running.gateway(1), hosting);
-    let (status, made) = call(0, Method::POST, "/v1/events", hosting, event).await;
-    assert_eq!(status, StatusCode::CREATED, "{made}");
-    let holds = format!("/v1/events/{}/holds", text(&made["event_id"]));
+    let (status, rejected) = call(0, Method::POST, "/v1/events", token, event.clone()).await;
+    assert_eq!(status, StatusCode::FORBIDDEN, "{rejected}");
+    let host_token = text(&host_token["token"]);
+    sell_without_data_dir(folder.path(), running.gateway(1), host_token);
+    let (status, created) = call(0, Method::POST, "/v1/events", host_token, event).await;
+    assert_eq!(status, StatusCode::CREATED, "{created}");
+    let holds = format!("/v1/events/{}/holds", text(&created["event_id"]));
     let seat_request = json!({"seats": ["A-1-1"]});
     let (status, held) = call(1, Method::POST, &holds, token, seat_request).await;
     assert_eq!(status, StatusCode::CREATED, "{held}");
@@ -82,10 +85,10 @@ async fn a_token_buys_a_seat_until_it_is_revoked_on_every_gateway() {
     let payment = json!({"payment_reference": "card-secret-1"});
     let (status, unpaid) = call(1, Method::POST, &confirm, token, payment.clone()).await;
     assert_eq!(status, StatusCode::FORBIDDEN, "{unpaid}");
-    let shop = ["token", "issue", "--user", &host, "--roles", "cashier"];
-    let shop = running.run(&shop).done();
-    let shop = text(&shop["token"]);
-    let (status, paid) = call(2, Method::POST, &confirm, shop, payment.clone()).await;
+    let cashier_token = ["token", "issue", "--user", &host, "--roles", "cashier"];
+    let cashier_token = running.run(&cashier_token).done();
+    let cashier_token = text(&cashier_token["token"]);
+    let (status, paid) = call(2, Method::POST, &confirm, cashier_token, payment.clone()).await;
     assert_eq!(status, StatusCode::OK, "{paid}");
     let (status, bought) = call(1, Method::POST, &confirm, token, payment).await;
     assert_eq!((status, &bought), (StatusCode::OK, &paid));
@@ -96,19 +99,19 @@ async fn a_token_buys_a_seat_until_it_is_revoked_on_every_gateway() {
         wait_for("the token is refused everywhere", async || {
             let path = "/v1/me/tickets";
             let (status, problem) = call(gateway, Method::GET, path, token, json!({})).await;
-            let is_refused = status == StatusCode::UNAUTHORIZED;
-            is_refused.then(|| assert_eq!(problem["data"]["reason"], "revoked"))
+            let is_rejected = status == StatusCode::UNAUTHORIZED;
+            is_rejected.then(|| assert_eq!(problem["data"]["reason"], "revoked"))
         })
         .await;
     }
-    let (status, _) = call(2, Method::GET, "/v1/me/tickets", hosting, json!({})).await;
-    assert_eq!(status, StatusCode::OK, "another's session goes on");
+    let (status, _) = call(2, Method::GET, "/v1/me/tickets", host_token, json!({})).await;
+    assert_eq!(status, StatusCode::OK, "other users stay logged in");
 
-    let strangers = running.gateway(1);
-    let foreign = http.get(format!("{strangers}/v1/me/tickets"));
+    let second_gateway = running.gateway(1);
+    let foreign = http.get(format!("{second_gateway}/v1/me/tickets"));
     let foreign = foreign.header("Origin", "https://evil.example");
-    let answer = foreign.send().await.expect("an answer");
-    assert_eq!(answer.status(), StatusCode::FORBIDDEN);
+    let response = foreign.send().await.expect("an answer");
+    assert_eq!(response.status(), StatusCode::FORBIDDEN);
     let (status, _) = call(1, Method::GET, "/admin/status", token, json!({})).await;
     assert_eq!(status, StatusCode::UNAUTHORIZED);
 
@@ -128,14 +131,14 @@ async fn a_token_buys_a_seat_until_it_is_revoked_on_every_gateway() {
             .lines()
             .map(|line| serde_json::from_str(line).expect("JSON"))
             .collect();
-        let is_there = |expected: &Value| {
+        let is_logged = |expected: &Value| {
             let fields = expected.as_object().expect("an object");
             records.iter().any(|record| {
                 record["address"] == "127.0.0.1"
                     && fields.iter().all(|(name, value)| record[name] == *value)
             })
         };
-        expected.iter().all(is_there).then_some(())
+        expected.iter().all(is_logged).then_some(())
     })
     .await;
     running.stop().await;

@@ -54,16 +54,16 @@ async fn sold_and_paid(grid: &Grid) -> String {
     }});
     let sale = grid.post("/v1/saleroom/create", person(HOST), terms).await;
     let sale_id = text(&sale["sale_id"]).to_owned();
-    let order = async |user, path: &str, mut body: Value| {
+    let post = async |user, path: &str, mut body: Value| {
         body["sale_id"] = json!(sale_id);
         grid.post(&format!("/v1/{path}"), person(user), body).await
     };
     let lot = |(label, rule): (&str, &str)| json!({"label": label, "title": "Clock", "start": euros("10.00"), "tax_rule": rule, "seller": person(SELLER)});
     let lots = [("1", "margin"), ("2", "standard"), ("3", "premium_only")].map(lot);
-    order(HOST, "saleroom/set-lots", json!({"lots": lots})).await;
-    order(HOST, "saleroom/publish", json!({})).await;
+    post(HOST, "saleroom/set-lots", json!({"lots": lots})).await;
+    post(HOST, "saleroom/publish", json!({})).await;
     for (user, name) in [(ANN, "Ann Ash"), (BEN, "Ben Birch")] {
-        order(
+        post(
             user,
             "saleroom/register",
             json!({"billing": {"name": name, "address": "There"}}),
@@ -77,7 +77,7 @@ async fn sold_and_paid(grid: &Grid) -> String {
         (BEN, 3, "amount", "20.00"),
     ];
     for (user, lot, field, amount) in bids {
-        order(
+        post(
             user,
             "saleroom/bid",
             json!({"lot": lot, field: euros(amount)}),
@@ -85,7 +85,7 @@ async fn sold_and_paid(grid: &Grid) -> String {
         .await;
     }
     for lot in 1..=3 {
-        order(
+        post(
             HOST,
             "saleroom/run-lot",
             json!({"lot": lot, "act": "hold_back"}),
@@ -115,7 +115,7 @@ async fn sold_and_paid(grid: &Grid) -> String {
             .await;
         let state = &own["invoices"][0]["state"];
         if state == "open" {
-            order(ANN, "invoices/pay", json!({"number": 1})).await;
+            post(ANN, "invoices/pay", json!({"number": 1})).await;
         }
         (state == "paid").then_some(())
     })
@@ -175,22 +175,22 @@ fn reports_are_as_worked_out_by_hand(grid: &Grid, sale_id: &str) {
     assert_eq!(of("tax_by_rate", "tax_rule tax_percent lots net tax"), tax);
 }
 
-fn replay(data_dir: &Path, sale_id: &str, words: &[&str]) -> String {
+fn replay(data_dir: &Path, sale_id: &str, arguments: &[&str]) -> String {
     let mut command = grid_command();
     command
         .arg("--data-dir")
         .arg(data_dir)
         .args(["replay", sale_id]);
-    let output = command.args(words).output().expect("grid replay runs");
+    let output = command.args(arguments).output().expect("grid replay runs");
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).expect("text")
 }
 
 fn the_replay_hides_the_maximum(grid: &Grid, data_dir: &Path, sale_id: &str) {
-    let whole = replay(data_dir, sale_id, &["--private", "--from=database"]);
+    let whole_sale = replay(data_dir, sale_id, &["--private", "--from=database"]);
     assert_eq!(
         replay(data_dir, sale_id, &["--private", "--from=grid"]),
-        whole
+        whole_sale
     );
     let messages = replay(data_dir, sale_id, &["--format=json"]);
     assert_eq!(
@@ -214,11 +214,11 @@ fn the_replay_hides_the_maximum(grid: &Grid, data_dir: &Path, sale_id: &str) {
     }
     for elsewhere in ["credit note", "sold for 20.00", &person(ANN).to_string()] {
         assert!(
-            whole.contains(elsewhere) && !lot.contains(elsewhere),
-            "{whole}\n{lot}"
+            whole_sale.contains(elsewhere) && !lot.contains(elsewhere),
+            "{whole_sale}\n{lot}"
         );
     }
-    assert!(![whole, messages].concat().contains(MAXIMUM));
+    assert!(![whole_sale, messages].concat().contains(MAXIMUM));
     assert_eq!(grid.run(&["replay", sale_id, "--lot=4"]).code, 2);
 }
 
@@ -238,7 +238,7 @@ async fn a_lost_posting_is_found(grid: &Grid, data_dir: &Path) {
     let file: Value = serde_json::from_slice(&file).expect("JSON");
     let mut sql = PgConnection::connect(text(&file["database_url"]))
         .await
-        .expect("it answers");
+        .expect("a connection");
     let lose =
         "DELETE FROM postings WHERE movement = 'proceeds_reversed' AND from_account = 'available'";
     assert_eq!(sql.execute(lose).await.expect("deleted").rows_affected(), 1);

@@ -14,7 +14,7 @@ async fn catalogue(grid: &Grid, sale: &Value) -> Value {
     grid.get(&path, person(1)).await
 }
 
-async fn the_demo_has_its_sales(grid: &Grid, browser: &Client) {
+async fn the_demo_has_its_sales(grid: &Grid, http: &Client) {
     let demo = &grid.ready["demo"];
     assert_eq!(catalogue(grid, &demo["sale_id"]).await["total"], 500);
     wait_for("the promoter has money", async || {
@@ -36,32 +36,32 @@ async fn the_demo_has_its_sales(grid: &Grid, browser: &Client) {
     .await;
     for (size, pixels) in [("", (640, 480)), ("/small", (400, 300))] {
         let address = format!("{}/v1/pictures/{id}{size}", grid.gateway(2));
-        let shown = browser.get(address).send().await.expect("an answer");
-        assert_eq!(shown.headers()["content-type"], "image/jpeg");
-        let caching = shown.headers()["cache-control"].to_str().expect("text");
+        let response = http.get(address).send().await.expect("an answer");
+        assert_eq!(response.headers()["content-type"], "image/jpeg");
+        let caching = response.headers()["cache-control"].to_str().expect("text");
         assert!(caching.contains("immutable"), "{caching}");
-        let jpeg = pictures::prepare(&shown.bytes().await.expect("whole"));
+        let jpeg = pictures::prepare(&response.bytes().await.expect("whole"));
         let jpeg = jpeg.expect("a picture").large;
         assert_eq!((jpeg.width, jpeg.height), pixels);
     }
 }
 
-async fn invalid_uploads_are_rejected_with_a_reason(grid: &Grid, browser: &Client) {
+async fn invalid_uploads_are_rejected_with_a_reason(grid: &Grid, http: &Client) {
     let address = format!("{}/v1/pictures", grid.gateway(0));
     for (file, status, cause) in [
         (vec![0; 50_000_000], 413, "25 MB"),
         (b"\0\0\0\x18ftypheic".to_vec(), 400, "HEIC"),
         (Vec::new(), 400, "no picture"),
     ] {
-        let sending = browser
+        let sending = http
             .post(&address)
             .header("x-user-id", person(9).to_string());
-        let answer = sending.body(file).send().await.expect("an answer");
-        assert_eq!(answer.status(), status);
-        let problem: Value = answer.json().await.expect("a problem");
+        let response = sending.body(file).send().await.expect("an answer");
+        assert_eq!(response.status(), status);
+        let problem: Value = response.json().await.expect("a problem");
         assert!(text(&problem["detail"]).contains(cause), "{problem}");
     }
-    let unknown = browser.get(format!("{address}/{}", "0".repeat(32)));
+    let unknown = http.get(format!("{address}/{}", "0".repeat(32)));
     let unknown = unknown.send().await.expect("an answer");
     assert_eq!(unknown.status(), 404);
     assert_eq!(unknown.headers()["cache-control"], "no-store");
@@ -83,13 +83,13 @@ async fn site() -> String {
 
 async fn a_catalogue_becomes_one_sale_once(grid: &Grid, folder: &Path) {
     let (photos, table) = (folder.join("photos"), folder.join("lots.csv"));
-    let [photos_at, table_at] = [&photos, &table].map(|path| path.to_str().expect("plain"));
-    let sample = ["sample", "lots", "--pictures", photos_at, "--first=3"];
+    let [photos_path, table_path] = [&photos, &table].map(|path| path.to_str().expect("plain"));
+    let sample = ["sample", "lots", "--pictures", photos_path, "--first=3"];
     let sample = grid_command().args(sample).output().expect("runs");
     std::fs::write(&table, sample.stdout).expect("written");
     let drawn = std::fs::read_dir(&photos).expect("drawn").count();
     let import = |more: &[&str]| {
-        let arguments = [&["import", "lots", table_at], more].concat();
+        let arguments = [&["import", "lots", table_path], more].concat();
         tokio::task::block_in_place(|| grid.run(&arguments))
     };
     let counts = |done: &Value| {
@@ -99,7 +99,7 @@ async fn a_catalogue_becomes_one_sale_once(grid: &Grid, folder: &Path) {
     let sale = [
         "--sale=Spring",
         "--pictures",
-        photos_at,
+        photos_path,
         "--issuer=House",
         "--issuer-address=Quay 1",
         "--premium=25",
@@ -231,9 +231,9 @@ async fn the_demo_and_an_imported_catalogue_are_sales_with_pictures() {
         &["--demo", "--demo-pictures=1"],
     );
     if grid.has_database() {
-        let browser = http_client::plain();
-        the_demo_has_its_sales(&grid, &browser).await;
-        invalid_uploads_are_rejected_with_a_reason(&grid, &browser).await;
+        let http = http_client::plain();
+        the_demo_has_its_sales(&grid, &http).await;
+        invalid_uploads_are_rejected_with_a_reason(&grid, &http).await;
         a_catalogue_becomes_one_sale_once(&grid, folder.path()).await;
         a_dry_run_fails_as_the_import_does_and_neither_changes_anything(&grid, folder.path());
     }

@@ -127,7 +127,7 @@ impl Showcase {
                 .then_some(())
         })
         .await;
-        let stopped = wait_for("the script takes its welcome down", async || {
+        let stopped = wait_for("the script removes its message", async || {
             Some(ring().await).filter(|ring| ring["notices"]["message"].is_null())
         });
         assert_eq!(stopped.await["now"]["live"]["phase"], "paused");
@@ -142,7 +142,7 @@ async fn the_showcase_guards_its_video_and_hands_its_sale_over() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let full_disk = [("SPACEGRID_VIDEO__FREE_BYTES_MIN", "1000000000000000000")];
     let arguments = ["--showcase", "--nodes=1", "--no-database"];
-    let grid = Grid::up_under(folder.path(), &arguments, &full_disk);
+    let grid = Grid::up_with_env(folder.path(), &arguments, &full_disk);
     let showcase = Showcase {
         sale_id: text(&grid.ready["demo"]["live_sale_id"]).to_owned(),
         grid,

@@ -16,7 +16,7 @@ const HOUR_S: i64 = 3_600;
 pub(crate) const DAY_S: i64 = 24 * HOUR_S;
 const MONTH_S: i64 = 30 * DAY_S;
 /// The number of holds that shows that the grid makes progress, and which clock it follows.
-const ENOUGH: usize = 25;
+const PROGRESS_HOLDS: usize = 25;
 
 /// A preload library that adds an offset in seconds, read from a file, to the wall clock. Other clocks are unchanged.
 const FAULTY_CLOCK: &str = r#"
@@ -109,7 +109,7 @@ impl FaultyClocks {
 }
 
 fn create_auction(nodes: &Nodes, duration: &str) -> Uuid {
-    let order = [
+    let arguments = [
         "auction",
         "create",
         "Clock",
@@ -117,7 +117,7 @@ fn create_auction(nodes: &Nodes, duration: &str) -> Uuid {
         "--duration",
         duration,
     ];
-    let created = nodes.run(&NODES, &order).done();
+    let created = nodes.run(&NODES, &arguments).done();
     text(&created["auction_id"]).parse().expect("an id")
 }
 
@@ -171,7 +171,7 @@ async fn a_leaders_clock_that_jumps_an_hour_ends_no_hold_and_no_auction_early_or
         })
         .await;
         // If the leader trusted its clock, its next entry would fire every deadline up to that time.
-        cluster.crowd.holds(&NODES, ENOUGH).await;
+        cluster.crowd.holds(&NODES, PROGRESS_HOLDS).await;
         assert_eq!(status(&cluster.nodes, &open), "open", "{jump_s} s");
         let short = auction(&cluster, "1s");
         await_auction_end(&cluster.nodes, &short).await;
@@ -188,10 +188,10 @@ fn restart(nodes: &mut Nodes, clocks: &FaultyClocks, ahead_s: i64, is_machine_re
         clocks.set(node, ahead_s);
         if is_machine_restarted {
             let path = nodes.node_directory(node).join("clock.json");
-            let noted = std::fs::read(&path).expect("the time was noted");
-            let mut noted: Value = serde_json::from_slice(&noted).expect("JSON");
-            noted["boot"] = json!("1");
-            std::fs::write(&path, noted.to_string()).expect("written");
+            let record = std::fs::read(&path).expect("a clock record");
+            let mut record: Value = serde_json::from_slice(&record).expect("JSON");
+            record["boot"] = json!("1");
+            std::fs::write(&path, record.to_string()).expect("written");
         }
     }
     for node in NODES {
@@ -200,7 +200,7 @@ fn restart(nodes: &mut Nodes, clocks: &FaultyClocks, ahead_s: i64, is_machine_re
 }
 
 /// Waits until a node reports that it is not ready because of its clock.
-async fn await_clock_doubt(nodes: &Nodes, node: u64) {
+async fn await_unready_after_jump(nodes: &Nodes, node: u64) {
     let url = format!("{}/ready", nodes.url(node));
     let readiness = wait_for("the node reports the clock jump", async || {
         let response = http_client::plain().get(&url).send().await.ok()?;
@@ -226,8 +226,8 @@ async fn a_start_with_a_clock_a_month_ahead_ends_no_auction_until_an_operator_co
     let mut nodes = clocks.start_nodes().await;
     let open = create_auction(&nodes, "30m").to_string();
     for node in NODES {
-        let noted = nodes.node_directory(node).join("clock.json");
-        wait_for("the time is stored", async || noted.exists().then_some(())).await;
+        let record = nodes.node_directory(node).join("clock.json");
+        wait_for("the time is stored", async || record.exists().then_some(())).await;
     }
 
     // Without a reboot, the machine has measured how long the grid was stopped, so the new time is accepted.
@@ -245,21 +245,21 @@ async fn a_start_with_a_clock_a_month_ahead_ends_no_auction_until_an_operator_co
     // After a reboot, the downtime cannot be measured.
     restart(&mut nodes, &clocks, MONTH_S, true);
     for node in NODES {
-        await_clock_doubt(&nodes, node).await;
+        await_unready_after_jump(&nodes, node).await;
     }
     assert_eq!(status(&nodes, &open), "open");
-    let refused = http_client::plain()
+    let rejected = http_client::plain()
         .post(format!("{}/v1/items", nodes.url(1)))
         .header("x-user-id", person(1).to_string())
         .json(&json!({"name": "Vase"}))
         .send();
-    let refused: Value = refused
+    let rejected: Value = rejected
         .await
         .expect("an answer")
         .json()
         .await
         .expect("JSON");
-    assert_eq!(refused["code"], "overloaded", "{refused}");
+    assert_eq!(rejected["code"], "overloaded", "{rejected}");
 
     // Once the clock is corrected, the nodes recover without an operator.
     for node in NODES {
@@ -273,7 +273,7 @@ async fn a_start_with_a_clock_a_month_ahead_ends_no_auction_until_an_operator_co
 
     restart(&mut nodes, &clocks, MONTH_S, true);
     for node in NODES {
-        await_clock_doubt(&nodes, node).await;
+        await_unready_after_jump(&nodes, node).await;
     }
     nodes.run(&NODES, &["clock", "confirm"]).done();
     await_auction_end(&nodes, &open).await;

@@ -18,13 +18,13 @@ const REMOVED: i32 = 8;
 async fn restarts_while_a_node_drains_over_slow_links_lose_no_write() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let all = [&NODES[..], &[LEAVING]].concat();
-    let nodes = Nodes::start_of(&all, folder.path(), "--no-database", &[]).await;
+    let nodes = Nodes::start_with_ids(&all, folder.path(), "--no-database", &[]).await;
     let mut cluster = LoadedCluster::of(nodes).await;
     cluster.nodes.set_all_links(LinkState::Narrow {
         bytes_per_s: BYTES_PER_S,
     });
-    let order = ["node", "remove", "4", "--drain", "--no-wait"];
-    cluster.nodes.run(&NODES, &order).done();
+    let arguments = ["node", "remove", "4", "--drain", "--no-wait"];
+    cluster.nodes.run(&NODES, &arguments).done();
     wait_for("a replica is on its way", async || {
         let list = cluster.nodes.run(&NODES, &["node", "list"]).json;
         (!list["moving"].is_null()).then_some(())

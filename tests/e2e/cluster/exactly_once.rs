@@ -65,8 +65,8 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
     let http = http_client::plain();
     let mut holds = BTreeSet::new();
     // For each kill, the number of holds that are done before it.
-    let moments = short_or_full(&[0, 8][..], &[0, 4, 8, 12, 16]);
-    for (kill, &done) in (0..).zip(moments) {
+    let kill_points = short_or_full(&[0, 8][..], &[0, 4, 8, 12, 16]);
+    for (kill, &done) in (0..).zip(kill_points) {
         let victim = wait_for("the partition is led", async || {
             leader_of(&grid, partition.0)
         })
@@ -75,7 +75,7 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
         // The gateway of a surviving node. Nodes are numbered from 1.
         let gateway = usize::try_from(victim % 3).expect("small");
         let url = format!("{}/v1/events/{event_id}/holds", grid.gateway(gateway));
-        let asking: Vec<_> = (0..BUYERS)
+        let buyers: Vec<_> = (0..BUYERS)
             .map(|buyer| {
                 let (http, url) = (http.clone(), url.clone());
                 let buyer = person(1_000 + kill * BUYERS + buyer);
@@ -89,13 +89,13 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
             })
             .collect();
         wait_for("holds are under way", async || {
-            let finished = asking.iter().filter(|asking| asking.is_finished()).count();
+            let finished = buyers.iter().filter(|task| task.is_finished()).count();
             (finished >= done).then_some(())
         })
         .await;
         sigkill(process);
-        for asking in asking {
-            let (first, again) = asking.await.expect("the buyer's task ends");
+        for task in buyers {
+            let (first, again) = task.await.expect("the buyer's task ends");
             assert_eq!(first, again, "the remembered reply");
             assert!(holds.insert(first), "every buyer has a hold of their own");
         }
@@ -106,12 +106,12 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
         // A node answers its peers before its gateway listens, and the next buyers may use that gateway.
         let restarted = usize::try_from(victim - 1).expect("small");
         wait_for("its gateway listens", async || {
-            let answer = http_client::plain()
+            let response = http_client::plain()
                 .get(format!("{}/ready", grid.gateway(restarted)))
                 .send()
                 .await;
-            answer
-                .is_ok_and(|answer| answer.status() == 200)
+            response
+                .is_ok_and(|response| response.status() == 200)
                 .then_some(())
         })
         .await;
@@ -131,7 +131,7 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
     let held: u64 = sections
         .filter_map(|section| section["held"].as_u64())
         .sum();
-    assert_eq!(u128::from(held), moments.len() as u128 * BUYERS);
+    assert_eq!(u128::from(held), kill_points.len() as u128 * BUYERS);
     let verdict = grid.run(&["verify"]).done();
     assert_eq!(verdict["ok"], true, "{verdict}");
     grid.stop().await;

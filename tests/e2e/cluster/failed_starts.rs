@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::support::{Grid, grid as grid_alone, person, text, wait_for};
+use crate::support::{Grid, grid as run_grid, person, text, wait_for};
 
 /// The public URL of all nodes.
 const PUBLIC: &str = "https://tickets.example";
@@ -127,9 +127,11 @@ async fn a_grid_starts_without_a_failing_node_which_rejoins_later() {
         let partitions = status["health"]["partitions"]
             .as_array()
             .expect("partitions");
-        let is_whole = |partition: &Value| partition["voters"].as_array().map(Vec::len) == Some(3);
-        let rests = list["moving"].is_null() && list["moves"] == json!([]);
-        (rests && status["state"] == "healthy" && partitions.iter().all(is_whole)).then_some(())
+        let has_all_voters =
+            |partition: &Value| partition["voters"].as_array().map(Vec::len) == Some(3);
+        let is_settled = list["moving"].is_null() && list["moves"] == json!([]);
+        (is_settled && status["state"] == "healthy" && partitions.iter().all(has_all_voters))
+            .then_some(())
     })
     .await;
     let verdict = grid.run(&["verify", "--no-database"]).done();
@@ -140,17 +142,17 @@ async fn a_grid_starts_without_a_failing_node_which_rejoins_later() {
     flip_log_bit(&node(2));
     flip_log_bit(&node(3));
     let path = folder.path().to_str().expect("a plain path");
-    let refused = grid_alone(&["--data-dir", path, "up", "--port", "0", "--no-database"]);
-    assert_eq!(refused.code, 7, "{refused:?}");
-    let message = text(&refused.json["error"]["message"]);
+    let rejected = run_grid(&["--data-dir", path, "up", "--port", "0", "--no-database"]);
+    assert_eq!(rejected.code, 7, "{rejected:?}");
+    let message = text(&rejected.json["error"]["message"]);
     assert!(message.contains("is damaged at offset 96"), "{message}");
 
     flip_log_bit(&node(3));
     let grid = up();
-    let out = start_failures(&grid);
-    let reason = out[1].as_deref().expect("the second stays out");
+    let failures = start_failures(&grid);
+    let reason = failures[1].as_deref().expect("node 2 failed to start");
     assert!(reason.contains("move the directory away"), "{reason}");
-    assert_eq!((&out[0], &out[2]), (&None, &None));
+    assert_eq!((&failures[0], &failures[2]), (&None, &None));
     assert_eq!(held(&grid, &event_id).await, 25);
     grid.stop().await;
 }

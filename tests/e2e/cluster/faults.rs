@@ -5,7 +5,7 @@ use std::io::Read;
 use serde_json::{Value, json};
 
 use crate::support::{
-    Grid, grid as grid_alone, is_running, person, short_or_full, sigkill, sold, text, wait_for,
+    Grid, grid as run_grid, is_running, person, short_or_full, sigkill, sold, text, wait_for,
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -97,7 +97,7 @@ async fn a_grid_recovers_after_all_its_processes_are_killed() {
     let held = grid
         .post(&holds, person(99), json!({"seats": ["Floor A-T-1"]}))
         .await;
-    let second = grid_alone(&["--data-dir", folder.path().to_str().expect("plain"), "up"]);
+    let second = run_grid(&["--data-dir", folder.path().to_str().expect("plain"), "up"]);
     assert_eq!(second.code, 6, "a second `grid up` is refused: {second:?}");
 
     let gateways = grid.ready["gateways"].clone();

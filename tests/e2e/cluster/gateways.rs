@@ -96,10 +96,10 @@ async fn a_standalone_gateway_sells_while_nodes_and_leaders_fail() {
     );
 
     // A standalone gateway serves no admin routes, whatever the credentials.
-    let (code, refused) = grid
+    let (code, rejected) = grid
         .call_at(one, Method::GET, "/admin/v1/status", person(0), json!({}))
         .await;
-    assert_eq!((code, text(&refused["code"])), (421, "wrong_gateway"));
+    assert_eq!((code, text(&rejected["code"])), (421, "wrong_gateway"));
 
     // A bidder sends each request only once, while the leaders move and then one of them is killed.
     let auction_id = auction(&grid);
@@ -113,8 +113,8 @@ async fn a_standalone_gateway_sells_while_nodes_and_leaders_fail() {
             sigkill(grid.node_pid(2));
         }
         let bidder = u128::from(number % 2) + 3;
-        let (status, answer) = bid(&grid, one, &auction_id, bidder, 10 * (number + 1)).await;
-        assert_eq!(status, 201, "bid {number}: {answer}");
+        let (status, response) = bid(&grid, one, &auction_id, bidder, 10 * (number + 1)).await;
+        assert_eq!(status, 201, "bid {number}: {response}");
     }
     let restarted = restarting.wait_with_output().expect("our child");
     assert!(restarted.status.success(), "{restarted:?}");
@@ -191,13 +191,13 @@ struct FakeGateway {
 
 impl FakeGateway {
     fn connect(port: u64) -> Self {
-        let (socket, is_welcome) = Self::greet(port);
-        assert!(is_welcome);
+        let (socket, is_accepted) = Self::handshake(port);
+        assert!(is_accepted);
         Self { socket }
     }
 
     /// Sends the handshake to a node. Returns the socket, and whether the node accepted it.
-    fn greet(port: u64) -> (TcpStream, bool) {
+    fn handshake(port: u64) -> (TcpStream, bool) {
         let mut socket = TcpStream::connect(format!("127.0.0.1:{port}")).expect("the node listens");
         let mut body = Vec::new();
         body.extend([0; 16]); // any grid ID
@@ -214,9 +214,9 @@ impl FakeGateway {
         socket.write_all(&hello).expect("sent");
         let mut prefix = [0; 12];
         socket.read_exact(&mut prefix).expect("an answer");
-        let mut answer = vec![0; usize::from(u16::from_le_bytes([prefix[10], prefix[11]]))];
-        socket.read_exact(&mut answer).expect("an answer");
-        (socket, answer[0] == 0)
+        let mut response = vec![0; usize::from(u16::from_le_bytes([prefix[10], prefix[11]]))];
+        socket.read_exact(&mut response).expect("an answer");
+        (socket, response[0] == 0)
     }
 
     /// Sends a request or opens a stream, and returns the kind of the response frame.
@@ -260,15 +260,15 @@ async fn a_gateways_requests_for_node_only_services_are_rejected_and_counted() {
     let mut id = 0;
     for service in requested {
         id += 1;
-        let answer = rogue.request(REQUEST, id, service, &[0; 8]);
-        assert_eq!(answer, REJECT, "service {service}");
+        let response = rogue.request(REQUEST, id, service, &[0; 8]);
+        assert_eq!(response, REJECT, "service {service}");
     }
     // The streams for log appends and snapshots.
     let opened = [2, 3, 44];
     for service in opened {
         id += 1;
-        let answer = rogue.request(OPEN, id, service, &[0; 8]);
-        assert_eq!(answer, CLOSE, "service {service}");
+        let response = rogue.request(OPEN, id, service, &[0; 8]);
+        assert_eq!(response, CLOSE, "service {service}");
     }
     let status = grid.run(&["status"]).done();
     let counts = &status["nodes"][0]["status"]["refused_connections"];
@@ -315,8 +315,8 @@ async fn other_local_users_cannot_access_the_grids_files_or_peer_port() {
     // The grid's own gateway has the secret; otherwise it would not be ready.
     let grid = Grid::up_with(&data, &arguments);
     assert!(
-        !FakeGateway::greet(first_port(&data)).1,
-        "a gateway without it"
+        !FakeGateway::handshake(first_port(&data)).1,
+        "a gateway without the secret is rejected"
     );
     let places = [data.join("node-1"), data.join("gateway-1")];
     let all_open = || {
@@ -360,8 +360,8 @@ async fn standalone_gateways_need_their_own_certificate_under_mutual_tls() {
     let certs = format!("--certs={}", data.join("certs").display());
     let own = format!("--gateway-dir={}", folder.path().join("own").display());
     let arguments = ["gateway", &node, "--listen=127.0.0.1:0", &own];
-    let refused = grid.run(&arguments);
-    assert_eq!(refused.code, 3, "{} {}", refused.json, refused.errors);
+    let rejected = grid.run(&arguments);
+    assert_eq!(rejected.code, 3, "{} {}", rejected.json, rejected.errors);
     let created = ["certs", "create-gateway", "--name", "gateway-9"];
     grid.run(&created).done();
     let place = data.join("certs");
@@ -369,8 +369,8 @@ async fn standalone_gateways_need_their_own_certificate_under_mutual_tls() {
     std::fs::copy(place.join("node-1.crt"), crt).expect("copied");
     std::fs::copy(place.join("node-1.key"), key).expect("copied");
     let with = |name| [&arguments[..], &[certs.as_str(), "--name", name]].concat();
-    let refused = grid.run(&with("gateway-8"));
-    assert_eq!(refused.code, 2, "{} {}", refused.json, refused.errors);
+    let rejected = grid.run(&with("gateway-8"));
+    assert_eq!(rejected.code, 2, "{} {}", rejected.json, rejected.errors);
 
     let mut gateway = grid_command()
         .args(["--json", "--data-dir", data.to_str().expect("plain")])
@@ -383,8 +383,8 @@ async fn standalone_gateways_need_their_own_certificate_under_mutual_tls() {
     let ready = ready_line(&mut gateway);
     let url = text(&ready["gateway"]).to_owned();
     let auction_id = auction(&grid);
-    let (status, answer) = bid(&grid, &url, &auction_id, 3, 10).await;
-    assert_eq!(status, 201, "{answer}");
+    let (status, response) = bid(&grid, &url, &auction_id, 3, 10).await;
+    assert_eq!(status, 201, "{response}");
     let metrics = http_client::plain()
         .get(format!("{url}/metrics"))
         .send()

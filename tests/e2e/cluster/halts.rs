@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use crate::operations::metrics::Scrape;
 use crate::storage::restores::{restore, server, verify};
-use crate::support::{Client, Grid, grid as grid_alone, person, text, wait_for};
+use crate::support::{Client, Grid, grid as run_grid, person, text, wait_for};
 
 fn partition_of(auction: &str) -> String {
     let layout = SlotLayout::new(4).expect("valid");
@@ -50,10 +50,10 @@ async fn bid(client: &mut Client, auction: &str, amount: u32) -> Value {
 async fn halted(grid: &Grid) -> (Value, Vec<String>) {
     let finding = wait_for("the doctor finds the halt on all nodes", async || {
         let findings = grid.run(&["doctor"]).json["findings"].take();
-        let is_whole = |finding: &&Value| {
+        let is_on_all_nodes = |finding: &&Value| {
             finding["code"] == "partition_halted" && finding["evidence"][2].is_string()
         };
-        findings.as_array()?.iter().find(is_whole).cloned()
+        findings.as_array()?.iter().find(is_on_all_nodes).cloned()
     })
     .await;
     let command = text(&finding["action"])
@@ -146,12 +146,12 @@ async fn a_skipped_command_and_deadline_stay_skipped_in_replicas_restores_and_th
     let Some(database) = server(folder.path()).await else {
         return;
     };
-    let place = |name: &str| folder.path().join(name).to_str().expect("plain").to_owned();
-    let (file, bidder) = (place("panics"), person(1).to_string());
+    let path = |name: &str| folder.path().join(name).to_str().expect("plain").to_owned();
+    let (file, bidder) = (path("panics"), person(1).to_string());
     let environment = [("TEST_PANIC_FILE", file.as_str()), ("RUST_BACKTRACE", "0")];
     plant(file.as_ref(), &[&bidder]);
-    let grid = Grid::up_under(
-        place("first").as_ref(),
+    let grid = Grid::up_with_env(
+        path("first").as_ref(),
         &["--database-url", &database.url],
         &environment,
     );
@@ -174,7 +174,7 @@ async fn a_skipped_command_and_deadline_stay_skipped_in_replicas_restores_and_th
         "no node has stopped"
     );
     let log_of = |node| {
-        std::fs::read_to_string(place(&format!("first/node-{node}/audit.log"))).unwrap_or_default()
+        std::fs::read_to_string(path(&format!("first/node-{node}/audit.log"))).unwrap_or_default()
     };
     assert!((1..=3).any(|node| log_of(node).contains(&format!("/entries/{}/skip", skip[4]))));
 
@@ -191,28 +191,28 @@ async fn a_skipped_command_and_deadline_stay_skipped_in_replicas_restores_and_th
     );
     verify(&grid);
     assert_eq!(grid.run(&["audit", "verify"]).done()["ok"], true);
-    grid.run(&["backup", "create", &place("backup")]).done();
+    grid.run(&["backup", "create", &path("backup")]).done();
     grid.stop().await;
 
     // These run without the bug, so they would apply any step whose skip they lack.
-    grid_alone(&[
+    run_grid(&[
         "--data-dir",
-        &place("second"),
+        &path("second"),
         "backup",
         "restore",
-        &place("backup"),
+        &path("backup"),
         "--nodes",
         "1",
     ])
     .done();
     restore(
         &database,
-        place("third").as_ref(),
-        &["--keys", &place("first"), "--nodes", "1"],
+        path("third").as_ref(),
+        &["--keys", &path("first"), "--nodes", "1"],
     )
     .done();
     for name in ["second", "third"] {
-        let grid = Grid::up_with(place(name).as_ref(), &["--no-database"]);
+        let grid = Grid::up_with(path(name).as_ref(), &["--no-database"]);
         assert_eq!(state(&grid), before, "{name}");
         let status = show(&grid, &ending)["status"].take();
         grid.run(&["partition", "resume", &ending]).done();

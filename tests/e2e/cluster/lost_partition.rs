@@ -269,7 +269,7 @@ async fn pages_show_the_rest(page: &mut Page, left: usize, gone: usize) {
         has("kept", gone)
     ))
     .await;
-    page.picture("lost-partition-tickets.png").await;
+    page.screenshot("lost-partition-tickets.png").await;
     page.set_language("de").await;
     page.eval("location.assign('/events')").await;
     page.until(&format!(
@@ -280,5 +280,5 @@ async fn pages_show_the_rest(page: &mut Page, left: usize, gone: usize) {
         .eval("document.getElementById('incomplete').textContent")
         .await;
     assert!(text(&warning).contains("unvollständig"), "{warning}");
-    page.picture("lost-partition-events.png").await;
+    page.screenshot("lost-partition-events.png").await;
 }

@@ -43,8 +43,8 @@ fn node(list: &Value, id: u64) -> &Value {
 async fn await_settled(grid: &Grid, condition: &str, wanted: impl Fn(&Value) -> bool) -> Value {
     wait_for(condition, async || {
         let list = grid.run(&["node", "list"]).done();
-        let rests = list["moving"].is_null() && list["moves"] == json!([]);
-        (rests && wanted(&list)).then_some(list)
+        let is_settled = list["moving"].is_null() && list["moves"] == json!([]);
+        (is_settled && wanted(&list)).then_some(list)
     })
     .await
 }
@@ -104,9 +104,9 @@ async fn a_fourth_node_joins_and_another_is_drained_and_removed_while_selling() 
     })
     .await;
     // Three nodes are left, the minimum for three replicas.
-    let refused = grid.run(&["node", "drain", "3"]);
-    assert_eq!(refused.code, 1, "{refused:?}");
-    let message = text(&refused.json["error"]["message"]);
+    let rejected = grid.run(&["node", "drain", "3"]);
+    assert_eq!(rejected.code, 1, "{rejected:?}");
+    let message = text(&rejected.json["error"]["message"]);
     assert!(message.contains("--fewer-copies"), "{message}");
     sell().await;
 
@@ -127,7 +127,7 @@ async fn a_fourth_node_joins_and_another_is_drained_and_removed_while_selling() 
     let grid = Grid::up(folder.path());
     let joined = JoinProcess::start(&grid, &["--node-id", "4"]);
     assert_eq!(joined.ready["node_id"], 4);
-    let list = await_settled(&grid, "all is as before", |list| {
+    let list = await_settled(&grid, "node 4 is reachable again", |list| {
         node(list, 4)["reachable"] == true
     })
     .await;
@@ -144,7 +144,7 @@ async fn a_killed_node_with_an_emptied_directory_is_rebuilt() {
     buy(&grid, &event_id, 1).await;
     let before = grid.run(&["node", "list"]).done();
     // Node 1 founded the grid, and is started again at once after it is killed.
-    empty(&folder.path().join("node-1"));
+    wipe_node_data(&folder.path().join("node-1"));
     sigkill(grid.node_pid(1));
     let after = await_settled(&grid, "node 1 is rebuilt", |list| {
         let (now, then) = (node(list, 1), node(&before, 1));
@@ -179,7 +179,7 @@ async fn a_node_that_joins_a_grid_without_a_database_wants_none() {
     assert_eq!(wanted, [false, false]);
 }
 
-fn empty(directory: &Path) {
+fn wipe_node_data(directory: &Path) {
     std::fs::remove_dir_all(directory.join("wal")).expect("removed");
     std::fs::remove_dir_all(directory.join("snapshots")).expect("removed");
     std::fs::remove_file(directory.join("node.json")).expect("removed");

@@ -121,12 +121,12 @@ impl Observer {
 async fn await_settled(grid: &Grid) -> Value {
     wait_for("nothing moves", async || {
         let list = grid.run(&["node", "list"]).json;
-        let rests = list["moving"].is_null() && list["moves"] == json!([]);
-        let all_answer = list["nodes"].as_array()?.iter().all(|node| {
+        let is_settled = list["moving"].is_null() && list["moves"] == json!([]);
+        let all_reachable = list["nodes"].as_array()?.iter().all(|node| {
             let is_up = node["reachable"] == true;
             is_up || node["state"] == "removed"
         });
-        (rests && all_answer).then_some(list)
+        (is_settled && all_reachable).then_some(list)
     })
     .await
 }

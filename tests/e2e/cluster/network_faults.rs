@@ -13,10 +13,10 @@ use crate::support::nodes::{NODES, Nodes};
 use crate::support::{sample, short_or_full, text, wait_for};
 
 /// The number of holds that shows that one side makes progress.
-const ENOUGH: usize = 25;
+const PROGRESS_HOLDS: usize = 25;
 
 /// The maximum age of a stale read.
-const FRESH_ENOUGH: Duration = Duration::from_millis(500);
+const STALENESS_MAX: Duration = Duration::from_millis(500);
 
 /// Three nodes with buyers at each.
 pub(crate) struct LoadedCluster {
@@ -40,7 +40,7 @@ impl LoadedCluster {
         let id = event_id.parse().expect("an id");
         let partition = SlotLayout::new(4).expect("in range").partition_of(id).0;
         let crowd = Crowd::start(nodes.urls(), event_id);
-        crowd.holds(&NODES, ENOUGH).await;
+        crowd.holds(&NODES, PROGRESS_HOLDS).await;
         let leader = wait_for("the partition is led", async || {
             nodes.leader(1, partition).await
         })
@@ -60,7 +60,7 @@ impl LoadedCluster {
 
     /// Waits until the grid has recovered, and checks the history.
     pub(crate) async fn close(self) -> History {
-        self.crowd.holds(&NODES, ENOUGH).await;
+        self.crowd.holds(&NODES, PROGRESS_HOLDS).await;
         for node in NODES {
             self.crowd.holds(&[node], 1).await;
         }
@@ -81,7 +81,7 @@ pub(crate) fn others(leader: u64) -> [u64; 2] {
 struct IsolatedLeader {
     name: &'static str,
     leader: u64,
-    /// The time from the cut until the majority had acknowledged [`ENOUGH`] holds. `resumed_at` is that instant.
+    /// The time from the cut until the majority had acknowledged [`PROGRESS_HOLDS`] holds. `resumed_at` is that instant.
     took: Duration,
     resumed_at: Instant,
     healed_at: Instant,
@@ -109,9 +109,9 @@ impl LoadedCluster {
         let cut = Instant::now();
         set(outwards, inwards);
         // The majority elects a new leader and serves its clients. The old leader has no quorum.
-        let resumed_at = self.crowd.holds(&others, ENOUGH).await;
+        let resumed_at = self.crowd.holds(&others, PROGRESS_HOLDS).await;
         self.crowd.await_rejection(leader).await;
-        self.crowd.holds(&others, ENOUGH).await;
+        self.crowd.holds(&others, PROGRESS_HOLDS).await;
         wait_for("another node leads", async || {
             let now = self.nodes.leader(others[0], self.partition).await?;
             (now != leader).then_some(())
@@ -119,7 +119,7 @@ impl LoadedCluster {
         .await;
         let healed_at = Instant::now();
         set(LinkState::Open, LinkState::Open);
-        self.crowd.holds(&[leader], ENOUGH).await;
+        self.crowd.holds(&[leader], PROGRESS_HOLDS).await;
         IsolatedLeader {
             name,
             leader,
@@ -136,7 +136,7 @@ impl LoadedCluster {
             let answered = history.answered(cut.leader, cut.resumed_at, cut.healed_at);
             assert_eq!(answered, 0, "{}: the leader answers nothing", cut.name);
             println!(
-                "MEASURED {}: the majority had taken {ENOUGH} holds {:.1} s after the cut",
+                "MEASURED {}: the majority had taken {PROGRESS_HOLDS} holds {:.1} s after the cut",
                 cut.name,
                 cut.took.as_secs_f64()
             );
@@ -188,14 +188,14 @@ async fn an_isolated_follower_causes_no_election_and_serves_no_outdated_reads() 
         (misses(leader, isolated) && misses(isolated, leader)).then_some(())
     })
     .await;
-    cluster.crowd.holds(&[leader, other], ENOUGH).await;
+    cluster.crowd.holds(&[leader, other], PROGRESS_HOLDS).await;
     // The follower can no longer bound its staleness, so it forwards the read to a replica that can.
     wait_for("another replica serves the follower's reads", async || {
-        let answers = cluster
+        let is_served = cluster
             .crowd
-            .serves_stale_read(isolated, FRESH_ENOUGH)
+            .serves_stale_read(isolated, STALENESS_MAX)
             .await;
-        answers.then_some(())
+        is_served.then_some(())
     })
     .await;
     let status = cluster
@@ -211,24 +211,24 @@ async fn an_isolated_follower_causes_no_election_and_serves_no_outdated_reads() 
     // The follower loses its link to the other follower too.
     cluster.nodes.set_link(isolated, other, LinkState::Silent);
     cluster.nodes.set_link(other, isolated, LinkState::Silent);
-    cluster.crowd.holds(&[leader, other], ENOUGH).await;
+    cluster.crowd.holds(&[leader, other], PROGRESS_HOLDS).await;
     wait_for("the follower's state is too stale", async || {
-        let answers = cluster
+        let is_served = cluster
             .crowd
-            .serves_stale_read(isolated, FRESH_ENOUGH)
+            .serves_stale_read(isolated, STALENESS_MAX)
             .await;
-        (!answers).then_some(())
+        (!is_served).then_some(())
     })
     .await;
-    assert!(cluster.crowd.serves_stale_read(other, FRESH_ENOUGH).await);
+    assert!(cluster.crowd.serves_stale_read(other, STALENESS_MAX).await);
     cluster.nodes.set_all_links(LinkState::Open);
-    cluster.crowd.holds(&[isolated], ENOUGH).await;
+    cluster.crowd.holds(&[isolated], PROGRESS_HOLDS).await;
     wait_for("the follower catches up", async || {
-        let answers = cluster
+        let is_served = cluster
             .crowd
-            .serves_stale_read(isolated, FRESH_ENOUGH)
+            .serves_stale_read(isolated, STALENESS_MAX)
             .await;
-        answers.then_some(())
+        is_served.then_some(())
     })
     .await;
     cluster.close().await;
@@ -259,7 +259,7 @@ async fn a_flapping_slow_or_lossy_network_loses_no_write() {
         lost_one_in: 25,
     });
     for node in NODES {
-        cluster.crowd.holds(&[node], ENOUGH).await;
+        cluster.crowd.holds(&[node], PROGRESS_HOLDS).await;
     }
     cluster.nodes.set_all_links(LinkState::Open);
     let history = cluster.close().await;
@@ -304,7 +304,7 @@ async fn lose_packets(cluster: &LoadedCluster) {
     let mut is_any_lost = false;
     for _ in 0..LOSS_ROUNDS_MAX {
         for node in NODES {
-            cluster.crowd.holds(&[node], ENOUGH).await;
+            cluster.crowd.holds(&[node], PROGRESS_HOLDS).await;
         }
         is_any_lost = NODES.iter().any(|node| namespaces.lost_packets(*node) > 0);
         if is_any_lost {

@@ -12,7 +12,7 @@ const READS_WAITING: usize = 40;
 const PAUSES_SHORT: usize = 3;
 const PAUSES_FULL: usize = 8;
 /// The number of holds that shows that the other nodes make progress.
-const ENOUGH: usize = 25;
+const PROGRESS_HOLDS: usize = 25;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_paused_leader_serves_no_stale_read_after_it_resumes() {
@@ -20,7 +20,7 @@ async fn a_paused_leader_serves_no_stale_read_after_it_resumes() {
     let mut cluster = LoadedCluster::open(folder.path()).await;
     let (leader, others) = (cluster.leader, cluster.others());
     cluster.nodes.signal(leader, Signal::SIGSTOP);
-    cluster.crowd.holds(&others, ENOUGH).await;
+    cluster.crowd.holds(&others, PROGRESS_HOLDS).await;
     // The peers drop its connections after about six seconds, which the paused node does not notice either.
     wait_for("the other nodes consider the paused one down", async || {
         let status = cluster.nodes.status(others[0]).await?;
@@ -31,12 +31,12 @@ async fn a_paused_leader_serves_no_stale_read_after_it_resumes() {
             .then_some(())
     })
     .await;
-    cluster.crowd.holds(&others, ENOUGH).await;
+    cluster.crowd.holds(&others, PROGRESS_HOLDS).await;
     // These reads start after all those holds, and reach a process that has not noticed the pause.
     cluster.crowd.read_later(leader, READS_WAITING);
     cluster.crowd.holds(&others, 5).await;
     cluster.nodes.signal(leader, Signal::SIGCONT);
-    cluster.crowd.holds(&[leader], ENOUGH).await;
+    cluster.crowd.holds(&[leader], PROGRESS_HOLDS).await;
     old_acknowledgements_give_a_paused_leader_no_lease(&mut cluster).await;
     let history = cluster.close().await;
     println!(
@@ -103,7 +103,7 @@ async fn a_dead_node_costs_the_idle_others_nothing() {
         let after: u64 = survivors.iter().map(|node| ticks(nodes.pid(*node))).sum();
         (after - before) as f64 / 100.0 / window.as_secs_f64() / 2.0 * 100.0
     };
-    let whole = measure(&nodes).await;
+    let healthy = measure(&nodes).await;
     nodes.kill(3);
     wait_for("every partition is led by one of the others", async || {
         for partition in 0..4 {
@@ -122,7 +122,7 @@ async fn a_dead_node_costs_the_idle_others_nothing() {
         "dialling a dead node disturbs no other connection"
     );
     println!(
-        "MEASURED idle groups: {whole:.1} % of a core each with all nodes, {degraded:.1} % each with one \
+        "MEASURED idle groups: {healthy:.1} % of a core each with all nodes, {degraded:.1} % each with one \
          dead (other tests run meanwhile)"
     );
     nodes.run_node(3);

@@ -107,11 +107,11 @@ async fn stop_one(grid: &Grid, data_dir: &Path, event_id: &str) {
             "seats": [format!("Floor A-A-{}", 1 + request_id % 20)],
         });
         client.send(&hold).await;
-        let answer = client.next().await;
-        if answer["type"] == "goodbye" {
-            break answer;
+        let response = client.next().await;
+        if response["type"] == "goodbye" {
+            break response;
         }
-        assert_eq!(answer["id"], request_id, "{answer}");
+        assert_eq!(response["id"], request_id, "{response}");
     };
     assert_eq!(goodbye["data"]["reason"], "draining", "{goodbye}");
     assert!(
@@ -133,6 +133,6 @@ async fn stop_one(grid: &Grid, data_dir: &Path, event_id: &str) {
         "the node led a partition: {ended}"
     );
 
-    let refused = grid.run(&["restart", "--node", "9"]);
-    assert_eq!(refused.code, 2, "{refused:?}");
+    let rejected = grid.run(&["restart", "--node", "9"]);
+    assert_eq!(rejected.code, 2, "{rejected:?}");
 }

@@ -23,7 +23,7 @@ const ROUNDS_SHORT: u32 = 1;
 /// Enough for every combination of victim and next gateway.
 const ROUNDS_FULL: u32 = 6;
 /// The duration of the final phase of random faults, per round.
-const STORM_EACH: Duration = Duration::from_millis(1_200);
+const STORM_PER_ROUND: Duration = Duration::from_millis(1_200);
 const STORM_WATCHERS: u64 = 8;
 /// The longest time that a watcher stays at one gateway.
 const STAY_MS_MAX: u64 = 900;
@@ -33,7 +33,7 @@ const PACE: Duration = Duration::from_millis(60);
 /// A client tries another gateway after this time without a response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 const ROWS: usize = 100;
-const SEATS_A_ROW: usize = 100;
+const SEATS_PER_ROW: usize = 100;
 
 #[derive(Clone, Debug)]
 struct Topics {
@@ -67,16 +67,16 @@ struct ResumeCounts {
     replayed: u64,
     with_a_snapshot: u64,
     /// Rejections by gateways that were behind the watcher's cursor.
-    refused: u64,
+    rejected: u64,
 }
 
 /// One subscriber, and the state built from its messages. A message that contradicts this state fails the test.
 struct Watcher {
-    who: Uuid,
+    user: Uuid,
     topics: Topics,
     epoch: Option<String>,
     /// The last cursor of each topic.
-    at: BTreeMap<String, Cursor>,
+    cursors: BTreeMap<String, Cursor>,
     /// The number of bids according to the latest message.
     bids: u64,
     /// The state of each seat, which only advances: available, held, sold.
@@ -98,18 +98,18 @@ fn rank(state: &str) -> u8 {
 fn seat_index(label: &str) -> usize {
     let mut parts = label.split('-').skip(1);
     let mut number = || -> usize { parts.next().expect("a part").parse().expect("a number") };
-    (number() - 1) * SEATS_A_ROW + number() - 1
+    (number() - 1) * SEATS_PER_ROW + number() - 1
 }
 
 impl Watcher {
-    fn new(who: Uuid, topics: &Topics) -> Self {
+    fn new(user: Uuid, topics: &Topics) -> Self {
         Self {
-            who,
+            user,
             topics: topics.clone(),
             epoch: None,
-            at: BTreeMap::new(),
+            cursors: BTreeMap::new(),
             bids: 0,
-            seats: vec![0; ROWS * SEATS_A_ROW],
+            seats: vec![0; ROWS * SEATS_PER_ROW],
             events: 0,
             resumed: ResumeCounts::default(),
         }
@@ -117,7 +117,7 @@ impl Watcher {
 
     /// Connects to a gateway, and resumes from the last cursors. Returns `None` if the gateway is down.
     async fn connect(&mut self, gateway: &str) -> Option<Client> {
-        let opening = tokio::time::timeout(RESPONSE_TIMEOUT, Client::open(gateway, self.who));
+        let opening = tokio::time::timeout(RESPONSE_TIMEOUT, Client::open(gateway, self.user));
         let mut client = opening.await.ok()??;
         for (field, id) in [
             ("auction_id", self.topics.auction.clone()),
@@ -125,7 +125,7 @@ impl Watcher {
         ] {
             let mut subscribe = json!({"type": "subscribe", "id": field});
             subscribe[field] = json!(id);
-            if let Some(cursor) = self.at.get(&id) {
+            if let Some(cursor) = self.cursors.get(&id) {
                 subscribe["from"] = cursor.to_string().into();
                 subscribe["epoch"] = self.epoch.clone().into();
             }
@@ -194,7 +194,7 @@ impl Watcher {
             "error" => {
                 let code = text(&message["code"]);
                 assert!(matches!(code, "unavailable" | "overloaded"), "{message}");
-                self.resumed.refused += 1;
+                self.resumed.rejected += 1;
                 return None;
             }
             "goodbye" => return None,
@@ -211,7 +211,7 @@ impl Watcher {
             .or(message["event_id"].as_str());
         let id = id.expect("a topic").to_owned();
         let cursor: Cursor = text(&message["cursor"]).parse().expect("a cursor");
-        if let Some(before) = self.at.insert(id, cursor) {
+        if let Some(before) = self.cursors.insert(id, cursor) {
             let is_later = cursor > before || (cursor == before && !is_event);
             assert!(is_later, "{cursor} after {before}: {message}");
         }
@@ -235,7 +235,7 @@ impl Watcher {
     ) -> (usize, Client) {
         let until = Instant::now() + TIMEOUT;
         for turn in from.. {
-            assert!(Instant::now() < until, "watcher {} timed out", self.who);
+            assert!(Instant::now() < until, "watcher {} timed out", self.user);
             let place = turn % gateways.len();
             if let Some(mut client) = self.connect(&gateways[place]).await {
                 while let Some(update) = self.listen(&mut client).await {
@@ -246,7 +246,7 @@ impl Watcher {
             }
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
-        unreachable!("there are enough numbers")
+        unreachable!("the loop is endless")
     }
 }
 
@@ -262,34 +262,34 @@ async fn post_with_retries(
     http: &reqwest::Client,
     gateways: &[String],
     path: &str,
-    who: Uuid,
+    user: Uuid,
     body: &Value,
 ) -> Value {
     let until = Instant::now() + TIMEOUT;
-    let key = Uuid::from_u128(who.as_u128() ^ path.len() as u128).to_string();
+    let key = Uuid::from_u128(user.as_u128() ^ path.len() as u128).to_string();
     for turn in 0.. {
         assert!(Instant::now() < until, "no gateway accepts {path}");
         let sent = http
             .post(format!("{}{path}", gateways[turn % gateways.len()]))
-            .header("x-user-id", who.to_string())
+            .header("x-user-id", user.to_string())
             .header("idempotency-key", &key)
             .header("content-type", "application/json")
             .body(body.to_string())
             .timeout(RESPONSE_TIMEOUT)
             .send()
             .await;
-        let Ok(answer) = sent else { continue };
-        let status = answer.status();
-        let Ok(answer) = answer.text().await else {
+        let Ok(response) = sent else { continue };
+        let status = response.status();
+        let Ok(response) = response.text().await else {
             continue;
         };
         if status.is_success() {
-            return serde_json::from_str(&answer).expect("JSON");
+            return serde_json::from_str(&response).expect("JSON");
         }
-        assert!(status.is_server_error(), "{path}: {status} {answer}");
+        assert!(status.is_server_error(), "{path}: {status} {response}");
         tokio::time::sleep(PACE).await;
     }
-    unreachable!("there are enough numbers")
+    unreachable!("the loop is endless")
 }
 
 impl Crowd {
@@ -361,7 +361,7 @@ async fn open(grid: &Grid) -> Topics {
     });
     let auction = grid.post("/v1/auctions", person(0), auction).await;
     let rows: Vec<Value> = (1..=ROWS)
-        .map(|row| json!({"name": row.to_string(), "seats": SEATS_A_ROW}))
+        .map(|row| json!({"name": row.to_string(), "seats": SEATS_PER_ROW}))
         .collect();
     let event = json!({
         "name": "Concert", "currency": "EUR", "max_seats_per_buyer": 8, "hold_seconds": 3_600,
@@ -377,8 +377,8 @@ async fn open(grid: &Grid) -> Topics {
 
 async fn is_ready(gateway: &str) -> bool {
     let request = http_client::plain().get(format!("{gateway}/ready")).send();
-    let answer = tokio::time::timeout(RESPONSE_TIMEOUT, request).await;
-    matches!(answer, Ok(Ok(answer)) if answer.status().is_success())
+    let response = tokio::time::timeout(RESPONSE_TIMEOUT, request).await;
+    matches!(response, Ok(Ok(response)) if response.status().is_success())
 }
 
 /// Waits until the node serves from a process other than `before`.
@@ -447,18 +447,18 @@ async fn storm(
     grid: &Grid,
     gateways: &[String],
     topics: &Topics,
-    lasts: Duration,
+    duration: Duration,
 ) -> (Vec<Watcher>, u64) {
-    let until = Instant::now() + lasts;
+    let until = Instant::now() + duration;
     let watching: Vec<_> = (0..STORM_WATCHERS)
         .map(|number| {
             let (gateways, topics) = (gateways.to_owned(), topics.clone());
             tokio::spawn(async move {
-                let mut draw = SeededRandom(number);
+                let mut random = SeededRandom(number);
                 let mut watcher = Watcher::new(person(10 + u128::from(number)), &topics);
                 while Instant::now() < until {
-                    let from = draw.below(NODES) as usize;
-                    let leaves = Instant::now() + Duration::from_millis(draw.below(STAY_MS_MAX));
+                    let from = random.below(NODES) as usize;
+                    let leaves = Instant::now() + Duration::from_millis(random.below(STAY_MS_MAX));
                     let is_done = |_: &Watcher, _: Option<UpdateKind>| Instant::now() > leaves;
                     // The connection is dropped at an arbitrary point of the stream.
                     drop(watcher.watch(&gateways, from, is_done).await);
@@ -467,20 +467,20 @@ async fn storm(
             })
         })
         .collect();
-    let (mut draw, mut faults) = (SeededRandom(7), 0);
+    let (mut random, mut faults) = (SeededRandom(7), 0);
     while Instant::now() < until {
-        let node = draw.below(NODES) + 1;
+        let node = random.below(NODES) + 1;
         let pid = grid.node_pid(node);
         let signal = |signal: Signal| {
             // The process may still be exiting after the last fault.
             let _ = kill(Pid::from_raw(pid), signal);
         };
-        match draw.below(3) {
+        match random.below(3) {
             0 => signal(Signal::SIGKILL),
             1 => signal(Signal::SIGTERM),
             _ => {
                 signal(Signal::SIGSTOP);
-                tokio::time::sleep(Duration::from_millis(draw.below(2_000))).await;
+                tokio::time::sleep(Duration::from_millis(random.below(2_000))).await;
                 signal(Signal::SIGCONT);
             }
         }
@@ -513,7 +513,7 @@ async fn watchers_of_killed_nodes_resume_elsewhere_without_gaps_or_repeats() {
         let resumed = rounds(&grid, &gateways, &topics, update, count).await;
         println!("MEASURED {count} nodes killed after {update:?}: {resumed:?}");
     }
-    let (watchers, faults) = storm(&grid, &gateways, &topics, count * STORM_EACH).await;
+    let (watchers, faults) = storm(&grid, &gateways, &topics, count * STORM_PER_ROUND).await;
 
     // In the end, every watcher has received every event.
     let bids = crowd.finish().await;
@@ -535,7 +535,7 @@ async fn watchers_of_killed_nodes_resume_elsewhere_without_gaps_or_repeats() {
     println!(
         "MEASURED {faults} faults in {:?}: {STORM_WATCHERS} watchers resumed {resumed} times and received {events} \
          events of {bids} bids",
-        count * STORM_EACH
+        count * STORM_PER_ROUND
     );
     grid.stop().await;
 }

@@ -8,13 +8,13 @@ use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
 use crate::storage::restores::{restore, server, verify};
-use crate::support::{Grid, grid as grid_alone, person, text, wait_for};
+use crate::support::{Grid, grid as run_grid, person, text, wait_for};
 
 const SECRETS: [&str; 3] = ["Annabella Quandt", "quandt@sealed.example", NOTE];
 /// An internal note by the staff.
 const NOTE: &str = "She paid with a marzipan card";
 /// The magic number of a zstd frame.
-const COMPRESSED: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
+const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 
 /// Whether the bytes contain a secret, also inside compressed frames.
 fn is_readable(bytes: &[u8]) -> bool {
@@ -22,10 +22,10 @@ fn is_readable(bytes: &[u8]) -> bool {
         let mut secrets = SECRETS.iter().map(|secret| secret.as_bytes());
         secrets.any(|secret| bytes.windows(secret.len()).any(|part| part == secret))
     };
-    let mut begins = bytes.windows(COMPRESSED.len()).enumerate();
+    let mut begins = bytes.windows(ZSTD_MAGIC.len()).enumerate();
     has(bytes)
         || begins.any(|(at, begin)| {
-            begin == COMPRESSED && zstd::decode_all(&bytes[at..]).is_ok_and(|bytes| has(&bytes))
+            begin == ZSTD_MAGIC && zstd::decode_all(&bytes[at..]).is_ok_and(|bytes| has(&bytes))
         })
 }
 
@@ -49,13 +49,13 @@ async fn open_desk_request(grid: &Grid) -> Vec<String> {
     let question = json!({"subject": "My seat", "text": "Is it still mine?"});
     let filed = grid.post("/v1/requests/file", client, question).await;
     let id = &filed["request_id"];
-    let say = async |path, text| {
+    let post_as_staff = async |path, text| {
         let input = json!({"request_id": id, "text": text});
         grid.post(path, staff, input).await;
     };
-    say("/v1/requests/note", NOTE).await;
-    say("/v1/requests/write", "Yes, it is").await;
-    let subscribed = json!({"type": "ping", "id": 2});
+    post_as_staff("/v1/requests/note", NOTE).await;
+    post_as_staff("/v1/requests/write", "Yes, it is").await;
+    let ping = json!({"type": "ping", "id": 2});
     let mut received = Vec::new();
     for (listener, last) in listeners
         .iter_mut()
@@ -67,7 +67,7 @@ async fn open_desk_request(grid: &Grid) -> Vec<String> {
             message["type"] == last && request["messages"] == 2 || message["type"] == "reply"
         };
         if last.is_empty() {
-            listener.send(&subscribed).await;
+            listener.send(&ping).await;
         }
         loop {
             let message = listener.next().await;
@@ -78,15 +78,15 @@ async fn open_desk_request(grid: &Grid) -> Vec<String> {
         }
     }
     let path = format!("/v1/request?request_id={}", text(id));
-    let (status, refused) = grid
+    let (status, rejected) = grid
         .call(0, Method::GET, &path, stranger, Value::Null)
         .await;
-    assert_eq!(status, 404, "{refused}");
+    assert_eq!(status, 404, "{rejected}");
     let own = grid.get(&path, client).await;
     assert_eq!(own["messages"][1]["name"], "Eve", "{own}");
     let for_staff = grid.get(&path, staff).await;
     assert_eq!(for_staff["messages"][1]["text"], NOTE, "{for_staff}");
-    received.extend([refused.to_string(), own.to_string()]);
+    received.extend([rejected.to_string(), own.to_string()]);
     received
 }
 
@@ -143,7 +143,7 @@ async fn execute(sql: &mut PgConnection, statement: &'static str) {
 }
 
 /// Archives a snapshot of each partition.
-async fn archive_states(sql: &mut PgConnection) {
+async fn archive_snapshots(sql: &mut PgConnection) {
     execute(
         sql,
         "UPDATE log_archive SET entry_bytes = entry_bytes + 1000000000",
@@ -168,7 +168,7 @@ fn audit(database: &Database, data_dir: &Path) -> Value {
         "--database-url",
         &database.url,
     ];
-    grid_alone(&all).json
+    run_grid(&all).json
 }
 
 fn archive_findings(report: &Value) -> Vec<String> {
@@ -198,7 +198,7 @@ async fn users_texts_are_encrypted_in_the_database_and_decrypted_by_a_restore() 
     let mut sql = PgConnection::connect(&database.url)
         .await
         .expect("connected");
-    archive_states(&mut sql).await;
+    archive_snapshots(&mut sql).await;
     // Also cover the log entries after the snapshots.
     grid.post("/v1/person/set", person(1), json!({"name": "Ann"}))
         .await;
@@ -213,9 +213,9 @@ async fn users_texts_are_encrypted_in_the_database_and_decrypted_by_a_restore() 
     std::fs::write(&other, "5c".repeat(32)).expect("written");
     let other = other.to_str().expect("plain");
     for keys in [&[][..], &["--ticket-key", other]] {
-        let refused = restore(&database, &place("second"), keys);
-        let error = &refused.json["error"];
-        assert_eq!((refused.code, &error["code"]), (1, &json!("missing_key")));
+        let rejected = restore(&database, &place("second"), keys);
+        let error = &rejected.json["error"];
+        assert_eq!((rejected.code, &error["code"]), (1, &json!("missing_key")));
         let message = error["message"].as_str().expect("a text");
         assert!(
             message.contains("ticket.key") && message.contains("--keys"),
@@ -224,9 +224,9 @@ async fn users_texts_are_encrypted_in_the_database_and_decrypted_by_a_restore() 
         assert!(!place("second").exists(), "nothing is written");
     }
 
-    let whole = audit(&database, &place("first"));
+    let intact = audit(&database, &place("first"));
     assert_eq!(
-        (&whole["ok"], archive_findings(&whole)),
+        (&intact["ok"], archive_findings(&intact)),
         (&json!(true), Vec::new())
     );
     let edit = "UPDATE log_entries SET entries = set_byte(entries, 70, get_byte(entries, 70) # 1)
@@ -245,9 +245,9 @@ async fn users_texts_are_encrypted_in_the_database_and_decrypted_by_a_restore() 
     );
     let key = place("first").join("ticket.key");
     let key = ["--ticket-key", key.to_str().expect("plain")];
-    let refused = restore(&database, &place("second"), &key);
-    assert_eq!(refused.code, 5, "{refused:?}");
-    let message = refused.json.to_string();
+    let rejected = restore(&database, &place("second"), &key);
+    assert_eq!(rejected.code, 5, "{rejected:?}");
+    let message = rejected.json.to_string();
     assert!(
         message.contains("the block of entries") && message.contains("altered"),
         "{message}"

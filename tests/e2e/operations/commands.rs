@@ -8,8 +8,8 @@ use crate::support::{Grid, is_running, text, wait_for};
 fn auctions(grid: &Grid) {
     let create = |title: &str| {
         let start = "--start=2099-01-01T00:00:00Z";
-        let order = ["auction", "create", title, "--starting-price=10.00", start];
-        text(&grid.run(&order).done()["auction_id"]).to_owned()
+        let command = ["auction", "create", title, "--starting-price=10.00", start];
+        text(&grid.run(&command).done()["auction_id"]).to_owned()
     };
     let listed = |status: &str| -> Vec<String> {
         let list = grid.run(&["auction", "list", "--status", status]).done();
@@ -19,7 +19,7 @@ fn auctions(grid: &Grid) {
             .collect()
     };
     let step = |step: &str, auction: &str| grid.run(&["auction", step, auction]);
-    let (sold, called_off) = (create("Vase"), create("Clock"));
+    let (sold, cancelled) = (create("Vase"), create("Clock"));
     assert_eq!(listed("scheduled").len(), 2);
     assert_eq!(step("start", &sold).done()["status"], "open");
     assert_eq!(
@@ -27,12 +27,12 @@ fn auctions(grid: &Grid) {
         (vec!["Vase".to_owned()], vec!["Clock".to_owned()])
     );
     assert_eq!(step("close", &sold).done()["status"], "ended");
-    assert_eq!(step("cancel", &called_off).done()["status"], "cancelled");
+    assert_eq!(step("cancel", &cancelled).done()["status"], "cancelled");
     assert_eq!(
         (listed("ended"), listed("cancelled")),
         (vec!["Vase".to_owned()], vec!["Clock".to_owned()])
     );
-    let again = step("start", &called_off);
+    let again = step("start", &cancelled);
     assert_eq!(again.code, 1, "{again:?}");
 }
 
@@ -78,20 +78,20 @@ fn catalogue(grid: &Grid) {
 /// A waiting room from its creation to its lottery.
 fn waiting_room(grid: &Grid) {
     let event = grid.import_venue();
-    let order = |step: &str, more: &[&str]| {
-        let order = ["waitingroom", step, text(&event["event_id"])];
-        grid.run(&[&order[..], more].concat()).done()
+    let run = |step: &str, more: &[&str]| {
+        let command = ["waitingroom", step, text(&event["event_id"])];
+        grid.run(&[&command[..], more].concat()).done()
     };
-    let room = order("create", &["--rate=30", "--opens-at=2099-01-01T00:00:00Z"]);
+    let room = run("create", &["--rate=30", "--opens-at=2099-01-01T00:00:00Z"]);
     assert_eq!(
         (&room["rate_per_minute"], &room["paused"]),
         (&json!(30), &json!(false))
     );
-    assert_eq!(order("pause", &[])["paused"], true);
-    assert_eq!(order("resume", &[])["paused"], false);
-    assert_eq!(order("rate", &["90"])["rate_per_minute"], 90);
+    assert_eq!(run("pause", &[])["paused"], true);
+    assert_eq!(run("resume", &[])["paused"], false);
+    assert_eq!(run("rate", &["90"])["rate_per_minute"], 90);
     assert_eq!(
-        (&room["phase"], &order("open", &[])["phase"]),
+        (&room["phase"], &run("open", &[])["phase"]),
         (&json!("gathering"), &json!("open"))
     );
 }
@@ -117,11 +117,11 @@ fn upgrade(grid: &Grid) {
 
 /// The second node replaces the first.
 async fn replace(grid: &Grid) {
-    let order = ["node", "replace", "1", "--with", "2"];
-    let plan = grid.run(&[&order[..], &["--dry-run"]].concat()).done();
+    let command = ["node", "replace", "1", "--with", "2"];
+    let plan = grid.run(&[&command[..], &["--dry-run"]].concat()).done();
     assert_eq!(plan["done"], false, "{plan}");
     let pid = grid.node_pid(1);
-    let replaced = tokio::task::block_in_place(|| grid.run(&order)).done();
+    let replaced = tokio::task::block_in_place(|| grid.run(&command)).done();
     assert_eq!(replaced["moves"], plan["moves"]);
     wait_for("the replaced node ends", async || {
         (!is_running(pid)).then_some(())

@@ -36,8 +36,8 @@ async fn a_first_session() {
     );
 
     sell(&grid, &event_id).await;
-    let auction_id = hold_an_auction(&grid).await;
-    comes_back(&grid, &auction_id).await;
+    let auction_id = run_an_auction(&grid).await;
+    a_client_resumes_at_another_gateway(&grid, &auction_id).await;
 
     let load = [
         "load",
@@ -124,13 +124,13 @@ async fn sell(grid: &Grid, event_id: &str) {
         "{tickets}"
     );
     let seat = &tickets["tickets"][0]["seat"];
-    let (status, refused) = grid
+    let (status, rejected) = grid
         .call(1, Method::POST, &holds, person(2), json!({"seats": [seat]}))
         .await;
     assert_eq!(
-        (status, &refused["code"]),
+        (status, &rejected["code"]),
         (409, &json!("seat_taken")),
-        "{refused}"
+        "{rejected}"
     );
     grid.post(&holds, person(2), json!({"seats": ["Floor A-T-1"]}))
         .await;
@@ -144,7 +144,7 @@ async fn sell(grid: &Grid, event_id: &str) {
     assert_eq!(sold, 2, "{shown}");
 }
 
-async fn hold_an_auction(grid: &Grid) -> String {
+async fn run_an_auction(grid: &Grid) -> String {
     let created = grid
         .run(&["auction", "create", "Clock", "--starting-price", "10.00"])
         .done();
@@ -176,7 +176,7 @@ async fn hold_an_auction(grid: &Grid) -> String {
 }
 
 /// A disconnected client receives exactly the events that it missed, from another gateway.
-async fn comes_back(grid: &Grid, auction_id: &str) {
+async fn a_client_resumes_at_another_gateway(grid: &Grid, auction_id: &str) {
     let bids = format!("/v1/auctions/{auction_id}/bids");
     let mut client = grid.connect(0, person(5)).await;
     client

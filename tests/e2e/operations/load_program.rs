@@ -38,14 +38,14 @@ fn the_load_generator_takes_the_command_line_as_it_was_typed() {
     // The options for the grid's location and the output format may come before or after `load`.
     let folder = tempfile::tempdir().expect("temporary directory");
     let path = folder.path().to_str().expect("a plain path");
-    for order in [
+    for arguments in [
         &["--data-dir", path, "load", "idle"][..],
         &["load", "--data-dir", path, "idle"],
         &["load", "idle", "--json", "--data-dir", path],
         &["--data-dir=elsewhere", "load", "idle", "--data-dir", path],
     ] {
-        let nowhere = grid(order);
-        assert_eq!(nowhere.code, 3, "{order:?}: {nowhere:?}");
+        let nowhere = grid(arguments);
+        assert_eq!(nowhere.code, 3, "{arguments:?}: {nowhere:?}");
         let message = nowhere.json["error"]["message"].as_str();
         assert!(
             message.is_some_and(|text| text.contains(path)),
@@ -80,8 +80,8 @@ impl BuildFolder {
     /// Installs a fake `cargo` that records its arguments in `calls`, and then runs `script`.
     fn with_cargo(self, script: &str) -> Self {
         let text = self.folder.path().join("cargo.sh");
-        let noted = format!("#!/bin/sh\necho \"$*\" >>calls\n{script}\n");
-        fs::write(&text, noted).expect("written");
+        let source = format!("#!/bin/sh\necho \"$*\" >>calls\n{script}\n");
+        fs::write(&text, source).expect("written");
         // Another process writes the executable. A file that this process has written may still be open in a child of another test,
         // and would then fail to start.
         let installed = Command::new("install")
@@ -127,8 +127,8 @@ fn in_a_checkout_the_load_generator_is_built_on_first_use() {
     let checkout = BuildFolder::new().with_sources().with_cargo(&script);
     let first = checkout.load();
     assert_eq!(first.stdout, b"measured load onsale\n", "{first:?}");
-    let word = String::from_utf8_lossy(&first.stderr);
-    assert!(word.contains("is built first"), "{word}");
+    let stderr = String::from_utf8_lossy(&first.stderr);
+    assert!(stderr.contains("is built first"), "{stderr}");
     let embedded = match cfg!(feature = "embedded-postgres") {
         true => " --features=embedded-postgres",
         false => "",

@@ -55,29 +55,33 @@ async fn nodes_killed_restarted_added_and_removed_under_a_measured_load_fail_no_
 
 async fn leaders_are_killed(grid: &Grid) {
     let report = measure(grid, &["faults", "--kills=2"]).await;
-    let story = &report["story"];
-    let kills = story["kills"].as_array().expect("kills");
-    assert_eq!(kills.len(), 2, "{story:#}");
+    let scenario = &report["story"];
+    let kills = scenario["kills"].as_array().expect("kills");
+    assert_eq!(kills.len(), 2, "{scenario:#}");
     assert_ne!(kills[0]["pid"], kills[1]["pid"]);
     let longest = kills.iter().filter_map(|kill| kill["gap_ms"].as_f64());
     let longest = longest.fold(0.0, f64::max);
-    assert_eq!(story["gaps"]["max_ms"].as_f64(), Some(longest), "{story:#}");
-    assert!(longest > 0.0, "a killed leader is noticed: {story:#}");
-    println!("MEASURED kills: {}", story["gaps"]);
+    assert_eq!(
+        scenario["gaps"]["max_ms"].as_f64(),
+        Some(longest),
+        "{scenario:#}"
+    );
+    assert!(longest > 0.0, "a killed leader is noticed: {scenario:#}");
+    println!("MEASURED kills: {}", scenario["gaps"]);
 }
 
 async fn every_node_is_restarted(grid: &Grid) {
     let report = measure(grid, &["restart"]).await;
-    let story = &report["story"];
-    let phases = story["phases"].as_array().expect("phases");
+    let scenario = &report["story"];
+    let phases = scenario["phases"].as_array().expect("phases");
     assert_eq!(
         phases.len(),
         5,
-        "before, three nodes, afterwards: {story:#}"
+        "before, three nodes, afterwards: {scenario:#}"
     );
-    let restarted = story["restarted"].as_array().expect("nodes");
+    let restarted = scenario["restarted"].as_array().expect("nodes");
     for (node, restarted) in (1..).zip(restarted) {
-        assert_eq!(restarted["pid"], grid.node_pid(node), "{story:#}");
+        assert_eq!(restarted["pid"], grid.node_pid(node), "{scenario:#}");
     }
     assert!(report["figures"]["goodbyes"].as_u64() > Some(0));
 }
@@ -93,13 +97,13 @@ impl Drop for DetachedNode {
 
 async fn one_joins_and_one_is_removed(grid: &Grid) -> DetachedNode {
     let report = measure(grid, &["scale"]).await;
-    let story = &report["story"];
-    let pid = story["pid"]
+    let scenario = &report["story"];
+    let pid = scenario["pid"]
         .as_i64()
         .and_then(|pid| i32::try_from(pid).ok());
     let joined = DetachedNode(pid.expect("a process"));
     assert_eq!(
-        (&story["joined"], &story["removed"]),
+        (&scenario["joined"], &scenario["removed"]),
         (&4.into(), &1.into())
     );
     // The removed node sent `goodbye` to its clients while the other nodes still served their requests. Later attempts to connect
@@ -117,13 +121,13 @@ async fn one_joins_and_one_is_removed(grid: &Grid) -> DetachedNode {
     assert_eq!(states, ["removed", "active", "active", "active"], "{list}");
     assert_eq!(list["moves"], json!([]));
     // The joined node has no supervisor, so it would not be restarted after a kill.
-    let refused = grid.run(&["load", "faults", "--kills=1", "--rate=10"]);
-    assert_eq!(refused.code, 1, "{refused:?}");
-    let error = &refused.json["error"];
+    let rejected = grid.run(&["load", "faults", "--kills=1", "--rate=10"]);
+    assert_eq!(rejected.code, 1, "{rejected:?}");
+    let error = &rejected.json["error"];
     assert_eq!(error["code"], "not_supervised", "{error}");
     let text = error["message"].as_str().unwrap_or_default();
     assert!(text.contains("grid node remove --drain 4"), "{text}");
-    println!("MEASURED scale: {}", story["goal"]);
+    println!("MEASURED scale: {}", scenario["goal"]);
     joined
 }
 
@@ -149,7 +153,7 @@ async fn a_flood_is_shed_and_the_grid_recovers() {
     let folder = tempfile::tempdir().expect("temporary directory");
     // A low limit, so that the clients overload the gateway on any machine.
     let bounds = [("SPACEGRID_GATEWAY__WORK_MAX", "64")];
-    let grid = Grid::up_under(folder.path(), &["--no-database"], &bounds);
+    let grid = Grid::up_with_env(folder.path(), &["--no-database"], &bounds);
     let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
     let flood = [
         "load",
@@ -172,14 +176,14 @@ async fn a_flood_is_shed_and_the_grid_recovers() {
         assert!(done > Some(0.0), "{phase:#}");
         assert_eq!(phase["figures"]["errors"], 0, "{phase:#}");
     }
-    let refused = async || metric(&grid, "gateway_requests_total", "code=\"overloaded\"").await;
-    let shed = refused().await;
+    let rejected = async || metric(&grid, "gateway_requests_total", "code=\"overloaded\"").await;
+    let shed = rejected().await;
     assert!(shed > 0, "the flood exceeds the capacity: {report:#}");
     // The queues are bounded, and so is the growth of the nodes' memory.
-    let most = |phase: &Value, node: usize| phase["rss_mib"][node][1].as_u64();
+    let peak_mib = |phase: &Value, node: usize| phase["rss_mib"][node][1].as_u64();
     for node in 0..3 {
-        let (calm, flooded) = (most(&phases[1], node), most(&phases[2], node));
-        let (calm, flooded) = calm.zip(flooded).expect("both were looked at");
+        let (calm, flooded) = (peak_mib(&phases[1], node), peak_mib(&phases[2], node));
+        let (calm, flooded) = calm.zip(flooded).expect("both were measured");
         assert!(flooded < calm + FLOOD_MIB_MAX, "{calm} MiB, then {flooded}");
     }
     // After the flood, every request succeeds at the first attempt.
@@ -188,7 +192,7 @@ async fn a_flood_is_shed_and_the_grid_recovers() {
         let hold = json!({"quantity": 1, "best_available": true});
         grid.post(&holds, person(buyer), hold).await;
     }
-    assert_eq!(refused().await, shed, "no request is shed after the flood");
+    assert_eq!(rejected().await, shed, "no request is shed after the flood");
     println!(
         "MEASURED flood: {} of the peak, {shed} refused, as before after {} s",
         report["goodput_ratio"], report["recovered_in_s"]
@@ -203,7 +207,7 @@ async fn hundreds_of_watchers_reconnect_at_once_with_no_gaps_and_few_queries() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(folder.path(), &["--no-database"]);
     measure_idle_cost(&grid);
-    let run = |order: &[&str]| tokio::task::block_in_place(|| grid.run(order)).done();
+    let run = |arguments: &[&str]| tokio::task::block_in_place(|| grid.run(arguments)).done();
     let watched = run(&[
         "load",
         "watch",

@@ -23,11 +23,11 @@ pub(crate) struct Scrape {
 
 impl Scrape {
     pub(crate) async fn of(gateway: &str) -> Self {
-        let answer = http_client::plain()
+        let response = http_client::plain()
             .get(format!("{gateway}/metrics"))
             .send()
             .await;
-        let text = answer.expect("served").text().await.expect("text");
+        let text = response.expect("served").text().await.expect("text");
         Self { text }
     }
 
@@ -47,10 +47,10 @@ impl Scrape {
 
     /// The names that have a line of a kind, `HELP` or `TYPE`.
     fn names(&self, kind: &str) -> BTreeSet<String> {
-        let begins = format!("# {kind} ");
+        let prefix = format!("# {kind} ");
         let lines = self.text.lines();
         lines
-            .filter_map(|line| line.strip_prefix(&begins)?.split(' ').next())
+            .filter_map(|line| line.strip_prefix(&prefix)?.split(' ').next())
             .map(str::to_owned)
             .collect()
     }
@@ -78,7 +78,7 @@ pub(super) fn described() -> BTreeMap<String, Vec<String>> {
 }
 
 /// Checks the exported metrics with promtool, if it is installed.
-pub(super) fn check(reading: &Scrape) {
+pub(super) fn check(scrape: &Scrape) {
     let unpacked = root().join(PROMTOOL);
     let promtool = match unpacked.exists() {
         true => unpacked,
@@ -92,7 +92,7 @@ pub(super) fn check(reading: &Scrape) {
     };
     let mut input = check.stdin.take().expect("piped");
     input
-        .write_all(reading.text.as_bytes())
+        .write_all(scrape.text.as_bytes())
         .expect("promtool reads its input");
     drop(input);
     let output = check.wait_with_output().expect("promtool exits");
@@ -126,29 +126,29 @@ async fn exactly_the_documented_metrics_are_exported_from_the_first_scrape() {
     let names: BTreeSet<_> = described.keys().cloned().collect();
     let (mut exported, mut held, mut sold, mut price) = (BTreeSet::new(), 0.0, 0.0, 0.0);
     for node in 0..3 {
-        let reading = Scrape::of(grid.gateway(node)).await;
-        assert_eq!(reading.names("HELP"), reading.names("TYPE"));
-        exported.extend(reading.names("TYPE"));
+        let scrape = Scrape::of(grid.gateway(node)).await;
+        assert_eq!(scrape.names("HELP"), scrape.names("TYPE"));
+        exported.extend(scrape.names("TYPE"));
         for (name, words) in &described {
             for word in words {
-                let mut lines = reading.text.lines();
-                let is_there = lines.any(|line| line.starts_with(name) && line.contains(word));
-                assert!(is_there, "{name} has no series with {word}");
+                let mut lines = scrape.text.lines();
+                let is_exported = lines.any(|line| line.starts_with(name) && line.contains(word));
+                assert!(is_exported, "{name} has no series with {word}");
             }
         }
-        held += reading.value("grid_seats_held");
-        sold += reading.value("grid_seats_sold");
-        price += reading.value("grid_seats_sold_price{currency=\"EUR\"}");
-        assert!(reading.value("grid_certificate_seconds{certificate=\"node\"}") > 86_400.0);
-        assert!(reading.value("process_resident_memory_bytes") > 1e6);
-        check(&reading);
+        held += scrape.value("grid_seats_held");
+        sold += scrape.value("grid_seats_sold");
+        price += scrape.value("grid_seats_sold_price{currency=\"EUR\"}");
+        assert!(scrape.value("grid_certificate_seconds{certificate=\"node\"}") > 86_400.0);
+        assert!(scrape.value("process_resident_memory_bytes") > 1e6);
+        check(&scrape);
     }
     assert_eq!(exported, names);
     assert_eq!((held, sold, price), (3.0, 3.0, 567.0), "three at 189 euros");
 
-    let reading = Scrape::of(grid.gateway_process(0)).await;
-    assert_eq!(reading.names("HELP"), reading.names("TYPE"));
-    let of_gateway = reading.names("TYPE");
+    let scrape = Scrape::of(grid.gateway_process(0)).await;
+    assert_eq!(scrape.names("HELP"), scrape.names("TYPE"));
+    let of_gateway = scrape.names("TYPE");
     assert!(
         of_gateway.is_subset(&names),
         "{:?}",
@@ -158,6 +158,6 @@ async fn exactly_the_documented_metrics_are_exported_from_the_first_scrape() {
         !of_gateway.contains("grid_wal_writable"),
         "0 would be an alarm"
     );
-    check(&reading);
+    check(&scrape);
     grid.stop().await;
 }

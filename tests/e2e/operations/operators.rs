@@ -9,16 +9,16 @@ use serde_json::{Value, json};
 
 use crate::cluster::clocks::{DAY_S, FaultyClocks};
 use crate::cluster::members::{JoinProcess, buy};
-use crate::support::{Grid, Outcome, grid as grid_alone, grid_command, person, text, wait_for};
+use crate::support::{Grid, Outcome, grid as run_grid, grid_command, person, text, wait_for};
 
 /// Runs a start that must fail.
-fn refused(data_dir: &Path, arguments: &[&str]) -> Outcome {
+fn failed_start(data_dir: &Path, arguments: &[&str]) -> Outcome {
     let path = data_dir.to_str().expect("a plain path");
     let mut all = vec!["--data-dir", path, "up", "--port", "0"];
     all.extend(arguments);
-    let refused = grid_alone(&all);
-    assert_ne!(refused.code, 0, "{refused:?}");
-    refused
+    let failed_start = run_grid(&all);
+    assert_ne!(failed_start.code, 0, "{failed_start:?}");
+    failed_start
 }
 
 fn findings(grid: &Grid) -> Vec<(String, String)> {
@@ -48,14 +48,14 @@ async fn another_mail_server_is_reported(grid: &Grid, folder: &Path) {
     let other = folder.join("other.toml");
     std::fs::write(&other, "[mail]\nfrom = \"Other <other@example.com>\"\n").expect("written");
     let config = ["--config", other.to_str().expect("plain"), "--node-id", "6"];
-    let odd = JoinProcess::start(grid, &config);
+    let misconfigured = JoinProcess::start(grid, &config);
     let differs = ("settings_differ".to_owned(), "node 6".to_owned());
     wait_for("the doctor sees the other settings", async || {
         findings(grid).contains(&differs).then_some(())
     })
     .await;
     grid.run(&["node", "remove", "6", "--drain"]).done();
-    drop(odd);
+    drop(misconfigured);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -99,12 +99,12 @@ async fn a_restart_remembers_replaced_nodes_and_options_and_detects_lost_keys() 
     let key = data_dir.join("ticket.key");
     let original_key = std::fs::read(&key).expect("the file exists");
     std::fs::remove_file(&key).expect("removed");
-    let lost = refused(&data_dir, &[]);
+    let lost = failed_start(&data_dir, &[]);
     assert_eq!(lost.code, 6, "{lost:?}");
     assert!(lost.json.to_string().contains("ticket.key"), "{lost:?}");
     std::fs::write(&key, "ab".repeat(32)).expect("written");
     assert_eq!(
-        refused(&data_dir, &[]).code,
+        failed_start(&data_dir, &[]).code,
         6,
         "the key is a different one"
     );
@@ -115,17 +115,17 @@ async fn a_restart_remembers_replaced_nodes_and_options_and_detects_lost_keys() 
     let mut without_keys = known.clone();
     without_keys["told"]["keys"] = json!({});
     std::fs::write(&file, without_keys.to_string()).expect("written");
-    let refused = refused(&data_dir, &[]);
+    let failed_start = failed_start(&data_dir, &[]);
     assert!(
-        refused.json.to_string().contains("ticket key"),
-        "{refused:?}"
+        failed_start.json.to_string().contains("ticket key"),
+        "{failed_start:?}"
     );
 
     std::fs::write(&key, original_key).expect("written");
     std::fs::write(&file, known.to_string()).expect("written");
     std::fs::remove_file(&config).expect("removed");
     assert_eq!(
-        self::refused(&data_dir, &[]).code,
+        self::failed_start(&data_dir, &[]).code,
         2,
         "the settings are gone"
     );
@@ -151,7 +151,7 @@ fn up_at_terminal(data_dir: &Path, environment: &[(&str, String)]) -> Child {
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
-        .expect("script is there")
+        .expect("`script` is installed")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -165,22 +165,22 @@ async fn a_machine_that_was_off_for_a_day_starts_after_one_confirmation() {
     let variables = environment
         .each_ref()
         .map(|(name, value)| (*name, value.as_str()));
-    let grid = Grid::up_under(&data_dir, &["--no-database"], &variables);
+    let grid = Grid::up_with_env(&data_dir, &["--no-database"], &variables);
     let event = grid.import_venue();
     let holds = format!("/v1/events/{}/holds", text(&event["event_id"]));
     let hold = json!({"quantity": 1, "best_available": true});
     grid.post(&holds, person(1), hold).await;
     for node in 1..=3 {
-        let noted = data_dir.join(format!("node-{node}/clock.json"));
-        wait_for("the time is stored", async || noted.exists().then_some(())).await;
+        let record = data_dir.join(format!("node-{node}/clock.json"));
+        wait_for("the time is stored", async || record.exists().then_some(())).await;
     }
     grid.stop().await;
     for node in 1..=3 {
         let path = data_dir.join(format!("node-{node}/clock.json"));
-        let noted = std::fs::read(&path).expect("the time was noted");
-        let mut noted: Value = serde_json::from_slice(&noted).expect("JSON");
-        noted["boot"] = json!("1");
-        std::fs::write(&path, noted.to_string()).expect("written");
+        let record = std::fs::read(&path).expect("a clock record");
+        let mut record: Value = serde_json::from_slice(&record).expect("JSON");
+        record["boot"] = json!("1");
+        std::fs::write(&path, record.to_string()).expect("written");
     }
     clocks.set(1, DAY_S);
 

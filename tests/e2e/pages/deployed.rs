@@ -125,7 +125,7 @@ pub(super) async fn deploy(
         arguments,
     ]
     .concat();
-    let grid = Grid::up_under(&folder.path().join("data"), &arguments, environment);
+    let grid = Grid::up_with_env(&folder.path().join("data"), &arguments, environment);
 
     // No other test is given this port while the socket is bound, but nginx may listen on it.
     let reserved = TcpSocket::new_v4().expect("a socket");

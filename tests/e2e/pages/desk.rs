@@ -9,7 +9,7 @@ use ring::hmac;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
-use super::ticketing::tickets::{click, go_to_pay, hold_seats, pay_there};
+use super::ticketing::tickets::{click, go_to_pay, hold_seats, pay_at_provider};
 use super::{Browser, Grid, PHONE, Page, assert_usable, chromium, has_text, shows};
 use crate::pages::node_count;
 use crate::support::{person, text, wait_for};
@@ -29,13 +29,13 @@ struct Receiver {
 impl Receiver {
     async fn of(grid: &Grid) -> Self {
         let (sender, deliveries) = mpsc::channel(8);
-        let refuses = std::sync::Arc::new(std::sync::atomic::AtomicBool::new(true));
-        let take = async move |headers: HeaderMap, body: Bytes| {
+        let is_first = std::sync::Arc::new(std::sync::atomic::AtomicBool::new(true));
+        let receive = async move |headers: HeaderMap, body: Bytes| {
             sender
                 .send((headers, body))
                 .await
                 .expect("the test listens");
-            match refuses.swap(false, std::sync::atomic::Ordering::Relaxed) {
+            match is_first.swap(false, std::sync::atomic::Ordering::Relaxed) {
                 true => StatusCode::UNPROCESSABLE_ENTITY,
                 false => StatusCode::NO_CONTENT,
             }
@@ -44,14 +44,14 @@ impl Receiver {
             .await
             .expect("a port");
         let url = format!("http://{}/", listener.local_addr().expect("bound"));
-        let server = axum::Router::new().route("/", axum::routing::post(take));
+        let server = axum::Router::new().route("/", axum::routing::post(receive));
         tokio::spawn(axum::serve(listener, server).into_future());
-        let named = json!({"receivers": [{"name": "Books", "url": url}]}).to_string();
-        let known = grid
-            .run(&["call", "set_receivers", "--with", &named])
+        let settings = json!({"receivers": [{"name": "Books", "url": url}]}).to_string();
+        let saved = grid
+            .run(&["call", "set_receivers", "--with", &settings])
             .done();
         let secret = grid
-            .run(&["outbox", "secret", text(&known["receivers"][0])])
+            .run(&["outbox", "secret", text(&saved["receivers"][0])])
             .done();
         let secret = STANDARD.decode(text(&secret["secret"]).trim_start_matches("whsec_"));
         let key = hmac::Key::new(hmac::HMAC_SHA256, &secret.expect("base64"));
@@ -105,14 +105,14 @@ async fn send(page: &mut Page, field: &str, text: &str) {
 async fn buy_and_open_request(client: &mut Page) {
     hold_seats(client, 1).await;
     go_to_pay(client, "#confirm").await;
-    pay_there(client).await;
+    pay_at_provider(client).await;
     client.until(&shows("ul.tickets > li", 1)).await;
     click(client, "ul.tickets a.button").await;
     client
         .until("document.getElementById('about-what')?.selectedOptions[0]?.textContent.includes('Northern Lights')")
         .await;
     assert_usable(client).await;
-    client.picture("desk-1-asking.png").await;
+    client.screenshot("desk-1-asking.png").await;
     send(client, "question", "Can I come <b>later</b>? 🙏").await;
     client
         .until(&has_text("messages", "<b>later</b>? 🙏"))
@@ -127,15 +127,15 @@ async fn open(staff: &mut Page) {
         .until(&has_text("mine", "Can I come <b>later</b>?"))
         .await;
     assert_usable(staff).await;
-    staff.picture("desk-2-waiting.png").await;
+    staff.screenshot("desk-2-waiting.png").await;
     click(staff, "#mine a").await;
     staff.until(&shows("#messages .client", 1)).await;
 }
 
 /// The receiver has rejected the webhook. A team lead sees the failure, and retries the delivery.
-async fn send_again(staff: &mut Page, receiver: &mut Receiver) {
-    let refused = receiver.next().await;
-    assert_eq!(refused.1["type"], "request.solved");
+async fn retry_webhook(staff: &mut Page, receiver: &mut Receiver) {
+    let rejected = receiver.next().await;
+    assert_eq!(rejected.1["type"], "request.solved");
     click(staff, "#back").await;
     click(staff, "#views a[href$=settings]").await;
     staff.until(&has_text("receivers", "failed")).await;
@@ -143,9 +143,9 @@ async fn send_again(staff: &mut Page, receiver: &mut Receiver) {
         .eval("document.getElementById('receivers').scrollIntoView()")
         .await;
     assert_usable(staff).await;
-    staff.picture("desk-6-not-taken.png").await;
+    staff.screenshot("desk-6-not-taken.png").await;
     click(staff, ".signals button").await;
-    assert_eq!(receiver.next().await, refused);
+    assert_eq!(receiver.next().await, rejected);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -154,7 +154,7 @@ async fn a_support_request_about_a_ticket_is_answered_and_refunded() {
         return;
     };
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_under(
+    let grid = Grid::up_with_env(
         &folder.path().join("data"),
         &["--no-database", "--demo", node_count()],
         &WEBHOOK_SETTINGS,
@@ -180,7 +180,7 @@ async fn a_support_request_about_a_ticket_is_answered_and_refunded() {
     send(&mut staff, "message", "Came by bus").await;
     staff.until(&shows("#messages .note", 1)).await;
     assert_usable(&mut staff).await;
-    staff.picture("desk-3-talking.png").await;
+    staff.screenshot("desk-3-talking.png").await;
 
     click(&mut staff, "#facts summary").await;
     staff.until(&has_text("known", "lowest workload")).await;
@@ -191,7 +191,7 @@ async fn a_support_request_about_a_ticket_is_answered_and_refunded() {
     staff
         .until("/€\\d+\\.00 for /.test(document.getElementById('refund-text').textContent)")
         .await;
-    staff.picture("desk-4-money-back.png").await;
+    staff.screenshot("desk-4-money-back.png").await;
     click(&mut staff, "#refund-dialog button[value=yes]").await;
     staff.until(&has_text("known", "refunded")).await;
     staff.until(&has_text("head-line", "Solved")).await;
@@ -199,8 +199,8 @@ async fn a_support_request_about_a_ticket_is_answered_and_refunded() {
     client.until(&has_text("request-status", "Solved")).await;
     // The client does not see internal notes.
     assert_eq!(client.eval(&shows("#messages li", 3)).await, true);
-    client.picture("desk-5-solved.png").await;
-    send_again(&mut staff, &mut receiver).await;
+    client.screenshot("desk-5-solved.png").await;
+    retry_webhook(&mut staff, &mut receiver).await;
     client.assert_clean();
     staff.assert_clean();
     client.eval("location.assign('/orders')").await;

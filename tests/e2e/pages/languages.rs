@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use super::accounts::people::phone::DemoSite;
 use super::auctions::saleroom::Sale;
-use super::ticketing::shop::{Evening, a_show_is_found_shared_and_bought};
+use super::ticketing::shop::{Show, a_show_is_found_shared_and_bought};
 use super::ticketing::tickets::click;
 use super::{Browser, Grid, PHONE, Page, arena, auction, has_text, set_up};
 use crate::support::{person, short_or_full, text};
@@ -93,7 +93,7 @@ impl Visitor {
         };
         let attended = live(person(99), self.user).await;
         let conducted = live(self.user, person(1)).await;
-        let own = Evening::announce(grid, self.user).await;
+        let own = Show::announce(grid, self.user).await;
         won.wait_for_invoice(self.user).await;
         let pages: Vec<Value> =
             serde_json::from_str(&read("apps/web/common/pages.json")).expect("JSON");
@@ -229,10 +229,10 @@ async fn the_browser_chooses_and_then_the_visitor(grid: &Grid, visitor: &mut Vis
     click(page, "footer button[lang=ru]").await;
     page.until(&has_text("mine", "2 билета")).await;
     page.until(&has_text("own-bids", "100,00\u{a0}€")).await;
-    page.picture("home-russian.png").await;
+    page.screenshot("home-russian.png").await;
     assert_eq!(page.eval("document.cookie").await, "");
-    let known = grid.get("/v1/person", visitor.user).await;
-    assert_eq!(known["language"], "ru", "mails follow");
+    let profile = grid.get("/v1/person", visitor.user).await;
+    assert_eq!(profile["language"], "ru", "mails follow");
 }
 
 async fn rejections_are_readable(page: &mut Page) {
@@ -241,12 +241,12 @@ async fn rejections_are_readable(page: &mut Page) {
         const refused = (body) => grid.post('/v1/person/set', body).catch(failureText);
         return [await refused({name: 'a'.repeat(999)}), await refused({language: '?'}), failureText(new TypeError('x is null'))];
     })()";
-    let right = [
+    let expected = [
         "Текст слишком длинный. Сократите его.",
         "Данные введены неверно. Проверьте их и попробуйте ещё раз.",
         "У нас что-то пошло не так. Попробуйте ещё раз.",
     ];
-    assert_eq!(page.eval(error_texts).await, json!(right));
+    assert_eq!(page.eval(error_texts).await, json!(expected));
 }
 
 async fn an_outbid_visitor_is_not_shown_as_leading(grid: &Grid, visitor: &mut Visitor) {

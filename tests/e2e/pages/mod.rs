@@ -207,8 +207,8 @@ async fn a_bid_from_another_browser_is_on_the_screen() {
         .await;
     bid(&mut phone).await;
     phone.until(&has_text("bid-message", "102.00")).await;
-    phone.picture("auction-phone.png").await;
-    desktop.picture("auction-desktop.png").await;
+    phone.screenshot("auction-phone.png").await;
+    desktop.screenshot("auction-desktop.png").await;
     let path = format!("/v1/auctions/{id}/close");
     grid.post(&path, person(99), json!({})).await;
     desktop.until(&bid_status("You won at")).await;
@@ -222,7 +222,7 @@ async fn buy(grid: &Grid, browser: &Browser, size: (u32, u32), name: &str) {
     let mut page = browser.page(grid.gateway(0), size).await;
     await_event_list(&mut page).await;
     assert_usable(&mut page).await;
-    page.picture(&format!("home-{name}.png")).await;
+    page.screenshot(&format!("home-{name}.png")).await;
     page.tab_to("query").await;
     page.write("big night").await;
     page.press("Enter").await;
@@ -239,20 +239,20 @@ async fn buy(grid: &Grid, browser: &Browser, size: (u32, u32), name: &str) {
     page.until(&has_text("available", "000 seats available"))
         .await;
     assert_usable(&mut page).await;
-    page.picture(&format!("event-{name}.png")).await;
+    page.screenshot(&format!("event-{name}.png")).await;
     page.tab_to("seats").await;
     for key in ["PageDown", "ArrowDown", "Enter", "ArrowRight", "Enter"] {
         page.press(key).await;
     }
     page.until(&shows("#picked li", 2)).await;
-    page.picture(&format!("event-{name}-chosen.png")).await;
+    page.screenshot(&format!("event-{name}-chosen.png")).await;
     enter_at(&mut page, "hold").await;
     await_payment_step(&mut page).await;
     page.until("/^0[45]:/.test(document.getElementById('hold-clock').textContent)")
         .await;
     assert_usable(&mut page).await;
     pay(&mut page, "card-4711").await;
-    page.picture(&format!("event-{name}-bought.png")).await;
+    page.screenshot(&format!("event-{name}-bought.png")).await;
     // They are still there after a reload: they come from the grid.
     page.eval("location.reload()").await;
     page.until(&shows("#tickets code", 2)).await;
@@ -298,15 +298,15 @@ async fn seats_are_bought_with_the_keyboard_alone() {
 async fn buy_on_desktop(grid: &Grid, browser: &Browser) {
     let mut page = browser.page(grid.last_gateway(), DESKTOP).await;
     await_event_list(&mut page).await;
-    page.picture("home-desktop.png").await;
+    page.screenshot("home-desktop.png").await;
     page.eval("document.querySelector('#events a.card').click()")
         .await;
     await_event_page(&mut page).await;
     assert_usable(&mut page).await;
-    page.picture("event-desktop.png").await;
+    page.screenshot("event-desktop.png").await;
     enter_at(&mut page, "quantity").await;
     await_payment_step(&mut page).await;
-    page.picture("event-desktop-held.png").await;
+    page.screenshot("event-desktop-held.png").await;
     pay(&mut page, "card-4712").await;
     page.assert_clean();
 }
@@ -345,7 +345,7 @@ async fn a_page_whose_gateway_dies_reconnects_and_misses_no_bid() {
     page.until("document.getElementById('connection').hidden")
         .await;
     assert_eq!(page.eval("globalThis.bannerSeen").await, true);
-    page.picture("auction-phone-back.png").await;
+    page.screenshot("auction-phone-back.png").await;
     grid.stop().await;
 }
 

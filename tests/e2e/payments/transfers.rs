@@ -6,7 +6,7 @@ use std::process::Child;
 use serde_json::{Value, json};
 
 use crate::released::list;
-use crate::support::{Grid, grid as grid_alone, sigkill, text, wait_for};
+use crate::support::{Grid, grid as run_grid, sigkill, text, wait_for};
 
 const ACCOUNTS: i64 = 500;
 /// The balance that `grid load transfers` gives each wallet.
@@ -111,7 +111,7 @@ async fn killed_leaders_neither_make_nor_lose_money() {
 
     let copy = folder.path().join("copy");
     let copy_dir = copy.to_str().expect("plain");
-    grid_alone(&["--data-dir", copy_dir, "backup", "restore", backup]).done();
+    run_grid(&["--data-dir", copy_dir, "backup", "restore", backup]).done();
     let grid = Grid::up_with(&copy, &["--no-database"]);
     wait_for("the backup has every cent once", async || {
         (cents_in_wallets(&grid).await == ACCOUNTS * ACCOUNT_CENTS).then_some(())

@@ -12,7 +12,7 @@ pub(super) async fn database(folder: &std::path::Path) -> PgConnection {
     let file: Value = serde_json::from_str(&file).expect("JSON");
     PgConnection::connect(text(&file["database_url"]))
         .await
-        .expect("answers")
+        .expect("a connection")
 }
 
 async fn execute(connection: &mut PgConnection, sql: String) {

@@ -5,17 +5,10 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use reqwest::Method;
 use serde_json::{Value, json};
-use sqlx::{AssertSqlSafe, Connection, PgConnection};
+use sqlx::{AssertSqlSafe, PgConnection};
 
+use super::audit::database;
 use crate::support::{Grid, person, sigkill, text, wait_for};
-
-async fn database(folder: &std::path::Path) -> PgConnection {
-    let file = std::fs::read_to_string(folder.join("grid.json")).expect("written");
-    let file: Value = serde_json::from_str(&file).expect("JSON");
-    PgConnection::connect(text(&file["database_url"]))
-        .await
-        .expect("answers")
-}
 
 async fn execute(connection: &mut PgConnection, sql: &str) {
     sqlx::raw_sql(AssertSqlSafe(sql.to_owned()))
@@ -35,8 +28,8 @@ async fn number(connection: &mut PgConnection, sql: &'static str) -> i64 {
 fn all_in_state(grid: &Grid, state: &str) -> Option<Vec<Value>> {
     let status = grid.run(&["pump", "status"]).done();
     let partitions = status["partitions"].as_array().expect("a list").clone();
-    let are = partitions.len() == 4 && partitions.iter().all(|entry| entry["state"] == state);
-    are.then_some(partitions)
+    let all_match = partitions.len() == 4 && partitions.iter().all(|entry| entry["state"] == state);
+    all_match.then_some(partitions)
 }
 
 /// The codes of the doctor's findings.
@@ -57,11 +50,11 @@ async fn hold(grid: &Grid, event_id: &str, buyer: u128, seats: u32) {
 /// Waits until the event is in the database, which is new.
 async fn await_event(sql: &mut PgConnection) {
     wait_for("the event is written", async || {
-        let made = number(
+        let has_table = number(
             sql,
             "SELECT (to_regclass('events') IS NOT NULL)::integer::bigint",
         );
-        if made.await == 0 {
+        if has_table.await == 0 {
             return None;
         }
         (number(sql, "SELECT count(*) FROM events").await == 1).then_some(())
@@ -249,8 +242,8 @@ async fn changes_that_the_database_rejects_are_listed_retried_and_dropped() {
     let list = one_dead_lettered(&grid).await;
     let dead_lettered = &list["changes"][0];
     let place = change_id(dead_lettered);
-    let refused = grid.run(&["pump", "dlq", "drop", &place, "--reason", "tried"]);
-    assert_eq!(refused.code, 2, "{refused:?}");
+    let rejected = grid.run(&["pump", "dlq", "drop", &place, "--reason", "tried"]);
+    assert_eq!(rejected.code, 2, "{rejected:?}");
     let dropped = grid.run(&[
         "pump",
         "dlq",
@@ -328,10 +321,10 @@ async fn purchase_attempts_at_any_gateway_are_logged_with_the_client_address() {
         .post(format!("{}{confirm}", grid.gateway_process(0)))
         .header("x-user-id", person(2).to_string())
         .json(&paid);
-    let refused = another.send().await.expect("an answer");
-    assert_eq!(refused.status(), reqwest::StatusCode::NOT_FOUND);
+    let rejected = another.send().await.expect("an answer");
+    assert_eq!(rejected.status(), reqwest::StatusCode::NOT_FOUND);
     grid.post(&confirm, person(1), paid).await;
-    let tried = wait_for("all three are in the log of purchases", async || {
+    let attempts = wait_for("all three are in the log of purchases", async || {
         let report = ["report", "purchase_attempts", "--event", &event];
         // The view is created on the first connection to the database.
         let rows = grid.run(&report).json["rows"].as_array().cloned();
@@ -339,13 +332,13 @@ async fn purchase_attempts_at_any_gateway_are_logged_with_the_client_address() {
     })
     .await;
     let row = |outcome: &str| {
-        let found = tried.iter().find(|row| row["outcome"] == outcome);
-        found.unwrap_or_else(|| panic!("{tried:?}"))
+        let found = attempts.iter().find(|row| row["outcome"] == outcome);
+        found.unwrap_or_else(|| panic!("{attempts:?}"))
     };
     assert_eq!(row("ok")["person"], person(1).to_string());
-    let refused = row("hold_not_found");
-    assert_eq!(refused["person"], person(2).to_string());
-    assert_eq!(refused["address"], "127.0.0.1");
-    assert_eq!(refused["subject"], json!(hold));
+    let rejected = row("hold_not_found");
+    assert_eq!(rejected["person"], person(2).to_string());
+    assert_eq!(rejected["address"], "127.0.0.1");
+    assert_eq!(rejected["subject"], json!(hold));
     grid.stop().await;
 }

@@ -402,7 +402,7 @@ async fn a_disputed_lot_is_exported_and_verified_offline() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let (folder, data_dir) = (folder.path(), folder.path().join("data"));
     let signing = [("SPACEGRID_PUMP__AUDIT_ROOT_INTERVAL_S", "1")];
-    let grid = Grid::up_under(&data_dir, &["--nodes=1"], &signing);
+    let grid = Grid::up_with_env(&data_dir, &["--nodes=1"], &signing);
     if !grid.has_database() {
         return;
     }

@@ -18,7 +18,7 @@ use crate::support::{Grid, TIMEOUT, person, sample, sigkill, text, wait_for};
 const USER: &str = "spacegrid";
 const LIVE: &str = "live";
 /// The number of holds that shows that sales continue.
-const ENOUGH: usize = 25;
+const PROGRESS_HOLDS: usize = 25;
 
 /// A private PostgreSQL server, a proxy in front of it, and a grid that writes through the proxy.
 struct Rig {
@@ -52,7 +52,7 @@ impl Rig {
             }
             Err(error) => panic!("{error}"),
         };
-        let proxy = SqlProxy::before(&socket_folder(&database.url));
+        let proxy = SqlProxy::in_front_of(&socket_folder(&database.url));
         let server_url = database.url.clone();
         execute(&server_url, &format!("CREATE DATABASE {LIVE}")).await;
         let address = proxy.url(USER, LIVE);
@@ -72,7 +72,7 @@ impl Rig {
         };
         wait_for("every pump runs", async || {
             let running = rig.pumps().iter().all(|pump| pump["state"] == "running");
-            (running && rig.written().await == Some(0)).then_some(())
+            (running && rig.holds_in_sql().await == Some(0)).then_some(())
         })
         .await;
         Some(rig)
@@ -97,7 +97,7 @@ impl Rig {
     }
 
     /// The number of holds in the database; `None` until the event is there.
-    async fn written(&self) -> Option<u64> {
+    async fn holds_in_sql(&self) -> Option<u64> {
         let mut sql = PgConnection::connect(&self.live_url()).await.ok()?;
         let counted: Result<Option<i64>, _> = sqlx::query_scalar(
             "SELECT (SELECT count(*) FROM changes WHERE kind = 'seats_held')
@@ -110,7 +110,7 @@ impl Rig {
 
     async fn await_written(&self) {
         wait_for("every hold is written", async || {
-            (self.written().await == Some(self.holds)).then_some(())
+            (self.holds_in_sql().await == Some(self.holds)).then_some(())
         })
         .await;
     }
@@ -166,7 +166,9 @@ impl Rig {
     /// Checks that every change is in SQL, once and in order.
     async fn verify(&self) {
         self.await_written().await;
-        let mut verifier = Verifier::connect(&self.live_url()).await.expect("answers");
+        let mut verifier = Verifier::connect(&self.live_url())
+            .await
+            .expect("a connection");
         let event_id: Uuid = self.event_id.parse().expect("an id");
         let totals = app_sql::verify::sale_totals(&mut verifier, event_id)
             .await
@@ -185,7 +187,7 @@ impl Rig {
 }
 
 async fn execute(url: &str, sql: &str) {
-    let mut connection = PgConnection::connect(url).await.expect("answers");
+    let mut connection = PgConnection::connect(url).await.expect("a connection");
     sqlx::raw_sql(AssertSqlSafe(sql.to_owned()))
         .execute(&mut connection)
         .await
@@ -205,7 +207,7 @@ async fn a_pump_killed_at_any_point_of_a_transaction_loses_and_repeats_nothing()
         // Confirm that the transaction stopped at the intended point.
         let expected = rig.holds - u64::from(point != Point::AfterCommit);
         if point != Point::BeforeBegin {
-            assert_eq!(rig.written().await, Some(expected), "{point:?}");
+            assert_eq!(rig.holds_in_sql().await, Some(expected), "{point:?}");
         }
         rig.kill(caught).await;
         rig.hold().await;
@@ -238,18 +240,22 @@ async fn a_leader_killed_during_a_database_outage_loses_and_repeats_no_change() 
     let gateways = (0..NODES.len()).map(|place| rig.grid.gateway(place).to_owned());
     let urls: BTreeMap<u64, String> = NODES.into_iter().zip(gateways).collect();
     let crowd = Crowd::start(&urls, &rig.event_id);
-    crowd.holds(&NODES, ENOUGH).await;
+    crowd.holds(&NODES, PROGRESS_HOLDS).await;
     rig.proxy.set_open(false);
-    crowd.holds(&NODES, ENOUGH).await;
-    let written = rig.written().await;
+    crowd.holds(&NODES, PROGRESS_HOLDS).await;
+    let holds_in_sql = rig.holds_in_sql().await;
     let leader = rig.leader().await;
     let process = rig.grid.node_pid(leader);
     sigkill(process);
     rig.await_restart(leader, process).await;
-    crowd.holds(&NODES, ENOUGH).await;
-    assert_eq!(rig.written().await, written, "the database is down");
+    crowd.holds(&NODES, PROGRESS_HOLDS).await;
+    assert_eq!(
+        rig.holds_in_sql().await,
+        holds_in_sql,
+        "the database is down"
+    );
     rig.proxy.set_open(true);
-    crowd.holds(&NODES, ENOUGH).await;
+    crowd.holds(&NODES, PROGRESS_HOLDS).await;
     rig.holds = crowd.close().await.holds();
     rig.verify().await;
     rig.stop().await;
@@ -290,7 +296,7 @@ async fn a_rolled_back_database_is_detected_and_refilled_while_the_grid_is_idle(
     })
     .await;
     assert_eq!(
-        rig.written().await,
+        rig.holds_in_sql().await,
         Some(3),
         "the database has the backup's state"
     );

@@ -34,13 +34,16 @@ fn run_kills(grid: &Grid) {
     let (kills, seed) = short_or_full((2, "--seed=2"), (4, "--seed=7"));
     let report = measure_small(grid, &["pump-faults", &format!("--kills={kills}"), seed]);
     assert_checked(&report);
-    let story = &report["story"];
+    let scenario = &report["story"];
     assert_eq!(
-        story["kills"].as_array().map(Vec::len),
+        scenario["kills"].as_array().map(Vec::len),
         Some(kills),
-        "{story:#}"
+        "{scenario:#}"
     );
-    assert!(story["database_kills"].as_u64() > Some(0), "{story:#}");
+    assert!(
+        scenario["database_kills"].as_u64() > Some(0),
+        "{scenario:#}"
+    );
 }
 
 /// A database outage causes no rejections, and the pump catches up afterwards.
@@ -55,13 +58,17 @@ fn run_outage(grid: &Grid) {
     let report = measure_small(grid, &away);
     let round = &report["rounds"][0];
     assert_checked(round);
-    let story = &round["story"];
-    assert_eq!(story["refused"], 0, "{story:#}");
-    assert!(story["changes"].as_u64() > Some(100), "{story:#}");
-    assert_eq!(story["bare"].as_array().map(Vec::len), Some(2), "{story:#}");
+    let scenario = &round["story"];
+    assert_eq!(scenario["refused"], 0, "{scenario:#}");
+    assert!(scenario["changes"].as_u64() > Some(100), "{scenario:#}");
+    assert_eq!(
+        scenario["bare"].as_array().map(Vec::len),
+        Some(2),
+        "{scenario:#}"
+    );
     println!(
         "MEASURED caught up at {} changes/s, bare {}",
-        story["changes_per_s"], story["bare"]
+        scenario["changes_per_s"], scenario["bare"]
     );
 }
 
@@ -70,13 +77,19 @@ fn measure_lag(grid: &Grid) {
     let lag = ["pump-lag", "--duration=2s", "--rounds=2"];
     let report = measure_small(grid, &lag);
     assert_checked(&report);
-    let story = &report["story"];
-    assert_eq!(story["rounds"].as_array().map(Vec::len), Some(2));
-    assert!(story["lag"]["samples"].as_u64() > Some(10), "{story:#}");
-    assert!(story["p99_without_ms"].as_f64() > Some(0.0), "{story:#}");
+    let scenario = &report["story"];
+    assert_eq!(scenario["rounds"].as_array().map(Vec::len), Some(2));
+    assert!(
+        scenario["lag"]["samples"].as_u64() > Some(10),
+        "{scenario:#}"
+    );
+    assert!(
+        scenario["p99_without_ms"].as_f64() > Some(0.0),
+        "{scenario:#}"
+    );
     // The pump runs again in the end.
     let status = grid.run(&["pump", "status"]).done();
     let pumps = status["partitions"].as_array().expect("a list");
     assert!(pumps.iter().all(|pump| pump["paused"] == false), "{status}");
-    println!("MEASURED lag: {}", story["lag"]);
+    println!("MEASURED lag: {}", scenario["lag"]);
 }

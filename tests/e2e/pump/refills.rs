@@ -3,12 +3,12 @@
 
 use serde_json::{Value, json};
 
-use crate::support::{Grid, grid as grid_alone, person, text, wait_for};
+use crate::support::{Grid, grid as run_grid, person, text, wait_for};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_empty_database_of_an_old_grid_is_filled_from_its_memory() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let place = |name: &str| folder.path().join(name).to_str().expect("plain").to_owned();
+    let path = |name: &str| folder.path().join(name).to_str().expect("plain").to_owned();
     let grid = Grid::up(&folder.path().join("first"));
     if !grid.has_database() {
         return;
@@ -25,10 +25,10 @@ async fn the_empty_database_of_an_old_grid_is_filled_from_its_memory() {
     let bids = format!("/v1/auctions/{}/bids", text(&auction["auction_id"]));
     grid.post(&bids, person(2), json!({"amount": "10.00"}))
         .await;
-    grid.run(&["backup", "create", &place("backup")]).done();
+    grid.run(&["backup", "create", &path("backup")]).done();
     grid.stop().await;
-    let (second, backup) = (place("second"), place("backup"));
-    grid_alone(&[
+    let (second, backup) = (path("second"), path("backup"));
+    run_grid(&[
         "--data-dir",
         &second,
         "backup",
@@ -43,9 +43,9 @@ async fn the_empty_database_of_an_old_grid_is_filled_from_its_memory() {
     wait_for("every pump has read its checkpoint", async || {
         let status = grid.run(&["pump", "status"]).json;
         let partitions = status["partitions"].as_array()?.clone();
-        let has_looked =
+        let has_read_checkpoint =
             |pump: &Value| pump["trouble"] == "resync_needed" || pump["behind_entries"] == 0;
-        (partitions.len() == 4 && partitions.iter().all(has_looked)).then_some(())
+        (partitions.len() == 4 && partitions.iter().all(has_read_checkpoint)).then_some(())
     })
     .await;
     let report = grid.run(&["doctor"]).json;

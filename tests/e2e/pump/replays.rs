@@ -37,9 +37,9 @@ fn replay(folder: &std::path::Path, arguments: &[&str]) -> ReplayOutput {
 }
 
 fn lines(folder: &std::path::Path, arguments: &[&str]) -> Vec<String> {
-    let written = replay(folder, arguments);
-    assert_eq!(written.code, 0, "{}", written.errors);
-    written.lines
+    let output = replay(folder, arguments);
+    assert_eq!(output.code, 0, "{}", output.errors);
+    output.lines
 }
 
 /// A subscriber that keeps the events' texts, and reconnects after each disconnect.
@@ -92,7 +92,7 @@ impl Watcher {
 
     async fn reconnect(&mut self, grid: &Grid) {
         self.gateway = (self.gateway + 1) % 3;
-        let last = self.events.last().expect("saw something before the cut");
+        let last = self.events.last().expect("an event before the disconnect");
         let last: Value = serde_json::from_str(last).expect("JSON");
         let resume = json!({"type": "subscribe", "id": 2, "auction_id": self.auction_id,
             "from": last["cursor"]});
@@ -300,12 +300,12 @@ async fn the_database_gives_the_same_history(
     events: &[String],
 ) {
     wait_for("the end is written", async || {
-        let written = replay(
+        let output = replay(
             folder.path(),
             &[id, "--format", "json", "--from", "database"],
         );
-        let is_whole = written.code == 0 && written.lines.len() == events.len();
-        is_whole.then_some(written.lines)
+        let is_complete = output.code == 0 && output.lines.len() == events.len();
+        is_complete.then_some(output.lines)
     })
     .await
     .iter()
@@ -358,8 +358,8 @@ fn pictures_and_files(folder: &tempfile::TempDir, id: &str, events: usize) {
         id,
     ];
     lines(folder.path(), &out);
-    let written = std::fs::read_to_string(&file).expect("written");
-    assert_eq!(written.lines().count(), events);
+    let output = std::fs::read_to_string(&file).expect("written");
+    assert_eq!(output.lines().count(), events);
 
     let unknown = replay(folder.path(), &[&person(99).to_string()]);
     assert_eq!(unknown.code, 1, "{}", unknown.errors);
@@ -380,7 +380,7 @@ struct Seats {
 }
 
 impl Seats {
-    fn take(&mut self, update: &Value) {
+    fn apply(&mut self, update: &Value) {
         for seat in update["data"]["seats"].as_array().expect("a list") {
             self.states
                 .insert(text(&seat[0]).to_owned(), seat[1].clone());
@@ -439,10 +439,10 @@ async fn an_on_sales_replay_adds_up_to_the_clients_seat_maps() {
         covered = entry_of(&seen);
         let mut merged = Seats::default();
         while let Some(step) = steps.next_if(|step| entry_of(step) <= covered) {
-            merged.take(step);
+            merged.apply(step);
         }
         let mut expected = Seats::default();
-        expected.take(&seen);
+        expected.apply(&seen);
         assert_eq!(merged.states, expected.states, "up to {covered}");
         assert_eq!(merged.sections, expected.sections, "up to {covered}");
     }
@@ -471,11 +471,11 @@ async fn an_on_sales_replay_adds_up_to_the_clients_seat_maps() {
     if grid.has_database() {
         let from_grid = lines(folder.path(), &[&id, "--format", "json", "--from", "grid"]);
         wait_for("all is written", async || {
-            let written = replay(
+            let output = replay(
                 folder.path(),
                 &[&id, "--format", "json", "--from", "database"],
             );
-            (written.code == 0 && written.lines == from_grid).then_some(())
+            (output.code == 0 && output.lines == from_grid).then_some(())
         })
         .await;
         let both = lines(folder.path(), &[&id, "--format", "json"]);

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use sqlx::{Connection, PgConnection};
 
 use crate::cluster::clocks::{DAY_S, FaultyClocks};
-use crate::storage::archived_sales_and_requests as later_kinds;
+use crate::storage::archived_sales_and_requests as sales_and_requests;
 use crate::storage::restores::server;
 use crate::support::{Grid, is_running, person, sold, text, wait_for};
 
@@ -75,6 +75,18 @@ pub(super) async fn listed(grid: &Grid, path: &str, count: usize) {
     .await;
 }
 
+async fn invalid_commands_are_rejected(grid: &Grid, event: &str, bids: &str) {
+    let holds = format!("/v1/events/{event}/holds");
+    for (path, body, code) in [
+        (bids, json!({"amount": "99"}), "auction_not_open"),
+        (&holds, json!({"quantity": 1}), "event_over"),
+        ("/v1/sales/cancel", json!({"event_id": event}), "forbidden"),
+    ] {
+        let (_, rejected) = request_as_buyer(grid, Method::POST, path, body).await;
+        assert_eq!(rejected["code"], code, "{rejected}");
+    }
+}
+
 /// A refund by the support desk is a cross-partition message, so no gateway loads the archived event for it.
 async fn refund_at_a_desk(grid: &Grid, (event, hold): (&str, &Value)) {
     let staff = json!({"staff": [{"user": person(2), "role": "lead"}]});
@@ -136,14 +148,15 @@ async fn lost_packs_are_read_and_erased_after_their_only_replica_has_moved() {
     let Some(database) = server(&folder.path().join("sql")).await else {
         return;
     };
-    let words = [
+    let arguments = [
         "--nodes=2",
         "--partitions=1",
         "--database-url",
         &database.url,
     ];
     let data = folder.path().join("grid");
-    let grid = Grid::up_without_defaults(&data, &words, &[("SPACEGRID_CLUSTER__REPLICAS", "1")]);
+    let grid =
+        Grid::up_without_defaults(&data, &arguments, &[("SPACEGRID_CLUSTER__REPLICAS", "1")]);
     let (event, _) = sold_event(&grid).await;
     let question = json!({"subject": "Parking", "text": "Is there a car park?"});
     let filed = grid.post("/v1/requests/file", person(3), question).await;
@@ -200,12 +213,12 @@ async fn archived_entities_are_read_from_the_database_and_reloaded_for_changes()
     ) else {
         return;
     };
-    let (data, words) = (
+    let (data, arguments) = (
         folder.path().join("grid"),
         ["--gateways", "1", "--database-url", &database.url],
     );
-    let grid = Grid::up_with(&data, &words);
-    let sale = later_kinds::ended_sale(&grid).await;
+    let grid = Grid::up_with(&data, &arguments);
+    let sale = sales_and_requests::ended_sale(&grid).await;
     let (event, hold) = sold_event(&grid).await;
     let (auction, item) = won_auction(&grid).await;
     let by_id = [
@@ -225,11 +238,11 @@ async fn archived_entities_are_read_from_the_database_and_reloaded_for_changes()
     };
     // `grid verify` waits until all replicas have caught up. Any of them may serve the reads.
     assert_eq!(grid.run(&["verify"]).done()["ok"], true);
-    let (answers, pages) = (read(&grid, &by_id).await, read(&grid, &lists("")).await);
+    let (responses, pages) = (read(&grid, &by_id).await, read(&grid, &lists("")).await);
 
     let archived = |kind: &str| grid.run(&[kind, "archive", "--all"]).done()["archived"] == 1;
-    let young = ["auction", "archive", "--older-than", "1h"];
-    assert_eq!(grid.run(&young).done()["archived"], 0);
+    let only_old = ["auction", "archive", "--older-than", "1h"];
+    assert_eq!(grid.run(&only_old).done()["archived"], 0);
     assert!(archived("auction"));
     wait_for("the event begins", async || archived("event").then_some(())).await;
     listed(&grid, "/v1/archive/events", 1).await;
@@ -237,30 +250,28 @@ async fn archived_entities_are_read_from_the_database_and_reloaded_for_changes()
     let none = vec![json!({"items": []}); 4];
     assert_eq!(read(&grid, &lists("")).await, none);
     assert_eq!(read(&grid, &lists("archive/")).await, pages);
-    assert_eq!(read(&grid, &by_id).await, answers);
-    let holds = format!("/v1/events/{event}/holds");
-    for (path, body, code) in [
-        (&*by_id[4], json!({"amount": "99"}), "auction_not_open"),
-        (&holds, json!({"quantity": 1}), "event_over"),
-        ("/v1/sales/cancel", json!({"event_id": event}), "forbidden"),
-    ] {
-        let (_, refused) = request_as_buyer(&grid, Method::POST, path, body).await;
-        assert_eq!(refused["code"], code, "{refused}");
-    }
+    assert_eq!(read(&grid, &by_id).await, responses);
+    invalid_commands_are_rejected(&grid, &event, &by_id[4]).await;
     assert_eq!(read(&grid, &lists("")).await, none, "still archived");
     assert_eq!(grid.run(&["verify"]).done()["ok"], true);
 
     refund_at_a_desk(&grid, (&event, &hold)).await;
     listed(&grid, "/v1/events", 1).await;
     grid.run(&["event", "archive", &event]).done();
-    let back = json!({"event_id": event, "order_id": hold});
-    let given = grid.post("/v1/orders/give-back", person(HOST), back).await;
-    assert_eq!(given["seats"].as_array().map(Vec::len), Some(2), "{given}");
-    later_kinds::archive_sales(&grid, &sale, &auction).await;
-    later_kinds::archive_requests(&grid).await;
+    let request = json!({"event_id": event, "order_id": hold});
+    let returned = grid
+        .post("/v1/orders/give-back", person(HOST), request)
+        .await;
+    assert_eq!(
+        returned["seats"].as_array().map(Vec::len),
+        Some(2),
+        "{returned}"
+    );
+    sales_and_requests::archive_sales(&grid, &sale, &auction).await;
+    sales_and_requests::archive_requests(&grid).await;
     assert_eq!(grid.run(&["verify"]).done()["ok"], true);
     lose_all_packs(&database.url).await;
-    later_kinds::check_pages(&grid).await;
+    sales_and_requests::check_pages(&grid).await;
     grid.stop().await;
 
     // Two days later the event's second pack and the sale's third are written. Both are evicted once those are a day old.
@@ -271,7 +282,7 @@ async fn archived_entities_are_read_from_the_database_and_reloaded_for_changes()
     let [preload, clock] = clocks.environment();
     let by_age = ("SPACEGRID_PUMP__ARCHIVE_ENDED_AFTER_DAYS", "1");
     let later = [(preload.0, &*preload.1), (clock.0, &*clock.1), by_age];
-    let grid = Grid::up_under(&data, &words, &later);
+    let grid = Grid::up_with_env(&data, &arguments, &later);
     wait_for("the pack is written", async || {
         let count = "SELECT count(*) FROM packs LEFT JOIN events ON event_id = entity
                      WHERE event_id IS NOT NULL OR sale_words IS NOT NULL";
@@ -286,9 +297,9 @@ async fn archived_entities_are_read_from_the_database_and_reloaded_for_changes()
         "UPDATE packs SET written_at = '2000-01-01', unused_since = '2000-01-01'",
     )
     .await;
-    let grid = Grid::up_under(&data, &words, &later);
+    let grid = Grid::up_with_env(&data, &arguments, &later);
     listed(&grid, "/v1/events", 0).await;
-    later_kinds::check_archiving_by_age(&grid, &mut sql).await;
+    sales_and_requests::check_archiving_by_age(&grid, &mut sql).await;
 
     await_expiry_of_copies(&data).await;
     change(&mut sql, "DELETE FROM packs").await;

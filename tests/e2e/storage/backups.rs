@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use crate::storage::restores::pay_in;
-use crate::support::{Grid, grid as grid_alone, person, text};
+use crate::support::{Grid, grid as run_grid, person, text};
 
 async fn has_metrics(grid: &Grid) {
     let metrics = http_client::plain()
@@ -53,7 +53,7 @@ fn policy(grid: &Grid) -> [Value; 3] {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_becomes_a_grid_with_the_same_sales() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let place = |name: &str| folder.path().join(name).to_str().expect("plain").to_owned();
+    let path = |name: &str| folder.path().join(name).to_str().expect("plain").to_owned();
     let grid = Grid::up(&folder.path().join("first"));
     let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
@@ -68,16 +68,20 @@ async fn a_backup_becomes_a_grid_with_the_same_sales() {
 
     set_policy(&grid);
     let old_policy = policy(&grid);
-    let made = grid.run(&["backup", "create", &place("backup")]).done();
-    assert_eq!(made["files"].as_array().map(Vec::len), Some(4), "{made}");
+    let created = grid.run(&["backup", "create", &path("backup")]).done();
+    assert_eq!(
+        created["files"].as_array().map(Vec::len),
+        Some(4),
+        "{created}"
+    );
     // Every leader has committed an entry by now.
     has_metrics(&grid).await;
-    let again = grid.run(&["backup", "create", &place("backup")]);
+    let again = grid.run(&["backup", "create", &path("backup")]);
     assert_eq!(again.code, 2, "nothing is overwritten: {again:?}");
     grid.stop().await;
-    let verified = grid_alone(&["backup", "verify", &place("backup")]).done();
-    assert_eq!(verified, made);
-    let (to, node) = (place("salvaged"), place("first/node-1"));
+    let verified = run_grid(&["backup", "verify", &path("backup")]).done();
+    assert_eq!(verified, created);
+    let (to, node) = (path("salvaged"), path("first/node-1"));
     let salvage = [
         "backup",
         "salvage",
@@ -85,17 +89,17 @@ async fn a_backup_becomes_a_grid_with_the_same_sales() {
         "--node-dir",
         &node,
         "--keys",
-        &place("first"),
+        &path("first"),
         "--accept-data-loss",
     ];
     assert_eq!(
-        grid_alone(&salvage).done()["policy"]["scaling"],
+        run_grid(&salvage).done()["policy"]["scaling"],
         old_policy[1]
     );
 
     let restore = |to: &str| {
-        let (to, from) = (place(to), place("backup"));
-        grid_alone(&[
+        let (to, from) = (path(to), path("backup"));
+        run_grid(&[
             "--data-dir",
             &to,
             "backup",
@@ -107,7 +111,7 @@ async fn a_backup_becomes_a_grid_with_the_same_sales() {
     };
     let restored = restore("second").done();
     assert_ne!(
-        restored["grid_id"], made["grid_id"],
+        restored["grid_id"], created["grid_id"],
         "a restored grid has a new ID"
     );
     assert_eq!(restore("second").code, 6, "a directory in use is refused");
@@ -138,7 +142,7 @@ async fn a_backup_becomes_a_grid_with_the_same_sales() {
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     std::fs::write(&file, bytes).expect("written");
-    let damaged = grid_alone(&["backup", "verify", &place("backup")]);
+    let damaged = run_grid(&["backup", "verify", &path("backup")]);
     assert_eq!(damaged.code, 4, "{damaged:?}");
     assert_eq!(restore("third").code, 4);
 }

@@ -168,7 +168,7 @@ async fn a_restored_grid_pays_lists_its_archive_and_verifies() {
         .expect("the sandbox listens");
     let provider = [("SPACEGRID_PAYMENTS__PROVIDER_URL", sandbox.url.as_str())];
     let up = |name: &str, url: &str| {
-        Grid::up_under(
+        Grid::up_with_env(
             &path(name),
             &["--nodes=1", "--database-url", url],
             &provider,

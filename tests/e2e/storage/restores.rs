@@ -9,7 +9,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::{Value, json};
 
-use crate::support::{Grid, Outcome, grid as grid_alone, person, sigkill, sold, text, wait_for};
+use crate::support::{Grid, Outcome, grid as run_grid, person, sigkill, sold, text, wait_for};
 
 /// A PostgreSQL server that is independent of the grid, and so outlives its nodes.
 pub(crate) async fn server(folder: &Path) -> Option<Database> {
@@ -35,7 +35,7 @@ pub(crate) fn restore(database: &Database, data_dir: &Path, arguments: &[&str]) 
         &database.url,
     ];
     all.extend(arguments);
-    grid_alone(&all)
+    run_grid(&all)
 }
 
 pub(crate) async fn buy(grid: &Grid, event_id: &str, buyer: u128, seats: u32) {
@@ -144,7 +144,7 @@ async fn a_stopped_grid_is_restored_from_the_database_alone() {
         &up,
     ]
     .concat();
-    let unmounted = grid_alone(&unmounted);
+    let unmounted = run_grid(&unmounted);
     assert_eq!(unmounted.code, 6, "{unmounted:?}");
     assert!(
         unmounted.json.to_string().contains("mounted"),

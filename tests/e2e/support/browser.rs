@@ -393,7 +393,7 @@ impl Page {
     }
 
     /// Saves a screenshot in the folder `TEST_SCREENSHOTS`, for manual review.
-    pub(crate) async fn picture(&mut self, name: &str) {
+    pub(crate) async fn screenshot(&mut self, name: &str) {
         if std::env::var_os("TEST_SCREENSHOTS").is_none() {
             return;
         }

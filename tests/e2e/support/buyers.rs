@@ -27,7 +27,7 @@ const BUYERS_EACH: usize = 4;
 const PACE_SHORT: Duration = Duration::from_millis(120);
 const PACE_FULL: Duration = Duration::from_millis(40);
 /// Slightly longer than the gateway's own timeout.
-const ANSWER_WAIT: Duration = Duration::from_secs(6);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(6);
 /// The query string of a stale read, to be followed by its maximum age.
 const STALE: &str = "?read=stale&max_age_ms=";
 /// The maximum age of the watchers' stale reads.
@@ -53,7 +53,7 @@ impl HoldRequest {
     }
 
     fn key(&self) -> String {
-        format!("wish-{}", self.number)
+        format!("hold-{}", self.number)
     }
 }
 
@@ -96,7 +96,7 @@ impl History {
     pub(crate) fn answered(&self, node: u64, from: Instant, until: Instant) -> usize {
         let within = |begun: Instant, ended: Instant| begun > from && ended < until;
         let holds = self.holds.iter().filter(|hold| hold.node == node);
-        let reads = self.latest().filter(|read| read.node == node);
+        let reads = self.linearizable_reads().filter(|read| read.node == node);
         holds
             .filter(|hold| within(hold.sent_at, hold.ended))
             .count()
@@ -116,8 +116,7 @@ impl History {
         gaps.max().unwrap_or_default()
     }
 
-    /// The linearizable reads.
-    fn latest(&self) -> impl Iterator<Item = &HeldCount> {
+    fn linearizable_reads(&self) -> impl Iterator<Item = &HeldCount> {
         self.reads.iter().filter(|read| read.age.is_none())
     }
 
@@ -143,9 +142,9 @@ impl History {
                 read.age
             );
         }
-        let mut by_end: Vec<&HeldCount> = self.latest().collect();
+        let mut by_end: Vec<&HeldCount> = self.linearizable_reads().collect();
         by_end.sort_by_key(|read| read.ended);
-        let mut by_begin: Vec<&HeldCount> = self.latest().collect();
+        let mut by_begin: Vec<&HeldCount> = self.linearizable_reads().collect();
         by_begin.sort_by_key(|read| read.begun);
         let mut earlier = by_end.iter().peekable();
         let mut most = (0, 0);
@@ -176,12 +175,8 @@ struct Shared {
 
 /// A gateway's response.
 enum HoldOutcome {
-    Hold {
-        hold_id: String,
-        seats: Vec<String>,
-    },
+    Hold { hold_id: String, seats: Vec<String> },
     Unavailable,
-    /// No response.
     NoResponse,
 }
 
@@ -210,7 +205,7 @@ impl Shared {
             .header("idempotency-key", hold_request.key())
             .header("content-type", "application/json")
             .body(json!({"quantity": 1, "best_available": true}).to_string())
-            .timeout(ANSWER_WAIT)
+            .timeout(RESPONSE_TIMEOUT)
             .send();
         let Ok(response) = sent.await else {
             return HoldOutcome::NoResponse;
@@ -281,7 +276,7 @@ impl Shared {
             .http
             .get(url)
             .header("x-user-id", person(1).to_string())
-            .timeout(ANSWER_WAIT)
+            .timeout(RESPONSE_TIMEOUT)
             .send();
         let response = sent.await.ok()?;
         if response.status() != StatusCode::OK {
@@ -412,7 +407,7 @@ impl Crowd {
     pub(crate) async fn close(self) -> History {
         self.shared.is_over.store(true, Ordering::Relaxed);
         for task in self.tasks {
-            task.await.expect("nothing that is no answer");
+            task.await.expect("no client panicked");
         }
         let shared = self.shared;
         let unanswered = std::mem::take(&mut shared.history().unanswered);

@@ -15,11 +15,11 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 /// The size of one read.
-const PIECE_BYTES: usize = 16 << 10;
+const CHUNK_BYTES: usize = 16 << 10;
 /// The chunks in flight in one direction of a connection. At this limit the proxy stops reading.
-const PIECES_MAX: usize = 256;
+const CHUNKS_MAX: usize = 256;
 /// TCP's minimum retransmission timeout.
-const SENT_AGAIN_AFTER: Duration = Duration::from_millis(200);
+const RETRANSMISSION_DELAY: Duration = Duration::from_millis(200);
 
 /// The state of one direction of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,10 +55,10 @@ impl Link {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await;
         let listener = listener.expect("a free port");
         let address = listener.local_addr().expect("bound");
-        let (states, seen) = watch::channel([LinkState::Open; 2]);
+        let (states, receiver) = watch::channel([LinkState::Open; 2]);
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
-                let mut states = seen.clone();
+                let mut states = receiver.clone();
                 if is_refused(&states.borrow()) {
                     continue;
                 }
@@ -106,37 +106,37 @@ async fn copy_bytes(
     states: watch::Receiver<LinkStates>,
     side: usize,
 ) {
-    let (sender, mut pieces) = mpsc::channel::<(Instant, Vec<u8>)>(PIECES_MAX);
-    let mut reading_ways = states.clone();
+    let (sender, mut chunks) = mpsc::channel::<(Instant, Vec<u8>)>(CHUNKS_MAX);
+    let mut reader_states = states.clone();
     let reading = async move {
         let mut random = u64::from(read.peer_addr().map_or(1, |peer| peer.port()));
         let mut free_at = Instant::now();
-        while wait_while_silent(&mut reading_ways, side).await {
-            let mut piece = vec![0; PIECE_BYTES];
-            let Ok(length @ 1..) = read.read(&mut piece).await else {
+        while wait_while_silent(&mut reader_states, side).await {
+            let mut chunk = vec![0; CHUNK_BYTES];
+            let Ok(length @ 1..) = read.read(&mut chunk).await else {
                 return;
             };
-            piece.truncate(length);
-            let state = reading_ways.borrow()[side];
+            chunk.truncate(length);
+            let state = reader_states.borrow()[side];
             let due = match state {
                 LinkState::Narrow { bytes_per_s } => {
-                    let takes = Duration::from_secs(length as u64) / bytes_per_s;
-                    free_at = free_at.max(Instant::now()) + takes;
+                    let transfer_time = Duration::from_secs(length as u64) / bytes_per_s;
+                    free_at = free_at.max(Instant::now()) + transfer_time;
                     free_at
                 }
                 state => Instant::now() + delay(state, &mut random),
             };
-            if sender.send((due, piece)).await.is_err() {
+            if sender.send((due, chunk)).await.is_err() {
                 return;
             }
         }
     };
-    let mut writing_ways = states;
+    let mut writer_states = states;
     let writing = async move {
-        while let Some((due, piece)) = pieces.recv().await {
+        while let Some((due, chunk)) = chunks.recv().await {
             tokio::time::sleep_until(due).await;
-            if !wait_while_silent(&mut writing_ways, side).await
-                || write.write_all(&piece).await.is_err()
+            if !wait_while_silent(&mut writer_states, side).await
+                || write.write_all(&chunk).await.is_err()
             {
                 return;
             }
@@ -165,7 +165,7 @@ fn delay(state: LinkState, random: &mut u64) -> Duration {
     let is_lost = (*random >> 33).is_multiple_of(lost_one_in);
     delay
         + if is_lost {
-            SENT_AGAIN_AFTER
+            RETRANSMISSION_DELAY
         } else {
             Duration::ZERO
         }

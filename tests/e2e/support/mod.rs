@@ -203,11 +203,11 @@ impl Grid {
 
     /// Like `up`, with further arguments.
     pub(crate) fn up_with(data_dir: &Path, arguments: &[&str]) -> Self {
-        Self::up_under(data_dir, arguments, &[])
+        Self::up_with_env(data_dir, arguments, &[])
     }
 
     /// Like `up_with`, with environment variables.
-    pub(crate) fn up_under(
+    pub(crate) fn up_with_env(
         data_dir: &Path,
         arguments: &[&str],
         environment: &[(&str, &str)],
@@ -227,7 +227,10 @@ impl Grid {
             ("SPACEGRID_PAYMENTS__PROVIDER_URL", sandbox.url.as_str()),
             ("SPACEGRID_MAIL__SERVER_URL", sandbox.mail_url.as_str()),
         ];
-        (Self::up_under(data_dir, arguments, &environment), sandbox)
+        (
+            Self::up_with_env(data_dir, arguments, &environment),
+            sandbox,
+        )
     }
 
     /// Starts the grid in a directory without the default of four partitions.
@@ -425,15 +428,15 @@ impl Grid {
     }
 
     pub(crate) async fn post(&self, path: &str, user: Uuid, body: Value) -> Value {
-        let (status, answer) = self.call(0, Method::POST, path, user, body).await;
-        assert!(status < 300, "{path}: {status} {answer}");
-        answer
+        let (status, reply) = self.call(0, Method::POST, path, user, body).await;
+        assert!(status < 300, "{path}: {status} {reply}");
+        reply
     }
 
     pub(crate) async fn get(&self, path: &str, user: Uuid) -> Value {
-        let (status, answer) = self.call(0, Method::GET, path, user, json!({})).await;
-        assert_eq!(status, 200, "{path}: {answer}");
-        answer
+        let (status, reply) = self.call(0, Method::GET, path, user, json!({})).await;
+        assert_eq!(status, 200, "{path}: {reply}");
+        reply
     }
 
     pub(crate) async fn connect(&self, gateway: usize, user: Uuid) -> Client {

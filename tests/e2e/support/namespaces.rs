@@ -104,17 +104,17 @@ fn mac(node: u64) -> String {
 impl Namespaces {
     /// Creates the network, or returns the reason why this machine does not allow it.
     pub(crate) fn make(name: &str, nodes: &[u64]) -> Result<Self, String> {
-        let mut made = Self {
+        let mut network = Self {
             prefix: format!("sg{}{name}", std::process::id()),
             nodes: Vec::new(),
         };
         remove_orphans();
-        let hub = made.hub();
+        let hub = network.hub();
         ip(&["netns", "add", &hub])?;
         ip(&["-n", &hub, "link", "add", "br0", "type", "bridge"])?;
         ip(&["-n", &hub, "link", "set", "br0", "up"])?;
         for &node in nodes {
-            let namespace = made.namespace(node);
+            let namespace = network.namespace(node);
             let port = format!("n{node}");
             ip(&["netns", "add", &namespace])?;
             ip(&[
@@ -138,14 +138,16 @@ impl Namespaces {
             let address = format!("{}/24", Self::ip_of(node));
             ip(&["-n", &namespace, "addr", "add", &address, "dev", "eth0"])?;
             ip(&["-n", &namespace, "link", "set", "eth0", "up"])?;
-            made.nodes.push((node, NamespaceThread::enter(&namespace)));
+            network
+                .nodes
+                .push((node, NamespaceThread::enter(&namespace)));
         }
         for &from in nodes {
             for &to in nodes.iter().filter(|to| **to != from) {
-                made.set(from, to, LinkState::Open);
+                network.set(from, to, LinkState::Open);
             }
         }
-        Ok(made)
+        Ok(network)
     }
 
     fn hub(&self) -> String {
@@ -163,17 +165,17 @@ impl Namespaces {
     /// A node's peer address.
     pub(crate) fn address(node: u64) -> SocketAddr {
         let address = format!("{}:7801", Self::ip_of(node));
-        address.parse().expect("written so")
+        address.parse().expect("a valid address")
     }
 
-    fn inside(&self, node: u64) -> &NamespaceThread {
+    fn thread_of(&self, node: u64) -> &NamespaceThread {
         let found = self.nodes.iter().find(|(known, _)| *known == node);
         &found.expect("one of the nodes").1
     }
 
     /// Starts a process in a node's namespace.
     pub(crate) fn spawn(&self, node: u64, mut command: Command) -> Child {
-        let spawned = self.inside(node).run(move || command.spawn());
+        let spawned = self.thread_of(node).run(move || command.spawn());
         spawned.expect("the binary is built")
     }
 
@@ -182,7 +184,7 @@ impl Namespaces {
         let listener = tokio::net::TcpListener::bind(("127.0.0.1", 0)).await;
         let listener = listener.expect("a free port");
         let address = listener.local_addr().expect("bound");
-        let jobs = self.inside(node).0.clone();
+        let jobs = self.thread_of(node).0.clone();
         tokio::spawn(async move {
             while let Ok((mut client, _)) = listener.accept().await {
                 let (sender, dialled) = tokio::sync::oneshot::channel();
@@ -237,21 +239,21 @@ impl Namespaces {
     /// Drops outgoing packets of every node: at random if the kernel supports that, or else by a low rate limit with a tiny queue.
     /// Returns the method.
     pub(crate) fn lose_packets(&self) -> Result<&'static str, String> {
-        let by_chance = ["netem", "loss", "3%", "delay", "5ms"];
-        let narrow = ["tbf", "rate", "512kbit", "burst", "2kb", "limit", "3kb"];
-        let mut how = Ok("by chance");
+        let random_loss = ["netem", "loss", "3%", "delay", "5ms"];
+        let rate_limit = ["tbf", "rate", "512kbit", "burst", "2kb", "limit", "3kb"];
+        let mut method = Ok("at random");
         for (node, _) in &self.nodes {
             let namespace = self.namespace(*node);
             let set = |discipline: &[&str]| {
                 let base = ["-n", &namespace, "qdisc", "replace", "dev", "eth0", "root"];
                 tool("tc", &[&base[..], discipline].concat())
             };
-            if set(&by_chance).is_err() {
-                set(&narrow)?;
-                how = Ok("on a narrow line");
+            if set(&random_loss).is_err() {
+                set(&rate_limit)?;
+                method = Ok("under a rate limit");
             }
         }
-        how
+        method
     }
 
     /// The number of a node's outgoing packets that were dropped.

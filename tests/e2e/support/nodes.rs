@@ -56,11 +56,11 @@ impl Nodes {
         database: &str,
         environment: &[(&str, &str)],
     ) -> Self {
-        Self::start_of(&NODES, directory, database, environment).await
+        Self::start_with_ids(&NODES, directory, database, environment).await
     }
 
     /// Like `start_with`, for the given node IDs instead of the usual three.
-    pub(crate) async fn start_of(
+    pub(crate) async fn start_with_ids(
         ids: &[u64],
         directory: &Path,
         database: &str,
@@ -76,7 +76,7 @@ impl Nodes {
         for id in peers.keys().copied() {
             let gateway = free_address();
             let Network::Links(links) = &nodes.network else {
-                unreachable!("made so");
+                unreachable!("the network has proxies");
             };
             let members: Vec<String> = peers
                 .iter()
@@ -85,7 +85,7 @@ impl Nodes {
                     false => format!("{to}={}", links.address(id, *to)),
                 })
                 .collect();
-            let own = [
+            let node_arguments = [
                 format!("--members={}", members.join(",")),
                 format!("--raft-listen={}", peers[&id]),
                 // An unused address, which forces peers through their proxies. A node has one address in the cluster map, but a
@@ -94,7 +94,7 @@ impl Nodes {
                 format!("--gateway-listen={gateway}"),
                 database.to_owned(),
             ];
-            nodes.add(id, format!("http://{gateway}"), own);
+            nodes.add(id, format!("http://{gateway}"), node_arguments);
         }
         nodes.ready().await;
         nodes
@@ -110,14 +110,14 @@ impl Nodes {
         }
         let mut nodes = Self::new(directory, Network::Namespaces(namespaces));
         for id in NODES {
-            let own = [
+            let node_arguments = [
                 format!("--members={}", members.join(",")),
                 format!("--raft-listen={}", Namespaces::address(id)),
                 "--allow-plaintext".to_owned(),
                 format!("--gateway-listen={gateway}"),
                 "--no-database".to_owned(),
             ];
-            nodes.add(id, format!("http://{}", forwarded[&id]), own);
+            nodes.add(id, format!("http://{}", forwarded[&id]), node_arguments);
         }
         nodes.ready().await;
         nodes
@@ -139,7 +139,7 @@ impl Nodes {
         }
     }
 
-    fn add<const N: usize>(&mut self, id: u64, url: String, own: [String; N]) {
+    fn add<const N: usize>(&mut self, id: u64, url: String, node_arguments: [String; N]) {
         let path = |name: &str| self.directory.join(name).display().to_string();
         let mut arguments = vec![
             "node".to_owned(),
@@ -150,7 +150,7 @@ impl Nodes {
             format!("--admin-token-file={}", path("admin.token")),
             "--partitions=4".to_owned(),
         ];
-        arguments.extend(own);
+        arguments.extend(node_arguments);
         self.arguments.insert(id, arguments);
         self.urls.insert(id, url);
         self.run_node(id);
@@ -322,7 +322,7 @@ impl Nodes {
         kill(Pid::from_raw(self.pid(node)), signal).expect("our child");
     }
 
-    /// Waits until the doctor finds something about a subject, and nothing with one of `absent`.
+    /// Waits until the doctor reports `code` for `subject`, and none of the codes in `absent`.
     pub(crate) async fn finding(
         &self,
         via: &[u64],
@@ -361,8 +361,8 @@ impl Nodes {
         wait_for(&format!("the finding {code} disappears"), async || {
             let outcome = self.run(&NODES, &["doctor"]);
             let findings = outcome.json["findings"].as_array()?;
-            let is_there = findings.iter().any(|finding| finding["code"] == code);
-            (!is_there).then_some(())
+            let is_reported = findings.iter().any(|finding| finding["code"] == code);
+            (!is_reported).then_some(())
         })
         .await;
     }

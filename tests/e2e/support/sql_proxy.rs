@@ -87,7 +87,7 @@ pub(crate) struct SqlProxy {
 
 impl SqlProxy {
     /// Starts a proxy for the server whose socket is in the folder `upstream`.
-    pub(crate) fn before(upstream: &Path) -> Self {
+    pub(crate) fn in_front_of(upstream: &Path) -> Self {
         let folder = tempfile::tempdir().expect("temporary directory");
         let shared = Arc::new(Shared {
             upstream: upstream.join(format!(".s.PGSQL.{PORT}")),

@@ -13,7 +13,7 @@ const SCRIPT: &str = concat!(
     "/../apps/web/api/verify_order.py"
 );
 
-/// Sells a small sale out to a crowd; returns the report.
+/// Sells a small event out to a crowd; returns the report.
 fn rush(grid: &Grid, arguments: &[&str]) -> Value {
     grid.import_venue();
     let mut all = vec!["load", "rush", "--arrivals=60", "--over=4s", "--rate=60000"];
@@ -48,7 +48,7 @@ async fn verify_order(grid: &Grid, event: &str) {
         return test_support::skip!("verify_order.py, because there is no python3");
     };
     assert!(checked.status.success(), "{checked:?}");
-    let other = script(&"0".repeat(64)).expect("as before");
+    let other = script(&"0".repeat(64)).expect("Python is installed");
     assert_eq!(
         other.status.code(),
         Some(1),

@@ -58,7 +58,7 @@ async fn curl(
 }
 
 #[track_caller]
-pub(super) fn assert_refused(outcome: &Outcome, words: &str) {
+pub(super) fn assert_rejected(outcome: &Outcome, words: &str) {
     let message = outcome.json["error"]["message"]
         .as_str()
         .unwrap_or_default();
@@ -173,52 +173,59 @@ async fn a_subscription_resumes_on_another_gateway(grid: &Grid) {
     );
     drop(watcher);
 
-    let mut back = grid.connect(1, person(1)).await;
-    back.send(&add).await;
-    assert_eq!(back.next_of("reply").await["data"], json!({"value": 3}));
+    let mut reconnected = grid.connect(1, person(1)).await;
+    reconnected.send(&add).await;
+    assert_eq!(
+        reconnected.next_of("reply").await["data"],
+        json!({"value": 3})
+    );
     let resume = json!({"type": "subscribe", "topic": "unit", "entity": entity, "from": event["cursor"], "epoch": snapshot["epoch"]});
-    back.send(&resume).await;
-    assert_eq!(back.next().await["type"], "resumed");
-    assert_eq!(back.next_of("unit_event").await["data"]["data"]["value"], 3);
+    reconnected.send(&resume).await;
+    assert_eq!(reconnected.next().await["type"], "resumed");
+    assert_eq!(
+        reconnected.next_of("unit_event").await["data"]["data"]["value"],
+        3
+    );
     for (entity, code) in [
         ("counter/counter", "bad_request"),
         ("nothing/counter/a", "not_found"),
     ] {
-        back.send(&json!({"type": "subscribe", "topic": "unit", "entity": entity}))
+        reconnected
+            .send(&json!({"type": "subscribe", "topic": "unit", "entity": entity}))
             .await;
-        assert_eq!(back.next_of("error").await["code"], code);
+        assert_eq!(reconnected.next_of("error").await["code"], code);
     }
 }
 
 fn bad_deployments_change_nothing(grid: &Grid) {
     let wasi = wat::parse_str(r#"(module (import "wasi_snapshot_preview1" "fd_write" (func)))"#)
         .expect("valid");
-    assert_refused(
+    assert_rejected(
         &try_deploy(grid, b"[package]", &[]),
         "not a WebAssembly module",
     );
-    assert_refused(&try_deploy(grid, &wasi, &[]), "no WASI");
+    assert_rejected(&try_deploy(grid, &wasi, &[]), "no WASI");
     let huge = module_file(b"\0asm");
     huge.as_file().set_len(100 << 20).expect("sparse");
-    assert_refused(
+    assert_rejected(
         &grid.run(&["unit", "deploy", huge.path().to_str().expect("plain")]),
         "larger than 8 MiB",
     );
-    assert_refused(&try_deploy(grid, PARKING_1, &[]), "--webhook full=URL");
-    assert_refused(
+    assert_rejected(&try_deploy(grid, PARKING_1, &[]), "--webhook full=URL");
+    assert_rejected(
         &try_deploy(grid, PARKING_1, &["--webhook=full=ftp://a"]),
         "needs a URL",
     );
-    assert_refused(
+    assert_rejected(
         &try_deploy(grid, COUNTER, &["--webhook=full="]),
         "declares no webhook",
     );
-    assert_refused(
+    assert_rejected(
         &grid.run(&["unit", "rollback", "counter"]),
         "no earlier version",
     );
-    assert_refused(&grid.run(&["unit", "remove", "counter"]), "--yes");
-    assert_refused(&grid.run(&["unit", "logs", "parking"]), "no unit");
+    assert_rejected(&grid.run(&["unit", "remove", "counter"]), "--yes");
+    assert_rejected(&grid.run(&["unit", "logs", "parking"]), "no unit");
     assert_eq!(
         grid.run(&["unit", "list"]).done()["units"]
             .as_array()
@@ -288,7 +295,7 @@ async fn roles_timers_and_webhooks(grid: &Grid) {
         .send(&json!({"type": "subscribe", "topic": "unit", "entity": "parking/garage/new"}))
         .await;
     watcher.next_of("snapshot").await;
-    assert_refused(&try_deploy(grid, PARKING_1, &[]), "a migration is missing");
+    assert_rejected(&try_deploy(grid, PARKING_1, &[]), "a migration is missing");
     assert_eq!(
         deploy(grid, PARKING_1, &["--force"])["forced"]
             .as_array()
@@ -343,14 +350,14 @@ async fn a_faulty_unit_is_contained(grid: &Grid) {
     );
 
     let keys: Vec<_> = (0..40).map(|number| format!("spin-{number}")).collect();
-    let answers = futures_util::future::join_all(keys.iter().map(|key| call("spin", key))).await;
-    let refused = answers
+    let responses = futures_util::future::join_all(keys.iter().map(|key| call("spin", key))).await;
+    let rejected_index = responses
         .iter()
         .position(|(status, _)| *status == 503)
         .expect("the share is used up");
-    let wait_ms = answers[refused].1["data"]["retry_after_ms"]
+    let wait_ms = responses[rejected_index].1["data"]["retry_after_ms"]
         .as_u64()
-        .unwrap_or_else(|| panic!("{answers:?}"));
+        .unwrap_or_else(|| panic!("{responses:?}"));
     assert!(Duration::from_millis(wait_ms) < Duration::from_secs(5));
     assert_eq!(
         curl(
@@ -365,7 +372,7 @@ async fn a_faulty_unit_is_contained(grid: &Grid) {
         200
     );
     let retried = wait_for("a rejection is not remembered", async || {
-        Some(call("spin", &keys[refused]).await).filter(|(status, _)| *status != 503)
+        Some(call("spin", &keys[rejected_index]).await).filter(|(status, _)| *status != 503)
     });
     assert_eq!(retried.await.1["data"]["reason"], "fuel");
     let metrics = http_client::plain()

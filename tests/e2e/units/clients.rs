@@ -28,7 +28,7 @@ fn in_project(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
 }
 
-fn plain(path: &Path) -> &str {
+fn path_str(path: &Path) -> &str {
     path.to_str().expect("a plain path")
 }
 
@@ -42,7 +42,7 @@ impl SecureGrid {
     fn start() -> Self {
         let folder = tempfile::tempdir().expect("temporary directory");
         let certs = folder.path().join("certs");
-        let certs = plain(&certs);
+        let certs = path_str(&certs);
         grid(&["certs", "create-ca", "--dir", certs]).done();
         let node = ["--name=node-1", "--address=127.0.0.1", "--dir", certs];
         grid(&[&["certs", "create-node"], &node[..]].concat()).done();
@@ -52,7 +52,7 @@ impl SecureGrid {
         );
         let config = folder.path().join("grid.toml");
         std::fs::write(&config, settings).expect("written");
-        let arguments = ["--no-database", "--nodes=1", "--config", plain(&config)];
+        let arguments = ["--no-database", "--nodes=1", "--config", path_str(&config)];
         let grid = Grid::up_with(&folder.path().join("data"), &arguments);
         deploy(&grid, COUNTER, &[]);
         Self { grid, folder }
@@ -85,7 +85,7 @@ impl SecureGrid {
 fn issue_token(data: &Path, lifetime: &str) -> String {
     let user = person(1).to_string();
     let issue = ["token", "issue", "--user", &user, "--ttl", lifetime];
-    let issued = grid(&[&["--data-dir", plain(data)], &issue[..]].concat()).done();
+    let issued = grid(&[&["--data-dir", path_str(data)], &issue[..]].concat()).done();
     text(&issued["token"]).to_owned()
 }
 
@@ -141,7 +141,7 @@ async fn the_rust_client_calls_a_unit_over_tls_with_a_token() {
     }
 
     let other_certs = secure.path("other");
-    grid(&["certs", "create-ca", "--dir", plain(&other_certs)]).done();
+    grid(&["certs", "create-ca", "--dir", path_str(&other_certs)]).done();
     let system_roots = Gateways::new([secure.url().replace("https", "wss")]).expect("an address");
     let other_name = secure.url().replace("127.0.0.1", "localhost");
     let plain_port = secure.grid.gateway(0).replace("http", "https");
@@ -391,7 +391,7 @@ async fn the_parking_page_holds_confirms_transfers_and_releases() {
     press(&mut driver, "li + li [name=confirm]").await;
     press(&mut driver, "li + li [name=transfer]").await;
     shows(&mut driver, "#message", "South has no free space").await;
-    driver.picture("parking.png").await;
+    driver.screenshot("parking.png").await;
     let width = driver.eval("document.documentElement.scrollWidth").await;
     assert_eq!(width, 360);
 

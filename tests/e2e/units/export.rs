@@ -19,7 +19,7 @@ use crate::support::{
     Grid, grid as run_grid, is_full, person, short_or_full, sigkill, text, wait_for,
 };
 use broker::{Broker, Consumer, SECRET};
-use emitter::{BATCH, Caller, MODULE, Order};
+use emitter::{BATCH, Caller, MODULE, OrderChecker};
 
 /// Starts the grid in `folder/name`.
 fn start(folder: &Path, name: &str, config: &str, arguments: &[&str]) -> Grid {
@@ -36,8 +36,8 @@ async fn until_all(grid: &Grid, condition: &str, passes: impl Fn(&Value) -> bool
         let status = tokio::task::block_in_place(|| grid.run(&["export", "status"]));
         assert!(!status.json.to_string().contains(SECRET));
         let partitions = status.json["partitions"].as_array()?.clone();
-        let is_whole = status.json["not_exported"] == json!([]);
-        (is_whole && partitions.iter().all(&passes)).then_some(partitions)
+        let covers_all = status.json["not_exported"] == json!([]);
+        (covers_all && partitions.iter().all(&passes)).then_some(partitions)
     })
     .await
 }
@@ -53,14 +53,14 @@ async fn until_failing(grid: &Grid, reason: &str) {
 }
 
 /// The node that exports the first partition.
-async fn a_leader(grid: &Grid) -> u64 {
+async fn first_exporter(grid: &Grid) -> u64 {
     let partitions = until_all(grid, "every partition has a leader", |_| true).await;
     partitions[0]["node_id"].as_u64().expect("a node")
 }
 
 /// Prints the median delays from a command's reply to the consumer and to a watcher. A negative delay is an event that has
 /// overtaken the reply.
-async fn print_delays(grid: &Grid, consumer: &mut Consumer, order: &mut Order) {
+async fn print_delays(grid: &Grid, consumer: &mut Consumer, order: &mut OrderChecker) {
     let mut caller = Caller::new(grid, "timed");
     let mut watcher = grid.connect(0, person(1)).await;
     let entity = "emitter/source/timed";
@@ -111,7 +111,7 @@ async fn events_arrive_once_and_in_order_while_the_broker_and_leaders_are_killed
     arguments.extend((!is_full()).then_some("--no-database"));
     let grid = start(folder.path(), "grid", &config, &arguments);
     deploy(&grid, &MODULE, &[]);
-    let (mut consumer, mut order) = (broker.consumer(), Order::default());
+    let (mut consumer, mut order) = (broker.consumer(), OrderChecker::default());
     print_delays(&grid, &mut consumer, &mut order).await;
 
     let mut callers: Vec<_> = (0..8)
@@ -128,7 +128,7 @@ async fn events_arrive_once_and_in_order_while_the_broker_and_leaders_are_killed
         }
     });
     for fault in 0..faults {
-        let leader = grid.node_pid(a_leader(&grid).await);
+        let leader = grid.node_pid(first_exporter(&grid).await);
         let before = total - (faults - fault) * calls * callers.len() * BATCH;
         let calling = join_all(callers.iter_mut().map(async |caller| {
             for _ in 0..calls {
@@ -136,7 +136,7 @@ async fn events_arrive_once_and_in_order_while_the_broker_and_leaders_are_killed
             }
         }));
         // Each fault strikes when this round's first events arrive, while most are still on their way.
-        let striking = async {
+        let injecting = async {
             let arrived = consumed.wait_for(|count| *count > before).await.is_ok();
             assert!(arrived, "the consumer has failed");
             match fault % 4 {
@@ -145,7 +145,7 @@ async fn events_arrive_once_and_in_order_while_the_broker_and_leaders_are_killed
                 _ => depose(&grid, leader).await,
             }
         };
-        tokio::join!(calling, striking);
+        tokio::join!(calling, injecting);
         wait_for("all nodes are ready", async || {
             for gateway in 0..3 {
                 let ready = http_client::plain()
@@ -214,7 +214,7 @@ async fn the_export_resumes_after_a_rejection_a_purge_and_a_restore_from_the_dat
     let first_start = [&arguments[..], &["--partitions=1"]].concat();
     let grid = start(folder.path(), "old", &config, &first_start);
     deploy(&grid, &MODULE, &[]);
-    let (mut consumer, mut order) = (broker.consumer(), Order::default());
+    let (mut consumer, mut order) = (broker.consumer(), OrderChecker::default());
 
     // The stream rejects the large event in the middle of a batch, and must not take the small ones behind it.
     let mut caller = Caller::new(&grid, "a b.*>/é");
@@ -332,7 +332,7 @@ fn a_choice_that_names_no_exportable_event_is_refused_with_the_list() {
     let config = format!("[export]\nnats_urls = ['nats://{address}']\nevents = ['wallet.*']");
     std::fs::write(path("config"), config).expect("written");
     let (data_dir, config) = (path("grid"), path("config"));
-    let refused = run_grid(&[
+    let rejected = run_grid(&[
         "--data-dir",
         &data_dir,
         "up",
@@ -340,7 +340,7 @@ fn a_choice_that_names_no_exportable_event_is_refused_with_the_list() {
         "--config",
         &config,
     ]);
-    let output = format!("{} {}", refused.json, refused.errors);
-    assert_eq!(refused.code, 2, "{output}");
+    let output = format!("{} {}", rejected.json, rejected.errors);
+    assert_eq!(rejected.code, 2, "{output}");
     assert!(output.contains("auction.bid_placed"), "{output}");
 }

@@ -14,7 +14,7 @@ use crate::cluster::members::JoinProcess;
 use crate::pages::console::visit_platform_console;
 use crate::storage::restores::{restore, server, verify};
 use crate::support::nodes::free_address;
-use crate::support::{Grid, TIMEOUT, grid as grid_alone, person, sigkill, text, wait_for};
+use crate::support::{Grid, TIMEOUT, grid as run_grid, person, sigkill, text, wait_for};
 
 const GARAGE: &str = "parking/garage/north";
 const HOLD: &str = "/v1/units/parking/garage/north/hold";
@@ -196,7 +196,7 @@ async fn the_platform_alone_runs_a_unit_through_a_failover_and_both_restores() {
     assert_taken(&grid, &path("from-sql"), 5).await;
     grid.stop().await;
 
-    grid_alone(&[
+    run_grid(&[
         "--data-dir",
         &argument("from-backup"),
         "backup",
@@ -247,7 +247,7 @@ async fn a_node_without_the_applications_cannot_join_or_open_a_grid_that_has_the
     assert_eq!(members().as_array().map(Vec::len), Some(1));
     grid.stop().await;
 
-    let opened = grid_alone(&[
+    let opened = run_grid(&[
         &format!("--data-dir={data_dir}"),
         "up",
         "--port=0",

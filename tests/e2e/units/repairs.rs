@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
-use super::calls::assert_refused;
+use super::calls::assert_rejected;
 use super::deploy;
 use crate::support::{Grid, closed_port, grid_command, person, text, wait_for};
 
@@ -178,7 +178,7 @@ async fn failed_messages_are_paged_corrected_and_discarded(grid: &Grid) {
         ("discard mirror", "drops 102 failed tasks"),
         ("delete mirror/thing/ann", "--yes"),
     ] {
-        assert_refused(&unit(line), words);
+        assert_rejected(&unit(line), words);
     }
     unit("repair mirror/thing/shop --with {} --force").done();
     assert_eq!(
@@ -216,9 +216,9 @@ async fn a_subscriber_whom_the_handler_no_longer_admits_is_removed(grid: &Grid) 
     grid.run(&["unit", "delete", "mirror/thing/shop", "--yes"])
         .done();
     assert_eq!(watcher.next_of("goodbye").await["data"]["reason"], "resync");
-    let mut back = grid.connect(0, person(1)).await;
-    back.send(&subscribe).await;
-    assert_eq!(back.next_of("error").await["code"], "forbidden");
+    let mut reconnected = grid.connect(0, person(1)).await;
+    reconnected.send(&subscribe).await;
+    assert_eq!(reconnected.next_of("error").await["code"], "forbidden");
 }
 
 async fn a_waiting_webhook_follows_its_corrected_url(grid: &Grid) {

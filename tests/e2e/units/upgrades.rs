@@ -16,7 +16,7 @@ use super::{deploy, module_file};
 use crate::storage::restores::{restore, server, verify};
 use crate::support::nodes::leader_in;
 use crate::support::{
-    Grid, TIMEOUT, grid as grid_alone, person, short_or_full, sigkill, text, wait_for,
+    Grid, TIMEOUT, grid as run_grid, person, short_or_full, sigkill, text, wait_for,
 };
 
 const GARAGES: usize = 6;
@@ -132,7 +132,7 @@ async fn taken(grid: &Grid) -> Vec<u64> {
     taken
 }
 
-fn plain(path: &Path) -> &str {
+fn path_str(path: &Path) -> &str {
     path.to_str().expect("a plain path")
 }
 
@@ -149,18 +149,18 @@ async fn check_restores(
     let restored = restore(
         database,
         &place("from-sql"),
-        &["--keys", plain(&place("first"))],
+        &["--keys", path_str(&place("first"))],
     )
     .done();
     for partition in restored["partitions"].as_array().expect("a list") {
         assert_eq!(partition["proven_index"], partition["index"], "{partition}");
     }
-    grid_alone(&[
+    run_grid(&[
         "--data-dir",
-        plain(&place("from-backup")),
+        path_str(&place("from-backup")),
         "backup",
         "restore",
-        plain(&place("backup")),
+        path_str(&place("backup")),
         "--nodes=1",
     ])
     .done();
@@ -220,7 +220,7 @@ async fn parking_is_upgraded_and_rolled_back_under_load_and_kills_and_is_restore
     let (second, cycles) = (module_file(PARKING_2), short_or_full(1, 5));
     for cycle in 0..cycles {
         more_rounds().await;
-        change_under_a_kill(&grid, &["unit", "deploy", plain(second.path())], 0).await;
+        change_under_a_kill(&grid, &["unit", "deploy", path_str(second.path())], 0).await;
         more_rounds().await;
         change_under_a_kill(&grid, &["unit", "rollback", "parking"], cycle % 4).await;
     }
@@ -251,7 +251,7 @@ async fn parking_is_upgraded_and_rolled_back_under_load_and_kills_and_is_restore
     .await;
     verify(&grid);
     assert_eq!(grid.run(&["audit", "verify"]).done()["ok"], true);
-    grid.run(&["backup", "create", plain(&place("backup"))])
+    grid.run(&["backup", "create", path_str(&place("backup"))])
         .done();
     grid.stop().await;
 

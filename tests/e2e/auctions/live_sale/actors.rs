@@ -128,11 +128,11 @@ impl<'a> Actors<'a> {
         } else {
             "pickup"
         };
-        let sent =
+        let body =
             json!({"billing": {"name": "Ann Lee", "address": "Leeds"}, "handover": handover});
         let (sender, call) =
             user.map_or((host(), "register-floor-bidder"), |user| (user, "register"));
-        let reply = self.recorder.require(sender, call, sent).await;
+        let reply = self.recorder.require(sender, call, body).await;
         let paddle = reply["paddle"].as_u64().expect("a number");
         self.bidders.push(Bidder { paddle, user });
     }
@@ -141,8 +141,8 @@ impl<'a> Actors<'a> {
     pub(super) async fn prepare(&mut self, lots: usize, online: usize) {
         let catalogue: Vec<_> = (1..=lots).map(|number| self.new_lot(number)).collect();
         for lots in catalogue.chunks(LOTS_PER_COMMAND) {
-            let sent = json!({"lots": lots});
-            self.recorder.require(host(), "set-lots", sent).await;
+            let body = json!({"lots": lots});
+            self.recorder.require(host(), "set-lots", body).await;
         }
         self.recorder.require(host(), "publish", json!({})).await;
         self.online = online;
@@ -211,9 +211,9 @@ impl<'a> Actors<'a> {
             ("amount", 8)
         };
         let odd_cents = if self.chance(15) { 333 } else { 0 };
-        let sent = json!({"lot": lot, kind: euros(start + self.tens_of_euros(spread) + odd_cents)});
+        let body = json!({"lot": lot, kind: euros(start + self.tens_of_euros(spread) + odd_cents)});
         let user = self.any_user();
-        let reply = self.recorder.send(user, "bid", sent).await;
+        let reply = self.recorder.send(user, "bid", body).await;
         self.observe_bid(&reply);
     }
 
@@ -228,24 +228,24 @@ impl<'a> Actors<'a> {
             .filter(|_| self.chance(percent))
             .unwrap_or_else(|| self.any_user());
         let amount = ask + if self.chance(10) { 5_000 } else { 0 };
-        let sent = json!({"lot": seen["lot"], "amount": euros(amount), "step": seen["step"]});
-        let reply = self.recorder.send(user, "bid-live", sent).await;
+        let body = json!({"lot": seen["lot"], "amount": euros(amount), "step": seen["step"]});
+        let reply = self.recorder.send(user, "bid-live", body).await;
         self.observe_bid(&reply);
     }
 
-    /// Sends a clerk's action, on the ring's current step unless `sent` has another.
-    async fn act(&mut self, ring: usize, action: &str, mut sent: Value) {
-        sent["ring"] = json!(ring + 1);
-        sent["action"] = json!(action);
-        if sent["step"].is_null() {
-            sent["step"] = json!(self.rings[ring].step);
+    /// Sends a clerk's action, on the ring's current step unless `body` has another.
+    async fn act(&mut self, ring: usize, action: &str, mut body: Value) {
+        body["ring"] = json!(ring + 1);
+        body["action"] = json!(action);
+        if body["step"].is_null() {
+            body["step"] = json!(self.rings[ring].step);
         }
         let clerk = if self.chance(20) {
             second_clerk()
         } else {
             host()
         };
-        let reply = self.recorder.send(clerk, "run-ring", sent).await;
+        let reply = self.recorder.send(clerk, "run-ring", body).await;
         if let Some(waiting) = reply["waiting"].as_u64() {
             self.rings[ring].waiting = waiting;
             self.observe(ring, &reply["now"]);
@@ -253,14 +253,14 @@ impl<'a> Actors<'a> {
     }
 
     async fn set_limit(&mut self, paddle: u64, limit: i64) {
-        let sent = json!({"paddle": paddle, "limit": euros(limit)});
-        self.recorder.require(host(), "set-limit", sent).await;
+        let body = json!({"paddle": paddle, "limit": euros(limit)});
+        self.recorder.require(host(), "set-limit", body).await;
     }
 
     /// Sends the action while the paddle has no room in its limit.
-    async fn act_without_room(&mut self, ring: usize, action: &str, sent: Value, paddle: u64) {
+    async fn act_without_room(&mut self, ring: usize, action: &str, body: Value, paddle: u64) {
         self.set_limit(paddle, 0).await;
-        self.act(ring, action, sent).await;
+        self.act(ring, action, body).await;
         self.set_limit(paddle, LIMIT).await;
     }
 
@@ -278,7 +278,7 @@ impl<'a> Actors<'a> {
         let amount = self
             .chance(30)
             .then(|| euros((base / 1_000) * 1_000 + self.tens_of_euros(12)));
-        let sent = json!({"paddle": paddle, "amount": amount});
+        let body = json!({"paddle": paddle, "amount": amount});
         // Without room, the bidder is rejected, or the leader's maximum does not answer.
         let limited = match self.below(100) {
             0..8 => paddle.filter(|paddle| *paddle != UNKNOWN_PADDLE),
@@ -286,8 +286,8 @@ impl<'a> Actors<'a> {
             _ => None,
         };
         match limited {
-            Some(paddle) => self.act_without_room(ring, action, sent, paddle).await,
-            None => self.act(ring, action, sent).await,
+            Some(paddle) => self.act_without_room(ring, action, body, paddle).await,
+            None => self.act(ring, action, body).await,
         }
     }
 
@@ -295,8 +295,8 @@ impl<'a> Actors<'a> {
         let now = self.rings[ring].now.clone();
         let has_winner = now["leader"].is_u64() && now["reserve_met"] != false;
         if !has_winner && self.leader(&now).is_some() && self.chance(25) {
-            let sent = json!({"reason": "The seller agreed"});
-            return self.act(ring, "sell", sent).await;
+            let body = json!({"reason": "The seller agreed"});
+            return self.act(ring, "sell", body).await;
         }
         if has_winner == self.chance(8) {
             return self.act(ring, "pass", json!({})).await;
@@ -357,20 +357,20 @@ impl<'a> Actors<'a> {
     async fn mistype_increment(&mut self) {
         let number = self.starts.len() + 1;
         let lot = json!({"label": number.to_string(), "title": "Vase", "closing": "live", "ring": 1, "start": euros(10_000)});
-        let (sent, paddle) = (json!({"lots": [lot]}), self.bidders[0].paddle);
-        self.recorder.require(host(), "set-lots", sent).await;
+        let (body, paddle) = (json!({"lots": [lot]}), self.bidders[0].paddle);
+        self.recorder.require(host(), "set-lots", body).await;
         self.set_limit(paddle, 100 * LIMIT).await;
         let user = self.bidders[0].user.expect("online bidders come first");
-        let sent = json!({"lot": number, "maximum": euros(487_000)});
-        self.recorder.require(user, "bid", sent).await;
+        let body = json!({"lot": number, "maximum": euros(487_000)});
+        self.recorder.require(user, "bid", body).await;
         for (action, amount) in [
             ("open", None),
             ("set_increment", Some(1_000_000)),
             ("floor_bid", Some(11_000)),
             ("sell", None),
         ] {
-            let sent = json!({"amount": amount.map(euros)});
-            self.act(0, action, sent).await;
+            let body = json!({"amount": amount.map(euros)});
+            self.act(0, action, body).await;
         }
     }
 

@@ -21,25 +21,25 @@ pub(super) struct Recorder<'a> {
 
 impl<'a> Recorder<'a> {
     pub(super) async fn create_sale(grid: &'a Grid, terms: Value) -> Self {
-        let mut sent = json!({"terms": terms});
-        let sale = grid.post("/v1/saleroom/create", host(), sent.clone()).await;
-        sent["sale_id"] = sale["sale_id"].clone();
+        let mut body = json!({"terms": terms});
+        let sale = grid.post("/v1/saleroom/create", host(), body.clone()).await;
+        body["sale_id"] = sale["sale_id"].clone();
         Self {
             grid,
             sale_id: sale["sale_id"].clone(),
-            inputs: vec![json!({"call": "create", "user": host(), "sent": sent})],
+            inputs: vec![json!({"call": "create", "user": host(), "sent": body})],
             replies: vec![json!({"result": "accepted"})],
         }
     }
 
-    pub(super) async fn send(&mut self, user: Uuid, call: &str, mut sent: Value) -> Value {
-        let fields = sent.as_object_mut().expect("fields");
+    pub(super) async fn send(&mut self, user: Uuid, call: &str, mut body: Value) -> Value {
+        let fields = body.as_object_mut().expect("fields");
         fields.retain(|_, value| !value.is_null());
         self.inputs
-            .push(json!({"call": call, "user": user, "sent": sent}));
-        sent["sale_id"] = self.sale_id.clone();
+            .push(json!({"call": call, "user": user, "sent": body}));
+        body["sale_id"] = self.sale_id.clone();
         let path = format!("/v1/saleroom/{call}");
-        let (status, mut reply) = self.grid.call(0, Method::POST, &path, user, sent).await;
+        let (status, mut reply) = self.grid.call(0, Method::POST, &path, user, body).await;
         assert!(status < 500, "{path}: {status} {reply}");
         reply["result"] = match reply.get("outcome") {
             Some(outcome) => outcome.clone(),
@@ -51,8 +51,8 @@ impl<'a> Recorder<'a> {
     }
 
     /// Like `send`, for a command that the sale must accept.
-    pub(super) async fn require(&mut self, user: Uuid, call: &str, sent: Value) -> Value {
-        let reply = self.send(user, call, sent).await;
+    pub(super) async fn require(&mut self, user: Uuid, call: &str, body: Value) -> Value {
+        let reply = self.send(user, call, body).await;
         assert_eq!(reply["result"], "accepted", "{call}: {reply}");
         reply
     }

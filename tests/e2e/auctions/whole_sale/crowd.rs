@@ -15,11 +15,11 @@ use super::script::{self, BUYERS};
 use crate::support::{Grid, person, sample, text, wait_for};
 
 /// In cents: a maximum that no limit has room for, so that it is never spent.
-pub(super) const TELLTALE: i64 = 987_654_321;
+pub(super) const SECRET_MAXIMUM: i64 = 987_654_321;
 /// The lots on one page of a query. The whole sale must fit on it.
 const PAGE_LOTS: usize = 500;
-const AT_A_TIME: usize = 8;
-const ACTS_A_LOT: usize = 12;
+const CONCURRENCY: usize = 8;
+const ACTIONS_PER_LOT: usize = 12;
 const SELLERS: u128 = 7;
 pub(super) const DEPOSIT: i64 = 20_000;
 
@@ -66,7 +66,7 @@ pub(super) fn column(rows: &Value, pointer: &str) -> Vec<Value> {
 
 async fn for_all<T>(all: impl IntoIterator<Item = T>, each: impl AsyncFn(T)) {
     let all = stream::iter(all);
-    all.for_each_concurrent(AT_A_TIME, |one| each(one)).await;
+    all.for_each_concurrent(CONCURRENCY, |one| each(one)).await;
 }
 
 /// A lot's separate rates. Nine variants, so that each meets every tax rule.
@@ -118,7 +118,7 @@ pub(super) struct Crowd<'a> {
     /// For each lot: the ask in the latest reply, and its bidders.
     known: RefCell<Vec<(i64, Vec<usize>)>>,
     paddles: RefCell<Vec<Value>>,
-    dice: Cell<u64>,
+    random_state: Cell<u64>,
 }
 
 impl<'a> Crowd<'a> {
@@ -134,7 +134,7 @@ impl<'a> Crowd<'a> {
             paddles: RefCell::new(vec![Value::Null; bidders]),
             lots,
             bidders,
-            dice: Cell::new(32),
+            random_state: Cell::new(32),
         }
     }
 
@@ -154,8 +154,11 @@ impl<'a> Crowd<'a> {
     }
 
     fn below(&self, bound: usize) -> usize {
-        let next = self.dice.get().wrapping_mul(6_364_136_223_846_793_005);
-        self.dice.set(next.wrapping_add(1));
+        let next = self
+            .random_state
+            .get()
+            .wrapping_mul(6_364_136_223_846_793_005);
+        self.random_state.set(next.wrapping_add(1));
         (next >> 33) as usize % bound
     }
 
@@ -168,9 +171,9 @@ impl<'a> Crowd<'a> {
     ) -> Option<Value> {
         fields["sale_id"] = json!(self.sale_id);
         let path = format!("/v1/{call}");
-        let (status, answer) = self.grid.call(0, Method::POST, &path, who, fields).await;
-        assert_ne!(status, 500, "{path}: {answer}");
-        (status < 300).then_some(answer)
+        let (status, reply) = self.grid.call(0, Method::POST, &path, who, fields).await;
+        assert_ne!(status, 500, "{path}: {reply}");
+        (status < 300).then_some(reply)
     }
 
     pub(super) async fn command(&self, who: Uuid, call: &str, mut fields: Value) -> Value {
@@ -207,14 +210,14 @@ impl<'a> Crowd<'a> {
         .await;
         for (who, _) in all {
             wait_for("the money is in the wallet", async || {
-                let has = self.grid.get("/v1/wallets", who).await;
-                has["wallets"][0].is_object().then_some(())
+                let wallets = self.grid.get("/v1/wallets", who).await;
+                wallets["wallets"][0].is_object().then_some(())
             })
             .await;
         }
     }
 
-    /// The lots are to end in two hours, so that bidders may withdraw, and a slow machine has the same story as a fast one.
+    /// The lots are to end in two hours, so that bidders may withdraw, and a slow machine gets the same outcome as a fast one.
     pub(super) async fn publish(&mut self) {
         let terms = json!({
             "title": "Winter sale", "currency": "EUR", "first_end": from_now(Duration::from_secs(7_200)), "pace_s": 1, "extension_s": 2,
@@ -247,13 +250,13 @@ impl<'a> Crowd<'a> {
     /// Returns the bidders whose deposits have failed.
     async fn register(&self, who: &[usize], at_provider: fn(usize) -> bool) -> Vec<usize> {
         for_all(who, async |&at| {
-            let sent = json!({
+            let body = json!({
                 "billing": {"name": format!("Bidder {at}"), "address": "Leeds"},
                 "handover": if at % 2 == 0 { "shipping" } else { "pickup" },
                 "deposit_with": if at_provider(at) { "provider" } else { "wallet" },
                 "agrees_to_promoter": at % 4 > 0,
             });
-            let paddle = self.command(bidder(at), "saleroom/register", sent).await;
+            let paddle = self.command(bidder(at), "saleroom/register", body).await;
             self.paddles.borrow_mut()[at] = paddle["paddle"].clone();
         })
         .await;
@@ -279,7 +282,7 @@ impl<'a> Crowd<'a> {
         let round = (ask / grain + self.below(5) as i64) * grain;
         let (kind, cents) = match self.below(40) {
             _ if self.lots[at]["closing"] == "silent" => ("amount", round),
-            0 => ("maximum", TELLTALE),
+            0 => ("maximum", SECRET_MAXIMUM),
             1..8 => ("amount", ask + self.below(100) as i64),
             8..14 => ("amount", round),
             _ => ("maximum", round),
@@ -337,7 +340,7 @@ impl<'a> Crowd<'a> {
 
     pub(super) async fn bid_for_all(&self) {
         let (all, first) = (self.lots.len(), self.lots.len() * 19 / 20);
-        let acts = 0..all * ACTS_A_LOT / 2;
+        let acts = 0..all * ACTIONS_PER_LOT / 2;
         let all_bidders: Vec<_> = (0..self.bidders).collect();
         let failed = self.register(&all_bidders, |at| at % 3 == 1).await;
         for_all(acts.clone(), async |_| self.act(first).await).await;
@@ -402,7 +405,7 @@ impl<'a> Crowd<'a> {
         }
     }
 
-    async fn invoices_at_rest(&self) -> Vec<Value> {
+    async fn await_stable_invoices(&self) -> Vec<Value> {
         wait_for(
             "all lots are invoiced, and no payment is pending",
             async || {
@@ -412,10 +415,10 @@ impl<'a> Crowd<'a> {
                 let mut sold = list(&lots["lots"]).iter().map(|lot| &lot["now"]);
                 let lines = all.iter().flat_map(|it| list(&it["invoice"]["lines"]));
                 let invoiced: Vec<_> = lines.map(|line| &line["lot"]).collect();
-                let is_at_rest = sold
+                let is_stable = sold
                     .all(|it| it["state"] != "sold" || invoiced.contains(&&it["lot"]))
                     && all.iter().all(|it| it["payment"] != "under_way");
-                is_at_rest.then(|| all.iter().map(|it| it["invoice"].clone()).collect())
+                is_stable.then(|| all.iter().map(|it| it["invoice"].clone()).collect())
             },
         )
         .await
@@ -430,7 +433,7 @@ impl<'a> Crowd<'a> {
     }
 
     /// Credits a lot of a paid invoice, as a manager.
-    pub(super) fn take_back_last_lot(&self, paid: &Value) {
+    pub(super) fn credit_last_lot(&self, paid: &Value) {
         let last = list(&paid["lines"]).last().expect("a line");
         let fields =
             json!({"sale_id": self.sale_id, "number": paid["number"], "lots": [last["lot"]]});
@@ -444,8 +447,8 @@ impl<'a> Crowd<'a> {
         let turn = number.as_u64().expect("a number");
         match turn % 10 {
             1 => {
-                let is_sent = invoice["handover"] == "shipping";
-                let other = if is_sent { "pickup" } else { "shipping" };
+                let is_shipped = invoice["handover"] == "shipping";
+                let other = if is_shipped { "pickup" } else { "shipping" };
                 let fields = json!({"number": number, "handover": other});
                 number = self.command(buyer, "invoices/correct", fields).await["number"].take();
             }
@@ -474,7 +477,7 @@ impl<'a> Crowd<'a> {
     /// Pays the invoices of the crowd, and takes two paid lots back.
     pub(super) async fn pay_all(&self) {
         let of_crowd = async || {
-            let mut invoices = self.invoices_at_rest().await;
+            let mut invoices = self.await_stable_invoices().await;
             invoices.retain(|it| BUYERS.iter().all(|buyer| it["buyer"] != json!(buyer)));
             invoices
         };
@@ -492,7 +495,7 @@ impl<'a> Crowd<'a> {
         }
         for with in ["wallet", "provider"] {
             if let Some(paid) = invoices.iter().find(|it| it["paid_with"] == with) {
-                self.take_back_last_lot(paid);
+                self.credit_last_lot(paid);
             }
         }
     }

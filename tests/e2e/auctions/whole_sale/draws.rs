@@ -40,9 +40,9 @@ impl DrawVerifier<'_> {
     }
 
     pub(super) async fn check_all(&self, crowd: &Crowd<'_>, count: usize) {
-        let (sale_id, noted) = (crowd.sale_id.as_str(), crowd.seed_hash.as_str());
+        let (sale_id, seed_hash) = (crowd.sale_id.as_str(), crowd.seed_hash.as_str());
         let proven = format!("{count} draws: all are as the seed says");
-        self.assert_result(&[self.gateway, sale_id, noted], 0, &proven);
+        self.assert_result(&[self.gateway, sale_id, seed_hash], 0, &proven);
         let other = "0".repeat(64);
         self.assert_result(&[self.gateway, sale_id, &other], 1, "not have the hash");
 
@@ -55,12 +55,12 @@ impl DrawVerifier<'_> {
         withheld["draws"][at]["draw"]["doubled"] = Value::Null;
         dropped["draws"].as_array_mut().expect("a list").remove(0);
         let doubled = format!("draw {} doubled", at + 1);
-        for (lie, words) in [
+        for (tampered, words) in [
             (favoured, doubled.as_str()),
             (withheld, doubled.as_str()),
             (dropped, "draw 1 is missing"),
         ] {
-            self.assert_result(&[&gateway_that_serves(lie).await, sale_id], 1, words);
+            self.assert_result(&[&gateway_that_serves(tampered).await, sale_id], 1, words);
         }
     }
 }

@@ -31,7 +31,7 @@ pub(super) struct Inputs {
     names: BTreeSet<String>,
 }
 
-fn stored<T: DeserializeOwned>(bytes: &[u8]) -> T {
+fn decode_named<T: DeserializeOwned>(bytes: &[u8]) -> T {
     let framed = codec::encode(&bytes).expect("plain");
     codec::decode::<Named<T>>(&framed).expect("readable").0
 }
@@ -44,7 +44,7 @@ fn variant(value: &Value) -> (String, &Value) {
     }
 }
 
-fn for_a_provider(job: &OutboxJob) -> Option<payment::Task> {
+fn payment_task(job: &OutboxJob) -> Option<payment::Task> {
     match read_task(&job.body)? {
         Task::Wallet(task) | Task::Saleroom(task) => Some(task),
         _ => None,
@@ -62,7 +62,7 @@ impl Log {
                     for sent in &parcel.letters {
                         if sent.number > *taken {
                             *taken = sent.number;
-                            let notice = json!(stored::<Notice>(&sent.letter.body));
+                            let notice = json!(decode_named::<Notice>(&sent.letter.body));
                             let (kind, _) = variant(variant(&notice).1);
                             let envelope = (kind, sent.letter.from, sent.letter.to);
                             arrivals.push(json!({"letter": envelope}));
@@ -71,13 +71,13 @@ impl Log {
                 }
                 Delivery::Errand(JobUpdate::Done { number, result }) => {
                     if let Some(job) = post.outbox().get(*number)
-                        && let Some(task) = for_a_provider(job)
+                        && let Some(task) = payment_task(job)
                     {
                         let mut payments = self.payments[&job.entity].iter();
                         arrivals.push(json!({
                             "of": job.entity,
                             "payment": payments.position(|id| *id == task.payment_id()),
-                            "result": variant(&json!(stored::<TaskResult>(result))).0,
+                            "result": variant(&json!(decode_named::<TaskResult>(result))).0,
                         }));
                     }
                 }
@@ -91,7 +91,7 @@ impl Log {
         let before = self.state.post().outbox().opened();
         self.state.apply(index, bytes).expect("as on the nodes");
         for job in self.state.post().outbox().after(before) {
-            if let Some(payment::Task::Open { payment_id, .. }) = for_a_provider(job) {
+            if let Some(payment::Task::Open { payment_id, .. }) = payment_task(job) {
                 let payments = self.payments.entry(job.entity).or_default();
                 payments.push(payment_id);
             }
@@ -127,14 +127,14 @@ impl Inputs {
             let entries = blocks.iter().flat_map(|it| it.entries().expect("opens"));
             for logged in entries.filter(|logged| logged.index > read) {
                 match logged.payload {
-                    Some(bytes) => self.take(at, logged.index, &bytes),
+                    Some(bytes) => self.record_entry(at, logged.index, &bytes),
                     None => (self.logs[at].state.apply_blank(logged.index)).expect("the next"),
                 }
             }
         }
     }
 
-    fn take(&mut self, partition: usize, index: u64, bytes: &[u8]) {
+    fn record_entry(&mut self, partition: usize, index: u64, bytes: &[u8]) {
         let entry = Entry::decode(bytes).expect("an entry");
         let mut commands = Vec::new();
         for record in &entry.commands {
@@ -167,7 +167,7 @@ impl Inputs {
 
     /// Whether the inputs include the command `last`, and every cross-partition message and payment that followed.
     pub(super) fn is_complete_with(&self, last: &str) -> bool {
-        let is_quiet = |from: &Log| {
+        let is_idle = |from: &Log| {
             let post = from.state.post();
             let has_arrived = |to: &Log| {
                 let taken = to.state.post().messages().taken(from.state.partition());
@@ -175,8 +175,8 @@ impl Inputs {
             };
             post.messages().waiting() == 0
                 && self.logs.iter().all(has_arrived)
-                && post.outbox().iter().all(|it| for_a_provider(it).is_none())
+                && post.outbox().iter().all(|it| payment_task(it).is_none())
         };
-        self.names.contains(last) && self.logs.iter().all(is_quiet)
+        self.names.contains(last) && self.logs.iter().all(is_idle)
     }
 }

@@ -15,12 +15,12 @@ use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 
 use crate::support::{Grid, text, wait_for};
-use crowd::{Crowd, TELLTALE, column, list};
+use crowd::{Crowd, SECRET_MAXIMUM, column, list};
 use draws::DrawVerifier;
 use inputs::Inputs;
 use script::Script;
 
-const LOTS_USUAL: usize = 50;
+const LOTS_DEFAULT: usize = 50;
 const PARTITIONS: u32 = 4;
 const MODEL: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
@@ -134,11 +134,12 @@ async fn rows_from_gateway(grid: &Grid, crowd: &Crowd<'_>) -> RowsByKind {
     }
     let mut wallets = Vec::new();
     for user in crowd.people() {
-        let mut has = grid.get("/v1/wallets", user).await["wallets"][0]["balance"].clone();
-        has["user"] = json!(user);
-        let is_something = |part: &str| has[part].is_object() && has[part]["amount"] != "0.00";
-        if is_something("available") || is_something("held") {
-            wallets.push(has);
+        let mut balance = grid.get("/v1/wallets", user).await["wallets"][0]["balance"].clone();
+        balance["user"] = json!(user);
+        let is_nonzero =
+            |part: &str| balance[part].is_object() && balance[part]["amount"] != "0.00";
+        if is_nonzero("available") || is_nonzero("held") {
+            wallets.push(balance);
         }
     }
     vec![
@@ -231,7 +232,7 @@ async fn tables_with(sql: &mut PgConnection, words: &[String]) -> Vec<String> {
 
 /// As a positive control, a public price must be found in every place that is searched for the secret maximum.
 async fn check_secrecy(grid: &Grid, sql: &mut PgConnection, sale_id: &str, price: &str) {
-    let secret = spellings(TELLTALE);
+    let secret = spellings(SECRET_MAXIMUM);
     assert_eq!(tables_with(sql, &secret).await, [""; 0]);
     let with_the_price = tables_with(sql, &[price.to_owned()]).await;
     assert!(with_the_price.contains(&"changes".to_owned()));
@@ -260,8 +261,8 @@ async fn check_secrecy(grid: &Grid, sql: &mut PgConnection, sale_id: &str, price
 async fn configure_sandbox(sandbox: &str, behaviour: &Value) {
     let request = http_client::plain().post(format!("{sandbox}/behaviour"));
     let request = request.header("content-type", "application/json");
-    let answer = request.body(behaviour.to_string()).send().await;
-    assert!(answer.expect("an answer").status().is_success());
+    let response = request.body(behaviour.to_string()).send().await;
+    assert!(response.expect("an answer").status().is_success());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -270,7 +271,7 @@ async fn a_model_in_python_computes_a_whole_sale_from_the_logs_inputs() {
         return test_support::skip!("the model of a sale, because there is no python3");
     }
     let lots = std::env::var("TEST_SALE_LOTS");
-    let lots = lots.map_or(LOTS_USUAL, |lots| lots.parse().expect("a number"));
+    let lots = lots.map_or(LOTS_DEFAULT, |lots| lots.parse().expect("a number"));
     let folder = tempfile::tempdir().expect("temporary directory");
     let (folder, data) = (folder.path(), folder.path().join("data"));
     let sandbox = app_providers::sandbox::start(&folder.join("book")).await;
@@ -318,22 +319,24 @@ async fn a_model_in_python_computes_a_whole_sale_from_the_logs_inputs() {
     let (entries, commands, seen) = (inputs.lines.len(), inputs.commands, &model["seen"]);
     println!("{entries} entries with {commands} commands: {seen:#}");
 
-    let mut sql = PgConnection::connect(database_url).await.expect("answers");
+    let mut sql = PgConnection::connect(database_url)
+        .await
+        .expect("a connection");
     let by_gateway = rows_from_gateway(&grid, &crowd).await;
     let by_sql = rows_from_sql(&mut sql).await;
-    for (who, actual) in [("the gateway", &by_gateway), ("SQL", &by_sql)] {
+    for (source, actual) in [("the gateway", &by_gateway), ("SQL", &by_sql)] {
         let found = differences(&model, actual);
-        assert!(found.is_empty(), "{who}:\n{}", found.join("\n"));
+        assert!(found.is_empty(), "{source}:\n{}", found.join("\n"));
         let counts = actual.iter().map(|(kind, rows)| (kind, rows.len()));
-        println!("equal in {who}: {:?}", counts.collect::<Vec<_>>());
+        println!("equal in {source}: {:?}", counts.collect::<Vec<_>>());
     }
     println!("the house has {}", model["house"]);
     for case in CASES {
         assert!(seen[case].as_u64() > Some(0), "no {case}");
     }
 
-    let [telltale, ..] = spellings(TELLTALE);
-    assert!(inputs.lines.iter().any(|line| line.contains(&telltale)));
+    let [secret, ..] = spellings(SECRET_MAXIMUM);
+    assert!(inputs.lines.iter().any(|line| line.contains(&secret)));
     let prices = column(&model["lots"], "/price/amount");
     // A price below 1,000 has no thousands separator, and so only one spelling.
     let price = prices

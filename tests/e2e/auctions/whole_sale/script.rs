@@ -76,8 +76,8 @@ pub(super) struct Script<'a> {
 
 impl Script<'_> {
     /// The scripted lots follow the crowd's.
-    fn lot(&self, place: usize) -> usize {
-        self.crowd.lot_count() + place + 1
+    fn lot(&self, index: usize) -> usize {
+        self.crowd.lot_count() + index + 1
     }
 
     async fn staff(&self, call: &str, fields: Value) -> Value {
@@ -102,15 +102,15 @@ impl Script<'_> {
                 _ => ("wallet", "in_wallet"),
             };
             let billing = json!({"name": "Regular", "address": "Lyon", "tax_id": "FR40303265045"});
-            let sent = json!({"billing": billing, "handover": "shipping", "deposit_with": with});
+            let body = json!({"billing": billing, "handover": "shipping", "deposit_with": with});
             self.crowd
-                .command(buyer, "saleroom/register", sent.clone())
+                .command(buyer, "saleroom/register", body.clone())
                 .await;
             wait_for("a scripted buyer has left the deposit", async || {
                 let deposit = self.own(buyer).await["paddle"]["deposit"].take();
                 if deposit == "failed" {
                     self.crowd
-                        .command(buyer, "saleroom/register", sent.clone())
+                        .command(buyer, "saleroom/register", body.clone())
                         .await;
                 }
                 (deposit == wanted).then_some(())
@@ -120,21 +120,21 @@ impl Script<'_> {
         self.exempt(EXPORTER, "export").await;
     }
 
-    async fn place_bid(&self, buyer: Uuid, place: usize, kind: &str, cents: i64) {
-        let bid = json!({"lot": self.lot(place), kind: euros(cents)});
+    async fn place_bid(&self, buyer: Uuid, index: usize, kind: &str, cents: i64) {
+        let bid = json!({"lot": self.lot(index), kind: euros(cents)});
         self.crowd.command(buyer, "saleroom/bid", bid).await;
     }
 
-    async fn withdraws(&self, buyer: Uuid, place: usize) -> bool {
-        let lot = json!({"lot": self.lot(place)});
+    async fn withdraws(&self, buyer: Uuid, index: usize) -> bool {
+        let lot = json!({"lot": self.lot(index)});
         self.crowd
             .try_command(buyer, "saleroom/withdraw-bid", lot)
             .await
             .is_some()
     }
 
-    async fn edit(&self, place: usize, mut edit: Value) {
-        edit["label"] = json!(format!("S{place}"));
+    async fn edit(&self, index: usize, mut edit: Value) {
+        edit["label"] = json!(format!("S{index}"));
         let fields = json!({"lots": [edit], "confirm": true});
         self.staff("saleroom/edit-lots", fields).await;
     }
@@ -144,8 +144,8 @@ impl Script<'_> {
         let entries = lots()
             .into_iter()
             .enumerate()
-            .map(|(place, (_, _, mut lot))| {
-                lot["label"] = json!(format!("S{place}"));
+            .map(|(index, (_, _, mut lot))| {
+                lot["label"] = json!(format!("S{index}"));
                 lot["title"] = json!("Scripted lot");
                 lot["start"] = euros(4_000);
                 lot["shipping"] = euros(1_295);
@@ -176,13 +176,13 @@ impl Script<'_> {
         self.place_bid(DEALER, CORRECTED, "maximum", 21_000).await;
         assert!(!self.withdraws(DEALER, CORRECTED).await);
 
-        for (place, (buyer, cents, _)) in lots().into_iter().enumerate() {
-            let kind = if place == RESERVED {
+        for (index, (buyer, cents, _)) in lots().into_iter().enumerate() {
+            let kind = if index == RESERVED {
                 "maximum"
             } else {
                 "amount"
             };
-            self.place_bid(buyer, place, kind, cents).await;
+            self.place_bid(buyer, index, kind, cents).await;
         }
         self.edit(RESERVED, json!({"reserve": euros(45_007)})).await;
         self.crowd.hold_back(self.lot(HELD_THROUGHOUT)).await;
@@ -254,9 +254,9 @@ impl Script<'_> {
     }
 
     /// Credits the last lot of the buyer's paid invoice.
-    async fn take_back(&self, buyer: Uuid) -> Value {
+    async fn credit_last_lot(&self, buyer: Uuid) -> Value {
         let invoice = self.await_invoice(buyer, "paid").await;
-        self.crowd.take_back_last_lot(&invoice);
+        self.crowd.credit_last_lot(&invoice);
         invoice
     }
 
@@ -278,7 +278,7 @@ impl Script<'_> {
 
         let invoice = self.await_invoice(DEDUCTOR, "open").await;
         self.record(&invoice, total(&invoice) - DEPOSIT).await;
-        self.take_back(DEDUCTOR).await;
+        self.credit_last_lot(DEDUCTOR).await;
 
         let invoice = self.use_deposit(EXPORTER).await;
         self.pay_from_wallet(EXPORTER, &invoice).await;
@@ -341,12 +341,12 @@ impl Script<'_> {
     /// Pays the sellers, takes lots back, and pays some sellers again. The others keep lines for their next statement.
     pub(super) async fn pay_sellers(&self) {
         self.pay_out(|_| true, 100).await;
-        let invoice = self.take_back(TRANSFERRER).await;
+        let invoice = self.credit_last_lot(TRANSFERRER).await;
         self.record(&invoice, -5_000).await;
-        self.take_back(EXPORTER).await;
+        self.credit_last_lot(EXPORTER).await;
         self.pay_from_wallet(DEALER, &self.await_invoice(DEALER, "open").await)
             .await;
         self.pay_out(|it| it["code"] == "K1", 0).await;
-        self.take_back(CARDHOLDER).await;
+        self.credit_last_lot(CARDHOLDER).await;
     }
 }

@@ -66,9 +66,9 @@ impl ControlPlane {
             "etcd --data-dir=etcd --listen-client-urls={store} --advertise-client-urls={store} --listen-peer-urls={peer} \
              --initial-advertise-peer-urls={peer} --initial-cluster=default={peer}"
         ));
-        let mut keying =
+        let mut keygen =
             spawn("openssl ecparam -name prime256v1 -genkey -noout -out accounts.key".to_owned());
-        assert!(keying.0.wait().expect("our child").success());
+        assert!(keygen.0.wait().expect("our child").success());
         fs::write(
             folder.join("tokens.csv"),
             format!("{ADMIN_TOKEN},admin,1,system:masters\n"),

@@ -113,7 +113,7 @@ impl Fleet {
     }
 
     /// The exit code of a process that has ended by itself.
-    pub(super) fn has_ended(&mut self, id: u64) -> Option<i32> {
+    pub(super) fn try_exit_code(&mut self, id: u64) -> Option<i32> {
         self.running
             .get_mut(&id)?
             .try_wait()
@@ -181,8 +181,8 @@ impl Fleet {
     ) -> Value {
         wait_for(condition, async || {
             let list = self.run(&["node", "list"]).json;
-            let rests = list["moving"].is_null() && list["moves"] == json!([]);
-            (rests && wanted(&list)).then_some(list)
+            let is_settled = list["moving"].is_null() && list["moves"] == json!([]);
+            (is_settled && wanted(&list)).then_some(list)
         })
         .await
     }

@@ -80,7 +80,7 @@ async fn a_gateway_receives_queries_and_traces_only_as_much_as_its_clients_need(
         ("SPACEGRID_TRACING__SAMPLE_ONE_IN", "0"),
         ("SPACEGRID_GATEWAY__GATEWAYS_PER_TOPIC", "1"),
     ];
-    let grid = Grid::up_under(folder.path(), &["--gateways=1"], &environment);
+    let grid = Grid::up_with_env(folder.path(), &["--gateways=1"], &environment);
     let auctions: Vec<String> = (0..5).map(|_| auction(&grid)).collect();
     feeds_are_filtered(&grid, &auctions).await;
     lists_are_batched(&grid).await;

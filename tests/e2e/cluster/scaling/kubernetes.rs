@@ -65,7 +65,7 @@ impl Kubelet {
     }
 
     /// Runs pods until this many nodes have a pod and are members.
-    async fn reach(&mut self, nodes: usize) {
+    async fn await_node_count(&mut self, nodes: usize) {
         wait_for(&format!("{nodes} nodes run"), async || {
             self.sync().await;
             (self.pods.len() == nodes && self.members().as_array()?.len() == nodes).then_some(())
@@ -73,7 +73,7 @@ impl Kubelet {
         .await;
     }
 
-    fn want(&self, nodes: &str) {
+    fn scale_to(&self, nodes: &str) {
         let bounds = ["scale", "on", "--nodes-min", nodes, "--nodes-max", nodes];
         self.fleet.run(&bounds).done();
     }
@@ -140,7 +140,7 @@ async fn the_driver_resizes_a_statefulset_and_never_stops_a_member() {
         .fleet
         .run(&["scale", "set", "--gateways-min=2", "--gateways-max=3"])
         .done();
-    kubelet.want("4");
+    kubelet.scale_to("4");
     wait_for("both objects have grown", async || {
         let nodes = kubelet.size("statefulsets/spacegrid-node").await;
         (nodes == 4 && kubelet.size("deployments/spacegrid-gateway").await == 2).then_some(())
@@ -152,12 +152,12 @@ async fn the_driver_resizes_a_statefulset_and_never_stops_a_member() {
         "{status}"
     );
     kubelet.capacity = 4;
-    kubelet.reach(4).await;
+    kubelet.await_node_count(4).await;
 
     // Without a driver, the grid still drains the node, whose pod stays.
     drop(drivers);
-    kubelet.want("3");
-    let code = wait_for("node 4 exits", async || kubelet.fleet.has_ended(4)).await;
+    kubelet.scale_to("3");
+    let code = wait_for("node 4 exits", async || kubelet.fleet.try_exit_code(4)).await;
     let container = json!({"name": "node", "image": "", "imageID": "", "ready": false, "restartCount": 1,
         "lastState": {"terminated": {"exitCode": code}}});
     let (path, patch) = (
@@ -180,7 +180,7 @@ async fn the_driver_resizes_a_statefulset_and_never_stops_a_member() {
 
     // The node is needed again, so a new driver replaces its pod. The API server has rotated the token meanwhile.
     let old_pod = kubelet.pods[&4].clone();
-    kubelet.want("4");
+    kubelet.scale_to("4");
     std::fs::write(account.join("token"), "expired").expect("written");
     let _driver = kubelet.start_driver(&account);
     wait_for("the driver reports its rejection", async || {
@@ -192,11 +192,11 @@ async fn the_driver_resizes_a_statefulset_and_never_stops_a_member() {
     })
     .await;
     kubelet.plane.mount_account("spacegrid-autoscaler").await;
-    kubelet.reach(4).await;
+    kubelet.await_node_count(4).await;
     assert_ne!(kubelet.pods[&4], old_pod);
 
-    kubelet.want("3");
-    kubelet.reach(3).await;
+    kubelet.scale_to("3");
+    kubelet.await_node_count(3).await;
     assert_eq!(kubelet.size("statefulsets/spacegrid-node").await, 3);
     kubelet
         .fleet

@@ -44,10 +44,10 @@ pub(crate) fn token(grid: &Grid, number: u128, roles: &str) -> String {
 pub(crate) async fn offer(grid: &Grid, path: &str, body: Value) -> Value {
     let http = http_client::plain();
     let sent = http.post(format!("{}{path}", grid.gateway(0))).json(&body);
-    let answer = sent.bearer_auth(token(grid, 99, "host")).send().await;
-    let answer = answer.expect("an answer");
-    assert!(answer.status().is_success(), "{}", answer.status());
-    answer.json().await.expect("JSON")
+    let response = sent.bearer_auth(token(grid, 99, "host")).send().await;
+    let response = response.expect("an answer");
+    assert!(response.status().is_success(), "{}", response.status());
+    response.json().await.expect("JSON")
 }
 
 async fn sale(grid: &Grid) -> String {
@@ -66,7 +66,10 @@ async fn await_header(page: &mut Page, words: &str) {
 
 /// Follows a link on the provider's page, to which the browser must have been redirected.
 async fn answer_provider(page: &mut Page, provider: &Provider, link: &str) {
-    let there = format!("location.href.startsWith('{}/authorize')", provider.place);
+    let there = format!(
+        "location.href.startsWith('{}/authorize')",
+        provider.base_url
+    );
     page.until(&format!("{there} && document.getElementById('{link}')"))
         .await;
     page.eval(&format!("document.getElementById('{link}').click()"))
@@ -85,14 +88,14 @@ async fn a_guest_logs_in_at_the_provider_buys_and_logs_out() {
     await_event_page(&mut page).await;
     await_header(&mut page, "Log in").await;
     assert_usable(&mut page).await;
-    page.picture("login-phone-guest.png").await;
+    page.screenshot("login-phone-guest.png").await;
     // A visitor who cancels the login sees a message, and can continue.
     enter_at(&mut page, "quantity").await;
     answer_provider(&mut page, &provider, "nobody").await;
     page.until(&has_text("login-message", "You were not logged in"))
         .await;
     assert_usable(&mut page).await;
-    page.picture("login-phone-denied.png").await;
+    page.screenshot("login-phone-denied.png").await;
     enter_at(&mut page, "provider").await;
     answer_provider(&mut page, &provider, "anna").await;
     // The visitor is back on the original page and is shown by name. The login is stored only for this tab.
@@ -119,7 +122,7 @@ async fn a_guest_logs_in_at_the_provider_buys_and_logs_out() {
     enter_at(&mut page, "visitor").await;
     page.until("document.getElementById('account-dialog').open")
         .await;
-    page.picture("login-phone-account.png").await;
+    page.screenshot("login-phone-account.png").await;
     let old = "JSON.parse(sessionStorage.getItem('spacegrid.session')).token";
     let old = page.eval(old).await;
     enter_at(&mut page, "log-out").await;
@@ -145,7 +148,7 @@ async fn log_in_at_provider(grid: &Grid, browser: &Browser, provider: &Provider)
     click(&mut page, "#no-account:not([hidden]) #to-login").await;
     page.until("document.querySelector('main.narrow').ariaBusy === 'false'")
         .await;
-    page.picture("login-phone-all-ways.png").await;
+    page.screenshot("login-phone-all-ways.png").await;
     click(&mut page, "#provider").await;
     answer_provider(&mut page, provider, "anna").await;
     page.until(&format!("location.href === '{address}'")).await;
@@ -193,28 +196,28 @@ async fn buys_after_a_login_at(kind: Kind) {
     page.until(&format!("location.href === '{address}'")).await;
     await_header(&mut page, "Anna").await;
     // A tab that was duplicated begins with a copy of the login.
-    let mut twin = browser.tab(&page, &address).await;
-    await_event_page(&mut twin).await;
+    let mut duplicate = browser.tab(&page, &address).await;
+    await_event_page(&mut duplicate).await;
     let login = page
         .eval("sessionStorage.getItem('spacegrid.session')")
         .await;
     let copy = format!("sessionStorage.setItem('spacegrid.session', {login}); location.reload()");
-    twin.eval(&copy).await;
-    await_header(&mut twin, "Anna").await;
+    duplicate.eval(&copy).await;
+    await_header(&mut duplicate, "Anna").await;
     wait_for("the login was renewed twice", async || {
         (provider.refreshes() >= 2).then_some(())
     })
     .await;
     let is_renewed = format!("sessionStorage.getItem('spacegrid.session') !== {login}");
-    for page in [&mut page, &mut twin] {
+    for page in [&mut page, &mut duplicate] {
         page.until(&is_renewed).await;
         await_header(page, "Anna").await;
     }
-    await_event_page(&mut twin).await;
-    enter_at(&mut twin, "quantity").await;
-    await_payment_step(&mut twin).await;
+    await_event_page(&mut duplicate).await;
+    enter_at(&mut duplicate, "quantity").await;
+    await_payment_step(&mut duplicate).await;
     page.assert_clean();
-    twin.assert_clean();
+    duplicate.assert_clean();
     assert!(!provider.is_revoked(), "a refresh token was used twice");
     let readable = "Object.values(localStorage).some((kept) => kept.includes('eyJ'))";
     assert_eq!(
@@ -265,7 +268,7 @@ async fn a_bidder_logs_in_with_a_token_signed_by_the_grids_key() {
     page.until("document.querySelector('main.narrow')?.getAttribute('aria-busy') === 'false'")
         .await;
     assert_usable(&mut page).await;
-    page.picture("login-desktop-token.png").await;
+    page.screenshot("login-desktop-token.png").await;
     page.assert_clean();
     page.tab_to("token").await;
     page.write("nonsense").await;
@@ -287,6 +290,6 @@ async fn a_bidder_logs_in_with_a_token_signed_by_the_grids_key() {
     page.until(&has_text("session-text", "have been logged out"))
         .await;
     await_header(&mut page, "Log in").await;
-    page.picture("login-desktop-revoked.png").await;
+    page.screenshot("login-desktop-revoked.png").await;
     grid.stop().await;
 }

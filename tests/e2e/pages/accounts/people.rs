@@ -6,7 +6,7 @@ pub(crate) mod phone;
 
 use serde_json::json;
 
-use crate::pages::ticketing::tickets::{address_transfer, hold_seats, pay_there};
+use crate::pages::ticketing::tickets::{address_transfer, hold_seats, pay_at_provider};
 use crate::pages::{await_bidding_form, shows};
 use crate::support::{Grid, person, text, wait_for};
 use phone::{DemoSite, Phone};
@@ -15,7 +15,7 @@ const PASSWORD: &str = "seven owls in a tram";
 const TICKETS: &str = "#events ul.tickets > li";
 
 /// Two friends, and the texts that they should see.
-struct Story {
+struct Scenario {
     language: &'static str,
     name: &'static str,
     short_name: &'static str,
@@ -31,8 +31,8 @@ struct Story {
     as_of: &'static str,
 }
 
-const STORIES: [Story; 2] = [
-    Story {
+const SCENARIOS: [Scenario; 2] = [
+    Scenario {
         language: "de",
         name: "Jördis Müller",
         short_name: "Jördis M.",
@@ -46,7 +46,7 @@ const STORIES: [Story; 2] = [
         turn_off: "Abbestellen",
         as_of: "Ihre Tickets, Stand:",
     },
-    Story {
+    Scenario {
         language: "ru",
         name: "Анна Петрова",
         short_name: "Анна П.",
@@ -72,18 +72,18 @@ async fn buy(phone: &mut Phone<'_>, count: usize, account: Option<&str>) {
         phone.page.until(&is_fixed).await;
     }
     phone.tap("#confirm").await;
-    pay_there(&mut phone.page).await;
+    pay_at_provider(&mut phone.page).await;
     phone.arrives_at("/orders").await;
 }
 
-async fn register_and_buy<'a>(site: &'a DemoSite, story: &Story) -> Phone<'a> {
-    let mut phone = site.phone(story.language).await;
+async fn register_and_buy<'a>(site: &'a DemoSite, scenario: &Scenario) -> Phone<'a> {
+    let mut phone = site.phone(scenario.language).await;
     phone.open("/orders").await;
     phone.tap("#visitor").await;
     phone.arrives_at("/login").await;
     phone.step("01-login").await;
-    let from = phone.begin_to_register(story.name, story.mail).await;
-    let code = site.code(story.mail, from).await;
+    let from = phone.begin_to_register(scenario.name, scenario.mail).await;
+    let code = site.code(scenario.mail, from).await;
     let pasted = format!(" {} {}", &code[..3], &code[3..]);
     phone.fill("login-code", &pasted).await;
     // A rejected password neither uses up the code nor clears the form.
@@ -97,23 +97,23 @@ async fn register_and_buy<'a>(site: &'a DemoSite, story: &Story) -> Phone<'a> {
     phone.step("02-code").await;
     phone.tap("#prove").await;
     phone.arrives_at("/orders").await;
-    phone.reads("#visitor", story.name).await;
-    buy(&mut phone, 2, Some(story.mail)).await;
+    phone.reads("#visitor", scenario.name).await;
+    buy(&mut phone, 2, Some(scenario.mail)).await;
     phone.page.until(&shows(TICKETS, 2)).await;
-    phone.reads(TICKETS, story.name).await;
+    phone.reads(TICKETS, scenario.name).await;
     phone.step("03-tickets").await;
     phone
 }
 
 /// Logs in by the emailed link, which has no effect until the user confirms it.
-async fn log_in_elsewhere<'a>(site: &'a DemoSite, story: &Story) -> Phone<'a> {
-    let mut tablet = site.phone(story.language).await;
+async fn log_in_elsewhere<'a>(site: &'a DemoSite, scenario: &Scenario) -> Phone<'a> {
+    let mut tablet = site.phone(scenario.language).await;
     tablet.open("/orders").await;
     tablet.tap("#visitor").await;
-    tablet.fill("who", &story.mail.to_uppercase()).await;
+    tablet.fill("who", &scenario.mail.to_uppercase()).await;
     let from = site.next_mail().await;
     tablet.tap("#log-in").await;
-    let mail = site.mail(story.mail, from, "/login#link=").await;
+    let mail = site.mail(scenario.mail, from, "/login#link=").await;
     let mut scanner = site.phone("en").await;
     scanner.open(&mail.link).await;
     scanner.sees("#prove").await;
@@ -127,31 +127,31 @@ async fn log_in_elsewhere<'a>(site: &'a DemoSite, story: &Story) -> Phone<'a> {
     tablet
 }
 
-async fn transfer_to_a_stranger(site: &DemoSite, story: &Story, sender: &mut Phone<'_>) {
-    let (name, address) = story.friend;
+async fn transfer_to_a_stranger(site: &DemoSite, scenario: &Scenario, sender: &mut Phone<'_>) {
+    let (name, address) = scenario.friend;
     let old_code = sender.text_of("ul.tickets code").await;
     sender.tap("button.transfer").await;
     sender.step("05-transfer").await;
-    let whom = address_transfer(&mut sender.page, address).await;
-    assert!(whom.contains(story.no_account_yet), "{whom}");
+    let recipient = address_transfer(&mut sender.page, address).await;
+    assert!(recipient.contains(scenario.no_account_yet), "{recipient}");
     sender.step("06-whom").await;
     sender.tap("#transfer-confirm").await;
     sender.reads("#offers [data-state=offered]", address).await;
     sender.page.eval("offers.scrollIntoView()").await;
     sender.step("07-offered").await;
 
-    let mut friend = site.phone(story.language).await;
+    let mut friend = site.phone(scenario.language).await;
     let mail = site.mail(address, 0, "/gift#").await;
-    assert!(mail.text.contains(story.row), "{}", mail.text);
+    assert!(mail.text.contains(scenario.row), "{}", mail.text);
     friend.open(&mail.link).await;
-    friend.reads("h1", story.short_name).await;
+    friend.reads("h1", scenario.short_name).await;
     friend.step("08-gift").await;
     friend.tap("#gift-enter").await;
     friend.arrives_at("/login").await;
     friend.register(name, address, "").await;
     friend.arrives_at("/gift").await;
     friend.tap("#gift-accept").await;
-    sender.reads("#bell-notes", story.accepted).await;
+    sender.reads("#bell-notes", scenario.accepted).await;
     friend.sees("#gift-state.good").await;
     friend.step("09-accepted").await;
     friend.tap("#gift-next").await;
@@ -166,15 +166,15 @@ async fn transfer_to_a_stranger(site: &DemoSite, story: &Story, sender: &mut Pho
     sender.step("10-told").await;
 }
 
-async fn be_outbid(site: &DemoSite, grid: &Grid, story: &Story, phone: &mut Phone<'_>) {
+async fn be_outbid(site: &DemoSite, grid: &Grid, scenario: &Scenario, phone: &mut Phone<'_>) {
     let keys = credentials::testing::Browser::new();
     phone.tap("#bell").await;
-    phone.reads("#news-list", story.accepted).await;
+    phone.reads("#news-list", scenario.accepted).await;
     phone.turn_push_on(&keys).await;
     phone.step("11-news").await;
     phone.page.eval("choices.scrollIntoView()").await;
     phone.step("12-choices").await;
-    let id = text(&grid.ready["demo"]["auctions"][story.auction]);
+    let id = text(&grid.ready["demo"]["auctions"][scenario.auction]);
     let path = format!("/auction/{id}");
     phone.open(&path).await;
     await_bidding_form(&mut phone.page).await;
@@ -187,15 +187,15 @@ async fn be_outbid(site: &DemoSite, grid: &Grid, story: &Story, phone: &mut Phon
     let more = json!({"amount": lot["minimum_next"]["amount"]});
     grid.post(&format!("/v1/auctions/{id}/bids"), person(7), more)
         .await;
-    let mail = site.mail(story.mail, 0, &path).await;
-    assert!(mail.subject.contains(story.outbid), "{}", mail.subject);
+    let mail = site.mail(scenario.mail, 0, &path).await;
+    assert!(mail.subject.contains(scenario.outbid), "{}", mail.subject);
     let push = site.push(&keys, &path).await;
     let page = &mut phone.page;
     page.allow_notifications().await;
     page.push(&site.origin, "/web/", &push.to_string()).await;
     phone.open(&mail.link).await;
     phone.sees("#standing.bad").await;
-    phone.reads("#visitor", story.name).await;
+    phone.reads("#visitor", scenario.name).await;
     phone.step("13-outbid").await;
 
     let shown =
@@ -204,7 +204,7 @@ async fn be_outbid(site: &DemoSite, grid: &Grid, story: &Story, phone: &mut Phon
     let shown = wait_for("a notification", async || {
         Some(phone.page.eval(shown).await).filter(|shown| !shown.is_null())
     });
-    assert_eq!(shown.await, json!([mail.subject, story.turn_off]));
+    assert_eq!(shown.await, json!([mail.subject, scenario.turn_off]));
     let clicks = phone.page.eval_in_worker("notify.js", CLICK_BOTH).await;
     assert_eq!(clicks, format!("{}{path}", site.origin));
     phone.open("/news").await;
@@ -247,28 +247,28 @@ async fn users_register_buy_transfer_get_outbid_notifications_and_see_tickets_of
         return;
     };
     let mut phones = Vec::new();
-    for story in &STORIES {
-        let mut phone = register_and_buy(&site, story).await;
-        let mut tablet = log_in_elsewhere(&site, story).await;
+    for scenario in &SCENARIOS {
+        let mut phone = register_and_buy(&site, scenario).await;
+        let mut tablet = log_in_elsewhere(&site, scenario).await;
         let code = phone.text_of("ul.tickets > li:last-child code").await;
         assert_eq!(
             tablet.text_of("ul.tickets > li:last-child code").await,
             code
         );
-        transfer_to_a_stranger(&site, story, &mut tablet).await;
+        transfer_to_a_stranger(&site, scenario, &mut tablet).await;
         phone.page.until(&shows(TICKETS, 1)).await;
         let worker = "navigator.serviceWorker.ready.then(() => true)";
         phone.page.eval(worker).await;
         log_out(&mut tablet).await;
         tablet.page.close().await;
-        be_outbid(&site, &grid, story, &mut phone).await;
+        be_outbid(&site, &grid, scenario, &mut phone).await;
         phone.close_tab().await;
-        phones.push((story, phone, code));
+        phones.push((scenario, phone, code));
     }
     grid.stop().await;
-    for (story, mut phone, code) in phones {
+    for (scenario, mut phone, code) in phones {
         phone.open("/orders").await;
-        phone.reads("#age", story.as_of).await;
+        phone.reads("#age", scenario.as_of).await;
         phone.page.until(&shows("#kept li", 1)).await;
         assert_eq!(phone.text_of("#kept code").await, code);
         let is_drawn = "document.querySelector('#kept img').naturalWidth > 0";

@@ -64,11 +64,11 @@ pub(crate) struct Provider {
     /// `http://127.0.0.1:…`
     address: String,
     /// The base URL of the discovery document and the endpoints.
-    pub(crate) place: String,
+    pub(crate) base_url: String,
     token_endpoint: String,
     secret: NamedTempFile,
     /// The lifetime of access tokens.
-    life_s: u64,
+    token_ttl_s: u64,
     /// The parameters of the last authorization request.
     auth_request: std::sync::Mutex<Parameters>,
     /// Whether access tokens have an audience.
@@ -104,7 +104,7 @@ async fn listen() -> (TcpListener, String) {
 }
 
 impl Provider {
-    pub(crate) async fn start(kind: Kind, life_s: u64) -> Arc<Self> {
+    pub(crate) async fn start(kind: Kind, token_ttl_s: u64) -> Arc<Self> {
         let (listener, address) = listen().await;
         let (other_listener, other_address) = listen().await;
         let path = match kind {
@@ -112,20 +112,20 @@ impl Provider {
             Kind::Entra => "/organizations/v2.0",
             Kind::Auth0 | Kind::Google => "",
         };
-        let place = format!("{address}{path}");
+        let base_url = format!("{address}{path}");
         let token_endpoint = match kind {
             Kind::Google => format!("{other_address}/token"),
-            _ => format!("{place}/token"),
+            _ => format!("{base_url}/token"),
         };
         let mut secret = NamedTempFile::new().expect("a file");
         writeln!(secret, "{SECRET}").expect("written");
         let provider = Arc::new(Self {
             kind,
             address,
-            place,
+            base_url,
             token_endpoint,
             secret,
-            life_s,
+            token_ttl_s,
             auth_request: std::sync::Mutex::default(),
             has_audience: AtomicBool::new(false),
             refreshes: AtomicU64::new(0),
@@ -151,8 +151,8 @@ impl Provider {
     /// The issuer in the discovery document.
     fn described_issuer(&self) -> String {
         match self.kind {
-            Kind::Keycloak | Kind::Google => self.place.clone(),
-            Kind::Auth0 => format!("{}/", self.place),
+            Kind::Keycloak | Kind::Google => self.base_url.clone(),
+            Kind::Auth0 => format!("{}/", self.base_url),
             Kind::Entra => format!("{}/{{tenantid}}/v2.0", self.address),
         }
     }
@@ -175,7 +175,7 @@ impl Provider {
             ),
             Kind::Entra => format!(
                 "tenants = [\"{TENANT}\"]\naudience = \"{API}\"\nlogin_url = \"{}\"\n",
-                self.place
+                self.base_url
             ),
             Kind::Google => format!(
                 "default_roles = [\"bidder\"]\nlogin_token = \"id_token\"\nlogin_secret_file = \"{}\"\n\
@@ -187,7 +187,7 @@ impl Provider {
             "[gateway.identity]\nmode = \"token\"\nbuyers_may_confirm = true\nissuer = \"{}\"\njwks_url = \"{}/certs\"\n\
              login_client = \"{CLIENT}\"\nlogin_scope = \"{}\"\n{own}",
             self.described_issuer(),
-            self.place,
+            self.base_url,
             self.scope()
         )
     }
@@ -209,7 +209,7 @@ impl Provider {
             _ => json!("anna|70"),
         };
         claims["iat"] = json!(now_s);
-        claims["exp"] = json!(now_s + i64::try_from(self.life_s).expect("short"));
+        claims["exp"] = json!(now_s + i64::try_from(self.token_ttl_s).expect("short"));
         let mut header = Header::new(Algorithm::EdDSA);
         header.kid = Some(KEY_ID.to_owned());
         encode(&header, &claims, &key()).expect("a token")
@@ -236,7 +236,7 @@ impl Provider {
             _ => 0,
         };
         let mut answer = json!({
-            "access_token": self.access_token(), "token_type": "Bearer", "expires_in": self.life_s,
+            "access_token": self.access_token(), "token_type": "Bearer", "expires_in": self.token_ttl_s,
             "refresh_token": format!("refresh-{number}")
         });
         if nonce.is_some() || self.kind == Kind::Google {
@@ -263,13 +263,13 @@ impl Provider {
 }
 
 async fn describe(State(provider): State<Arc<Provider>>) -> Response {
-    let place = &provider.place;
+    let base_url = &provider.base_url;
     let body = json!({
         "issuer": provider.described_issuer(),
-        "authorization_endpoint": format!("{place}/authorize"),
+        "authorization_endpoint": format!("{base_url}/authorize"),
         "token_endpoint": provider.token_endpoint,
-        "end_session_endpoint": format!("{place}/logout"),
-        "jwks_uri": format!("{place}/certs")
+        "end_session_endpoint": format!("{base_url}/logout"),
+        "jwks_uri": format!("{base_url}/certs")
     });
     (cors_headers(), body.to_string()).into_response()
 }
@@ -286,12 +286,12 @@ async fn authorize(
         Kind::Keycloak | Kind::Entra => "",
     };
     let is_known = |name: &String| name == own || PARAMETERS.contains(&name.as_str());
-    let is_right = is("client_id", CLIENT)
+    let is_valid = is("client_id", CLIENT)
         && is("response_type", "code")
         && is("code_challenge_method", "S256")
         && is("scope", provider.scope())
         && auth_request.keys().all(is_known);
-    let redirect_uri = auth_request.get("redirect_uri").filter(|_| is_right);
+    let redirect_uri = auth_request.get("redirect_uri").filter(|_| is_valid);
     let redirect_uri = redirect_uri.ok_or(StatusCode::BAD_REQUEST)?;
     let state = auth_request.get("state").ok_or(StatusCode::BAD_REQUEST)?;
     let page = format!(
@@ -327,11 +327,11 @@ async fn token(State(provider): State<Arc<Provider>>, body: String) -> Response 
     // An authorization code is single-use.
     let auth_request = std::mem::take(&mut *provider.auth_request.lock().expect("not poisoned"));
     let challenge = URL_SAFE_NO_PAD.encode(Sha256::digest(value("code_verifier")));
-    let is_right = value("grant_type") == "authorization_code"
+    let is_valid = value("grant_type") == "authorization_code"
         && value("code") == CODE
         && auth_request.get("redirect_uri").map(String::as_str) == Some(value("redirect_uri"))
         && auth_request.get("code_challenge") == Some(&challenge);
-    if is_right {
+    if is_valid {
         provider.tokens(auth_request.get("nonce"))
     } else {
         invalid_grant()

@@ -100,7 +100,7 @@ async fn the_typed_amount_is_bid_and_a_likely_typo_needs_confirmation() {
     page.until("document.getElementById('sure-dialog').open")
         .await;
     page.until(&has_text("sure-title", "15,200.00")).await;
-    page.picture("auction-phone-sure.png").await;
+    page.screenshot("auction-phone-sure.png").await;
     page.press("Enter").await;
     page.until("!document.getElementById('sure-dialog').open")
         .await;
@@ -138,7 +138,7 @@ async fn a_connection_that_stalls_near_the_end_is_not_shown_as_live() {
     page.until(&has_text("standing", "No updates since then"))
         .await;
     page.until("document.querySelector('main.old')").await;
-    page.picture("auction-phone-silent.png").await;
+    page.screenshot("auction-phone-silent.png").await;
     bid_of_another(&grid, &id, "110.00").await;
     kill(node, Signal::SIGCONT).expect("the node runs");
     page.until(&has_text("standing", "You have been outbid"))

@@ -77,7 +77,7 @@ async fn logged_in(browser: &Browser, site: &str, token: &str, size: (u32, u32))
 
 async fn check_and_capture(page: &mut Page, name: &str) {
     assert_usable(page).await;
-    page.picture(&format!("clerk-{name}.png")).await;
+    page.screenshot(&format!("clerk-{name}.png")).await;
 }
 
 /// The buyer and the hammer price of a lot in the routine.
@@ -163,8 +163,8 @@ async fn mistype_on_an_open_lot(clerk: &mut Page, room: &mut Page, screen: &mut 
     check_and_capture(room, "5-undone").await;
 
     assert_eq!(enter(clerk, "1s").await, "1 S ?");
-    let doubt = has_text("clerk-said", "Ann Lee has registered online");
-    clerk.until(&doubt).await;
+    let confirmation = has_text("clerk-said", "Ann Lee has registered online");
+    clerk.until(&confirmation).await;
     check_and_capture(clerk, "6-doubt").await;
     type_keys(clerk, "22").await;
     clerk.until(&has_text("clerk-preview", "Cy Weber")).await;
@@ -211,7 +211,7 @@ async fn check_books(grid: &Grid, sale: &Sale<'_>, routine: u32, paid_at: u32) {
     assert_eq!(invoice["state"], "paid");
     let lines = invoice["lines"].as_array().expect("a list").iter();
     let won = (1..=paid_at).filter(|lot| result_of(*lot).0 == CARDS[0].0);
-    let invoiced: Value = lines.map(|line| line["lot"].clone()).collect();
+    let invoiced: Value = lines.map(|link| link["lot"].clone()).collect();
     assert_eq!(invoiced, won.collect::<Value>());
 }
 
@@ -222,7 +222,7 @@ async fn a_clerk_types_a_sale_without_waiting_for_a_slow_line() {
     };
     let folder = tempfile::tempdir().expect("temporary directory");
     let tokens = [("SPACEGRID_GATEWAY__IDENTITY__MODE", "token")];
-    let mut grid = Grid::up_under(&folder.path().join("data"), &["--nodes=1"], &tokens);
+    let mut grid = Grid::up_with_env(&folder.path().join("data"), &["--nodes=1"], &tokens);
     // The lots' picture is stored there.
     if !grid.has_database() {
         return;
@@ -234,8 +234,8 @@ async fn a_clerk_types_a_sale_without_waiting_for_a_slow_line() {
     let sale = publish(&grid, routine).await;
     let gateway = grid.gateway(0);
     let address = gateway.trim_start_matches("http://").parse();
-    let line = Link::new(address.expect("an address")).await;
-    let slow_site = format!("http://{}", line.address);
+    let link = Link::new(address.expect("an address")).await;
+    let slow_site = format!("http://{}", link.address);
     let mut clerk = logged_in(&browser, &slow_site, &staff, LAPTOP).await;
     open(&mut clerk, &format!("/clerk/{}", sale.id)).await;
     let mut desk = logged_in(&browser, gateway, &staff, DESKTOP).await;
@@ -247,7 +247,7 @@ async fn a_clerk_types_a_sale_without_waiting_for_a_slow_line() {
     let screen = format!("{gateway}/screen/{}", sale.id);
     let mut screen = browser.page(&screen, PROJECTOR).await;
     // The delay applies in each direction.
-    line.set(LinkState::Bad {
+    link.set(LinkState::Bad {
         delay: Duration::from_millis(short_or_full(50, 300)),
         lost_one_in: u64::MAX,
     });

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::saleroom::{Sale, euros};
 use crate::pages::languages::{open, user_of};
-use crate::pages::ticketing::tickets::{click, fill, pay_there};
+use crate::pages::ticketing::tickets::{click, fill, pay_at_provider};
 use crate::pages::{
     Browser, DESKTOP, Grid, PHONE, Page, assert_usable, chromium, has_text, node_count,
 };
@@ -30,7 +30,7 @@ const PICTURE_TIME: &str = "((id) => {
 
 async fn check_and_capture(page: &mut Page, name: &str) {
     assert_usable(page).await;
-    page.picture(&format!("live-{name}.png")).await;
+    page.screenshot(&format!("live-{name}.png")).await;
 }
 
 /// Types digits and a key on the console, until the element `id` has these words.
@@ -102,7 +102,7 @@ async fn sell_across_an_interruption(grid: &Grid, clerk: &mut Page, bidder: &mut
     act(clerk, "s", ("ring-phase", "Sold")).await;
 }
 
-/// Winds a lot's clip to its hammer, and compares the picture's clock with the log's time.
+/// Seeks a lot's clip to its hammer, and compares the picture's clock with the log's time.
 async fn check_hammer_in_clip(page: &mut Page, sale: &Sale<'_>, lot: u32) {
     open(page, &format!("/clip/{}?lot={lot}", sale.id)).await;
     let picture_time = format!("{PICTURE_TIME}('clip-video')");
@@ -110,8 +110,8 @@ async fn check_hammer_in_clip(page: &mut Page, sale: &Sale<'_>, lot: u32) {
     click(page, "[data-event=ended] button").await;
     let video = "document.getElementById('clip-video')";
     let at_hammer = has_text("clip-step", "Sold to paddle");
-    let is_wound = format!("{video}.currentTime > 0 && !{video}.seeking && {at_hammer}");
-    page.until(&format!("{is_wound} && {picture_time}")).await;
+    let has_seeked = format!("{video}.currentTime > 0 && !{video}.seeking && {at_hammer}");
+    page.until(&format!("{has_seeked} && {picture_time}")).await;
     let measured = format!(
         "[{picture_time} - Date.parse(document.querySelector('[data-event=ended] time').dateTime),
           {video}.currentTime * 1000 - new VideoFrame({video}).timestamp / 1000]"
@@ -223,7 +223,7 @@ async fn a_bidder_outbids_the_floor_pays_and_watches_the_hammer_in_the_clip() {
         .until("document.getElementById('pay-provider').checkVisibility()")
         .await;
     click(&mut bidder, "#pay-provider").await;
-    pay_there(&mut bidder).await;
+    pay_at_provider(&mut bidder).await;
     bidder.until(&has_text("invoice-state", "Paid")).await;
 
     only_the_sale_is_public(&grid, &sale).await;

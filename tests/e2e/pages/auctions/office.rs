@@ -5,7 +5,7 @@ use uuid::Uuid;
 
 use super::saleroom::euros;
 use crate::pages::languages::{open, user_of};
-use crate::pages::ticketing::tickets::{click, fill, pay_there};
+use crate::pages::ticketing::tickets::{click, fill, pay_at_provider};
 use crate::pages::{
     Browser, Grid, PHONE, Page, assert_usable, chromium, has_text, in_hours, shows,
 };
@@ -124,7 +124,7 @@ async fn import_and_publish(host: &mut Page) {
     host.until(&has_text("import-status", "New lots: 50."))
         .await;
     assert_usable(host).await;
-    host.picture("office-1-import.png").await;
+    host.screenshot("office-1-import.png").await;
     save(host, &[]).await;
     host.until(&has_text("office-lots", "Vase no. 50")).await;
 
@@ -218,7 +218,7 @@ async fn bid_from_the_list_and_lower_the_reserve(buyer: &mut Page, host: &mut Pa
     save(host, &[]).await;
     host.until(&has_text("account-bids", "€650.00")).await;
     assert_usable(host).await;
-    host.picture("office-2-overview.png").await;
+    host.screenshot("office-2-overview.png").await;
 }
 
 async fn record_the_transfer(host: &mut Page) {
@@ -270,7 +270,7 @@ async fn correct_the_invoice_and_pay_by_card(buyer: &mut Page, sale: &str) {
     buyer.until(&shows("#papers li", 2)).await;
     click(buyer, "#pay-provider").await;
     buyer.until("location.pathname.startsWith('/pay/')").await;
-    pay_there(buyer).await;
+    pay_at_provider(buyer).await;
     buyer.until(&has_text("invoice-state", "Paid")).await;
 }
 
@@ -278,7 +278,7 @@ async fn pay_from_the_wallet(buyer: &mut Page, sale: &str) {
     buyer.until("!document.getElementById('go').disabled").await;
     fill(buyer, "sum", "150").await;
     click(buyer, "#go").await;
-    pay_there(buyer).await;
+    pay_at_provider(buyer).await;
     buyer.until(&has_text("balances", "€150.00")).await;
     open(buyer, &format!("/invoice/{sale}")).await;
     let tax_summary = "Tax, 20%€25.00€5.00€30.00";
@@ -310,7 +310,7 @@ async fn pay_the_sellers(host: &mut Page) {
     save(host, &[]).await;
     host.until(&shows("#office-sellers .badge.good", 5)).await;
     assert_usable(host).await;
-    host.picture("office-3-sellers.png").await;
+    host.screenshot("office-3-sellers.png").await;
     click(host, "#tab-corrections").await;
     host.until(&has_text("office-corrections", "Lot editedReserve"))
         .await;

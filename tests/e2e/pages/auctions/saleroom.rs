@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use crate::pages::deployed::{SITE, admit, deploy, logged_in};
 use crate::pages::languages::open;
-use crate::pages::ticketing::tickets::{click, fill, pay_there};
+use crate::pages::ticketing::tickets::{click, fill, pay_at_provider};
 use crate::pages::{DESKTOP, Grid, PHONE, Page, assert_usable, has_text, in_hours, shows};
 use crate::support::{person, text, wait_for};
 
@@ -16,10 +16,10 @@ pub(super) fn euros(amount: &str) -> Value {
     json!({"amount": amount, "currency": "EUR"})
 }
 
-fn joined(mut known: Value, more: &Value) -> Value {
-    let fields = known.as_object_mut().expect("an object");
+fn merged(mut base: Value, more: &Value) -> Value {
+    let fields = base.as_object_mut().expect("an object");
     fields.extend(more.as_object().expect("an object").clone());
-    known
+    base
 }
 
 /// Three lots: an astrolabe that can be sent, a sextant without a picture, and a silent globe.
@@ -39,7 +39,7 @@ impl<'a> Sale<'a> {
             "estimate_low": euros("200.00"), "estimate_high": euros("400.00")
         });
         let lots = json!([
-            joined(astrolabe, &first),
+            merged(astrolabe, &first),
             {"label": "2", "title": "A sextant", "section": "Sea", "start": euros("50.00")},
             {"label": "3", "title": "A globe", "section": "Sea", "start": euros("20.00"), "closing": "silent"}
         ]);
@@ -53,7 +53,7 @@ impl<'a> Sale<'a> {
             "premium": [{"from": euros("0.00"), "percent": "25"}],
             "issuer": {"name": "Hall & Sons", "address": "1 Quay Street\nWhitby"}
         });
-        let terms = json!({"terms": joined(terms, &more)});
+        let terms = json!({"terms": merged(terms, &more)});
         let made = grid.post("/v1/saleroom/create", host, terms).await;
         let id = text(&made["sale_id"]).to_owned();
         let sale = Self { grid, host, id };
@@ -133,14 +133,14 @@ pub(super) async fn picture(grid: &Grid, colour: [u8; 4]) -> Value {
     uploaded["picture_id"].clone()
 }
 
-async fn step(page: &mut Page, name: &str) {
+async fn check_and_capture(page: &mut Page, name: &str) {
     assert_usable(page).await;
-    page.picture(&format!("saleroom-{name}.png")).await;
+    page.screenshot(&format!("saleroom-{name}.png")).await;
 }
 
 async fn find_and_watch(page: &mut Page) {
     open(page, "/auctions").await;
-    step(page, "1-auctions").await;
+    check_and_capture(page, "1-auctions").await;
     click(page, "#find-categories a[href*=Astrolabes]").await;
     page.until(&shows("#found li", 1)).await;
     assert_eq!(page.eval("location.search").await, "?category=Astrolabes");
@@ -148,7 +148,7 @@ async fn find_and_watch(page: &mut Page) {
     page.until(&has_text("found-note", "similar")).await;
     page.until("document.querySelector('#found img').naturalWidth > 0")
         .await;
-    step(page, "2-found").await;
+    check_and_capture(page, "2-found").await;
     click(page, "#found a").await;
     page.until(&has_text("lot-title", "A brass <b>astrolabe</b>"))
         .await;
@@ -158,7 +158,7 @@ async fn find_and_watch(page: &mut Page) {
     // 100 plus a premium of 25%, plus 20% tax on the premium.
     page.until(&has_text("offer-cost", "Total to pay€130.00"))
         .await;
-    step(page, "3-lot").await;
+    check_and_capture(page, "3-lot").await;
 }
 
 /// Registers with shipping. The wallet is empty, so the deposit is a hold on a card.
@@ -174,11 +174,11 @@ async fn register(page: &mut Page, name: &str) {
     }
     page.until(&has_text("enrol-said", "balance is too low"))
         .await;
-    step(page, "4-registering").await;
+    check_and_capture(page, "4-registering").await;
     click(page, "#enrol-provider").await;
     click(page, "#enrol-go").await;
     page.until("location.pathname.startsWith('/pay/')").await;
-    pay_there(page).await;
+    pay_at_provider(page).await;
     page.until(&has_text("offer-paddle", "is held on your card"))
         .await;
 }
@@ -192,7 +192,7 @@ async fn bid(page: &mut Page, typed: &str, total: &str) {
     page.until("document.getElementById('bind-dialog').open")
         .await;
     assert_eq!(page.eval(&has_text("bind-cost", &total)).await, true);
-    step(page, "5-binding").await;
+    check_and_capture(page, "5-binding").await;
     click(page, "#bind").await;
     page.until(&has_text("lot-standing", "You lead")).await;
 }
@@ -219,7 +219,7 @@ async fn outbid_each_other(sale: &Sale<'_>, ann: &mut Page, ben: &mut Page) {
     ann.until(&has_text("lot-standing", "You have been outbid"))
         .await;
     ann.until(&has_text("lot-price", "€220.00")).await;
-    step(ann, "6-outbid").await;
+    check_and_capture(ann, "6-outbid").await;
     open(ben, "/bids").await;
     ben.until(&has_text("own-sales", "You lead")).await;
     bid(ann, "1,000", "€1,312.00").await;
@@ -229,7 +229,7 @@ async fn outbid_each_other(sale: &Sale<'_>, ann: &mut Page, ben: &mut Page) {
     ))
     .await;
     ben.until(&has_text("own-sales", "Outbid")).await;
-    step(ben, "7-bids").await;
+    check_and_capture(ben, "7-bids").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -254,7 +254,7 @@ async fn a_lot_is_found_won_and_paid_and_its_seller_sees_the_money() {
     let catalogue = format!("{SITE}/catalogue/{}", sale.id);
     let mut desktop = browser.page(&catalogue, DESKTOP).await;
     desktop.until(&has_text("lots", "€320.00")).await;
-    step(&mut desktop, "catalogue-desktop").await;
+    check_and_capture(&mut desktop, "catalogue-desktop").await;
 
     sale.end().await;
     desktop.until(&has_text("lots", "Withdrawn")).await;
@@ -266,25 +266,25 @@ async fn a_lot_is_found_won_and_paid_and_its_seller_sees_the_money() {
         .await;
     ann.until("document.getElementById('lot-onward').checkVisibility()")
         .await;
-    step(&mut ann, "8-won").await;
+    check_and_capture(&mut ann, "8-won").await;
 
     click(&mut ann, "#lot-onward").await;
     ann.until(&has_text("main", "€428.00")).await;
     ann.until("document.getElementById('pay-provider').checkVisibility()")
         .await;
-    step(&mut ann, "9-invoice").await;
+    check_and_capture(&mut ann, "9-invoice").await;
     click(&mut ann, "#pay-deposit").await;
     ann.until(&has_text("sheet", "Balance due€378.00")).await;
     click(&mut ann, "#pay-provider").await;
     ann.until("location.pathname.startsWith('/pay/')").await;
-    pay_there(&mut ann).await;
+    pay_at_provider(&mut ann).await;
     ann.until(&has_text("invoice-state", "Paid")).await;
-    step(&mut ann, "10-paid").await;
+    check_and_capture(&mut ann, "10-paid").await;
 
     // 320 less 10% commission and the tax on the commission.
     open(&mut seller, &format!("/selling/{}", sale.id)).await;
     seller.until(&has_text("account-proceeds", "€281.60")).await;
-    step(&mut seller, "11-account").await;
+    check_and_capture(&mut seller, "11-account").await;
     for page in [ann, ben, seller, desktop] {
         page.assert_clean();
     }

@@ -95,7 +95,7 @@ async fn assert_accessible(page: &mut Page, name: &str) {
         page.eval("new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))")
             .await;
         page.eval("scrollTo(0, 0)").await;
-        page.picture(&format!("console-{name}-{width}-{scheme}"))
+        page.screenshot(&format!("console-{name}-{width}-{scheme}"))
             .await;
         let found = page.eval(&format!("({script}\n)({width}, true)")).await;
         assert_eq!(found, json!([]), "{name} at {width} px, {scheme}");

@@ -20,7 +20,7 @@ async fn capture_live_room(grid: &Grid, browser: &Browser) {
     room.until("document.getElementById('player-video').currentTime > 6")
         .await;
     room.until(&shows("#main", "Floor bid")).await;
-    room.picture("live-room.png").await;
+    room.screenshot("live-room.png").await;
     clerk.close().await;
     room.close().await;
 }
@@ -48,7 +48,7 @@ async fn capture_console(grid: &Grid, browser: &Browser) {
     }
     page.until(&shows("#scenario-kill-leader", "Nothing was lost"))
         .await;
-    page.picture("console.png").await;
+    page.screenshot("console.png").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

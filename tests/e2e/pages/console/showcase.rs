@@ -114,7 +114,7 @@ async fn back_up(page: &mut Page, grid: &Grid, data_dir: &Path) {
 async fn the_front_page_links_every_view(page: &mut Page) {
     page.until("document.getElementById('showcase-guide')")
         .await;
-    page.picture("showcase-front").await;
+    page.screenshot("showcase-front").await;
     let links = page
         .eval("[...document.querySelectorAll('#showcase-guide a')].map((link) => link.href)")
         .await;
@@ -207,7 +207,7 @@ async fn the_showcase_survives_its_scenarios_and_the_console_shows_them() {
     confirm(&mut page, "will move, one at a time", "Node 2 is draining").await;
     page.until("document.querySelector('button[data-action=activate]')")
         .await;
-    page.picture("console-checked").await;
+    page.screenshot("console-checked").await;
 
     // An auction that ends is replaced.
     let ended = text(&grid.ready["demo"]["auctions"][0]);

@@ -2,7 +2,7 @@
 
 use crate::pages::node_count;
 use crate::pages::ticketing::tickets::{
-    address_transfer, click, fill, go_to_pay, hold_seats, pay_there,
+    address_transfer, click, fill, go_to_pay, hold_seats, pay_at_provider,
 };
 use crate::pages::{Browser, Grid, PHONE, Page, assert_usable, chromium, has_text, shows};
 use crate::support::sample;
@@ -65,12 +65,12 @@ async fn money_is_paid_in_exchanged_and_transferred_to_a_user_who_sees_it_arrive
     ann.until(&has_text("balances", "19.80")).await;
     ann.until(&has_text("balances", "18.00")).await;
 
-    let number = ben
+    let user_id = ben
         .eval("document.getElementById('number').textContent")
         .await;
-    let number = number.as_str().expect("a number").to_owned();
+    let user_id = user_id.as_str().expect("a number").to_owned();
     submit_form(&mut ann, "do-send", &[("currency", "EUR"), ("sum", "5,50")]).await;
-    address_transfer(&mut ann, &number).await;
+    address_transfer(&mut ann, &user_id).await;
     fill(&mut ann, "transfer-note", "For the <b>tickets</b>").await;
     click(&mut ann, "#transfer-confirm").await;
     ben.until(&has_text("balances", "5.50")).await;
@@ -80,7 +80,7 @@ async fn money_is_paid_in_exchanged_and_transferred_to_a_user_who_sees_it_arrive
     assert_eq!(ben.eval(&shows("#balances .card", 1)).await, true);
     for (page, name) in [(&mut ann, "wallet-sent.png"), (&mut ben, "wallet-got.png")] {
         assert_usable(page).await;
-        page.picture(name).await;
+        page.screenshot(name).await;
         page.assert_clean();
     }
 
@@ -91,9 +91,9 @@ async fn money_is_paid_in_exchanged_and_transferred_to_a_user_who_sees_it_arrive
     click(&mut ann, "#from-wallet").await;
     ann.until("!document.getElementById('rest-part').hidden")
         .await;
-    ann.picture("wallet-pays-a-part.png").await;
+    ann.screenshot("wallet-pays-a-part.png").await;
     go_to_pay(&mut ann, "#confirm").await;
-    pay_there(&mut ann).await;
+    pay_at_provider(&mut ann).await;
     ann.until(&shows("ul.tickets > li", 1)).await;
     ann.until(&has_text("past", "14.30 from your wallet")).await;
     grid.stop().await;

@@ -122,7 +122,7 @@ async fn hold_early(page: &mut Page) {
     click(page, "#offer-yes").await;
     choose(page, "#held select", "Children").await;
     page.until(&has_text("total", "€342.00")).await;
-    page.picture("hall-1-held.png").await;
+    page.screenshot("hall-1-held.png").await;
     fill(page, "price-code", "").await;
     click(page, "#price-code-use").await;
     page.until(&has_text("price-code-message", "from a presale"))
@@ -205,7 +205,7 @@ async fn buy_in_a_hall_that_changes(grid: &Grid, browser: &Browser) {
     ))
     .await;
     page.until(&shows("#held li", 0)).await;
-    page.picture("hall-2-taken-out.png").await;
+    page.screenshot("hall-2-taken-out.png").await;
     fill(&mut page, "quantity", "3").await;
     choose(&mut page, "#section", "Stalls").await;
     click(&mut page, "#best").await;
@@ -259,7 +259,7 @@ async fn pay_by_the_bar(page: &mut Page) {
         "document.getElementById('buyer-name').scrollIntoView({block: 'end'}); scrollBy(0, 100)",
     )
     .await;
-    page.picture("bar-1-beside-the-form.png").await;
+    page.screenshot("bar-1-beside-the-form.png").await;
     click(page, "#next").await;
     page.until("location.pathname.startsWith('/pay/')").await;
 }

@@ -37,14 +37,14 @@ async fn buy_and_close(mut page: Page, sale: &str) -> String {
         page.press("ArrowRight").await;
     }
     page.until(&shows("#picked li", 2)).await;
-    page.picture("guest-1-seats.png").await;
+    page.screenshot("guest-1-seats.png").await;
     assert_usable(&mut page).await;
     click(&mut page, "#hold").await;
     page.until(&shows("#held li", 2)).await;
     fill(&mut page, "buyer-name", NAME).await;
     // With the invisible characters that a copy from a right-to-left page adds.
     fill(&mut page, "buyer-mail", &format!("\u{200f}{MAIL}\u{200b}")).await;
-    page.picture("guest-2-held.png").await;
+    page.screenshot("guest-2-held.png").await;
     go_to_pay(&mut page, "#confirm").await;
     let sandbox = page.eval("location.origin").await;
     click(&mut page, "button[value=pay]").await;
@@ -77,7 +77,7 @@ async fn follow_emailed_link(browser: &Browser, link: &str) -> Page {
     phone
         .until("document.getElementById('events').textContent.includes('your time')")
         .await;
-    phone.picture("guest-3-tickets.png").await;
+    phone.screenshot("guest-3-tickets.png").await;
     assert_usable(&mut phone).await;
     phone
 }
@@ -92,7 +92,7 @@ async fn transfer_ticket(phone: &mut Page, friend: &mut Page, sandbox: &str) {
     phone
         .until("document.getElementById('access-dialog').open")
         .await;
-    phone.picture("guest-4-code.png").await;
+    phone.screenshot("guest-4-code.png").await;
     let code = wait_for("another code", async || {
         let latest = mail(sandbox, "is your code").await;
         (latest["number"] != before["number"]).then(|| text(&latest["subject"])[..6].to_owned())
@@ -125,7 +125,7 @@ async fn check_in(door: &mut Page, guests: [&mut Page; 2]) {
         if count == 0 {
             door.until("document.getElementById('early-dialog').open")
                 .await;
-            door.picture("guest-6-early.png").await;
+            door.screenshot("guest-6-early.png").await;
             click(door, "#early-dialog button[value=yes]").await;
         }
         door.until(&format!(
@@ -135,7 +135,7 @@ async fn check_in(door: &mut Page, guests: [&mut Page; 2]) {
         .await;
         door.until(&has_text("verdict", "Welcome")).await;
     }
-    door.picture("guest-7-door.png").await;
+    door.screenshot("guest-7-door.png").await;
     assert_usable(door).await;
 }
 
@@ -197,7 +197,7 @@ async fn a_guest_who_closes_the_payment_tab_gets_tickets_by_email_and_both_are_c
     );
     let mut links = words.split_whitespace();
     let link = links.find(|word| word.contains("/login#orders="));
-    let link = link.unwrap_or_else(|| panic!("the way back: {words}"));
+    let link = link.unwrap_or_else(|| panic!("no login link in: {words}"));
     let mut phone = follow_emailed_link(&browser, link).await;
     print(&mut phone).await;
 

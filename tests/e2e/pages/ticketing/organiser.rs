@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::tickets::{click, fill, go_to_pay, pay_there};
+use super::tickets::{click, fill, go_to_pay, pay_at_provider};
 use crate::pages::deployed::{admit, deploy, logged_in};
 use crate::pages::{
     DESKTOP, Grid, PHONE, Page, assert_usable, await_event_page, has_text, in_hours, shows,
@@ -38,7 +38,7 @@ async fn enter(page: &mut Page, id: &str, typed: &str) {
         .await;
 }
 
-async fn agree(page: &mut Page) {
+async fn confirm_dialog(page: &mut Page) {
     click(page, "#question-yes").await;
     page.until("!document.querySelector('dialog.question')")
         .await;
@@ -64,9 +64,9 @@ async fn mail_to(sandbox: &str, address: &str, subject: &str) -> Value {
             .send()
             .await;
         let mails: Vec<Value> = mails.expect("the sandbox").json().await.expect("JSON");
-        let is_it =
+        let is_match =
             |mail: &Value| mail["to"] == address && text(&mail["subject"]).contains(subject);
-        mails.into_iter().find(is_it)
+        mails.into_iter().find(is_match)
     })
     .await
 }
@@ -96,7 +96,7 @@ async fn the_event_is_made(host: &mut Page) -> String {
     }
     sees(host, "hall-preview", "€45.00").await;
     assert_usable(host).await;
-    host.picture("organiser-1-new.png").await;
+    host.screenshot("organiser-1-new.png").await;
     host.eval("[1, 2].forEach(() => document.getElementById('create-event').click())")
         .await;
     sees(host, "org-stage", "Draft").await;
@@ -134,7 +134,7 @@ async fn the_draft_is_previewed_and_published(host: &mut Page) {
     .await;
     sees(host, "org-stage", "Draft").await;
     click(host, "#publish").await;
-    agree(host).await;
+    confirm_dialog(host).await;
     sees(host, "org-stage", "Not on sale yet").await;
 }
 
@@ -159,7 +159,7 @@ async fn buy(phone: &mut Page, count: usize, address: &str) -> String {
     assert_usable(phone).await;
     go_to_pay(phone, "#confirm").await;
     let sandbox = text(&phone.eval("location.origin").await).to_owned();
-    pay_there(phone).await;
+    pay_at_provider(phone).await;
     phone.until(&shows("ul.tickets > li", count)).await;
     sees(phone, "events", "Gallery, row A").await;
     let code = mail_to(&sandbox, address, "is your code").await;
@@ -177,10 +177,10 @@ async fn the_front_row_is_taken_out(host: &mut Page) {
     sees(host, "hall-effect", "Seats removed").await;
     let figures = "[...document.querySelectorAll('#hall-effect dd')].map(one => one.textContent)";
     // The affected seats, buyers and tickets, the tickets' value, and the equivalent seats that are free.
-    let right = json!(["14", "2", "5", "€225.00", "2"]);
-    assert_eq!(host.eval(figures).await, right);
-    host.picture("organiser-2-asked.png").await;
-    agree(host).await;
+    let expected = json!(["14", "2", "5", "€225.00", "2"]);
+    assert_eq!(host.eval(figures).await, expected);
+    host.screenshot("organiser-2-asked.png").await;
+    confirm_dialog(host).await;
     sees(host, "org-clearing", "have been reseated or refunded").await;
     assert_usable(host).await;
 }
@@ -210,7 +210,7 @@ async fn an_event_is_made_from_a_chart_sold_cleared_of_a_row_and_closed() {
     two_edit_at_once(&grid, &mut host, (person(99), &event)).await;
     the_draft_is_previewed_and_published(&mut host).await;
     click(&mut host, "#open-sale").await;
-    agree(&mut host).await;
+    confirm_dialog(&mut host).await;
     sees(&mut host, "org-stage", "On sale").await;
 
     // That leaves two seats as good as those of row A: room for a couple, and none for three.
@@ -237,13 +237,13 @@ async fn an_event_is_made_from_a_chart_sold_cleared_of_a_row_and_closed() {
     click(&mut host, "#to-edit").await;
     sees(&mut host, "org-stage", "On sale").await;
     click(&mut host, "#close-sale").await;
-    agree(&mut host).await;
+    confirm_dialog(&mut host).await;
     sees(&mut host, "org-stage", "Sales closed").await;
     click(&mut host, "#org-back").await;
     // Of 222 places, the chart blocks 4, the host has blocked 8, and 14 are removed.
     sees(&mut host, "coming-events", "4 of 196 sold€129.00").await;
     host.until(&shows("#coming-events > li", 1)).await;
-    host.picture("organiser-3-closed.png").await;
+    host.screenshot("organiser-3-closed.png").await;
     for page in [&mut host, &mut ann, &mut ben] {
         assert_usable(page).await;
         page.assert_clean();

@@ -12,12 +12,12 @@ use crate::support::{person, text, wait_for};
 const NAME: &str = "Harbour </script> \"Lights\"";
 
 /// A show with two dates, an artist, and every optional detail.
-pub(crate) struct Evening {
+pub(crate) struct Show {
     pub(crate) event: String,
     pub(crate) artist: String,
 }
 
-impl Evening {
+impl Show {
     pub(crate) async fn announce(grid: &Grid, host: Uuid) -> Self {
         let about = json!({"name": "Mara Lind Quartet", "kind": "band", "genre": "Jazz", "biography": "From Bergen.", "works": ["Low Tide"]});
         let artist = json!({"about": about});
@@ -41,8 +41,8 @@ impl Evening {
 }
 
 pub(crate) async fn a_show_is_found_shared_and_bought(grid: &Grid, browser: &Browser) {
-    let evening = Evening::announce(grid, person(99)).await;
-    search_engines_read_it_without_a_script(grid, &evening).await;
+    let show = Show::announce(grid, person(99)).await;
+    search_engines_read_it_without_a_script(grid, &show).await;
     let mut page = browser.page(grid.gateway(0), PHONE).await;
     page.until(&has_text("events", "1 more date")).await;
     page.until(&shows("#events .show-card", 2)).await;
@@ -54,28 +54,25 @@ pub(crate) async fn a_show_is_found_shared_and_bought(grid: &Grid, browser: &Bro
     page.until(&shows(".told .dates li", 1)).await;
     click(&mut page, ".told-artist").await;
     page.until(&shows("#artist-dates li", 2)).await;
-    a_moved_buyer_gets_a_full_refund(grid, &mut page, &evening.event).await;
+    a_moved_buyer_gets_a_full_refund(grid, &mut page, &show.event).await;
     // A ticket can be refunded after the page has listed it and before it reads its terms.
     page.ignore_errors_for("/v1/tickets/return-terms");
     page.assert_clean();
 }
 
-async fn search_engines_read_it_without_a_script(grid: &Grid, evening: &Evening) {
+async fn search_engines_read_it_without_a_script(grid: &Grid, show: &Show) {
     let read = async |path: &str, wanted: &str| {
         wait_for(wanted, async || {
-            let answer = http_client::plain()
+            let response = http_client::plain()
                 .get(format!("{}{path}", grid.gateway(0)))
                 .send()
                 .await;
-            let whole = answer.expect("an answer").text().await.expect("text");
-            whole.contains(wanted).then_some(whole)
+            let body = response.expect("an answer").text().await.expect("text");
+            body.contains(wanted).then_some(body)
         })
         .await
     };
-    let (address, begin) = (
-        format!("/event/{}", evening.event),
-        "application/ld+json\">",
-    );
+    let (address, begin) = (format!("/event/{}", show.event), "application/ld+json\">");
     let page = read(&address, begin).await;
     assert!(page.contains("\"og:title\" content=\"Harbour &lt;/script&gt; &quot;Lights&quot;\""));
     let data = page.split_once(begin).expect("its beginning").1;
@@ -84,7 +81,7 @@ async fn search_engines_read_it_without_a_script(grid: &Grid, evening: &Evening)
     assert_eq!(data["name"], NAME);
     assert_eq!(data["offers"]["price"], "28.00");
     assert!(text(&data["startDate"]).ends_with("+09:00"), "{data}");
-    let artist = format!("/artist/{}", evening.artist);
+    let artist = format!("/artist/{}", show.artist);
     read(&artist, "content=\"Jazz · From Bergen.\"").await;
     assert!(read("/sitemap.xml", &address).await.contains(&artist));
 }
@@ -103,7 +100,7 @@ async fn a_moved_buyer_gets_a_full_refund(grid: &Grid, page: &mut Page, event: &
         .await;
     page.until(&has_text("events", "Concession: Students"))
         .await;
-    let sheets = |words| {
+    let invoice_has = |words| {
         format!("document.querySelector('.ticket-invoice')?.textContent.includes('{words}')")
     };
     click(page, ".order-invoice").await;
@@ -111,8 +108,8 @@ async fn a_moved_buyer_gets_a_full_refund(grid: &Grid, page: &mut Page, event: &
     fill(page, "ticket-invoice-name", "Ann <b>Lee</b>").await;
     fill(page, "ticket-invoice-address", "Weg 1").await;
     click(page, "#question-yes").await;
-    page.until(&sheets("Ann <b>Lee</b>")).await;
-    page.until(&sheets("€2.75Invoice total€42.00")).await;
+    page.until(&invoice_has("Ann <b>Lee</b>")).await;
+    page.until(&invoice_has("€2.75Invoice total€42.00")).await;
     click(page, ".ticket-invoice button:last-child").await;
     page.until(&shows(".ticket-invoice", 0)).await;
 
@@ -125,5 +122,5 @@ async fn a_moved_buyer_gets_a_full_refund(grid: &Grid, page: &mut Page, event: &
     ))
     .await;
     click(page, ".order-invoice").await;
-    page.until(&sheets("Total credited€42.00")).await;
+    page.until(&invoice_has("Total credited€42.00")).await;
 }

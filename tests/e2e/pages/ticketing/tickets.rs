@@ -38,9 +38,9 @@ pub(crate) async fn fill(page: &mut Page, field: &str, text: &str) {
 pub(crate) async fn address_transfer(page: &mut Page, to: &str) -> String {
     fill(page, "transfer-to", to).await;
     click(page, "#transfer-next").await;
-    let whom = "document.getElementById('transfer-whom').textContent";
-    page.until(whom).await;
-    text(&page.eval(whom).await).to_owned()
+    let recipient = "document.getElementById('transfer-whom').textContent";
+    page.until(recipient).await;
+    text(&page.eval(recipient).await).to_owned()
 }
 
 pub(crate) const MAIL: &str = "ann@example.com";
@@ -67,7 +67,7 @@ async fn confirm_address(page: &mut Page, sandbox: &str) {
     let code = text(&code["subject"])[..6].to_owned();
     page.until("!document.getElementById('code-form').hidden")
         .await;
-    page.picture("ticket-4-code.png").await;
+    page.screenshot("ticket-4-code.png").await;
     page.eval(&format!(
         "document.getElementById('mail-code').value = {code:?}"
     ))
@@ -89,7 +89,7 @@ pub(crate) async fn hold_seats(page: &mut Page, count: usize) {
         page.press("ArrowRight").await;
     }
     page.until(&shows("#picked li", count)).await;
-    page.picture("ticket-1-chosen.png").await;
+    page.screenshot("ticket-1-chosen.png").await;
     click(page, "#hold").await;
     page.until(&shows("#held li", count)).await;
 }
@@ -125,12 +125,12 @@ async fn pay_for_two(page: &mut Page) -> String {
     }
     page.until(&has_text("return-policy-due", "refund until"))
         .await;
-    page.picture("ticket-2-held.png").await;
+    page.screenshot("ticket-2-held.png").await;
     assert_usable(page).await;
     go_to_pay(page, "#confirm").await;
-    page.picture("ticket-3-paying.png").await;
+    page.screenshot("ticket-3-paying.png").await;
     let provider = page.eval("location.origin").await;
-    pay_there(page).await;
+    pay_at_provider(page).await;
     page.until("location.pathname === '/orders'").await;
     page.until(&shows("ul.tickets > li", 2)).await;
     page.until(&has_text("confirmation-facts", "2 tickets"))
@@ -142,7 +142,7 @@ async fn pay_for_two(page: &mut Page) -> String {
 }
 
 /// Pays at the sandbox's page, and comes back.
-pub(crate) async fn pay_there(page: &mut Page) {
+pub(crate) async fn pay_at_provider(page: &mut Page) {
     click(page, "button[value=pay]").await;
     click(page, "a.button").await;
 }
@@ -155,7 +155,7 @@ async fn change_and_be_declined(page: &mut Page) {
     page.until(&shows("#held li", 3)).await;
     page.until(&has_text("paying", "already started a payment"))
         .await;
-    page.picture("ticket-2-changed.png").await;
+    page.screenshot("ticket-2-changed.png").await;
     click(page, "#held button").await;
     page.until(&shows("#held li", 2)).await;
     go_to_pay(page, "#confirm").await;
@@ -163,7 +163,7 @@ async fn change_and_be_declined(page: &mut Page) {
     click(page, "a.button").await;
     page.until(&has_text("waiting", "Your seats stay reserved"))
         .await;
-    page.picture("ticket-2-declined.png").await;
+    page.screenshot("ticket-2-declined.png").await;
     assert_usable(page).await;
     click(page, "#waiting a.button").await;
     page.until(&shows("#held li", 2)).await;
@@ -226,10 +226,10 @@ async fn a_ticket_is_paid_transferred_checked_in_once_and_returned() {
     );
     assert!(words.contains("/orders"), "{words}");
     assert!(words.contains("% refund until"), "{words}");
-    ann.picture("ticket-4-bought.png").await;
+    ann.screenshot("ticket-4-bought.png").await;
     assert_usable(&mut ann).await;
     let code = "document.querySelector('ul.tickets code').textContent";
-    let ended = ann.eval(code).await;
+    let old_code = ann.eval(code).await;
     let event = "document.querySelector('#events h2 a').pathname.split('/')[2]";
     let event = ann.eval(event).await;
     let event = event.as_str().expect("an event").to_owned();
@@ -239,12 +239,12 @@ async fn a_ticket_is_paid_transferred_checked_in_once_and_returned() {
         .await;
     ben.until("document.getElementById('number').textContent !== ''")
         .await;
-    let number = ben
+    let user_id = ben
         .eval("document.getElementById('number').textContent")
         .await;
     press(&mut ann, "Transfer").await;
     // After a typo, the dialog stays open and keeps the input.
-    let mistyped = &text(&number)[1..];
+    let mistyped = &text(&user_id)[1..];
     fill(&mut ann, "transfer-to", mistyped).await;
     click(&mut ann, "#transfer-next").await;
     ann.until(&has_text("transfer-message", "Please enter"))
@@ -252,14 +252,17 @@ async fn a_ticket_is_paid_transferred_checked_in_once_and_returned() {
     let typed = "document.querySelector('dialog[open] #transfer-to').value";
     assert_eq!(ann.eval(typed).await, mistyped);
     // Ben has not used the grid yet, so his user ID is unknown.
-    let whom = address_transfer(&mut ann, text(&number)).await;
-    assert!(whom.starts_with("We do not know the user ID"), "{whom}");
-    ann.picture("ticket-4-unknown-number.png").await;
+    let recipient = address_transfer(&mut ann, text(&user_id)).await;
+    assert!(
+        recipient.starts_with("We do not know the user ID"),
+        "{recipient}"
+    );
+    ann.screenshot("ticket-4-unknown-number.png").await;
     click(&mut ann, "#transfer-confirm").await;
     ann.until(&shows("ul.tickets > li", 1)).await;
     ben.until(&shows("ul.tickets > li", 1)).await;
-    let good = ben.eval(code).await;
-    assert_ne!(good, ended);
+    let new_code = ben.eval(code).await;
+    assert_ne!(new_code, old_code);
     press(&mut ben, "Return").await;
     ben.until(&has_text("back-text", "the person who paid"))
         .await;
@@ -269,16 +272,16 @@ async fn a_ticket_is_paid_transferred_checked_in_once_and_returned() {
     let mut door = browser.page(&address, PHONE).await;
     door.until("document.getElementById('about').textContent !== ''")
         .await;
-    scan(&mut door, text(&ended), "Not valid").await;
-    scan(&mut door, text(&good), "Welcome").await;
-    door.picture("ticket-5-welcome.png").await;
+    scan(&mut door, text(&old_code), "Not valid").await;
+    scan(&mut door, text(&new_code), "Welcome").await;
+    door.screenshot("ticket-5-welcome.png").await;
     // The code is scanned again a little later, or at another door.
     let mut other = browser.tab(&door, &address).await;
     other
         .until("document.getElementById('about').textContent !== ''")
         .await;
-    scan(&mut other, text(&good), "Already checked in").await;
-    other.picture("ticket-6-already-in.png").await;
+    scan(&mut other, text(&new_code), "Already checked in").await;
+    other.screenshot("ticket-6-already-in.png").await;
     assert_usable(&mut other).await;
 
     let free = async |ann: &mut Page| {
@@ -290,7 +293,7 @@ async fn a_ticket_is_paid_transferred_checked_in_once_and_returned() {
     };
     let before = free(&mut ann).await;
     press(&mut ann, "Return").await;
-    ann.picture("ticket-7-give-back.png").await;
+    ann.screenshot("ticket-7-give-back.png").await;
     click(&mut ann, "#back-dialog button[value=yes]").await;
     ann.until(&has_text("past", "refunded")).await;
     ann.until(&shows("ul.tickets > li", 0)).await;
@@ -300,7 +303,7 @@ async fn a_ticket_is_paid_transferred_checked_in_once_and_returned() {
         .await;
     ann.until("!document.getElementById('show-earlier').hidden")
         .await;
-    ann.picture("ticket-8-given-back.png").await;
+    ann.screenshot("ticket-8-given-back.png").await;
     mail(&sandbox, "is on its way").await;
     assert_eq!(json!(free(&mut ann).await), json!(before + 1));
     the_ticket_expires(&mut ben).await;
@@ -347,10 +350,10 @@ async fn an_organiser_sees_failed_refunds_and_can_cancel_the_event() {
     let mut host = browser.page(&address, PHONE).await;
     host.until(&shows("#needing > li", 1)).await;
     host.until(&has_text("needing", "failed")).await;
-    host.picture("sale-1-stuck.png").await;
+    host.screenshot("sale-1-stuck.png").await;
     assert_usable(&mut host).await;
     click(&mut host, "#needing [data-deed=settle]").await;
-    host.picture("sale-1-settle.png").await;
+    host.screenshot("sale-1-settle.png").await;
     click(&mut host, "#question-yes").await;
     host.until(&shows("#needing > li", 0)).await;
     ann.until(&has_text("past", "refunded directly by the organiser"))
@@ -385,7 +388,7 @@ async fn an_organiser_sees_failed_refunds_and_can_cancel_the_event() {
     ann.eval("location.reload()").await;
     ann.until(&has_text("events", "Original date")).await;
     ann.until(&has_text("events", "Return")).await;
-    ann.picture("ticket-9-moved.png").await;
+    ann.screenshot("ticket-9-moved.png").await;
     let moved = mail(&provider, "new date or venue").await;
     let words = text(&moved["text"]);
     assert!(
@@ -395,7 +398,7 @@ async fn an_organiser_sees_failed_refunds_and_can_cancel_the_event() {
 
     click(&mut host, "#cancel").await;
     fill(&mut host, "field-reason", "The singer has a <b>cold</b>.").await;
-    host.picture("sale-2-cancel.png").await;
+    host.screenshot("sale-2-cancel.png").await;
     click(&mut host, "#question-yes").await;
     host.until(&has_text("about", "cancelled")).await;
     ann.until(&shows("ul.tickets > li", 0)).await;
@@ -404,7 +407,7 @@ async fn an_organiser_sees_failed_refunds_and_can_cancel_the_event() {
         "cancelled. The singer has a <b>cold</b>.",
     ))
     .await;
-    ann.picture("ticket-9-cancelled.png").await;
+    ann.screenshot("ticket-9-cancelled.png").await;
     click(&mut host, "#tab-activity").await;
     host.until(&has_text("needing", "failed")).await;
     set_rejects_refunds(&provider, false).await;
@@ -414,7 +417,7 @@ async fn an_organiser_sees_failed_refunds_and_can_cancel_the_event() {
     click(&mut host, "#tab-orders").await;
     host.until(&has_text("orders-list", "refunded")).await;
     ann.until(&has_text("past", "refunded")).await;
-    host.picture("sale-3-cancelled.png").await;
+    host.screenshot("sale-3-cancelled.png").await;
     let cancelled = mail(&provider, "is cancelled").await;
     let page = text(&cancelled["page"]);
     assert!(page.contains("&lt;b&gt;cold&lt;/b&gt;"), "{page}");

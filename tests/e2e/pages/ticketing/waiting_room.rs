@@ -62,7 +62,7 @@ async fn check_the_draw(page: &mut Page, event: &str, name: &str) {
     page.until(&has_text("proof-note", "saw before the draw"))
         .await;
     assert_usable(page).await;
-    page.picture(&format!("queue-{name}-draw.png")).await;
+    page.screenshot(&format!("queue-{name}-draw.png")).await;
     page.eval(&format!(
         "localStorage.setItem('spacegrid.seal.{event}', JSON.stringify('0'.repeat(64)));
          globalThis.honest = fetch;
@@ -105,12 +105,12 @@ async fn a_visitor_joins_the_pre_queue_waits_is_admitted_and_buys() {
     let mut desktop = browser.page(&address(1), DESKTOP).await;
     for (page, name) in [(&mut phone, "phone"), (&mut desktop, "desktop")] {
         arrive(page).await;
-        page.picture(&format!("queue-{name}-outside.png")).await;
+        page.screenshot(&format!("queue-{name}-outside.png")).await;
         enter_at(page, "queue-join").await;
         page.until(&has_text("queue-state", "You are early")).await;
         page.until(&is_shown("opening-part")).await;
         assert_usable(page).await;
-        page.picture(&format!("queue-{name}-early.png")).await;
+        page.screenshot(&format!("queue-{name}-early.png")).await;
     }
     // The seat map is read-only.
     phone.tab_to("seats").await;
@@ -127,7 +127,7 @@ async fn a_visitor_joins_the_pre_queue_waits_is_admitted_and_buys() {
     for (page, name) in [(&mut phone, "phone"), (&mut desktop, "desktop")] {
         page.until(&has_text("queue-state", "is paused")).await;
         page.until(&is_shown("position-part")).await;
-        page.picture(&format!("queue-{name}-paused.png")).await;
+        page.screenshot(&format!("queue-{name}-paused.png")).await;
     }
     host_command(&grid, &event, "resume", json!({})).await;
     for (page, name) in [(&mut phone, "phone"), (&mut desktop, "desktop")] {
@@ -137,7 +137,7 @@ async fn a_visitor_joins_the_pre_queue_waits_is_admitted_and_buys() {
             .await;
         page.until("document.title.startsWith('Your turn!')").await;
         assert_usable(page).await;
-        page.picture(&format!("queue-{name}-admitted.png")).await;
+        page.screenshot(&format!("queue-{name}-admitted.png")).await;
         check_the_draw(page, &event, name).await;
         enter_at(page, "quantity").await;
         await_payment_step(page).await;
@@ -145,7 +145,7 @@ async fn a_visitor_joins_the_pre_queue_waits_is_admitted_and_buys() {
         page.until(&has_text("queue-state", "You have your tickets"))
             .await;
         page.until(&is_hidden("pass")).await;
-        page.picture(&format!("queue-{name}-bought.png")).await;
+        page.screenshot(&format!("queue-{name}-bought.png")).await;
         page.ignore_errors_for("/queue");
         page.assert_clean();
     }
@@ -191,7 +191,7 @@ async fn a_reload_and_a_lost_gateway_keep_the_place_in_line() {
     page.until(&has_text("queue-state", "Your time ran out"))
         .await;
     assert_eq!(page.eval(&is_hidden("best-part")).await, true);
-    page.picture("queue-phone-expired.png").await;
+    page.screenshot("queue-phone-expired.png").await;
     host_command(&grid, &event, "pause", json!({})).await;
     enter_at(&mut page, "queue-join").await;
     page.until(&has_text("queue-state", "is paused")).await;

@@ -84,19 +84,19 @@ async fn damage_on_a_running_node_is_found_and_repaired() {
         "the damaged snapshot was set aside"
     );
 
-    let cut = oldest(
+    let truncated = oldest(
         &nodes
             .node_directory(2)
             .join(format!("snapshots/p{partition}")),
         "snap",
     );
-    let cut = cut.expect("a snapshot");
+    let truncated = truncated.expect("a snapshot");
     let file = std::fs::File::options()
         .write(true)
-        .open(&cut)
+        .open(&truncated)
         .expect("ours");
     file.set_len(middle).expect("cut");
-    await_repair(&nodes, 2, &cut).await;
+    await_repair(&nodes, 2, &truncated).await;
 
     let flipped = segment(&nodes, 3);
     flip(&flipped, IN_A_RECORD);
@@ -125,7 +125,7 @@ async fn damage_is_found_at_the_start_and_the_node_does_not_vote_with_it() {
     buyer.holds(10).await;
     nodes.kill(3);
     let path = segment(&nodes, 3);
-    let sound = std::fs::read(&path).expect("a segment");
+    let intact = std::fs::read(&path).expect("a segment");
 
     flip(&path, IN_A_RECORD);
     nodes.run_node(3);
@@ -134,7 +134,7 @@ async fn damage_is_found_at_the_start_and_the_node_does_not_vote_with_it() {
     assert!(log.contains("is damaged at offset 96"), "{log}");
     assert!(log.contains(&path.display().to_string()), "{log}");
 
-    std::fs::write(&path, &sound[..10]).expect("written");
+    std::fs::write(&path, &intact[..10]).expect("written");
     nodes.run_node(3);
     assert_eq!(nodes.await_exit(3).await, Some(7));
     assert!(nodes.log(3).contains("the end of the file is missing"));
@@ -147,7 +147,7 @@ async fn damage_is_found_at_the_start_and_the_node_does_not_vote_with_it() {
 
     buyer.holds(10).await;
     std::fs::remove_file(path.with_file_name("wal-0000000000000002.seg")).expect("ours");
-    std::fs::write(&path, &sound).expect("written");
+    std::fs::write(&path, &intact).expect("written");
     nodes.run_node(3);
     nodes.await_ready(3).await;
     drop(buyer);

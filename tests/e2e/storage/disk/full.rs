@@ -72,7 +72,7 @@ async fn full_disks_reject_writes_lose_nothing_and_recover_automatically() {
     buyer.holds(3).await;
 
     // One disk of three is full: the other nodes lead, and sales continue.
-    let eaten = fill(&nodes, full);
+    let filler = fill(&nodes, full);
     let began = Instant::now();
     await_writable(&nodes, full, false).await;
     await_no_leaderships(&nodes, full).await;
@@ -98,18 +98,21 @@ async fn full_disks_reject_writes_lose_nothing_and_recover_automatically() {
         await_writable(&nodes, node, false).await;
     }
     let url = format!("{}/v1/events/{event_id}/holds", nodes.url(other));
-    let refused = wait_for("new work is refused", async || {
+    let rejected = wait_for("new work is refused", async || {
         let (_, answer) = request_hold(&url, 1_000_000).await?;
         (answer["code"] == "overloaded" || answer["error"]["code"] == "overloaded")
             .then_some(answer)
     })
     .await;
-    assert!(refused.to_string().contains("retry_after_ms"), "{refused}");
+    assert!(
+        rejected.to_string().contains("retry_after_ms"),
+        "{rejected}"
+    );
     for node in ALL {
         assert!(nodes.is_running(node), "{}", nodes.log(node));
     }
 
-    for path in rest.into_iter().chain([eaten]) {
+    for path in rest.into_iter().chain([filler]) {
         std::fs::remove_file(path).expect("ours");
     }
     let began = Instant::now();

@@ -93,15 +93,15 @@ pub(super) fn read() -> Vec<Case> {
         "/../tests/e2e/storage/every_command/cases.toml"
     );
     let file: File = toml::from_str(&std::fs::read_to_string(path).expect(path)).expect(path);
-    let case = |written: CaseSource| Case {
-        setup: steps(&written.setup, &file.parts),
-        cycle: steps(&written.cycle, &file.parts),
-        last: steps(&written.last, &file.parts),
-        name: written.name,
-        entity: written.entity.into(),
-        rejection: written.rejection,
-        is_long: written.is_long,
-        is_slow: written.is_slow,
+    let case = |source: CaseSource| Case {
+        setup: steps(&source.setup, &file.parts),
+        cycle: steps(&source.cycle, &file.parts),
+        last: steps(&source.last, &file.parts),
+        name: source.name,
+        entity: source.entity.into(),
+        rejection: source.rejection,
+        is_long: source.is_long,
+        is_slow: source.is_slow,
     };
     file.case.into_iter().map(case).collect()
 }

@@ -11,7 +11,7 @@ use async_nats::jetstream::{self, Context, stream};
 use futures_util::StreamExt as _;
 use serde_json::Value;
 
-use super::emitter::Order;
+use super::emitter::OrderChecker;
 use crate::support::nodes::free_address;
 use crate::support::{TIMEOUT, wait_for};
 
@@ -20,7 +20,7 @@ pub(super) const SECRET: &str = "n4ts-s3cret";
 const STREAM: &str = "SPACEGRID";
 const CHECKPOINT: &str = "SPACEGRID_CHECKPOINTS.spacegrid.0";
 /// A consumer reconnects if no message arrives for this long.
-const QUIET: Duration = Duration::from_millis(500);
+const IDLE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How clients reach the broker.
 #[derive(Clone)]
@@ -230,11 +230,12 @@ impl Consumer {
             let Some(messages) = &mut self.messages else {
                 self.messages = Box::pin(self.subscribe()).await;
                 if self.messages.is_none() {
-                    tokio::time::sleep(QUIET / 10).await;
+                    tokio::time::sleep(IDLE_TIMEOUT / 10).await;
                 }
                 continue;
             };
-            let Ok(Some(Ok(message))) = tokio::time::timeout(QUIET, messages.next()).await else {
+            let Ok(Some(Ok(message))) = tokio::time::timeout(IDLE_TIMEOUT, messages.next()).await
+            else {
                 self.messages = None;
                 continue;
             };
@@ -248,7 +249,7 @@ impl Consumer {
         }
     }
 
-    pub(super) async fn check(&mut self, order: &mut Order, count: usize) {
+    pub(super) async fn check(&mut self, order: &mut OrderChecker, count: usize) {
         for _ in 0..count {
             order.check(&self.next().await.event);
         }

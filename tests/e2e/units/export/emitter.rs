@@ -15,7 +15,7 @@ pub(super) const BATCH: usize = 250;
 /// This event of a batch, counted from 0, has 2,000 bytes of padding.
 pub(super) const LARGE_AT: usize = 100;
 /// A caller tries the next gateway after this time.
-const CALL_WAIT: Duration = Duration::from_secs(3);
+const CALL_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// `one` and `batch` emit `[countdown, input]`, where the countdown ends at 1000. `quiet` stores its input, and emits an event
 /// that is not exported.
@@ -95,7 +95,7 @@ impl Caller {
     }
 
     pub(super) fn at(gateway: &str, entity: &str) -> Self {
-        let http = http_client::plain_builder().timeout(CALL_WAIT);
+        let http = http_client::plain_builder().timeout(CALL_TIMEOUT);
         Self {
             http: http.build().expect("a client"),
             gateways: vec![gateway.to_owned()],
@@ -135,13 +135,13 @@ impl Caller {
 
 /// Checks that each entity's events are consecutive.
 #[derive(Default)]
-pub(super) struct Order {
+pub(super) struct OrderChecker {
     /// Each entity's last call number and countdown.
     last: BTreeMap<String, (u64, u64)>,
     pub(super) count: usize,
 }
 
-impl Order {
+impl OrderChecker {
     pub(super) fn check(&mut self, event: &Value) {
         let number = |place: usize| event["data"][place].as_u64();
         let found = number(1).zip(number(0));

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::phone::{DemoSite, Phone};
 use super::{PASSWORD, TICKETS, buy};
 use crate::pages::shows;
-use crate::pages::ticketing::tickets::{address_transfer, pay_there};
+use crate::pages::ticketing::tickets::{address_transfer, pay_at_provider};
 use crate::support::{Grid, text};
 
 const ANN: &str = "ann@example.com";
@@ -77,7 +77,7 @@ async fn money_is_offered(site: &DemoSite, ann: &mut Phone<'_>, ben: &mut Phone<
     ann.fill("currency", "EUR").await;
     ann.fill("sum", "30").await;
     ann.tap("#go").await;
-    pay_there(&mut ann.page).await;
+    pay_at_provider(&mut ann.page).await;
     ann.reads("#balances", "30.00").await;
     for action in ["withdraw", "decline", "accept"] {
         let from = site.next_mail().await;

@@ -36,12 +36,12 @@ impl DemoSite {
         let program = chromium()?;
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let push_service = format!("http://{}", listener.local_addr().expect("bound"));
-        let (took, pushes) = mpsc::channel(PUSHES_MAX);
-        let take = async move |body: Bytes| match took.try_send(body) {
+        let (sender, pushes) = mpsc::channel(PUSHES_MAX);
+        let receive = async move |body: Bytes| match sender.try_send(body) {
             Ok(()) => StatusCode::CREATED,
             Err(_) => StatusCode::TOO_MANY_REQUESTS,
         };
-        tokio::spawn(axum::serve(listener, axum::Router::new().fallback(take)).into_future());
+        tokio::spawn(axum::serve(listener, axum::Router::new().fallback(receive)).into_future());
         let folder = tempfile::tempdir().expect("temporary directory");
         let config = folder.path().join("grid.toml");
         let settings = format!(
@@ -97,8 +97,8 @@ impl DemoSite {
             self.mails().await.iter().find_map(|mail| {
                 let mut words = text(&mail["text"]).split_whitespace();
                 let link = words.find(|word| word.starts_with("http") && word.contains(link_part));
-                let is_it = mail["to"] == to && mail["number"].as_u64() >= Some(from);
-                link.filter(|_| is_it).map(|link| Mail {
+                let is_match = mail["to"] == to && mail["number"].as_u64() >= Some(from);
+                link.filter(|_| is_match).map(|link| Mail {
                     subject: text(&mail["subject"]).to_owned(),
                     text: text(&mail["text"]).to_owned(),
                     link: link.to_owned(),
@@ -112,10 +112,11 @@ impl DemoSite {
     pub(crate) async fn code(&self, to: &str, from: u64) -> String {
         wait_for(&format!("a code for {to}"), async || {
             let mails = self.mails().await;
-            let is_it = |mail: &&Value| mail["to"] == to && mail["number"].as_u64() >= Some(from);
+            let is_match =
+                |mail: &&Value| mail["to"] == to && mail["number"].as_u64() >= Some(from);
             let mut words = mails
                 .iter()
-                .filter(is_it)
+                .filter(is_match)
                 .flat_map(|mail| text(&mail["text"]).split_whitespace());
             let code = words.find(|word| word.len() == 6 && word.parse::<u32>().is_ok());
             code.map(str::to_owned)
@@ -127,10 +128,13 @@ impl DemoSite {
     pub(crate) async fn push(&self, keys: &credentials::testing::Browser, path: &str) -> Value {
         let mut pushes = self.pushes.lock().await;
         loop {
-            let sealed = tokio::time::timeout(TIMEOUT, pushes.recv()).await;
-            let sealed = sealed.expect("a push in time").expect("the service runs");
-            let opened = keys.open(&sealed);
-            let push = opened.map(|bytes| serde_json::from_slice::<Value>(&bytes).expect("JSON"));
+            let encrypted = tokio::time::timeout(TIMEOUT, pushes.recv()).await;
+            let encrypted = encrypted
+                .expect("a push in time")
+                .expect("the service runs");
+            let decrypted = keys.open(&encrypted);
+            let push =
+                decrypted.map(|bytes| serde_json::from_slice::<Value>(&bytes).expect("JSON"));
             if let Some(push) = push.filter(|push| push["url"] == path) {
                 return push;
             }
@@ -165,8 +169,8 @@ impl Phone<'_> {
 
     /// Waits until the browser has navigated to `path`.
     pub(crate) async fn arrives_at(&mut self, path: &str) {
-        let is_there = format!("location.pathname === {path:?} && {IS_SHOWN}");
-        self.page.until(&is_there).await;
+        let has_arrived = format!("location.pathname === {path:?} && {IS_SHOWN}");
+        self.page.until(&has_arrived).await;
     }
 
     /// Replaces the tab with an empty one.
@@ -210,7 +214,7 @@ impl Phone<'_> {
     pub(crate) async fn step(&mut self, name: &str) {
         assert_usable(&mut self.page).await;
         let name = format!("people-{}-{name}.png", self.language);
-        self.page.picture(&name).await;
+        self.page.screenshot(&name).await;
     }
 
     /// Requests a code for a new account on the login page. Returns the lowest number that its email can have.
