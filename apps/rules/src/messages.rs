@@ -5,7 +5,9 @@
 //! [`Named`](crate::Named)), so new variants and fields can be added.
 
 use grid_core::{ApplyContext, PartitionMessage};
+use processing_unit::budget::messages as budget;
 pub(crate) use processing_unit::jobs::{JobClass, body_of};
+use processing_unit::webhook;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 use uuid::Uuid;
@@ -19,11 +21,9 @@ use crate::archive::ended::messages as ended;
 use crate::auctions::auction::messages as auction;
 use crate::auctions::reputation::messages as reputation;
 use crate::auctions::saleroom::messages as saleroom;
-use crate::budget::messages as budget;
 use crate::common::named::{Named, from_bytes};
 use crate::common::requests::ClientMessage;
 use crate::desk::messages as desk;
-use crate::desk::webhook;
 use crate::domain::message::{self, JobKind};
 use crate::domain::unread_messages::UnreadMessages;
 use crate::feature_level::LEVEL_REPAIRS;

@@ -4,13 +4,13 @@ use std::collections::VecDeque;
 use std::fmt::Write as _;
 use std::sync::Arc;
 
+use processing_unit::webhook::{Webhook, WebhookOutcome};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::request::{DeskRequest, RequestStatus};
 use crate::LEVEL_ACCESS;
-use crate::desk::webhook::{Webhook, WebhookOutcome};
 use crate::moment::Moment;
 
 /// How many webhooks a receiver keeps. Older ones are dropped, even if they were not sent.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use grid_core::relay::outbox::OutboxJob;
 use grid_core::{CodecError, FixedHashMap, PartitionMessage, Slot, SlotMap, Timestamp};
+use processing_unit::webhook::{Webhook, WebhookOutcome};
 use uuid::Uuid;
 
 use super::assignment::{Due, IndexedDesk};
@@ -14,7 +15,6 @@ use super::work::DeskWriter;
 use crate::common::deadlines::{Deadlines, scheduled_by};
 use crate::common::slots::{SlotState as _, SlotsView, bytes_in, ids_in};
 use crate::common::weight::{times, weigh};
-use crate::desk::webhook::{Webhook, WebhookOutcome};
 use crate::domain::Domain;
 use crate::domain::message::Command as _;
 use crate::domain::records::RecordPage;

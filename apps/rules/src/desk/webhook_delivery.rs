@@ -7,13 +7,14 @@
 
 use std::sync::Arc;
 
+use processing_unit::webhook::{Webhook, WebhookOutcome};
+
 use super::messages::{
     DeskReceivers, DeskRole, Done, Receiver, Rejection, SendAgain, SetReceivers,
 };
 use super::receivers::{ReceiverState, WebhookKind, body};
 use super::request::{DeskRequest, RequestStatus};
 use super::work::{DeskWriter, RETRY_DELAY_MS};
-use crate::desk::webhook::{Webhook, WebhookOutcome};
 use crate::ids::Actor;
 use crate::messages::{JobClass, Task, enqueue_job};
 

@@ -2,13 +2,13 @@
 
 use std::fmt;
 
+use processing_unit::budget::messages::BUDGET_BYTES_MAX;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
-use crate::budget::messages::BUDGET_BYTES_MAX;
 use crate::common::hex::Hex;
 use crate::domain::message::{self, ChangeKind, RecordKey};
 use crate::feature_level::{LEVEL_BUDGETS, LEVEL_ENDED, LEVEL_LEAN};
