@@ -28,14 +28,17 @@ fn sources(folder: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// The top-level folders with crates, from the top down. A crate may use its own folder and those after it.
-const LAYERS: [&str; 14] = [
+/// The folders with crates, from the top down. A crate belongs to the innermost one, and may use that and those after it.
+const LAYERS: [&str; 17] = [
     "benches",
+    "tests",
     "cli",
+    "apps",
+    "cli/platform",
+    "cli/shared",
+    "cli/huge-pages",
     "gateway",
     "data-pump",
-    "integrations",
-    "sim",
     "processing-unit",
     "grid",
     "web",
@@ -47,30 +50,39 @@ const LAYERS: [&str; 14] = [
 ];
 
 /// Crates that may use less than their layer allows, with the folders that they may use.
-const RESTRICTED: [(&str, &[&str]); 15] = [
-    // These two only talk to gateways, and build without consensus or a database driver.
+const RESTRICTED: [(&str, &[&str]); 18] = [
+    // These three only talk to gateways, and build without consensus or a database driver.
     (
         "benches",
-        &["cli/shared", "grid/core", "http-client", "client"],
+        &[
+            "apps/checks",
+            "cli/shared",
+            "grid/core",
+            "http-client",
+            "client",
+        ],
     ),
+    ("apps/checks", &["apps/rules", "cli/shared"]),
     ("cli/shared", &["processing-unit", "http-client"]),
     ("cli/huge-pages", &[]),
     ("apps/integrations/credentials", &[]),
     ("apps/integrations/pictures", &[]),
     ("apps/integrations/tickets", &["config"]),
     // File readers need the currencies and the limits of halls.
-    ("apps/integrations/sheets", &["processing-unit"]),
+    ("apps/integrations/sheets", &["apps/rules"]),
     (
         "apps/integrations/plans",
-        &["processing-unit", "apps/integrations/sheets"],
+        &["apps/rules", "apps/integrations/sheets"],
     ),
     (
         "processing-unit",
         &["grid/core", "processing-unit/deployed"],
     ),
+    ("apps/rules", &["grid/core", "processing-unit"]),
     ("processing-unit/deployed", &["grid/core"]),
     ("grid/core", &[]),
     ("web", &[]),
+    ("apps/web", &[]),
     ("config", &[]),
     // Users build these into their programs.
     ("client", &[]),
@@ -114,8 +126,9 @@ fn own_dependencies(folder: &str, section: &str) -> Vec<String> {
 #[test]
 fn crates_depend_only_downwards() {
     let layer = |folder: &str| {
-        let top = folder.split('/').next();
-        let found = LAYERS.iter().position(|layer| Some(*layer) == top);
+        let found = LAYERS
+            .iter()
+            .rposition(|layer| Path::new(folder).starts_with(layer));
         found.unwrap_or_else(|| panic!("{folder} is in no layer"))
     };
     for folder in crates() {
@@ -125,7 +138,7 @@ fn crates_depend_only_downwards() {
                 let is_restricted = section == "dependencies"
                     && restricted.is_some_and(|(_, allowed)| !allowed.contains(&used.as_str()));
                 // Only the binary embeds the pages, so that editing one recompiles nothing else.
-                let embeds_pages = used == "web" && folder != "cli";
+                let embeds_pages = used.ends_with("web") && folder != "cli";
                 assert!(
                     layer(&used) >= layer(&folder) && !is_restricted && !embeds_pages,
                     "{folder} may not depend on {used}"
@@ -133,14 +146,41 @@ fn crates_depend_only_downwards() {
             }
         }
     }
-    for folder in ["gateway", "data-pump"] {
-        let used = own_dependencies(folder, "dependencies");
-        for other in ["data-pump", "apps/integrations/outbox", "sim"] {
-            assert!(
-                !used.contains(&other.to_owned()),
-                "{folder} may not depend on {other}"
-            );
-        }
+    let of_gateway = own_dependencies("gateway", "dependencies");
+    assert!(
+        !of_gateway.iter().any(|used| used.starts_with("data-pump")),
+        "the gateway has no SQL and runs no jobs"
+    );
+}
+
+#[test]
+fn the_platform_only_build_has_none_of_the_applications_crates_or_libraries() {
+    let tree = |features: &str| {
+        let mut cargo = std::process::Command::new(env!("CARGO"));
+        cargo.args([
+            "tree",
+            "--frozen",
+            "--package=grid-cli",
+            "--edges=no-dev",
+            "--no-default-features",
+            features,
+        ]);
+        let output = cargo.current_dir(root()).output().expect("cargo runs");
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).expect("text")
+    };
+    let (platform, full) = (tree("--features="), tree("--features=apps"));
+    let folder = root().join("apps").display().to_string();
+    for name in [
+        &folder,
+        " argon2 v",
+        " calamine v",
+        " image v",
+        " krilla v",
+        " lettre v",
+        " phonenumber v",
+    ] {
+        assert!(full.contains(name) && !platform.contains(name), "{name}");
     }
 }
 
@@ -153,6 +193,7 @@ fn the_pure_crates_have_no_way_to_the_outside() {
         "deployed",
         "grid-core",
         "hashbrown",
+        "processing-unit",
         "rmp-serde",
         "rustc-hash",
         "schemars",
@@ -178,7 +219,12 @@ fn the_pure_crates_have_no_way_to_the_outside() {
         "std::thread",
         "f64",
     ];
-    for folder in ["grid/core", "processing-unit", "processing-unit/deployed"] {
+    for folder in [
+        "grid/core",
+        "processing-unit",
+        "processing-unit/deployed",
+        "apps/rules",
+    ] {
         for dependency in dependencies(folder, "dependencies") {
             assert!(
                 harmless.contains(&dependency.as_str()),
@@ -210,6 +256,7 @@ fn no_domain_knows_the_list_of_them() {
         "unit",
         "unit/admission",
         "unit/feed_key",
+        "unit/kind",
         "unit/messages",
         "unit/preparation",
         "archive/unpacked",
@@ -245,10 +292,10 @@ fn advisories_of(name: &str, version: &str) -> std::process::Output {
 fn a_dependency_with_a_known_fault_is_found() {
     let found = advisories_of("tracing-subscriber", "0.3.19");
     assert_eq!(found.status.code(), Some(1), "{found:?}");
-    let said = String::from_utf8_lossy(&found.stderr);
-    assert!(said.contains("RUSTSEC-2025-0055"), "{said}");
-    let mended = advisories_of("tracing-subscriber", "0.3.20");
-    assert!(mended.status.success(), "{mended:?}");
+    let errors = String::from_utf8_lossy(&found.stderr);
+    assert!(errors.contains("RUSTSEC-2025-0055"), "{errors}");
+    let fixed = advisories_of("tracing-subscriber", "0.3.20");
+    assert!(fixed.status.success(), "{fixed:?}");
 }
 
 #[test]
@@ -311,8 +358,8 @@ fn tests_that_the_documents_name_exist() {
     let own = [
         "grid",
         "cli",
-        "sim",
-        "integrations",
+        "tests",
+        "apps",
         "gateway",
         "data-pump",
         "processing-unit",
@@ -335,8 +382,10 @@ fn tests_that_the_documents_name_exist() {
 /// The gateway cannot depend on `web`, so each has its own rule for which files are pages.
 #[test]
 fn the_embedded_pages_are_those_that_the_gateway_reads_from_their_folder() {
-    let read = gateway::WebFiles::read(&root().join("web")).expect("the pages");
-    assert_eq!(gateway::WebFiles::embedded(web::FILES), read);
+    for (folder, files) in [("web", web::FILES), ("apps/web", app_web::FILES)] {
+        let read = gateway::WebFiles::read(&root().join(folder)).expect("the pages");
+        assert_eq!(gateway::WebFiles::embedded(files), read);
+    }
 }
 
 /// The most files of one crate that may import each other in a circle.

@@ -70,7 +70,6 @@ macro_rules! messages {
             Notice: message::Notice { $($($Message($Notice),)*)* }
 
             /// The current state of an object: one row in SQL, which a newer record with the same key replaces.
-            #[expect(clippy::large_enum_variant, reason = "records live only until they are written")]
             Record: message::Record { $($($Kind($Record),)*)* }
         }
 
