@@ -3,8 +3,7 @@
 use app_rules::auctions::saleroom::Change as SaleChange;
 use app_rules::domains::DomainChange;
 use app_rules::{Change, Named};
-
-use super::Entry;
+use cli_platform::replay::Entry;
 
 /// `None` unless the change belongs to a sale with lots.
 pub(crate) fn of_sale(change: &Change) -> Option<&SaleChange> {
@@ -18,7 +17,7 @@ pub(crate) fn of_sale(change: &Change) -> Option<&SaleChange> {
 }
 
 /// Keeps the changes that concern this lot or the whole sale. Returns whether this entry lists the lot.
-pub(super) fn narrow_to(entry: &mut Entry, lot: u32) -> bool {
+pub(super) fn narrow_to(entry: &mut Entry<Change>, lot: u32) -> bool {
     let mut is_listed = false;
     entry.changes.retain(|(_, change)| match of_sale(change) {
         Some(SaleChange::Set(_) | SaleChange::Changed(_) | SaleChange::Paddle(_)) => true,

@@ -22,7 +22,7 @@ mod wire;
 use app_api::MissingCreation;
 use app_rules::{Change, UserId};
 use cli_platform::commands::sql::replay::{self, Format, ReplayArgs};
-use cli_platform::replay::{Entry as AnyEntry, Renderer};
+use cli_platform::replay::{Entry, Renderer};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 
@@ -30,8 +30,6 @@ pub(crate) use lot::of_sale;
 use picture::Picture;
 pub(crate) use text::{Text, alias_of};
 use wire::Wire;
-
-type Entry = AnyEntry<Change>;
 
 pub(crate) async fn run(context: &Context, args: &ReplayArgs) -> anyhow::Result<()> {
     let renderer = |format, out| -> Box<dyn Renderer> {
@@ -71,7 +69,7 @@ struct Adapter {
 }
 
 impl Renderer for Adapter {
-    fn entry(&mut self, entry: &AnyEntry, is_shown: bool) -> anyhow::Result<()> {
+    fn entry(&mut self, entry: &Entry, is_shown: bool) -> anyhow::Result<()> {
         let changes = entry.changes.iter();
         let changes =
             changes.filter_map(|(seq, change)| Some((*seq, change.downcast::<Change>()?.clone())));

@@ -12,11 +12,11 @@ mod event;
 use std::io::Write;
 
 use app_rules::Change;
+use cli_platform::replay::{Entry, Renderer};
 use cli_shared::failure::Failure;
 use cli_shared::svg::{Anchor, FAINT_INK, INK, Svg};
 
 use super::lot::of_sale;
-use super::{Entry, Renderer};
 use auction::AuctionPicture;
 use event::EventPicture;
 
@@ -46,7 +46,7 @@ impl<W: Write> Picture<W> {
 }
 
 impl<W: Write> Renderer<Change> for Picture<W> {
-    fn entry(&mut self, entry: &Entry, is_shown: bool) -> anyhow::Result<()> {
+    fn entry(&mut self, entry: &Entry<Change>, is_shown: bool) -> anyhow::Result<()> {
         use app_rules::auctions::auction::Change as AuctionChange;
         use app_rules::ticketing::box_office::Change as EventChange;
 
@@ -102,7 +102,7 @@ mod tests {
     use super::*;
     use crate::replay::sample;
 
-    fn drawn(history: &[Entry], is_private: bool) -> String {
+    fn drawn(history: &[Entry<Change>], is_private: bool) -> String {
         let mut picture = Picture::new(is_private, Vec::new());
         for entry in history {
             picture.entry(entry, true).expect("a valid entry");

@@ -9,10 +9,9 @@ use app_rules::ticketing::box_office::{
     self, NewEvent, ReleaseReason, Row, RowSeats, SeatUse, Section, SoldSeat, TicketEnd,
 };
 use app_rules::{AuctionId, BidId, Change, Currency, EventId, HoldId, ItemId, TicketId, UserId};
+use cli_platform::replay::Entry;
 use grid_core::{PartitionId, Timestamp};
 use uuid::Uuid;
-
-use super::Entry;
 
 /// 2026-01-31 19:00:00 UTC
 pub(super) const START_MS: u64 = 1_769_886_000_000;
@@ -26,7 +25,7 @@ fn euro() -> Currency {
     Currency::from_code("EUR").expect("known")
 }
 
-fn entry(index: u64, at_ms: u64, changes: Vec<Change>) -> Entry {
+fn entry(index: u64, at_ms: u64, changes: Vec<Change>) -> Entry<Change> {
     Entry {
         partition: PartitionId(3),
         index,
@@ -53,7 +52,7 @@ fn bid(number: u128, alias: u32, amount: i64, bids: u32) -> Change {
 }
 
 /// An hour's auction with eight bids, one of them withdrawn, and a close that is extended twice.
-pub(super) fn auction() -> Vec<Entry> {
+pub(super) fn auction() -> Vec<Entry<Change>> {
     let auction_id = AuctionId(id(3));
     let start_time = Timestamp::from_millis(START_MS);
     let end_ms = 60 * MINUTE_MS;
@@ -193,7 +192,7 @@ fn sold(hold: u128, seats: &[u32]) -> Change {
 }
 
 /// A hall of 45 seats, of which some are sold, some are released and some stay held.
-pub(super) fn event() -> Vec<Entry> {
+pub(super) fn event() -> Vec<Entry<Change>> {
     let rows = |names: &[&str], seats: u32| {
         names
             .iter()
@@ -261,7 +260,7 @@ pub(super) fn event() -> Vec<Entry> {
 }
 
 /// Like [`event`], after which seats are added and held back, and two sold seats are removed.
-pub(super) fn edited_event() -> Vec<Entry> {
+pub(super) fn edited_event() -> Vec<Entry<Change>> {
     use box_office::Change as C;
 
     let mut history = event();

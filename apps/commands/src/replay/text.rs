@@ -11,10 +11,10 @@ use std::io::Write;
 
 use app_rules::auctions::saleroom::{self, SaleStage};
 use app_rules::{Change, Named};
+use cli_platform::replay::{Entry, Renderer};
 use cli_shared::output::plain;
 
 use super::lot::of_sale;
-use super::{Entry, Renderer};
 use auction::AuctionText;
 pub(crate) use auction::alias_of;
 pub(super) use auction::count;
@@ -59,7 +59,7 @@ impl<W: Write> Text<W> {
 
     fn sale_line(
         &mut self,
-        entry: &Entry,
+        entry: &Entry<Change>,
         sale_change: &saleroom::Change,
     ) -> anyhow::Result<Option<String>> {
         match (sale_change, &mut self.entity) {
@@ -78,7 +78,7 @@ impl<W: Write> Text<W> {
         }
     }
 
-    fn line(&mut self, entry: &Entry, change: &Change) -> anyhow::Result<Option<String>> {
+    fn line(&mut self, entry: &Entry<Change>, change: &Change) -> anyhow::Result<Option<String>> {
         use app_rules::auctions::auction::Change as AuctionChange;
         use app_rules::ticketing::box_office::Change as EventChange;
 
@@ -114,7 +114,7 @@ impl<W: Write> Text<W> {
 }
 
 impl<W: Write> Renderer<Change> for Text<W> {
-    fn entry(&mut self, entry: &Entry, is_shown: bool) -> anyhow::Result<()> {
+    fn entry(&mut self, entry: &Entry<Change>, is_shown: bool) -> anyhow::Result<()> {
         for (_, change) in &entry.changes {
             let line = self.line(entry, change)?;
             if let Some(line) = line.filter(|_| is_shown) {
@@ -149,7 +149,7 @@ mod tests {
     use super::*;
     use crate::replay::sample;
 
-    fn rendered(history: &[Entry], is_private: bool) -> String {
+    fn rendered(history: &[Entry<Change>], is_private: bool) -> String {
         let mut text = Text::new(is_private, Vec::new());
         for entry in history {
             text.entry(entry, true).expect("written");

@@ -4,8 +4,7 @@ use std::io::Write;
 
 use app_api::EventReplay;
 use app_rules::{Change, UserId};
-
-use super::{Entry, Renderer};
+use cli_platform::replay::{Entry, Renderer};
 
 /// Writes messages to `out`.
 pub(crate) struct Wire<W> {
@@ -26,7 +25,7 @@ impl<W: Write> Wire<W> {
 }
 
 impl<W: Write> Renderer<Change> for Wire<W> {
-    fn entry(&mut self, entry: &Entry, is_shown: bool) -> anyhow::Result<()> {
+    fn entry(&mut self, entry: &Entry<Change>, is_shown: bool) -> anyhow::Result<()> {
         let changes = entry.changes.iter().map(|(seq, change)| (*seq, change));
         let place = (entry.partition, entry.index);
         let messages = self.replay.entry(place, entry.at, changes)?;
