@@ -26,8 +26,8 @@ use crate::api::Api;
 use crate::data_dir::DataDir;
 use crate::failure::Failure;
 use crate::harness::fault::{kill_and_await_recovery, leader_of};
+use crate::harness::sequence::Sequence;
 use crate::output::{Output, grouped, table};
-use crate::sequence::Sequence;
 use receiver::Receiver;
 
 /// How long the desk may take to become stable.

@@ -11,9 +11,9 @@ use crate::failure::Failure;
 use crate::harness::fault::Fault;
 use crate::harness::pace::{Pace, StopSignal};
 use crate::harness::recorder::Recorder;
+use crate::harness::sequence::Sequence;
 use crate::harness::session::{GatewayAddresses, Session};
 use crate::output::Output;
-use crate::sequence::Sequence;
 
 /// The most concurrent connection attempts.
 pub(crate) const CONNECTING_MAX: usize = 64;

@@ -21,10 +21,10 @@ use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
 
 use super::Provider;
+use crate::harness::sequence::Sequence;
 use crate::harness::session::GatewayAddresses;
 use crate::harness::wire::BestReply;
 use crate::output::Output;
-use crate::sequence::Sequence;
 
 /// The most concurrent requests to payment pages. The process's file descriptors are needed for the buyers' connections.
 const PAYING_AT_A_TIME: usize = 8;

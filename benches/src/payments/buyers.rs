@@ -16,7 +16,7 @@ use uuid::Uuid;
 use super::top_up;
 use crate::api::{Api, Money};
 use crate::failure::Failure;
-use crate::sequence::Sequence;
+use crate::harness::sequence::Sequence;
 
 /// The capacity of the queue; further buyers just pay.
 const WAITING_MAX: usize = 1_000;

@@ -26,10 +26,10 @@ use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
 
 use crate::api::Api;
+use crate::harness::sequence::Sequence;
 use crate::harness::session::GatewayAddresses;
 use crate::output::{Output, grouped, table};
 use crate::payments::top_up;
-use crate::sequence::Sequence;
 
 /// Each account's initial balance, in cents.
 const ACCOUNT_MINOR: i64 = 1_000_000;

@@ -19,9 +19,9 @@ use crate::failure::Failure;
 use crate::harness::database::Database;
 use crate::harness::fault::kill_node;
 use crate::harness::recorder::Recorder;
+use crate::harness::sequence::Sequence;
 use crate::output::table;
 use crate::rolling::{RESTART_WAIT, await_healthy, await_restarted, millis};
-use crate::sequence::Sequence;
 use crate::view::{ClusterView, Fence, NodeId};
 use crate::writers::Writers;
 

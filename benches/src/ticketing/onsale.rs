@@ -17,12 +17,12 @@ use uuid::Uuid;
 use crate::harness::pace::Pace;
 use crate::harness::plan::{Plan, START_PAUSE};
 use crate::harness::recorder::{Kind, Recorder};
+use crate::harness::sequence::Sequence;
 use crate::harness::session::{Outcome, Session};
 use crate::harness::wire::{AnyReply, BestReply, HoldReply, TicketsReply};
 use crate::output::Output;
 use crate::payments::{self, Buyers};
 use crate::seat_map::SeatMap;
-use crate::sequence::Sequence;
 use crate::ticketing::ledger::{AcknowledgedWrites, Ledger, Sold};
 use crate::ticketing::venue::{rows, seat_indexes};
 

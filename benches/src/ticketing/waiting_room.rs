@@ -27,8 +27,8 @@ use crate::api::Api;
 use crate::draw::{self, Room};
 use crate::harness::fault::Fault;
 use crate::harness::http_pool::HttpPool;
+use crate::harness::sequence::Sequence;
 use crate::output::Output;
-use crate::sequence::Sequence;
 
 /// The most concurrent buyers; further admitted users wait.
 const BUYING_MAX: usize = 2_000;

@@ -20,7 +20,6 @@ pub mod private_file;
 pub mod programs;
 pub mod quick_build;
 pub mod rolling;
-pub mod sequence;
 pub mod svg;
 pub mod token;
 pub mod value_axis;

@@ -139,7 +139,8 @@ fn split(range: Range, raw: &Bytes) -> Result<Vec<LoggedEntry>, BlockError> {
     let mut entries = Vec::new();
     for index in range.first_index..=range.last_index {
         let cut_off = BlockError::Damaged("its entries are cut off");
-        let Some(number) = take_varint(&mut rest) else {
+        let Some(number) = take_varint(&mut rest).and_then(|number| u32::try_from(number).ok())
+        else {
             return Err(cut_off);
         };
         let payload = match number.checked_sub(1) {

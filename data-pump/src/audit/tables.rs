@@ -4,7 +4,8 @@ use sqlx::postgres::{PgRow, PgTypeInfo, PgValueRef, Postgres};
 use sqlx::{FromRow, PgConnection, Row};
 
 use super::block::Block;
-use super::key::AuditPublicKey;
+use super::hash::Hash;
+use super::key::{AuditPublicKey, Signature};
 use super::statement::{SignedRoot, Statement};
 
 /// Page size for blocks. A page is at most a few megabytes, unless entries have very many changes.
@@ -71,14 +72,19 @@ pub(crate) async fn blocks_after(
 pub(crate) type StoredRoot = (i64, i64, Option<SignedRoot>);
 
 fn read_root(row: &PgRow) -> sqlx::Result<StoredRoot> {
-    let signed = || {
-        Some(SignedRoot {
-            statement: Statement::from_row(row).ok()?,
-            public_key: AuditPublicKey::from_slice(row.try_get("public_key").ok()?)?,
-            signature: row.try_get("signature").ok()?,
-        })
+    let length = |column| row.try_get::<&[u8], _>(column).map(<[u8]>::len);
+    let hashes = [length("root")?, length("chain")?, length("previous")?];
+    let lengths_fit =
+        hashes == [size_of::<Hash>(); 3] && length("signature")? == size_of::<Signature>();
+    let signed = match AuditPublicKey::from_slice(row.try_get("public_key")?) {
+        Some(public_key) if lengths_fit => Some(SignedRoot {
+            statement: Statement::from_row(row)?,
+            public_key,
+            signature: row.try_get("signature")?,
+        }),
+        _ => None,
     };
-    Ok((row.try_get("number")?, row.try_get("last_block")?, signed()))
+    Ok((row.try_get("number")?, row.try_get("last_block")?, signed))
 }
 
 const ROOT_COLUMNS: &str = "grid_id, partition, number, first_leaf, leaves, first_block, last_block, \

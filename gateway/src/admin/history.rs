@@ -49,7 +49,12 @@ pub(super) async fn history(shared: SharedState, Path(id): Path<String>, uri: Ur
     };
     let (grid, partition) = (&shared.grid, shared.grid.layout.partition_of(id));
     let upto = match is_of_unit {
-        true => grid.position(partition, Read::Linearizable, grid.deadline()),
+        true => {
+            shared
+                .hub
+                .source
+                .position(&shared.hub, partition, Read::Linearizable, grid.deadline())
+        }
         false => shared.app.history_end(id),
     };
     let upto = upto.await?;

@@ -12,7 +12,7 @@ use uuid::Uuid;
 use super::model::AcceptedBid;
 use crate::api::{Api, Money};
 use crate::auctions::lots::{Bidder, STEP_MINOR, Sale, euros};
-use crate::sequence::Sequence;
+use crate::harness::sequence::Sequence;
 
 /// A bidder's initial wallet balance, in cents.
 pub(super) const WALLET_MINOR: u64 = 10_000_000;

@@ -18,7 +18,7 @@ use uuid::Uuid;
 use super::model::{Action, GRACE_MS, Receipt, lead_of};
 use crate::api::random_uuid;
 use crate::auctions::lots::{Bidder, LotState, STEP_MINOR, Sale, billing_party, euros};
-use crate::sequence::Sequence;
+use crate::harness::sequence::Sequence;
 
 /// The number of online bidders. They bid in turn, so that no connection is closed as idle.
 const BIDDERS: usize = 6;

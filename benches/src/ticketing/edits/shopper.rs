@@ -11,9 +11,9 @@ use uuid::Uuid;
 use super::hall::{BALCONY, PARTY_MAX, label, picked};
 use super::page::Page;
 use crate::auctions::lots::euros;
+use crate::harness::sequence::Sequence;
 use crate::harness::wire::HoldReply;
 use crate::payments::submit_payment_page;
-use crate::sequence::Sequence;
 
 /// The most concurrent requests to payment pages. The process's file descriptors are needed for the pages' sockets.
 const PAYING_AT_A_TIME: usize = 8;

@@ -21,8 +21,8 @@ use uuid::Uuid;
 use super::hall::EventVersion;
 use super::page::{Page, Site};
 use super::shopper::{Purchase, SandboxClient, Shopper};
+use crate::harness::sequence::Sequence;
 use crate::output::Output;
-use crate::sequence::Sequence;
 
 /// How long the visitors may take to load the page, and to finish after the last edit.
 pub(super) const VISITOR_TIMEOUT: Duration = Duration::from_secs(240);

@@ -14,6 +14,8 @@ use tracing_subscriber::{EnvFilter, Layer, fmt};
 use crate::cli::Command;
 use crate::security::audit_log;
 
+pub(super) const CONSENSUS_LIBRARY: &str = "openraft";
+
 /// Installs the logger. Nodes and gateways default to level `info`, and other commands to `warn`.
 pub(crate) fn init(command: &Command) {
     let default = if command.serves() {

@@ -80,7 +80,7 @@ impl<S: Subscriber> Layer<S> for Collector {
 /// Leaves out the consensus library, which logs every missed heartbeat. The doctor's findings describe those faults.
 pub(crate) fn layer<S: Subscriber + for<'a> LookupSpan<'a>>() -> impl Layer<S> {
     let wanted = Targets::new().with_default(LevelFilter::WARN);
-    Collector.with_filter(wanted.with_target("openraft", LevelFilter::OFF))
+    Collector.with_filter(wanted.with_target(super::logging::CONSENSUS_LIBRARY, LevelFilter::OFF))
 }
 
 /// The lines since the previous call.
