@@ -14,8 +14,6 @@ use tracing_subscriber::{EnvFilter, Layer, fmt};
 use crate::cli::Command;
 use crate::security::audit_log;
 
-pub(super) const CONSENSUS_LIBRARY: &str = "openraft";
-
 /// Installs the logger. Nodes and gateways default to level `info`, and other commands to `warn`.
 pub(crate) fn init(command: &Command) {
     let default = if command.serves() {
@@ -27,7 +25,7 @@ pub(crate) fn init(command: &Command) {
     tracing_subscriber::registry()
         .with(lines(command.logs_json(), io::stderr).with_filter(filter))
         .with(audit_log::layer())
-        .with(super::recent_errors::layer())
+        .with(super::recent_errors::layer("openraft"))
         .init();
 }
 

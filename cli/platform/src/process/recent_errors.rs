@@ -78,9 +78,11 @@ impl<S: Subscriber> Layer<S> for Collector {
 }
 
 /// Leaves out the consensus library, which logs every missed heartbeat. The doctor's findings describe those faults.
-pub(crate) fn layer<S: Subscriber + for<'a> LookupSpan<'a>>() -> impl Layer<S> {
+pub(crate) fn layer<S: Subscriber + for<'a> LookupSpan<'a>>(
+    consensus_library: &str,
+) -> impl Layer<S> {
     let wanted = Targets::new().with_default(LevelFilter::WARN);
-    Collector.with_filter(wanted.with_target(super::logging::CONSENSUS_LIBRARY, LevelFilter::OFF))
+    Collector.with_filter(wanted.with_target(consensus_library, LevelFilter::OFF))
 }
 
 /// The lines since the previous call.
