@@ -260,7 +260,7 @@ fn no_domain_knows_the_list_of_them() {
         "unit/messages",
         "unit/preparation",
         "archive/unpacked",
-        "archive/inquiry",
+        "archive/pump_api",
         "payments/provider_events",
     ];
     let above = above.map(|name| folder.join(format!("{name}.rs")));

@@ -89,7 +89,8 @@ fn run(global: GlobalArgs, command: LoadCommand) -> anyhow::Result<()> {
         .worker_threads(command.threads())
         .enable_all()
         .build()?;
-    let outcome = runtime.block_on(commands::run(&Context::for_existing_grid(global), command));
+    let context = Context::for_existing_grid(global);
+    let outcome = runtime.block_on(commands::run(&context, command));
     // A blocking task, such as a read of standard input, must not delay the exit.
     runtime.shutdown_background();
     outcome

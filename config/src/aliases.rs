@@ -56,9 +56,9 @@ impl Alias {
 }
 
 /// A source of settings whose sections are renamed to their fields.
-pub(crate) struct Translated<P>(pub(crate) P);
+pub(crate) struct WithAliases<P>(pub(crate) P);
 
-impl<P: Provider> Provider for Translated<P> {
+impl<P: Provider> Provider for WithAliases<P> {
     fn metadata(&self) -> Metadata {
         self.0.metadata()
     }
@@ -80,7 +80,7 @@ impl<P: Provider> Provider for Translated<P> {
 
 /// The key of a field, such as `signals.allowed`, as the operator wrote it. `is_written` looks a key up in the untranslated
 /// sources.
-pub(crate) fn as_written(key: &str, is_written: impl Fn(&str) -> bool) -> String {
+pub(crate) fn key_as_configured(key: &str, is_written: impl Fn(&str) -> bool) -> String {
     let documented = ALIASES.iter().find_map(|alias| {
         let rest = key.strip_prefix(&alias.path(alias.field))?;
         Some(alias.path(alias.documented) + rest)

@@ -120,7 +120,7 @@ impl Default for BrandingSettings {
 impl BrandingSettings {
     /// The colour for the dark theme, if the operator has set a colour.
     #[must_use]
-    pub fn dark_screens_colour(&self) -> Option<Colour> {
+    pub fn dark_theme_colour(&self) -> Option<Colour> {
         self.colour_in_dark.or(self.colour.map(Colour::lightened))
     }
 

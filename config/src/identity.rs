@@ -385,7 +385,7 @@ impl IdentitySettings {
 
     /// The email address that delivers a text message to a phone number in E.164 form.
     #[must_use]
-    pub fn address_of_phone(&self, number: &str) -> Option<String> {
+    pub fn sms_email_address(&self, number: &str) -> Option<String> {
         let pattern = self.phone_mail.as_ref()?;
         Some(pattern.replace(PHONE, number.trim_start_matches('+')))
     }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use figment::Figment;
 use figment::providers::{Env, Format, Serialized, Toml};
 
-use crate::aliases::{Translated, as_written};
+use crate::aliases::{WithAliases, key_as_configured};
 use crate::settings::Settings;
 
 /// `SPACEGRID_CLUSTER__PARTITIONS=32` sets `cluster.partitions`.
@@ -71,9 +71,9 @@ pub fn is_set(file: Option<&Path>, key: &str) -> bool {
 
 fn with_sources(mut figment: Figment, file: Option<&Path>) -> Figment {
     if let Some(path) = file {
-        figment = figment.merge(Translated(Toml::file_exact(path)));
+        figment = figment.merge(WithAliases(Toml::file_exact(path)));
     }
-    figment.merge(Translated(environment()))
+    figment.merge(WithAliases(environment()))
 }
 
 fn environment() -> Env {
@@ -84,7 +84,7 @@ fn environment() -> Env {
 
 /// The key by which an error names a setting: the one that the operator used.
 fn written_key(file: Option<&Path>, key: &str) -> String {
-    as_written(key, |key| {
+    key_as_configured(key, |key| {
         Figment::from(environment()).contains(key)
             || file.is_some_and(|path| Figment::from(Toml::file_exact(path)).contains(key))
     })

@@ -15,7 +15,7 @@ use uuid::Uuid;
 
 use crate::projections::changes::ChangeRow;
 use crate::projections::rows::{Refill, Rows};
-use crate::projections::values::PlacedChange;
+use crate::projections::values::LoggedChange;
 use crate::reports::catalogue::{PLATFORM_REPORTS, Report};
 
 /// A file's name without `.sql`, and its text.
@@ -57,10 +57,10 @@ pub trait Application: Debug + Send + Sync {
     /// An entity's changes are written in order.
     fn kind_and_entity(&self, change: &dyn AnyChange) -> (&'static str, Uuid);
 
-    fn change_row(&self, placed: &PlacedChange<'_>) -> ChangeRow;
+    fn change_row(&self, placed: &LoggedChange<'_>) -> ChangeRow;
 
     /// Planning a run of changes in several parts must have the same effect as planning it whole.
-    fn plan(&self, changes: &[PlacedChange<'_>]) -> Box<dyn Rows>;
+    fn plan(&self, changes: &[LoggedChange<'_>]) -> Box<dyn Rows>;
 
     fn refill(&self, state: Box<dyn Partition>) -> Box<dyn Refill>;
 

@@ -10,7 +10,7 @@
 //! read from one database snapshot. They are streamed, because a history may not fit in memory. The query scans, in primary key
 //! order, only the range of the partition's log that covers the entity's lifetime.
 //!
-//! Invariant: the history has each of the grid's changes once, in order, up to the checkpoint that [`StoredHistory::reach`]
+//! Invariant: the history has each of the grid's changes once, in order, up to the checkpoint that [`StoredHistory::extent`]
 //! returns. The only difference is that a NUL character, which PostgreSQL cannot store, is returned as U+FFFD.
 //!
 //! This module never writes. It does not reconstruct the messages that clients received: that is the gateway's job.
@@ -27,7 +27,7 @@ use uuid::Uuid;
 
 use crate::columns::index_of;
 use crate::database::{connect_as, explain, has_table};
-use crate::projections::values::PlacedChange;
+use crate::projections::values::LoggedChange;
 
 /// All queries share one read-only snapshot. JIT is off, because compiling would take longer than most of the queries.
 const SESSION: &str = "SET jit = off; BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY";
@@ -55,7 +55,7 @@ pub enum HistoryError {
 
 /// The checkpoint up to which a stored history is complete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct HistoryReach {
+pub struct HistoryExtent {
     /// The grid that wrote the history.
     pub grid_id: Uuid,
     pub partition: PartitionId,
@@ -80,7 +80,7 @@ pub struct StoredChange<C> {
 pub struct StoredHistory {
     connection: PgConnection,
     entity: Uuid,
-    reach: HistoryReach,
+    extent: HistoryExtent,
     /// The first and last log index that may have changes of the entity.
     index_range: (i64, i64),
     is_of_unit: bool,
@@ -114,8 +114,8 @@ impl FromRow<'_, PgRow> for EncodedChange {
 
 impl EncodedChange {
     /// Gives the decoded `change` this row's log position.
-    pub fn placed<'a>(&self, change: &'a dyn AnyChange) -> PlacedChange<'a> {
-        PlacedChange {
+    pub fn placed<'a>(&self, change: &'a dyn AnyChange) -> LoggedChange<'a> {
+        LoggedChange {
             log_index: self.index,
             seq: self.seq,
             at: self.at,
@@ -135,7 +135,7 @@ impl StoredHistory {
         Self {
             connection,
             entity,
-            reach: HistoryReach {
+            extent: HistoryExtent {
                 grid_id,
                 partition: PartitionId(u32::try_from(partition).unwrap_or(0)),
                 upto_index: index_of(applied_index),
@@ -170,8 +170,8 @@ impl StoredHistory {
 
     /// The checkpoint up to which this history is complete.
     #[must_use]
-    pub fn reach(&self) -> HistoryReach {
-        self.reach
+    pub fn extent(&self) -> HistoryExtent {
+        self.extent
     }
 
     /// Calls `visit` with each change in log order, until `visit` breaks.
@@ -193,13 +193,13 @@ impl StoredHistory {
              ) AS of_entity ORDER BY log_index, seq",
         )))
         .bind(self.entity)
-        .bind(i32::try_from(self.reach.partition.0).unwrap_or(i32::MAX))
+        .bind(i32::try_from(self.extent.partition.0).unwrap_or(i32::MAX))
         .bind(self.index_range.0)
         .bind(self.index_range.1)
         .fetch(&mut self.connection);
         while let Some(row) = rows.try_next().await? {
             let change = decode(&row.change).map_err(|source| HistoryError::Unreadable {
-                place: format!("{}:{}:{}", self.reach.partition, row.index, row.seq),
+                place: format!("{}:{}:{}", self.extent.partition, row.index, row.seq),
                 source,
             })?;
             let change = StoredChange {

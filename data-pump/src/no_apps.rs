@@ -15,9 +15,9 @@ use crate::application::{Application, Schema};
 use crate::columns::log_index;
 use crate::projections::changes::{self, ChangeRow};
 use crate::projections::records::{self, RecordRow, RecordRows};
-use crate::projections::rows::{Applied, Refill, RefillBatch, Rows};
+use crate::projections::rows::{BatchOutcome, Refill, RefillBatch, Rows};
 use crate::projections::statement_builder::InsertMode;
-use crate::projections::values::{PlacedChange, json, version};
+use crate::projections::values::{LoggedChange, json, version};
 use crate::sql_files;
 
 const REVERT_ROWS_MAX: usize = 500;
@@ -46,17 +46,17 @@ impl Application for NoApps {
     }
 
     fn kind_and_entity(&self, change: &dyn AnyChange) -> (&'static str, Uuid) {
-        let Change::Domain(Named(change)) = typed(change);
+        let Change::Domain(Named(change)) = downcast(change);
         let kind = change.kind();
         (kind.name, kind.entity)
     }
 
-    fn change_row(&self, placed: &PlacedChange<'_>) -> ChangeRow {
-        let payload = json(typed(placed.change));
+    fn change_row(&self, placed: &LoggedChange<'_>) -> ChangeRow {
+        let payload = json(downcast(placed.change));
         ChangeRow::new(placed, self.kind_and_entity(placed.change), payload)
     }
 
-    fn plan(&self, changes: &[PlacedChange<'_>]) -> Box<dyn Rows> {
+    fn plan(&self, changes: &[LoggedChange<'_>]) -> Box<dyn Rows> {
         let mut rows = PlatformRows::default();
         for placed in changes {
             rows.changes.push(self.change_row(placed));
@@ -103,7 +103,7 @@ impl Application for NoApps {
     }
 }
 
-fn typed(change: &dyn AnyChange) -> &Change {
+fn downcast(change: &dyn AnyChange) -> &Change {
     change.downcast().expect("a change of the platform")
 }
 
@@ -135,9 +135,9 @@ impl Rows for PlatformRows {
         connection: &'a mut PgConnection,
         partition: i32,
         mode: InsertMode,
-    ) -> BoxFuture<'a, sqlx::Result<Applied>> {
+    ) -> BoxFuture<'a, sqlx::Result<BatchOutcome>> {
         Box::pin(async move {
-            let mut applied = Applied::default();
+            let mut applied = BatchOutcome::default();
             applied.rows += changes::write(connection, partition, &self.changes, mode).await?;
             applied.rows += records::write(connection, partition, &self.records).await?;
             Ok(applied)

@@ -15,7 +15,7 @@ use sqlx::{Connection, PgConnection};
 
 use crate::application::Application;
 use crate::database::{
-    DatabaseError, SERVER_MAJOR_MIN, Verdict, connect_as, execute, explain, has_table, judge,
+    DatabaseError, ErrorAction, SERVER_MAJOR_MIN, classify, connect_as, execute, explain, has_table,
 };
 use crate::reports::{LOCK_VIEWS, RoleState, ensure_role, grant_views, install_views};
 pub use migrations::migrator;
@@ -60,7 +60,7 @@ impl SchemaError {
     pub fn is_retryable(&self) -> bool {
         match self {
             Self::Database(_) => true,
-            Self::Unfinished(error, _) => judge(error) == Verdict::Retry,
+            Self::Unfinished(error, _) => classify(error) == ErrorAction::Retry,
             Self::Migration(_) | Self::OtherKind { .. } | Self::TooOld { .. } => false,
         }
     }

@@ -21,7 +21,7 @@ pub type DatabaseError = sqlx::Error;
 read_by_name! {
     /// A row of `records`: an entity's current state.
     #[derive(Clone, Debug, PartialEq, Eq)]
-    pub struct WrittenRecord {
+    pub struct SqlRecord {
         pub kind: String,
         pub entity: Uuid,
         pub part: String,
@@ -31,9 +31,8 @@ read_by_name! {
 }
 
 read_by_name! {
-    /// A partition's checkpoint in the database.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-    pub struct WrittenCheckpoint {
+    pub struct SqlCheckpoint {
         pub partition: i32,
         /// Every change up to this log index is in the database.
         pub applied_index: i64,
@@ -145,7 +144,7 @@ impl Verifier {
     /// # Errors
     /// The database is unreachable. Retry.
     #[async_recursion]
-    pub async fn checkpoints(&mut self) -> Result<Vec<WrittenCheckpoint>, sqlx::Error> {
+    pub async fn checkpoints(&mut self) -> Result<Vec<SqlCheckpoint>, sqlx::Error> {
         sqlx::query_as(
             "SELECT partition, applied_index, epoch FROM pump_checkpoint ORDER BY partition",
         )
@@ -158,7 +157,7 @@ impl Verifier {
     /// # Errors
     /// As [`Self::checkpoints`]. Also fails if the tables do not exist yet.
     #[async_recursion]
-    pub async fn written(&mut self, grid_id: Uuid) -> Result<Vec<(i32, i64)>, sqlx::Error> {
+    pub async fn applied_indexes(&mut self, grid_id: Uuid) -> Result<Vec<(i32, i64)>, sqlx::Error> {
         sqlx::query_as("SELECT partition, applied_index FROM pump_checkpoint WHERE grid_id = $1")
             .bind(grid_id)
             .fetch_all(self.connection().await?)
@@ -220,7 +219,7 @@ impl Verifier {
     pub async fn scan_records(
         &mut self,
         partition: u32,
-        visit: &mut (dyn FnMut(WrittenRecord) + Send),
+        visit: &mut (dyn FnMut(SqlRecord) + Send),
     ) -> Result<(), sqlx::Error> {
         let sql = "SELECT kind, entity, part, data::text AS data FROM records WHERE partition = $1";
         let query = sqlx::query_as(sql).bind(partition_number(partition));

@@ -4,14 +4,16 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use data_pump::database::{Database, DatabaseChoice, DatabaseError, DatabaseOptions, provide};
+use data_pump::database::{
+    Database, DatabaseChoice, DatabaseError, DatabaseOptions, find_or_start,
+};
 use sqlx::{Connection, PgConnection};
 
 /// Reports a skipped test and returns `None` if PostgreSQL is not installed.
 async fn start(data_dir: &Path) -> Option<Database> {
     let mut options = DatabaseOptions::new(data_dir);
     options.choice = DatabaseChoice::Supervised;
-    match provide(options).await {
+    match find_or_start(options).await {
         Ok(database) => Some(database),
         Err(DatabaseError::NotInstalled) => {
             test_support::skip!("no PostgreSQL is installed on this machine");
@@ -248,7 +250,7 @@ async fn another_major_version_is_refused() {
     std::fs::write(folder.path().join("postgres/data/PG_VERSION"), "12\n").expect("our folder");
     let mut options = DatabaseOptions::new(folder.path());
     options.choice = DatabaseChoice::Supervised;
-    let error = provide(options).await.expect_err("refused");
+    let error = find_or_start(options).await.expect_err("refused");
     assert!(
         matches!(error, DatabaseError::OtherVersion { .. }),
         "{error}"

@@ -15,7 +15,7 @@ use processing_unit::{AnyChange, UserId};
 use serde_json::value::RawValue;
 use uuid::Uuid;
 
-use crate::calls::{CallTable, Price, RawRequest};
+use crate::calls::{CallTable, Cost, RawRequest};
 use crate::error::GatewayError;
 use crate::failure::{Failure, Pending};
 use crate::grid::Grid;
@@ -80,8 +80,8 @@ pub trait Application: Debug + Send + Sync {
         &[]
     }
 
-    fn route_price(&self, _path: &str) -> Price {
-        Price::One
+    fn route_cost(&self, _path: &str) -> Cost {
+        Cost::One
     }
 
     /// Whether the route's handler checks the `Authorization` header itself.

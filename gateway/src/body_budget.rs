@@ -68,7 +68,7 @@ impl Pool {
         };
         reserved.ok_or_else(|| {
             let text = "many large requests are under way: send this one again in a moment";
-            Failure::later(ErrorCode::Overloaded, text, RETRY_AFTER_MS)
+            Failure::retry_after(ErrorCode::Overloaded, text, RETRY_AFTER_MS)
         })
     }
 }
@@ -93,7 +93,7 @@ impl BodyBudget {
     }
 
     /// Reserves memory for the bytes of a body. Only staff wait for it.
-    pub async fn to_receive(&self, lane: Lane, bytes: usize) -> Result<Reservation, Failure> {
+    pub async fn reserve_receive(&self, lane: Lane, bytes: usize) -> Result<Reservation, Failure> {
         let (pool, wait) = match lane {
             Lane::Staff => (&self.staff_received, WAIT),
             Lane::Public => (&self.public_received, Duration::ZERO),
@@ -102,7 +102,11 @@ impl BodyBudget {
     }
 
     /// Reserves memory for a parsed body, and with it one of the lane's threads.
-    pub(crate) async fn to_parse(&self, lane: Lane, bytes: usize) -> Result<Reservation, Failure> {
+    pub(crate) async fn reserve_parse(
+        &self,
+        lane: Lane,
+        bytes: usize,
+    ) -> Result<Reservation, Failure> {
         let (pool, threads) = match lane {
             Lane::Staff => (&self.staff_parsed, STAFF_THREADS_MAX),
             Lane::Public => (&self.public_parsed, PUBLIC_THREADS_MAX),
@@ -111,7 +115,7 @@ impl BodyBudget {
     }
 
     /// Reserves memory for decoding an upload. Only the decoder knows the real size, so a small budget lends all it has.
-    pub async fn to_decode(&self, bytes: usize) -> Result<Reservation, Failure> {
+    pub async fn reserve_decode(&self, bytes: usize) -> Result<Reservation, Failure> {
         let pool = &self.staff_parsed;
         pool.reserve(kib(bytes).min(pool.kib), WAIT).await
     }
@@ -141,16 +145,19 @@ mod tests {
     async fn strangers_exhaust_only_their_own_share() {
         let budget = BodyBudget::new(64 * MIB);
         let held = budget
-            .to_receive(Lane::Public, MIB / 2)
+            .reserve_receive(Lane::Public, MIB / 2)
             .await
             .expect("room");
-        let full = budget.to_receive(Lane::Public, 1).await.expect_err("full");
+        let full = budget
+            .reserve_receive(Lane::Public, 1)
+            .await
+            .expect_err("full");
         assert_eq!(full.code, ErrorCode::Overloaded);
-        let staff = budget.to_receive(Lane::Staff, 12 * MIB).await;
+        let staff = budget.reserve_receive(Lane::Staff, 12 * MIB).await;
         drop((staff.expect("reserved for staff"), held));
         drop(
             budget
-                .to_receive(Lane::Public, MIB / 2)
+                .reserve_receive(Lane::Public, MIB / 2)
                 .await
                 .expect("freed"),
         );
@@ -159,12 +166,15 @@ mod tests {
     #[tokio::test]
     async fn parsing_waits_for_memory_and_rejects_a_body_that_can_never_fit() {
         let budget = BodyBudget::new(64 * MIB);
-        let first = budget.to_parse(Lane::Staff, 30 * MIB).await.expect("room");
-        let mut second = Box::pin(budget.to_parse(Lane::Staff, 30 * MIB));
+        let first = budget
+            .reserve_parse(Lane::Staff, 30 * MIB)
+            .await
+            .expect("room");
+        let mut second = Box::pin(budget.reserve_parse(Lane::Staff, 30 * MIB));
         assert!(second.as_mut().now_or_never().is_none());
         drop(first);
         drop(second.await.expect("its turn"));
-        let never = budget.to_parse(Lane::Staff, 51 * MIB).await;
+        let never = budget.reserve_parse(Lane::Staff, 51 * MIB).await;
         assert_eq!(
             never.expect_err("too large").code,
             ErrorCode::MessageTooLarge

@@ -47,7 +47,7 @@ pub struct Failure {
     pub message: Cow<'static, str>,
     pub detail: Option<Detail>,
     /// A declared domain's specific code, which clients get instead of `refused`.
-    pub own_code: Option<&'static str>,
+    pub domain_code: Option<&'static str>,
 }
 
 impl Failure {
@@ -56,12 +56,12 @@ impl Failure {
             code,
             message: message.into(),
             detail: None,
-            own_code: None,
+            domain_code: None,
         }
     }
 
     /// A retryable error with a suggested delay.
-    pub fn later(
+    pub fn retry_after(
         code: ErrorCode,
         message: impl Into<Cow<'static, str>>,
         retry_after_ms: u64,
@@ -72,7 +72,7 @@ impl Failure {
     /// A domain's rejection, with its specific code.
     pub fn refused(code: &'static str, message: String) -> Self {
         Self {
-            own_code: Some(code),
+            domain_code: Some(code),
             ..Self::new(ErrorCode::Refused, message)
         }
     }
@@ -83,14 +83,14 @@ impl Failure {
             "bad_request" => Self::bad_request(text),
             "forbidden" => Self::new(ErrorCode::Forbidden, text),
             "not_found" => Self::not_found(text),
-            "overloaded" => Self::later(ErrorCode::Overloaded, text, 1_000),
+            "overloaded" => Self::retry_after(ErrorCode::Overloaded, text, 1_000),
             code => Self::refused(code, text),
         }
     }
 
     /// The code that clients get.
     pub fn name(&self) -> &'static str {
-        self.own_code.unwrap_or(self.code.as_str())
+        self.domain_code.unwrap_or(self.code.as_str())
     }
 
     pub fn with(mut self, detail: Detail) -> Self {
@@ -129,7 +129,7 @@ impl Failure {
 
     /// Turns an `internal` error into a hint to finish the upgrade. Until then the grid runs at a lower feature level than this
     /// build, and cannot decode newer commands. `what` names the newer feature.
-    pub fn too_new(self, what: &str) -> Self {
+    pub fn with_upgrade_hint(self, what: &str) -> Self {
         if self.code != ErrorCode::Internal {
             return self;
         }

@@ -20,7 +20,7 @@ use crate::admin::{AdminAccess, outbox, outbox_retry};
 use crate::application::{ApplicationFactory, Setup};
 use crate::body_budget::BodyBudget;
 use crate::connection::accept::Listener;
-use crate::connection::tls::{Encryption, TlsOptions};
+use crate::connection::tls::{TlsOptions, TlsTerminator};
 use crate::connection::{Admission, Connections, Readiness};
 use crate::edge::Edge;
 use crate::error::GatewayError;
@@ -49,7 +49,7 @@ const SHUTDOWN_TIMEOUT_MS: u64 = 5_000;
 
 /// Whether a gateway is embedded in a node or standalone.
 #[derive(Debug)]
-pub enum Home {
+pub enum Topology {
     /// Embedded in a node's process. It also serves the admin routes.
     Node {
         /// The client for the local node, and through it for the grid.
@@ -58,7 +58,7 @@ pub enum Home {
         admin_token: AdminToken,
     },
     /// A standalone process. It serves only clients, and rejects all admin requests.
-    Alone {
+    Standalone {
         /// The client that routes requests to the grid's nodes.
         client: RoutingClient<Platform>,
     },
@@ -72,7 +72,7 @@ pub struct GatewayOptions {
     /// An optional second listener for TLS.
     pub tls: Option<TlsOptions>,
     /// The connection to the grid, embedded or standalone.
-    pub home: Home,
+    pub topology: Topology,
     /// The `[gateway]` section of the settings.
     pub settings: GatewaySettings,
     /// The secret Ed25519 key that ticket codes are signed with; the same on all gateways of a grid.
@@ -103,7 +103,7 @@ impl Gateway {
         let tls_listener = match options.tls {
             None => None,
             Some(tls) => {
-                let encryption = Encryption::new(tls.certificate_file, tls.key_file)?;
+                let encryption = TlsTerminator::new(tls.certificate_file, tls.key_file)?;
                 Some(open(tls.listener, Some(encryption), &mode)?)
             }
         };
@@ -112,15 +112,15 @@ impl Gateway {
         let addresses = [Some(address), tls_address];
         let mut addresses = addresses.iter().flatten();
         let is_loopback = addresses.all(|address| address.ip().is_loopback());
-        let (client, admin) = match options.home {
-            Home::Node {
+        let (client, admin) = match options.topology {
+            Topology::Node {
                 client,
                 admin_token,
             } => (
                 client.routing(),
                 Some(AdminAccess::new(client, admin_token)),
             ),
-            Home::Alone { client } => (client, None),
+            Topology::Standalone { client } => (client, None),
         };
         let random = |error: getrandom::Error| GatewayError::Io {
             what: "random bytes",
@@ -214,10 +214,10 @@ impl Gateway {
         partitions.all(|partition| self.shared.grid.client.is_ready_for(partition))
     }
 
-    /// Makes `/ready` report "not ready" while `is_held` is set, for example during a startup check. Requests are still served.
-    pub fn hold_back(&self, is_held: bool) {
-        let held_back = &self.shared.readiness.held_back;
-        held_back.store(is_held, Ordering::Relaxed);
+    /// Makes `/ready` report "not ready" while `is_starting` is set, for example during a startup check. Requests are still served.
+    pub fn set_starting(&self, is_starting: bool) {
+        let starting = &self.shared.readiness.starting;
+        starting.store(is_starting, Ordering::Relaxed);
     }
 
     /// Makes `/ready` report that the gateway is about to stop, so that load balancers stop routing to it. Requests are still
@@ -231,11 +231,11 @@ impl Gateway {
     /// gateways. Each client is served until its turn. Use this when the other gateways keep running; [`Gateway::shutdown`] must
     /// follow.
     #[async_recursion]
-    pub async fn send_away(&self) {
+    pub async fn disconnect_clients(&self) {
         self.shared.tasks.closing.cancel();
         let numbers = self.shared.connections.numbers();
         for batch in numbers.chunks(disconnect_batch_size(numbers.len())) {
-            self.shared.connections.send_away(batch);
+            self.shared.connections.disconnect_clients(batch);
             tokio::time::sleep(Duration::from_millis(DISCONNECT_PAUSE_MS)).await;
         }
     }
@@ -313,7 +313,7 @@ fn spawn_background_tasks(shared: &Arc<Shared>) {
 
 fn open(
     listener: std::net::TcpListener,
-    encryption: Option<Encryption>,
+    encryption: Option<TlsTerminator>,
     mode: &Mode,
 ) -> Result<Listener, GatewayError> {
     let bound = Listener::open(listener, encryption).map_err(|source| GatewayError::Io {

@@ -20,7 +20,7 @@ pub(crate) use command_key::{CommandKeys, check_key};
 
 /// The log position and staleness of a query result.
 #[derive(Clone, Copy, Debug)]
-pub struct Reflected {
+pub struct ReadPosition {
     pub position: Cursor,
     /// For a read with bounded staleness: the result includes every write that was acknowledged at least this long ago.
     pub age: Option<Duration>,
@@ -69,11 +69,14 @@ impl Grid {
         query: DomainQuery,
         read: Read,
         deadline: Instant,
-    ) -> Result<(Answer, Reflected), Failure> {
+    ) -> Result<(Answer, ReadPosition), Failure> {
         let query = Query::new(query);
         let response = self.client.query(partition, query, read, deadline).await?;
         let (position, age) = (response.position, response.age);
-        Ok((response.answer.into_content(), Reflected { position, age }))
+        Ok((
+            response.answer.into_content(),
+            ReadPosition { position, age },
+        ))
     }
 
     /// The position of the partition's log that a read reflects, found with a cheap query. Nodes of the first releases cannot answer it.

@@ -19,7 +19,7 @@
 //! Invariants: every command carries an idempotency key; every queue, cache and message is bounded; a slow, silent or
 //! faulty client affects only itself.
 //!
-//! A gateway runs in a node's process or in its own ([`Home`]). A standalone gateway has no admin routes. It makes no
+//! A gateway runs in a node's process or in its own ([`Topology`]). A standalone gateway has no admin routes. It makes no
 //! business decisions and keeps no durable state, so it can be lost at any time.
 
 #![allow(missing_docs, reason = "only this workspace uses the crate")]
@@ -56,7 +56,7 @@ pub use application::ApplicationFactory;
 pub use connection::tls::{TlsError, TlsOptions};
 pub use error::GatewayError;
 pub use failure::{Detail, Failure, Pending};
-pub use gateway::{Gateway, GatewayOptions, Home};
+pub use gateway::{Gateway, GatewayOptions, Topology};
 pub use no_apps::{PLATFORM_CALLS, no_apps};
 pub use observe::activity::Activity;
 pub use observe::request_stats::ServedRequests;
@@ -65,7 +65,7 @@ pub use people::audit::AUDIT_LOG;
 pub use people::login::Mode;
 pub use people::tokens::jwks::KeysError;
 pub use people::tokens::own_key::{
-    IdentityKey, IdentityPublicKey, IdentityPublicKeyError, TokenOrder,
+    IdentityKey, IdentityPublicKey, IdentityPublicKeyError, TokenSpec,
 };
 pub use protocol::SUBPROTOCOL;
 pub use protocol::code::ErrorCode;

@@ -18,6 +18,14 @@ use crate::health::status::DiskProblem;
 #[deprecated(note = "renamed to `DiskProblem`")]
 pub type DiskTrouble = DiskProblem;
 
+/// Former name of [`crate::KeyOperation`].
+#[deprecated(note = "renamed to `KeyOperation`")]
+pub type KeyOrder = crate::KeyOperation;
+
+/// Former name of [`crate::LeaderCommand`].
+#[deprecated(note = "renamed to `LeaderCommand`")]
+pub type LeaderOrder = crate::LeaderCommand;
+
 /// Former name of [`OpenJobs`].
 #[deprecated(note = "renamed to `OpenJobs`")]
 pub type OpenErrands = OpenJobs;

@@ -45,7 +45,7 @@ mod wal;
 
 pub use buffer_pool::pooled_bytes;
 pub use client::connection::{ConnectError, ConnectOptions, Connection, GridConnection};
-pub use client::leader_orders::LeaderOrder;
+pub use client::leader_commands::LeaderCommand;
 pub use client::{
     Answered, CommandRequest, EncodedCommand, Executed, GridClient, LogError, LoggedEntry,
     NodeClient, OpenJobs, Read, Router, RoutingClient, SpaceClient,
@@ -53,12 +53,12 @@ pub use client::{
 pub use cluster::decisions::{Decision, Remedy};
 pub use cluster::elastic;
 pub use cluster::{
-    ClusterMap, Deposit, GroupEntry, Inquiry, KeyId, KeyOrder, KeyVerdict, META, MemberAction,
+    ClusterMap, Deposit, GroupEntry, Inquiry, KeyId, KeyOperation, KeyVerdict, META, MemberAction,
     MemberChange, MembershipStatus, Move, MovePlan, MoveReason, NodeEntry, NodeState, Rejection,
     Revocation, Revocations, ZoneRisk,
 };
 #[expect(deprecated, reason = "released paths")]
-pub use deprecated::{DiskTrouble, OpenErrands, Refusal};
+pub use deprecated::{DiskTrouble, KeyOrder, LeaderOrder, OpenErrands, Refusal};
 pub use error::{GridError, OperationError, StartError};
 pub use feed::filtered::{
     ErasedFilteredSlice, FeedKeys, FilteredBatch, FilteredFeed, FilteredSlice, KeyLease,

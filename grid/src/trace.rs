@@ -171,7 +171,7 @@ pub(crate) fn current() -> Option<SpanContext> {
 pub(crate) struct ApplyTimes(Mutex<VecDeque<(u64, Instant, Instant)>>);
 
 impl ApplyTimes {
-    pub(crate) fn note(&self, index: u64, start: Instant, end: Instant) {
+    pub(crate) fn record(&self, index: u64, start: Instant, end: Instant) {
         if is_enabled() {
             let mut times = self.0.lock();
             times.truncate(APPLIED_MAX - 1);

@@ -11,24 +11,24 @@ pub const LEVEL_ESTIMATE: u16 = 3;
 /// A waiting room makes up for lost time over several batches, not in one.
 pub const LEVEL_PACED_ADMISSION: u16 = 4;
 /// Confirming a hold twice returns the same tickets, and shops confirm payments.
-pub const LEVEL_2026: u16 = 5;
+pub const LEVEL_IDEMPOTENT_CONFIRM: u16 = 5;
 /// Wallets, exchange rates, cross-partition messages and the outbox.
 pub const LEVEL_DOMAINS: u16 = 6;
 /// Tickets are paid for, returned, transferred and checked in, and users have profiles.
 pub const LEVEL_ORDERS: u16 = 7;
 /// Late payments, refunds and disputes are tracked until they are final, and wallets pay for seats.
-pub const LEVEL_MONEY: u16 = 8;
+pub const LEVEL_PAYMENT_TRACKING: u16 = 8;
 /// Tickets reach unconfirmed email addresses, links in emails can be revoked, halls have time zones, saved passes follow
 /// a rescheduled event, and a check-in can be undone.
-pub const LEVEL_TICKETS: u16 = 9;
+pub const LEVEL_TICKET_DELIVERY: u16 = 9;
 /// Support desks, with outgoing webhooks.
 pub const LEVEL_DESK: u16 = 10;
 /// A lot has details that are stored by name.
-pub const LEVEL_DETAILS: u16 = 11;
+pub const LEVEL_LOT_DETAILS: u16 = 11;
 /// Events and auctions that have ended can be archived and brought back.
-pub const LEVEL_ENDED: u16 = 12;
+pub const LEVEL_ARCHIVING: u16 = 12;
 /// Accounts, gifts and notifications.
-pub const LEVEL_PEOPLE: u16 = 13;
+pub const LEVEL_ACCOUNTS: u16 = 13;
 /// Sales with lots, their invoices, and reputations.
 pub const LEVEL_SALEROOM: u16 = 14;
 /// Halls have aisles, standing places and tables; events are edited while they sell, and their sale ends; best available
@@ -37,23 +37,23 @@ pub const LEVEL_HALLS: u16 = 15;
 /// Entities have byte budgets, commands have work budgets, and the replica count can be changed.
 pub const LEVEL_BUDGETS: u16 = 16;
 /// Ownership needs the role, staff and bidders of one sale exclude each other, and accounts have a second factor and consent.
-pub const LEVEL_ACCESS: u16 = 17;
+pub const LEVEL_ACCESS_CONTROL: u16 = 17;
 /// Users deploy their own processing units.
 pub const LEVEL_UNITS: u16 = 18;
 /// An order keeps its terms, an event's deadlines move with its date, and a ticket's current holder is notified.
-pub const LEVEL_TERMS: u16 = 19;
+pub const LEVEL_ORDER_TERMS: u16 = 19;
 /// Sales with lots have consignors, recorded payments, separate tax rates and corrections.
 pub const LEVEL_CONSIGNMENT: u16 = 20;
 /// A clerk conducts live lots in rings.
-pub const LEVEL_LIVE: u16 = 21;
+pub const LEVEL_LIVE_SALES: u16 = 21;
 /// The cluster map has a placement policy, and nodes serve filtered feeds, batched queries and traced commands.
-pub const LEVEL_ELASTIC: u16 = 22;
+pub const LEVEL_PLACEMENT_POLICY: u16 = 22;
 /// Sales with lots and closed support requests can be archived, and one command counts and sends a login code.
-pub const LEVEL_LEAN: u16 = 23;
+pub const LEVEL_SALE_ARCHIVING: u16 = 23;
 /// A bid on a lot has a compact encoding, and repeated outbid notifications for a lot are merged.
-pub const LEVEL_COMPACT: u16 = 24;
+pub const LEVEL_COMPACT_BIDS: u16 = 24;
 /// The memory guard, resuming skipped work, and the containment of failures within deployed units.
-pub const LEVEL_CONTAINMENT: u16 = 25;
+pub const LEVEL_FAULT_ISOLATION: u16 = 25;
 /// Notifications wait for room in the outbox, manual bookings can be reversed, and live sales can be repaired.
 pub const LEVEL_REPAIRS: u16 = 26;
 

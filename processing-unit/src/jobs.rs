@@ -11,13 +11,13 @@ use crate::common::named::{from_bytes, to_bytes};
 use crate::feature_level::LEVEL_REPAIRS;
 
 /// Decodes a job's result. `None` if an operator abandoned the job, or the result is unreadable.
-pub fn read_result<T: DeserializeOwned>(result: Option<&[u8]>) -> Option<T> {
+pub fn decode_result<T: DeserializeOwned>(result: Option<&[u8]>) -> Option<T> {
     result.and_then(|bytes| from_bytes(bytes).ok())
 }
 
 /// Encodes a job's result for the log.
 #[must_use]
-pub fn write_result(result: &impl Serialize) -> Vec<u8> {
+pub fn encode_result(result: &impl Serialize) -> Vec<u8> {
     // An empty result counts as declined, but encoding these types cannot fail.
     to_bytes(result).unwrap_or_default()
 }
@@ -26,7 +26,7 @@ pub fn write_result(result: &impl Serialize) -> Vec<u8> {
 ///
 /// A value that cannot be encoded is a bug of its type. It is sent all the same, as text that no reader accepts: the job
 /// then fails and the message stays unread, and `grid doctor` reports both.
-pub fn body_of(value: &(impl Serialize + Debug)) -> Vec<u8> {
+pub fn encode_body(value: &(impl Serialize + Debug)) -> Vec<u8> {
     to_bytes(value).unwrap_or_else(|error| format!("{error}: {value:?}").into_bytes())
 }
 

@@ -9,7 +9,7 @@ use grid_core::{ChangeBatch, PartitionState, Space as _, SpaceKind};
 use crate::common::named::Named;
 use crate::domain::message::{ChangeEvent, JobKind, Task as _};
 use crate::envelope::Change;
-use crate::messages::{DomainChange, Task, read_task};
+use crate::messages::{DomainChange, Task, decode_task};
 use crate::platform::Platform;
 use crate::units::{self, UnitsSpace};
 
@@ -73,7 +73,7 @@ impl UnitKind for NoApps {
     }
 
     fn job_kind(&self, body: &[u8]) -> JobKind {
-        read_task(body).map_or(JobKind::Unknown, |Task::UnitWebhook(task)| task.kind())
+        decode_task(body).map_or(JobKind::Unknown, |Task::UnitWebhook(task)| task.kind())
     }
 }
 

@@ -9,7 +9,7 @@ use crate::domain::message;
 pub use crate::domain::message::{Audience, ChangeKind, JobKind, RecordKey};
 pub use crate::domain::unread_messages::UnreadMessages;
 use crate::ids::Actor;
-pub use crate::jobs::write_result;
+pub use crate::jobs::encode_result;
 use crate::units::messages as units;
 use crate::{budget, domain_enums, suspension};
 
@@ -82,6 +82,6 @@ pub enum Task {
 }
 
 /// `None` if the job is not the platform's.
-pub fn read_task(body: &[u8]) -> Option<Task> {
+pub fn decode_task(body: &[u8]) -> Option<Task> {
     from_bytes(body).ok()
 }

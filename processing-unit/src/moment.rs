@@ -26,7 +26,7 @@ impl Moment {
     }
 
     /// Midnight UTC at the start of a date such as `2026-12-18`; `None` if the date is invalid.
-    pub fn of_day(text: &str) -> Option<Self> {
+    pub fn parse_date(text: &str) -> Option<Self> {
         parse(&format!("{text}T00:00:00Z"))
     }
 

@@ -16,8 +16,8 @@ use crate::domain::records::{RECORD_PAGE_BYTES_MAX, RecordPage};
 use crate::domain::set::DomainSet;
 use crate::domain::unread_messages::{self, Unread};
 use crate::envelope::{Answer, Change, Command, Query, Reply};
-use crate::feature_level::{LEVEL_BUDGETS, LEVEL_CONTAINMENT, LEVEL_NEWEST};
-use crate::jobs::read_result;
+use crate::feature_level::{LEVEL_BUDGETS, LEVEL_FAULT_ISOLATION, LEVEL_NEWEST};
+use crate::jobs::decode_result;
 use crate::messages::{self, DomainChange, DomainQuery, Done, Issued, Notice, Rejection, Task};
 use crate::suspension::{self, SuspensionSpace, WorkDetails};
 use crate::units::UnitsSpace;
@@ -84,9 +84,9 @@ impl DomainSet<Change> for Platform {
     }
 
     fn finish_job(&mut self, context: Context, job: &OutboxJob, result: Option<&[u8]>) {
-        if let Some(Task::UnitWebhook(task)) = messages::read_task(&job.body) {
+        if let Some(Task::UnitWebhook(task)) = messages::decode_task(&job.body) {
             self.units
-                .finish_webhook(context, job, &task, read_result(result).as_ref());
+                .finish_webhook(context, job, &task, decode_result(result).as_ref());
         }
     }
 }
@@ -104,7 +104,7 @@ impl SpaceView for NamedViews {
 impl Space for Platform {
     const RULES: u16 = LEVEL_NEWEST;
     const BUDGETS_SINCE: u16 = LEVEL_BUDGETS;
-    const MEMORY_GUARD_SINCE: u16 = LEVEL_CONTAINMENT;
+    const MEMORY_GUARD_SINCE: u16 = LEVEL_FAULT_ISOLATION;
     type Command = Command;
     type Reply = Reply;
     type Change = Change;

@@ -14,7 +14,7 @@ use axum::Router;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use gateway::application::{Application, JsonResult, Setup};
-use gateway::calls::{CallTable, Price, RawRequest};
+use gateway::calls::{CallTable, Cost, RawRequest};
 use gateway::grid::Grid;
 use gateway::people::Caller;
 use gateway::people::authorisation::{Action, RouteRule};
@@ -28,7 +28,7 @@ use grid_core::{Cursor, PartitionId};
 use processing_unit::AnyChange;
 use uuid::Uuid;
 
-use crate::accounts::guest_access::end_links;
+use crate::accounts::guest_access::revoke_links;
 use crate::accounts::sessions::end_all;
 use crate::accounts::store::account;
 use crate::admin::admin_routes;
@@ -36,7 +36,7 @@ use crate::admin::history::{concerns, position_of};
 use crate::calls::CALLS;
 use crate::pages::Pages;
 use crate::quotas::caller_status::{class_of, status_of};
-use crate::routes::{ROUTE_RULES, client_routes, route_price};
+use crate::routes::{ROUTE_RULES, client_routes, route_cost};
 use crate::state::AppState;
 
 /// The applications' [`gateway::ApplicationFactory`]. Fails if the settings for tickets or wallet passes are unusable.
@@ -107,8 +107,8 @@ impl Application for Apps {
         ROUTE_RULES
     }
 
-    fn route_price(&self, path: &str) -> Price {
-        route_price(path)
+    fn route_cost(&self, path: &str) -> Cost {
+        route_cost(path)
     }
 
     /// Apple Wallet sends the token of its pass.
@@ -139,7 +139,7 @@ impl Application for Apps {
     fn end_sessions<'a>(&self, shared: &'a Shared, user: UserId) -> Pending<'a, ()> {
         Box::pin(async move {
             end_all(shared, user).await?;
-            end_links(shared, user).await
+            revoke_links(shared, user).await
         })
     }
 

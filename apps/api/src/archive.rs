@@ -9,15 +9,15 @@ use app_api_core::ticketing::queries::EventsQuery;
 use app_api_core::ticketing::views::own_ticket;
 use app_api_core::{ContextExt, CoreExt, convert};
 use app_rules::archive::ended::Kind;
-use app_rules::archive::inquiry::{
-    Finding, Holding, Inquiry, Listed, Listing, SaleListing, SaleScope,
+use app_rules::archive::pump_api::{
+    ArchiveEntry, Listing, PumpRequest, PumpResponse, SaleListing, SaleScope, UserRecords,
 };
 use app_rules::auctions::saleroom::{OwnSales, SALES_LISTED_MAX, SaleHead};
 use app_rules::desk::OwnRequestList;
 use app_rules::ticketing::order::OwnOrders;
-use app_rules::{LEVEL_LEAN, Named};
+use app_rules::{LEVEL_SALE_ARCHIVING, Named};
 use gateway::Failure;
-use gateway::calls::{Call, CallContext, Permission, Price};
+use gateway::calls::{Call, CallContext, Cost, Permission};
 use gateway::protocol::page::{After, FirstOnes, Limit, Page};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -53,7 +53,7 @@ pub(crate) fn calls() -> Vec<Call> {
     let holdings = holdings.map(|call| call.logged_as("own_holdings"));
     let calls = lists.into_iter().chain(holdings);
     calls
-        .map(|call| call.priced(Price::AllPartitions))
+        .map(|call| call.rate_cost(Cost::AllPartitions))
         .collect()
 }
 
@@ -68,10 +68,13 @@ fn listing(kind: Kind, (limit, after): (Limit, &After)) -> Result<Listing, Failu
     })
 }
 
-async fn list(context: CallContext<'_>, inquiry: Inquiry) -> Result<Vec<Named<Listed>>, Failure> {
+async fn list(
+    context: CallContext<'_>,
+    inquiry: PumpRequest,
+) -> Result<Vec<Named<ArchiveEntry>>, Failure> {
     let grid = context.grid();
     match grid.inquire(&inquiry, grid.deadline()).await? {
-        Finding::Listed(listed) => Ok(listed),
+        PumpResponse::Page(listed) => Ok(listed),
         _ => Err(Failure::unexpected("expected a list")),
     }
 }
@@ -85,9 +88,9 @@ async fn events(
         text: query.q,
         ..listing(Kind::Event, (query.limit, &query.after))?
     };
-    let listed = list(context, Inquiry::List(listing)).await?.into_iter();
+    let listed = list(context, PumpRequest::List(listing)).await?.into_iter();
     let views = listed.filter_map(|Named(listed)| match listed {
-        Listed::Event(event, about) => Some(event_with(context.shared, *event, &about)),
+        ArchiveEntry::Event(event, about) => Some(event_with(context.shared, *event, &about)),
         _ => None,
     });
     let limit = query.limit.get();
@@ -112,9 +115,11 @@ async fn auctions(
         status: status.transpose()?,
         ..listing(Kind::Auction, (query.limit, &query.after))?
     };
-    let listed = list(context, Inquiry::List(listing)).await?.into_iter();
+    let listed = list(context, PumpRequest::List(listing)).await?.into_iter();
     let views = listed.filter_map(|Named(listed)| match listed {
-        Listed::Auction(auction) => Some(views::auction(*auction, context.by.hosting_viewer())),
+        ArchiveEntry::Auction(auction) => {
+            Some(views::auction(*auction, context.by.hosting_viewer()))
+        }
         _ => None,
     });
     let limit = query.limit.get();
@@ -139,7 +144,7 @@ async fn sales(
     (): (),
     query: ArchivedSalesQuery,
 ) -> Result<Page<SaleHead>, Failure> {
-    if context.grid().client.feature_level() < LEVEL_LEAN {
+    if context.grid().client.feature_level() < LEVEL_SALE_ARCHIVING {
         return Ok(Page::only(std::iter::empty()));
     }
     let by = context.by.caller.actor();
@@ -158,9 +163,11 @@ async fn sales(
         after: query.after.get()?,
         limit: limit as u32,
     };
-    let listed = list(context, Inquiry::Sales(listing)).await?.into_iter();
+    let listed = list(context, PumpRequest::Sales(listing))
+        .await?
+        .into_iter();
     let heads = listed.filter_map(|Named(listed)| match listed {
-        Listed::Sale(sale) => Some(sale.head),
+        ArchiveEntry::Sale(sale) => Some(sale.head),
         _ => None,
     });
     Ok(Page::of(heads.collect(), limit, |sale| sale.sale_id))
@@ -170,9 +177,9 @@ async fn sales(
 async fn holdings_of<T>(
     context: CallContext<'_>,
     (kind, FirstOnes { limit }): (Kind, FirstOnes),
-    pick: fn(Holding) -> Vec<T>,
+    pick: fn(UserRecords) -> Vec<T>,
 ) -> Result<impl Iterator<Item = T> + use<T>, Failure> {
-    let inquiry = Inquiry::Holdings {
+    let inquiry = PumpRequest::UserRecords {
         person: context.by.user(),
         kind,
         limit: limit.get() as u32,
@@ -181,7 +188,9 @@ async fn holdings_of<T>(
     // During an upgrade, older pumps cannot decode a new kind, and none of it is archived.
     let holdings = if grid.client.feature_level() < kind.since() {
         Vec::new()
-    } else if let Finding::Holdings(holdings) = grid.inquire(&inquiry, grid.deadline()).await? {
+    } else if let PumpResponse::UserRecords(holdings) =
+        grid.inquire(&inquiry, grid.deadline()).await?
+    {
         holdings
     } else {
         return Err(Failure::unexpected("expected holdings"));
@@ -196,7 +205,7 @@ async fn tickets(
     list: FirstOnes,
 ) -> Result<Page<OwnTicketView>, Failure> {
     // Within an event in the order that they had while it was in memory.
-    let by_id = |Holding { mut tickets, .. }| {
+    let by_id = |UserRecords { mut tickets, .. }| {
         tickets.sort_by_key(|own| own.ticket.ticket_id);
         tickets
     };

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use app_api_core::ContextExt;
 use app_api_core::calls::{
-    DomainResult, as_caller, basic_command, basic_command_with, command, fingerprint_of, own_query,
-    plain, query, query_entity, query_with,
+    DomainResult, as_caller, basic_command, basic_command_with, client_json, command,
+    fingerprint_of, own_query, query, query_entity, query_with,
 };
 use app_rules::desk::{
     self, Assign, BePresent, CancelRequest, ChatPosition, DeskFigures, DeskNow, DeskQuery,
@@ -15,7 +15,7 @@ use app_rules::desk::{
     WriteMessage, WriteNote,
 };
 use app_rules::domains::{Answer, DomainQuery};
-use app_rules::{LEVEL_ACCESS, UserId};
+use app_rules::{LEVEL_ACCESS_CONTROL, UserId};
 use gateway::Failure;
 use gateway::calls::Permission::{Known, Owner, Staff};
 use gateway::calls::{Call, CallContext};
@@ -82,7 +82,7 @@ async fn request(context: CallContext<'_>, (): (), sent: RequestQuery) -> Domain
     if let Some(client) = found.desk.as_ref().map(|request| request.client) {
         found.client_name = profile_names(context, vec![client]).await.remove(&client);
     }
-    Ok(plain(&found).into())
+    Ok(client_json(&found).into())
 }
 
 /// Adds the names of the staff.
@@ -95,7 +95,7 @@ async fn desk(context: CallContext<'_>, (): (), sent: DeskQuery) -> DomainResult
     for member in &mut found.staff {
         member.profile_name = names.remove(&member.user);
     }
-    Ok(plain(&found).into())
+    Ok(client_json(&found).into())
 }
 
 /// Adds the user IDs under which the request's client bought as a guest, so that those orders count as theirs.
@@ -106,7 +106,7 @@ async fn refund_request(
 ) -> DomainResult<DeskRequest> {
     refund.client_moved_in.clear();
     let fingerprint = fingerprint_of(&refund.clone().into());
-    if context.grid().client.feature_level() >= LEVEL_ACCESS {
+    if context.grid().client.feature_level() >= LEVEL_ACCESS_CONTROL {
         let query = RequestQuery {
             desk_id: refund.desk_id,
             request_id: refund.request_id,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use app_api_core::CoreExt;
 use app_api_core::payments::providers::PaymentSetup;
-use app_api_core::purchases::PurchaseNote;
+use app_api_core::purchases::PurchaseAttempt;
 use app_rules::accounts::person::Mail;
 use app_rules::{EventId, UserId};
 use futures_util::future::BoxFuture;
@@ -21,7 +21,7 @@ use crate::ticketing::documents::phones::{self, PassUpdate};
 pub trait GatewayExt: Borrow<Gateway> {
     /// Enables the purchase log, and returns a function that drains it. The caller must call that function regularly, or the
     /// buffer fills and notes are lost.
-    fn purchases(&self) -> impl Fn() -> Vec<PurchaseNote> + Send + Sync + 'static + use<Self> {
+    fn purchases(&self) -> impl Fn() -> Vec<PurchaseAttempt> + Send + Sync + 'static + use<Self> {
         let shared = Arc::clone(self.borrow().shared());
         shared.core().purchases.enable();
         move || {

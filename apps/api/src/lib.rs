@@ -23,7 +23,7 @@ mod ticketing;
 mod uploads;
 
 pub use app_api_core::payments::providers::{AffectedPayments, PaymentSetup, ProviderQueries};
-pub use app_api_core::purchases::PurchaseNote;
+pub use app_api_core::purchases::PurchaseAttempt;
 pub use app_api_core::topics::replay::{EventReplay, MissingCreation};
 
 pub use accounts::keys::push_key;
@@ -31,5 +31,5 @@ pub use application::application;
 pub use calls::CALLS;
 pub use gateway_ext::GatewayExt;
 pub use ticketing::documents::google::EventPublisher;
-pub use ticketing::documents::mails::{Attached, MailContent};
+pub use ticketing::documents::mails::{MailAttachment, MailContent};
 pub use ticketing::documents::phones::PassUpdate;

@@ -6,7 +6,7 @@ use app_api_core::ticketing::map::layout_route;
 use axum::Router;
 use axum::http::Method;
 use gateway::Shared;
-use gateway::calls::{Permission, Price};
+use gateway::calls::{Cost, Permission};
 use gateway::people::authorisation::{Action, RouteRule};
 
 use crate::payments::webhooks;
@@ -66,10 +66,10 @@ pub(crate) fn client_routes() -> Router<Arc<Shared>> {
 }
 
 /// Finding a caller's ticket queries every partition, and rendering a PDF costs as much.
-pub(crate) fn route_price(path: &str) -> Price {
+pub(crate) fn route_cost(path: &str) -> Cost {
     match path.starts_with("/v1/me/") || path.ends_with("/pdf") {
-        true => Price::AllPartitions,
-        false => Price::One,
+        true => Cost::AllPartitions,
+        false => Cost::One,
     }
 }
 

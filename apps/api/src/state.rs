@@ -6,7 +6,7 @@ use gateway::application::Setup;
 use gateway::{Failure, Shared};
 use metrics::Counter;
 
-use crate::accounts::handles::Naming;
+use crate::accounts::handles::HandleKey;
 use crate::accounts::hashing::Hashing;
 use crate::accounts::login_batching::LoginBatching;
 use crate::accounts::logins::Logins;
@@ -24,7 +24,7 @@ pub(crate) struct AppState {
     /// Derives IDs from email addresses by a keyed hash, so that the addresses need not be stored.
     pub(crate) mailboxes: Mailboxes,
     /// Derives handles from login identifiers. Initialised once its key has been read from the grid.
-    pub(crate) naming: tokio::sync::OnceCell<Naming>,
+    pub(crate) naming: tokio::sync::OnceCell<HandleKey>,
     pub(crate) login_batching: LoginBatching,
     /// The queue for password hashing.
     pub(crate) hashing: Hashing,
@@ -55,10 +55,10 @@ impl AppState {
 
     /// Counts the outcome of a ticket scan. Errors other than a domain's rejection say nothing about the ticket, and are not
     /// counted.
-    pub(crate) fn scanned(&self, failure: Option<&Failure>) {
+    pub(crate) fn count_scan(&self, failure: Option<&Failure>) {
         match failure {
             None => self.check_ins.increment(1),
-            Some(failure) if failure.own_code.is_some() => self.rejected_scans.increment(1),
+            Some(failure) if failure.domain_code.is_some() => self.rejected_scans.increment(1),
             Some(_) => {}
         }
     }

@@ -1,7 +1,7 @@
 //! Parses the files that staff upload, one at a time and outside the threads that serve requests.
 
 use gateway::{ErrorCode, Failure};
-use sheets::Mistake;
+use sheets::InputError;
 use tokio::sync::Semaphore;
 
 /// The most errors that a response lists. It counts the rest.
@@ -21,7 +21,7 @@ pub(crate) async fn parse<T: Send + 'static>(
 ) -> Result<T, Failure> {
     let busy = || {
         let text = "many files are being read: send this one again in a moment";
-        Failure::later(ErrorCode::Overloaded, text, RETRY_AFTER_MS)
+        Failure::retry_after(ErrorCode::Overloaded, text, RETRY_AFTER_MS)
     };
     let queue_permit = QUEUE_PERMITS.try_acquire().map_err(|_| busy())?;
     let parser_permit = PARSER_PERMIT.acquire().await.map_err(|_| busy())?;
@@ -39,7 +39,7 @@ pub(crate) async fn parse<T: Send + 'static>(
 }
 
 /// The first errors, one per line.
-pub(crate) fn listed(errors: &[Mistake]) -> Vec<String> {
+pub(crate) fn error_lines(errors: &[InputError]) -> Vec<String> {
     let first = errors.iter().take(ERRORS_LISTED_MAX).map(|error| {
         let mut line = error.to_string().replace(char::is_control, " ");
         line.truncate(line.floor_char_boundary(ERROR_BYTES_MAX));

@@ -18,7 +18,7 @@ use uuid::Uuid;
 pub const COMMAND: &str = "database-queries";
 
 /// Log indexes by partition, in the database's integer types.
-pub type Places = BTreeMap<i32, i64>;
+pub type LogIndexes = BTreeMap<i32, i64>;
 
 /// A query; each variant documents its reply. A failure is returned as an [`ErrorReport`](cli_shared::failure::ErrorReport).
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
@@ -29,14 +29,14 @@ pub enum DatabaseQuery {
         /// The longest time to wait.
         patience: Duration,
     },
-    /// Checks an event and its whole history. Reply: [`WrittenSale`].
+    /// Checks an event and its whole history. Reply: [`SaleInDatabase`].
     Sale {
         /// The event to check.
         event_id: Uuid,
         /// The longest time to wait for the database to match the grid.
         patience: Duration,
     },
-    /// Lists an event's orders that went to a payment provider. Reply: a list of [`WrittenOrder`].
+    /// Lists an event's orders that went to a payment provider. Reply: a list of [`OrderInDatabase`].
     Orders {
         /// The event whose orders are listed.
         event_id: Uuid,
@@ -61,16 +61,16 @@ pub enum DatabaseQuery {
     ResumePumps,
     /// Reply: the process ID of the private PostgreSQL server, or null if none is running.
     ServerProcess,
-    /// Makes the private server unreachable and disconnects the pumps. Reply: the [`Places`] written so far.
+    /// Makes the private server unreachable and disconnects the pumps. Reply: the [`LogIndexes`] written so far.
     HideServer,
     /// Makes the private server reachable again. Empty reply.
     ShowServer,
-    /// Reply: each partition's checkpoint, as [`Places`].
+    /// Reply: each partition's checkpoint, as [`LogIndexes`].
     Checkpoints,
-    /// Reply: the index of each partition's last change event, as [`Places`].
+    /// Reply: the index of each partition's last change event, as [`LogIndexes`].
     LastChanges,
     /// Reply: the number of change events after these indexes.
-    ChangesAfter(Places),
+    ChangesAfter(LogIndexes),
     /// Measures the server's baseline write rate with plain rows. Reply: change events per second.
     BareRate {
         /// The number of concurrent writers.
@@ -91,7 +91,7 @@ pub struct ComparisonResult {
 
 /// An event's ticket sales as recorded in the database.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
-pub struct WrittenSale {
+pub struct SaleInDatabase {
     /// A description of each difference from the grid.
     pub differences: Vec<String>,
     /// The IDs of the event's tickets.
@@ -111,7 +111,7 @@ pub struct WrittenSale {
 /// An order as recorded in the database. Amounts are in the currency's major unit.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[expect(missing_docs, reason = "the columns of the view `orders`")]
-pub struct WrittenOrder {
+pub struct OrderInDatabase {
     pub order_id: Uuid,
     pub stage: String,
     pub total: String,

@@ -15,7 +15,7 @@ use uuid::Uuid;
 /// The parts of a waiting room's status that commands use.
 #[derive(Clone, Debug, Deserialize)]
 #[expect(missing_docs, reason = "the fields match the gateway's JSON names")]
-pub struct Room {
+pub struct WaitingRoomStatus {
     pub event_id: Uuid,
     pub phase: String,
     pub paused: bool,
@@ -43,7 +43,7 @@ pub struct Room {
 
 /// An early entry (one that joined before the opening) in the published list.
 #[derive(Clone, Debug, Deserialize)]
-pub struct Row {
+pub struct EarlyEntry {
     /// The position in order of joining.
     pub number: u32,
     /// The user's pseudonym in the list.
@@ -54,7 +54,7 @@ pub struct Row {
 
 /// The result of verifying the admission order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Proof {
+pub struct DrawVerification {
     /// Whether all checks passed.
     pub ok: bool,
     /// The number of early entries that were checked.
@@ -71,7 +71,7 @@ pub struct Proof {
     pub wrong: Vec<String>,
 }
 
-impl Room {
+impl WaitingRoomStatus {
     /// Fetches the status of an event's waiting room.
     ///
     /// # Errors
@@ -86,7 +86,7 @@ impl Room {
 ///
 /// # Errors
 /// As [`Api::get`].
-pub async fn read_order(api: &Api, event_id: &str) -> anyhow::Result<Vec<Row>> {
+pub async fn read_early_entries(api: &Api, event_id: &str) -> anyhow::Result<Vec<EarlyEntry>> {
     api.list(&format!("/v1/events/{event_id}/waiting-room/order"))
         .await
 }
@@ -112,7 +112,7 @@ pub fn commitment(secret: &str) -> anyhow::Result<String> {
 ///
 /// # Errors
 /// If the secret is not revealed yet, or a published value is malformed.
-pub fn verify(room: &Room, rows: &[Row]) -> anyhow::Result<Proof> {
+pub fn verify(room: &WaitingRoomStatus, rows: &[EarlyEntry]) -> anyhow::Result<DrawVerification> {
     let (Some(secret), Some(entropy), Some(seed)) = (&room.secret, &room.entropy, &room.seed)
     else {
         anyhow::bail!(
@@ -132,7 +132,7 @@ pub fn verify(room: &Room, rows: &[Row]) -> anyhow::Result<Proof> {
             wrong.push(format!("the list has no entry number {number}"));
             break;
         }
-        digest = lottery::extended(&digest, &from_hex(&row.pseudonym, "pseudonym")?);
+        digest = lottery::append_to_digest(&digest, &from_hex(&row.pseudonym, "pseudonym")?);
     }
     if hex::encode(digest) != room.list_digest {
         wrong.push("the list is not the one that was sealed".to_owned());
@@ -161,7 +161,7 @@ pub fn verify(room: &Room, rows: &[Row]) -> anyhow::Result<Proof> {
             break;
         }
     }
-    Ok(Proof {
+    Ok(DrawVerification {
         ok: wrong.is_empty(),
         early,
         commitment: room.commitment.clone(),
@@ -176,18 +176,18 @@ pub fn verify(room: &Room, rows: &[Row]) -> anyhow::Result<Proof> {
 mod tests {
     use super::*;
 
-    fn sample() -> (Room, Vec<Row>) {
+    fn sample() -> (WaitingRoomStatus, Vec<EarlyEntry>) {
         let (secret, entropy, event) = ([1; 32], [2; 16], Uuid::from_u128(3));
         let names: Vec<[u8; 16]> = (0..20).map(|number| [number; 16]).collect();
         let digest = names
             .iter()
             .fold(lottery::LIST_DIGEST_START, |digest, name| {
-                lottery::extended(&digest, name)
+                lottery::append_to_digest(&digest, name)
             });
         let seed = lottery::seed(&secret, &entropy, &digest, event);
         let order = lottery::order(&seed, 20);
         let rows = (0u32..20)
-            .map(|number| Row {
+            .map(|number| EarlyEntry {
                 number,
                 pseudonym: hex::encode(names[number as usize]),
                 rank: order

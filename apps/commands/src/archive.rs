@@ -1,14 +1,14 @@
 //! `grid event|auction|sale|desk archive`: evict ended entities from the nodes' memory.
 
 use app_rules::archive::ended::Kind;
-use app_rules::archive::inquiry::ARCHIVED_AT_A_TIME_MAX;
 use app_rules::archive::pack_id;
+use app_rules::archive::pump_api::ARCHIVE_IDS_MAX;
 use clap::{Args, Subcommand};
 use cli_platform::status::cluster::ClusterStatus;
 use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{table, with_commas};
 use jiff::{Span, SpanRelativeTo, Unit};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -82,7 +82,7 @@ pub(crate) async fn archive(
     };
     let (batch_size, noun) = match kind {
         Kind::Event => (BATCH_SIZE, "events"),
-        Kind::Auction => (ARCHIVED_AT_A_TIME_MAX, "auctions"),
+        Kind::Auction => (ARCHIVE_IDS_MAX, "auctions"),
         Kind::Sale => (BATCH_SIZE, "sales"),
         Kind::Requests => (BATCH_SIZE, "blocks of requests"),
     };
@@ -90,14 +90,14 @@ pub(crate) async fn archive(
     let mut outcome = ArchiveOutcome::default();
     for ids in ids.chunks(batch_size) {
         let body = json!({ "ids": ids });
-        let done: ArchiveOutcome = api.operate("/admin/v1/archive", &body).await?;
+        let done: ArchiveOutcome = api.admin_request("/admin/v1/archive", &body).await?;
         outcome.archived += done.archived;
         outcome.staying.extend(done.staying);
         bar.inc(ids.len() as u64);
     }
     bar.finish_and_clear();
     context.output.result(&outcome, || text(&outcome, noun))?;
-    Failure::reported_unless(!is_named || outcome.staying.is_empty())
+    Failure::from_printed_check(!is_named || outcome.staying.is_empty())
 }
 
 /// The IDs of the archive records (packs) of the entities that the operator named.
@@ -136,7 +136,7 @@ async fn ended(api: &Api, kind: Kind, older_than_s: u64) -> anyhow::Result<Vec<U
 }
 
 fn text(ArchiveOutcome { archived, staying }: &ArchiveOutcome, noun: &str) -> String {
-    let archived = format!("{noun} archived: {}", grouped(*archived));
+    let archived = format!("{noun} archived: {}", with_commas(*archived));
     if staying.is_empty() {
         return archived;
     }
@@ -144,7 +144,7 @@ fn text(ArchiveOutcome { archived, staying }: &ArchiveOutcome, noun: &str) -> St
     for UnsettledEntity { id, reason } in staying.iter().take(STAYING_SHOWN_MAX) {
         rows.add_row([id.to_string(), reason.clone()]);
     }
-    let staying = grouped(staying.len() as u64);
+    let staying = with_commas(staying.len() as u64);
     format!("{rows}\n\n{archived}; staying: {staying}")
 }
 

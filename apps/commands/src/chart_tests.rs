@@ -23,7 +23,7 @@ fn table(columns: &str, rows: &[&str]) -> ReportTable {
                     .collect()
             })
             .collect(),
-        is_cut: false,
+        is_truncated: false,
     }
 }
 
@@ -100,7 +100,7 @@ fn incomparable_or_too_many_series_are_rejected() {
     assert!(svg(report("sales_by_minute"), &table(SALES, &rows[..8])).is_ok());
 
     let mut cut = table(SALES, &rows[..1]);
-    cut.is_cut = true;
+    cut.is_truncated = true;
     let cut = svg(report("sales_by_minute"), &cut);
     assert!(matches!(cut, Err(ChartError::TooMany { .. })));
     let empty = svg(report("sales_by_minute"), &table(SALES, &[]));

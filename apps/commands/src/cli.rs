@@ -105,11 +105,11 @@ pub(crate) fn parse(matches: &ArgMatches) -> Option<Command> {
 }
 
 impl AppCommand for Command {
-    fn serves(&self) -> bool {
+    fn is_server(&self) -> bool {
         matches!(self, Self::Video(_))
     }
 
-    fn reads_database_at_length(&self) -> bool {
+    fn has_unbounded_queries(&self) -> bool {
         matches!(
             self,
             Self::Audit(_) | Self::Person(_) | Self::DatabaseQueries

@@ -97,11 +97,6 @@ pub(crate) async fn submit(api: &Api, path: &str, body: &Value) -> anyhow::Resul
     api.post::<Value>(path, body, None).await.map(drop)
 }
 
-pub(crate) fn rejection(code: &str, message: &str) -> Failure {
-    let (code, message) = (code.to_owned(), message.to_owned());
-    Failure::Refused { code, message }
-}
-
 /// The API's error code, if the grid rejected the request.
 pub(crate) fn rejection_code(error: &anyhow::Error) -> Option<&str> {
     match error.downcast_ref::<Failure>()? {

@@ -4,13 +4,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use app_checks::database_query::{
-    ComparisonResult, DatabaseQuery, Places, WrittenOrder, WrittenSale,
+    ComparisonResult, DatabaseQuery, LogIndexes, OrderInDatabase, SaleInDatabase,
 };
 use app_sql::resync::EntityKind;
 use app_sql::verify;
 use cli_platform::commands::sql::database;
-use cli_platform::common::cause::Cause;
-use cli_platform::comparison::{await_written, database};
+use cli_platform::common::to_failure::ToFailure;
+use cli_platform::comparison::{await_database_caught_up, database};
 use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::{ErrorReport, Failure, error_report};
@@ -71,7 +71,7 @@ impl QueryHandler<'_> {
             DatabaseQuery::AwaitWritten { patience } => {
                 let output = self.context.output;
                 let (api, verifier) = self.verifier().await?;
-                await_written(output, api, verifier, Instant::now() + patience).await?;
+                await_database_caught_up(output, api, verifier, Instant::now() + patience).await?;
                 Value::Null
             }
             DatabaseQuery::Sale { event_id, patience } => {
@@ -80,7 +80,7 @@ impl QueryHandler<'_> {
             DatabaseQuery::Orders { event_id } => {
                 let (_, verifier) = self.verifier().await?;
                 let rows = sql(verify::orders(verifier, event_id).await)?;
-                let orders = rows.into_iter().map(|row| WrittenOrder {
+                let orders = rows.into_iter().map(|row| OrderInDatabase {
                     order_id: row.order_id,
                     stage: row.stage,
                     total: row.total,
@@ -110,13 +110,13 @@ impl QueryHandler<'_> {
             DatabaseQuery::PausePumps => {
                 let mut operator = self.operator().await?;
                 let pausing = operator.pause(None, "grid load", "measured without the pump");
-                pausing.await.map_err(Cause::failure)?;
+                pausing.await.map_err(ToFailure::failure)?;
                 operator.close().await;
                 Value::Null
             }
             DatabaseQuery::ResumePumps => {
                 let mut operator = self.operator().await?;
-                operator.resume(None).await.map_err(Cause::failure)?;
+                operator.resume(None).await.map_err(ToFailure::failure)?;
                 operator.close().await;
                 Value::Null
             }
@@ -130,11 +130,11 @@ impl QueryHandler<'_> {
                 let (_, verifier) = self.verifier().await?;
                 let rows = sql(verifier.checkpoints().await)?.into_iter();
                 let indexes = rows.map(|row| (row.partition, row.applied_index));
-                json!(Places::from_iter(indexes))
+                json!(LogIndexes::from_iter(indexes))
             }
             DatabaseQuery::LastChanges => {
                 let (_, verifier) = self.verifier().await?;
-                json!(Places::from_iter(sql(verifier.last_changes().await)?))
+                json!(LogIndexes::from_iter(sql(verifier.last_changes().await)?))
             }
             DatabaseQuery::ChangesAfter(from) => {
                 let (_, verifier) = self.verifier().await?;
@@ -167,7 +167,7 @@ impl QueryHandler<'_> {
 
     async fn operator(&self) -> anyhow::Result<PumpOperator> {
         let operator = PumpOperator::connect(&self.url()?).await;
-        Ok(operator.map_err(Cause::failure)?)
+        Ok(operator.map_err(ToFailure::failure)?)
     }
 
     async fn compare(
@@ -179,20 +179,20 @@ impl QueryHandler<'_> {
         compare(api, verifier, entity, Instant::now() + timeout).await
     }
 
-    async fn sale(&mut self, event_id: Uuid, timeout: Duration) -> anyhow::Result<WrittenSale> {
+    async fn sale(&mut self, event_id: Uuid, timeout: Duration) -> anyhow::Result<SaleInDatabase> {
         let sale = (EntityKind::Event, event_id);
         let differences = self.compare(sale, timeout).await?;
         let (_, verifier) = self.verifier().await?;
         let sold_twice = count(sql(verify::seats_sold_twice(verifier, event_id).await)?);
         let tickets = sql(verify::tickets(verifier, event_id).await)?;
         let totals = sql(verify::sale_totals(verifier, event_id).await)?;
-        Ok(WrittenSale {
+        Ok(SaleInDatabase {
             differences,
             tickets: tickets.iter().map(|ticket| ticket.ticket_id).collect(),
             sold_twice,
             holds: totals.holds,
             contradictions: totals.examples,
-            other_seats: totals.other_rows,
+            other_seats: totals.mismatched_rows,
             torn_entries: count(sql(verifier.torn_entries().await)?),
         })
     }
@@ -203,13 +203,16 @@ impl QueryHandler<'_> {
             .map_err(|error| Failure::Database(error.to_string()))
     }
 
-    async fn hide(&mut self) -> anyhow::Result<Places> {
+    async fn hide(&mut self) -> anyhow::Result<LogIndexes> {
         let mut operator = self.operator().await?;
         let server = self.server()?.ok_or_else(database::unknown)?;
         let hidden = server.hide();
         self.hidden = Some(hidden.map_err(|error| Failure::Database(error.to_string()))?);
-        operator.end_pump_sessions().await.map_err(Cause::failure)?;
-        let rows = operator.partitions().await.map_err(Cause::failure)?;
+        operator
+            .end_pump_sessions()
+            .await
+            .map_err(ToFailure::failure)?;
+        let rows = operator.partitions().await.map_err(ToFailure::failure)?;
         operator.close().await;
         let rows = rows.iter();
         Ok(rows.map(|row| (row.partition, row.applied_index)).collect())

@@ -34,7 +34,7 @@ use cli_shared::context::Context;
 use data_pump::audit::Subject;
 use data_pump::history::{HistoryError, StoredHistory};
 use data_pump::pump::{StartTasks, Uploader};
-use data_pump::verify::{DatabaseError, Verifier, WrittenRecord};
+use data_pump::verify::{DatabaseError, SqlRecord, Verifier};
 use futures_util::TryFutureExt as _;
 use gateway::calls::CallTable;
 use gateway::{ApplicationFactory, Gateway};
@@ -78,7 +78,7 @@ impl Application for Apps {
         Some(Box::new(cli::parse(matches)?))
     }
 
-    fn up_option(&self, matches: &ArgMatches) -> Option<&'static str> {
+    fn up_option_needing_apps(&self, matches: &ArgMatches) -> Option<&'static str> {
         ["demo", "showcase", "video"]
             .into_iter()
             .find(|flag| matches.get_flag(flag))
@@ -125,7 +125,7 @@ impl Application for Apps {
     }
 
     fn verify_archive<'a>(&self, run: &'a mut Verification<'_>) -> Task<'a, ()> {
-        Box::pin(comparison::find_lost_packs(run))
+        Box::pin(comparison::find_missing_archives(run))
     }
 
     fn scan_records<'a>(
@@ -133,7 +133,7 @@ impl Application for Apps {
         verifier: &'a mut Verifier,
         partition: u32,
         requests: Vec<Uuid>,
-        visit: &'a mut (dyn FnMut(WrittenRecord) + Send),
+        visit: &'a mut (dyn FnMut(SqlRecord) + Send),
     ) -> Task<'a, (), DatabaseError> {
         Box::pin(app_sql::verify::scan_records(
             verifier, partition, requests, visit,

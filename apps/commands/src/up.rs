@@ -45,7 +45,7 @@ pub(crate) struct UpArgs {
 struct Services {
     /// Present for the demo and the showcase.
     sandbox: Option<Sandbox>,
-    sandbox_pays: bool,
+    uses_payment_sandbox: bool,
     demo_pictures: usize,
     video: Video,
     showcase: Option<Showcase>,
@@ -61,7 +61,8 @@ pub(crate) async fn start(startup: Startup<'_>) -> anyhow::Result<Box<dyn Extens
             true => Some(start_sandbox(context).await?),
             false => None,
         },
-        sandbox_pays: settings.payments.stripe.is_none() && settings.payments.yookassa.is_none(),
+        uses_payment_sandbox: settings.payments.stripe.is_none()
+            && settings.payments.yookassa.is_none(),
         demo_pictures: args.demo_pictures,
         video: Video::prepare(context, &settings.video, args.video || args.showcase)?,
         showcase: match args.showcase {
@@ -112,7 +113,7 @@ impl Extension for Services {
             };
             let options = demo::DemoOptions {
                 mailbox_url: format!("{}/mail", sandbox.url),
-                sandbox_pays: self.sandbox_pays,
+                uses_payment_sandbox: self.uses_payment_sandbox,
                 pictures_max: match database {
                     DatabaseState::Running { .. } | DatabaseState::Starting => self.demo_pictures,
                     DatabaseState::None | DatabaseState::Failed(_) => 0,

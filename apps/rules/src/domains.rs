@@ -8,7 +8,7 @@ mod suspended_payments;
 
 use grid_core::relay::outbox::OutboxJob;
 use grid_core::{PartitionMessage, Slot, Timestamp};
-use processing_unit::jobs::read_result;
+use processing_unit::jobs::decode_result;
 use serde_bytes::ByteBuf;
 
 use crate::accounts::follow::FollowSpace;
@@ -16,7 +16,7 @@ use crate::accounts::gift::GiftSpace;
 use crate::accounts::handle::HandleSpace;
 use crate::accounts::mailbox::MailboxSpace;
 use crate::accounts::person::PersonSpace;
-use crate::archive::ended::{EndedSpace, Waiting};
+use crate::archive::ended::{ArchiveSpace, Waiting};
 use crate::auctions::auction::AuctionSpace;
 use crate::auctions::reputation::ReputationSpace;
 use crate::auctions::saleroom::SaleroomSpace;
@@ -26,7 +26,7 @@ use crate::domain::Domain;
 use crate::domain::records::{RECORD_PAGE_BYTES_MAX, RecordPage};
 use crate::domain::set::DomainSet;
 use crate::domain::unread_messages::{self, Unread};
-use crate::feature_level::LEVEL_ACCESS;
+use crate::feature_level::LEVEL_ACCESS_CONTROL;
 use crate::host::HostSpace;
 use crate::ids::UserId;
 use crate::messages::{Change, Context};
@@ -35,7 +35,7 @@ use crate::payments::wallet::{self, WalletSpace};
 use crate::suspension::{SuspensionSpace, Work, WorkDetails};
 use crate::table::domains;
 use crate::ticketing::box_office;
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::order::OrderSpace;
 use crate::ticketing::passes::PassSpace;
 use crate::ticketing::show::ShowSpace;
@@ -46,9 +46,9 @@ use uuid::Uuid;
 pub use crate::domain::message::{Audience, ChangeKind, JobKind, RecordKey};
 pub use crate::messages::{
     Answer, Command, DomainChange, DomainQuery, Done, Issued, Notice, REJECTION_CODES, Record,
-    RecordData, Rejection, Task, UserOverview, job_kind, read_task,
+    RecordData, Rejection, Task, UserOverview, decode_task, job_kind,
 };
-pub use processing_unit::messages::{UnreadMessages, write_result};
+pub use processing_unit::messages::{UnreadMessages, encode_result};
 
 /// Keeps a statement only if the list before it is not empty.
 macro_rules! if_any {
@@ -73,7 +73,7 @@ macro_rules! states {
         #[expect(missing_docs, reason = "one field a domain")]
         pub struct Domains {
             pub(crate) auctions: AuctionSpace,
-            pub(crate) sales: Sales,
+            pub(crate) sales: OnSales,
             $(pub $field: $Space,)*
             unread: Unread,
             pub(crate) reserves: Reserves,
@@ -89,7 +89,6 @@ macro_rules! states {
                 ]
             }
 
-            /// Like `named`, but mutable.
             pub(crate) fn named_mut(&mut self) -> Vec<(&'static str, &mut dyn Domain)> {
                 vec![
                     $((stringify!($field), &mut self.$field as &mut dyn Domain),)*
@@ -139,8 +138,8 @@ macro_rules! states {
                 Issued { mut by, command }: Issued,
             ) -> Result<Done, Rejection> {
                 // Replicas of older builds ignore these fields, and all replicas must decide alike.
-                by.lacks_host_role &= context.feature_level() >= LEVEL_ACCESS;
-                by.lacks_second_factor &= context.feature_level() >= LEVEL_ACCESS;
+                by.lacks_host_role &= context.feature_level() >= LEVEL_ACCESS_CONTROL;
+                by.lacks_second_factor &= context.feature_level() >= LEVEL_ACCESS_CONTROL;
                 match command {
                     $(Command::$Name(command) => {
                         let done = self.$field.$apply(context, by, command $(, &mut self.$apply_with)*);
@@ -153,7 +152,6 @@ macro_rules! states {
                 $(if_any!([$($Kind)*] self.$field.records(slot, page));)*
             }
 
-            /// Dispatches a query to its domain.
             pub(crate) fn query(&self, query: &DomainQuery) -> Answer {
                 match query {
                     $($(DomainQuery::$Name(query) => {
@@ -235,14 +233,14 @@ macro_rules! states {
                 job: &OutboxJob,
                 result: Option<&[u8]>,
             ) {
-                let task = read_task(&job.body);
-                if let Some(pack) = task.as_ref().and_then(|task| self.away_of_job(job, task)) {
+                let task = decode_task(&job.body);
+                if let Some(pack) = task.as_ref().and_then(|task| self.archive_for_job(job, task)) {
                     let waiting = Waiting::Errand(job.clone(), result.map(ByteBuf::from));
                     return self.ended.queue_input(pack.entity, waiting);
                 }
                 match task {
                     $($(Some(Task::$Job(task)) => {
-                        let result = read_result(result);
+                        let result = decode_result(result);
                         self.$field
                             .$finish(context, job, &task, result.as_ref() $(, &mut self.$finish_with)*);
                     })*)*
@@ -262,7 +260,6 @@ impl Domains {
         [&self.auctions, &sales.box_office, &sales.waiting_rooms]
     }
 
-    /// Like `oldest`, but mutable.
     pub(crate) fn oldest_mut(&mut self) -> [&mut dyn Domain; 3] {
         let sales = &mut self.sales;
         [
@@ -296,7 +293,7 @@ impl Domains {
         }
         let reply = self.sales.apply(context, command)?;
         if let Some(hold) = released {
-            self.orders.hold_was_released(context, hold);
+            self.orders.on_hold_released(context, hold);
         }
         Ok(reply)
     }
@@ -324,7 +321,7 @@ impl Domains {
             user,
             wallets: has.wallets,
             payments: has.payments,
-            orders: self.orders.own(user).orders,
+            orders: self.orders.user_orders(user).orders,
             requests: self.desks.own(user),
         }
     }

@@ -47,7 +47,7 @@ mod subject;
 pub mod ticketing;
 mod unit;
 
-pub use archive::unpacked::{PackSummary, Unpacked};
+pub use archive::unpacked::{ArchivedEntity, PackSummary};
 pub use common::folding::{fold, fold_code};
 pub use common::named::Named;
 pub use feature_level::*;

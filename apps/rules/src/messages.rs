@@ -6,7 +6,7 @@
 
 use grid_core::{ApplyContext, PartitionMessage};
 use processing_unit::budget::messages as budget;
-pub(crate) use processing_unit::jobs::{JobClass, body_of};
+pub(crate) use processing_unit::jobs::{JobClass, encode_body};
 use processing_unit::webhook;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
@@ -199,7 +199,7 @@ macro_rules! messages {
         /// The kind of the outbox job with this body.
         #[must_use]
         pub fn job_kind(body: &[u8]) -> JobKind {
-            match read_task(body) {
+            match decode_task(body) {
                 $($(Some(Task::$Job(task)) => message::Task::kind(&task),)*)*
                 Some(Task::Passes(_)) => JobKind::Phone,
                 None => JobKind::Unknown,
@@ -310,7 +310,7 @@ pub struct UserOverview {
 
 /// Decodes the body of an outbox job; `None` if this build does not know the task.
 #[must_use]
-pub fn read_task(body: &[u8]) -> Option<Task> {
+pub fn decode_task(body: &[u8]) -> Option<Task> {
     from_bytes(body).ok()
 }
 
@@ -320,19 +320,18 @@ pub(crate) fn may_notify(context: Context) -> bool {
     context.may_request() || context.feature_level() >= LEVEL_REPAIRS
 }
 
-/// Opens an outbox job on behalf of an entity.
 pub(crate) fn enqueue_job(context: Context, entity: Uuid, task: &Task) {
-    context.open_job(entity, body_of(task));
+    context.open_job(entity, encode_body(task));
 }
 
 /// Sends a message from one entity to another.
 pub(crate) fn write(context: Context, (from, to): (Uuid, Uuid), notice: impl Into<Notice>) {
-    context.request(from, to, body_of(&notice.into()));
+    context.request(from, to, encode_body(&notice.into()));
 }
 
 /// Answers a message, at most once.
 pub(crate) fn answer(context: Context, message: &PartitionMessage, notice: impl Into<Notice>) {
-    context.answer(message, body_of(&notice.into()));
+    context.answer(message, encode_body(&notice.into()));
 }
 
 #[cfg(test)]
@@ -352,7 +351,7 @@ mod tests {
 
     #[test]
     fn a_job_or_message_that_cannot_be_encoded_is_sent_as_an_unreadable_one() {
-        let body = body_of(&Unencodable);
+        let body = encode_body(&Unencodable);
         assert_eq!(body, b"cannot encode: a planted bug: Unencodable");
         assert_eq!(job_kind(&body), JobKind::Unknown);
         assert!(from_bytes::<Notice>(&body).is_err());

@@ -2,7 +2,7 @@
 
 use uuid::Uuid;
 
-use crate::archive::ended::{Away, EndedSpace};
+use crate::archive::ended::{ArchiveRef, ArchiveSpace};
 use crate::auctions::auction;
 use crate::ids::{EventId, ItemId};
 use crate::ticketing::{box_office, waiting_room};
@@ -36,36 +36,40 @@ impl box_office::Command {
     }
 }
 
-impl EndedSpace {
-    fn away_either(&self, auction_id: Uuid, item_id: ItemId) -> Option<Away> {
-        self.away(auction_id).or_else(|| self.away_item(item_id))
+impl ArchiveSpace {
+    fn away_either(&self, auction_id: Uuid, item_id: ItemId) -> Option<ArchiveRef> {
+        self.archived(auction_id)
+            .or_else(|| self.archived_item(item_id))
     }
 
-    pub(crate) fn away_of_auction(&self, command: &auction::Command) -> Option<Away> {
+    pub(crate) fn for_auction_command(&self, command: &auction::Command) -> Option<ArchiveRef> {
         use auction::Command::{CreateAuction, CreateItem};
         match command {
-            CreateItem { item, .. } => self.away_item(item.item_id),
+            CreateItem { item, .. } => self.archived_item(item.item_id),
             CreateAuction { auction, .. } => {
                 self.away_either(auction.auction_id.0, auction.item.item_id())
             }
-            _ => self.away(command.entity()),
+            _ => self.archived(command.entity()),
         }
     }
 
-    pub(crate) fn away_of_sale(&self, command: &box_office::Command) -> Option<Away> {
-        self.away(command.event_id().0)
+    pub(crate) fn for_box_office_command(
+        &self,
+        command: &box_office::Command,
+    ) -> Option<ArchiveRef> {
+        self.archived(command.event_id().0)
     }
 
-    pub(crate) fn away_for_auction(&self, query: &auction::Query) -> Option<Away> {
+    pub(crate) fn for_auction_query(&self, query: &auction::Query) -> Option<ArchiveRef> {
         use auction::Query::{Auction, Auctions, Bids, BidsOf, Item, Items, Totals};
         match query {
-            Item { item_id } => self.away_item(*item_id),
-            Auction { auction_id } | Bids { auction_id, .. } => self.away(auction_id.0),
+            Item { item_id } => self.archived_item(*item_id),
+            Auction { auction_id } | Bids { auction_id, .. } => self.archived(auction_id.0),
             Auctions { .. } | BidsOf { .. } | Totals | Items { .. } => None,
         }
     }
 
-    pub(crate) fn away_for_sale(&self, query: &box_office::Query) -> Option<Away> {
+    pub(crate) fn for_box_office_query(&self, query: &box_office::Query) -> Option<ArchiveRef> {
         use box_office::Query::{
             Event, Events, Hall, Holds, HoldsOf, Layout, Overview, PublishedEvents, Sale, Seats,
             Tickets, TicketsOf,
@@ -78,14 +82,14 @@ impl EndedSpace {
             | Seats { event_id, .. }
             | Tickets { event_id, .. }
             | Holds { event_id, .. }
-            | Sale { event_id, .. } => self.away(event_id.0),
+            | Sale { event_id, .. } => self.archived(event_id.0),
             Events { .. } | PublishedEvents { .. } | HoldsOf { .. } | TicketsOf { .. } => None,
         }
     }
 
-    pub(crate) fn away_for_room(&self, query: &waiting_room::Query) -> Option<Away> {
+    pub(crate) fn for_waiting_room_query(&self, query: &waiting_room::Query) -> Option<ArchiveRef> {
         use waiting_room::Query::{Marker, Order, Places};
         let (Marker { event_id } | Places { event_id, .. } | Order { event_id, .. }) = query;
-        self.away(event_id.0)
+        self.archived(event_id.0)
     }
 }

@@ -23,7 +23,7 @@ macro_rules! domains {
                 message Wallet(wallet::Notice) => deliver(),
                 message SaleMoney(wallet::SaleMoney) => on_sale_message(),
                 job Wallet(payment::Task) => finish_payment(),
-                record Wallet(wallet::Holding),
+                record Wallet(wallet::BalanceRecord),
             }
             rates: RatesSpace = Rates {
                 command rates::SetRates => set() -> rates::Rates | rates::Rejection,
@@ -69,7 +69,7 @@ macro_rules! domains {
                 record Request(desk::DeskRequest),
                 due next_deadline => fire_next(),
             }
-            ended: EndedSpace = Ended {
+            ended: ArchiveSpace = Ended {
                 command ended::Command => apply(auctions, sales, orders, saleroom, desks) -> ended::Done | ended::Rejection,
                 query ended::Query => query(auctions, sales, orders, saleroom, desks) -> ended::Answer,
                 change ended::Archived,

@@ -19,7 +19,7 @@ use grid_core::{
 };
 use uuid::Uuid;
 
-use crate::archive::ended::{Away, Spaces};
+use crate::archive::ended::{ArchiveRef, Spaces};
 use crate::auctions::saleroom;
 use crate::budget::{self, WatchList};
 use crate::common::named::Named;
@@ -28,8 +28,8 @@ use crate::domain::parts::{NamedViews, restore_parts};
 use crate::domain::set::DomainSet as _;
 use crate::domains::{self, Domains};
 use crate::feature_level::{
-    LEVEL_ACCESS, LEVEL_BUDGETS, LEVEL_COMPACT, LEVEL_CONTAINMENT, LEVEL_HALLS, LEVEL_MONEY,
-    LEVEL_NEWEST, LEVEL_REPAIRS, LEVEL_TERMS, LEVEL_WAITING_ROOM,
+    LEVEL_ACCESS_CONTROL, LEVEL_BUDGETS, LEVEL_COMPACT_BIDS, LEVEL_FAULT_ISOLATION, LEVEL_HALLS,
+    LEVEL_NEWEST, LEVEL_ORDER_TERMS, LEVEL_PAYMENT_TRACKING, LEVEL_REPAIRS, LEVEL_WAITING_ROOM,
 };
 use crate::messages::{Change, Context};
 use crate::suspension;
@@ -94,17 +94,17 @@ impl Unit {
     }
 
     fn apply_within_budget(&mut self, context: Context, command: Command) -> Reply {
-        if let Some(away) = self.away_of(&command) {
-            return reply_while_away(&command, away);
+        if let Some(pack) = self.archive_for_command(&command) {
+            return reply_while_archived(&command, pack);
         }
-        let (entity, adds) = (Self::entity_of(&command), command.adds());
+        let (entity, adds_data) = (Self::entity_of(&command), command.adds_data());
         if let Some(rejection) =
             admission::suspension_rejection(&self.domains, &command, entity, context.now())
         {
             return Reply::rejected(rejection);
         }
         let mut bytes_before = 0;
-        if adds {
+        if adds_data {
             let budget_bytes;
             (bytes_before, budget_bytes) = self.domains.watch(&mut self.large, entity);
             if bytes_before >= budget_bytes && context.feature_level() >= LEVEL_BUDGETS {
@@ -112,7 +112,7 @@ impl Unit {
             }
         }
         // Holds and bids add little, and the next one records the new size.
-        let may_jump = matches!(command, Command::Domain(_)) || adds && bytes_before == 0;
+        let may_jump = matches!(command, Command::Domain(_)) || adds_data && bytes_before == 0;
         let reply = self.dispatch(context, command);
         if may_jump {
             self.domains.watch(&mut self.large, entity);
@@ -154,25 +154,25 @@ impl Unit {
         }
     }
 
-    fn away_of(&self, command: &Command) -> Option<Away> {
+    fn archive_for_command(&self, command: &Command) -> Option<ArchiveRef> {
         let ended = &self.domains.ended;
         match command {
-            Command::Auction(command) => ended.away_of_auction(command),
-            Command::BoxOffice(command) => ended.away_of_sale(command),
-            Command::WaitingRoom(command) => ended.away(command.event_id().0),
-            Command::Domain(Named(issued)) => self.domains.away_of(&issued.command),
+            Command::Auction(command) => ended.for_auction_command(command),
+            Command::BoxOffice(command) => ended.for_box_office_command(command),
+            Command::WaitingRoom(command) => ended.archived(command.event_id().0),
+            Command::Domain(Named(issued)) => self.domains.archive_for_command(&issued.command),
             Command::Prepare(_) => None,
-            Command::LotBid(compact) => ended.away_sale(compact.bid.sale_id),
+            Command::LotBid(compact) => ended.archived_sale(compact.bid.sale_id),
         }
     }
 
-    fn away_for(&self, query: &Query) -> Option<Away> {
+    fn archive_for_query(&self, query: &Query) -> Option<ArchiveRef> {
         let ended = &self.domains.ended;
         match query {
-            Query::Auction(query) => ended.away_for_auction(query),
-            Query::BoxOffice(query) => ended.away_for_sale(query),
-            Query::WaitingRoom(query) => ended.away_for_room(query),
-            Query::Domain(Named(domain_query)) => self.domains.away_for(domain_query),
+            Query::Auction(query) => ended.for_auction_query(query),
+            Query::BoxOffice(query) => ended.for_box_office_query(query),
+            Query::WaitingRoom(query) => ended.for_waiting_room_query(query),
+            Query::Domain(Named(domain_query)) => self.domains.archive_for_query(domain_query),
             Query::Prepared(_) => None,
         }
     }
@@ -185,7 +185,7 @@ impl Unit {
 }
 
 /// The reply to a command on an archived entity. Commands open to any user are rejected, so that they cannot restore an event.
-fn reply_while_away(command: &Command, away: Away) -> Reply {
+fn reply_while_archived(command: &Command, pack: ArchiveRef) -> Reply {
     use box_office::Command::{CreateDraft, CreateEvent, Hold, HoldBestAvailable, HoldSeats};
 
     match command {
@@ -198,7 +198,7 @@ fn reply_while_away(command: &Command, away: Away) -> Reply {
         Command::WaitingRoom(waiting_room::Command::Join { .. }) => {
             Reply::WaitingRoom(Err(waiting_room::Rejection::EventOver))
         }
-        _ => Reply::Away(away),
+        _ => Reply::Away(pack),
     }
 }
 
@@ -238,7 +238,7 @@ impl SpaceView for UnitView {
 impl Space for Unit {
     const RULES: u16 = LEVEL_NEWEST;
     const BUDGETS_SINCE: u16 = LEVEL_BUDGETS;
-    const MEMORY_GUARD_SINCE: u16 = LEVEL_CONTAINMENT;
+    const MEMORY_GUARD_SINCE: u16 = LEVEL_FAULT_ISOLATION;
     type Command = Command;
     type Reply = Reply;
     type Change = Change;
@@ -262,15 +262,15 @@ impl Space for Unit {
             Command::BoxOffice(command) => rules >= command.since(),
             Command::WaitingRoom(_) => rules >= LEVEL_WAITING_ROOM,
             Command::Domain(Named(issued)) => rules >= issued.command.since(),
-            Command::Prepare(_) => rules >= LEVEL_ACCESS,
-            Command::LotBid(_) => rules >= LEVEL_COMPACT,
+            Command::Prepare(_) => rules >= LEVEL_ACCESS_CONTROL,
+            Command::LotBid(_) => rules >= LEVEL_COMPACT_BIDS,
         }
     }
 
     fn decode_command(&mut self, body: &[u8]) -> Option<Command> {
         let (command, work) = self.preparing.take(body).unzip();
         // Always replaced, so that work for a command that was rejected or deferred never reaches another one.
-        self.domains.sales.box_office.work_done = work;
+        self.domains.sales.box_office.precomputed_hall = work;
         command.or_else(|| codec::decode(body).ok())
     }
 
@@ -293,7 +293,7 @@ impl Space for Unit {
         if let Change::Domain(Named(change)) = change
             && let domains::DomainChange::Saleroom(saleroom::Change::Step(step)) = &**change
             && step.event == saleroom::LotEvent::Bid
-            && feature_level >= LEVEL_COMPACT
+            && feature_level >= LEVEL_COMPACT_BIDS
         {
             return compact::encode_bid_step(step, out);
         }
@@ -361,11 +361,11 @@ impl Space for Unit {
     }
 
     fn follow_newer(&mut self, context: Context, before: u16) {
-        if before < LEVEL_MONEY && context.feature_level() >= LEVEL_MONEY {
+        if before < LEVEL_PAYMENT_TRACKING && context.feature_level() >= LEVEL_PAYMENT_TRACKING {
             let Domains { orders, sales, .. } = &mut self.domains;
             orders.fix_late_payments(context, sales);
         }
-        if before < LEVEL_TERMS && context.feature_level() >= LEVEL_TERMS {
+        if before < LEVEL_ORDER_TERMS && context.feature_level() >= LEVEL_ORDER_TERMS {
             let Domains { orders, sales, .. } = &mut self.domains;
             orders.keep_refund_rights(context, &sales.box_office);
         }
@@ -404,8 +404,8 @@ impl Space for Unit {
     }
 
     fn query_part(&self, query: &Query, before: Option<Part<Answer>>) -> Part<Answer> {
-        if let Some(away) = self.away_for(query) {
-            return Part::whole(Answer::Away(away));
+        if let Some(pack) = self.archive_for_query(query) {
+            return Part::whole(Answer::Away(pack));
         }
         let Domains {
             auctions, sales, ..
@@ -506,15 +506,15 @@ impl Space for Unit {
             rest = domain.restore_slot(slot, rest)?;
         }
         let sales = &mut self.domains.sales;
-        sales.waiting_rooms.arm_slot(&sales.box_office, slot)?;
+        sales.waiting_rooms.schedule_slot(&sales.box_office, slot)?;
         if format < SLOT_FORMAT_DOMAINS {
             self.domains.watch_slot(&mut self.large, slot);
             return codec::check_end(rest);
         }
         restore_parts(&mut self.domains.named_mut(), slot, rest)?;
         let Domains { ended, orders, .. } = &mut self.domains;
-        for event_id in ended.returned_in(slot) {
-            orders.note_returned(event_id);
+        for event_id in ended.reloaded_events_in(slot) {
+            orders.mark_restored(event_id);
         }
         self.domains.restore_suspensions(slot);
         self.domains.watch_slot(&mut self.large, slot);

@@ -18,7 +18,7 @@ use grid_core::{
     PartitionState, Space as _, Timestamp, codec,
 };
 use histories::{
-    ENTRIES_MAX, EntryDraft, Minted, auction_drafts, box_office_drafts, entries, user,
+    ENTRIES_MAX, EntryDraft, GeneratedIds, auction_drafts, box_office_drafts, entries, user,
 };
 use model::Model;
 use proptest::prelude::*;
@@ -90,7 +90,7 @@ fn check_history(
     let mut state: PartitionState<Unit> = PartitionState::new(PartitionId(0));
     let mut copy: Option<PartitionState<Unit>> = None;
     let mut model = Model::default();
-    let mut minted = Minted::default();
+    let mut minted = GeneratedIds::default();
     let mut log = Vec::new();
     let mut now = Timestamp::ZERO;
     for (index, draft) in (1u64..).zip(history) {

@@ -446,7 +446,7 @@ fn verify(room: &RoomView, rows: &[OrderRow]) -> bool {
         return false;
     };
     let digest = rows.iter().fold(lottery::LIST_DIGEST_START, |digest, row| {
-        lottery::extended(&digest, &row.pseudonym)
+        lottery::append_to_digest(&digest, &row.pseudonym)
     });
     let seed = lottery::seed(&revealed.secret, entropy, &digest, EVENT.0);
     let ranks = lottery::order(&seed, room.early);

@@ -7,7 +7,7 @@ use app_rules::domains::Notice;
 use app_rules::{Named, Unit, WithApps};
 use data_pump::projections::changes::ChangeRow;
 use data_pump::projections::rows::{Refill, Rows};
-use data_pump::projections::values::PlacedChange;
+use data_pump::projections::values::LoggedChange;
 use data_pump::{Application, Schema};
 use futures_util::future::BoxFuture;
 use grid_config::PumpSettings;
@@ -47,11 +47,11 @@ impl Application for Apps {
         planner::kind_and_entity(change)
     }
 
-    fn change_row(&self, placed: &PlacedChange<'_>) -> ChangeRow {
+    fn change_row(&self, placed: &LoggedChange<'_>) -> ChangeRow {
         planner::change_row(placed)
     }
 
-    fn plan(&self, changes: &[PlacedChange<'_>]) -> Box<dyn Rows> {
+    fn plan(&self, changes: &[LoggedChange<'_>]) -> Box<dyn Rows> {
         Box::new(planner::plan(changes))
     }
 
@@ -84,7 +84,7 @@ impl Application for Apps {
     }
 
     fn exportable(&self, change: &dyn AnyChange) -> Option<(&'static str, Uuid, Value)> {
-        export::exportable(planner::typed(change))
+        export::exportable(planner::downcast(change))
     }
 }
 

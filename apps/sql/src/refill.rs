@@ -14,7 +14,7 @@ use app_rules::ticketing::box_office::{self, EventView, HoldRow, HoldState, Seat
 use app_rules::{Answer, AuctionId, Change, EventId, ItemId, Query, Unit};
 use data_pump::columns::log_index;
 use data_pump::projections::rows::{Refill, RefillBatch};
-use data_pump::projections::values::{PlacedChange, millis};
+use data_pump::projections::values::{LoggedChange, millis};
 use grid_core::{PartitionState, Slot, Space, Timestamp};
 use uuid::Uuid;
 
@@ -203,7 +203,7 @@ impl StateRows {
 
     /// Plans a synthetic change at the state's log index.
     fn project(&self, rows: &mut RowSets, at: Timestamp, change: impl Into<Change>) {
-        let placed = PlacedChange {
+        let placed = LoggedChange {
             log_index: self.state.applied_index(),
             seq: 0,
             at,

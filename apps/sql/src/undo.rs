@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use app_projections::planner::{kind_and_entity, plan_record, project, typed};
+use app_projections::planner::{downcast, kind_and_entity, plan_record, project};
 use app_projections::rows::{HostedTable, RowSets};
 use app_rules::domains::RecordKey;
 use app_rules::{Change, Unit};
@@ -14,7 +14,7 @@ use data_pump::history::EncodedChange;
 use data_pump::projections::records::{self, UNIT_RECORD_KINDS};
 use data_pump::projections::rows::Rows as _;
 use data_pump::projections::statement_builder::InsertMode;
-use data_pump::projections::values::PlacedChange;
+use data_pump::projections::values::LoggedChange;
 use grid_core::{SLOT_COUNT, Slot};
 use sqlx::PgConnection;
 use uuid::Uuid;
@@ -124,7 +124,7 @@ async fn delete_touched(
     .await?;
     let mut touched = Touched::default();
     while let Some(mut rows) = plan_page(connection, |rows, placed| {
-        match typed(placed.change) {
+        match downcast(placed.change) {
             Change::Auction(change) => touched.existing.extend(change.auction_id().map(|id| id.0)),
             Change::BoxOffice(change) => touched.existing.extend([change.event_id().0]),
             Change::WaitingRoom(_) | Change::Domain(_) => {}
@@ -165,7 +165,7 @@ async fn delete_additions(
     let holds: (Vec<_>, Vec<_>) = rows.holds.keys().copied().unzip();
     let seats: (Vec<_>, Vec<_>) = rows.edited_seats.keys().copied().unzip();
     let brief = rows
-        .brief_tickets
+        .sold_and_ended
         .iter()
         .map(|(row, _)| (row.event_id, row.ticket_id));
     let tickets: (Vec<_>, Vec<_>) = brief.chain(rows.ticket_ends.keys().copied()).unzip();
@@ -210,7 +210,7 @@ async fn replay_history(
     .execute(&mut *connection)
     .await?;
     while let Some(mut rows) = plan_page(connection, |rows, placed| {
-        if matches!(typed(placed.change), Change::Domain(_))
+        if matches!(downcast(placed.change), Change::Domain(_))
             || touched.existing.contains(&kind_and_entity(placed.change).1)
         {
             project(rows, placed);
@@ -231,7 +231,7 @@ async fn replay_history(
 /// Plans the next changes of the cursor `undone`. At its end, closes it and returns `None`.
 async fn plan_page(
     connection: &mut PgConnection,
-    mut plan: impl FnMut(&mut RowSets, &PlacedChange<'_>),
+    mut plan: impl FnMut(&mut RowSets, &LoggedChange<'_>),
 ) -> Result<Option<RowSets>, sqlx::Error> {
     let fetch = sqlx::AssertSqlSafe(format!("FETCH {PAGE_ROWS_MAX} FROM undone"));
     let page: Vec<EncodedChange> = sqlx::query_as(fetch).fetch_all(&mut *connection).await?;

@@ -10,7 +10,9 @@ use app_rules::ticketing::box_office::{self, NewEvent, Row, RowSeats, Section};
 use app_rules::{Command, Currency, EventId, Query, Reply, Unit, UserId};
 use app_sql::{Apps, verify};
 use data_pump::archive::{ArchiveKey, ArchiveReader, PartitionReadiness, Target, rebuild};
-use data_pump::database::{Database, DatabaseChoice, DatabaseError, DatabaseOptions, provide};
+use data_pump::database::{
+    Database, DatabaseChoice, DatabaseError, DatabaseOptions, find_or_start,
+};
 use data_pump::pump::{Pump, PumpOptions, RequestStats, WriterErrorKind};
 use data_pump::reports::{self, Selection};
 use data_pump::verify::Verifier;
@@ -31,7 +33,7 @@ const LOG_TRUNCATION_TIMEOUT: Duration = Duration::from_secs(240);
 async fn database(folder: &tempfile::TempDir) -> Option<Database> {
     let mut options = DatabaseOptions::new(folder.path().join("sql"));
     options.choice = DatabaseChoice::Supervised;
-    match provide(options).await {
+    match find_or_start(options).await {
         Ok(database) => Some(database),
         Err(DatabaseError::NotInstalled) => {
             test_support::skip!("no PostgreSQL is installed on this machine");
@@ -290,9 +292,9 @@ async fn a_node_that_stopped_comes_back_from_the_database_to_the_last_byte() {
     let mut reader = ArchiveReader::connect(&Apps, &database.url, vec![archive_key()])
         .await
         .expect("answers");
-    let reach = reader.reach().await.expect("an archive");
-    assert_eq!(reach.partitions, 4);
-    for (found, expected) in reach.reach.iter().zip(digests) {
+    let extent = reader.extent().await.expect("an archive");
+    assert_eq!(extent.partitions, 4);
+    for (found, expected) in extent.by_partition.iter().zip(digests) {
         assert_eq!(found.readiness(), PartitionReadiness::Complete, "{found:?}");
         assert_eq!(found.applied_index, expected.applied_index);
         let target = Target {
@@ -348,7 +350,7 @@ async fn the_database_matches_the_grids_state() {
     sell(&client, 1).await;
     let mut options = DatabaseOptions::new(folder.path().join("sql"));
     options.choice = DatabaseChoice::Supervised;
-    database = provide(options).await.expect("starts again");
+    database = find_or_start(options).await.expect("starts again");
     compare(&client, &database).await;
 
     // A new pump resumes where the previous one stopped.

@@ -266,7 +266,7 @@ impl Bench {
             let number = self.state.post().outbox().opened();
             let update = JobUpdate::Done {
                 number,
-                result: domains::write_result(&result),
+                result: domains::encode_result(&result),
             };
             let took = self
                 .apply(&[], vec![Delivery::Errand(update)])
@@ -299,7 +299,7 @@ impl Bench {
 
     /// Archives an entity and brings it back, as the pump does.
     pub(crate) fn archive_and_restore(&mut self, label: &str, entity: Uuid) {
-        use app_rules::archive::ended::{self, Away, PIECE_BYTES_MAX};
+        use app_rules::archive::ended::{self, ArchiveRef, PIECE_BYTES_MAX};
 
         let (leaving, returning) = (format!("archive {label}"), format!("bring back {label}"));
         self.measure(
@@ -321,7 +321,7 @@ impl Bench {
                 }) => {
                     packed.extend_from_slice(&bytes);
                     if packed.len() as u64 == length {
-                        break Away { entity, digest };
+                        break ArchiveRef { entity, digest };
                     }
                 }
                 other => panic!("{other:?}"),

@@ -10,7 +10,7 @@ use super::{AccountsPlan, ProbedUsers, counts_text, register_group};
 use crate::api::Api;
 use crate::context::Context;
 use crate::harness::usage::Usage;
-use crate::output::grouped;
+use crate::output::with_commas;
 use crate::rolling::process_id;
 use crate::view::ClusterView;
 
@@ -84,8 +84,8 @@ impl Cost {
     pub(crate) fn text(&self) -> String {
         format!(
             "{} users registered, {} with a password: {:.0}/s\nfailed: {}\neach cost the nodes {:.0} µs and {:.2} log entries",
-            grouped(self.tally.registered),
-            grouped(self.tally.with_password),
+            with_commas(self.tally.registered),
+            with_commas(self.tally.with_password),
             self.registered_per_s,
             counts_text(&self.tally.failed),
             self.nodes_us,

@@ -25,7 +25,7 @@ use crate::cluster::scenario::{ScenarioResult, ScriptEnv};
 use crate::failure::Failure;
 use crate::harness::recorder::{Recorder, Window};
 use crate::harness::report::median;
-use crate::output::{grouped, table};
+use crate::output::{table, with_commas};
 use mailbox::Mailbox;
 use newcomers::{NewUsers, Tally};
 
@@ -48,7 +48,7 @@ pub(crate) struct AccountsPlan {
 
 impl AccountsPlan {
     /// The estimated duration of the run, used to pace the on-sale.
-    pub(crate) fn expected(&self, calm: Duration) -> Duration {
+    pub(crate) fn estimated_duration(&self, calm: Duration) -> Duration {
         let pauses = calm.saturating_mul(self.rounds());
         (self.time_of(self.people) * 2)
             .saturating_add(pauses)
@@ -224,7 +224,7 @@ impl Registrations {
 fn counts_text(counts: &BTreeMap<String, u64>) -> String {
     let each = counts
         .iter()
-        .map(|(reason, count)| format!("{} ({reason})", grouped(*count)));
+        .map(|(reason, count)| format!("{} ({reason})", with_commas(*count)));
     match counts.is_empty() {
         true => "none".to_owned(),
         false => each.collect::<Vec<_>>().join(", "),
@@ -250,9 +250,9 @@ impl ScenarioResult for Registrations {
             "{} of {} people registered, {} with a password: {:.0}/s, {}/s wanted; each took p50 {:.0} ms, \
              p99 {:.0} ms\nfailed: {}\nsent again: {}\n\n{rows}\nmedians of {} rounds; the sale's p50 at most \
              {P50_RATIO_GOAL} times as long while all register: {}\n",
-            grouped(self.tally.registered),
-            grouped(self.people.into()),
-            grouped(self.tally.with_password),
+            with_commas(self.tally.registered),
+            with_commas(self.people.into()),
+            with_commas(self.tally.with_password),
             self.registered_per_s,
             self.wanted_per_s,
             self.took_p50_ms,

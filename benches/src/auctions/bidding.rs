@@ -26,9 +26,8 @@ const INCREMENT: u64 = 100;
 const OPEN_AFTER_HOURS: i64 = 24;
 const CREATES_IN_FLIGHT_MAX: usize = 16;
 
-/// An accepted bid.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Accepted {
+pub(crate) struct AcceptedBid {
     pub(crate) bid_id: Uuid,
     /// In minor units.
     pub(crate) amount: u64,
@@ -40,13 +39,12 @@ pub(crate) struct Lot {
     pub(crate) auction_id: Uuid,
     /// The next bid's step.
     step: AtomicU64,
-    accepted: Mutex<Vec<Accepted>>,
+    accepted: Mutex<Vec<AcceptedBid>>,
     unknown: AtomicU64,
 }
 
 impl Lot {
-    /// Every bid that was accepted.
-    pub(crate) fn accepted(&self) -> Vec<Accepted> {
+    pub(crate) fn accepted(&self) -> Vec<AcceptedBid> {
         self.accepted
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -124,7 +122,7 @@ async fn bid(mut session: Session, lot: Arc<Lot>, mut pace: Pace) {
         match session.request::<BidReply>(Kind::Bid, request, due).await {
             Outcome::Reply(reply) => {
                 let mut accepted = lot.accepted.lock().unwrap_or_else(PoisonError::into_inner);
-                accepted.push(Accepted {
+                accepted.push(AcceptedBid {
                     bid_id: reply.bid_id,
                     amount,
                 });

@@ -19,7 +19,7 @@ use crate::harness::pace::Pace;
 use crate::harness::plan::{Plan, START_PAUSE};
 use crate::harness::recorder::{Kind, Recorder};
 use crate::harness::session::{Outcome, Session};
-use crate::harness::wire::{AnyReply, decimal};
+use crate::harness::wire::{IgnoredReply, decimal};
 use crate::output::Output;
 
 /// A sale is in one partition. Small sales spread the load over the partitions, as single auctions do.
@@ -49,7 +49,7 @@ async fn bid(mut session: Session, lot: Arc<Lot>, mut pace: Pace) {
             data: &format!(r#"{{{head},"amount":{{"amount":"{amount}","currency":"EUR"}}}}"#),
         };
         match session.request(Kind::Bid, request, due).await {
-            Outcome::Reply(AnyReply {}) => {
+            Outcome::Reply(IgnoredReply {}) => {
                 lot.accepted.fetch_add(1, Ordering::Relaxed);
                 lot.highest_minor.fetch_max(minor, Ordering::Relaxed);
             }

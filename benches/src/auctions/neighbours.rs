@@ -32,7 +32,7 @@ use crate::harness::machine::Machine;
 use crate::harness::plan::Plan;
 use crate::harness::recorder::Latency;
 use crate::harness::session::GatewayAddresses;
-use crate::output::{Output, grouped, table};
+use crate::output::{Output, table, with_commas};
 
 /// The neighbours' limit of requests in flight. Further requests are skipped.
 const IN_FLIGHT_MAX: usize = 64;
@@ -339,7 +339,7 @@ impl NeighboursReport {
         for phase in &self.phases {
             let outcomes = phase.asked.iter();
             let outcomes: Vec<String> = outcomes
-                .map(|(outcome, count)| format!("{outcome} {}", grouped(*count)))
+                .map(|(outcome, count)| format!("{outcome} {}", with_commas(*count)))
                 .collect();
             let [p50, p99] = phase.times_alone;
             rows.add_row([
@@ -355,7 +355,7 @@ impl NeighboursReport {
         format!(
             "{}\nbids beside others, {} auctions\n\n{rows}\n",
             self.machine.text(),
-            grouped(self.auctions as u64)
+            with_commas(self.auctions as u64)
         )
     }
 }

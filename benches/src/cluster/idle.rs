@@ -13,7 +13,7 @@ use crate::data_dir::DataDir;
 use crate::failure::Failure;
 use crate::harness::machine::Machine;
 use crate::harness::usage::Usage;
-use crate::output::{Output, grouped, table};
+use crate::output::{Output, table, with_commas};
 use crate::rolling::{HEALTHY_WAIT, await_healthy, process_id};
 use crate::view::{ClusterView, NodeId};
 
@@ -160,7 +160,7 @@ impl IdleReport {
             0 => String::new(),
             entries => format!(
                 "the grid was not idle: {} log entries were written meanwhile\n",
-                grouped(entries)
+                with_commas(entries)
             ),
         };
         format!(

@@ -26,7 +26,7 @@ use crate::data_dir::NodeEntry;
 use crate::failure::Failure;
 use crate::harness::pace::StopSignal;
 use crate::harness::recorder::Recorder;
-use crate::output::{grouped, table};
+use crate::output::{table, with_commas};
 use crate::rolling::{RESTART_WAIT, await_healthy, millis, process_id};
 use crate::seat_map::SeatMap;
 use crate::ticketing::onsale::EventOnSale;
@@ -207,7 +207,7 @@ async fn fill(env: ScriptEnv<'_>, node: NodeId, entries: u64) -> anyhow::Result<
                 "the log of node {node} holds {} entries and has stopped growing, because pumped entries \
                  are purged; start the grid with an unreachable --database-url, or ask for fewer \
                  with --entries",
-                grouped(longest)
+                with_commas(longest)
             );
             return Err(Failure::Usage(text).into());
         }
@@ -349,7 +349,7 @@ impl ScenarioResult for RecoveryReport {
                 restart.caught_up_ms.to_string(),
                 restart.start.log_ms.to_string(),
                 restart.start.replicas_ms.to_string(),
-                grouped(restart.start.replayed_entries),
+                with_commas(restart.start.replayed_entries),
             ]);
         }
         format!(
@@ -358,12 +358,12 @@ impl ScenarioResult for RecoveryReport {
              before it\n{}",
             phases_text(&self.fill),
             holding.node,
-            grouped(holding.seats),
-            grouped(holding.log_entries),
-            grouped(holding.log_bytes >> 20),
-            grouped(holding.last_indexes),
-            grouped(holding.remembered_commands),
-            grouped(holding.snapshot_bytes >> 20),
+            with_commas(holding.seats),
+            with_commas(holding.log_entries),
+            with_commas(holding.log_bytes >> 20),
+            with_commas(holding.last_indexes),
+            with_commas(holding.remembered_commands),
+            with_commas(holding.snapshot_bytes >> 20),
             self.goal.text()
         )
     }

@@ -25,9 +25,9 @@ use crate::failure::Failure;
 use crate::harness::check::Check;
 use crate::harness::machine::Machine;
 use crate::harness::plan::{DRAIN_WAIT, Plan};
-use crate::harness::recorder::{Figures, Recorder, Window};
+use crate::harness::recorder::{Recorder, RunStats, Window};
 use crate::harness::report::Stopwatch;
-use crate::output::{Output, grouped, table};
+use crate::output::{Output, table, with_commas};
 use crate::pump::await_events_written;
 use crate::rolling::process_id;
 use crate::seat_map::SeatMap;
@@ -128,10 +128,10 @@ pub(crate) fn phases_text(phases: &[Phase]) -> String {
         rows.add_row([
             phase.name.clone(),
             format!("{:.1}", window.seconds),
-            grouped((window.succeeded as f64 / window.seconds.max(1e-3)).round() as u64),
-            grouped(window.failed),
-            grouped(window.retries),
-            grouped(window.goodbyes),
+            with_commas((window.succeeded as f64 / window.seconds.max(1e-3)).round() as u64),
+            with_commas(window.failed),
+            with_commas(window.retries),
+            with_commas(window.goodbyes),
             format!("{:.1}", window.latency.p50_ms),
             format!("{:.1}", window.latency.p99_ms),
             format!("{:.1}", window.latency.max_ms),
@@ -215,7 +215,7 @@ pub(crate) struct ScenarioReport<T> {
     /// The script's result: its disruptions and their effect on clients.
     pub(crate) story: T,
     /// The measurements of the whole run.
-    figures: Figures,
+    figures: RunStats,
     own_cpu_us_per_request: f64,
     #[serde(skip_serializing_if = "Option::is_none")]
     check: Option<Check>,
@@ -280,8 +280,8 @@ impl<T: ScenarioResult> ScenarioReport<T> {
     }
 
     /// Adds the results of the consistency checks.
-    pub(crate) fn checked(&mut self, checks: Vec<Check>) {
-        let check = Check::all_of(checks);
+    pub(crate) fn set_checks(&mut self, checks: Vec<Check>) {
+        let check = Check::merge(checks);
         self.ok &= check.ok;
         self.check = Some(check);
     }
@@ -295,7 +295,7 @@ impl<T: ScenarioResult> ScenarioReport<T> {
         let mut text = format!(
             "{}\n{} requests in {:.1} s, {}{} connections, {} sales\n\n{}\n",
             self.machine.text(),
-            grouped(figures.requests),
+            with_commas(figures.requests),
             figures.seconds,
             self.rate_per_s
                 .map(|rate| format!("{rate:.0}/s wanted, "))
@@ -310,7 +310,7 @@ impl<T: ScenarioResult> ScenarioReport<T> {
             figures.latency.p50_ms,
             figures.latency.p99_ms,
             figures.latency.max_ms,
-            grouped(figures.retries),
+            with_commas(figures.retries),
             figures.disconnects,
             figures.goodbyes,
             figures.unreachable,

@@ -20,7 +20,7 @@ use crate::api::Api;
 use crate::cluster::scenario::{Goal, ScenarioResult, ScriptEnv};
 use crate::harness::recorder::{Recorder, Window};
 use crate::harness::report::median;
-use crate::output::{grouped, table};
+use crate::output::{table, with_commas};
 use crate::rolling::{HEALTHY_WAIT, await_healthy, millis};
 use crate::view::{ClusterView, NodeId, NodeView};
 
@@ -42,7 +42,7 @@ pub(crate) struct SnapshotPlan {
 
 impl SnapshotPlan {
     /// The estimated duration of the run, used to pace the on-sale.
-    pub(crate) fn expected(&self) -> Duration {
+    pub(crate) fn estimated_duration(&self) -> Duration {
         self.warm_up + self.span * 2 * self.rounds
     }
 }
@@ -140,7 +140,7 @@ struct TargetPartition {
 /// Triggers a snapshot and waits until it is written.
 async fn take_snapshot(api: &Api, partition: u32, node: NodeId) -> anyhow::Result<()> {
     let path = format!("/admin/v1/partitions/{partition}/snapshot");
-    let _: Value = api.operate(&path, &json!({"node": node})).await?;
+    let _: Value = api.admin_request(&path, &json!({"node": node})).await?;
     Ok(())
 }
 
@@ -273,7 +273,7 @@ impl ScenarioResult for SnapshotReport {
         ]);
         let per_s = |window: &Window| {
             let seconds = window.seconds.max(1e-3);
-            grouped((window.latency.count as f64 / seconds).round() as u64)
+            with_commas((window.latency.count as f64 / seconds).round() as u64)
         };
         for (number, round) in (1..).zip(&self.rounds) {
             let mark = if round.disturbed {
@@ -299,8 +299,8 @@ impl ScenarioResult for SnapshotReport {
              p99 without {:.1} ms, with {:.1} ms\n{}elections: {}, leaderships moved: {} (none wanted)\n",
             self.partition,
             nodes.join(", "),
-            grouped(self.bytes),
-            grouped(self.remembered_commands),
+            with_commas(self.bytes),
+            with_commas(self.remembered_commands),
             self.p99_without_ms,
             self.p99_with_ms,
             self.goal.text(),

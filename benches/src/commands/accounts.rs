@@ -3,7 +3,7 @@
 use clap::{Args, value_parser};
 use jiff::SignedDuration;
 
-use super::common::positive;
+use super::common::positive_duration;
 use super::scenarios::{self, ScenarioArgs};
 use crate::accounts::{self, AccountsPlan, ProbedUsers};
 use crate::cluster::scenario::SCRIPT_TIME_MAX;
@@ -39,10 +39,10 @@ pub(super) async fn run(context: &Context, args: &AccountsArgs) -> anyhow::Resul
     let plan = AccountsPlan {
         people: args.people,
         people_per_s: args.people_rate,
-        span: positive(args.span, "--span")?,
-        warm_up: positive(args.warm_up, "--warm-up")?,
+        span: positive_duration(args.span, "--span")?,
+        warm_up: positive_duration(args.warm_up, "--warm-up")?,
     };
-    let expected = plan.expected(positive(args.common.calm, "--calm")?);
+    let expected = plan.estimated_duration(positive_duration(args.common.calm, "--calm")?);
     if expected > SCRIPT_TIME_MAX {
         let text = "the registrations would outlast the on-sale: use fewer --people, or a higher --people-rate";
         return Err(Failure::Usage(text.to_owned()).into());
@@ -53,7 +53,7 @@ pub(super) async fn run(context: &Context, args: &AccountsArgs) -> anyhow::Resul
     if args.cost {
         let cost = accounts::cost::measure(context, &plan, ready).await?;
         context.output.result(&cost, || cost.text())?;
-        return Failure::reported_unless(cost.is_ok());
+        return Failure::from_printed_check(cost.is_ok());
     }
     scenarios::run(context, &args.common, expected, async |env, recorder, _| {
         accounts::script(env, &plan, ready, recorder).await

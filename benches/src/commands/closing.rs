@@ -25,9 +25,9 @@ pub(super) async fn run(context: &Context, args: &ClosingArgs) -> anyhow::Result
     let plan = ClosingPlan {
         kills: args.kills,
         bidders: args.bidders,
-        is_hurried: args.hurry,
+        withdraws_open_lots: args.hurry,
     };
     let report = closing::run(context, plan).await?;
     report.print(context.output)?;
-    Failure::reported_unless(report.ok)
+    Failure::from_printed_check(report.ok)
 }

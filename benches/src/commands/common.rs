@@ -84,7 +84,10 @@ impl CheckArgs {
 }
 
 /// Rejects a duration that is zero or negative, naming `option` in the error.
-pub(super) fn positive(duration: SignedDuration, option: &str) -> Result<Duration, Failure> {
+pub(super) fn positive_duration(
+    duration: SignedDuration,
+    option: &str,
+) -> Result<Duration, Failure> {
     Duration::try_from(duration)
         .ok()
         .filter(|duration| !duration.is_zero())
@@ -103,7 +106,7 @@ impl CommonArgs {
             }
             None => None,
         };
-        let duration = positive(self.duration, "--duration")?;
+        let duration = positive_duration(self.duration, "--duration")?;
         Ok(Plan {
             gateways: api.gateways().to_vec(),
             connections: self.connections as usize,

@@ -40,5 +40,5 @@ pub(super) async fn run(context: &Context, args: &DeskArgs) -> anyhow::Result<()
     };
     let report = desk::run(context.output, &plan, &api).await?;
     report.print(context.output)?;
-    Failure::reported_unless(report.is_ok())
+    Failure::from_printed_check(report.is_ok())
 }

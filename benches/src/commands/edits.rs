@@ -67,5 +67,5 @@ pub(super) async fn run(context: &Context, args: &EditsArgs) -> anyhow::Result<(
     };
     let report = edits::run(context.output, &api, &plan).await?;
     report.print(context.output)?;
-    Failure::reported_unless(report.ok)
+    Failure::from_printed_check(report.ok)
 }

@@ -3,7 +3,7 @@
 use clap::Args;
 use jiff::SignedDuration;
 
-use super::common::positive;
+use super::common::positive_duration;
 use crate::auctions::live::{self, LivePlan};
 use crate::auctions::watch::WATCHERS_PER_PROCESS_MAX;
 use crate::context::Context;
@@ -40,10 +40,10 @@ pub(super) async fn run(context: &Context, args: &LiveArgs) -> anyhow::Result<()
     let plan = LivePlan {
         watchers: args.watchers as usize,
         lots: args.lots,
-        pace: positive(args.pace, "--pace")?,
+        pace: positive_duration(args.pace, "--pace")?,
         kills: args.kills,
     };
     let report = live::run(context, plan).await?;
     report.print(context.output)?;
-    Failure::reported_unless(report.ok)
+    Failure::from_printed_check(report.ok)
 }

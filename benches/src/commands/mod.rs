@@ -36,7 +36,7 @@ use crate::ticketing::venue::{EventView, create};
 use crate::view::NodeId;
 use accounts::AccountsArgs;
 use closing::ClosingArgs;
-use common::{CommonArgs, chosen_event, positive};
+use common::{CommonArgs, chosen_event, positive_duration};
 use desk::DeskArgs;
 use edits::EditsArgs;
 use elastic::ElasticArgs;
@@ -240,6 +240,21 @@ impl LoadCommand {
 
 /// Runs the workload, checks the result and prints the report.
 pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Result<()> {
+    use LoadCommand::{BareWriter, Idle, Visitors, Watchers};
+
+    let needs_apps = !matches!(command, Idle(_) | Visitors(_) | Watchers(_) | BareWriter(_));
+    let text = "this grid has no applications (--no-apps), and this workload needs them";
+    if needs_apps && context.local_grid_lacks_apps() {
+        return Err(Failure::Usage(text.to_owned()).into());
+    }
+    let outcome = Box::pin(dispatch(context, command)).await;
+    if needs_apps && outcome.is_err() && context.running_grid_lacks_apps().await {
+        return Err(Failure::Usage(text.to_owned()).into());
+    }
+    outcome
+}
+
+async fn dispatch(context: &Context, command: LoadCommand) -> anyhow::Result<()> {
     match &command {
         LoadCommand::Onsale(args) => run_onsale(context, &context.api()?, args).await,
         LoadCommand::Bidding(args) => run_bidding(context, &context.api()?, args).await,
@@ -264,7 +279,7 @@ pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Resu
         LoadCommand::Recovery(args) => scenarios::recovery(context, args).await,
         LoadCommand::PumpLag(args) => pump_loads::lag(context, args).await,
         LoadCommand::PumpFaults(args) => pump_loads::faults(context, args).await,
-        LoadCommand::DatabaseAway(args) => pump_loads::away(context, args).await,
+        LoadCommand::DatabaseAway(args) => pump_loads::database_outage(context, args).await,
         LoadCommand::Watch(args) => watch::watch(context, args).await,
         LoadCommand::WatchSale(args) => watch::watch_sale(context, args).await,
         LoadCommand::Storm(args) => watch::storm(context, args).await,
@@ -325,7 +340,7 @@ async fn run_onsale(context: &Context, api: &Api, args: &OnsaleArgs) -> anyhow::
         report.add(run);
     }
     report.print(context.output)?;
-    Failure::reported_unless(report.is_ok())
+    Failure::from_printed_check(report.is_ok())
 }
 
 async fn run_bidding(context: &Context, api: &Api, args: &BiddingArgs) -> anyhow::Result<()> {
@@ -355,7 +370,7 @@ async fn run_bidding(context: &Context, api: &Api, args: &BiddingArgs) -> anyhow
         report.add(run);
     }
     report.print(context.output)?;
-    Failure::reported_unless(report.is_ok())
+    Failure::from_printed_check(report.is_ok())
 }
 
 async fn run_overload(context: &Context, api: &Api, args: &OverloadArgs) -> anyhow::Result<()> {
@@ -372,18 +387,18 @@ async fn run_overload(context: &Context, api: &Api, args: &OverloadArgs) -> anyh
         events: args.events as usize,
         factor: args.factor,
         base: f64::from(args.base) / 100.0,
-        overload: positive(args.duration, "--duration")?,
-        calm: positive(args.calm, "--calm")?,
+        overload: positive_duration(args.duration, "--duration")?,
+        calm: positive_duration(args.calm, "--calm")?,
         impatient: args.impatient,
         seed: random_uuid()?.as_u128() as u64,
     };
     let report = overload::run(context.output, &plan, api, &context.data_dir, &event, &map).await?;
     report.print(context.output)?;
-    Failure::reported_unless(report.ok)
+    Failure::from_printed_check(report.ok)
 }
 
 async fn run_idle(context: &Context, api: &Api, args: &IdleArgs) -> anyhow::Result<()> {
-    let duration = positive(args.duration, "--duration")?;
+    let duration = positive_duration(args.duration, "--duration")?;
     let grid = context.grid_file()?;
     let nodes: Vec<NodeId> = grid.nodes.iter().map(|node| node.id).collect();
     let (output, data_dir) = (context.output, &context.data_dir);

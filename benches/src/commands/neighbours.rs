@@ -3,7 +3,7 @@
 use clap::Args;
 use jiff::SignedDuration;
 
-use super::common::positive;
+use super::common::positive_duration;
 use crate::auctions::neighbours::{self, NeighboursPlan};
 use crate::context::Context;
 use crate::harness::plan::Plan;
@@ -42,7 +42,7 @@ pub(super) async fn run(context: &Context, args: &NeighboursArgs) -> anyhow::Res
             &api,
             args.connections,
             Some(args.rate),
-            positive(args.duration, "--duration")?,
+            positive_duration(args.duration, "--duration")?,
         )?,
         auctions: args.auctions as usize,
         searches_per_s: args.searches,

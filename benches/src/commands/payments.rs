@@ -16,9 +16,9 @@ use super::common::{CommonArgs, chosen_event};
 use crate::cluster::scenario::{Phase, phases_text};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::harness::fault::Killed;
+use crate::harness::fault::KillRecord;
 use crate::harness::report::Run;
-use crate::payments::{ActionCounts, AtOnceReport, Provider, Reconciliation};
+use crate::payments::{ActionCounts, PaymentBurstReport, Provider, Reconciliation};
 use crate::seat_map::SeatMap;
 use crate::ticketing::onsale::EventOnSale;
 use crate::ticketing::venue::EventView;
@@ -125,10 +125,10 @@ enum Switch {
 struct PaymentsReport {
     ok: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
-    at_once: Option<AtOnceReport>,
+    at_once: Option<PaymentBurstReport>,
     #[serde(skip_serializing_if = "Option::is_none")]
     sale: Option<Run>,
-    killed: Vec<Killed>,
+    killed: Vec<KillRecord>,
     /// Results for the buyers who did more than pay.
     served: ActionCounts,
     settled: Reconciliation,
@@ -176,7 +176,7 @@ pub(super) async fn run(context: &Context, args: &PaymentsArgs) -> anyhow::Resul
         None => sell(&run, on_sale).await?,
     };
     context.output.result(&report, || report.text())?;
-    Failure::reported_unless(report.ok)
+    Failure::from_printed_check(report.ok)
 }
 
 async fn sell(run: &PaymentsRun<'_>, on_sale: EventOnSale) -> anyhow::Result<PaymentsReport> {

@@ -4,7 +4,7 @@ use clap::Args;
 use jiff::SignedDuration;
 use serde_json::json;
 
-use super::common::{CheckArgs, positive};
+use super::common::{CheckArgs, positive_duration};
 use super::scenarios::{self, ScenarioArgs};
 use crate::api::random_uuid;
 use crate::cluster::scenario::{self, ScenarioReport};
@@ -12,10 +12,10 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::harness::database::Database;
 use crate::harness::report::median;
-use crate::output::grouped;
-use crate::pump::away::{self, OutagePlan, OutageReport};
+use crate::output::with_commas;
 use crate::pump::faults::{self, FAULT_TIME, FaultsPlan};
 use crate::pump::lag::{self, LagPlan};
+use crate::pump::outage::{self, OutagePlan, OutageReport};
 
 /// `grid load pump-lag`
 #[derive(Debug, Args)]
@@ -74,14 +74,14 @@ fn database(context: &Context, check: &CheckArgs) -> anyhow::Result<Database> {
 /// Measures the pump's lag, and its effect on the on-sale.
 pub(crate) async fn lag(context: &Context, args: &PumpLagArgs) -> anyhow::Result<()> {
     let plan = LagPlan {
-        phase_time: positive(args.duration, "--duration")?,
+        phase_time: positive_duration(args.duration, "--duration")?,
         rounds: args.rounds,
     };
     let mut database = database(context, &args.common.check)?;
     scenarios::run(
         context,
         &args.common,
-        plan.expected(),
+        plan.estimated_duration(),
         async |env, recorder, _| lag::script(env, plan, &mut database, recorder).await,
     )
     .await
@@ -109,15 +109,18 @@ pub(crate) async fn faults(context: &Context, args: &PumpFaultsArgs) -> anyhow::
 }
 
 /// Measures a database outage and the catch-up after it.
-pub(crate) async fn away(context: &Context, args: &DatabaseAwayArgs) -> anyhow::Result<()> {
+pub(crate) async fn database_outage(
+    context: &Context,
+    args: &DatabaseAwayArgs,
+) -> anyhow::Result<()> {
     context.grid_file()?;
     let api = context.api()?;
     let common = &args.common;
     let event_id = common.event_id(context, &api).await?;
     let plan = OutagePlan {
-        warm_up: positive(args.warm_up, "--warm-up")?,
-        away: positive(args.away, "--away")?,
-        bare: positive(args.bare, "--bare")?,
+        warm_up: positive_duration(args.warm_up, "--warm-up")?,
+        away: positive_duration(args.away, "--away")?,
+        bare: positive_duration(args.bare, "--bare")?,
     };
     let mut database = database(context, &common.check)?;
     let env = scenarios::env(context, &api, common.calm)?;
@@ -128,8 +131,10 @@ pub(crate) async fn away(context: &Context, args: &DatabaseAwayArgs) -> anyhow::
         let mut report = scenario::play(
             &load,
             events_on_sale,
-            plan.expected(),
-            async |recorder, _| away::script(env, plan, &mut database, &load.stop, recorder).await,
+            plan.estimated_duration(),
+            async |recorder, _| {
+                outage::script(env, plan, &mut database, &load.stop, recorder).await
+            },
         )
         .await?;
         scenarios::check(context, &api, &common.check, &mut report).await?;
@@ -154,10 +159,10 @@ fn print(context: &Context, rounds: &[ScenarioReport<OutageReport>]) -> anyhow::
         }
         text.push_str(&format!(
             "caught up at {} changes/s, median of {} rounds\n",
-            grouped(median(rates()) as u64),
+            with_commas(median(rates()) as u64),
             rounds.len()
         ));
         text
     })?;
-    Failure::reported_unless(ok)
+    Failure::from_printed_check(ok)
 }

@@ -8,7 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::common::{chosen_event, positive};
+use super::common::{chosen_event, positive_duration};
 use crate::api::random_uuid;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -48,7 +48,7 @@ pub(crate) struct RushArgs {
 /// Runs the workload, checks the result and prints the report.
 pub(crate) async fn run(context: &Context, args: &RushArgs) -> anyhow::Result<()> {
     let api = context.api()?;
-    let over = positive(args.over, "--over")?;
+    let over = positive_duration(args.over, "--over")?;
     let event_id = chosen_event(context, &api, args.event).await?;
     let event = EventView::read(&api, event_id).await?;
     let map = SeatMap::read(&api, event_id).await?;
@@ -81,7 +81,7 @@ pub(crate) async fn run(context: &Context, args: &RushArgs) -> anyhow::Result<()
     };
     let report = waiting_room::run(context.output, &plan, &api).await?;
     context.output.result(&report, || text(&report))?;
-    Failure::reported_unless(report["ok"] == true)
+    Failure::from_printed_check(report["ok"] == true)
 }
 
 fn text(report: &Value) -> String {

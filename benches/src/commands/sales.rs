@@ -3,7 +3,7 @@
 use clap::Args;
 use jiff::SignedDuration;
 
-use super::common::{CheckArgs, positive};
+use super::common::{CheckArgs, positive_duration};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::harness::check::Check;
@@ -53,7 +53,7 @@ pub(super) async fn run(context: &Context, args: &SalesArgs) -> anyhow::Result<(
             &api,
             args.connections,
             args.rate,
-            positive(args.duration, "--duration")?,
+            positive_duration(args.duration, "--duration")?,
         )?,
         events: args.events,
         seats: args.seats,
@@ -68,7 +68,7 @@ pub(super) async fn run(context: &Context, args: &SalesArgs) -> anyhow::Result<(
             checks.push(checker.sale(*event_id, writes).await?);
         }
     }
-    report.check = (!checks.is_empty()).then(|| Check::all_of(checks));
+    report.check = (!checks.is_empty()).then(|| Check::merge(checks));
     report.print(context.output)?;
-    Failure::reported_unless(report.is_ok())
+    Failure::from_printed_check(report.is_ok())
 }

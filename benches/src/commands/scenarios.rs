@@ -7,7 +7,7 @@ use clap::Args;
 use jiff::SignedDuration;
 use uuid::Uuid;
 
-use super::common::{CheckArgs, chosen_event, positive};
+use super::common::{CheckArgs, chosen_event, positive_duration};
 use crate::api::Api;
 use crate::cluster::recovery::{self, RecoveryPlan};
 use crate::cluster::scale::{self, SCALE_TIME, ScalePlan};
@@ -175,15 +175,15 @@ pub(crate) async fn scale(context: &Context, args: &ScaleArgs) -> anyhow::Result
 pub(crate) async fn snapshot(context: &Context, args: &SnapshotArgs) -> anyhow::Result<()> {
     let plan = SnapshotPlan {
         rounds: args.rounds,
-        span: positive(args.span, "--span")?,
-        warm_up: positive(args.warm_up, "--warm-up")?,
+        span: positive_duration(args.span, "--span")?,
+        warm_up: positive_duration(args.warm_up, "--warm-up")?,
         partition: args.partition,
         all_replicas: args.all_replicas,
     };
     run(
         context,
         &args.common,
-        plan.expected(),
+        plan.estimated_duration(),
         async |env, recorder, _| snapshots::script(env, &plan, recorder).await,
     )
     .await
@@ -226,7 +226,7 @@ pub(super) fn env<'a>(
         output: context.output,
         api,
         data_dir: &context.data_dir,
-        calm: positive(calm, "--calm")?,
+        calm: positive_duration(calm, "--calm")?,
     })
 }
 
@@ -266,7 +266,7 @@ pub(super) async fn finish<T: ScenarioResult>(
     self::check(context, api, check, &mut report).await?;
     report.ok &= report.story.is_ok();
     report.print(context.output)?;
-    Failure::reported_unless(report.ok)
+    Failure::from_printed_check(report.ok)
 }
 
 /// Checks that all acknowledged writes can be read back.
@@ -283,7 +283,7 @@ pub(super) async fn check<T: ScenarioResult>(
         }
     }
     if !checks.is_empty() {
-        report.checked(checks);
+        report.set_checks(checks);
     }
     Ok(())
 }

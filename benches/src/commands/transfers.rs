@@ -3,7 +3,7 @@
 use clap::Args;
 use jiff::SignedDuration;
 
-use super::common::positive;
+use super::common::positive_duration;
 use crate::api::random_uuid;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -44,12 +44,12 @@ pub(super) async fn run(context: &Context, args: &TransfersArgs) -> anyhow::Resu
         connections: args.connections as usize,
         in_flight: args.in_flight as usize,
         batch: args.batch as usize,
-        duration: positive(args.duration, "--duration")?,
+        duration: positive_duration(args.duration, "--duration")?,
         alphas: args.alpha.clone(),
         seed: random_uuid()?.as_u128() as u64,
         partitions: context.grid_file()?.partitions,
     };
     let report = transfers::run(context.output, &plan, &api, context.user).await?;
     report.print(context.output)?;
-    Failure::reported_unless(report.is_ok())
+    Failure::from_printed_check(report.is_ok())
 }

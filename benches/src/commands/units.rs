@@ -4,7 +4,7 @@ use clap::Args;
 use jiff::SignedDuration;
 use uuid::Uuid;
 
-use super::common::{chosen_event, positive};
+use super::common::{chosen_event, positive_duration};
 use crate::context::Context;
 use crate::harness::plan::Plan;
 use crate::units::{self, UnitsPlan};
@@ -39,7 +39,7 @@ pub(super) async fn run(context: &Context, args: &UnitsArgs) -> anyhow::Result<(
             &api,
             args.connections,
             None,
-            positive(args.duration, "--duration")?,
+            positive_duration(args.duration, "--duration")?,
         )?,
         rounds: args.rounds,
         sale_rate: args.rate,

@@ -7,7 +7,7 @@ use clap::Args;
 use jiff::SignedDuration;
 use uuid::Uuid;
 
-use super::common::positive;
+use super::common::positive_duration;
 use crate::auctions::watch::sale::{self, RoundPlan};
 use crate::auctions::watch::watchers::{self, Handshake, WorkerOptions};
 use crate::auctions::watch::{self, Peer, WatchPlan, bare, storm};
@@ -129,7 +129,7 @@ impl AudienceArgs {
 
 pub(crate) async fn watch(context: &Context, args: &WatchArgs) -> anyhow::Result<()> {
     let plan = WatchPlan {
-        duration: positive(args.duration, "--duration")?,
+        duration: positive_duration(args.duration, "--duration")?,
         burst: args.burst,
         bare: args.bare,
         peers: args.peers.clone(),
@@ -137,7 +137,7 @@ pub(crate) async fn watch(context: &Context, args: &WatchArgs) -> anyhow::Result
     };
     let report = watch::run(context.output, &plan, &context.api()?).await?;
     report.print(context.output)?;
-    Failure::reported_unless(report.ok)
+    Failure::from_printed_check(report.ok)
 }
 
 pub(crate) async fn watch_sale(context: &Context, args: &WatchSaleArgs) -> anyhow::Result<()> {
@@ -158,19 +158,19 @@ pub(crate) async fn watch_sale(context: &Context, args: &WatchSaleArgs) -> anyho
     )
     .await?;
     report.print(context.output)?;
-    Failure::reported_unless(report.ok)
+    Failure::from_printed_check(report.ok)
 }
 
 pub(crate) async fn storm(context: &Context, args: &StormArgs) -> anyhow::Result<()> {
     let plan = WatchPlan {
         spread: Duration::try_from(args.spread)
             .map_err(|_| Failure::Usage("--spread must not be negative".to_owned()))?,
-        duration: positive(args.calm, "--calm")?,
+        duration: positive_duration(args.calm, "--calm")?,
         ..args.audience.plan(context)?
     };
     let report = storm::run(context.output, &plan, &context.api()?).await?;
     report.print(context.output)?;
-    Failure::reported_unless(report.ok)
+    Failure::from_printed_check(report.ok)
 }
 
 /// The entry point of a watcher process.

@@ -60,5 +60,5 @@ pub(super) async fn run(context: &Context, args: &YearArgs) -> anyhow::Result<()
     };
     let year = year::run(context, &context.api()?, &plan).await?;
     context.output.result(&year, || year.text())?;
-    Failure::reported_unless(year.is_complete())
+    Failure::from_printed_check(year.is_complete())
 }

@@ -26,8 +26,8 @@ use crate::api::Api;
 use crate::data_dir::DataDir;
 use crate::failure::Failure;
 use crate::harness::fault::{kill_and_await_recovery, leader_of};
-use crate::harness::sequence::Sequence;
-use crate::output::{Output, grouped, table};
+use crate::harness::seeded_rng::SeededRng;
+use crate::output::{Output, table, with_commas};
 use receiver::Receiver;
 
 /// How long the desk may take to become stable.
@@ -218,7 +218,7 @@ async fn connect(gateways: &Gateways, people: &[Uuid]) -> anyhow::Result<Vec<Per
 async fn change_presence(
     desk: Uuid,
     staff: &mut [Person],
-    random: &mut Sequence,
+    random: &mut SeededRng,
 ) -> anyhow::Result<()> {
     let first = random.below(staff.len() as u64) as usize;
     let wanted: Vec<bool> = (0..staff.len())
@@ -279,7 +279,7 @@ async fn solve(desk: Uuid, staff: &mut [Person]) -> anyhow::Result<usize> {
 }
 
 pub(crate) async fn run(output: Output, plan: &DeskPlan, api: &Api) -> anyhow::Result<DeskReport> {
-    let mut random = Sequence::new(plan.seed);
+    let mut random = SeededRng::new(plan.seed);
     let receiver = Receiver::start().await?;
     let desk = Desk {
         api,
@@ -365,7 +365,7 @@ impl DeskReport {
                 rows.add_row([
                     number.to_string(),
                     format!("{} of {}", round.present, self.staff),
-                    grouped(round.requests as u64),
+                    with_commas(round.requests as u64),
                     round.apart.to_string(),
                     round.apart_after_change.to_string(),
                     round.without_anybody.to_string(),
@@ -378,9 +378,9 @@ impl DeskReport {
             let _ = write!(
                 text,
                 "{} requests solved; {} webhooks received, and {} duplicates\n{}",
-                grouped(self.solved as u64),
-                grouped(self.signals as u64),
-                grouped(self.signals_again as u64),
+                with_commas(self.solved as u64),
+                with_commas(self.signals as u64),
+                with_commas(self.signals_again as u64),
                 match self.ok {
                     true => "every request was assigned, and the staff's loads were balanced",
                     false => "a check FAILS",

@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use crate::api::{Api, Money};
 use crate::auctions::bidding::Lot;
-use crate::database_query::{ComparisonResult, DatabaseQuery, WrittenSale};
+use crate::database_query::{ComparisonResult, DatabaseQuery, SaleInDatabase};
 use crate::harness::database::Database;
 use crate::output::Output;
 use crate::seat_map::SeatMap;
@@ -62,8 +62,7 @@ impl Check {
         self
     }
 
-    /// Merges several checks.
-    pub(crate) fn all_of(checks: Vec<Self>) -> Self {
+    pub(crate) fn merge(checks: Vec<Self>) -> Self {
         let mut all = Self {
             sql: checks.first().map_or("not checked", |check| check.sql),
             ..Self::default()
@@ -139,7 +138,7 @@ pub(crate) struct Checker<'a> {
 
 /// Describes the inconsistencies in an event's change events in the database.
 fn change_event_errors(
-    sale: &WrittenSale,
+    sale: &SaleInDatabase,
     event_id: Uuid,
     writes: &AcknowledgedWrites,
 ) -> Vec<String> {
@@ -257,7 +256,7 @@ impl<'a> Checker<'a> {
         if let Some(database) = &mut self.database {
             let patience = deadline.saturating_duration_since(Instant::now());
             let sale = DatabaseQuery::Sale { event_id, patience };
-            let mut sale: WrittenSale = database.query(&sale).await?;
+            let mut sale: SaleInDatabase = database.query(&sale).await?;
             check.differences.append(&mut sale.differences);
             check.sold_twice += sale.sold_twice;
             check.in_sql = Some(sale.tickets.len() as u64);

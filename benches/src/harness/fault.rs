@@ -21,7 +21,7 @@ use crate::view::{ClusterView, NodeId};
 pub(crate) const OBSERVATION_TIME: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Killed {
+pub(crate) struct KillRecord {
     node: u64,
     pid: i32,
     /// The busiest partition, which the node led.
@@ -30,7 +30,7 @@ pub(crate) struct Killed {
     at_s: f64,
 }
 
-impl Killed {
+impl KillRecord {
     pub(crate) fn text(&self) -> String {
         format!(
             "killed node {} (kill -9 {}), the leader of the busiest partition {}, {:.1} s after the start\n",
@@ -45,7 +45,7 @@ pub(crate) struct Fault {
     api: Api,
     data_dir: DataDir,
     after: Duration,
-    killed: Mutex<Option<Killed>>,
+    killed: Mutex<Option<KillRecord>>,
 }
 
 impl Fault {
@@ -59,8 +59,7 @@ impl Fault {
         }
     }
 
-    /// The record of the kill, once it has happened.
-    pub(crate) fn killed(&self) -> Option<Killed> {
+    pub(crate) fn killed(&self) -> Option<KillRecord> {
         self.killed
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -74,7 +73,7 @@ impl Fault {
         let (partition, node) = busiest(&self.api, (start + self.after).into()).await?;
         let at_s = start.elapsed().as_secs_f64();
         let pid = kill_node(&self.data_dir, node)?;
-        let killed = Killed {
+        let killed = KillRecord {
             node,
             pid,
             partition,

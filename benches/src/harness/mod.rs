@@ -9,7 +9,7 @@ pub(crate) mod pace;
 pub(crate) mod plan;
 pub(crate) mod recorder;
 pub(crate) mod report;
-pub(crate) mod sequence;
+pub(crate) mod seeded_rng;
 pub(crate) mod session;
 pub(crate) mod usage;
 pub(crate) mod wire;

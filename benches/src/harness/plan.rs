@@ -11,7 +11,7 @@ use crate::failure::Failure;
 use crate::harness::fault::Fault;
 use crate::harness::pace::{Pace, StopSignal};
 use crate::harness::recorder::Recorder;
-use crate::harness::sequence::Sequence;
+use crate::harness::seeded_rng::SeededRng;
 use crate::harness::session::{GatewayAddresses, Session};
 use crate::output::Output;
 
@@ -65,7 +65,7 @@ impl Plan {
         let target = Arc::new(GatewayAddresses::new(&self.gateways)?);
         let sessions = (0..self.connections).map(|number| {
             let (target, recorder) = (Arc::clone(&target), Arc::clone(recorder));
-            let mut sequence = Sequence::new(self.seed ^ ((number as u64) << 32));
+            let mut sequence = SeededRng::new(self.seed ^ ((number as u64) << 32));
             async move {
                 let mut session = Session::new(target, recorder, number, sequence.uuid());
                 session.open().await.map(|()| session)

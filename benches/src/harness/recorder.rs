@@ -126,9 +126,8 @@ pub(crate) struct Latency {
     pub(crate) max_ms: f64,
 }
 
-/// The measurements of a whole run.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Figures {
+pub(crate) struct RunStats {
     /// From the first request to the last response.
     pub(crate) seconds: f64,
     /// Completed requests: successes and business rejections.
@@ -167,7 +166,7 @@ pub(crate) struct Figures {
     pub(crate) slowest_timeline_ms: Vec<f64>,
 }
 
-impl Figures {
+impl RunStats {
     pub(crate) fn error_count(&self) -> u64 {
         self.errors.values().sum::<u64>() + self.disconnects + self.unreachable
     }
@@ -318,7 +317,7 @@ impl Recorder {
     }
 
     /// The measurements of the whole run so far.
-    pub(crate) fn figures(&self) -> anyhow::Result<Figures> {
+    pub(crate) fn figures(&self) -> anyhow::Result<RunStats> {
         let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         let seconds = (read(&self.last_answer_us) as f64 / 1e6).max(1e-6);
         let mut by_kind = BTreeMap::new();
@@ -352,7 +351,7 @@ impl Recorder {
         };
         let longest = self.gaps.iter().max_by_key(|gap| read(&gap.longest_us));
         let us = |counter: Option<&AtomicU64>| counter.map_or(0, read) as f64;
-        Ok(Figures {
+        Ok(RunStats {
             seconds,
             requests: all.len(),
             requests_per_s: all.len() as f64 / seconds,

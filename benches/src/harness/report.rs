@@ -6,20 +6,20 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::harness::check::Check;
-use crate::harness::fault::Killed;
+use crate::harness::fault::KillRecord;
 use crate::harness::machine::{Machine, cpu_time};
 use crate::harness::plan::Plan;
-use crate::harness::recorder::{Figures, Latency, Recorder};
-use crate::output::{Output, grouped, table};
+use crate::harness::recorder::{Latency, Recorder, RunStats};
+use crate::output::{Output, table, with_commas};
 
 #[derive(Debug, Serialize)]
 pub(crate) struct Run {
-    pub(crate) figures: Figures,
+    pub(crate) figures: RunStats,
     /// The load generator's own CPU time per request, in µs.
     pub(crate) own_cpu_us_per_request: f64,
     /// The node that was killed during the run.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) killed: Option<Killed>,
+    pub(crate) killed: Option<KillRecord>,
     /// The result of the consistency check.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) check: Option<Check>,
@@ -159,7 +159,7 @@ impl Report {
         let figures = &run.figures;
         let mut text = format!(
             "{} requests decided in {:.1} s: {:.0} requests/s, {:.0} {}s/s\n",
-            grouped(figures.requests),
+            with_commas(figures.requests),
             figures.seconds,
             figures.requests_per_s,
             self.subject_per_s(run),
@@ -169,7 +169,7 @@ impl Report {
         let mut row = |name: &str, latency: &Latency| {
             rows.add_row([
                 name.to_owned(),
-                grouped(latency.count),
+                with_commas(latency.count),
                 format!("{:.2}", latency.p50_ms),
                 format!("{:.2}", latency.p90_ms),
                 format!("{:.2}", latency.p99_ms),
@@ -185,7 +185,7 @@ impl Report {
         let list = |counts: &std::collections::BTreeMap<&'static str, u64>| {
             let parts: Vec<String> = counts
                 .iter()
-                .map(|(name, count)| format!("{name} {}", grouped(*count)))
+                .map(|(name, count)| format!("{name} {}", with_commas(*count)))
                 .collect();
             if parts.is_empty() {
                 "none".to_owned()

@@ -14,9 +14,8 @@ pub(crate) struct HoldReply {
     pub(crate) hold_id: Uuid,
 }
 
-/// A hold whose seats the grid chose.
 #[derive(Debug, Deserialize)]
-pub(crate) struct BestReply {
+pub(crate) struct BestSeatsReply {
     pub(crate) hold_id: Uuid,
     pub(crate) seats: Vec<String>,
 }
@@ -39,9 +38,8 @@ pub(crate) struct BidReply {
     pub(crate) bid_id: Uuid,
 }
 
-/// A reply whose content is ignored.
 #[derive(Debug, Deserialize)]
-pub(crate) struct AnyReply {}
+pub(crate) struct IgnoredReply {}
 
 #[cfg(test)]
 mod tests {

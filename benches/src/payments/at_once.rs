@@ -21,9 +21,9 @@ use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
 
 use super::Provider;
-use crate::harness::sequence::Sequence;
+use crate::harness::seeded_rng::SeededRng;
 use crate::harness::session::GatewayAddresses;
-use crate::harness::wire::BestReply;
+use crate::harness::wire::BestSeatsReply;
 use crate::output::Output;
 
 /// The most concurrent requests to payment pages. The process's file descriptors are needed for the buyers' connections.
@@ -35,9 +35,8 @@ const RUN_TIMEOUT: Duration = Duration::from_secs(1_200);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 const LATENCY_MS_MAX: u64 = 3_600_000;
 
-/// The parameters of a run.
 #[derive(Clone, Debug)]
-pub(crate) struct AtOncePlan {
+pub(crate) struct PaymentBurstPlan {
     pub(crate) gateways: Vec<String>,
     pub(crate) event_id: Uuid,
     pub(crate) people: usize,
@@ -56,7 +55,7 @@ struct Percentiles {
 }
 
 #[derive(Debug, Serialize)]
-pub(crate) struct AtOnceReport {
+pub(crate) struct PaymentBurstReport {
     people: usize,
     /// The time from checkout until the payment page is available.
     page: Percentiles,
@@ -68,7 +67,7 @@ pub(crate) struct AtOnceReport {
     told_otherwise: Vec<String>,
 }
 
-impl AtOnceReport {
+impl PaymentBurstReport {
     pub(crate) fn text(&self) -> String {
         let took = |times: &Percentiles| {
             format!(
@@ -248,7 +247,7 @@ struct BuyerOutcome {
 }
 
 struct Shared {
-    plan: AtOncePlan,
+    plan: PaymentBurstPlan,
     provider: Arc<Provider>,
     connecting: Semaphore,
     paying: Semaphore,
@@ -273,7 +272,7 @@ async fn buy(
         pass: None,
     };
     let held = buyer.request(|id| hold.write(id)).await?;
-    let BestReply { hold_id, .. } = serde_json::from_str(&held)?;
+    let BestSeatsReply { hold_id, .. } = serde_json::from_str(&held)?;
     let began = Instant::now();
     let check_out = Request::CheckOut { event_id, hold_id };
     buyer.request(|id| check_out.write(id)).await?;
@@ -322,15 +321,15 @@ fn has_outcome(order: &Order) -> bool {
     !matches!(order.stage.as_str(), "opening" | "open" | "promised")
 }
 
-impl AtOnceReport {
+impl PaymentBurstReport {
     pub(crate) async fn run(
         output: Output,
         provider: Arc<Provider>,
-        plan: AtOncePlan,
+        plan: PaymentBurstPlan,
     ) -> anyhow::Result<Self> {
         let target = Arc::new(GatewayAddresses::new(&plan.gateways)?);
         let people = plan.people;
-        let mut sequence = Sequence::new(plan.seed);
+        let mut sequence = SeededRng::new(plan.seed);
         let shared = Arc::new(Shared {
             plan,
             provider,

@@ -16,7 +16,7 @@ use uuid::Uuid;
 use super::top_up;
 use crate::api::{Api, Money};
 use crate::failure::Failure;
-use crate::harness::sequence::Sequence;
+use crate::harness::seeded_rng::SeededRng;
 
 /// The capacity of the queue; further buyers just pay.
 const WAITING_MAX: usize = 1_000;
@@ -78,7 +78,7 @@ impl BehaviourShares {
         Ok(())
     }
 
-    fn draw(&self, sequence: &mut Sequence) -> Option<Behaviour> {
+    fn draw(&self, sequence: &mut SeededRng) -> Option<Behaviour> {
         let drawn = sequence.below(100) as u8;
         let basket = match drawn % 2 {
             0 => Behaviour::OneSeatMore,
@@ -165,7 +165,7 @@ impl Buyers {
     /// Draws a buyer's behaviour. Returns `None` if this module takes over the checkout; otherwise the caller checks out.
     pub(crate) fn check_out(
         &self,
-        sequence: &mut Sequence,
+        sequence: &mut SeededRng,
         held: BuyerHold<'_>,
     ) -> Option<AfterCheckout> {
         let behaviour = self.behaviours.draw(sequence);
@@ -362,7 +362,7 @@ mod tests {
             returns: 0,
             wallets: 5,
         };
-        let mut sequence = Sequence::new(7);
+        let mut sequence = SeededRng::new(7);
         let mut counts: BTreeMap<&str, u32> = BTreeMap::new();
         for _ in 0..10_000 {
             let drawn = behaviours.draw(&mut sequence);

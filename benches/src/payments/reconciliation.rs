@@ -14,9 +14,9 @@ use uuid::Uuid;
 
 use super::sandbox::{Payment, Provider, minor};
 use crate::api::{Api, Money};
-use crate::database_query::WrittenOrder;
+use crate::database_query::OrderInDatabase;
 use crate::failure::Failure;
-use crate::output::{Output, grouped};
+use crate::output::{Output, with_commas};
 use crate::seat_map::SeatMap;
 
 /// How long settlement may take after the last possible payment.
@@ -194,7 +194,7 @@ pub(crate) async fn await_settled(
         bar.set_length(orders.len() as u64);
         bar.set_position(settled as u64);
         let is_quiet =
-            settled == orders.len() && !provider_payments.iter().any(Payment::is_under_way);
+            settled == orders.len() && !provider_payments.iter().any(Payment::is_pending);
         let is_over = (is_quiet || Instant::now() > last)
             && settled == orders.len()
             && differences(&orders, &provider_payments, None).is_empty();
@@ -265,7 +265,7 @@ fn refunded_by_grid(orders: &[Order]) -> BTreeMap<&str, i64> {
 fn differences(
     orders: &[Order],
     provider_payments: &[Payment],
-    sql_orders: Option<&[WrittenOrder]>,
+    sql_orders: Option<&[OrderInDatabase]>,
 ) -> Vec<String> {
     let mut found = Vec::new();
     let mut refunded_by_grid = refunded_by_grid(orders);
@@ -353,10 +353,10 @@ fn differences_of(order: &Order, payments: &[&Payment]) -> Vec<String> {
 }
 
 /// Describes the differences between SQL and the grid.
-fn sql_differences(orders: &[Order], sql_orders: &[WrittenOrder]) -> Vec<String> {
-    let rows: BTreeMap<Uuid, &WrittenOrder> =
+fn sql_differences(orders: &[Order], sql_orders: &[OrderInDatabase]) -> Vec<String> {
+    let rows: BTreeMap<Uuid, &OrderInDatabase> =
         sql_orders.iter().map(|row| (row.order_id, row)).collect();
-    let matches_row = |order: &Order, row: &WrittenOrder| {
+    let matches_row = |order: &Order, row: &OrderInDatabase| {
         let currency = &order.total.currency;
         row.stage == order.stage
             && minor(&row.total, currency) == order.total.minor().ok()
@@ -403,7 +403,7 @@ impl Reconciliation {
             orders,
             provider_payments,
         }: &PaymentRecords,
-        sql_orders: Option<&[WrittenOrder]>,
+        sql_orders: Option<&[OrderInDatabase]>,
         map: &SeatMap,
     ) -> Self {
         let mut differences = differences(orders, provider_payments, sql_orders);
@@ -432,7 +432,7 @@ impl Reconciliation {
         let format_amount = |sum: i64| {
             format!(
                 "{} {currency}",
-                grouped((sum / minor_per_unit).unsigned_abs())
+                with_commas((sum / minor_per_unit).unsigned_abs())
             )
         };
         let ok = differences.is_empty();
@@ -459,16 +459,16 @@ impl Reconciliation {
         let listed = |counts: &BTreeMap<String, u64>| {
             let counts = counts.iter();
             let counts = counts
-                .map(|(name, count)| format!("{} {}", grouped(*count), name.replace('_', " ")));
+                .map(|(name, count)| format!("{} {}", with_commas(*count), name.replace('_', " ")));
             counts.collect::<Vec<_>>().join(", ")
         };
         let mut text = format!(
             "orders: {}\n{} seats sold; {} paid, {} of it sent back in {} refunds\n",
             listed(&self.stages),
-            grouped(self.seats_sold),
+            with_commas(self.seats_sold),
             self.paid,
             self.sent_back,
-            grouped(self.refunds),
+            with_commas(self.refunds),
         );
         if !self.other_refunds.is_empty() {
             text.push_str(&format!("among them {}\n", listed(&self.other_refunds)));
@@ -476,7 +476,7 @@ impl Reconciliation {
         if self.paid_in_tries > 0 {
             text.push_str(&format!(
                 "{} orders had more than one payment\n",
-                grouped(self.paid_in_tries)
+                with_commas(self.paid_in_tries)
             ));
         }
         for difference in &self.differences {
@@ -538,8 +538,8 @@ mod tests {
         serde_json::from_value(payment).expect("a payment")
     }
 
-    fn row(id: u128, stage: &str, refunded: &str, good_tickets: i32) -> WrittenOrder {
-        WrittenOrder {
+    fn row(id: u128, stage: &str, refunded: &str, good_tickets: i32) -> OrderInDatabase {
+        OrderInDatabase {
             order_id: Uuid::from_u128(id),
             stage: stage.to_owned(),
             total: "20.00".to_owned(),
@@ -553,7 +553,7 @@ mod tests {
     }
 
     /// Consistent records with one order of each kind.
-    fn consistent_records() -> (Vec<Order>, Vec<Payment>, Vec<WrittenOrder>) {
+    fn consistent_records() -> (Vec<Order>, Vec<Payment>, Vec<OrderInDatabase>) {
         let none = || json!([]);
         let mut from_wallet = order(8, "paid", &["B-1-5", "B-1-6"], none());
         from_wallet.from_wallet =

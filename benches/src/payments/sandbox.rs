@@ -57,7 +57,7 @@ impl Payment {
     }
 
     /// Whether the payment, a refund or a dispute is still pending.
-    pub(super) fn is_under_way(&self) -> bool {
+    pub(super) fn is_pending(&self) -> bool {
         let refunds = self.refunds.iter().any(|sent| sent.state == "with_bank");
         let disputes = self.disputes.iter().any(|one| one.state == "open");
         refunds || disputes || matches!(self.state.as_str(), "open" | "processing")

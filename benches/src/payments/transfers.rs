@@ -26,9 +26,9 @@ use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
 
 use crate::api::Api;
-use crate::harness::sequence::Sequence;
+use crate::harness::seeded_rng::SeededRng;
 use crate::harness::session::GatewayAddresses;
-use crate::output::{Output, grouped, table};
+use crate::output::{Output, table, with_commas};
 use crate::payments::top_up;
 
 /// Each account's initial balance, in cents.
@@ -99,7 +99,7 @@ impl Zipf {
         Self(sums.collect())
     }
 
-    fn draw(&self, random: &mut Sequence) -> usize {
+    fn draw(&self, random: &mut SeededRng) -> usize {
         let whole = self.0.last().copied().unwrap_or(1.0);
         let at = random.fraction() * whole;
         self.0
@@ -348,9 +348,9 @@ async fn phase(bank: &Arc<Bank>, plan: &TransferPlan, alpha: f64) -> anyhow::Res
     let mut workers = JoinSet::new();
     for number in 0..plan.connections {
         let (zipf, batch) = (Arc::clone(&zipf), plan.batch);
-        let mut random = Sequence::new(plan.seed ^ ((number as u64) << 32) ^ alpha.to_bits());
+        let mut random = SeededRng::new(plan.seed ^ ((number as u64) << 32) ^ alpha.to_bits());
         let next = move |bank: &Bank| {
-            let draw = |random: &mut Sequence| {
+            let draw = |random: &mut SeededRng| {
                 let from = zipf.draw(random);
                 let other = (1..).map(|_| zipf.draw(random)).find(|to| *to != from);
                 Transfer {
@@ -449,7 +449,7 @@ pub(crate) async fn run(
     api: &Api,
     treasurer: Uuid,
 ) -> anyhow::Result<TransfersReport> {
-    let mut random = Sequence::new(plan.seed);
+    let mut random = SeededRng::new(plan.seed);
     let bank = Arc::new(Bank {
         target: GatewayAddresses::new(&plan.gateways)?,
         treasurer,
@@ -507,17 +507,17 @@ impl TransfersReport {
                 rows.add_row([
                     format!("{:.1}", phase.alpha),
                     format!("{:.1} %", phase.busiest_percent),
-                    grouped(phase.transfers_per_s as u64),
+                    with_commas(phase.transfers_per_s as u64),
                     format!("{:.1}", phase.p50_ms),
                     format!("{:.1}", phase.p99_ms),
-                    grouped(phase.refused),
-                    grouped(phase.repeated),
+                    with_commas(phase.refused),
+                    with_commas(phase.repeated),
                 ]);
             }
             let verdict = match self.ok {
                 true => format!(
                     "all {} balances match the acknowledged transfers",
-                    grouped(self.accounts as u64)
+                    with_commas(self.accounts as u64)
                 ),
                 false => format!("NOT equal:\n{}", self.differences.join("\n")),
             };
@@ -535,7 +535,7 @@ mod tests {
 
     #[test]
     fn the_first_account_is_drawn_as_often_as_its_share() {
-        let mut random = Sequence::new(7);
+        let mut random = SeededRng::new(7);
         for (alpha, least, most) in [(0.0, 0, 60), (1.5, 3_600, 4_000)] {
             let zipf = Zipf::new(1_000, alpha);
             let draws = (0..10_000).filter(|_| zipf.draw(&mut random) == 0).count();

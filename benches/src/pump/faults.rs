@@ -19,10 +19,10 @@ use crate::failure::Failure;
 use crate::harness::database::Database;
 use crate::harness::fault::kill_node;
 use crate::harness::recorder::Recorder;
-use crate::harness::sequence::Sequence;
+use crate::harness::seeded_rng::SeededRng;
 use crate::output::table;
 use crate::rolling::{RESTART_WAIT, await_healthy, await_restarted, millis};
-use crate::view::{ClusterView, Fence, NodeId};
+use crate::view::{CheckpointComparisons, ClusterView, NodeId};
 use crate::writers::Writers;
 
 /// The estimated duration of one kill including recovery, used to pace the on-sale.
@@ -76,7 +76,7 @@ pub(crate) struct PumpFaults {
     /// The number of kills that included the database.
     database_kills: usize,
     /// The fencing statistics of the partition writers that were alive at the end.
-    fence: Fence,
+    fence: CheckpointComparisons,
     phase: Phase,
 }
 
@@ -107,7 +107,7 @@ pub(crate) async fn script(
 ) -> anyhow::Result<PumpFaults> {
     let grid = env.supervised_grid().await?;
     must_be_private(database).await?;
-    let mut sequence = Sequence::new(plan.seed);
+    let mut sequence = SeededRng::new(plan.seed);
     let bar = env.output.bar(plan.kills.into(), "kills");
     let mut kills = Vec::new();
     for _ in 0..plan.kills {

@@ -18,7 +18,7 @@ use crate::database_query::DatabaseQuery;
 use crate::harness::database::Database;
 use crate::harness::recorder::{Recorder, Window};
 use crate::harness::report::median;
-use crate::output::{grouped, table};
+use crate::output::{table, with_commas};
 use crate::writers::Writers;
 
 /// The target for the p99 of the database's lag, in ms.
@@ -37,7 +37,7 @@ pub(crate) struct LagPlan {
 
 impl LagPlan {
     /// The estimated duration of the run, used to pace the on-sale.
-    pub(crate) fn expected(&self) -> Duration {
+    pub(crate) fn estimated_duration(&self) -> Duration {
         self.phase_time * self.rounds * 3
     }
 }
@@ -188,11 +188,11 @@ impl ScenarioResult for PumpLag {
             let lag = &round.lag;
             rows.add_row([
                 format!("{number}"),
-                grouped((round.with.succeeded as f64 / round.with.seconds.max(1e-3)) as u64),
+                with_commas((round.with.succeeded as f64 / round.with.seconds.max(1e-3)) as u64),
                 lag.p50_ms.to_string(),
                 lag.p99_ms.to_string(),
                 lag.max_ms.to_string(),
-                grouped(lag.entries_max),
+                with_commas(lag.entries_max),
                 format!("{:.2}", round.with.latency.p99_ms),
                 format!("{:.2}", round.without.latency.p99_ms),
                 (round.with.failed + round.without.failed).to_string(),

@@ -20,7 +20,7 @@ const CAUGHT_UP_POLLS: u32 = 3;
 
 /// Waits until every partition writer is running and has caught up.
 pub(super) async fn await_caught_up(api: &Api, timeout: Duration) -> anyhow::Result<()> {
-    let is_caught_up = |writers: &Writers| writers.all_run && writers.behind_ms <= CAUGHT_UP_MS;
+    let is_caught_up = |writers: &Writers| writers.all_healthy && writers.behind_ms <= CAUGHT_UP_MS;
     await_writers(api, timeout, "catch up", CAUGHT_UP_POLLS, is_caught_up).await
 }
 
@@ -37,7 +37,7 @@ pub(crate) async fn await_events_written(api: &Api) -> anyhow::Result<()> {
 
 /// Waits until every partition has a running writer, regardless of its lag.
 pub(super) async fn await_running(api: &Api, timeout: Duration) -> anyhow::Result<()> {
-    await_writers(api, timeout, "run", 1, |writers| writers.all_run).await
+    await_writers(api, timeout, "run", 1, |writers| writers.all_healthy).await
 }
 
 /// Waits until `condition` holds in `polls_needed` consecutive polls.

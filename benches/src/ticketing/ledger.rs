@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 /// A ticket that was acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Sold {
+pub(crate) struct SoldTicket {
     /// The seat's index in the layout.
     pub(crate) seat: u32,
     pub(crate) ticket_id: Uuid,
@@ -26,7 +26,7 @@ pub(crate) struct Ledger {
     unsold: AtomicUsize,
     held_twice: AtomicU64,
     holds: AtomicU64,
-    tickets: Mutex<Vec<Sold>>,
+    tickets: Mutex<Vec<SoldTicket>>,
     unknown: Mutex<Vec<u32>>,
     outstanding: Mutex<Vec<u32>>,
 }
@@ -35,7 +35,7 @@ pub(crate) struct Ledger {
 #[derive(Debug, Default)]
 pub(crate) struct AcknowledgedWrites {
     /// Every acknowledged ticket.
-    pub(crate) tickets: Vec<Sold>,
+    pub(crate) tickets: Vec<SoldTicket>,
     /// Seats whose last request has an unknown outcome.
     pub(crate) unknown: Vec<u32>,
     /// Seats that were held at the end.
@@ -83,7 +83,7 @@ impl Ledger {
     }
 
     /// A ticket was acknowledged.
-    pub(crate) fn sold(&self, ticket: Sold) {
+    pub(crate) fn sold(&self, ticket: SoldTicket) {
         self.mark_sold(ticket.seat);
         push(&self.tickets, [ticket]);
     }

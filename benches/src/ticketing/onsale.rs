@@ -17,13 +17,13 @@ use uuid::Uuid;
 use crate::harness::pace::Pace;
 use crate::harness::plan::{Plan, START_PAUSE};
 use crate::harness::recorder::{Kind, Recorder};
-use crate::harness::sequence::Sequence;
+use crate::harness::seeded_rng::SeededRng;
 use crate::harness::session::{Outcome, Session};
-use crate::harness::wire::{AnyReply, BestReply, HoldReply, TicketsReply};
+use crate::harness::wire::{BestSeatsReply, HoldReply, IgnoredReply, TicketsReply};
 use crate::output::Output;
 use crate::payments::{self, Buyers};
 use crate::seat_map::SeatMap;
-use crate::ticketing::ledger::{AcknowledgedWrites, Ledger, Sold};
+use crate::ticketing::ledger::{AcknowledgedWrites, Ledger, SoldTicket};
 use crate::ticketing::venue::{rows, seat_indexes};
 
 /// The share of holds that ask for the best available seats.
@@ -91,7 +91,7 @@ impl Sale {
     }
 
     /// Picks adjacent seats that are not known to be sold, falling back to a single seat.
-    fn choose(&self, sequence: &mut Sequence, quantity: u32, chosen: &mut Vec<u32>) {
+    fn choose(&self, sequence: &mut SeededRng, quantity: u32, chosen: &mut Vec<u32>) {
         for _ in 0..PICK_ATTEMPTS_MAX {
             chosen.clear();
             let row = sequence.pick(&self.rows);
@@ -127,7 +127,7 @@ struct ActiveHold {
 struct Buyer {
     session: Session,
     sale: Arc<Sale>,
-    sequence: Sequence,
+    sequence: SeededRng,
     held: Option<ActiveHold>,
 }
 
@@ -172,7 +172,7 @@ impl Buyer {
             };
             match self
                 .session
-                .request::<BestReply>(Kind::Hold, request, due)
+                .request::<BestSeatsReply>(Kind::Hold, request, due)
                 .await
             {
                 Outcome::Reply(reply) => {
@@ -244,7 +244,7 @@ impl Buyer {
                         .get(&ticket.seat)
                         .copied()
                         .unwrap_or(u32::MAX);
-                    self.sale.ledger.sold(Sold {
+                    self.sale.ledger.sold(SoldTicket {
                         seat,
                         ticket_id: ticket.ticket_id,
                         buyer,
@@ -283,7 +283,7 @@ impl Buyer {
         };
         let answer = self
             .session
-            .request::<AnyReply>(Kind::Confirm, request, due);
+            .request::<IgnoredReply>(Kind::Confirm, request, due);
         match answer.await {
             // The payment may fail, so the seats may become free at any time.
             Outcome::Reply(_) => {
@@ -308,7 +308,7 @@ impl Buyer {
         };
         if let Outcome::Unknown = self
             .session
-            .request::<AnyReply>(Kind::Release, request, due)
+            .request::<IgnoredReply>(Kind::Release, request, due)
             .await
         {
             self.sale.ledger.unknown(&held.seats);
@@ -391,7 +391,7 @@ impl RunningSales {
             let buyer = Buyer {
                 session: session.with_recorder(Arc::clone(&recorder)),
                 sale: Arc::clone(&sales[number % sales.len()]),
-                sequence: Sequence::new(plan.seed.rotate_left(17) ^ (number as u64 + 1)),
+                sequence: SeededRng::new(plan.seed.rotate_left(17) ^ (number as u64 + 1)),
                 held: None,
             };
             tasks.spawn(buyer.run(plan.pace(number, start)));

@@ -24,10 +24,10 @@ use tokio::task::JoinSet;
 use uuid::Uuid;
 
 use crate::api::Api;
-use crate::draw::{self, Room};
+use crate::draw::{self, WaitingRoomStatus};
 use crate::harness::fault::Fault;
 use crate::harness::http_pool::HttpPool;
-use crate::harness::sequence::Sequence;
+use crate::harness::seeded_rng::SeededRng;
 use crate::output::Output;
 
 /// The most concurrent buyers; further admitted users wait.
@@ -84,7 +84,7 @@ struct Ticket {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct CrowdFigures {
+pub(crate) struct CrowdStats {
     /// How long joining took, from its time in the schedule, in microseconds.
     pub(crate) joins_us: Vec<u64>,
     /// How long holding took for those who were admitted, in microseconds.
@@ -104,7 +104,7 @@ struct Crowd {
     queue: String,
     holds: String,
     retries: AtomicU64,
-    figures: Mutex<CrowdFigures>,
+    figures: Mutex<CrowdStats>,
     /// The users by queue number, as far as their joins have been acknowledged.
     people: Mutex<BTreeMap<u32, Uuid>>,
     /// Whether all joins have completed.
@@ -121,7 +121,7 @@ enum RequestError {
 }
 
 impl Crowd {
-    fn figures(&self) -> MutexGuard<'_, CrowdFigures> {
+    fn figures(&self) -> MutexGuard<'_, CrowdStats> {
         self.figures.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -224,7 +224,7 @@ impl Crowd {
     }
 }
 
-impl CrowdFigures {
+impl CrowdStats {
     fn count_error(&mut self, error: RequestError) {
         match error {
             RequestError::Rejected(code) => *self.refused.entry(code).or_default() += 1,
@@ -258,7 +258,7 @@ pub(crate) async fn run(output: Output, plan: &CrowdPlan, api: &Api) -> anyhow::
         people: Mutex::default(),
         have_all_joined: AtomicBool::new(false),
     });
-    let mut sequence = Sequence::new(plan.seed);
+    let mut sequence = SeededRng::new(plan.seed);
     let people: Arc<Vec<Uuid>> = Arc::new((0..plan.arrivals).map(|_| sequence.uuid()).collect());
     let start = Instant::now();
     let event = plan.event_id.to_string();
@@ -275,8 +275,8 @@ pub(crate) async fn run(output: Output, plan: &CrowdPlan, api: &Api) -> anyhow::
     };
     let purchases = run_purchases(api, &event, &crowd);
     let ((), (joined, arrived_s), served) = tokio::try_join!(injecting, arriving, purchases)?;
-    let room = Room::read(api, &event).await?;
-    let rows = draw::read_order(api, &event).await?;
+    let room = WaitingRoomStatus::read(api, &event).await?;
+    let rows = draw::read_early_entries(api, &event).await?;
     let proof = draw::verify(&room, &rows)?;
     let checks = check(api, &event, &crowd, &joined, &room, &rows).await?;
     let mut figures = std::mem::take(&mut *crowd.figures());
@@ -355,7 +355,7 @@ async fn run_purchases(api: &Api, event: &str, crowd: &Arc<Crowd>) -> anyhow::Re
     let mut buying = JoinSet::new();
     loop {
         let have_all_joined = crowd.have_all_joined.load(Ordering::Relaxed);
-        let room = Room::read(api, event).await?;
+        let room = WaitingRoomStatus::read(api, event).await?;
         if drawn.is_none() && room.phase == "open" {
             drawn = Some(drawn_order(api, event, &room).await?);
         }
@@ -393,9 +393,9 @@ async fn run_purchases(api: &Api, event: &str, crowd: &Arc<Crowd>) -> anyhow::Re
 }
 
 /// The queue numbers of the lottery's participants, in the order that was drawn.
-async fn drawn_order(api: &Api, event: &str, room: &Room) -> anyhow::Result<Vec<u32>> {
+async fn drawn_order(api: &Api, event: &str, room: &WaitingRoomStatus) -> anyhow::Result<Vec<u32>> {
     let mut numbers = vec![0; room.early as usize];
-    for row in draw::read_order(api, event).await? {
+    for row in draw::read_early_entries(api, event).await? {
         if let Some(place) = row.rank.and_then(|rank| numbers.get_mut(rank as usize)) {
             *place = row.number;
         }
@@ -409,8 +409,8 @@ async fn check(
     event: &str,
     crowd: &Crowd,
     joined: &[Option<QueuePlace>],
-    room: &Room,
-    rows: &[draw::Row],
+    room: &WaitingRoomStatus,
+    rows: &[draw::EarlyEntry],
 ) -> anyhow::Result<BTreeMap<&'static str, usize>> {
     let mut numbers = BTreeSet::new();
     let (mut lost, mut given_twice) = (0, 0);

@@ -17,7 +17,7 @@ use crate::api::{Api, random_uuid};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::harness::plan::{Plan, START_PAUSE};
-use crate::harness::recorder::{Figures, Kind, Recorder};
+use crate::harness::recorder::{Kind, Recorder, RunStats};
 use crate::harness::session::{GatewayAddresses, Outcome};
 use crate::harness::usage::Usage;
 use crate::rolling::process_id;
@@ -254,7 +254,7 @@ impl<'a> Phases<'a> {
 }
 
 /// Counts a phase's successful requests. A phase without any has no cost and no median, so it fails.
-fn successes(figures: &Figures) -> anyhow::Result<u64> {
+fn successes(figures: &RunStats) -> anyhow::Result<u64> {
     let count = figures.succeeded.values().sum();
     ensure!(
         count > 0,

@@ -12,7 +12,7 @@ use cli_shared::failure::Failure;
 use data_pump::audit::Subject;
 use data_pump::history::{HistoryError, StoredHistory};
 use data_pump::pump::{StartTasks, Uploader};
-use data_pump::verify::{DatabaseError, Verifier, WrittenRecord};
+use data_pump::verify::{DatabaseError, SqlRecord, Verifier};
 use futures_util::future::{LocalBoxFuture, err, ok};
 use gateway::calls::CallTable;
 use gateway::{ApplicationFactory, Gateway, WebFiles};
@@ -54,7 +54,7 @@ impl Build {
     }
 
     /// Returns an existing grid's `has_apps`, unless this build or the option `no_apps` contradicts it.
-    pub(crate) fn follow(self, has_apps: bool, no_apps: bool) -> Result<bool, Failure> {
+    pub(crate) fn resolve_has_apps(self, has_apps: bool, no_apps: bool) -> Result<bool, Failure> {
         self.select(has_apps)?;
         if has_apps && no_apps {
             let text = "this grid was created with the applications, which is fixed; leave out --no-apps (or \
@@ -124,7 +124,7 @@ pub trait Application: Debug + Send + Sync {
     }
 
     /// A given option of `grid up` that needs the applications.
-    fn up_option(&self, _matches: &ArgMatches) -> Option<&'static str> {
+    fn up_option_needing_apps(&self, _matches: &ArgMatches) -> Option<&'static str> {
         None
     }
 
@@ -185,7 +185,7 @@ pub trait Application: Debug + Send + Sync {
         verifier: &'a mut Verifier,
         partition: u32,
         _requests: Vec<Uuid>,
-        visit: &'a mut (dyn FnMut(WrittenRecord) + Send),
+        visit: &'a mut (dyn FnMut(SqlRecord) + Send),
     ) -> Task<'a, (), DatabaseError> {
         Box::pin(verifier.scan_records(partition, visit))
     }
@@ -223,10 +223,10 @@ pub trait Application: Debug + Send + Sync {
 /// A parsed subcommand of the applications.
 pub trait AppCommand: Debug {
     /// Whether the command runs a server, which logs at level `info`.
-    fn serves(&self) -> bool;
+    fn is_server(&self) -> bool;
 
     /// Whether the command runs database queries that have no timeout.
-    fn reads_database_at_length(&self) -> bool;
+    fn has_unbounded_queries(&self) -> bool;
 
     /// Whether the command fails on a grid without the applications.
     fn needs_apps(&self) -> bool;

@@ -140,19 +140,19 @@ pub(crate) enum Command {
 
 impl Command {
     /// Whether the command runs a server, which logs at level `info`.
-    pub(crate) fn serves(&self) -> bool {
+    pub(crate) fn is_server(&self) -> bool {
         match self {
             Self::Node(command) => command.runs_a_node(),
             Self::Scale(command) => command.runs_a_driver(),
             Self::Gateway(_) => true,
-            Self::App(command) => command.serves(),
+            Self::App(command) => command.is_server(),
             _ => false,
         }
     }
 
     /// Whether the command writes files that other accounts on this machine must not read.
     pub(crate) fn writes_private_files(&self) -> bool {
-        self.serves() || matches!(self, Self::Up(_) | Self::Backup(_) | Self::Restore(_))
+        self.is_server() || matches!(self, Self::Up(_) | Self::Backup(_) | Self::Restore(_))
     }
 
     /// Whether the command targets an existing grid, rather than creating or running one.
@@ -167,7 +167,7 @@ impl Command {
     }
 
     /// Whether the command runs database queries that have no timeout.
-    pub(crate) fn reads_database_at_length(&self) -> bool {
+    pub(crate) fn has_unbounded_queries(&self) -> bool {
         match self {
             Self::Pump(_)
             | Self::Audit(_)
@@ -175,7 +175,7 @@ impl Command {
             | Self::Report(_)
             | Self::Replay(_)
             | Self::Verify(_) => true,
-            Self::App(command) => command.reads_database_at_length(),
+            Self::App(command) => command.has_unbounded_queries(),
             _ => false,
         }
     }

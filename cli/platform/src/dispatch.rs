@@ -1,9 +1,6 @@
 //! Maps each parsed subcommand to its implementation in [`crate::commands`].
 
-use std::time::Duration;
-
 use clap::ArgMatches;
-use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use processing_unit::NoApps;
@@ -14,10 +11,6 @@ use crate::commands::{
     audit, cluster, export, operations, pump, scale, security, server, sql, storage, tools, units,
     up,
 };
-use crate::status::cluster::ClusterStatus;
-
-/// How long a failed command waits to learn whether the grid has the applications.
-const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Runs a command. A command whose database queries have no timeout is aborted if the database stops responding.
 pub(crate) async fn run(
@@ -27,39 +20,29 @@ pub(crate) async fn run(
     matches: &ArgMatches,
 ) -> anyhow::Result<()> {
     let database_url = context.resolved_database_url();
-    let reads_at_length = command.reads_database_at_length();
+    let has_unbounded_queries = command.has_unbounded_queries();
     let is_listing = matches!(&command, Command::Call(args) if args.name.is_none())
         || matches!(&command, Command::Report(args) if args.name.is_none());
-    if is_listing && local_grid_lacks_apps(&context) {
+    if is_listing && context.local_grid_lacks_apps() {
         build.apps = &NoApps;
     }
     let is_app_command = command.needs_apps(build.apps);
-    if is_app_command && local_grid_lacks_apps(&context) {
+    if is_app_command && context.local_grid_lacks_apps() {
         return Err(needs_apps("this command").into());
     }
     let outcome = tokio::select! {
         done = Box::pin(dispatch(build, context.clone(), command, matches)) => done,
-        error = sql::database::await_unresponsive(&database_url), if reads_at_length => Err(error.into()),
+        error = sql::database::await_unresponsive(&database_url), if has_unbounded_queries => Err(error.into()),
     };
     // Only a failed command queries the status, so that others need no admin token and no extra request.
     if is_app_command
         && let Err(error) = &outcome
         && let Some(Failure::Refused { .. }) = error.downcast_ref()
-        && let Ok(api) = context.api()
-        && running_grid_lacks_apps(&api).await
+        && context.running_grid_lacks_apps().await
     {
         return Err(needs_apps("this command").into());
     }
     outcome
-}
-
-fn local_grid_lacks_apps(context: &Context) -> bool {
-    context.data_dir_of_grid().is_some() && context.grid_file().is_ok_and(|grid| grid.no_apps)
-}
-
-async fn running_grid_lacks_apps(api: &Api) -> bool {
-    let status = tokio::time::timeout(STATUS_TIMEOUT, ClusterStatus::fetch(api)).await;
-    matches!(status, Ok(Ok(cluster)) if !cluster.has_apps())
 }
 
 async fn dispatch(

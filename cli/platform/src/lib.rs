@@ -65,7 +65,7 @@ fn run(build: Build, global: GlobalArgs, matches: &ArgMatches) -> anyhow::Result
     }
     process::logging::init(&command);
     #[cfg(feature = "jemalloc")]
-    if command.serves() {
+    if command.is_server() {
         process::allocator::prepare();
     }
     #[cfg(debug_assertions)]

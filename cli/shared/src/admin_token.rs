@@ -57,7 +57,7 @@ impl AdminToken {
 pub fn from_file(path: &Path) -> anyhow::Result<AdminToken> {
     let unusable = |why: String| Failure::Usage(format!("{}: {why}", path.display()));
     let text = std::fs::read_to_string(path).map_err(|error| unusable(error.to_string()))?;
-    private_file::warn_if_open(path);
+    private_file::warn_if_world_accessible(path);
     AdminToken::parse(&text).map_err(|error| unusable(error.to_string()).into())
 }
 

@@ -284,7 +284,7 @@ impl Api {
     ///
     /// # Errors
     /// As [`Self::get`].
-    pub async fn operate<T: DeserializeOwned>(
+    pub async fn admin_request<T: DeserializeOwned>(
         &self,
         path: &str,
         body: &impl Serialize,
@@ -292,11 +292,11 @@ impl Api {
         self.operate_within(path, body, OPERATION_TIMEOUT).await
     }
 
-    /// Like [`Self::operate`], for writing or copying a whole partition.
+    /// Like [`Self::admin_request`], for writing or copying a whole partition.
     ///
     /// # Errors
     /// As [`Self::get`].
-    pub async fn operate_long<T: DeserializeOwned>(
+    pub async fn long_admin_request<T: DeserializeOwned>(
         &self,
         path: &str,
         body: &impl Serialize,

@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use clap::Args;
 use uuid::Uuid;
@@ -13,6 +14,10 @@ use crate::data_dir::{DataDir, GridFile};
 use crate::failure::Failure;
 use crate::output::Output;
 use crate::token::{self, Token};
+use crate::view::ClusterView;
+
+/// How long a failed command waits to learn whether the grid has the applications.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The environment variable that holds the database URL.
 pub const DATABASE_URL_VARIABLE: &str = "DATABASE_URL";
@@ -153,8 +158,21 @@ impl Context {
 
     /// The target grid's data directory; `None` with `--url`, because those gateways may belong to another grid.
     #[must_use]
-    pub fn data_dir_of_grid(&self) -> Option<&DataDir> {
+    pub fn local_data_dir(&self) -> Option<&DataDir> {
         self.urls.is_empty().then_some(&self.data_dir)
+    }
+
+    /// Whether `grid.json` says that the grid has no applications.
+    #[must_use]
+    pub fn local_grid_lacks_apps(&self) -> bool {
+        self.local_data_dir().is_some() && self.grid_file().is_ok_and(|grid| grid.no_apps)
+    }
+
+    /// Whether the nodes report that they have no applications; `false` if their status cannot be read.
+    pub async fn running_grid_lacks_apps(&self) -> bool {
+        let Ok(api) = self.api() else { return false };
+        let status = tokio::time::timeout(STATUS_TIMEOUT, ClusterView::fetch(&api)).await;
+        matches!(status, Ok(Ok(cluster)) if cluster.statuses().any(|node| node.attached.no_apps))
     }
 
     /// The gateways' base URLs, such as `http://127.0.0.1:7700`.
@@ -211,7 +229,7 @@ impl Context {
             return admin_token::from_file(path).map(Some);
         }
         match admin_token::from_environment()? {
-            None if self.urls.is_empty() => self.data_dir.known_admin_token(),
+            None if self.urls.is_empty() => self.data_dir.existing_admin_token(),
             token => Ok(token),
         }
     }

@@ -326,7 +326,7 @@ impl DataDir {
     ///
     /// # Errors
     /// As [`Self::create`].
-    pub fn known_admin_token(&self) -> anyhow::Result<Option<AdminToken>> {
+    pub fn existing_admin_token(&self) -> anyhow::Result<Option<AdminToken>> {
         match fs::read_to_string(self.admin_token_path()) {
             Ok(text) => AdminToken::parse(&text).map(Some).map_err(|error| {
                 self.unusable(&format!("has a damaged admin.token: {error}"))
@@ -345,7 +345,7 @@ impl DataDir {
     /// # Errors
     /// As [`Self::create`].
     pub fn admin_token(&self) -> anyhow::Result<AdminToken> {
-        match self.known_admin_token()? {
+        match self.existing_admin_token()? {
             Some(token) => Ok(token),
             None => Ok(AdminToken::parse(&self.make_secret(ADMIN_TOKEN)?)?),
         }
@@ -408,7 +408,12 @@ mod tests {
     #[test]
     fn the_admin_token_is_created_once_with_owner_only_permissions() {
         let (_folder, directory) = directory();
-        assert!(directory.known_admin_token().expect("readable").is_none());
+        assert!(
+            directory
+                .existing_admin_token()
+                .expect("readable")
+                .is_none()
+        );
         let token = directory.admin_token().expect("made");
         assert_eq!(directory.admin_token().expect("read"), token);
         let file = fs::metadata(directory.admin_token_path()).expect("there");

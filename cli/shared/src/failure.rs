@@ -95,7 +95,7 @@ impl Failure {
     ///
     /// # Errors
     /// [`Self::Reported`] if the check failed.
-    pub fn reported_unless(is_ok: bool) -> anyhow::Result<()> {
+    pub fn from_printed_check(is_ok: bool) -> anyhow::Result<()> {
         match is_ok {
             true => Ok(()),
             false => Err(Self::Reported.into()),

@@ -34,7 +34,7 @@ fn replace_io(path: &Path, content: &[u8]) -> io::Result<()> {
 }
 
 /// Warns if a secret file is accessible to all users. Group access is allowed, because container volumes rely on it.
-pub fn warn_if_open(path: &Path) {
+pub fn warn_if_world_accessible(path: &Path) {
     if is_world_readable(path) {
         tracing::warn!(
             path = %path.display(),

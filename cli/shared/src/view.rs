@@ -119,6 +119,8 @@ pub struct SnapshotView {
 pub struct AttachedServices {
     /// The pump's status, if reported.
     pub pump: Option<PumpView>,
+    /// Whether the grid runs without the applications.
+    pub no_apps: bool,
 }
 
 /// The status of a node's pump.
@@ -148,7 +150,7 @@ pub struct WriterView {
     /// Whether the writer is backfilling the tables from the grid's memory.
     pub filling: bool,
     /// The results of the checkpoint comparisons at each start of the writer.
-    pub fence: Fence,
+    pub fence: CheckpointComparisons,
     /// Why the last attempt failed.
     pub last_error: Option<String>,
     /// Whether the writer needs an operator's intervention.
@@ -158,7 +160,7 @@ pub struct WriterView {
 /// Counts how the database's checkpoint compared with the last known one, each time a partition writer started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
-pub struct Fence {
+pub struct CheckpointComparisons {
     /// The checkpoint was as expected.
     pub equal: u64,
     /// The checkpoint was ahead.
@@ -176,7 +178,7 @@ impl WriterView {
 
     /// Whether the writer is healthy: writing, or idle with nothing to write.
     #[must_use]
-    pub fn writes(&self) -> bool {
+    pub fn is_healthy(&self) -> bool {
         let is_held_up = self.stuck || self.paused || self.filling || self.last_error.is_some();
         self.active && !is_held_up && self.checkpoint_index.is_some()
     }

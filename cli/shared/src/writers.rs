@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::api::Api;
-use crate::view::{ClusterView, Fence, WriterView};
+use crate::view::{CheckpointComparisons, ClusterView, WriterView};
 
 /// Lag up to this is normal and causes no warning.
 const NORMAL_LAG_MS_MAX: u64 = 1_000;
@@ -20,10 +20,10 @@ pub struct Writers {
     /// The total number of log entries not yet in the database.
     pub behind_entries: u64,
     /// Whether every partition has a healthy writer, busy or idle.
-    pub all_run: bool,
+    pub all_healthy: bool,
     /// The summed checkpoint comparisons of the current writers.
     #[serde(skip)]
-    pub fence: Fence,
+    pub fence: CheckpointComparisons,
 }
 
 impl Writers {
@@ -36,12 +36,14 @@ impl Writers {
 
     fn sum(writers: &[&WriterView], partitions: usize) -> Self {
         let active = || writers.iter().filter(|writer| writer.active);
-        let sum = |of: fn(&Fence) -> u64| writers.iter().map(|writer| of(&writer.fence)).sum();
+        let sum = |of: fn(&CheckpointComparisons) -> u64| {
+            writers.iter().map(|writer| of(&writer.fence)).sum()
+        };
         Self {
             behind_ms: active().map(|writer| writer.behind_ms).max().unwrap_or(0),
             behind_entries: active().filter_map(|writer| writer.behind_entries).sum(),
-            all_run: writers.iter().filter(|writer| writer.writes()).count() >= partitions,
-            fence: Fence {
+            all_healthy: writers.iter().filter(|writer| writer.is_healthy()).count() >= partitions,
+            fence: CheckpointComparisons {
                 equal: sum(|fence| fence.equal),
                 ahead: sum(|fence| fence.ahead),
                 behind: sum(|fence| fence.behind),
@@ -68,7 +70,7 @@ impl Writers {
     /// A warning for readers of the database, if its data may be stale.
     #[must_use]
     pub fn warning(&self) -> Option<String> {
-        if !self.all_run {
+        if !self.all_healthy {
             let text = "not every partition is being written just now, so the latest changes may be \
                         missing; see `grid pump status`";
             return Some(text.to_owned());

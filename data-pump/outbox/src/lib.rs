@@ -21,8 +21,8 @@ pub mod webhooks;
 
 pub use job::{JobAttempt, Priority, QueueSpec, Step, WEBHOOK_QUEUE};
 pub use job_runner::{JobRunner, RunningJob};
-pub use outages::{Outage, OutsideService};
+pub use outages::{ExternalService, Outage};
 pub use retry_after::retry_after;
 pub use runner::Outbox;
-pub use runner::progress::{OutsideServices, Progress};
+pub use runner::progress::{ExternalServices, Progress};
 pub use runner::schedule::JobAttempts;

@@ -21,8 +21,8 @@ const PROBE: &str = "trial";
 
 /// An external service and its status.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OutsideService {
-    /// One of [`OutsideService::NAMES`].
+pub struct ExternalService {
+    /// One of [`ExternalService::NAMES`].
     pub name: String,
     /// Its host and port, as configured.
     pub host: String,
@@ -48,8 +48,8 @@ pub struct MonitoredService {
 }
 
 impl MonitoredService {
-    pub fn read(&self) -> OutsideService {
-        OutsideService {
+    pub fn read(&self) -> ExternalService {
+        ExternalService {
             name: self.name.to_owned(),
             host: self.host.clone(),
             trouble: self.outages.current(),
@@ -57,8 +57,8 @@ impl MonitoredService {
     }
 }
 
-impl OutsideService {
-    /// The values of [`OutsideService::name`]: `provider` is the operator's own (`payments.provider_url`), and `signal` is any webhook
+impl ExternalService {
+    /// The values of [`ExternalService::name`]: `provider` is the operator's own (`payments.provider_url`), and `signal` is any webhook
     /// receiver.
     pub const NAMES: [&str; 5] = ["stripe", "yookassa", "provider", "mail", WEBHOOK_RECEIVER];
 }

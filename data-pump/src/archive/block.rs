@@ -74,7 +74,7 @@ impl Range {
 /// Compresses and encrypts entries as a block. Returns `None` if they exceed the size limit, which entries from a real log never
 /// do, or if compression or encryption fails.
 pub(crate) fn encode(range: Range, entries: &[LoggedEntry], seal: &Seal) -> Option<Vec<u8>> {
-    let bytes: usize = entries.iter().map(bytes_of).sum();
+    let bytes: usize = entries.iter().map(payload_bytes).sum();
     let mut raw = Vec::with_capacity(bytes + entries.len() * 2);
     for entry in entries {
         match &entry.payload {
@@ -94,7 +94,7 @@ pub(crate) fn encode(range: Range, entries: &[LoggedEntry], seal: &Seal) -> Opti
 }
 
 /// The size of an entry's payload; 0 for a blank entry.
-pub(crate) fn bytes_of(entry: &LoggedEntry) -> usize {
+pub(crate) fn payload_bytes(entry: &LoggedEntry) -> usize {
     entry.payload.as_ref().map_or(0, Bytes::len)
 }
 
@@ -254,7 +254,10 @@ pub(super) mod tests {
             last_index: 37,
         };
         let entries = decode(range, &stored, &KeyRing::default()).expect("as it was");
-        assert_eq!(entries.iter().map(bytes_of).collect::<Vec<_>>(), [31, 30]);
+        assert_eq!(
+            entries.iter().map(payload_bytes).collect::<Vec<_>>(),
+            [31, 30]
+        );
     }
 
     #[test]

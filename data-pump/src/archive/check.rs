@@ -3,11 +3,11 @@
 use async_recursion::async_recursion;
 use grid_core::PartitionId;
 
-use super::bases::chunk_place;
 use super::block::BlockError;
 use super::error::ArchiveError;
 use super::reader::ArchiveReader;
 use super::seal::{SEALED, SealError};
+use super::snapshots::chunk_position;
 use crate::columns::{index_of, partition_number};
 use crate::database::execute;
 
@@ -17,7 +17,7 @@ pub struct IntegrityReport {
     /// Number of blocks and snapshot chunks checked.
     pub parts: u64,
     /// How many of `parts` could not be decrypted because their key is unavailable.
-    pub unopened: u64,
+    pub undecrypted: u64,
     /// The damage found: the log index at which each problem begins, and its description.
     pub damage: Vec<(u64, String)>,
 }
@@ -27,7 +27,7 @@ impl IntegrityReport {
         self.parts += 1;
         match error {
             None => {}
-            Some(BlockError::Seal(SealError::OtherKey(_))) => self.unopened += 1,
+            Some(BlockError::Seal(SealError::OtherKey(_))) => self.undecrypted += 1,
             Some(error) => self.damage.push((index, format!("{name}: {error}"))),
         }
     }
@@ -118,7 +118,7 @@ impl ArchiveReader {
                 // Unencrypted chunks from earlier builds have no authentication tag. A restore verifies the whole snapshot.
                 Some(chunk) if chunk.first() != Some(&SEALED) => None,
                 Some(chunk) => {
-                    let place = chunk_place(partition, index, number.unsigned_abs());
+                    let place = chunk_position(partition, index, number.unsigned_abs());
                     let opened = self.keys.open(&place, &chunk);
                     opened.err().map(BlockError::Seal)
                 }

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use grid_core::PartitionId;
 
-use super::bases::chunk_place;
 use super::seal::{KeyRing, SEALED, Seal};
+use super::snapshots::chunk_position;
 
 /// Maximum uncompressed size of a chunk. Stored chunks have this size, so it must never shrink.
 pub(super) const CHUNK_BYTES_MAX: usize = 1 << 20;
@@ -67,7 +67,7 @@ impl<I: Iterator<Item = Vec<u8>>> Read for Chunks<I> {
             };
             // Earlier builds compressed chunks without encrypting them.
             if chunk.first() == Some(&SEALED) {
-                let place = chunk_place(self.place.0, self.place.1, number);
+                let place = chunk_position(self.place.0, self.place.1, number);
                 chunk = self.keys.open(&place, &chunk).map_err(io::Error::other)?;
             }
             self.current = io::Cursor::new(zstd::bulk::decompress(&chunk, CHUNK_BYTES_MAX)?);
@@ -89,7 +89,7 @@ mod tests {
         let length = (256 << 20) + 1;
         let mut snapshot = io::repeat(9).take(length);
         let chunks = (0..).map_while(|number| {
-            let place = chunk_place(PartitionId(3), 40, number);
+            let place = chunk_position(PartitionId(3), 40, number);
             next_chunk(&mut snapshot, &seal, &place).expect("in memory")
         });
         let keys = Arc::new(KeyRing::new(vec![key], vec![grid_id]));

@@ -14,12 +14,12 @@ use crate::columns::{log_index, partition_number};
 
 /// The positions of all writers that have drained.
 #[derive(Debug, Default)]
-pub(crate) struct DrainedPlaces {
+pub(crate) struct DrainedPositions {
     /// Each writer's partition, term and last log index.
     places: std::sync::Mutex<Vec<(PartitionId, i64, u64)>>,
 }
 
-impl DrainedPlaces {
+impl DrainedPositions {
     pub(crate) fn add(&self, partition: PartitionId, epoch: i64, index: u64) {
         if let Ok(mut places) = self.places.lock() {
             places.push((partition, epoch, index));

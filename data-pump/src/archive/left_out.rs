@@ -15,7 +15,7 @@ use uuid::Uuid;
 
 use super::block::{self, Range};
 use super::error::ArchiveError;
-use super::log_archiver::stamps;
+use super::log_archiver::time_range;
 use super::reader::read_blocks;
 use super::seal::KeyRing;
 use crate::application::Application;
@@ -23,7 +23,7 @@ use crate::columns::{log_index, partition_number};
 
 /// The end of a partition's log that a restore leaves out.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LeftOut {
+pub struct DiscardedTail {
     pub partition: PartitionId,
     /// The last entry that stays.
     pub kept_index: u64,
@@ -31,7 +31,7 @@ pub struct LeftOut {
     pub snapshot: PathBuf,
 }
 
-impl LeftOut {
+impl DiscardedTail {
     /// `by` is the operator, and `grid_id` the new grid.
     pub(super) async fn remove(
         &self,
@@ -110,7 +110,7 @@ impl LeftOut {
                         .state_hash
                         .filter(|(index, _)| *index <= self.kept_index),
                 };
-                let (first_at, last_at) = stamps(&entries);
+                let (first_at, last_at) = time_range(&entries);
                 sqlx::query(
                     "UPDATE log_entries SET entries = $3, hash_index = $4, state_hash = $5,
                          first_at = 'epoch'::timestamptz + $6::bigint * interval '1 millisecond',

@@ -103,7 +103,7 @@ impl<'a> LogArchiver<'a> {
 }
 
 /// The first and last timestamps of the entries, in milliseconds since the Unix epoch.
-pub(super) fn stamps(entries: &[LoggedEntry]) -> (Option<i64>, Option<i64>) {
+pub(super) fn time_range(entries: &[LoggedEntry]) -> (Option<i64>, Option<i64>) {
     let stamp = |entry: &LoggedEntry| {
         let stamp: Timestamp = Entry::stamp(entry.payload.as_ref()?).ok()?;
         i64::try_from(stamp.as_millis()).ok()
@@ -137,8 +137,8 @@ impl BlockWriter<'_> {
             self.skip(connection, first.index).await?;
             return Ok(0);
         };
-        let entry_bytes: usize = entries.iter().map(block::bytes_of).sum();
-        let (first_at, last_at) = stamps(entries);
+        let entry_bytes: usize = entries.iter().map(block::payload_bytes).sum();
+        let (first_at, last_at) = time_range(entries);
         let hash = hash.filter(|(index, _)| (first.index..=last.index).contains(index));
         let bytes = block.len() as u64;
         // A conflicting block came from the same log, before an operator moved the checkpoint back, so it can be kept.

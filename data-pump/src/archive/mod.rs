@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   writer ───► one transaction: checkpoint, rows, and their log entries as encrypted blocks (block, seal)
-//!   archiver ─► periodic snapshots, in the background; then expired data is deleted (bases)
+//!   archiver ─► periodic snapshots, in the background; then expired data is deleted (snapshots)
 //!   reader ───► the last snapshot up to an index, and the blocks after it ─► rebuild ─► the state at that index
 //!           └─► check: verifies that the archive is complete and intact
 //!   restore ──► rebuild all partitions ─► the greatest consistent cut (cut, consistency) ─► takeover (left_out)
@@ -18,7 +18,6 @@
 //! The archive is asynchronous: the grid accepts commands before the database has them. Each transaction records how far ahead the
 //! grid was, as far as the pump knew.
 
-pub(crate) mod bases;
 mod block;
 mod check;
 pub(crate) mod chunks;
@@ -31,6 +30,7 @@ pub(crate) mod log_archiver;
 mod reader;
 mod rebuild;
 mod seal;
+pub(crate) mod snapshots;
 mod takeover;
 mod target;
 
@@ -41,12 +41,13 @@ pub use block::BlockError;
 pub use check::IntegrityReport;
 pub use consistency::TornMessage;
 pub use cut::{Cut, MessageHistory, Tear, TearKind};
-pub(crate) use drain_mark::{DrainedPlaces, unmark_drained};
+pub(crate) use drain_mark::{DrainedPositions, unmark_drained};
 pub use error::ArchiveError;
-pub use left_out::LeftOut;
+pub use left_out::DiscardedTail;
 pub(crate) use log_archiver::LogArchiver;
 pub use reader::{
-    ArchiveReach, ArchiveReader, ArchivedBase, ArchivedBlock, PartitionReach, PartitionReadiness,
+    ArchiveExtent, ArchiveReader, ArchivedBlock, ArchivedSnapshot, PartitionExtent,
+    PartitionReadiness,
 };
 pub use rebuild::{Progress, RebuiltPartition, rebuild};
 pub use seal::{ArchiveKey, KeyId, Seal, SealError};

@@ -42,18 +42,18 @@ pub struct ArchiveReader {
 
 /// The archive's owner, and its extent for each partition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct ArchiveReach {
+pub struct ArchiveExtent {
     /// The grid that writes, or wrote, to the database.
     pub grid_id: Uuid,
-    /// The grid's number of partitions. Each appears in `reach` once its pump has written.
+    /// The grid's number of partitions. Each appears in `by_partition` once its pump has written.
     pub partitions: u32,
     /// The extent of each partition's archive, in ascending order of partition.
-    pub reach: Vec<PartitionReach>,
+    pub by_partition: Vec<PartitionExtent>,
 }
 
 /// The extent of one partition's archive. Times are in milliseconds since the Unix epoch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct PartitionReach {
+pub struct PartitionExtent {
     pub partition: PartitionId,
     /// The pump's checkpoint: all changes up to this log index are in the tables.
     pub applied_index: u64,
@@ -94,7 +94,7 @@ pub enum PartitionReadiness {
     Broken,
 }
 
-impl PartitionReach {
+impl PartitionExtent {
     /// Whether, and how completely, the partition can be restored.
     #[must_use]
     pub fn readiness(&self) -> PartitionReadiness {
@@ -117,7 +117,7 @@ impl PartitionReach {
 
 /// An archived snapshot that a restore can start from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub struct ArchivedBase {
+pub struct ArchivedSnapshot {
     /// Log index of the last entry that the snapshot includes.
     pub index: u64,
     /// The grid that took the snapshot.
@@ -176,12 +176,12 @@ fn hash_of(bytes: &[u8]) -> Option<StateHash> {
     bytes.try_into().ok().map(StateHash)
 }
 
-fn read_reach(row: &PgRow) -> sqlx::Result<PartitionReach> {
+fn read_extent(row: &PgRow) -> sqlx::Result<PartitionExtent> {
     let signed = |column: &str| row.try_get::<Option<i64>, _>(column);
     let unsigned = |column: &str| signed(column).map(|number| number.map(index_of));
     let applied_index = index_of(row.try_get("applied_index")?);
     let partition: i32 = row.try_get("partition")?;
-    Ok(PartitionReach {
+    Ok(PartitionExtent {
         partition: PartitionId(u32::try_from(partition).unwrap_or(u32::MAX)),
         applied_index,
         first_index: unsigned("first_index")?,
@@ -254,7 +254,7 @@ impl ArchiveReader {
     ) -> Result<u64, ArchiveError> {
         let base = match target {
             Some(target) => Some(
-                self.base_before(partition, target)
+                self.snapshot_before(partition, target)
                     .await?
                     .map_or(0, |base| base.index),
             ),
@@ -330,7 +330,7 @@ impl ArchiveReader {
     /// # Errors
     /// [`ArchiveError::Database`]; [`ArchiveError::NoArchive`] if no pump has written; [`ArchiveError::TwoGrids`].
     #[async_recursion]
-    pub async fn reach(&mut self) -> Result<ArchiveReach, ArchiveError> {
+    pub async fn extent(&mut self) -> Result<ArchiveExtent, ArchiveError> {
         let rows = sqlx::query(REACH).fetch_all(&mut self.connection).await?;
         let first = rows.first().ok_or(ArchiveError::NoArchive)?;
         let grid_id: Uuid = first.try_get("grid_id")?;
@@ -343,20 +343,20 @@ impl ArchiveReader {
             partitions = partitions.max(row.try_get("partitions")?);
         }
         let partitions = partitions.and_then(|count| u32::try_from(count).ok());
-        Ok(ArchiveReach {
+        Ok(ArchiveExtent {
             grid_id,
             partitions: partitions.ok_or(ArchiveError::NoArchive)?,
-            reach: rows.iter().map(read_reach).collect::<Result<_, _>>()?,
+            by_partition: rows.iter().map(read_extent).collect::<Result<_, _>>()?,
         })
     }
 
     /// Finds the partition's newest archived snapshot at or before `target`.
     #[async_recursion]
-    pub async fn base_before(
+    pub async fn snapshot_before(
         &mut self,
         partition: PartitionId,
         target: Target,
-    ) -> Result<Option<ArchivedBase>, ArchiveError> {
+    ) -> Result<Option<ArchivedSnapshot>, ArchiveError> {
         let row: Option<(i64, Uuid, i64, Vec<u8>)> = sqlx::query_as(
             "SELECT log_index, grid_id, (extract(epoch FROM at) * 1000)::bigint, state_hash
              FROM log_snapshots
@@ -379,7 +379,7 @@ impl ArchiveReader {
             index,
             what: "its hash has another length".to_owned(),
         };
-        Ok(Some(ArchivedBase {
+        Ok(Some(ArchivedSnapshot {
             index,
             grid_id,
             at_ms,
@@ -395,7 +395,7 @@ impl ArchiveReader {
     pub async fn state(
         &mut self,
         partition: PartitionId,
-        base: ArchivedBase,
+        base: ArchivedSnapshot,
     ) -> Result<Box<dyn Partition>, ArchiveError> {
         let (sender, mut receiver) = tokio::sync::mpsc::channel(CHUNKS_AHEAD_MAX);
         let (space, keys) = (self.application.kind().space(), Arc::clone(&self.keys));
@@ -455,7 +455,7 @@ impl ArchiveReader {
         partition: PartitionId,
         target: Target,
     ) -> Result<Box<dyn Partition>, ArchiveError> {
-        if let Some(base) = self.base_before(partition, target).await? {
+        if let Some(base) = self.snapshot_before(partition, target).await? {
             return self.state(partition, base).await;
         }
         let beginning: Option<i64> = sqlx::query_scalar(

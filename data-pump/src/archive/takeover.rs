@@ -12,7 +12,7 @@ use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
 use super::error::ArchiveError;
-use super::left_out::LeftOut;
+use super::left_out::DiscardedTail;
 use super::reader::ArchiveReader;
 use crate::columns::{index_of, log_index, partition_number};
 
@@ -34,7 +34,7 @@ pub struct RestoreRecord {
     /// The log index to which each partition was restored, including entries that are left out.
     pub indexes: BTreeMap<PartitionId, u64>,
     /// The entries that a takeover removes from the tables and the archive.
-    pub left_out: Vec<LeftOut>,
+    pub left_out: Vec<DiscardedTail>,
 }
 
 /// Which grid owns the database after a restore.

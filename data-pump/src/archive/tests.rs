@@ -16,11 +16,11 @@ use processing_unit::{Actor, Command, NoApps, Platform, UserId, suspension};
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
-use super::bases::{self, BasePolicy, Owner, chunk_place};
 use super::block::Range;
 use super::block::tests::unsealed;
-use super::drain_mark::{DrainedPlaces, unmark_drained};
+use super::drain_mark::{DrainedPositions, unmark_drained};
 use super::log_archiver::BlockWriter;
+use super::snapshots::{self, Owner, SnapshotPolicy, chunk_position};
 use super::{
     ArchiveError, ArchiveKey, ArchiveReader, PartitionReadiness, RestoreRecord, Seal, TakeOver,
     Target, rebuild,
@@ -188,10 +188,10 @@ impl Archive {
         for part in bytes.chunks(100) {
             let mut chunk = zstd::bulk::compress(part, 1).expect("compressed");
             if let Some(seal) = &self.seal {
-                let place = chunk_place(PARTITION, index, chunks);
+                let place = chunk_position(PARTITION, index, chunks);
                 chunk = seal.seal(&place, &[&chunk]).expect("sealed");
             }
-            bases::write_chunk(connection, PARTITION, index, chunks, &chunk)
+            snapshots::write_chunk(connection, PARTITION, index, chunks, &chunk)
                 .await
                 .expect("written");
             chunks += 1;
@@ -207,9 +207,9 @@ impl Archive {
             state_hash: state.hash(),
         };
         let deposed = Owner { epoch: 2, ..owner };
-        let finished = bases::finish(connection, deposed, summary, chunks).await;
+        let finished = snapshots::finish(connection, deposed, summary, chunks).await;
         assert!(!finished.expect("asked"), "a deposed leader's");
-        let finished = bases::finish(connection, owner, summary, chunks).await;
+        let finished = snapshots::finish(connection, owner, summary, chunks).await;
         assert!(finished.expect("asked"));
     }
 }
@@ -255,7 +255,7 @@ async fn a_rebuild_reaches_every_log_position() {
         if round == 0 {
             archive.base(33).await;
             archive.change("DELETE FROM log_snapshots").await;
-            bases::clear_unfinished(&mut archive.connection, PARTITION)
+            snapshots::clear_unfinished(&mut archive.connection, PARTITION)
                 .await
                 .expect("cleared");
             archive.base(33).await;
@@ -416,32 +416,35 @@ async fn a_gap_makes_a_snapshot_due_and_expired_data_is_pruned() {
     let Some(mut archive) = Archive::with_log(30).await else {
         return;
     };
-    let policy = BasePolicy {
+    let policy = SnapshotPolicy {
         older_than: Timestamp::ZERO,
         entry_bytes_max: u64::MAX,
         blocks_max: u64::MAX,
     };
-    let due = bases::due(&mut archive.connection, PARTITION, policy).await;
+    let due = snapshots::due(&mut archive.connection, PARTITION, policy).await;
     assert_eq!(due.expect("asked"), None, "the log begins there");
     archive.log = log(95);
     archive.hashes = states(&archive.log).0;
     archive.write(50, 79).await;
-    let due = bases::due(&mut archive.connection, PARTITION, policy).await;
+    let due = snapshots::due(&mut archive.connection, PARTITION, policy).await;
     assert_eq!(due.expect("asked"), Some(49));
-    let broken = archive.reader().await.reach().await.expect("a reach");
-    assert_eq!(broken.reach[0].readiness(), PartitionReadiness::Broken);
+    let broken = archive.reader().await.extent().await.expect("a reach");
+    assert_eq!(
+        broken.by_partition[0].readiness(),
+        PartitionReadiness::Broken
+    );
     archive.base(60).await;
-    let due = bases::due(&mut archive.connection, PARTITION, policy).await;
+    let due = snapshots::due(&mut archive.connection, PARTITION, policy).await;
     assert_eq!(due.expect("asked"), None);
     archive.write(80, 95).await;
-    let reach = archive.reader().await.reach().await.expect("a reach");
-    let readiness = reach.reach[0].readiness();
+    let extent = archive.reader().await.extent().await.expect("a reach");
+    let readiness = extent.by_partition[0].readiness();
     assert_eq!(readiness, PartitionReadiness::Behind { known_entries: 4 });
-    assert_eq!(reach.reach[0].first_index, Some(50));
-    assert_eq!((reach.partitions, reach.grid_id), (1, GRID));
+    assert_eq!(extent.by_partition[0].first_index, Some(50));
+    assert_eq!((extent.partitions, extent.grid_id), (1, GRID));
 
     let prune = async |archive: &mut Archive, keep_from| {
-        bases::prune(&mut archive.connection, PARTITION, keep_from)
+        snapshots::prune(&mut archive.connection, PARTITION, keep_from)
             .await
             .expect("pruned")
     };
@@ -520,11 +523,11 @@ async fn the_clean_shutdown_marker_lasts_until_the_next_write_or_open() {
     let Some(mut archive) = Archive::with_log(30).await else {
         return;
     };
-    assert!(DrainedPlaces::default().is_empty());
+    assert!(DrainedPositions::default().is_empty());
     let mark = "UPDATE log_archive SET drained_index = 30";
     let readiness = async |archive: &Archive| {
-        let reach = archive.reader().await.reach().await.expect("a reach");
-        reach.reach[0].readiness()
+        let extent = archive.reader().await.extent().await.expect("a reach");
+        extent.by_partition[0].readiness()
     };
     let behind = PartitionReadiness::Behind { known_entries: 4 };
     assert_eq!(readiness(&archive).await, behind);

@@ -145,7 +145,7 @@ impl Block {
 
     /// Decodes each change's position: its log index and its sequence number within the entry. Returns `None` if the block's
     /// fields are inconsistent.
-    pub(crate) fn places(&self) -> Option<Vec<(i64, i32)>> {
+    pub(crate) fn positions(&self) -> Option<Vec<(i64, i32)>> {
         let rows = usize::try_from(self.rows()).ok()?;
         if self.leaves.len() != rows * HASH_BYTES {
             return None;
@@ -208,7 +208,7 @@ mod tests {
             let changes = places.iter().map(|(index, seq)| change_at(*index, *seq));
             let block = Block::of(&head, 3, changes).expect("not empty");
             prop_assert_eq!(block.rows() as usize, places.len());
-            prop_assert_eq!(block.places(), Some(places));
+            prop_assert_eq!(block.positions(), Some(places));
         }
 
         #[test]
@@ -217,7 +217,7 @@ mod tests {
                 partition: 1, number: 1, first_leaf: 0, first_index: 5, last_index: 9,
                 entries, leaves: vec![0; rows * HASH_BYTES],
             };
-            if let Some(places) = block.places() {
+            if let Some(places) = block.positions() {
                 prop_assert_eq!(places.len(), rows);
             }
         }

@@ -40,6 +40,6 @@ pub use signing::SignError;
 pub(crate) use signing::Signing;
 pub use statement::{SignedRoot, Statement};
 pub use verify::{
-    AuditError, Fault, Finding, Gap, PartitionReport, Progress, Report, RootName, Seam,
+    AuditError, Fault, Finding, Gap, PartitionReport, Progress, Report, RestoreBoundary, RootRef,
     VerifyOptions, newest_roots, verify,
 };

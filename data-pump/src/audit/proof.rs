@@ -12,7 +12,7 @@ use super::key::AuditPublicKey;
 use super::merkle::root_of_path;
 use super::statement::{SignedRoot, Statement};
 use crate::database::explain;
-use crate::pump::ChangePlace;
+use crate::pump::ChangePosition;
 
 /// The value of a proof's `format` field.
 pub(super) const FORMAT: &str = "spacegrid-proof-1";
@@ -25,7 +25,7 @@ pub enum Subject {
     /// The change that wrote a row. `query` selects its partition, log index and `seq`, given `id` as `$1`.
     Row { query: &'static str, id: Uuid },
     /// Any change, by its log position.
-    Change(ChangePlace),
+    Change(ChangePosition),
 }
 
 /// Why a proof could not be created, or is invalid.
@@ -39,16 +39,16 @@ pub enum ProofError {
     Unknown,
     /// The change predates the audit trail, or retention has dropped its month.
     #[error("{0} is in no block: it is from before the audit trail, or was dropped for its age")]
-    NoBlock(ChangePlace),
+    NoBlock(ChangePosition),
     /// No signed root covers the change yet. Retry after `pump.audit_root_interval_s`. Signing requires an audit key.
     #[error(
         "{0} is under no signed root yet: ask again after pump.audit_root_interval_s (60 s), and see \
          `grid audit key` whether the grid signs at all"
     )]
-    NotSigned(ChangePlace),
+    NotSigned(ChangePosition),
     /// The stored row, blocks and root are inconsistent. Run `grid audit verify`.
     #[error("{0} cannot be proved: {1}; see `grid audit verify`")]
-    Broken(ChangePlace, &'static str),
+    Broken(ChangePosition, &'static str),
     /// The document is not a well-formed proof.
     #[error("this is no proof: {0}")]
     Format(String),

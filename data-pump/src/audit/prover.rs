@@ -14,7 +14,7 @@ use super::statement::SignedRoot;
 use super::tables::{Micros, blocks_after, root_of_block};
 use crate::columns::partition_number;
 use crate::database::connect_as;
-use crate::pump::ChangePlace;
+use crate::pump::ChangePosition;
 
 /// Builds one inclusion proof.
 #[async_recursion]
@@ -110,7 +110,7 @@ impl RootTree {
     /// Reads the root that covers the block `number`, which has the change at `place`.
     async fn read(
         connection: &mut PgConnection,
-        place: ChangePlace,
+        place: ChangePosition,
         number: i64,
     ) -> Result<Self, ProofError> {
         let partition = partition_number(place.partition);
@@ -140,7 +140,7 @@ impl RootTree {
 
 /// The change's index among the block's leaves.
 fn index_in_block(block: &Block, change: &ProofChange) -> Option<usize> {
-    let places = block.places()?;
+    let places = block.positions()?;
     places
         .iter()
         .position(|place| *place == (change.log_index, change.seq))
@@ -149,13 +149,13 @@ fn index_in_block(block: &Block, change: &ProofChange) -> Option<usize> {
 async fn find(
     connection: &mut PgConnection,
     subject: Subject,
-) -> Result<Option<ChangePlace>, sqlx::Error> {
+) -> Result<Option<ChangePosition>, sqlx::Error> {
     let query = match subject {
         Subject::Change(place) => return Ok(Some(place)),
         Subject::Row { query, id } => sqlx::query_as(query).bind(id),
     };
     let found: Option<(i32, i64, i32)> = query.fetch_optional(connection).await?;
-    Ok(found.map(|(partition, log_index, seq)| ChangePlace {
+    Ok(found.map(|(partition, log_index, seq)| ChangePosition {
         partition: u32::try_from(partition).unwrap_or(u32::MAX),
         log_index: u64::try_from(log_index).unwrap_or(u64::MAX),
         seq: u32::try_from(seq).unwrap_or(u32::MAX),
@@ -165,7 +165,7 @@ async fn find(
 /// Reads the change at `place` from `changes` or the dead-letter tables. A change that a restore has undone gets no proof.
 async fn read_change(
     connection: &mut PgConnection,
-    place: ChangePlace,
+    place: ChangePosition,
 ) -> Result<Option<ProofChange>, sqlx::Error> {
     let partition = partition_number(place.partition);
     let log_index = i64::try_from(place.log_index).unwrap_or(i64::MAX);

@@ -15,7 +15,6 @@ use super::merkle::Frontier;
 use super::statement::{SignedRoot, Statement};
 use super::tables::{StoredBlock, blocks_after, insert_root, newest_root};
 
-/// Why signing failed.
 #[derive(Debug, thiserror::Error)]
 pub enum SignError {
     /// The database is unreachable or rejected a statement. Signing is retried at the next interval.

@@ -112,7 +112,7 @@ impl Address {
     /// clients, and locks would outlive their owners. `connection` must be an open connection to this address.
     ///
     /// A pooler in transaction mode is detected when two clients see the same session, or one client sees several.
-    pub(crate) async fn refuse_pooler(
+    pub(crate) async fn reject_pooler(
         &self,
         connection: &mut PgConnection,
     ) -> Result<(), sqlx::Error> {

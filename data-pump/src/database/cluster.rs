@@ -13,7 +13,7 @@ use std::path::Path;
 use super::DatabaseError;
 use super::binaries::{Installation, installed};
 use super::external::major_of;
-use super::run_as::{Identity, Tie};
+use super::run_as::{ChildLifetime, Identity};
 use super::socket::{SOCKET_PORT, private_folder, socket_dir, url};
 use super::supervisor::{ServerSpec, Supervisor};
 
@@ -169,7 +169,7 @@ fn create_cluster(
             unfinished.display()
         )))?;
     }
-    let mut command = identity.command(&installation.program("initdb"), Tie::Loose);
+    let mut command = identity.command(&installation.program("initdb"), ChildLifetime::Independent);
     command
         .arg("-D")
         .arg(&unfinished)

@@ -17,7 +17,7 @@ const RECOVERY_WAIT: Duration = Duration::from_secs(120);
 const CONNECT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Uses an external database, and checks its version if it is reachable.
-pub(super) async fn given(url: String) -> Result<Database, DatabaseError> {
+pub(super) async fn from_url(url: String) -> Result<Database, DatabaseError> {
     let version = match within(RESPONSE_TIMEOUT, server_version(&url)).await {
         Ok(version) => {
             check_version(&version)?;
@@ -46,7 +46,7 @@ pub(super) async fn given(url: String) -> Result<Database, DatabaseError> {
 }
 
 /// Waits until a private database responds, after crash recovery if necessary. Returns its version.
-pub(super) async fn wait_until_it_answers(url: &str) -> Result<String, DatabaseError> {
+pub(super) async fn wait_until_ready(url: &str) -> Result<String, DatabaseError> {
     let deadline = Instant::now() + RECOVERY_WAIT;
     loop {
         match server_version(url).await {
@@ -103,7 +103,7 @@ mod tests {
 
     #[tokio::test]
     async fn an_unreachable_external_database_is_no_error() {
-        let database = given("postgres://nobody@127.0.0.1:1/nothing".to_owned())
+        let database = from_url("postgres://nobody@127.0.0.1:1/nothing".to_owned())
             .await
             .expect("taken as given");
         assert_eq!(database.version, None);
@@ -113,7 +113,7 @@ mod tests {
     #[tokio::test]
     async fn an_invalid_url_is_an_error() {
         assert!(matches!(
-            given("not a url".to_owned()).await,
+            from_url("not a url".to_owned()).await,
             Err(DatabaseError::Url(_))
         ));
     }

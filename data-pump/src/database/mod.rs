@@ -48,8 +48,8 @@ pub(crate) use external::check_version as check_server_version;
 pub use owner::owner;
 pub use private::{Hidden, PrivateServer};
 pub(crate) use queries::{connect_as, execute, has_table};
-pub(crate) use sqlstate::{Verdict, judge, sqlstate};
-pub(crate) use timeouts::{silence, within};
+pub(crate) use sqlstate::{ErrorAction, classify, sqlstate};
+pub(crate) use timeouts::{wait_for_outage, within};
 
 /// The environment variable that names a database when no option does.
 pub const DATABASE_URL_VARIABLE: &str = "DATABASE_URL";
@@ -77,7 +77,7 @@ pub enum DatabaseChoice {
     Embedded,
 }
 
-/// Options for [`provide`].
+/// Options for [`find_or_start`].
 #[derive(Clone, Debug)]
 pub struct DatabaseOptions {
     /// URL of an external server. Defaults to the environment variable `DATABASE_URL`.
@@ -150,7 +150,7 @@ pub fn installed_version() -> Option<String> {
 /// An external database that is currently unreachable is not an error: the grid serves requests without it, and the pump waits
 /// for it.
 #[async_recursion]
-pub async fn provide(options: DatabaseOptions) -> Result<Database, DatabaseError> {
+pub async fn find_or_start(options: DatabaseOptions) -> Result<Database, DatabaseError> {
     if options.choice == DatabaseChoice::Automatic {
         let url = options
             .database_url
@@ -158,14 +158,14 @@ pub async fn provide(options: DatabaseOptions) -> Result<Database, DatabaseError
             .or_else(|| std::env::var(DATABASE_URL_VARIABLE).ok())
             .filter(|url| !url.is_empty());
         if let Some(url) = url {
-            return external::given(url).await;
+            return external::from_url(url).await;
         }
     }
     if options.choice != DatabaseChoice::Embedded {
         let data_dir = options.data_dir.clone();
         match blocking(move || cluster::start(&data_dir)).await {
             Ok(started) => {
-                external::wait_until_it_answers(&started.url).await?;
+                external::wait_until_ready(&started.url).await?;
                 return Ok(Database {
                     url: started.url,
                     source: DatabaseSource::Supervised,
@@ -186,7 +186,7 @@ pub async fn provide(options: DatabaseOptions) -> Result<Database, DatabaseError
 async fn embedded_database(options: DatabaseOptions) -> Result<Database, DatabaseError> {
     let server = blocking(move || embedded::EmbeddedServer::start(&options.data_dir)).await?;
     let url = server.url().to_owned();
-    let version = external::wait_until_it_answers(&url).await?;
+    let version = external::wait_until_ready(&url).await?;
     Ok(Database {
         url,
         source: DatabaseSource::Embedded,
@@ -205,9 +205,9 @@ async fn embedded_database(_options: DatabaseOptions) -> Result<Database, Databa
 /// Waits until the server at `url` stops responding to new connections, and returns the error. Never returns for a Unix socket.
 /// Use it to detect a dead server during a long-running statement.
 #[async_recursion]
-pub async fn until_silent(url: &str) -> DatabaseError {
+pub async fn until_unreachable(url: &str) -> DatabaseError {
     match Address::parse(url) {
-        Ok(address) => DatabaseError::NoAnswer(silence(&address, None).await),
+        Ok(address) => DatabaseError::NoAnswer(wait_for_outage(&address, None).await),
         Err(error) => DatabaseError::Url(error.to_string()),
     }
 }

@@ -53,7 +53,7 @@ impl Network {
     }
 
     /// Drops all further traffic on the open connections, without closing them.
-    pub(crate) fn swallow(&self) {
+    pub(crate) fn drop_traffic(&self) {
         self.swallowing.send_replace(());
     }
 }
@@ -99,7 +99,7 @@ async fn pass(
 }
 
 /// Creates a CA. Returns the path of its certificate, and a TLS acceptor with a server certificate that it signed.
-pub(super) fn certified(folder: &Path) -> (PathBuf, TlsAcceptor) {
+pub(super) fn create_test_ca(folder: &Path) -> (PathBuf, TlsAcceptor) {
     let key = KeyPair::generate().expect("a key");
     let mut authority = CertificateParams::new(Vec::new()).expect("no names");
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);

@@ -41,13 +41,12 @@ pub(super) enum Identity {
     Namespace { uid: u32, gid: u32 },
 }
 
-/// Whether a program's lifetime is tied to its parent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Tie {
+pub(super) enum ChildLifetime {
     /// The program runs to completion.
-    Loose,
+    Independent,
     /// The program is stopped when the calling thread ends.
-    ToThisThread,
+    EndsWithThread,
 }
 
 impl Identity {
@@ -102,13 +101,13 @@ impl Identity {
     }
 
     fn can_write_to(&self, folder: &Path) -> bool {
-        let mut command = self.command(Path::new("test"), Tie::Loose);
+        let mut command = self.command(Path::new("test"), ChildLifetime::Independent);
         command.arg("-w").arg(folder).stderr(Stdio::null());
         command.status().is_ok_and(|status| status.success())
     }
 
     /// A command that runs `program` under this identity. The caller adds the arguments.
-    pub(super) fn command(&self, program: &Path, tie: Tie) -> Command {
+    pub(super) fn command(&self, program: &Path, lifetime: ChildLifetime) -> Command {
         let has_setpriv = is_on_path("setpriv");
         let mut words: Vec<String> = Vec::new();
         if let Self::Namespace { uid, gid } = self {
@@ -118,7 +117,7 @@ impl Identity {
         }
         if has_setpriv {
             let mut setpriv = Vec::new();
-            if tie == Tie::ToThisThread {
+            if lifetime == ChildLifetime::EndsWithThread {
                 setpriv.extend(["--pdeathsig", "INT"].map(str::to_owned));
             }
             if let Self::Other { uid, gid } = self {
@@ -131,7 +130,7 @@ impl Identity {
                 words.extend(setpriv);
                 words.push("--".to_owned());
             }
-        } else if tie == Tie::ToThisThread {
+        } else if lifetime == ChildLifetime::EndsWithThread {
             words.extend(["sh", "-c", PIPE_WATCHER, "sh"].map(str::to_owned));
         }
         let mut command = match words.split_first() {
@@ -145,7 +144,7 @@ impl Identity {
         if let (Self::Other { uid, gid }, false) = (self, has_setpriv) {
             command.uid(*uid).gid(*gid);
         }
-        if tie == Tie::ToThisThread && !has_setpriv {
+        if lifetime == ChildLifetime::EndsWithThread && !has_setpriv {
             command.stdin(Stdio::piped());
         } else {
             command.stdin(Stdio::null());

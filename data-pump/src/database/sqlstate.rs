@@ -20,9 +20,8 @@ const SCHEMA_CLASSES: [&str; 5] = ["42", "3F", "3D", "0A", "28"];
 /// SQLSTATEs for a statement that was prepared in another session.
 const OTHER_SESSION: [&str; 2] = ["26000", "42P05"];
 
-/// How the pump handles an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum ErrorAction {
     /// The error may be transient: reconnect after a backoff.
     Retry,
     /// The change itself caused the error: dead-letter it.
@@ -39,27 +38,27 @@ pub(crate) fn sqlstate(error: &sqlx::Error) -> Option<String> {
     }
 }
 
-pub(crate) fn judge(error: &sqlx::Error) -> Verdict {
+pub(crate) fn classify(error: &sqlx::Error) -> ErrorAction {
     match error {
         sqlx::Error::Database(_) => {
-            sqlstate(error).map_or(Verdict::Retry, |code| judge_code(&code))
+            sqlstate(error).map_or(ErrorAction::Retry, |code| classify_code(&code))
         }
         // A value that cannot be encoded for the wire protocol.
-        sqlx::Error::Encode(_) => Verdict::DeadLetter,
-        _ => Verdict::Retry,
+        sqlx::Error::Encode(_) => ErrorAction::DeadLetter,
+        _ => ErrorAction::Retry,
     }
 }
 
-fn judge_code(code: &str) -> Verdict {
+fn classify_code(code: &str) -> ErrorAction {
     let is_of = |classes: &[&str]| classes.iter().any(|class| code.starts_with(class));
     if OTHER_SESSION.contains(&code) {
-        Verdict::Retry
+        ErrorAction::Retry
     } else if is_of(&DATA_CLASSES) {
-        Verdict::DeadLetter
+        ErrorAction::DeadLetter
     } else if is_of(&SCHEMA_CLASSES) {
-        Verdict::Stop
+        ErrorAction::Stop
     } else {
-        Verdict::Retry
+        ErrorAction::Retry
     }
 }
 
@@ -72,20 +71,20 @@ mod tests {
         for (verdict, codes) in [
             // Out of range, NUL in JSON, bad text; unique, check, not null; view check; size; RAISE.
             (
-                Verdict::DeadLetter,
+                ErrorAction::DeadLetter,
                 &[
                     "22003", "22P05", "22021", "23505", "23514", "23502", "44000", "54000", "P0001",
                 ] as &[&str],
             ),
             // Column, table, privilege; schema; feature.
             (
-                Verdict::Stop,
+                ErrorAction::Stop,
                 &["42703", "42P01", "42501", "3F000", "0A000", "28000"],
             ),
             // Connection, read-only, serialization, deadlock, disk, memory, connections, lock, cancel,
             // shutdown, start, I/O, internal.
             (
-                Verdict::Retry,
+                ErrorAction::Retry,
                 &[
                     "08006", "25006", "26000", "42P05", "40001", "40P01", "53100", "53200",
                     "53300", "55P03", "57014", "57P01", "57P03", "58030", "XX000",
@@ -93,9 +92,9 @@ mod tests {
             ),
         ] {
             for code in codes {
-                assert_eq!(judge_code(code), verdict, "{code}");
+                assert_eq!(classify_code(code), verdict, "{code}");
             }
         }
-        assert_eq!(judge(&sqlx::Error::PoolTimedOut), Verdict::Retry);
+        assert_eq!(classify(&sqlx::Error::PoolTimedOut), ErrorAction::Retry);
     }
 }

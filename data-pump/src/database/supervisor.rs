@@ -20,7 +20,7 @@ use nix::unistd::Pid;
 
 use super::DatabaseError;
 use super::niceness::Sessions;
-use super::run_as::{Identity, Tie};
+use super::run_as::{ChildLifetime, Identity};
 
 /// Startup timeout. It allows for crash recovery, which replays up to 2 GiB of WAL.
 const READY_WAIT: Duration = Duration::from_secs(120);
@@ -139,7 +139,9 @@ fn start_once(spec: &ServerSpec) -> Result<Child, DatabaseError> {
     let errors = log
         .try_clone()
         .map_err(DatabaseError::io("the server's log"))?;
-    let mut command = spec.identity.command(&spec.program, Tie::ToThisThread);
+    let mut command = spec
+        .identity
+        .command(&spec.program, ChildLifetime::EndsWithThread);
     command
         .args(&spec.arguments)
         .current_dir(spec.data.parent().unwrap_or(Path::new("/")))

@@ -6,7 +6,7 @@ use sqlx::{AssertSqlSafe, PgConnection};
 
 use super::access::AccessError;
 use super::address::Address;
-use super::network::{HOST, Network, certified};
+use super::network::{HOST, Network, create_test_ca};
 use super::timeouts::within;
 use crate::pump::tests::fixtures::TestDatabase;
 
@@ -23,7 +23,7 @@ async fn tls_is_used_as_the_url_requires() {
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };
-    let (authority, tls) = certified(database.folder.path());
+    let (authority, tls) = create_test_ca(database.folder.path());
     let encrypted = Network::before(&database, Some(tls)).await;
     let file = format!("sslrootcert={}", authority.display());
     for parameters in [
@@ -133,7 +133,7 @@ async fn a_query_that_the_network_drops_times_out() {
     };
     let network = Network::before(&database, None).await;
     let mut connection = connect(&network.url("")).await.expect("answers");
-    network.swallow();
+    network.drop_traffic();
     let asked = sqlx::query("SELECT 1").execute(&mut connection);
     let answer = within(Duration::from_millis(50), asked).await;
     let error = answer.expect_err("no answer").to_string();

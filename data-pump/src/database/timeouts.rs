@@ -1,7 +1,7 @@
 //! Timeouts for database calls. A server or the network can fail silently, and then neither a response nor an error arrives.
 //!
 //! A short query has its own limit ([`within`]). A statement that may take hours is awaited as long as the server still responds
-//! to other connections ([`silence`]).
+//! to other connections ([`wait_for_outage`]).
 
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ pub(crate) async fn within<T, E: From<sqlx::Error>>(
 
 /// Waits until the server stops responding, or no longer has a backend with the process ID `session`. Never returns for a Unix
 /// socket, where a dead server always causes an error on the connection.
-pub(crate) async fn silence(address: &Address, session: Option<i32>) -> sqlx::Error {
+pub(crate) async fn wait_for_outage(address: &Address, session: Option<i32>) -> sqlx::Error {
     if !address.is_remote() {
         return std::future::pending().await;
     }

@@ -10,7 +10,7 @@ use sqlx::PgConnection;
 use uuid::Uuid;
 
 use super::statement_builder::{Columns, InsertMode, Statement, execute};
-use super::values::{Millis, PlacedChange, int, millis, version};
+use super::values::{LoggedChange, Millis, int, millis, version};
 
 /// Below this many rows the copy's second round trip costs more than it saves.
 const COPY_ROWS_MIN: usize = 64;
@@ -37,7 +37,7 @@ pub struct ChangeRow {
 impl ChangeRow {
     #[inline]
     pub fn new(
-        placed: &PlacedChange<'_>,
+        placed: &LoggedChange<'_>,
         (kind, entity): (&'static str, Uuid),
         payload: String,
     ) -> Self {

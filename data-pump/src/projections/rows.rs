@@ -19,7 +19,7 @@ pub trait Rows: Send + Sync {
         connection: &'a mut PgConnection,
         partition: i32,
         mode: InsertMode,
-    ) -> BoxFuture<'a, sqlx::Result<Applied>>;
+    ) -> BoxFuture<'a, sqlx::Result<BatchOutcome>>;
 }
 
 /// Converts a partition's state to rows, for a refill.
@@ -38,9 +38,8 @@ pub struct RefillBatch {
     pub rows_done: u64,
 }
 
-/// The result of writing a batch's rows.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Applied {
+pub struct BatchOutcome {
     /// Rows written.
     pub rows: u64,
     /// Updates whose row does not exist, because the change that creates it was dead-lettered or the tables were edited.

@@ -16,7 +16,7 @@ const TIME_MAX: Millis = 253_402_300_799_999;
 
 /// A change with its log position.
 #[derive(Clone, Copy, Debug)]
-pub struct PlacedChange<'a> {
+pub struct LoggedChange<'a> {
     pub log_index: u64,
     pub seq: u32,
     pub at: Timestamp,
@@ -27,10 +27,10 @@ pub struct PlacedChange<'a> {
 pub fn placed<'a>(
     kind: &'static dyn UnitKind,
     batch: &'a dyn Batch,
-) -> impl Iterator<Item = PlacedChange<'a>> {
+) -> impl Iterator<Item = LoggedChange<'a>> {
     let (log_index, at) = (batch.index(), batch.at());
     let numbered = (0..).zip(kind.changes(batch));
-    numbered.map(move |(seq, change)| PlacedChange {
+    numbered.map(move |(seq, change)| LoggedChange {
         log_index,
         seq,
         at,
@@ -39,7 +39,7 @@ pub fn placed<'a>(
 }
 
 #[inline]
-pub fn version(placed: &PlacedChange<'_>) -> i64 {
+pub fn version(placed: &LoggedChange<'_>) -> i64 {
     i64::try_from(placed.log_index).unwrap_or(i64::MAX)
 }
 

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use sqlx::{Connection, Executor, PgConnection};
 use tokio::sync::{Semaphore, SemaphorePermit, watch};
 
-use crate::database::{Address, silence, within};
+use crate::database::{Address, wait_for_outage, within};
 
 /// The `application_name` of the pump's sessions.
 pub(super) const PUMP_APPLICATION: &str = "spacegrid-pump";
@@ -155,16 +155,16 @@ impl Connections {
     }
 
     /// Fails if the address leads to a connection pooler that shares sessions.
-    pub(super) async fn refuse_pooler(&self, lease: &mut Lease<'_>) -> Result<(), sqlx::Error> {
+    pub(super) async fn reject_pooler(&self, lease: &mut Lease<'_>) -> Result<(), sqlx::Error> {
         match self.is_single {
             true => Ok(()),
-            false => self.address.refuse_pooler(lease).await,
+            false => self.address.reject_pooler(lease).await,
         }
     }
 
     /// Waits until the server has become unreachable or no longer has a session with this process ID.
-    pub(super) async fn silence(&self, session: i32) -> sqlx::Error {
-        silence(&self.address, Some(session)).await
+    pub(super) async fn wait_for_outage(&self, session: i32) -> sqlx::Error {
+        wait_for_outage(&self.address, Some(session)).await
     }
 
     /// Closes the pool and its idle connections. Later calls to `acquire` fail.

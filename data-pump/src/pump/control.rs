@@ -92,7 +92,7 @@ impl PumpOperator {
         connection.execute(SESSION).await?;
         // A single-connection database uses a Unix socket, so it skips this check.
         if address.is_remote() {
-            address.refuse_pooler(&mut connection).await?;
+            address.reject_pooler(&mut connection).await?;
         }
         let has_schema: bool = sqlx::query_scalar(HAS_SCHEMA)
             .fetch_one(&mut connection)

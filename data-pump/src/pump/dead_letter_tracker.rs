@@ -15,8 +15,8 @@ use super::error::WriteError;
 use crate::application::Application;
 use crate::columns::{log_index, partition_number};
 use crate::database::sqlstate;
-use crate::projections::rows::{Applied, WriteOutcome};
-use crate::projections::values::PlacedChange;
+use crate::projections::rows::{BatchOutcome, WriteOutcome};
+use crate::projections::values::LoggedChange;
 
 /// Why a change is dead-lettered.
 pub(super) struct DeadLetterCause<'a> {
@@ -52,7 +52,7 @@ impl DeadLetterTracker {
         &mut self,
         connection: &mut PgConnection,
         dead_lettered: u64,
-        changes: &[PlacedChange<'_>],
+        changes: &[LoggedChange<'_>],
     ) -> Result<(), sqlx::Error> {
         self.outcome.dead_lettered_in_all = dead_lettered;
         if dead_lettered > 0 && !changes.is_empty() {
@@ -70,15 +70,15 @@ impl DeadLetterTracker {
         Ok(())
     }
 
-    fn entity(&self, placed: &PlacedChange<'_>) -> Uuid {
+    fn entity(&self, placed: &LoggedChange<'_>) -> Uuid {
         self.application.kind_and_entity(placed.change).1
     }
 
     /// Splits changes into writable ones and those blocked by a dead-lettered change. Both lists keep log order.
     pub(super) fn split<'a>(
         &self,
-        changes: &[PlacedChange<'a>],
-    ) -> (Vec<PlacedChange<'a>>, Vec<PlacedChange<'a>>) {
+        changes: &[LoggedChange<'a>],
+    ) -> (Vec<LoggedChange<'a>>, Vec<LoggedChange<'a>>) {
         if self.entities.is_empty() {
             return (changes.to_vec(), Vec::new());
         }
@@ -92,7 +92,7 @@ impl DeadLetterTracker {
     pub(super) async fn reject(
         &mut self,
         connection: &mut PgConnection,
-        change: &PlacedChange<'_>,
+        change: &LoggedChange<'_>,
         error: &sqlx::Error,
     ) -> Result<(), WriteError> {
         let (code, text) = (sqlstate(error), error.to_string());
@@ -110,7 +110,7 @@ impl DeadLetterTracker {
     pub(super) async fn add_blocked(
         &mut self,
         connection: &mut PgConnection,
-        changes: &[PlacedChange<'_>],
+        changes: &[LoggedChange<'_>],
     ) -> Result<(), WriteError> {
         let cause = DeadLetterCause {
             reason: "behind",
@@ -127,8 +127,8 @@ impl DeadLetterTracker {
     pub(super) async fn add_applied(
         &mut self,
         connection: &mut PgConnection,
-        changes: &[PlacedChange<'_>],
-        applied: Applied,
+        changes: &[LoggedChange<'_>],
+        applied: BatchOutcome,
     ) -> Result<(), WriteError> {
         self.outcome.rows += applied.rows;
         self.outcome.missing += applied.missing;
@@ -159,7 +159,7 @@ impl DeadLetterTracker {
     async fn dead_letter(
         &mut self,
         connection: &mut PgConnection,
-        change: &PlacedChange<'_>,
+        change: &LoggedChange<'_>,
         cause: &DeadLetterCause<'_>,
     ) -> Result<(), WriteError> {
         if self.outcome.dead_lettered_in_all >= self.max {

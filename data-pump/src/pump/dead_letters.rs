@@ -17,7 +17,7 @@ use super::dead_letter_tracker::DeadLetterTracker;
 use super::error::WriteError;
 use crate::application::Application;
 use crate::columns::{log_index, partition_number};
-use crate::database::{Verdict, judge, sqlstate};
+use crate::database::{ErrorAction, classify, sqlstate};
 use crate::history::EncodedChange;
 use crate::projections::records::UNIT_RECORD_KINDS;
 use crate::projections::statement_builder::InsertMode;
@@ -27,7 +27,7 @@ const RETRY_CHANGES_MAX: i64 = 500;
 
 /// A change's position in its partition's log, written as `partition:log_index:seq`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ChangePlace {
+pub struct ChangePosition {
     /// The partition whose log has the change.
     pub partition: u32,
     /// The log index of its entry.
@@ -36,14 +36,14 @@ pub struct ChangePlace {
     pub seq: u32,
 }
 
-impl fmt::Display for ChangePlace {
+impl fmt::Display for ChangePosition {
     /// `partition:log_index:seq`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}:{}", self.partition, self.log_index, self.seq)
     }
 }
 
-impl FromStr for ChangePlace {
+impl FromStr for ChangePosition {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
@@ -159,7 +159,7 @@ impl PumpOperator {
     #[async_recursion]
     pub async fn dead_lettered_at(
         &mut self,
-        place: ChangePlace,
+        place: ChangePosition,
     ) -> Result<DeadLetteredChange, OperatorError> {
         let found = sqlx::query_as(
             "SELECT partition, log_index, seq, (extract(epoch FROM at) * 1000)::bigint AS at_ms, kind,
@@ -259,13 +259,13 @@ impl PumpOperator {
     #[async_recursion]
     pub async fn drop_dead_letters(
         &mut self,
-        what: Dropped,
+        what: DropTarget,
         by: &str,
         reason: &str,
     ) -> Result<u64, OperatorError> {
         let partitions: Vec<i32> = match what {
-            Dropped::Change(place) => vec![partition_number(place.partition)],
-            Dropped::Entity(entity) => sqlx::query_scalar(
+            DropTarget::Change(place) => vec![partition_number(place.partition)],
+            DropTarget::Entity(entity) => sqlx::query_scalar(
                 "SELECT DISTINCT partition FROM dead_letter WHERE entity = $1 ORDER BY partition",
             )
             .bind(entity)
@@ -277,8 +277,8 @@ impl PumpOperator {
             let mut transaction = self.connection.begin().await?;
             lock(&mut transaction, partition).await?;
             let (entity, place) = match what {
-                Dropped::Change(place) => (None, Some(place)),
-                Dropped::Entity(entity) => (Some(entity), None),
+                DropTarget::Change(place) => (None, Some(place)),
+                DropTarget::Entity(entity) => (Some(entity), None),
             };
             let moved = sqlx::query(
                 "WITH gone AS (
@@ -313,9 +313,9 @@ impl PumpOperator {
 
 /// Selects the dead-lettered changes to drop.
 #[derive(Clone, Copy, Debug)]
-pub enum Dropped {
+pub enum DropTarget {
     /// The change at this log position.
-    Change(ChangePlace),
+    Change(ChangePosition),
     /// All dead-lettered changes of an entity.
     Entity(Uuid),
 }
@@ -413,7 +413,7 @@ async fn write(
             attempt.commit().await?;
             Ok(Ok(()))
         }
-        Err(error) if judge(&error) == Verdict::DeadLetter => {
+        Err(error) if classify(&error) == ErrorAction::DeadLetter => {
             attempt.rollback().await?;
             Ok(Err((sqlstate(&error), error.to_string())))
         }
@@ -462,7 +462,7 @@ mod tests {
 
     #[test]
     fn places_are_read_and_written() {
-        let place = ChangePlace {
+        let place = ChangePosition {
             partition: 3,
             log_index: 1_201,
             seq: 0,
@@ -470,7 +470,7 @@ mod tests {
         assert_eq!("3:1201:0".parse(), Ok(place));
         assert_eq!(place.to_string(), "3:1201:0");
         for wrong in ["", "3", "3:1", "3:1:0:0", "a:1:0", "3:-1:0"] {
-            assert!(wrong.parse::<ChangePlace>().is_err(), "{wrong}");
+            assert!(wrong.parse::<ChangePosition>().is_err(), "{wrong}");
         }
     }
 }

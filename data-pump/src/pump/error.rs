@@ -5,7 +5,7 @@ use std::time::Duration;
 use grid::FeedError;
 use uuid::Uuid;
 
-use crate::database::{Verdict, explain, judge, sqlstate};
+use crate::database::{ErrorAction, classify, explain, sqlstate};
 use crate::schema::SchemaError;
 
 /// Why a partition's rows could not be written.
@@ -90,12 +90,12 @@ impl WriteError {
 
     /// Classifies the error of a statement that writes rows.
     pub(super) fn of(error: sqlx::Error) -> Self {
-        match judge(&error) {
-            Verdict::Stop => Self::Schema {
+        match classify(&error) {
+            ErrorAction::Stop => Self::Schema {
                 sqlstate: sqlstate(&error).unwrap_or_default(),
                 source: error,
             },
-            Verdict::Retry | Verdict::DeadLetter => Self::Database(error),
+            ErrorAction::Retry | ErrorAction::DeadLetter => Self::Database(error),
         }
     }
 }
@@ -146,7 +146,7 @@ impl From<FeedError> for WriterFailure {
 }
 
 /// Why a session ended without an error.
-pub(super) enum End {
+pub(super) enum SessionEnd {
     Stopped,
     NotLeader,
     Resumed,

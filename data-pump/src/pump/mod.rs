@@ -59,8 +59,8 @@ use connections::Connections;
 pub use connections::WRITE_WAIT;
 pub use control::{OperatorError, PartitionControl, PumpOperator};
 pub use dead_letters::{
-    ChangePlace, DeadLetterFilter, DeadLetteredChange, DeadLetteredEntity, Dropped, RejectedChange,
-    RetryOutcome,
+    ChangePosition, DeadLetterFilter, DeadLetteredChange, DeadLetteredEntity, DropTarget,
+    RejectedChange, RetryOutcome,
 };
 pub use error::{WriteError, WriterFailure};
 pub use error_kind::WriterErrorKind;
@@ -167,7 +167,7 @@ impl Pump {
             audit_key: options.audit_key,
             stop: stopped,
             active_writers: AtomicUsize::new(0),
-            reports_may_wait: AtomicBool::new(false),
+            has_stale_views: AtomicBool::new(false),
             units_changed: Notify::new(),
         });
         let mut writers = JoinSet::new();

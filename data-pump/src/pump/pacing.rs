@@ -138,8 +138,7 @@ impl Latencies {
         self.entries >= ACTIVE_COMMIT_DELAY || self.commands >= ACTIVE_COMMAND_DELAY
     }
 
-    /// Whether a writer with this lag should rest.
-    pub(super) fn call_for_rest(self, behind: Duration) -> bool {
+    pub(super) fn should_throttle(self, behind: Duration) -> bool {
         match is_backlog(behind) {
             true => self.indicate_clients(),
             false => self.are_high(),
@@ -158,7 +157,7 @@ impl Latencies {
 impl PacingInput {
     /// How long to rest now; zero for no rest.
     pub(super) fn rest(&self) -> Duration {
-        if !self.waits.call_for_rest(self.behind) {
+        if !self.waits.should_throttle(self.behind) {
             return Duration::ZERO;
         }
         let writers = u32::try_from(self.writers.max(1)).unwrap_or(u32::MAX);

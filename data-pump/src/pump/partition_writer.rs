@@ -22,14 +22,14 @@ use tokio::sync::watch;
 use super::backoff::Backoff;
 use super::checkpoint_poll::{POLL_INTERVAL, check_checkpoint};
 use super::connections::WRITE_WAIT;
-use super::error::{End, WriteError, WriterFailure};
+use super::error::{SessionEnd, WriteError, WriterFailure};
 use super::error_kind::{WriterErrorKind, access_error};
 use super::pacing::{BUFFERED_CHANGES_MAX, Latencies, PacingInput, WriterBacklog};
 use super::pause::wait_while_paused;
 use super::pending::Pending;
 use super::position_report::PositionReporter;
 use super::reader::{Reader, read_while};
-use super::shared::{PumpContext, acquire, settle, wall_clock_ms};
+use super::shared::{PumpContext, acquire, end_lease, wall_clock_ms};
 use super::signing::RootSchedule;
 use super::status::WriterStatus;
 use super::transaction::WritePosition;
@@ -119,18 +119,18 @@ impl PartitionWriter {
             let outcome = self.session(term, &mut leadership, &mut stop).await;
             self.shared.active_writers.fetch_sub(1, Ordering::Relaxed);
             match outcome {
-                Ok(End::Stopped) => return,
-                Ok(End::NotLeader) => {
+                Ok(SessionEnd::Stopped) => return,
+                Ok(SessionEnd::NotLeader) => {
                     self.resign();
                     backoff.reset();
                     continue;
                 }
-                Ok(End::Resumed) => {
+                Ok(SessionEnd::Resumed) => {
                     tracing::info!(partition = self.partition.0, "the pump is resumed");
                     backoff.reset();
                     continue;
                 }
-                Ok(End::Filled) => {
+                Ok(SessionEnd::Filled) => {
                     tracing::info!(partition = self.partition.0, "the tables are filled");
                     backoff.reset();
                     continue;
@@ -171,7 +171,7 @@ impl PartitionWriter {
     /// Resets the writer's status after this node has lost leadership.
     fn resign(&mut self) {
         self.status
-            .send_modify(|status| *status = status.resigned());
+            .send_modify(|status| *status = status.after_step_down());
         self.confirmed_index = None;
     }
 
@@ -181,12 +181,12 @@ impl PartitionWriter {
         term: u64,
         leadership: &mut watch::Receiver<Leadership>,
         stop: &mut watch::Receiver<bool>,
-    ) -> Result<End, WriterFailure> {
+    ) -> Result<SessionEnd, WriterFailure> {
         let mut position = tokio::select! {
-            _ = stop.wait_for(|stop| *stop) => return Ok(End::Stopped),
+            _ = stop.wait_for(|stop| *stop) => return Ok(SessionEnd::Stopped),
             // Opening may wait hours for a schema migration.
             led = leadership.wait_for(|now| !now.is_local || now.term != term) => {
-                return Ok(if led.is_ok() { End::NotLeader } else { End::Stopped });
+                return Ok(if led.is_ok() { SessionEnd::NotLeader } else { SessionEnd::Stopped });
             }
             opened = self.open(term) => opened?,
         };
@@ -196,7 +196,7 @@ impl PartitionWriter {
             return wait_while_paused(shared, self.partition, status, term, leadership, stop).await;
         }
         position.dead_letters_max = self.shared.settings.parked_changes_max;
-        if position.is_refill_asked {
+        if position.is_refill_requested {
             return self.refill(position, term, leadership, stop).await;
         }
         let from = Cursor::after_entry(self.partition, position.applied_index);
@@ -214,7 +214,7 @@ impl PartitionWriter {
                 biased;
                 _ = stop.wait_for(|stop| *stop) => true,
                 led = leadership.wait_for(|now| !now.is_local || now.term != term) => {
-                    return Ok(if led.is_ok() { End::NotLeader } else { End::Stopped });
+                    return Ok(if led.is_ok() { SessionEnd::NotLeader } else { SessionEnd::Stopped });
                 }
                 () = roots.due(&self.shared, &position) => {
                     is_root_due = true;
@@ -264,7 +264,7 @@ impl PartitionWriter {
         mut pending: Pending,
         mut reader: Reader,
         stop: &mut watch::Receiver<bool>,
-    ) -> Result<End, WriterFailure> {
+    ) -> Result<SessionEnd, WriterFailure> {
         self.reporter.close().await;
         let applied = |writer: &Self| writer.shared.client.applied_index(writer.partition);
         while let Some(applied) = applied(self)
@@ -279,7 +279,7 @@ impl PartitionWriter {
         }
         let drained = &self.shared.drained;
         drained.add(self.partition, position.epoch, position.applied_index);
-        Ok(End::Stopped)
+        Ok(SessionEnd::Stopped)
     }
 
     /// Compares the checkpoint with its last known value and counts the outcome. That value is this writer's last commit, or the
@@ -318,7 +318,7 @@ impl PartitionWriter {
         let mut lease = acquire(shared).await?;
         let opened =
             tokio::time::timeout(WRITE_WAIT, self.claim_checkpoint(&mut lease, term)).await;
-        let opened = settle(lease, opened).await;
+        let opened = end_lease(lease, opened).await;
         if opened.is_err() {
             shared.forget_schema();
         } else if self.partition.0 == 0 {
@@ -330,7 +330,7 @@ impl PartitionWriter {
 
     /// Waits until the schema exists, and reports a long wait in the status.
     async fn await_schema(&self) -> Result<(), SchemaError> {
-        let mut migration = std::pin::pin!(self.shared.make_schema());
+        let mut migration = std::pin::pin!(self.shared.ensure_schema());
         loop {
             if let Ok(result) = tokio::time::timeout(SCHEMA_REPORT_AFTER, &mut migration).await {
                 return result;
@@ -421,7 +421,7 @@ impl PartitionWriter {
             let write = tokio::time::timeout(WRITE_WAIT, write);
             let ahead_max = shared.settings.batch_changes_max;
             let (written, read) = read_while(write, reader, &mut ahead, ahead_max).await;
-            let written = settle(lease, written).await?;
+            let written = end_lease(lease, written).await?;
             let took = started.elapsed();
             if changes.iter().any(|placed| affects_views(placed.change)) {
                 shared.units_changed.notify_one();
@@ -458,7 +458,7 @@ impl PartitionWriter {
                 let time = situation.rest();
                 if !time.is_zero() {
                     self.status.send_modify(|status| status.resting = true);
-                    let is_over = || !self.latencies().call_for_rest(behind);
+                    let is_over = || !self.latencies().should_throttle(behind);
                     let ahead = (&mut ahead, ahead_max);
                     let rested = rest(time, reader, ahead, is_over, stop).await;
                     self.status.send_modify(|status| status.resting = false);

@@ -10,7 +10,7 @@ use grid_core::PartitionId;
 use tokio::sync::watch;
 
 use super::checkpoint_poll::POLL_TIMEOUT;
-use super::error::{End, WriteError, WriterFailure};
+use super::error::{SessionEnd, WriteError, WriterFailure};
 use super::shared::{PumpContext, acquire};
 use super::status::WriterStatus;
 use super::transaction::is_paused;
@@ -27,7 +27,7 @@ pub(super) async fn wait_while_paused(
     term: u64,
     leadership: &mut watch::Receiver<Leadership>,
     stop: &mut watch::Receiver<bool>,
-) -> Result<End, WriterFailure> {
+) -> Result<SessionEnd, WriterFailure> {
     tracing::info!(partition = partition.0, "the pump is paused");
     status.send_modify(|status| {
         status.paused = true;
@@ -35,9 +35,9 @@ pub(super) async fn wait_while_paused(
     });
     loop {
         tokio::select! {
-            _ = stop.wait_for(|stop| *stop) => return Ok(End::Stopped),
+            _ = stop.wait_for(|stop| *stop) => return Ok(SessionEnd::Stopped),
             led = leadership.wait_for(|now| !now.is_local || now.term != term) => {
-                return Ok(if led.is_ok() { End::NotLeader } else { End::Stopped });
+                return Ok(if led.is_ok() { SessionEnd::NotLeader } else { SessionEnd::Stopped });
             }
             () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
@@ -45,7 +45,7 @@ pub(super) async fn wait_while_paused(
         let paused = within(POLL_TIMEOUT, is_paused(&mut lease, partition.0)).await;
         if !lease.finish(paused).await.map_err(WriteError::from)? {
             status.send_modify(|status| status.paused = false);
-            return Ok(End::Resumed);
+            return Ok(SessionEnd::Resumed);
         }
     }
 }

@@ -5,7 +5,7 @@ use grid_core::StateHash;
 use grid_core::erased::Batch;
 use processing_unit::UnitKind;
 
-use crate::projections::values::{PlacedChange, placed};
+use crate::projections::values::{LoggedChange, placed};
 
 /// Unwritten changes: usually one feed slice, at most several small ones.
 pub(super) struct Pending {
@@ -98,11 +98,11 @@ impl<'a> Runs<'a> {
     pub(super) fn next_run(
         &mut self,
         kind: &'static dyn UnitKind,
-    ) -> Option<(Vec<PlacedChange<'a>>, u64)> {
+    ) -> Option<(Vec<LoggedChange<'a>>, u64)> {
         if self.is_done {
             return None;
         }
-        let mut run: Vec<PlacedChange<'a>> = Vec::new();
+        let mut run: Vec<LoggedChange<'a>> = Vec::new();
         while let Some(entry) = self.entries.get(self.next) {
             if !run.is_empty() && run.len() + entry.count() > self.changes_max {
                 let last = self.entries[self.next - 1].index();

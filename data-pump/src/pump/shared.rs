@@ -18,7 +18,7 @@ use super::connections::{ACQUIRE_WAIT, Connections, Lease, WRITE_WAIT};
 use super::error::{WriteError, WriterFailure};
 use super::pacing::NodeBacklog;
 use crate::application::Application;
-use crate::archive::{DrainedPlaces, LogArchiver, Seal};
+use crate::archive::{DrainedPositions, LogArchiver, Seal};
 use crate::audit::AuditKey;
 use crate::database::within;
 use crate::schema::months::make_first_months;
@@ -40,7 +40,7 @@ pub struct PumpContext {
     pub(super) backlog: Arc<NodeBacklog>,
     pub settings: PumpSettings,
     /// The final positions of the writers that flushed everything at shutdown.
-    pub(super) drained: DrainedPlaces,
+    pub(super) drained: DrainedPositions,
     /// Encrypts the archived log.
     pub seal: Seal,
     pub(super) application: &'static dyn Application,
@@ -50,7 +50,7 @@ pub struct PumpContext {
     /// The number of writers whose partition this node leads.
     pub(super) active_writers: AtomicUsize,
     /// Whether the last schema check may have left a report view outdated, because it was in use.
-    pub(super) reports_may_wait: AtomicBool,
+    pub(super) has_stale_views: AtomicBool,
     /// Wakes the task that updates the views of reports and deployed units.
     pub(super) units_changed: Notify,
 }
@@ -72,21 +72,21 @@ impl PumpContext {
     ) -> Result<T, WriterFailure> {
         let mut lease = self.migrated_connection().await?;
         let done = tokio::time::timeout(WRITE_WAIT, work(&mut lease)).await;
-        settle(lease, done.map(|done| done.map_err(WriteError::of))).await
+        end_lease(lease, done.map(|done| done.map_err(WriteError::of))).await
     }
 
     pub(super) fn migrated_connection(
         self: &Arc<Self>,
     ) -> BoxFuture<'_, Result<Lease<'_>, WriterFailure>> {
         Box::pin(async move {
-            self.make_schema().await?;
+            self.ensure_schema().await?;
             Ok(acquire(self).await?)
         })
     }
 
     /// Creates or migrates tables and views, once. There is no timeout while the server responds, because indexing years of
     /// changes is slow. The migration continues if the caller is cancelled. The caller must not hold a connection.
-    pub(super) async fn make_schema(self: &Arc<Self>) -> Result<(), SchemaError> {
+    pub(super) async fn ensure_schema(self: &Arc<Self>) -> Result<(), SchemaError> {
         if self.has_schema() {
             return Ok(());
         }
@@ -108,19 +108,19 @@ impl PumpContext {
         let session: i32 = within(WRITE_WAIT, session).await?;
         let made = tokio::select! {
             made = self.make_schema_over(&mut lease) => made,
-            error = self.connections.silence(session) => Err(error.into()),
+            error = self.connections.wait_for_outage(session) => Err(error.into()),
         };
         self.is_migrating.store(false, Ordering::Relaxed);
         // After an error, the session may still hold the migration lock.
         lease.finish(made).await?;
         *is_schema_ready = true;
-        self.reports_may_wait.store(true, Ordering::Relaxed);
+        self.has_stale_views.store(true, Ordering::Relaxed);
         self.units_changed.notify_one();
         Ok(())
     }
 
     async fn make_schema_over(&self, lease: &mut Lease<'_>) -> Result<(), SchemaError> {
-        self.connections.refuse_pooler(lease).await?;
+        self.connections.reject_pooler(lease).await?;
         self.is_migrating.store(true, Ordering::Relaxed);
         schema::migrate(self.application, lease).await?;
         if let Err(error) = make_first_months(lease).await {
@@ -162,7 +162,7 @@ pub(super) async fn acquire(shared: &PumpContext) -> Result<Lease<'_>, WriteErro
 }
 
 /// Releases the connection after a successful write, and discards it after an error or a timeout.
-pub(super) async fn settle<T>(
+pub(super) async fn end_lease<T>(
     lease: Lease<'_>,
     written: Result<Result<T, WriteError>, Elapsed>,
 ) -> Result<T, WriterFailure> {

@@ -18,8 +18,8 @@ use grid_core::{PartitionId, Timestamp};
 use super::connections::WRITE_WAIT;
 use super::error::WriteError;
 use super::shared::{PumpContext, acquire, wall_clock_ms};
-use crate::archive::bases::{self, BasePolicy, Owner, chunk_place};
 use crate::archive::chunks::next_chunk;
+use crate::archive::snapshots::{self, Owner, SnapshotPolicy, chunk_position};
 use crate::archive::{Target, keys_used};
 use crate::database::within;
 
@@ -124,7 +124,7 @@ async fn maintain(
     }
     let keep_ms = shared.settings.archive_keep_hours.saturating_mul(3_600_000);
     let now_ms = wall_clock_ms();
-    let policy = BasePolicy {
+    let policy = SnapshotPolicy {
         entry_bytes_max: shared.settings.archive_state_every_bytes,
         blocks_max: BLOCKS_MAX,
         older_than: match keep_ms {
@@ -136,10 +136,10 @@ async fn maintain(
         },
     };
     let mut lease = acquire(shared).await?;
-    let mut due = within(WRITE_WAIT, bases::due(&mut lease, partition, policy)).await?;
+    let mut due = within(WRITE_WAIT, snapshots::due(&mut lease, partition, policy)).await?;
     if due.is_none()
         && readable.get(&partition) != Some(&owner.epoch)
-        && within(WRITE_WAIT, bases::is_open(&mut lease, owner)).await?
+        && within(WRITE_WAIT, snapshots::is_open(&mut lease, owner)).await?
     {
         let used = within(WRITE_WAIT, keys_used(&mut lease, partition, Target::END)).await?;
         if used.iter().all(|id| shared.seal.has_key(*id)) {
@@ -156,7 +156,7 @@ async fn maintain(
     while prunes && keep_ms > 0 && !*shared.stop.borrow() {
         let started = Instant::now();
         let mut lease = acquire(shared).await?;
-        let pruned = bases::prune(&mut lease, partition, keep_from);
+        let pruned = snapshots::prune(&mut lease, partition, keep_from);
         let pruned = within(WRITE_WAIT, pruned).await?;
         lease.release().await;
         if pruned == 0 {
@@ -199,7 +199,11 @@ async fn archive_snapshot(
     let (mut file, summary) = opened?;
     loop {
         let mut lease = acquire(shared).await?;
-        let cleared = within(WRITE_WAIT, bases::clear_unfinished(&mut lease, partition)).await?;
+        let cleared = within(
+            WRITE_WAIT,
+            snapshots::clear_unfinished(&mut lease, partition),
+        )
+        .await?;
         lease.release().await;
         if cleared == 0 {
             break;
@@ -212,7 +216,10 @@ async fn archive_snapshot(
             return Ok(());
         }
         let started = Instant::now();
-        let (seal, place) = (shared.seal.clone(), chunk_place(partition, index, chunks));
+        let (seal, place) = (
+            shared.seal.clone(),
+            chunk_position(partition, index, chunks),
+        );
         let reading = tokio::task::spawn_blocking(move || {
             let chunk = next_chunk(&mut file, &seal, &place)?;
             Ok::<_, std::io::Error>((file, chunk))
@@ -224,14 +231,14 @@ async fn archive_snapshot(
         file = returned_file;
         let Some(chunk) = chunk else { break };
         let mut lease = acquire(shared).await?;
-        let writing = bases::write_chunk(&mut lease, partition, index, chunks, &chunk);
+        let writing = snapshots::write_chunk(&mut lease, partition, index, chunks, &chunk);
         within(WRITE_WAIT, writing).await?;
         lease.release().await;
         chunks += 1;
         tokio::time::sleep(started.elapsed()).await;
     }
     let mut lease = acquire(shared).await?;
-    let finished = bases::finish(&mut lease, owner, summary, chunks);
+    let finished = snapshots::finish(&mut lease, owner, summary, chunks);
     let finished = within(WRITE_WAIT, finished).await?;
     lease.release().await;
     if finished {

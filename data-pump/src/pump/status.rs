@@ -159,7 +159,7 @@ impl WriterStatus {
     }
 
     /// The status after losing leadership. Only the counters are kept.
-    pub(super) fn resigned(&self) -> Self {
+    pub(super) fn after_step_down(&self) -> Self {
         Self {
             dead_lettered: self.dead_lettered,
             fence: self.fence,

@@ -33,7 +33,7 @@ read_by_name! {
 }
 
 /// A transaction's addition to the chain: a block and the new head, or nothing.
-pub(super) struct Link(Option<(Block, Head)>);
+pub(super) struct ChainLink(Option<(Block, Head)>);
 
 impl Trail {
     /// Loads the chain's state from the checkpoint row. A row without a chain hash yields the genesis head.
@@ -56,7 +56,7 @@ impl Trail {
     }
 
     /// The block of a transaction's changes.
-    pub(super) fn next(&self, partition: i32, changes: &[ChangeRow]) -> Link {
+    pub(super) fn next(&self, partition: i32, changes: &[ChangeRow]) -> ChainLink {
         let audited = changes.iter().map(|row| AuditedChange {
             partition,
             log_index: row.log_index,
@@ -70,27 +70,27 @@ impl Trail {
     }
 
     /// The block that records a gap: the changes after `after_index`, up to and including `upto_index`, are missing.
-    pub(super) fn gap(&self, partition: i32, after_index: i64, upto_index: i64) -> Link {
+    pub(super) fn gap(&self, partition: i32, after_index: i64, upto_index: i64) -> ChainLink {
         let is_gap = upto_index > after_index;
         self.link(is_gap.then(|| Block::gap(&self.head, partition, after_index + 1, upto_index)))
     }
 
-    fn link(&self, block: Option<Block>) -> Link {
-        Link(block.map(|block| {
+    fn link(&self, block: Option<Block>) -> ChainLink {
+        ChainLink(block.map(|block| {
             let head = self.head.after(&block);
             (block, head)
         }))
     }
 
     /// Advances the head after the link has been committed.
-    pub(super) fn follow(&mut self, link: &Link) {
+    pub(super) fn follow(&mut self, link: &ChainLink) {
         if let Some((_, head)) = &link.0 {
             self.head = *head;
         }
     }
 }
 
-impl Link {
+impl ChainLink {
     /// The single fencing statement, which moves the checkpoint and inserts the block, if any. It returns the dead-letter count,
     /// or no row if the checkpoint has changed or is paused.
     pub(super) fn fence_statement(&self) -> &'static str {

@@ -20,14 +20,14 @@ use uuid::Uuid;
 use super::claim::{check_owner, claim};
 use super::dead_letter_tracker::DeadLetterTracker;
 use super::error::WriteError;
-use super::trail::{Link, StoredTrail, Trail};
+use super::trail::{ChainLink, StoredTrail, Trail};
 use crate::application::Application;
 use crate::archive::LogArchiver;
 use crate::columns::{index_of, log_index, partition_number};
-use crate::database::{Verdict, judge};
+use crate::database::{ErrorAction, classify};
 use crate::projections::rows::WriteOutcome;
 use crate::projections::statement_builder::InsertMode;
-use crate::projections::values::PlacedChange;
+use crate::projections::values::LoggedChange;
 
 /// The default limit of dead-lettered changes per partition.
 pub(super) const DEAD_LETTERS_MAX: u64 = 100_000;
@@ -42,7 +42,7 @@ pub struct WritePosition {
     /// Whether an operator has paused the partition, which blocks all writes.
     pub is_paused: bool,
     /// Whether a refill from memory was requested. It runs before any other write.
-    pub(super) is_refill_asked: bool,
+    pub(super) is_refill_requested: bool,
     /// The most changes that may be dead-lettered.
     pub dead_letters_max: u64,
     /// The state of the partition's audit chain.
@@ -52,9 +52,9 @@ pub struct WritePosition {
 /// The changes of one transaction, and the checkpoint that they lead to.
 struct Batch<'a> {
     application: &'static dyn Application,
-    changes: &'a [PlacedChange<'a>],
+    changes: &'a [LoggedChange<'a>],
     new_index: u64,
-    link: Link,
+    link: ChainLink,
     archiver: &'a LogArchiver<'a>,
 }
 
@@ -99,7 +99,7 @@ impl WritePosition {
                 epoch,
                 applied_index: index_of(row.try_get("applied_index")?),
                 is_paused: row.try_get("is_paused")?,
-                is_refill_asked: row.try_get("is_refill_asked")?,
+                is_refill_requested: row.try_get("is_refill_asked")?,
                 dead_letters_max: DEAD_LETTERS_MAX,
                 trail: Trail::open(grid_id, partition_number(partition), &trail),
             });
@@ -118,7 +118,7 @@ impl WritePosition {
         &mut self,
         application: &'static dyn Application,
         connection: &mut PgConnection,
-        changes: &[PlacedChange<'_>],
+        changes: &[LoggedChange<'_>],
         new_index: u64,
         archiver: &LogArchiver<'_>,
     ) -> Result<WriteOutcome, WriteError> {
@@ -146,7 +146,7 @@ impl WritePosition {
                 tracker.add_blocked(&mut transaction, &blocked).await?;
                 tracker.commit(transaction).await?
             }
-            Err(error) if judge(&error) == Verdict::DeadLetter => {
+            Err(error) if classify(&error) == ErrorAction::DeadLetter => {
                 transaction.rollback().await?;
                 self.write_by_bisection(connection, &batch).await?
             }
@@ -183,7 +183,7 @@ impl WritePosition {
                     tracker.add_applied(&mut attempt, &free, applied).await?;
                     attempt.commit().await?;
                 }
-                Err(error) if judge(&error) == Verdict::DeadLetter => {
+                Err(error) if classify(&error) == ErrorAction::DeadLetter => {
                     attempt.rollback().await?;
                     if let [change] = free.as_slice() {
                         tracker.reject(&mut transaction, change, &error).await?;
@@ -222,7 +222,7 @@ impl WritePosition {
         &self,
         connection: &mut PgConnection,
         new_index: u64,
-        link: &Link,
+        link: &ChainLink,
     ) -> Result<u64, WriteError> {
         let query = sqlx::query_scalar(link.fence_statement())
             .bind(log_index(new_index))

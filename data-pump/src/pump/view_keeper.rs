@@ -40,7 +40,7 @@ pub(super) async fn run(shared: Arc<PumpContext>) {
                 retry_pause = FIRST_RETRY_PAUSE;
             }
             if shared.active_writers.load(Ordering::Relaxed) == 0
-                && !shared.reports_may_wait.load(Ordering::Relaxed)
+                && !shared.has_stale_views.load(Ordering::Relaxed)
             {
                 pause = CHECK_INTERVAL;
                 continue;
@@ -67,10 +67,10 @@ async fn reconcile(
     let mut lease = shared.connections.acquire().await?;
     let steps = within(WRITE_WAIT, unit_views::plan(&mut lease)).await?;
     let mut failures = BTreeSet::new();
-    if shared.reports_may_wait.load(Ordering::Relaxed) {
+    if shared.has_stale_views.load(Ordering::Relaxed) {
         failures.extend(within(WRITE_WAIT, install_views(shared.application, &mut lease)).await?);
         shared
-            .reports_may_wait
+            .has_stale_views
             .store(!failures.is_empty(), Ordering::Relaxed);
         for (view, error) in failures.difference(logged) {
             tracing::warn!(

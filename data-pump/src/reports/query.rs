@@ -64,7 +64,6 @@ pub enum ColumnKind {
     Text,
 }
 
-/// A column of a report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReportColumn {
     /// The column's name in the view.
@@ -80,7 +79,7 @@ pub struct ReportTable {
     /// Each row has one value per column. `None` is SQL `NULL`.
     pub rows: Vec<Vec<Option<String>>>,
     /// Whether the limit cut off further rows.
-    pub is_cut: bool,
+    pub is_truncated: bool,
 }
 
 impl ReportTable {
@@ -91,7 +90,6 @@ impl ReportTable {
     }
 }
 
-/// Why a report failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ReportError {
     /// No report has this name. The message lists the valid names.
@@ -291,7 +289,7 @@ async fn read(
     Ok(ReportTable {
         columns,
         rows,
-        is_cut: found.len() > limit as usize,
+        is_truncated: found.len() > limit as usize,
     })
 }
 

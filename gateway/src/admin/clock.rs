@@ -20,7 +20,7 @@ struct NodeClock {
 }
 
 pub(super) async fn confirm(shared: SharedState, operator: AuthenticatedCaller) -> HttpResult {
-    operator.must_manage("only a manager can confirm the clock")?;
+    operator.require_manager("only a manager can confirm the clock")?;
     let clocks = shared.node()?.confirm_clocks(shared.grid.deadline()).await;
     let nodes = clocks.into_iter().map(|(node_id, time)| NodeClock {
         node_id,

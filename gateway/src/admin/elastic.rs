@@ -47,7 +47,7 @@ pub(super) async fn set_scale(
     operator: AuthenticatedCaller,
     body: Body,
 ) -> HttpResult {
-    operator.must_manage("only a manager can configure the autoscaler")?;
+    operator.require_manager("only a manager can configure the autoscaler")?;
     let ScaleBody { settings: changes } = body.json().await?;
     let node = shared.node()?;
     let before = or_failure(node.scale(None, shared.grid.deadline()).await)?;
@@ -83,7 +83,7 @@ pub(super) async fn set_placement(
     operator: AuthenticatedCaller,
     body: Body,
 ) -> HttpResult {
-    operator.must_manage("only a manager can change the placement")?;
+    operator.require_manager("only a manager can change the placement")?;
     let body: PlacementBody = body.json().await?;
     let node = shared.node()?;
     let before = or_failure(node.scale(None, shared.grid.deadline()).await)?
@@ -109,7 +109,7 @@ pub(super) async fn release(
     operator: AuthenticatedCaller,
     Path(id): Path<String>,
 ) -> HttpResult {
-    operator.must_manage("only a manager can release a partition")?;
+    operator.require_manager("only a manager can release a partition")?;
     let entity = http::id(&id)?;
     let (node, deadline) = (shared.node()?, shared.grid.deadline());
     match or_failure(node.release_partition(entity, deadline).await)? {

@@ -7,7 +7,7 @@ pub(super) async fn raise_to_newest(
     shared: SharedState,
     operator: AuthenticatedCaller,
 ) -> HttpResult {
-    operator.must_manage("only a manager can finish an upgrade")?;
+    operator.require_manager("only a manager can finish an upgrade")?;
     let raising = shared.node()?.raise_feature_level(shared.grid.deadline());
     ok(&serde_json::json!({"rules": raising.await??}))
 }

@@ -45,7 +45,7 @@ pub(super) async fn history(shared: SharedState, Path(id): Path<String>, uri: Ur
     let Ok(permit) = Arc::clone(&shared.admin()?.history_permits).try_acquire_owned() else {
         let text = "this node is busy reading other histories: try again shortly";
         let retry_after_ms = shared.edge.rng.retry_after_ms();
-        return Err(Failure::later(ErrorCode::Overloaded, text, retry_after_ms).into());
+        return Err(Failure::retry_after(ErrorCode::Overloaded, text, retry_after_ms).into());
     };
     let (grid, partition) = (&shared.grid, shared.grid.layout.partition_of(id));
     let upto = match is_of_unit {

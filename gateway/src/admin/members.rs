@@ -189,7 +189,7 @@ pub(super) async fn change(
     Path((node, action)): Path<(String, String)>,
     body: Body,
 ) -> HttpResult {
-    operator.must_manage("only a manager can change the grid's membership")?;
+    operator.require_manager("only a manager can change the grid's membership")?;
     let node = node_id(&node)?;
     let options: MemberBody = body.json().await?;
     let (dry_run, fewer_copies) = (options.dry_run, options.fewer_copies);
@@ -216,7 +216,7 @@ pub(super) async fn set_replicas(
     operator: AuthenticatedCaller,
     body: Body,
 ) -> HttpResult {
-    operator.must_manage("only a manager can change the replica count")?;
+    operator.require_manager("only a manager can change the replica count")?;
     let ReplicasBody { replicas, dry_run } = body.json().await?;
     let action = MemberAction::SetReplicas { replicas };
     submit(&shared, MemberChange { action, dry_run }).await

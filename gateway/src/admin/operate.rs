@@ -6,7 +6,7 @@ use axum::body::Body;
 use axum::extract::Path;
 use axum::http::{HeaderName, Uri, header};
 use axum::response::IntoResponse;
-use grid::{LeaderOrder, NodeId, NodeStatus, OperationError};
+use grid::{LeaderCommand, NodeId, NodeStatus, OperationError};
 use grid_core::{PartitionId, Timestamp};
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncReadExt;
@@ -101,7 +101,7 @@ pub(super) async fn move_leader(
 ) -> HttpResult {
     let partition = http::partition(&id)?;
     let node = node_id(&node)?;
-    let order = LeaderOrder::TransferTo(node);
+    let order = LeaderCommand::TransferTo(node);
     let moving = shared
         .node()?
         .order_leader(partition, order, shared.grid.deadline());

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use axum::extract::{Path, Query};
 use futures_util::future::join_all;
-use grid::{GridClient, LeaderOrder};
+use grid::{GridClient, LeaderCommand};
 use grid_core::relay::outbox::JobUpdate;
 use grid_core::{PartitionId, Timestamp};
 use processing_unit::Platform;
@@ -161,7 +161,7 @@ pub(super) async fn step(
             return Err(Failure::bad_request("the step is retry, suspend, drop or release").into());
         }
     };
-    let order = LeaderOrder::UpdateJob(update);
+    let order = LeaderCommand::UpdateJob(update);
     let ordered = node.order_leader(partition, order, shared.grid.deadline());
     ordered.await?;
     ok(&serde_json::json!({}))

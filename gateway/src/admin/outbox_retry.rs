@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use axum::extract::Query;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use grid::{GridClient, LeaderOrder};
+use grid::{GridClient, LeaderCommand};
 use grid_core::PartitionId;
 use grid_core::relay::outbox::JobUpdate;
 use processing_unit::messages::JobKind;
-use processing_unit::{LEVEL_ELASTIC, Platform};
+use processing_unit::{LEVEL_PLACEMENT_POLICY, Platform};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -47,7 +47,7 @@ pub(super) struct RetryOptions {
 
 pub(super) async fn retry(shared: SharedState, Query(options): Query<RetryOptions>) -> HttpResult {
     let node = shared.node()?;
-    if node.feature_level() < LEVEL_ELASTIC {
+    if node.feature_level() < LEVEL_PLACEMENT_POLICY {
         return Err(Failure::needs_upgrade("retrying jobs in bulk").into());
     }
     let (mut jobs, mut has_more) = (Vec::new(), false);
@@ -69,7 +69,7 @@ pub(super) async fn retry(shared: SharedState, Query(options): Query<RetryOption
     }
     let retried = jobs.len();
     let retries = stream::iter(jobs).map(|(partition, number)| {
-        let order = LeaderOrder::UpdateJob(JobUpdate::Retry { number });
+        let order = LeaderCommand::UpdateJob(JobUpdate::Retry { number });
         node.order_leader(partition, order, shared.grid.deadline())
     });
     let results = retries.buffer_unordered(RETRIES_AT_A_TIME);

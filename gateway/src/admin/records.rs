@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use crate::connection::http::{self, HttpResult, Listing, ok_at};
 use crate::failure::Failure;
-use crate::grid::Reflected;
+use crate::grid::ReadPosition;
 use crate::protocol::page::Page;
 use crate::shared::{Shared, SharedState};
 
@@ -42,7 +42,7 @@ impl std::str::FromStr for RecordCursor {
 pub fn record_page(
     rows: Vec<(RecordKey, serde_json::Result<Box<RawValue>>)>,
     next: Option<(u16, u64)>,
-    reflected: Reflected,
+    read_position: ReadPosition,
 ) -> HttpResult {
     let mut items = Vec::new();
     for (key, data) in rows {
@@ -57,7 +57,7 @@ pub fn record_page(
         0 => slot.to_string(),
         _ => format!("{slot}.{skip}"),
     });
-    ok_at(&Page { items, next }, reflected)
+    ok_at(&Page { items, next }, read_position)
 }
 
 /// An application replaces this route, since only it can decode its records.
@@ -74,7 +74,7 @@ async fn records(
     let (grid, partition) = (&shared.grid, http::partition(&partition)?);
     let query = DomainQuery::RecordPage { first, skip };
     let response = grid.query(partition, query, Read::Linearizable, grid.deadline());
-    let (Answer::RecordPage { records, next }, reflected) = response.await? else {
+    let (Answer::RecordPage { records, next }, read_position) = response.await? else {
         return Err(Failure::unexpected("expected records").into());
     };
     let records = records.iter().filter(|record| !record.is_deleted());
@@ -82,5 +82,5 @@ async fn records(
         Record::UnitRow(row) => (record.key(), to_raw_value(&row.data())),
         Record::Deployment(unit) => (record.key(), to_raw_value(&unit.data())),
     });
-    record_page(rows.collect(), next, reflected)
+    record_page(rows.collect(), next, read_position)
 }

@@ -12,7 +12,7 @@ pub(super) async fn revoke(
     operator: AuthenticatedCaller,
     Path(user): Path<String>,
 ) -> HttpResult {
-    operator.must_manage("only a manager can revoke sessions")?;
+    operator.require_manager("only a manager can revoke sessions")?;
     let user_id = http::id(&user)?;
     let user = UserId(user_id);
     if shared.identity.is_trusted() && !shared.app.has_sessions(&shared, user).await? {

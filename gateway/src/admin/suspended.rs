@@ -7,7 +7,7 @@ use axum::http::Uri;
 use futures_util::future::join_all;
 use grid::Read;
 use grid_core::PartitionId;
-use processing_unit::LEVEL_CONTAINMENT;
+use processing_unit::LEVEL_FAULT_ISOLATION;
 use processing_unit::messages::{Answer, DomainQuery};
 use processing_unit::suspension::{self, Command, Listing};
 use serde::Serialize;
@@ -82,7 +82,7 @@ pub(super) async fn discard(
 
 async fn execute(shared: &Shared, operator: &AuthenticatedCaller, command: Command) -> HttpResult {
     let grid = &shared.grid;
-    if grid.client.feature_level() < LEVEL_CONTAINMENT {
+    if grid.client.feature_level() < LEVEL_FAULT_ISOLATION {
         return Err(Failure::needs_upgrade("resuming or discarding suspended work").into());
     }
     let key = operator.requester().key(grid)?;

@@ -8,8 +8,8 @@ use uuid::Uuid;
 
 use super::context::{CallResult, Work};
 use super::operation::Requester;
-use super::partial::{Rest, without};
-use super::sent::RawRequest;
+use super::partial::{OtherFields, without};
+use super::raw_request::RawRequest;
 use crate::failure::Failure;
 use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
@@ -18,7 +18,7 @@ use crate::shared::Shared;
 const PARAMETER: &str = "read";
 
 /// Splits `read` off a request, and returns whether it is `stale`. `None` if the request does not have it.
-pub(super) fn split(raw: RawRequest<'_>) -> Result<Option<(bool, Rest)>, Failure> {
+pub(super) fn split(raw: RawRequest<'_>) -> Result<Option<(bool, OtherFields)>, Failure> {
     #[derive(Deserialize)]
     struct Parameter {
         read: Option<String>,
@@ -55,8 +55,8 @@ pub(super) async fn serve<'a>(
         metrics::counter!("gateway_cache_hits_total").increment(1);
         Some(CallResult {
             json,
-            reflected: None,
-            unread: Vec::new(),
+            read_position: None,
+            ignored_fields: Vec::new(),
         })
     };
     if let Some(response) = hit() {

@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use super::context::{CallContext, CallResponse, Work};
 use super::operation::Requester;
-use super::sent::{Parts, RawRequest, fields_of};
+use super::raw_request::{PathValues, RawRequest, fields_of};
 use super::{cached, partial};
 use crate::connection::inbox::Inbox;
 use crate::failure::{Failure, Pending};
@@ -21,9 +21,9 @@ use crate::grid::scatter::Coverage;
 use crate::people::authorisation::{Action, Permission};
 use crate::people::second_factor;
 use crate::protocol::code::ErrorCode;
-use crate::protocol::misplaced::{Effective, KnownFields, Place, query_as_json};
+use crate::protocol::misplaced::{EffectiveRequest, KnownFields, Place, query_as_json};
 use crate::protocol::page::Paging;
-use crate::protocol::schema::{self, Describe};
+use crate::protocol::schema::{self, SchemaFn};
 use crate::protocol::shape::BODY_BYTES_MAX;
 use crate::protocol::unknown_fields::{FieldCheck, Purpose};
 use crate::quotas::{self, Quota};
@@ -31,7 +31,7 @@ use crate::shared::Shared;
 
 /// A request's weight in the rate limits of its address and its user, in ordinary requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Price {
+pub enum Cost {
     One,
     /// A list that queries each partition.
     AllPartitions,
@@ -39,7 +39,7 @@ pub enum Price {
     Entries,
 }
 
-impl Price {
+impl Cost {
     pub fn of(self, sent: RawRequest<'_>) -> u64 {
         match self {
             Self::One => 1,
@@ -54,7 +54,7 @@ impl Price {
 }
 
 /// Decodes a request, and starts its work.
-pub type Begin = dyn for<'a> Fn(&Call, CallContext<'a>, &Parts<'_>, RawRequest<'_>) -> Result<Work<'a>, Failure>
+pub type StartFn = dyn for<'a> Fn(&Call, CallContext<'a>, &PathValues<'_>, RawRequest<'_>) -> Result<Work<'a>, Failure>
     + Send
     + Sync;
 
@@ -84,8 +84,8 @@ pub trait BodyGuard: fmt::Debug + Sync {
 /// The properties of a call's request and response types.
 #[derive(Clone, Copy, Debug)]
 pub struct Signature {
-    request: Option<Describe>,
-    response: Describe,
+    request: Option<SchemaFn>,
+    response: SchemaFn,
     is_positioned: bool,
     takes_partial: bool,
 }
@@ -125,7 +125,7 @@ pub struct Call {
     /// The HTTP status of a successful response.
     pub status: StatusCode,
     pub class: CommandClass,
-    pub price: Price,
+    pub cost: Cost,
     /// The size limit of the request's JSON.
     pub bytes_max: usize,
     /// The users who may send a large body, if `action` needs no role.
@@ -146,11 +146,11 @@ pub struct Call {
     pub is_cached: bool,
     pub purpose: Purpose,
     summary: Option<&'static str>,
-    pub sent: Option<Describe>,
-    pub answer: Describe,
+    pub request: Option<SchemaFn>,
+    pub response: SchemaFn,
     /// The fields of the request, and whether its type rejects all others.
     known: OnceLock<(KnownFields, bool)>,
-    begin: Box<Begin>,
+    begin: Box<StartFn>,
 }
 
 impl fmt::Debug for Call {
@@ -175,7 +175,7 @@ impl Call {
         (method, path): (Method, &'static str),
         who: Permission,
         signature: Signature,
-        begin: Box<Begin>,
+        begin: Box<StartFn>,
     ) -> Self {
         Self {
             name,
@@ -196,7 +196,7 @@ impl Call {
             },
             status: StatusCode::OK,
             class: CommandClass::New,
-            price: Price::One,
+            cost: Cost::One,
             bytes_max: BODY_BYTES_MAX,
             guard: None,
             inbox: None,
@@ -207,8 +207,8 @@ impl Call {
             is_cached: false,
             purpose: Purpose::Act,
             summary: None,
-            sent: signature.request,
-            answer: signature.response,
+            request: signature.request,
+            response: signature.response,
             known: OnceLock::new(),
             begin,
         }
@@ -232,8 +232,7 @@ impl Call {
         self
     }
 
-    /// The call adds an object, and responds with `201`.
-    pub const fn adds(mut self) -> Self {
+    pub const fn responds_201(mut self) -> Self {
         self.status = StatusCode::CREATED;
         self
     }
@@ -241,7 +240,7 @@ impl Call {
     /// The call creates an entity with fixed terms.
     pub const fn creates(mut self, check: FieldCheck) -> Self {
         self.purpose = Purpose::Create(check);
-        self.adds()
+        self.responds_201()
     }
 
     /// The call finishes earlier work, so it is admitted under overload.
@@ -261,8 +260,8 @@ impl Call {
         self
     }
 
-    pub const fn priced(mut self, price: Price) -> Self {
-        self.price = price;
+    pub const fn rate_cost(mut self, cost: Cost) -> Self {
+        self.cost = cost;
         self
     }
 
@@ -272,7 +271,7 @@ impl Call {
         self
     }
 
-    pub const fn at_most(mut self, bytes: usize) -> Self {
+    pub const fn body_limit(mut self, bytes: usize) -> Self {
         self.bytes_max = bytes;
         self
     }
@@ -340,7 +339,7 @@ impl Call {
 
     /// Whether the response can be as long as a list. An HTTP connection has one such response at a time.
     pub(crate) fn may_have_long_response(&self) -> bool {
-        self.is_positioned || self.price != Price::One
+        self.is_positioned || self.cost != Cost::One
     }
 
     /// Whether the call is allowed in a batch: it neither needs the connection nor has a long reply.
@@ -351,18 +350,18 @@ impl Call {
 
     /// Whether the call reads a request body or query.
     pub const fn takes_input(&self) -> bool {
-        self.sent.is_some()
+        self.request.is_some()
     }
 
     /// The JSON Schema of the request, including the route's parameters; `None` if it has no fields.
     #[must_use]
     pub fn request_schema(&self) -> Option<Value> {
-        schema::with_address(self.fields(), &self.address)
+        schema::with_path_params(self.fields(), &self.address)
     }
 
     /// The schema of the request without the parts of its path.
     pub fn fields(&self) -> Option<Value> {
-        let mut fields = self.sent.map(schema::whole);
+        let mut fields = self.request.map(schema::inlined);
         if self.takes_partial {
             partial::describe_request(fields.get_or_insert_default());
         }
@@ -375,25 +374,25 @@ impl Call {
     /// The call's summary, in one sentence.
     #[must_use]
     pub fn summary(&self) -> String {
-        let described = schema::whole(self.sent.unwrap_or(self.answer));
+        let described = schema::inlined(self.request.unwrap_or(self.response));
         let text = self.summary.or(described["description"].as_str());
         let first = text.unwrap_or_default().split("\n\n").next();
         first.unwrap_or_default().to_owned()
     }
 
     /// The route's parameters, as a message gives them.
-    pub fn address_in<'a>(&self, sent: RawRequest<'a>) -> Result<Parts<'a>, Failure> {
+    pub fn path_params_in<'a>(&self, sent: RawRequest<'a>) -> Result<PathValues<'a>, Failure> {
         sent.address(&self.address)
     }
 
-    fn named_parts<'a>(&'a self, address: &'a Parts<'_>) -> Vec<(&'a str, &'a str)> {
+    fn named_parts<'a>(&'a self, address: &'a PathValues<'_>) -> Vec<(&'a str, &'a str)> {
         let parts = self.address.iter().zip(address.iter().flatten());
         parts
             .map(|(name, part)| (name.as_str(), part.as_str()))
             .collect()
     }
 
-    pub(super) fn invalid_id(&self, address: &Parts<'_>) -> Failure {
+    pub(super) fn invalid_id(&self, address: &PathValues<'_>) -> Failure {
         let mut parts = self.named_parts(address).into_iter();
         let invalid = parts.find(|(_, part)| Uuid::try_parse(part).is_err());
         Failure::bad_request(format!(
@@ -406,7 +405,7 @@ impl Call {
     pub(crate) fn check_stray(
         &self,
         by: Requester<'_>,
-        (address, sent): (&Parts<'_>, RawRequest<'_>),
+        (address, sent): (&PathValues<'_>, RawRequest<'_>),
         stray: &str,
     ) -> Result<(), Failure> {
         let (known, is_closed) = self.known.get_or_init(|| {
@@ -429,12 +428,12 @@ impl Call {
         // Calls that take unknown fields leave the name `user` to their clients.
         let is_personal = matches!(self.permission(), Permission::Known | Permission::Owner)
             && (*is_closed || !self.takes_input());
-        let effective = Effective {
+        let effective = EffectiveRequest {
             path: &path,
             is_command: self.is_command(),
             key: by.key,
             only_for: is_personal.then_some(by.user().0),
-            ..Effective::new(known, place, json)
+            ..EffectiveRequest::new(known, place, json)
         };
         effective.check(stray).map_err(Failure::bad_request)
     }
@@ -443,7 +442,7 @@ impl Call {
     pub fn check_decoded(
         &self,
         by: Requester<'_>,
-        request: (&Parts<'_>, RawRequest<'_>),
+        request: (&PathValues<'_>, RawRequest<'_>),
         ignored: Option<&Vec<String>>,
     ) -> Result<(), Failure> {
         let is_all_read = self.takes_input() && ignored.is_some_and(Vec::is_empty);
@@ -460,7 +459,7 @@ impl Call {
     pub fn begin<'a>(
         &'a self,
         (shared, by): (&'a Shared, Requester<'a>),
-        (address, sent): (&Parts<'_>, RawRequest<'a>),
+        (address, sent): (&PathValues<'_>, RawRequest<'a>),
         fresh: Read,
     ) -> Result<Work<'a>, Failure> {
         let json = sent.json();
@@ -472,9 +471,10 @@ impl Call {
             && let Some((is_stale, rest)) = cached::split(sent)?
         {
             return Ok(Box::pin(async move {
-                let run = |by| self.begin((shared, by), (&Parts::default(), rest.sent()), fresh);
+                let run =
+                    |by| self.begin((shared, by), (&PathValues::default(), rest.raw()), fresh);
                 match is_stale {
-                    true => cached::serve((shared, by), (self.name, rest.sent()), run).await,
+                    true => cached::serve((shared, by), (self.name, rest.raw()), run).await,
                     false => run(by)?.await,
                 }
             }));
@@ -485,7 +485,7 @@ impl Call {
             false => None,
         };
         let (coverage, sent) = match &split {
-            Some((coverage, rest)) => (*coverage, rest.sent()),
+            Some((coverage, rest)) => (*coverage, rest.raw()),
             None => (Coverage::Complete, sent),
         };
         let context = CallContext {

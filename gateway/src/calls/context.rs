@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use super::operation::{Operation, Requester};
 use crate::failure::Failure;
-use crate::grid::Reflected;
+use crate::grid::ReadPosition;
 use crate::grid::scatter::{Coverage, Partial};
 use crate::protocol::code::ErrorCode;
 use crate::protocol::shape;
@@ -70,7 +70,7 @@ impl<'a> CallContext<'a> {
     }
 
     /// How an entity is to be read; another partition's cursor says nothing about it.
-    pub fn read_of(&self, entity: Uuid) -> Result<Read, Failure> {
+    pub fn read_mode_for(&self, entity: Uuid) -> Result<Read, Failure> {
         let partition = self.shared.grid.layout.partition_of(entity);
         match self.fresh {
             Read::AtLeast(cursor) if cursor.partition != partition => Err(Failure::bad_request(
@@ -99,7 +99,7 @@ pub trait CallResponse: 'static {
     }
 
     /// See [`Self::IS_POSITIONED`].
-    fn reflected(&self) -> Option<Reflected> {
+    fn read_position(&self) -> Option<ReadPosition> {
         None
     }
 }
@@ -114,7 +114,7 @@ impl<T: Serialize + JsonSchema + 'static> CallResponse for T {
 
 /// An answer with the position of the log that it reflects.
 #[derive(Debug)]
-pub struct Positioned<T>(pub T, pub Reflected);
+pub struct Positioned<T>(pub T, pub ReadPosition);
 
 impl<T: Serialize + JsonSchema + 'static> CallResponse for Positioned<T> {
     type Schema = T;
@@ -124,7 +124,7 @@ impl<T: Serialize + JsonSchema + 'static> CallResponse for Positioned<T> {
         &self.0
     }
 
-    fn reflected(&self) -> Option<Reflected> {
+    fn read_position(&self) -> Option<ReadPosition> {
         Some(self.1)
     }
 }
@@ -133,9 +133,8 @@ impl<T: Serialize + JsonSchema + 'static> CallResponse for Positioned<T> {
 #[derive(Debug)]
 pub struct CallResult {
     pub json: Vec<u8>,
-    pub reflected: Option<Reflected>,
-    /// The request's fields that were ignored.
-    pub unread: Vec<String>,
+    pub read_position: Option<ReadPosition>,
+    pub ignored_fields: Vec<String>,
 }
 
 /// A call that is under way.
@@ -154,14 +153,14 @@ impl<T: Serialize + JsonSchema + 'static> CallResponse for Partial<T> {
 const ANSWER_BYTES: usize = 384;
 
 impl CallResult {
-    pub fn new(response: &impl Serialize, unread: Vec<String>) -> Result<Self, Failure> {
+    pub fn new(response: &impl Serialize, ignored_fields: Vec<String>) -> Result<Self, Failure> {
         let mut json = Vec::with_capacity(ANSWER_BYTES);
         let failed = |_| Failure::new(ErrorCode::Internal, "the response could not be serialised");
         serde_json::to_writer(&mut json, response).map_err(failed)?;
         Ok(Self {
             json,
-            reflected: None,
-            unread,
+            read_position: None,
+            ignored_fields,
         })
     }
 }

@@ -6,9 +6,9 @@ use futures_util::FutureExt as _;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 
-use super::call::{Begin, Call, Decoded, Signature};
+use super::call::{Call, Decoded, Signature, StartFn};
 use super::context::{CallContext, CallResponse, CallResult};
-use super::sent::{Address, RawRequest, query_fields};
+use super::raw_request::{PathParams, RawRequest, query_fields};
 use crate::failure::Failure;
 use crate::people::authorisation::Permission;
 use crate::protocol::unknown_fields::schema_of;
@@ -35,7 +35,7 @@ impl<T: DeserializeOwned + JsonSchema + 'static> Input for T {}
 
 impl Call {
     /// A call whose request is JSON, with one deserialiser for HTTP and WebSocket.
-    pub fn command<I: Address, S: Input, A: CallResponse>(
+    pub fn command<I: PathParams, S: Input, A: CallResponse>(
         name: &'static str,
         route: (Method, &'static str),
         who: Permission,
@@ -45,7 +45,7 @@ impl Call {
     }
 
     /// A call whose request is a query string over HTTP.
-    pub fn query<I: Address, S: Input, A: CallResponse>(
+    pub fn query<I: PathParams, S: Input, A: CallResponse>(
         name: &'static str,
         route: (Method, &'static str),
         who: Permission,
@@ -55,7 +55,7 @@ impl Call {
     }
 
     /// A [flat](Self::flat) call that does not look for typos beside `type`, which makes its messages cheaper to read.
-    pub fn lenient<I: Address, S: Input, A: CallResponse>(
+    pub fn lenient<I: PathParams, S: Input, A: CallResponse>(
         name: &'static str,
         route: (Method, &'static str),
         who: Permission,
@@ -64,14 +64,14 @@ impl Call {
         Self::with_reader(name, route, who, serve, Self::read).flat()
     }
 
-    pub(crate) fn with_reader<I: Address, S: Input, A: CallResponse>(
+    pub(crate) fn with_reader<I: PathParams, S: Input, A: CallResponse>(
         name: &'static str,
         route: (Method, &'static str),
         who: Permission,
         serve: impl for<'a> Serve<'a, I, S, A>,
         read: fn(&Self, RawRequest<'_>) -> Decoded<S>,
     ) -> Self {
-        let begin: Box<Begin> = Box::new(move |call, context, address, raw| {
+        let begin: Box<StartFn> = Box::new(move |call, context, address, raw| {
             let ids = I::read(address).ok_or_else(|| call.invalid_id(address))?;
             let decoded = read(call, raw);
             let ignored = decoded.as_ref().ok().map(|(_, ignored)| ignored);
@@ -117,11 +117,11 @@ impl Call {
 
 fn serialise_response(
     answer: &impl CallResponse,
-    mut unread: Vec<String>,
+    mut ignored_fields: Vec<String>,
 ) -> Result<CallResult, Failure> {
-    unread.extend_from_slice(answer.ignored());
+    ignored_fields.extend_from_slice(answer.ignored());
     Ok(CallResult {
-        reflected: answer.reflected(),
-        ..CallResult::new(answer.view(), unread)?
+        read_position: answer.read_position(),
+        ..CallResult::new(answer.view(), ignored_fields)?
     })
 }

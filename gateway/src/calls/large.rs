@@ -13,7 +13,7 @@ use super::call::{BodyGuard, Call};
 use super::context::{CallContext, CallResult};
 use super::guard::entity_in;
 use super::operation::Requester;
-use super::sent::{Parts, RawRequest};
+use super::raw_request::{PathValues, RawRequest};
 use crate::body_budget::{Lane, Reservation, parsing_bytes};
 use crate::failure::Failure;
 use crate::people::Caller;
@@ -41,7 +41,7 @@ impl LargeRequest {
     /// Authorises a request by the `start` of its body, and reserves memory for a body of `length` bytes.
     pub(crate) async fn admit(
         (shared, by): (&Arc<Shared>, Requester<'_>),
-        (call, address): (&'static Call, &Parts<'_>),
+        (call, address): (&'static Call, &PathValues<'_>),
         (start, length): (&[u8], usize),
     ) -> Result<Self, Failure> {
         let entity = call
@@ -60,7 +60,7 @@ impl LargeRequest {
             false => Lane::Public,
         };
         Ok(Self {
-            _received: shared.body_budget.to_receive(lane, length).await?,
+            _received: shared.body_budget.reserve_receive(lane, length).await?,
             shared: Arc::clone(shared),
             call,
             caller: by.caller,
@@ -96,7 +96,11 @@ impl LargeRequest {
             let context = context_for(&this.shared, this.requester(), this.call);
             guard.authorise(context, entity).await?;
         }
-        let parsed = this.shared.body_budget.to_parse(this.lane, bytes).await?;
+        let parsed = this
+            .shared
+            .body_budget
+            .reserve_parse(this.lane, bytes)
+            .await?;
         // The handler converts and encodes the body between its awaits, so all of it runs on that thread. Like any other
         // request, it ends at its next await when the client goes away.
         let client_left = CancellationToken::new();

@@ -46,12 +46,12 @@ impl Requester<'_> {
 }
 
 /// An id that follows from the command's key: a retry mints the same one.
-pub fn minted(key: CommandKey, purpose: &[u8]) -> u128 {
+pub fn derived_bits(key: CommandKey, purpose: &[u8]) -> u128 {
     key.of_part(purpose).key.0
 }
 
-pub fn minted_id(key: CommandKey, purpose: &[u8]) -> Uuid {
-    uuid::Builder::from_random_bytes(minted(key, purpose).to_be_bytes()).into_uuid()
+pub fn derived_id(key: CommandKey, purpose: &[u8]) -> Uuid {
+    uuid::Builder::from_random_bytes(derived_bits(key, purpose).to_be_bytes()).into_uuid()
 }
 
 /// A command on its way to the grid, with its partition and its idempotency key.

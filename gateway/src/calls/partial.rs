@@ -8,20 +8,20 @@ use axum::http::Uri;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::sent::RawRequest;
+use super::raw_request::RawRequest;
 use crate::failure::Failure;
 use crate::grid::scatter::Coverage;
 
 const PARAMETER: &str = "partial";
 
 /// A request's fields without one parameter.
-pub(super) enum Rest {
+pub(super) enum OtherFields {
     Query(Uri),
     Data(String),
 }
 
-impl Rest {
-    pub(super) fn sent(&self) -> RawRequest<'_> {
+impl OtherFields {
+    pub(super) fn raw(&self) -> RawRequest<'_> {
         match self {
             Self::Query(uri) => RawRequest::Query(uri),
             Self::Data(json) => RawRequest::Data(json),
@@ -30,7 +30,10 @@ impl Rest {
 }
 
 /// A request's other fields; `None` if it does not have `parameter`.
-pub(super) fn without(raw: RawRequest<'_>, parameter: &str) -> Result<Option<Rest>, Failure> {
+pub(super) fn without(
+    raw: RawRequest<'_>,
+    parameter: &str,
+) -> Result<Option<OtherFields>, Failure> {
     let rest = if let RawRequest::Query(uri) = raw {
         let pairs = uri.query().unwrap_or_default().split('&');
         let (own, others): (Vec<_>, Vec<_>) =
@@ -39,20 +42,20 @@ pub(super) fn without(raw: RawRequest<'_>, parameter: &str) -> Result<Option<Res
             return Ok(None);
         }
         let uri = format!("/?{}", others.join("&")).parse();
-        Rest::Query(uri.map_err(|_| Failure::bad_request("the query string is malformed"))?)
+        OtherFields::Query(uri.map_err(|_| Failure::bad_request("the query string is malformed"))?)
     } else {
         // The call's own parser reports malformed JSON.
         let mut fields: Map<String, Value> = serde_json::from_str(raw.json()).unwrap_or_default();
         if fields.remove(parameter).is_none() {
             return Ok(None);
         }
-        Rest::Data(Value::from(fields).to_string())
+        OtherFields::Data(Value::from(fields).to_string())
     };
     Ok(Some(rest))
 }
 
 /// Splits `partial` off a request. `None` if the request does not have it.
-pub(super) fn split(raw: RawRequest<'_>) -> Result<Option<(Coverage, Rest)>, Failure> {
+pub(super) fn split(raw: RawRequest<'_>) -> Result<Option<(Coverage, OtherFields)>, Failure> {
     #[derive(Deserialize)]
     struct Parameter {
         partial: Option<bool>,

@@ -19,7 +19,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 
 use super::http::{problem, router};
-use super::tls::{self, Encryption};
+use super::tls::{self, TlsTerminator};
 use super::upgrade::ConnectionPermit;
 use crate::edge::exchange::{Exchanges, TimedSocket};
 use crate::edge::handshakes::Handshake;
@@ -47,13 +47,13 @@ const ACCEPT_RETRY_MS: u64 = 50;
 pub(crate) struct Listener {
     listener: TcpListener,
     pub(crate) address: SocketAddr,
-    encryption: Option<Arc<Encryption>>,
+    encryption: Option<Arc<TlsTerminator>>,
 }
 
 impl Listener {
     pub(crate) fn open(
         listener: std::net::TcpListener,
-        encryption: Option<Encryption>,
+        encryption: Option<TlsTerminator>,
     ) -> io::Result<Self> {
         listener.set_nonblocking(true)?;
         Ok(Self {
@@ -68,15 +68,15 @@ impl Listener {
         tokio::select! {
             () = shared.tasks.closing.cancelled() => {}
             () = self.accept(&shared, &permits) => {}
-            () = self.keep_current(&shared) => {}
+            () = self.reload_on_change(&shared) => {}
         }
     }
 
     /// Reloads the TLS certificate, if any, when it changes. Never returns.
-    async fn keep_current(&self, shared: &Shared) {
+    async fn reload_on_change(&self, shared: &Shared) {
         let interval = Duration::from_millis(shared.settings.tls.reload_interval_ms);
         match &self.encryption {
-            Some(encryption) => encryption.keep_current(interval).await,
+            Some(encryption) => encryption.reload_on_change(interval).await,
             None => std::future::pending().await,
         }
     }
@@ -104,7 +104,7 @@ impl Listener {
                 Err(_) => {
                     shared.metrics.refused_connections.increment(1);
                     let (code, text) = (ErrorCode::Overloaded, "too many connections");
-                    Err(Failure::later(code, text, SLOT_RETRY_AFTER_MS))
+                    Err(Failure::retry_after(code, text, SLOT_RETRY_AFTER_MS))
                 }
             };
             let (permit, peer) = match admitted {
@@ -161,7 +161,7 @@ async fn serve_tls(
     shared: &Shared,
     router: Router,
     stream: TcpStream,
-    encryption: &Encryption,
+    encryption: &TlsTerminator,
     permits: (ConnectionPermit, Peer),
 ) {
     let handshake = shared.edge.handshakes.begin();
@@ -276,7 +276,7 @@ mod tests {
     #[test]
     fn the_response_to_too_many_connections_is_well_formed() {
         let text = "too many connections from your address";
-        let text = rejection_response(&Failure::later(ErrorCode::RateLimited, text, 1_001));
+        let text = rejection_response(&Failure::retry_after(ErrorCode::RateLimited, text, 1_001));
         assert!(
             text.starts_with("HTTP/1.1 429 Too Many Requests\r\n"),
             "{text}"

@@ -74,7 +74,7 @@ impl Admission {
             ErrorCode::Overloaded,
             "the gateway is overloaded: try again shortly",
         );
-        Err(Failure::later(code, text, WORK_RETRY_AFTER_MS))
+        Err(Failure::retry_after(code, text, WORK_RETRY_AFTER_MS))
     }
 }
 

@@ -58,13 +58,13 @@ impl Connections {
         }
     }
 
-    /// The IDs of the open connections, for [`Self::send_away`].
+    /// The IDs of the open connections, for [`Self::disconnect_clients`].
     pub(crate) fn numbers(&self) -> Vec<u64> {
         self.open.lock().keys().copied().collect()
     }
 
     /// Makes the given connections drain and send `goodbye`.
-    pub(crate) fn send_away(&self, numbers: &[u64]) {
+    pub(crate) fn disconnect_clients(&self, numbers: &[u64]) {
         let open = self.open.lock();
         for (outlet, _) in numbers.iter().filter_map(|number| open.get(number)) {
             outlet.end(EndReason::Draining);

@@ -53,7 +53,7 @@ pub(crate) async fn upgrade(shared: SharedState, mut request: Request<Body>) -> 
             None => {}
         }
     });
-    Ok(upgrade::switching(&accept))
+    Ok(upgrade::switching_protocols(&accept))
 }
 
 async fn run<S: AsyncRead + AsyncWrite + Unpin>(

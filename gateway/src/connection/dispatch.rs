@@ -46,7 +46,7 @@ impl Session {
         };
         let kind = work::kind_of(&envelope.request);
         let allowed = allowed.map_err(|retry_after_ms| {
-            Failure::later(ErrorCode::RateLimited, "too many messages", retry_after_ms)
+            Failure::retry_after(ErrorCode::RateLimited, "too many messages", retry_after_ms)
         });
         if let Err(failure) = allowed.and_then(|()| self.admit_request(&envelope.request)) {
             return self.refuse(kind, envelope.id, failure);
@@ -92,7 +92,7 @@ impl Session {
                 };
                 if let Some(new_inbox) = call_message.call.inbox {
                     let inbox = self.inbox.get_or_insert_with(|| new_inbox(&self.shared));
-                    inbox.enter(call_message.sent(), (self.caller.user, self.number));
+                    inbox.enter(call_message.raw(), (self.caller.user, self.number));
                 }
                 let (shared, call) = (
                     Arc::clone(&self.shared),
@@ -146,17 +146,17 @@ impl Session {
             | Request::Authenticate { .. }
             | Request::Batch(_) => (Action::KEEP_CONNECTION, None),
         };
-        let price = call_message.map_or(1, |call_message| {
-            call_message.call.price.of(call_message.sent())
+        let cost = call_message.map_or(1, |call_message| {
+            call_message.call.cost.of(call_message.raw())
         });
-        self.shared.edge.message(&self.quota, price)?;
+        self.shared.edge.message(&self.quota, cost)?;
         let (caller, address) = (Some(&self.caller), self.caller.address);
         let allowed = self.shared.identity.authorise(caller, address, action);
         allowed.inspect_err(|failure| {
             if let Some(call_message) = call_message {
                 self.shared
                     .app
-                    .note_denial(caller, action, call_message.sent(), failure);
+                    .note_denial(caller, action, call_message.raw(), failure);
             }
         })
     }

@@ -25,9 +25,8 @@ const LINGER_TIMEOUT_MS: u64 = 1_000;
 /// The maximum number of bytes that are discarded during [`LINGER_TIMEOUT_MS`].
 const LINGER_BYTES_MAX: usize = 4 << 20;
 
-/// Why a connection ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ending {
+pub(crate) enum CloseCause {
     /// The client closed.
     Closed,
     /// The socket failed, so no goodbye can be sent.
@@ -47,7 +46,7 @@ pub(crate) enum Ending {
     SessionRevoked,
 }
 
-impl Ending {
+impl CloseCause {
     pub(crate) fn of_reason(reason: EndReason) -> Self {
         match reason {
             EndReason::Draining => Self::Draining,
@@ -105,14 +104,14 @@ impl Ending {
 /// partially written frame, or empty.
 pub(crate) async fn close(
     mut socket: WebSocketStream<LibrarySocket>,
-    ending: Ending,
+    ending: CloseCause,
     frames: VecDeque<Bytes>,
     goodbye: Bytes,
 ) {
     let timeout = Duration::from_millis(GOODBYE_TIMEOUT_MS);
     match ending {
-        Ending::Broken => return,
-        Ending::Closed => {
+        CloseCause::Broken => return,
+        CloseCause::Closed => {
             // Polling flushes the reply to the client's close frame.
             let closed = async { while let Some(Ok(_)) = socket.next().await {} };
             let _ = tokio::time::timeout(timeout, closed).await;
@@ -130,7 +129,7 @@ pub(crate) async fn close(
         for frame in frames {
             socket.get_mut().write_all(frame).await?;
         }
-        if ending == Ending::MessageTooLarge {
+        if ending == CloseCause::MessageTooLarge {
             let failure = Failure::new(ErrorCode::MessageTooLarge, "the message is too large");
             socket.feed(text(message::error(None, &failure))?).await?;
         }

@@ -39,7 +39,7 @@ pub(crate) struct Readiness {
     /// When a partition last answered a probe.
     answered: Mutex<Option<Instant>>,
     /// Whether start-up checks still keep the gateway out of service.
-    pub(crate) held_back: AtomicBool,
+    pub(crate) starting: AtomicBool,
     /// Whether the gateway is about to stop, while it still serves.
     pub(crate) leaving: AtomicBool,
 }

@@ -17,7 +17,7 @@ use tokio_tungstenite::tungstenite::Message;
 
 use super::dispatch::TopicRequest;
 use super::fast_read::SHORT_FRAME_BYTES_MAX;
-use super::goodbye::{self, Ending};
+use super::goodbye::{self, CloseCause};
 use super::in_flight::InFlight;
 use super::inbox::Inbox;
 use super::socket::{Incoming, Socket};
@@ -94,7 +94,7 @@ fn open(shared: &Shared, transport: Transport) -> (Arc<Outlet>, ConnectionSocket
             (Arc::clone(&outlet), ConnectionSocket::Shared(outlet))
         }
         Transport::Tls(stream) => (
-            Arc::new(Outlet::apart(maxima, waiting)),
+            Arc::new(Outlet::queue_only(maxima, waiting)),
             ConnectionSocket::Tls(stream),
         ),
     }
@@ -160,7 +160,7 @@ pub(super) async fn run(
     }
     // From here on, only pending frames and the goodbye are written. A slow consumer's pending frames are dropped.
     outlet.end(match ending {
-        Ending::SlowConsumer => EndReason::SlowConsumer,
+        CloseCause::SlowConsumer => EndReason::SlowConsumer,
         _ => EndReason::Draining,
     });
     let cursors = outlet.cursors();
@@ -169,13 +169,13 @@ pub(super) async fn run(
     }
     shared.connections.close(number);
     shared.metrics.connections.decrement(1.0);
-    if ending == Ending::SlowConsumer {
+    if ending == CloseCause::SlowConsumer {
         shared.metrics.slow_disconnects.increment(1);
     }
     tracing::debug!(user = %caller.user, reason = ending.reason(), "a connection ends");
     let rng = &shared.edge.rng;
     let retry_after_ms = match ending {
-        Ending::Draining => shared.connections.reconnect_after_ms(rng),
+        CloseCause::Draining => shared.connections.reconnect_after_ms(rng),
         _ => rng.retry_after_ms(),
     };
     let goodbye = message::goodbye(ending.reason(), retry_after_ms, &cursors);
@@ -185,7 +185,7 @@ pub(super) async fn run(
 }
 
 impl Session {
-    fn poll_run(&mut self, cx: &mut Context<'_>) -> Poll<Ending> {
+    fn poll_run(&mut self, cx: &mut Context<'_>) -> Poll<CloseCause> {
         let is_resumed = std::mem::take(&mut self.has_yielded);
         self.outlet.register(cx.waker());
         // An empty socket wakes this task when data arrives. Polling it again before then costs as much as a message.
@@ -197,7 +197,7 @@ impl Session {
                 reason @ (EndReason::SlowConsumer | EndReason::Resync | EndReason::Revoked),
             ) = ended
             {
-                return Poll::Ready(Ending::of_reason(reason));
+                return Poll::Ready(CloseCause::of_reason(reason));
             }
             let is_draining = ended.is_some();
             let mut progressed = false;
@@ -245,10 +245,10 @@ impl Session {
                     let is_released = self.outlet.release_writer();
                     progressed |= was_blocked || !(is_released || is_draining);
                     if is_draining && self.in_flight.len() == 0 && self.socket.waiting() == 0 {
-                        return Poll::Ready(Ending::Draining);
+                        return Poll::Ready(CloseCause::Draining);
                     }
                 }
-                Poll::Ready(Err(error)) => return Poll::Ready(Ending::of_error(&error)),
+                Poll::Ready(Err(error)) => return Poll::Ready(CloseCause::of_error(&error)),
                 Poll::Pending => {
                     self.socket.blocked.get_or_insert_with(Instant::now);
                 }
@@ -263,21 +263,21 @@ impl Session {
     }
 
     /// Sends pings, and ends a connection that is idle, expired or blocked for too long.
-    fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<Ending> {
+    fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<CloseCause> {
         while self.timer.as_mut().poll(cx).is_ready() {
             let settings = &self.shared.settings;
             let now = Instant::now();
             let idle_end = self.last_received + Duration::from_millis(settings.idle_timeout_ms);
             if now >= idle_end {
-                return Poll::Ready(Ending::IdleTimeout);
+                return Poll::Ready(CloseCause::IdleTimeout);
             }
             if self.end.is_some_and(|end| now >= end) {
-                return Poll::Ready(Ending::SessionExpired);
+                return Poll::Ready(CloseCause::SessionExpired);
             }
             let write_timeout = Duration::from_millis(WRITE_TIMEOUT_MS);
             let blocked = self.socket.blocked;
             if blocked.is_some_and(|since| now >= since + write_timeout) {
-                return Poll::Ready(Ending::SlowConsumer);
+                return Poll::Ready(CloseCause::SlowConsumer);
             }
             let ping_interval = Duration::from_millis(settings.ping_interval_ms.max(1));
             // Ping even if the client keeps sending: proxies close connections on which the server is silent.
@@ -286,7 +286,7 @@ impl Session {
                 self.pinged = now;
                 ping_due = now + ping_interval;
                 if blocked.is_none() && self.socket.ping().is_err() {
-                    return Poll::Ready(Ending::Broken);
+                    return Poll::Ready(CloseCause::Broken);
                 }
             }
             let next = ping_due.min(idle_end).min(now + write_timeout);
@@ -321,7 +321,7 @@ impl Session {
         &mut self,
         cx: &mut Context<'_>,
         has_no_input: &mut bool,
-    ) -> Result<bool, Ending> {
+    ) -> Result<bool, CloseCause> {
         let mut took = false;
         let mut frame = [0; SHORT_FRAME_BYTES_MAX];
         while self.can_take_request() {
@@ -330,8 +330,8 @@ impl Session {
                     *has_no_input = true;
                     break;
                 }
-                Poll::Ready(Ok(None)) => return Err(Ending::Closed),
-                Poll::Ready(Err(error)) => return Err(Ending::of_error(&error)),
+                Poll::Ready(Ok(None)) => return Err(CloseCause::Closed),
+                Poll::Ready(Err(error)) => return Err(CloseCause::of_error(&error)),
                 Poll::Ready(Ok(Some(incoming))) => incoming,
             };
             took = true;
@@ -354,11 +354,11 @@ impl Session {
                     let failure = Failure::bad_request("messages are JSON text, not binary");
                     self.refuse(RequestKind::Unreadable, None, failure);
                 }
-                Message::Close(_) => return Err(Ending::Closed),
+                Message::Close(_) => return Err(CloseCause::Closed),
                 // Control frames bypass request handling, so they are rate-limited here to bound their CPU cost.
                 Message::Ping(_) | Message::Pong(_) | Message::Frame(_) => {
                     if self.count_message().is_err() {
-                        return Err(Ending::Flood);
+                        return Err(CloseCause::Flood);
                     }
                 }
             }

@@ -18,7 +18,7 @@ use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error, Message};
 
 use super::fast_read::{LibrarySocket, SHORT_FRAME_BYTES_MAX, whole_text};
-use super::goodbye::Ending;
+use super::goodbye::CloseCause;
 use super::transport::ConnectionSocket;
 use crate::protocol::frame::Frame;
 
@@ -174,10 +174,13 @@ impl Socket {
 
     /// Returns the stream and the frames to send before the goodbye: the partially written batch, then the queue unless the
     /// client is a slow consumer.
-    pub(super) fn end(self, ending: Ending) -> (WebSocketStream<LibrarySocket>, VecDeque<Bytes>) {
+    pub(super) fn end(
+        self,
+        ending: CloseCause,
+    ) -> (WebSocketStream<LibrarySocket>, VecDeque<Bytes>) {
         let mut unsent = match ending {
-            Ending::Closed | Ending::Broken => return (self.stream, VecDeque::new()),
-            Ending::SlowConsumer => VecDeque::new(),
+            CloseCause::Closed | CloseCause::Broken => return (self.stream, VecDeque::new()),
+            CloseCause::SlowConsumer => VecDeque::new(),
             _ => self.out,
         };
         unsent.push_front(self.writing);

@@ -90,7 +90,7 @@ impl ResolvesServerCert for CurrentCertificate {
     }
 }
 
-pub(crate) struct Encryption {
+pub(crate) struct TlsTerminator {
     acceptor: TlsAcceptor,
     presented: Arc<CurrentCertificate>,
     certificate_file: PathBuf,
@@ -99,13 +99,13 @@ pub(crate) struct Encryption {
     loaded: (u64, u64),
 }
 
-impl std::fmt::Debug for Encryption {
+impl std::fmt::Debug for TlsTerminator {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Encryption({})", self.certificate_file.display())
     }
 }
 
-impl Encryption {
+impl TlsTerminator {
     /// Loads the certificate and its key.
     pub(crate) fn new(certificate_file: PathBuf, key_file: PathBuf) -> Result<Self, TlsError> {
         let texts = read(&certificate_file, &key_file)?;
@@ -137,7 +137,7 @@ impl Encryption {
     }
 
     /// Reloads the certificate whenever its files change. Never returns.
-    pub(crate) async fn keep_current(&self, interval: Duration) {
+    pub(crate) async fn reload_on_change(&self, interval: Duration) {
         // Log each version of the files only once, whether or not it is valid.
         let mut last_digest = Some(self.loaded);
         loop {
@@ -236,13 +236,13 @@ mod tests {
         made.cert.der().clone()
     }
 
-    fn encryption(directory: &Path) -> Result<Encryption, TlsError> {
-        Encryption::new(directory.join("crt"), directory.join("key"))
+    fn encryption(directory: &Path) -> Result<TlsTerminator, TlsError> {
+        TlsTerminator::new(directory.join("crt"), directory.join("key"))
     }
 
     /// The certificate that is presented to a client with this TLS version.
     async fn presented(
-        encryption: &Encryption,
+        encryption: &TlsTerminator,
         trusted: &CertificateDer<'static>,
         version: &'static rustls::SupportedProtocolVersion,
     ) -> io::Result<CertificateDer<'static>> {
@@ -287,7 +287,7 @@ mod tests {
             assert_eq!(seen.expect("trusted"), first);
         }
         let interval = Duration::from_millis(5);
-        let keeping = encryption.keep_current(interval);
+        let keeping = encryption.reload_on_change(interval);
         let changing = async {
             // A half-finished update leaves the old certificate in use.
             let path = directory.path();

@@ -40,7 +40,7 @@ pub(crate) async fn upgrade(
     let query = request.uri().query();
     let identifying = shared
         .identity
-        .of_upgrade(request.headers(), query, address);
+        .authenticate_upgrade(request.headers(), query, address);
     let caller = identifying.await?;
     let peer = request.extensions_mut().remove::<Peer>();
     let quota = match &peer {
@@ -65,10 +65,10 @@ pub(crate) async fn upgrade(
         session::run(shared, transport, read, (caller, quota)).await;
     });
     let protocol = offers_subprotocol.then_some([(header::SEC_WEBSOCKET_PROTOCOL, SUBPROTOCOL)]);
-    Ok((protocol, switching(&accept)).into_response())
+    Ok((protocol, switching_protocols(&accept)).into_response())
 }
 
-pub(super) fn switching(accept: &str) -> Response {
+pub(super) fn switching_protocols(accept: &str) -> Response {
     let headers = [
         (header::CONNECTION, "Upgrade"),
         (header::UPGRADE, "websocket"),

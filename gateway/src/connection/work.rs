@@ -172,7 +172,7 @@ fn begin_with_strays<'a>(shared: &'a Arc<Shared>, caller: Caller, call: &'a Owne
     Box::pin(async move {
         let (message, key) = (call.message(), call.key());
         for stray in &call.strays {
-            let request = (message.call, &[None, None], message.sent());
+            let request = (message.call, &[None, None], message.raw());
             strays::check((shared, Requester { caller, key }), request, stray).await?;
         }
         begin(shared, (&caller, key), message)?.await
@@ -184,7 +184,7 @@ fn begin<'a>(
     (caller, key): (&Caller, Option<&'a str>),
     call_message: CallMessage<'a>,
 ) -> Result<Work<'a>, Failure> {
-    let (call, raw, caller) = (call_message.call, call_message.sent(), *caller);
+    let (call, raw, caller) = (call_message.call, call_message.raw(), *caller);
 
     let by = Requester { caller, key };
     let json = raw.json().as_bytes();
@@ -194,7 +194,7 @@ fn begin<'a>(
         let address = call_message.address(&mut buffer)?;
         return call.begin((shared, by), (&address, raw), Read::Linearizable);
     }
-    let address = call.address_in(raw)?;
+    let address = call.path_params_in(raw)?;
     let form: fn(&str) -> RawRequest<'_> = match raw {
         RawRequest::Message(_) => |json| RawRequest::Message(json),
         _ => |json| RawRequest::Data(json),

@@ -224,7 +224,7 @@ impl Edge {
     fn refuse(&self, excess: ExceededLimit, retry_after_ms: u64) -> Failure {
         self.refused[excess as usize].increment(1);
         let (_, _, _, text) = ExceededLimit::ALL[excess as usize];
-        Failure::later(ErrorCode::RateLimited, text, retry_after_ms)
+        Failure::retry_after(ErrorCode::RateLimited, text, retry_after_ms)
     }
 
     /// Takes a connection slot of an address, subject to its connect rate.
@@ -250,18 +250,18 @@ impl Edge {
         Ok(Peer { address, slot })
     }
 
-    /// Charges `price` requests to the client's address.
-    pub fn request(&self, peer: &Peer, client: IpAddr, price: u64) -> Result<(), Failure> {
+    /// Charges `cost` requests to the client's address.
+    pub fn request(&self, peer: &Peer, client: IpAddr, cost: u64) -> Result<(), Failure> {
         let Some(slot) = &peer.slot else {
-            return self.extra_requests(client, price);
+            return self.extra_requests(client, cost);
         };
         let requests = &slot.limiters().requests;
-        let taken = requests.take_many(price, self.address_requests, self.now_ns());
+        let taken = requests.take_many(cost, self.address_requests, self.now_ns());
         taken.map_err(|wait_ms| self.refuse(ExceededLimit::AddressRequests, wait_ms))
     }
 
-    /// Charges `price` requests to the user.
-    pub(crate) fn user_request(&self, caller: &Caller, price: u64) -> Result<(), Failure> {
+    /// Charges `cost` requests to the user.
+    pub(crate) fn user_request(&self, caller: &Caller, cost: u64) -> Result<(), Failure> {
         if self.is_exempt(caller.address) {
             return Ok(());
         }
@@ -269,11 +269,11 @@ impl Edge {
         let limiters = self.users.limiters(caller.user.0.as_u128(), now_ns);
         let taken = limiters
             .requests
-            .take_many(price, self.user_requests, now_ns);
+            .take_many(cost, self.user_requests, now_ns);
         taken.map_err(|wait_ms| self.refuse(ExceededLimit::UserRequests, wait_ms))
     }
 
-    /// Charges the client's address for work that a request causes beyond its price.
+    /// Charges the client's address for work that a request causes beyond its cost.
     pub fn extra_requests(&self, client: IpAddr, count: u64) -> Result<(), Failure> {
         self.charge(client, count, ExceededLimit::AddressRequests)
     }
@@ -289,7 +289,7 @@ impl Edge {
     }
 
     /// Charges a login attempt, an account change or an account lookup to the caller's address.
-    pub fn guess(&self, caller: &Caller) -> Result<(), Failure> {
+    pub fn charge_login_attempt(&self, caller: &Caller) -> Result<(), Failure> {
         self.charge(caller.address, 1, ExceededLimit::AddressGuesses)
     }
 
@@ -345,12 +345,12 @@ impl Edge {
         })
     }
 
-    /// Charges a WebSocket message as `price` requests.
-    pub fn message(&self, quota: &Quota, price: u64) -> Result<(), Failure> {
+    /// Charges a WebSocket message as `cost` requests.
+    pub fn message(&self, quota: &Quota, cost: u64) -> Result<(), Failure> {
         let Some((limiters, limit, excess)) = &quota.charged_to else {
             return Ok(());
         };
-        let taken = limiters.requests.take_many(price, *limit, self.now_ns());
+        let taken = limiters.requests.take_many(cost, *limit, self.now_ns());
         taken.map_err(|wait_ms| self.refuse(*excess, wait_ms))
     }
 }

@@ -8,7 +8,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use grid_core::{IdempotencyKey, KeySecret};
-use processing_unit::{LEVEL_2026, UserId};
+use processing_unit::{LEVEL_IDEMPOTENT_CONFIRM, UserId};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::failure::Failure;
@@ -89,7 +89,7 @@ impl CommandKeys {
         key: Option<&str>,
     ) -> Result<CommandKey, Failure> {
         key.map_or(Ok(()), check_key)?;
-        let is_bound = feature_level >= LEVEL_2026;
+        let is_bound = feature_level >= LEVEL_IDEMPOTENT_CONFIRM;
         let key = match key {
             None => {
                 let number = self.counter.fetch_add(1, Ordering::Relaxed);
@@ -118,7 +118,8 @@ mod tests {
     #[test]
     fn a_clients_key_is_the_same_at_every_gateway_and_differs_between_callers() {
         let [ann, bob] = [1, 2].map(|number| UserId(Uuid::from_u128(number)));
-        let make = |keys: &CommandKeys, user| keys.make(LEVEL_2026, user, Some("order-17"));
+        let make =
+            |keys: &CommandKeys, user| keys.make(LEVEL_IDEMPOTENT_CONFIRM, user, Some("order-17"));
         let key = make(&keys(7), ann);
         assert_eq!(key, make(&keys(7), ann));
         assert_ne!(key, make(&keys(7), bob));
@@ -138,7 +139,11 @@ mod tests {
     fn commands_without_a_key_get_keys_that_another_process_does_not_know() {
         let ann = UserId(Uuid::from_u128(1));
         let (one, other) = (keys(7), keys(7));
-        let fresh = |keys: &CommandKeys| keys.make(LEVEL_2026, ann, None).expect("none given").key;
+        let fresh = |keys: &CommandKeys| {
+            keys.make(LEVEL_IDEMPOTENT_CONFIRM, ann, None)
+                .expect("none given")
+                .key
+        };
         let all = [fresh(&one), fresh(&one), fresh(&other), fresh(&other)];
         let distinct: std::collections::BTreeSet<_> = all.iter().collect();
         assert_eq!(distinct.len(), all.len());
@@ -147,7 +152,7 @@ mod tests {
     #[test]
     fn during_an_upgrade_keys_match_those_of_older_gateways() {
         let ann = UserId(Uuid::from_u128(1));
-        let made = keys(7).make(LEVEL_2026 - 1, ann, Some("order-17"));
+        let made = keys(7).make(LEVEL_IDEMPOTENT_CONFIRM - 1, ann, Some("order-17"));
         let made = made.expect("fit");
         assert_eq!(made.key, IdempotencyKey::derive(ann.0, b"order-17"));
         assert_eq!(made.caller, None);

@@ -7,7 +7,7 @@ use grid_config::ObjectiveSettings;
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 
 use super::request_kind::RequestKind;
-use super::request_stats::Served;
+use super::request_stats::RequestStats;
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 
@@ -74,7 +74,7 @@ pub struct Metrics {
     resumes: [Counter; 3],
     pub(crate) refused_connections: Counter,
     kinds: Vec<(&'static str, OnceLock<PerKind>)>,
-    pub(crate) served: Arc<Served>,
+    pub(crate) served: Arc<RequestStats>,
     codes: Vec<ErrorCode>,
 }
 
@@ -103,7 +103,7 @@ impl Metrics {
                 .map(|from| counter!("gateway_resumes_total", "from" => from)),
             refused_connections: counter!("gateway_refused_connections_total"),
             kinds: kinds.iter().map(per_kind).collect(),
-            served: Arc::new(Served::new(objectives, &kinds)),
+            served: Arc::new(RequestStats::new(objectives, &kinds)),
             codes,
         }
     }

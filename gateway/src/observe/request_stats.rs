@@ -60,7 +60,7 @@ pub struct ServedRequests {
 
 /// Request totals by kind.
 #[derive(Debug)]
-pub(crate) struct Served {
+pub(crate) struct RequestStats {
     bounds_ms: Vec<u32>,
     kinds: Vec<Sums>,
     rejected: AtomicU64,
@@ -86,7 +86,7 @@ fn has_objective(kind: RequestKind) -> bool {
     )
 }
 
-impl Served {
+impl RequestStats {
     pub(crate) fn new(
         objectives: &ObjectiveSettings,
         kinds: &[(RequestKind, &'static str)],
@@ -167,7 +167,7 @@ mod tests {
     #[test]
     fn requests_are_counted_by_outcome() {
         let kinds = RequestKind::all(["place_bid", "hold_seats"].into_iter());
-        let served = Served::new(&ObjectiveSettings::default(), &kinds);
+        let served = RequestStats::new(&ObjectiveSettings::default(), &kinds);
         let kind = RequestKind::Call(1);
         let answers = [
             (None, 0),

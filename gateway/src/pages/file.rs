@@ -29,7 +29,7 @@ pub struct File {
 }
 
 /// Compresses with gzip. Returns `None` if the result is not shorter.
-pub fn pack(bytes: &[u8]) -> Option<Bytes> {
+pub fn gzip(bytes: &[u8]) -> Option<Bytes> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
     encoder.write_all(bytes).ok()?;
     let gzipped = encoder.finish().ok()?;
@@ -78,7 +78,7 @@ impl File {
     /// Responds with the file, or with 304 if the browser has it cached. `version` is the content hash in the URL.
     pub fn answer(&self, request: &HeaderMap, version: Option<&str>) -> Response {
         let gzipped = match takes_gzip(request) {
-            true => self.gzipped.get_or_init(|| pack(&self.bytes)).as_ref(),
+            true => self.gzipped.get_or_init(|| gzip(&self.bytes)).as_ref(),
             false => None,
         };
         // RFC 9110 requires a distinct ETag for each encoding.

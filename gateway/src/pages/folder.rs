@@ -77,7 +77,7 @@ impl WebFiles {
     }
 
     /// Reads the current contents of the folders that [`EDITED_VARIABLE`] lists.
-    pub fn being_edited() -> Option<Self> {
+    pub fn reread_from_disk() -> Option<Self> {
         if !cfg!(debug_assertions) {
             return None;
         }

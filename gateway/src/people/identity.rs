@@ -14,8 +14,8 @@ use super::audit::{Audit, record_login};
 use super::authorisation::{self, Action};
 use super::bearer::Bearer;
 use super::caller::Caller;
-use super::introductions::Introduction;
 use super::login::{Login, Mode};
+use super::profile_claims::ProfileClaims;
 use super::revocation::RevocationList;
 use super::roles::Role;
 use super::second_factor::{self, Policy};
@@ -167,11 +167,7 @@ impl Identity {
     }
 
     /// Whether a request originated on this machine and was not forwarded.
-    pub(crate) fn is_of_this_machine(
-        &self,
-        peer: Option<PeerAddress>,
-        headers: &HeaderMap,
-    ) -> bool {
+    pub(crate) fn is_local_request(&self, peer: Option<PeerAddress>, headers: &HeaderMap) -> bool {
         !address::is_forwarded(headers) && self.address_of(peer, headers).is_loopback()
     }
 
@@ -203,7 +199,7 @@ impl Identity {
     ///
     /// # Errors
     /// `unauthenticated` for an invalid token, `unavailable` while the token cannot be verified.
-    pub(crate) async fn of_request(
+    pub(crate) async fn authenticate(
         &self,
         headers: &HeaderMap,
         address: IpAddr,
@@ -214,7 +210,7 @@ impl Identity {
         match Bearer::of(headers) {
             Bearer::None => Ok(None),
             Bearer::Token(token) => {
-                let caller = self.of_token(token, address).await?;
+                let caller = self.authenticate_token(token, address).await?;
                 Ok(Some(match self.is_trusted() {
                     true => caller.with_claimed_roles(headers),
                     false => caller,
@@ -227,8 +223,8 @@ impl Identity {
     /// Authenticates a WebSocket upgrade: by a ticket in the URL, by a token in the header, or as an anonymous caller.
     ///
     /// # Errors
-    /// As for [`Self::of_request`]. Any attempt consumes the ticket.
-    pub(crate) async fn of_upgrade(
+    /// As for [`Self::authenticate`]. Any attempt consumes the ticket.
+    pub(crate) async fn authenticate_upgrade(
         &self,
         headers: &HeaderMap,
         query: Option<&str>,
@@ -241,7 +237,7 @@ impl Identity {
         };
         let mut by_header = None;
         if !self.trusts_headers(headers) {
-            by_header = self.of_request(headers, address).await?;
+            by_header = self.authenticate(headers, address).await?;
         } else if let Some(caller) = Caller::from_trusted(headers, parameter("user_id"), address) {
             return Ok(caller);
         } else if parameter("ticket").is_none() {
@@ -273,8 +269,12 @@ impl Identity {
     /// Verifies a token and returns its caller.
     ///
     /// # Errors
-    /// As for [`Self::of_request`].
-    pub(crate) async fn of_token(&self, token: &str, address: IpAddr) -> Result<Caller, Failure> {
+    /// As for [`Self::authenticate`].
+    pub(crate) async fn authenticate_token(
+        &self,
+        token: &str,
+        address: IpAddr,
+    ) -> Result<Caller, Failure> {
         let verified = match &self.verifier {
             _ if let Some(issuer) = self.session_issuer(token) => issuer.verify(token, address),
             Some(verifier) => verifier.verify(token, now_s()).await,
@@ -295,9 +295,9 @@ impl Identity {
     /// Verifies a new token for an open connection. It must belong to the same user.
     ///
     /// # Errors
-    /// As for [`Self::of_request`], and `forbidden` for another user's token.
+    /// As for [`Self::authenticate`], and `forbidden` for another user's token.
     pub async fn renew(&self, caller: Caller, token: &str) -> Result<Caller, Failure> {
-        let renewed = self.of_token(token, caller.address).await?;
+        let renewed = self.authenticate_token(token, caller.address).await?;
         if caller.is_guest || renewed.user != caller.user {
             let text = "a connection cannot change its user: open a new connection";
             let failure = Failure::new(ErrorCode::Forbidden, text);
@@ -313,8 +313,8 @@ impl Identity {
     }
 
     /// The name and email address from the user's provider token, if cached.
-    pub fn introduction(&self, user: UserId) -> Option<Introduction> {
-        self.verifier.as_ref()?.introductions.of(user)
+    pub fn profile_claims(&self, user: UserId) -> Option<ProfileClaims> {
+        self.verifier.as_ref()?.profile_claims.of(user)
     }
 
     /// Whether the caller's token has been revoked.
@@ -329,7 +329,7 @@ impl Identity {
     /// The issue time for a user's new token: now, or the next second that no revocation covers.
     pub fn issuing_at_s(&self, user: UserId) -> u64 {
         let now_s = now_s();
-        let is_good = |at_s: &u64| !self.revocations.refuses_from(user.0, *at_s);
+        let is_good = |at_s: &u64| !self.revocations.is_revoked_at(user.0, *at_s);
         (now_s..now_s + ISSUED_AHEAD_S_MAX)
             .find(is_good)
             .unwrap_or(now_s)

@@ -40,11 +40,11 @@ impl RevocationList {
 
     pub(super) fn refuses(&self, caller: &Caller) -> bool {
         let mut subjects = [caller.user.0].into_iter().chain(caller.session);
-        !caller.is_guest && subjects.any(|subject| self.refuses_from(subject, caller.issued_at_s))
+        !caller.is_guest && subjects.any(|subject| self.is_revoked_at(subject, caller.issued_at_s))
     }
 
     /// Whether a token issued to this user or session at this time is revoked.
-    pub(super) fn refuses_from(&self, subject: Uuid, issued_at_s: u64) -> bool {
+    pub(super) fn is_revoked_at(&self, subject: Uuid, issued_at_s: u64) -> bool {
         self.known.borrow().refuses(subject.as_u128(), issued_at_s)
     }
 

@@ -84,7 +84,7 @@ impl Roles {
     }
 
     /// Whether the set is exactly one of the roles that a guest can have.
-    pub fn are_guests(self) -> bool {
+    pub fn is_guest_role(self) -> bool {
         self.0 == Role::Buyer as u16 || self.0 == Role::Holder as u16
     }
 }

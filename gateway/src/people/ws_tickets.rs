@@ -93,7 +93,7 @@ impl WsTickets {
         let mut store = self.store.lock();
         store.drop_expired(now);
         let unused = store.of_user.get(&caller.user).copied().unwrap_or(0);
-        let full = |code, text| Err(Failure::later(code, text, FULL_RETRY_AFTER_MS));
+        let full = |code, text| Err(Failure::retry_after(code, text, FULL_RETRY_AFTER_MS));
         if unused >= TICKETS_PER_USER_MAX {
             let text = "you have too many unused WebSocket tickets";
             return full(ErrorCode::RateLimited, text);

@@ -75,7 +75,7 @@ impl Place {
 
 /// A request as it would take effect.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Effective<'a> {
+pub(crate) struct EffectiveRequest<'a> {
     pub(crate) known: &'a KnownFields,
     pub(crate) place: Place,
     /// The JSON object in that place.
@@ -89,7 +89,7 @@ pub(crate) struct Effective<'a> {
     pub(crate) only_for: Option<Uuid>,
 }
 
-impl<'a> Effective<'a> {
+impl<'a> EffectiveRequest<'a> {
     /// A query without path parameters.
     pub(crate) const fn new(known: &'a KnownFields, place: Place, json: &'a str) -> Self {
         Self {

@@ -10,7 +10,7 @@ use uuid::fmt::Hyphenated;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::envelope_fields::Fields;
-use super::misplaced::{self, Effective, KnownFields, Place};
+use super::misplaced::{self, EffectiveRequest, KnownFields, Place};
 use super::pace::{Pace, UpdatesPerS};
 use super::text::Text;
 use super::topic::Topic;
@@ -74,7 +74,7 @@ pub struct CallMessage<'a> {
 }
 
 impl<'m> CallMessage<'m> {
-    pub fn sent(&self) -> RawRequest<'m> {
+    pub fn raw(&self) -> RawRequest<'m> {
         match self.is_flat {
             true => RawRequest::Message(self.json),
             false => RawRequest::Data(self.json),
@@ -85,13 +85,13 @@ impl<'m> CallMessage<'m> {
     pub fn address<'a>(
         &'a self,
         buffer: &'a mut [u8; Hyphenated::LENGTH],
-    ) -> Result<calls::Parts<'a>, Failure> {
+    ) -> Result<calls::PathValues<'a>, Failure> {
         match self.entity {
             Some(id) => Ok([
                 Some(Text((&*id.hyphenated().encode_lower(buffer)).into())),
                 None,
             ]),
-            None => self.call.address_in(self.sent()),
+            None => self.call.path_params_in(self.raw()),
         }
     }
 }
@@ -290,7 +290,7 @@ impl<'a> Fields<'a> {
     fn checked_topic(&self, message: &str, table: &CallTable) -> Result<Topic, String> {
         if let Some(data) = self.data {
             let known = KnownFields::named(&SUBSCRIPTION_FIELDS);
-            Effective::new(&known, Place::Envelope, message).check(data.get())?;
+            EffectiveRequest::new(&known, Place::Envelope, message).check(data.get())?;
         }
         let topic = self.topic(table)?;
         let is_named_twice = self.topic.is_none() || self.entity.is_some();

@@ -5,14 +5,14 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::{Value, json};
 
 /// Generates the schema of one type.
-pub type Describe = fn(&mut SchemaGenerator) -> Schema;
+pub type SchemaFn = fn(&mut SchemaGenerator) -> Schema;
 
 pub fn describe<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
     generator.subschema_for::<T>()
 }
 
 /// A self-contained schema, with all subschemas inlined.
-pub fn whole(describe: Describe) -> Value {
+pub fn inlined(describe: SchemaFn) -> Value {
     let settings = SchemaSettings::draft2020_12().with(|settings| {
         settings.inline_subschemas = true;
         settings.meta_schema = None;
@@ -21,7 +21,7 @@ pub fn whole(describe: Describe) -> Value {
 }
 
 /// Adds a call's path parameters to an object schema, as required fields.
-pub(crate) fn with_address(schema: Option<Value>, address: &[String]) -> Option<Value> {
+pub(crate) fn with_path_params(schema: Option<Value>, address: &[String]) -> Option<Value> {
     if address.is_empty() {
         return schema;
     }
@@ -39,7 +39,7 @@ pub(crate) fn with_address(schema: Option<Value>, address: &[String]) -> Option<
 }
 
 /// The schema of a response or an event. Only the tests that generate the API documents read it, so release builds leave it out.
-pub const fn output<T: JsonSchema>() -> Describe {
+pub const fn output<T: JsonSchema>() -> SchemaFn {
     if cfg!(debug_assertions) {
         describe::<T>
     } else {

@@ -62,7 +62,7 @@ pub(crate) fn in_query(message: &str, schema: &Value) -> String {
 }
 
 /// Whether a message is one of `serde_json`'s about the form of a value.
-pub(crate) fn is_parsers(message: &str) -> bool {
+pub(crate) fn is_serde_message(message: &str) -> bool {
     let mut starts =
         ABOUT_FORM
             .iter()

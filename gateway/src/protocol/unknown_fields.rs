@@ -16,7 +16,7 @@ use serde::de::DeserializeOwned;
 use serde_ignored::Path;
 use serde_json::{Map, Value};
 
-use super::schema::{self, Describe};
+use super::schema::{self, SchemaFn};
 use super::{shape, type_errors};
 
 /// The maximum number of ignored fields that a response lists. A request may have any number.
@@ -103,9 +103,9 @@ pub fn schema_of<T: JsonSchema>() -> Arc<Value> {
     cached_schema(T::schema_id(), schema::describe::<T>)
 }
 
-fn cached_schema(id: Cow<'static, str>, describe: Describe) -> Arc<Value> {
+fn cached_schema(id: Cow<'static, str>, describe: SchemaFn) -> Arc<Value> {
     static SCHEMAS: Mutex<BTreeMap<Cow<'static, str>, Arc<Value>>> = Mutex::new(BTreeMap::new());
-    let make = || Arc::new(schema::whole(describe));
+    let make = || Arc::new(schema::inlined(describe));
     Arc::clone(SCHEMAS.lock().entry(id).or_insert_with(make))
 }
 

@@ -32,14 +32,14 @@ impl Scope {
 
 /// An amount to take from one bucket.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Draw {
+pub(super) struct Debit {
     pub(super) scope: Scope,
     pub(super) key: u64,
     /// The time in which the bucket regains the amount.
     refill_ns: u64,
 }
 
-impl Draw {
+impl Debit {
     /// `None` if `limit` is 0, which means no limit. An amount above the limit takes the whole bucket.
     pub(super) fn new(
         (scope, key): (Scope, u64),
@@ -72,7 +72,7 @@ impl Counters {
     /// Takes from all buckets or from none, so that a rejected caller does not drain the shared ones.
     pub(super) fn take(
         &self,
-        draws: &[Draw],
+        draws: &[Debit],
         period_ns: u64,
         now_ns: u64,
     ) -> Result<(), Exhausted> {
@@ -98,7 +98,7 @@ impl Counters {
         Ok(())
     }
 
-    pub(super) fn refund(&self, draws: &[Draw]) {
+    pub(super) fn refund(&self, draws: &[Debit]) {
         let mut scopes = self.full_at_ns.lock();
         for draw in draws {
             if let Some(full_at_ns) = scopes[draw.scope as usize].get_mut(&draw.key) {
@@ -122,11 +122,11 @@ mod tests {
 
     const PERIOD_NS: u64 = 60_000_000_000;
 
-    fn draw(scope: Scope, key: u64, limit: u64) -> Draw {
-        Draw::new((scope, key), 1, (limit, PERIOD_NS)).expect("a limit")
+    fn draw(scope: Scope, key: u64, limit: u64) -> Debit {
+        Debit::new((scope, key), 1, (limit, PERIOD_NS)).expect("a limit")
     }
 
-    fn drain(counters: &Counters, draws: &[Draw], now_ns: u64) -> usize {
+    fn drain(counters: &Counters, draws: &[Debit], now_ns: u64) -> usize {
         let taken = std::iter::from_fn(|| counters.take(draws, PERIOD_NS, now_ns).ok());
         taken.take(1_000).count()
     }
@@ -141,7 +141,7 @@ mod tests {
         counters.refund(&draws);
         assert_eq!(drain(&counters, &draws, PERIOD_NS / 2), 1);
         assert_eq!(drain(&counters, &draws, 9 * PERIOD_NS), 6);
-        assert!(Draw::new((Scope::Total, 0), 1, (0, PERIOD_NS)).is_none());
+        assert!(Debit::new((Scope::Total, 0), 1, (0, PERIOD_NS)).is_none());
     }
 
     #[test]

@@ -24,7 +24,7 @@ use crate::failure::Failure;
 use crate::people::{Caller, Role};
 use crate::protocol::code::{ErrorCode, QUOTA_EXCEEDED};
 use crate::shared::Shared;
-use counters::{Counters, Draw, Exhausted, Scope};
+use counters::{Counters, Debit, Exhausted, Scope};
 pub use meter::Quota;
 pub(crate) use meter::metered;
 
@@ -140,7 +140,7 @@ impl Usage {
 
 /// A use that was counted. Dropping it keeps the count, so a client gains nothing by disconnecting.
 #[derive(Debug, Default)]
-pub struct Charge<'a>(Option<(&'a Counters, SmallVec<[Draw; 4]>)>);
+pub struct Charge<'a>(Option<(&'a Counters, SmallVec<[Debit; 4]>)>);
 
 impl Charge<'_> {
     pub fn refund(&self) {
@@ -189,7 +189,7 @@ impl Quotas {
         let period_ns = limits.period_s * 1_000_000_000;
         let draw = |scope, id: u128, salt: u64, limit| {
             let key = xxh3_64_with_seed(&id.to_le_bytes(), self.seed ^ salt);
-            Draw::new((scope, key), usage.amount, (limit, period_ns))
+            Debit::new((scope, key), usage.amount, (limit, period_ns))
         };
         let per_recipient = match usage.meter {
             Meter::Texts => settings.texts_per_recipient,
@@ -284,8 +284,8 @@ pub fn exceeded(
 ) -> Failure {
     metrics::counter!("gateway_limited_total", "by" => by, "what" => what).increment(1);
     Failure {
-        own_code: Some(QUOTA_EXCEEDED),
-        ..Failure::later(ErrorCode::RateLimited, text, retry_after_ms)
+        domain_code: Some(QUOTA_EXCEEDED),
+        ..Failure::retry_after(ErrorCode::RateLimited, text, retry_after_ms)
     }
 }
 
@@ -293,7 +293,7 @@ pub fn exceeded(
 /// `quota_exceeded`.
 pub fn unknown() -> Failure {
     let text = "the room for new users is used up, and your purchases cannot be looked up right now: try again shortly";
-    Failure::later(
+    Failure::retry_after(
         ErrorCode::RateLimited,
         text,
         UNKNOWN_STATUS_TTL.as_millis() as u64,

@@ -27,7 +27,7 @@ use parking_lot::Mutex;
 use processing_unit::Actor;
 use tokio::net::TcpStream;
 
-use super::subscription::{Delivery, IfSlow, Subscriptions, Verdict};
+use super::subscription::{Delivery, DeliveryAction, IfSlow, Subscriptions};
 use crate::protocol::topic::Topic;
 
 /// An empty queue with a larger capacity than this frees its buffer.
@@ -72,13 +72,13 @@ pub struct Outlet {
 
 impl Outlet {
     /// An outlet without access to the socket, which only the connection's task writes to.
-    pub fn apart(maxima: (usize, usize), waiting: Gauge) -> Self {
+    pub fn queue_only(maxima: (usize, usize), waiting: Gauge) -> Self {
         Self::new(None, maxima, waiting)
     }
 
     #[cfg(test)]
     pub(crate) fn detached(queue_max: usize) -> Self {
-        Self::apart((16, queue_max), Gauge::noop())
+        Self::queue_only((16, queue_max), Gauge::noop())
     }
 
     /// The connection's task starts with write ownership, until it calls [`Self::release_writer`].
@@ -112,12 +112,12 @@ impl Outlet {
             return false;
         }
         let is_free = !state.task_writes && state.queue.is_empty() && state.rest.is_empty();
-        let verdict = state.subscriptions.judge(delivery, is_free);
+        let verdict = state.subscriptions.action_for(delivery, is_free);
         match verdict {
-            Verdict::Nothing => return false,
-            Verdict::TooSlow => self.disconnect(state, EndReason::SlowConsumer),
-            Verdict::Behind => {}
-            Verdict::Send => match &self.stream {
+            DeliveryAction::Nothing => return false,
+            DeliveryAction::TooSlow => self.disconnect(state, EndReason::SlowConsumer),
+            DeliveryAction::Behind => {}
+            DeliveryAction::Send => match &self.stream {
                 Some(stream) if is_free => {
                     let wire = delivery.frame.wire();
                     match stream.try_write(wire) {
@@ -144,7 +144,7 @@ impl Outlet {
         if must_wake {
             self.waker.wake();
         }
-        verdict == Verdict::Behind
+        verdict == DeliveryAction::Behind
     }
 
     /// The number of queued events.
@@ -389,7 +389,7 @@ mod tests {
         let counted = Arc::new(Counted::default());
         let begin = || {
             let waiting = Gauge::from_arc(Arc::clone(&counted));
-            let outlet = Outlet::apart((16, 4), waiting);
+            let outlet = Outlet::queue_only((16, 4), waiting);
             subscribe(&outlet);
             for index in 1..4 {
                 outlet.push(&delivery(index, ""));

@@ -42,9 +42,8 @@ pub struct ResumeRequest {
     pub epoch: Option<String>,
 }
 
-/// How a subscription starts.
 #[derive(Clone, Copy, Debug)]
-pub enum Past {
+pub enum SubscriptionStart {
     /// With a snapshot, because the client sent no cursor.
     NotRequested,
     /// With the events after the client's cursor.
@@ -62,18 +61,18 @@ pub struct ClientCursor {
 }
 
 impl ResumeRequest {
-    pub fn read(&self, grid: &Grid, topic: Topic) -> Result<Past, Failure> {
+    pub fn read(&self, grid: &Grid, topic: Topic) -> Result<SubscriptionStart, Failure> {
         let Some(from) = &self.from else {
-            return Ok(Past::NotRequested);
+            return Ok(SubscriptionStart::NotRequested);
         };
         let is_of_another = |epoch: &String| *epoch != grid.epoch;
         if self.epoch.as_ref().is_some_and(is_of_another) {
-            return Ok(Past::Lost);
+            return Ok(SubscriptionStart::Lost);
         }
         let partition = grid.layout.partition_of(topic.id());
         let cursor = from.parse::<Cursor>().ok();
         let upto = cursor.filter(|cursor| cursor.partition == partition);
-        Ok(Past::Since(ClientCursor {
+        Ok(SubscriptionStart::Since(ClientCursor {
             upto: upto
                 .ok_or_else(|| Failure::bad_request("`from` is not a cursor of this topic"))?,
             has_current_epoch: self.epoch.is_some(),
@@ -149,7 +148,7 @@ impl Hub {
         let text =
             "this gateway is behind your cursor: subscribe again later, or at another gateway";
         let retry_after_ms = self.edge.rng.retry_after_ms();
-        Failure::later(ErrorCode::Unavailable, text, retry_after_ms)
+        Failure::retry_after(ErrorCode::Unavailable, text, retry_after_ms)
     }
 
     /// Verifies a cursor that is ahead of this gateway: waits for the nearest replica to reach it, or else queries the leader.

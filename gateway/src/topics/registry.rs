@@ -132,13 +132,13 @@ impl Registry {
         self.position = index;
     }
 
-    /// Returns the cursor after which the subscriber gets every event. With `by_login`, the subscriber's own role grants access,
+    /// Returns the cursor after which the subscriber gets every event. With `admitted_by_role`, the subscriber's own role grants access,
     /// so it need not be on the topic's staff.
     pub fn register(
         &mut self,
         (topic, currency): (Topic, Option<Currency>),
         (key, pace): (SubscriberKey, Pace),
-        by_login: bool,
+        admitted_by_role: bool,
         outlet: Arc<Outlet>,
     ) -> Cursor {
         self.keep_following(topic);
@@ -146,9 +146,9 @@ impl Registry {
         let new = || Stream::new(currency, position);
         let stream = self.streams.entry(topic).or_insert_with(new);
         stream.subscribers.insert(key, pace, outlet);
-        match by_login {
-            true => stream.by_login.insert(key),
-            false => stream.by_login.remove(&key),
+        match admitted_by_role {
+            true => stream.admitted_by_role.insert(key),
+            false => stream.admitted_by_role.remove(&key),
         };
         position
     }
@@ -176,7 +176,7 @@ impl Registry {
         let subscribers = match self.states.get_mut(&topic) {
             Some(state) => Some(state.subscribers()),
             None => self.streams.get_mut(&topic).map(|stream| {
-                stream.by_login.remove(&key);
+                stream.admitted_by_role.remove(&key);
                 if let Some(watchers) = &mut stream.watchers {
                     watchers.callers.remove(&key);
                 }
@@ -236,14 +236,9 @@ impl Registry {
     }
 
     /// Caches a replay from the grid, which must have every event of the topic after `from` and up to `upto`.
-    pub fn extend_back(
-        &mut self,
-        topic: Topic,
-        (from, upto): (Cursor, Cursor),
-        older: &[RingEvent],
-    ) {
+    pub fn backfill(&mut self, topic: Topic, (from, upto): (Cursor, Cursor), older: &[RingEvent]) {
         if let Some(stream) = self.streams.get_mut(&topic) {
-            stream.ring.extend_back(from, upto, older);
+            stream.ring.backfill(from, upto, older);
         }
     }
 

@@ -104,7 +104,7 @@ impl Ring {
     }
 
     /// Prepends `older`, which must have every event after `from` and up to `upto`. The oldest are skipped if they do not fit.
-    pub(super) fn extend_back(&mut self, from: Cursor, upto: Cursor, older: &[RingEvent]) {
+    pub(super) fn backfill(&mut self, from: Cursor, upto: Cursor, older: &[RingEvent]) {
         if upto < self.from || from >= self.from {
             return;
         }
@@ -212,10 +212,10 @@ mod tests {
         let mut ring = Ring::new(at(10));
         ring.push(ring_event(12));
         // The replay ends before the ring starts, so there may be a gap.
-        ring.extend_back(at(3), at(8), &[ring_event(5)]);
+        ring.backfill(at(3), at(8), &[ring_event(5)]);
         assert_eq!(since(&ring, 3), None);
         // The replay may overlap the ring, which kept receiving events meanwhile.
-        ring.extend_back(
+        ring.backfill(
             at(3),
             at(12),
             &[ring_event(5), ring_event(7), ring_event(12)],
@@ -226,7 +226,7 @@ mod tests {
         let many: Vec<RingEvent> = (1..=RING_EVENTS_MAX as u64).map(ring_event).collect();
         let mut ring = Ring::new(at(RING_EVENTS_MAX as u64));
         ring.push(ring_event(RING_EVENTS_MAX as u64 + 1));
-        ring.extend_back(at(0), at(RING_EVENTS_MAX as u64), &many);
+        ring.backfill(at(0), at(RING_EVENTS_MAX as u64), &many);
         assert_eq!(since(&ring, 0), None);
         assert_eq!(
             since(&ring, 1).map(|events| events.len()),

@@ -11,7 +11,7 @@ use processing_unit::NoApps;
 
 use super::codec::EventCodec;
 use super::hub::Hub;
-use super::past::Past;
+use super::past::SubscriptionStart;
 use super::subscribe::{Opening, Subscriber};
 use crate::failure::{Failure, Pending};
 use crate::protocol::topic::Topic;
@@ -25,7 +25,7 @@ pub trait TopicSource: Debug + Send + Sync {
         hub: &'a Hub,
         subscriber: &'a Subscriber,
         topic: Topic,
-        past: Past,
+        past: SubscriptionStart,
     ) -> Pending<'a, Opening>;
 
     /// The log position that a read reflects. During a rolling upgrade, nodes of older releases must be able to answer the query.
@@ -55,7 +55,13 @@ impl TopicSource for NoApps {
         &Self
     }
 
-    fn open(&self, _: &Hub, _: &Subscriber, _: Topic, _: Past) -> Pending<'_, Opening> {
+    fn open(
+        &self,
+        _: &Hub,
+        _: &Subscriber,
+        _: Topic,
+        _: SubscriptionStart,
+    ) -> Pending<'_, Opening> {
         Box::pin(async { Err(Failure::not_found("no such topic")) })
     }
 }

@@ -20,7 +20,7 @@ pub(super) struct Stream {
     pub(super) currency: Option<Currency>,
     pub(super) subscribers: Subscribers,
     /// Subscribers whose own role grants access, regardless of the entity's staff list.
-    pub(super) by_login: BTreeSet<SubscriberKey>,
+    pub(super) admitted_by_role: BTreeSet<SubscriberKey>,
     /// For an entity of a deployed unit.
     pub(super) watchers: Option<Box<Watchers>>,
     pub(super) ring: Ring,
@@ -38,7 +38,7 @@ impl Stream {
         Self {
             currency,
             subscribers: Subscribers::default(),
-            by_login: BTreeSet::new(),
+            admitted_by_role: BTreeSet::new(),
             watchers: None,
             ring: Ring::new(position),
             merged: None,
@@ -54,8 +54,9 @@ impl Stream {
         if let Some(domain_change) = change.of_domain()
             && let Some(staff) = domain_change.staff()
         {
-            let by_login = &self.by_login;
-            let may_stay = |key: &SubscriberKey| staff.contains(&key.0) || by_login.contains(key);
+            let admitted_by_role = &self.admitted_by_role;
+            let may_stay =
+                |key: &SubscriberKey| staff.contains(&key.0) || admitted_by_role.contains(key);
             self.subscribers.disconnect_unless(may_stay);
         }
     }

@@ -15,7 +15,7 @@ use processing_unit::{Currency, UserId, units};
 use super::codec::EventContext;
 use super::hub::Hub;
 use super::outlet::Outlet;
-use super::past::{ClientCursor, Missed, NoReplay, Past, ResumeRequest, replay};
+use super::past::{ClientCursor, Missed, NoReplay, ResumeRequest, SubscriptionStart, replay};
 use super::ring::as_delivered;
 use super::subscribers::SubscriberKey;
 use super::units::run_watch;
@@ -102,7 +102,7 @@ impl Hub {
         &self,
         subscriber: &Subscriber,
         topic: Topic,
-        past: Past,
+        past: SubscriptionStart,
     ) -> Result<Opening, Failure> {
         let missing = || Failure::bad_request("`entity` is missing: write it as unit/type/id");
         let watch = subscriber.watch.as_deref().ok_or_else(missing)?;
@@ -134,15 +134,15 @@ impl Hub {
     pub async fn resume<F>(
         &self,
         head: SubscribedHead<'_>,
-        past: Past,
+        past: SubscriptionStart,
         missed: impl FnOnce(ClientCursor) -> F,
     ) -> Result<Resumed, Failure>
     where
         F: Future<Output = Result<Missed, NoReplay>>,
     {
         match past {
-            Past::NotRequested => return Ok(Resumed::NeedsSnapshot(Vec::new())),
-            Past::Since(seen) => match missed(seen).await {
+            SubscriptionStart::NotRequested => return Ok(Resumed::NeedsSnapshot(Vec::new())),
+            SubscriptionStart::Since(seen) => match missed(seen).await {
                 Ok((mut events, live_after)) => {
                     let mut messages = vec![message::resumed(head, "replayed")];
                     messages.append(&mut events);
@@ -154,7 +154,7 @@ impl Hub {
                 Err(NoReplay::Later(failure)) => return Err(failure),
                 Err(NoReplay::Lost | NoReplay::Forgotten) => {}
             },
-            Past::Lost => {}
+            SubscriptionStart::Lost => {}
         }
         self.metrics.resumed(ResumedFrom::Snapshot);
         Ok(Resumed::NeedsSnapshot(vec![message::resumed(
@@ -198,7 +198,7 @@ impl Hub {
             let live_after = replayed.await?;
             self.metrics.resumed(ResumedFrom::Grid);
             self.registry_of(topic.id())
-                .extend_back(topic, (from, live_after), &events);
+                .backfill(topic, (from, live_after), &events);
             Ok((as_delivered(events.iter(), reader), live_after))
         };
         let requester = (topic, subscriber.address);
@@ -208,7 +208,7 @@ impl Hub {
 
     /// A topic's current state: the cached snapshot if the topic has not changed since, or else the result of `read`. Concurrent
     /// subscribers share one query.
-    pub async fn present<T: Send + Sync + 'static>(
+    pub async fn current_state<T: Send + Sync + 'static>(
         &self,
         topic: Topic,
         read: impl Future<Output = Result<(T, Cursor), Failure>>,

@@ -66,9 +66,8 @@ struct Entry {
     stage: Stage,
 }
 
-/// The action to take for an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum DeliveryAction {
     Send,
     /// Skipped for now; see [`Subscriptions::behind`].
     Behind,
@@ -176,23 +175,23 @@ impl Subscriptions {
     }
 
     /// Decides how to handle an event from the hub. State updates are skipped unless the socket `is_free`.
-    pub(crate) fn judge(&mut self, delivery: &Arc<Delivery>, is_free: bool) -> Verdict {
+    pub(crate) fn action_for(&mut self, delivery: &Arc<Delivery>, is_free: bool) -> DeliveryAction {
         let held_max = self.held_max;
         let Some(place) = self.position(delivery.topic) else {
-            return Verdict::Nothing;
+            return DeliveryAction::Nothing;
         };
         match &mut self.entries[place].stage {
-            Stage::Opening { held } if held.len() >= held_max => Verdict::TooSlow,
+            Stage::Opening { held } if held.len() >= held_max => DeliveryAction::TooSlow,
             Stage::Opening { held } => {
                 held.push(Arc::clone(delivery));
-                Verdict::Nothing
+                DeliveryAction::Nothing
             }
-            Stage::Live { after, .. } if delivery.cursor <= *after => Verdict::Nothing,
+            Stage::Live { after, .. } if delivery.cursor <= *after => DeliveryAction::Nothing,
             Stage::Live { is_behind, .. }
                 if delivery.if_slow == IfSlow::CatchUp && (*is_behind || !is_free) =>
             {
                 *is_behind = true;
-                Verdict::Behind
+                DeliveryAction::Behind
             }
             Stage::Live {
                 after, sent_index, ..
@@ -201,7 +200,7 @@ impl Subscriptions {
                 if delivery.if_slow == IfSlow::CatchUp {
                     *sent_index = delivery.cursor.index;
                 }
-                Verdict::Send
+                DeliveryAction::Send
             }
         }
     }
@@ -278,16 +277,28 @@ mod tests {
             delivery(5, 1),
             delivery(6, 0),
         ] {
-            assert_eq!(subscriptions.judge(&event, true), Verdict::Nothing);
+            assert_eq!(
+                subscriptions.action_for(&event, true),
+                DeliveryAction::Nothing
+            );
         }
         let due = subscriptions
             .opened(TOPIC, Cursor::after_entry(PartitionId(0), 5))
             .expect("current");
         let cursors: Vec<_> = due.iter().map(|event| event.cursor).collect();
         assert_eq!(cursors, [at(6, 0)]);
-        assert_eq!(subscriptions.judge(&delivery(6, 0), true), Verdict::Nothing);
-        assert_eq!(subscriptions.judge(&delivery(6, 1), true), Verdict::Send);
-        assert_eq!(subscriptions.judge(&delivery(6, 1), true), Verdict::Nothing);
+        assert_eq!(
+            subscriptions.action_for(&delivery(6, 0), true),
+            DeliveryAction::Nothing
+        );
+        assert_eq!(
+            subscriptions.action_for(&delivery(6, 1), true),
+            DeliveryAction::Send
+        );
+        assert_eq!(
+            subscriptions.action_for(&delivery(6, 1), true),
+            DeliveryAction::Nothing
+        );
     }
 
     #[test]
@@ -296,9 +307,12 @@ mod tests {
         assert!(subscriptions.begin(TOPIC));
         assert!(!subscriptions.begin(Topic::Event(Uuid::nil())));
         assert!(subscriptions.begin(TOPIC), "anew");
-        subscriptions.judge(&delivery(1, 0), true);
-        subscriptions.judge(&delivery(2, 0), true);
-        assert_eq!(subscriptions.judge(&delivery(3, 0), true), Verdict::TooSlow);
+        subscriptions.action_for(&delivery(1, 0), true);
+        subscriptions.action_for(&delivery(2, 0), true);
+        assert_eq!(
+            subscriptions.action_for(&delivery(3, 0), true),
+            DeliveryAction::TooSlow
+        );
     }
 
     #[test]
@@ -306,18 +320,36 @@ mod tests {
         let mut subscriptions = Subscriptions::new(1, 8);
         assert!(subscriptions.begin(TOPIC));
         subscriptions.opened(TOPIC, Cursor::after_entry(PartitionId(0), 5));
-        assert_eq!(subscriptions.judge(&update(6), true), Verdict::Send);
-        assert_eq!(subscriptions.judge(&update(7), false), Verdict::Behind);
-        assert_eq!(subscriptions.judge(&delivery(8, 0), false), Verdict::Send);
+        assert_eq!(
+            subscriptions.action_for(&update(6), true),
+            DeliveryAction::Send
+        );
+        assert_eq!(
+            subscriptions.action_for(&update(7), false),
+            DeliveryAction::Behind
+        );
+        assert_eq!(
+            subscriptions.action_for(&delivery(8, 0), false),
+            DeliveryAction::Send
+        );
         // The socket is free again, but the catch-up update must come first.
-        assert_eq!(subscriptions.judge(&update(9), true), Verdict::Behind);
+        assert_eq!(
+            subscriptions.action_for(&update(9), true),
+            DeliveryAction::Behind
+        );
         let resume = Cursor::after_entry(PartitionId(0), 6);
         assert_eq!(subscriptions.cursors(), [(TOPIC, Some(resume))]);
         assert_eq!(subscriptions.behind(), Some(TOPIC));
         assert_eq!(subscriptions.catch_up(TOPIC, at(9, u32::MAX)), Some(6));
         assert_eq!(subscriptions.behind(), None);
         assert_eq!(subscriptions.catch_up(TOPIC, at(9, u32::MAX)), None);
-        assert_eq!(subscriptions.judge(&update(9), true), Verdict::Nothing);
-        assert_eq!(subscriptions.judge(&update(10), true), Verdict::Send);
+        assert_eq!(
+            subscriptions.action_for(&update(9), true),
+            DeliveryAction::Nothing
+        );
+        assert_eq!(
+            subscriptions.action_for(&update(10), true),
+            DeliveryAction::Send
+        );
     }
 }

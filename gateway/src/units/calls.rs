@@ -20,7 +20,7 @@ use crate::calls::{Call, CallContext, CallResponse, Operation, Permission, RawRe
 use crate::convert::now;
 use crate::failure::Failure;
 use crate::people::{Caller, Role};
-use crate::protocol::misplaced::{Effective, KnownFields, Place};
+use crate::protocol::misplaced::{EffectiveRequest, KnownFields, Place};
 use crate::protocol::{shape, type_errors};
 use crate::quotas::Quota;
 use crate::shared::Shared;
@@ -39,10 +39,10 @@ pub fn calls() -> Vec<Call> {
         Call::with_reader(COMMAND, (Method::POST, "/v1/unit-commands"), Permission::Watcher, command, read)
             .quota(Quota::Commands)
             .described_as("Run a command of a deployed unit. The unit decides who may, and the form of input and output.")
-            .at_most(bytes_max),
+            .body_limit(bytes_max),
         Call::with_reader(QUERY, (Method::GET, "/v1/unit-queries"), Permission::Watcher, run_query, read)
             .described_as("Run a query of a deployed unit. The unit decides who may, and the form of input and output.")
-            .at_most(bytes_max),
+            .body_limit(bytes_max),
     ]
 }
 
@@ -196,7 +196,7 @@ pub(crate) async fn check_stray(
     };
     let admitted = admit(shared, &by.caller, kind, read(call, sent)?.0).await?;
     let known = KnownFields::of(admitted.input_schema(kind)?);
-    let input = Effective::new(&known, Place::Input, &admitted.call.input);
+    let input = EffectiveRequest::new(&known, Place::Input, &admitted.call.input);
     input.check(stray).map_err(Failure::bad_request)
 }
 
@@ -251,7 +251,7 @@ fn finish(
     // The SDK reports an unreadable input with the parser's message.
     if let Outcome::Rejected { code, message } = &mut called.outcome
         && code == "bad_request"
-        && type_errors::is_parsers(message)
+        && type_errors::is_serde_message(message)
     {
         let input = (admitted.call.input.as_str(), admitted.input_schema(kind)?);
         *message = type_errors::in_json(message, input, &|_| false);
@@ -290,10 +290,10 @@ async fn command(context: CallContext<'_>, (): (), sent: UnitCall) -> Result<Out
     } = &admitted;
     if !admitted.ignored.is_empty() {
         let known = KnownFields::of(admitted.input_schema(Kind::Command)?);
-        let effective = Effective {
+        let effective = EffectiveRequest {
             is_command: true,
             key: context.by.key,
-            ..Effective::new(&known, Place::Input, &call.input)
+            ..EffectiveRequest::new(&known, Place::Input, &call.input)
         };
         effective.check(&call.input).map_err(Failure::bad_request)?;
     }

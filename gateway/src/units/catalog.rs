@@ -40,7 +40,7 @@ pub(crate) async fn query(
         DomainQuery::Units(query),
     );
     match grid.query(partition, query, read, grid.deadline()).await? {
-        (Answer::Units(answer), reflected) => Ok((answer, reflected.position)),
+        (Answer::Units(answer), read_position) => Ok((answer, read_position.position)),
         _ => Err(Failure::unexpected("a unit's answer was expected")),
     }
 }
@@ -129,7 +129,7 @@ impl KnownUnit {
 
 #[derive(Debug)]
 pub(crate) struct Catalog {
-    /// See [`units::homes`].
+    /// See [`units::home_keys`].
     pub(crate) homes: Vec<Uuid>,
     known: RwLock<BTreeMap<String, Arc<KnownUnit>>>,
     /// One lookup at a time in each partition, so that a crowd causes few queries.
@@ -141,7 +141,7 @@ pub(crate) struct Catalog {
 impl Catalog {
     pub(crate) fn new(layout: SlotLayout) -> Self {
         Self {
-            homes: units::homes(layout),
+            homes: units::home_keys(layout),
             known: RwLock::default(),
             lookup_locks: layout.iter().map(|_| Default::default()).collect(),
             uploads: Arc::default(),

@@ -16,7 +16,7 @@ const RETRY_AFTER_MS_MIN: u64 = 50;
 
 pub(super) fn busy(reason: &str, wait_ms: u64) -> Failure {
     let text = format!("{reason}: try again later");
-    Failure::later(ErrorCode::Overloaded, text, wait_ms.max(RETRY_AFTER_MS_MIN))
+    Failure::retry_after(ErrorCode::Overloaded, text, wait_ms.max(RETRY_AFTER_MS_MIN))
 }
 
 pub(super) fn denied(message: String, roles: Roles) -> Failure {

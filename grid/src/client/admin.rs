@@ -18,7 +18,7 @@ use crate::health::{self, GridHealth};
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, remaining, wall_now, whole_ms};
 use crate::recovery::rebuild::{self, Rebuilt};
-use crate::replica::member::Member;
+use crate::replica::member::RaftMember;
 use crate::service::wire::{DigestReply, SERVICE_DIGEST, SERVICE_REBUILD, SERVICE_TAKE_SNAPSHOT};
 
 /// The timeout for a node's status. A slower node counts as unhealthy.
@@ -240,7 +240,7 @@ impl NodeClient {
         at: Timestamp,
     ) -> Result<(u64, std::path::PathBuf), OperationError> {
         let member = self.replica(partition).ok_or(OperationError::NotHeld)?;
-        let index = snapshot_at(&member, &self.components.opener.clock, at).await?;
+        let index = snapshot_at(&member, &self.components.resources.clock, at).await?;
         let stored = member.snapshots.oldest_from(index);
         let stored = stored.filter(|(position, _)| position.index() == index);
         let (_, file) = stored.ok_or_else(|| {
@@ -273,7 +273,7 @@ impl NodeClient {
 }
 
 /// Hashes a replica's whole state. Returns `None` if the state is not loaded, or cannot be encoded, which is a bug.
-pub(crate) async fn digest_of(member: &Member) -> Option<DigestReply> {
+pub(crate) async fn digest_of(member: &RaftMember) -> Option<DigestReply> {
     let view = member.replica.read_loaded(|state| state.view())?;
     let digesting = platform::blocking(move || {
         let digest = view.digest();
@@ -299,7 +299,7 @@ fn ahead_ms(remote_ms: u64, local_ms: u64) -> i64 {
 
 /// Takes a snapshot at the future time `at` on the partition's leader, and returns its log index.
 async fn snapshot_at(
-    member: &Member,
+    member: &RaftMember,
     clock: &GridClock,
     at: Timestamp,
 ) -> Result<u64, OperationError> {

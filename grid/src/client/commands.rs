@@ -174,7 +174,9 @@ impl Router {
             Attempt::Done(encoded_outcome) => encoded_outcome,
             first => self.retry(command, first, deadline).await?,
         };
-        self.grid_view.command_delay.note(platform::since(sent_at));
+        self.grid_view
+            .command_delay
+            .record(platform::since(sent_at));
         Ok(encoded_outcome)
     }
 
@@ -273,16 +275,16 @@ impl NodeClient {
     /// Reports the index up to which the database has each partition. A local replica that is behind that index, because its disk
     /// is an old copy, does not lead until it has caught up from its peers.
     pub fn note_written(&self, database_indexes: &BTreeMap<PartitionId, u64>) {
-        let opener = &self.components.opener;
+        let resources = &self.components.resources;
         // An unsynced WAL may lose its tail in a power failure. The operator accepted that risk with the setting.
-        let is_synced = opener.cluster.wal_sync == WalSync::Always;
-        if self.components.storage.forgone_records > 0 || !is_synced {
+        let is_synced = resources.cluster.wal_sync == WalSync::Always;
+        if self.components.storage.accepted_loss_upto > 0 || !is_synced {
             return;
         }
         for (partition, index) in database_indexes {
             if let Some(member) = self.replica(*partition) {
                 let (index, ended) = (*index, member.stop.clone());
-                opener.tasks.spawn(async move {
+                resources.tasks.spawn(async move {
                     ended
                         .run_until_cancelled(member.group.set_database_index(index))
                         .await

@@ -33,7 +33,7 @@ use tokio_util::task::TaskTracker;
 use crate::client::{Router, RoutingClient, SpaceClient};
 use crate::cluster::elastic::reporter;
 use crate::cluster::grid_view::GridView;
-use crate::cluster::{Briefing, ClusterMap, Report, SERVICE_REPORT, peer_specs};
+use crate::cluster::{ClusterMap, Heartbeat, HeartbeatReply, SERVICE_HEARTBEAT, peer_specs};
 use crate::error::{StartError, await_reason};
 use crate::platform::{self, monotonic_now, random};
 use crate::transport::{
@@ -140,7 +140,7 @@ impl<S: Space> GridConnection<S> {
     /// Returns a client that routes its requests over this connection.
     #[must_use]
     pub fn client(&self) -> RoutingClient<S> {
-        SpaceClient::of(Router::outside(Arc::clone(&self.grid_view)))
+        SpaceClient::of(Router::without_node(Arc::clone(&self.grid_view)))
     }
 
     /// Deregisters from the nodes and closes every connection. Pending requests fail.
@@ -251,10 +251,10 @@ impl Connection {
         self.tasks.close();
         self.tasks.wait().await;
         let nodes = self.grid_view.reachable();
-        let goodbye = Report::default();
+        let goodbye = Heartbeat::default();
         let pending = nodes.into_iter().map(|node| {
             self.grid_view
-                .call::<Briefing>(node, SERVICE_REPORT, &goodbye, GOODBYE_WAIT)
+                .call::<HeartbeatReply>(node, SERVICE_HEARTBEAT, &goodbye, GOODBYE_WAIT)
         });
         // A node that misses this report notices the absence within a few seconds.
         futures_util::future::join_all(pending).await;
@@ -310,7 +310,7 @@ fn dial(
 
 /// A seed node's response.
 struct Contact {
-    briefing: Briefing,
+    briefing: HeartbeatReply,
     has_apps: bool,
 }
 
@@ -365,12 +365,12 @@ async fn visit(transport: &Transport, address: &str) -> Result<Option<Contact>, 
         address: address.to_owned(),
         why: why.to_owned(),
     };
-    let report = codec::encode(&Report::default())
+    let report = codec::encode(&Heartbeat::default())
         .map_err(|_| unreachable("the request cannot be encoded"))?;
     let (reply, fingerprint) = transport
-        .visit_with_settings(address, SERVICE_REPORT, report.into(), ANSWER_WAIT)
+        .visit_with_settings(address, SERVICE_HEARTBEAT, report.into(), ANSWER_WAIT)
         .await?;
-    let briefing: Briefing = codec::decode(&reply)
+    let briefing: HeartbeatReply = codec::decode(&reply)
         .map_err(|_| unreachable("this build cannot decode the node's response"))?;
     let has_apps = ClusterSettings::has_apps(&fingerprint);
     let is_founded = briefing.news.map.is_some();
@@ -417,17 +417,17 @@ impl Refresher {
 
     /// Polls all reachable nodes for updates. Returns the reason if the connection has failed permanently.
     async fn turn(&mut self) -> Option<String> {
-        let report = Report {
+        let report = Heartbeat {
             url: self.announced.borrow_and_update().clone(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             epoch: self.grid_view.current_map().map_or(0, |map| map.epoch),
             revocations: self.grid_view.revocations.borrow().serial(),
         };
         let grid_view = Arc::clone(&self.grid_view);
-        let call = |node| grid_view.call(node, SERVICE_REPORT, &report, ANSWER_WAIT);
+        let call = |node| grid_view.call(node, SERVICE_HEARTBEAT, &report, ANSWER_WAIT);
         let pending = grid_view.reachable().into_iter().map(call);
         let load = reporter::report_of(&grid_view);
-        let (answers, ()): (Vec<Option<Briefing>>, ()) = tokio::join!(
+        let (answers, ()): (Vec<Option<HeartbeatReply>>, ()) = tokio::join!(
             futures_util::future::join_all(pending),
             reporter::send(&grid_view, &load)
         );
@@ -452,7 +452,7 @@ impl Refresher {
         None
     }
 
-    fn take(&mut self, briefing: Briefing) {
+    fn take(&mut self, briefing: HeartbeatReply) {
         self.reached = monotonic_now();
         let grid_view = &self.grid_view;
         if let Some(map) = briefing.news.map {
@@ -463,7 +463,7 @@ impl Refresher {
         }
         grid_view.learn_revocations(briefing.revocations);
         for gateway in briefing.gateways {
-            grid_view.gateways.note(gateway, self.reached);
+            grid_view.gateways.record(gateway, self.reached);
         }
     }
 

@@ -86,7 +86,7 @@ impl Router {
         let requests = by_leader.into_iter().map(async |(node, partitions)| {
             let answers = match self.node().filter(|components| components.node == node) {
                 Some(components) => {
-                    Answers::Local(components.held.answer_each(&partitions, query).await)
+                    Answers::Local(components.replicas.answer_each(&partitions, query).await)
                 }
                 None => {
                     let mut payload = codec::encode(&partitions).ok()?;

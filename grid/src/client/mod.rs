@@ -11,7 +11,7 @@ mod commands;
 pub(crate) mod connection;
 mod each;
 mod inquiries;
-pub(crate) mod leader_orders;
+pub(crate) mod leader_commands;
 mod observers;
 mod reads;
 mod relay;
@@ -31,7 +31,7 @@ use crate::leadership::Leadership;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::remaining;
-use crate::replica::member::{CommitReceiver, Member};
+use crate::replica::member::{CommitReceiver, RaftMember};
 
 pub use crate::proposer::command::EncodedCommand;
 pub use commands::{CommandRequest, Executed};
@@ -168,7 +168,7 @@ impl NodeClient {
 
     /// The partitions that have a replica on this node, at this moment.
     pub fn local_partitions(&self) -> impl Iterator<Item = PartitionId> + use<> {
-        let replicas = self.components.held.replicas();
+        let replicas = self.components.replicas.partitions();
         replicas.into_iter().map(|(partition, _)| partition)
     }
 
@@ -191,8 +191,7 @@ impl NodeClient {
 }
 
 impl Router {
-    /// Creates a router for a process that is not a node.
-    pub(crate) fn outside(grid_view: Arc<GridView>) -> Self {
+    pub(crate) fn without_node(grid_view: Arc<GridView>) -> Self {
         Self {
             grid_view,
             components: None,
@@ -255,7 +254,7 @@ impl Router {
     pub fn is_ready_for(&self, partition: PartitionId) -> bool {
         let has_leader = self.grid_view.leader(partition).is_some();
         match &self.components {
-            Some(components) if components.held.get(partition).is_some() => has_leader,
+            Some(components) if components.replicas.get(partition).is_some() => has_leader,
             // The founders of a restored grid still load their replicas when the gateway starts.
             Some(components) => {
                 components.local_state.has_applied_map()
@@ -276,12 +275,12 @@ impl Router {
     }
 
     /// The local replica of a partition.
-    pub(crate) fn replica(&self, partition: PartitionId) -> Option<Arc<Member>> {
-        self.components.as_ref()?.held.get(partition)
+    pub(crate) fn replica(&self, partition: PartitionId) -> Option<Arc<RaftMember>> {
+        self.components.as_ref()?.replicas.get(partition)
     }
 
     /// The local replica, if it can serve reads. A diverged, halted or unloaded replica cannot.
-    fn serving_replica(&self, partition: PartitionId) -> Option<Arc<Member>> {
+    fn serving_replica(&self, partition: PartitionId) -> Option<Arc<RaftMember>> {
         let own = self.replica(partition);
         own.filter(|member| member.is_serving() && member.replica.is_in_service())
     }
@@ -300,7 +299,7 @@ impl Router {
         let leader = self.grid_view.leader(partition);
         let components = self.components.as_ref();
         if leader.is_some()
-            || components.is_some_and(|components| components.held.is_serving(partition))
+            || components.is_some_and(|components| components.replicas.is_serving(partition))
         {
             return Ok(leader);
         }

@@ -408,7 +408,7 @@ impl<S: Space> GridClient<S> {
         partition: PartitionId,
         inspect: impl FnOnce(&S) -> T,
     ) -> Option<T> {
-        self.inspect_led(partition, |state| {
+        self.inspect_if_leader(partition, |state| {
             let state: &PartitionState<S> = (state as &dyn Any).downcast_ref()?;
             Some(inspect(state.space()))
         })?
@@ -427,7 +427,7 @@ impl<S: Space> GridClient<S> {
 
 impl NodeClient {
     /// Like [`GridClient::look_at_led`], with the type-erased state.
-    pub fn inspect_led<T>(
+    pub fn inspect_if_leader<T>(
         &self,
         partition: PartitionId,
         inspect: impl FnOnce(&dyn Partition) -> T,

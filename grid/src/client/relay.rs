@@ -33,8 +33,8 @@ impl Router {
         let leader = self.leader(to).ok()??;
         if leader == self.grid_view.node {
             let components = self.components.as_ref()?;
-            let member = components.held.get(to)?;
-            let accepting = member.accept_batch(&components.opener.clock, batch);
+            let member = components.replicas.get(to)?;
+            let accepting = member.accept_batch(&components.resources.clock, batch);
             return tokio::time::timeout(BATCH_TIMEOUT, accepting)
                 .await
                 .ok()?
@@ -146,7 +146,7 @@ impl NodeClient {
 
 /// Commits an update of an outbox job on the partition's leader.
 pub(super) async fn commit_update(
-    member: &crate::replica::member::Member,
+    member: &crate::replica::member::RaftMember,
     update: JobUpdate,
     wait: std::time::Duration,
 ) -> Result<(), GridError> {

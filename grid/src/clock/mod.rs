@@ -28,7 +28,7 @@
 
 mod jump;
 mod mark;
-mod witnesses;
+mod time_sources;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -44,7 +44,7 @@ use crate::platform::{self, Uptime};
 pub(crate) use jump::LogTimes;
 use jump::{KnownTime, TimeSource, choose_source, is_near};
 pub(crate) use mark::{ClockMark, persist_mark};
-pub(crate) use witnesses::{about, is_clock_service, serve};
+pub(crate) use time_sources::{is_clock_service, peer_info, serve};
 
 /// Older readings are ignored, because the clock may have been corrected since.
 const READING_AGE_MAX: Duration = Duration::from_secs(10);
@@ -179,7 +179,7 @@ impl GridClock {
     }
 
     /// Records a reading of a peer's wall clock, with the peer's machine and grid time.
-    pub(crate) fn note(
+    pub(crate) fn record(
         &self,
         peer: NodeId,
         clock_time: Timestamp,
@@ -192,7 +192,7 @@ impl GridClock {
     }
 
     /// A peer's cached machine and grid time. `None` during a clock jump, so that the caller fetches them again.
-    fn about(&self, peer: NodeId) -> Option<PeerClockInfo> {
+    fn peer_info(&self, peer: NodeId) -> Option<PeerClockInfo> {
         let known = self.readings.lock().get(&peer)?.about;
         self.jump().is_none().then_some(known)
     }
@@ -535,7 +535,7 @@ mod tests {
                     machine: Some(machine),
                     grid_time: None,
                 };
-                self.clock.note(*peer, clock_time, (now, now), about);
+                self.clock.record(*peer, clock_time, (now, now), about);
             }
             let node_counts = NodeCounts {
                 members: self.members,
@@ -681,7 +681,7 @@ mod tests {
         let wall = Timestamp::from_millis(fixture.true_ms());
         fixture
             .clock
-            .note(9, wall, (now, now), PeerClockInfo::default());
+            .record(9, wall, (now, now), PeerClockInfo::default());
         let node_counts = NodeCounts {
             members: 3,
             group_peers: 3,
@@ -812,7 +812,7 @@ mod tests {
                 at: now,
             }),
         };
-        fixture.clock.note(2, clock_time, (now, now), about);
+        fixture.clock.record(2, clock_time, (now, now), about);
         fixture.round(24 * HOUR, &[]);
         assert_eq!(fixture.off_ms(), Some(24 * HOUR));
     }
@@ -838,7 +838,7 @@ mod tests {
             grid_time: Some(grid_time),
         };
         let wrong = Timestamp::from_millis(EPOCH_MS + 24 * HOUR_MS);
-        fixture.clock.note(2, wrong, (now, now), about);
+        fixture.clock.record(2, wrong, (now, now), about);
         fixture.round(24 * HOUR, &[]);
         assert_eq!(fixture.off_ms(), Some(0));
         assert!(fixture.clock.jump().is_some());

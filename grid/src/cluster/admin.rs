@@ -20,7 +20,7 @@ use crate::error::GridError;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::{monotonic_now, remaining};
-use crate::replica::member::Member;
+use crate::replica::member::RaftMember;
 
 /// Timeout for committing an operator's command in the meta group.
 const COMMIT_WAIT: Duration = Duration::from_secs(5);
@@ -219,7 +219,7 @@ pub(super) fn check_upgraded(components: &Components) -> Result<(), Rejection> {
 /// a map.
 async fn prepare_connected(
     components: &Components,
-    meta: &Member,
+    meta: &RaftMember,
     action: &MemberAction,
 ) -> Option<(u64, Result<(MapCommand, Vec<Move>), Rejection>)> {
     let until = monotonic_now() + CONNECT_WAIT;
@@ -237,7 +237,7 @@ async fn prepare_connected(
 
 /// The newest feature level of any member. A node that has just restarted with a newer build may not have announced its level
 /// yet, so this waits up to [`CONNECT_WAIT`] for the members to agree. `None` without a map.
-async fn announced_newest_level(components: &Components, meta: &Member) -> Option<u16> {
+async fn announced_newest_level(components: &Components, meta: &RaftMember) -> Option<u16> {
     let until = monotonic_now() + CONNECT_WAIT;
     loop {
         let map = read_map(meta)?;
@@ -255,7 +255,7 @@ pub(super) async fn handle_admin_request(
     components: &Arc<Components>,
     request: AdminRequest,
 ) -> AdminReply {
-    let Some(meta) = components.held.meta() else {
+    let Some(meta) = components.replicas.meta() else {
         return AdminReply::NotLeader(components.leader(META));
     };
     if meta.group.await_linearizable().await.is_err() {

@@ -68,7 +68,7 @@ impl Bootstrap {
                 Some(BootstrapRound::Admitted(map)) => return components.learn_map(map),
                 Some(BootstrapRound::Removed) => return components.note_removed(),
                 Some(BootstrapRound::Failed(why)) => {
-                    components.opener.failure.send_replace(Some(why));
+                    components.resources.failure.send_replace(Some(why));
                     return;
                 }
                 Some(BootstrapRound::Retry) => {}
@@ -81,10 +81,10 @@ impl Bootstrap {
     }
 
     /// The map of a new single-node grid, if this is the only founding node and has no seeds.
-    pub(crate) fn alone(&self, own: &NodeInfo) -> Option<ClusterMap> {
+    pub(crate) fn single_node_map(&self, own: &NodeInfo) -> Option<ClusterMap> {
         let is_alone = self.first.len() == 1 && self.first.contains_key(&own.node);
         let is_alone = is_alone && self.seeds.is_empty();
-        is_alone.then(|| plan::found(vec![own.clone()], self.partitions, self.replicas))
+        is_alone.then(|| plan::initial_map(vec![own.clone()], self.partitions, self.replicas))
     }
 
     fn addresses(&self, own: NodeId) -> Vec<String> {
@@ -164,7 +164,7 @@ impl Bootstrap {
         if !is_complete || self.first.keys().next() != Some(&own) {
             return BootstrapRound::Retry;
         }
-        let map = plan::found(new_nodes, self.partitions, self.replicas);
+        let map = plan::initial_map(new_nodes, self.partitions, self.replicas);
         // Persist the map before publishing it. Otherwise the founder could crash and then found a second grid.
         if let Err(error) = components.storage.directory.store_map(&map) {
             return BootstrapRound::Failed(format!("it cannot store the cluster map: {error}"));

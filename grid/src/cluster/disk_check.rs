@@ -9,9 +9,9 @@ use grid_config::WalSync;
 use grid_core::codec;
 use tokio_util::sync::CancellationToken;
 
+use super::applier::peer_specs;
 use super::disks::{DiskReport, WalLength};
 use super::gossip;
-use super::keeper::peer_specs;
 use super::map::ClusterMap;
 use super::messages::SERVICE_DISK;
 use crate::error::StartError;
@@ -47,14 +47,14 @@ enum DiskVerdict {
 
 fn report(components: &Components) -> DiskReport {
     // An unsynced WAL may lose its tail in a power failure. The operator accepted that by choosing the setting.
-    let is_synced = components.opener.cluster.wal_sync == WalSync::Always;
+    let is_synced = components.resources.cluster.wal_sync == WalSync::Always;
     let synced = components.storage.wal.synced_records();
     DiskReport {
         node: components.node,
         extent: WalLength {
             incarnation: components.info.incarnation,
             records: if is_synced {
-                synced.max(components.storage.forgone_records)
+                synced.max(components.storage.accepted_loss_upto)
             } else {
                 0
             },
@@ -103,12 +103,17 @@ async fn report_to(components: &Components, peers: &[NodeId]) -> Result<Vec<Node
                     node: components.node,
                     known,
                     found: components.storage.wal.synced_records(),
-                    forgo: components.storage.directory.forgone_path(),
+                    forgo: components.storage.directory.accepted_loss_path(),
                 });
             }
             Some(peer_verdict) => peer_verdict,
         };
-        components.opener.vouchers.peers.write().insert(*peer);
+        components
+            .resources
+            .disk_approvals
+            .peers
+            .write()
+            .insert(*peer);
         Ok((peer_verdict == DiskVerdict::IsEarlierBuild).then_some(*peer))
     });
     // Fail as soon as one peer has seen more records, without waiting for slower peers.
@@ -118,7 +123,9 @@ async fn report_to(components: &Components, peers: &[NodeId]) -> Result<Vec<Node
 
 fn unconfirmed_peers(components: &Components) -> Vec<NodeId> {
     let mut peers = components.nodes();
-    peers.retain(|peer| *peer != components.node && !components.opener.vouchers.has_vouched(*peer));
+    peers.retain(|peer| {
+        *peer != components.node && !components.resources.disk_approvals.is_approved_by(*peer)
+    });
     peers
 }
 
@@ -158,9 +165,9 @@ pub(crate) async fn exchange_disk_reports(components: Arc<Components>, stop: Can
         let mut peers = components.reachable();
         let is_due = last_report
             .is_none_or(|last_report| now.saturating_duration_since(last_report) >= PERIOD);
-        let vouchers = &components.opener.vouchers;
+        let disk_approvals = &components.resources.disk_approvals;
         peers.retain(|peer| {
-            !older_builds.contains_key(peer) && (is_due || !vouchers.has_vouched(*peer))
+            !older_builds.contains_key(peer) && (is_due || !disk_approvals.is_approved_by(*peer))
         });
         if is_due {
             last_report = Some(now);
@@ -174,7 +181,7 @@ pub(crate) async fn exchange_disk_reports(components: Arc<Components>, stop: Can
             Some(Err(error)) => {
                 tracing::error!(%error, "the node stops");
                 components
-                    .opener
+                    .resources
                     .failure
                     .send_replace(Some(error.to_string()));
                 break;

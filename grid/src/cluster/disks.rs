@@ -48,13 +48,13 @@ pub(super) struct DiskReport {
 
 /// The peers that have vouched for this node's disk since it was started.
 #[derive(Debug, Default)]
-pub(crate) struct Vouchers {
+pub(crate) struct DiskApprovals {
     /// The disk was empty at startup, so it cannot be outdated.
     is_new: bool,
     pub(super) peers: RwLock<BTreeSet<NodeId>>,
 }
 
-impl Vouchers {
+impl DiskApprovals {
     /// Starts with no peers. A new disk needs none.
     pub(crate) fn new(is_new: bool) -> Self {
         Self {
@@ -64,7 +64,7 @@ impl Vouchers {
     }
 
     /// Whether this node may exchange Raft messages with `peer`.
-    pub(crate) fn has_vouched(&self, peer: NodeId) -> bool {
+    pub(crate) fn is_approved_by(&self, peer: NodeId) -> bool {
         self.is_new || self.peers.read().contains(&peer)
     }
 }

@@ -29,8 +29,8 @@ use crate::service::wire::{
     SERVICE_QUERY_EACH, SERVICE_REPLAY,
 };
 
-/// Gateway heartbeat: a [`Report`], answered with a [`Briefing`].
-pub(crate) const SERVICE_REPORT: u8 = 50;
+/// A gateway's [`Heartbeat`], answered with a [`HeartbeatReply`].
+pub(crate) const SERVICE_HEARTBEAT: u8 = 50;
 /// Revokes a subject's credentials.
 pub(crate) const SERVICE_REVOKE: u8 = 51;
 /// Stores a [deposit](super::deposits).
@@ -60,7 +60,7 @@ pub(crate) fn may_request(service: u8) -> bool {
         service,
         SERVICE_EXECUTE
             | SERVICE_QUERY
-            | SERVICE_REPORT
+            | SERVICE_HEARTBEAT
             | SERVICE_REVOKE
             | SERVICE_DEPOSIT
             | SERVICE_KEY
@@ -81,9 +81,8 @@ pub(crate) fn may_follow(service: u8) -> bool {
     )
 }
 
-/// A gateway's heartbeat.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Report {
+pub(crate) struct Heartbeat {
     /// Empty while the gateway is not ready or is shutting down.
     pub(crate) url: String,
     pub(crate) version: String,
@@ -93,9 +92,8 @@ pub(crate) struct Report {
     pub(crate) revocations: u64,
 }
 
-/// A node's reply to a [`Report`].
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Briefing {
+pub(crate) struct HeartbeatReply {
     pub(crate) grid_id: u128,
     pub(crate) news: GossipUpdate,
     pub(crate) revocations: RevocationUpdate,
@@ -118,7 +116,7 @@ pub(crate) struct Gateways {
 
 impl Gateways {
     /// Records an entry received from a gateway or a node. An empty or invalid URL removes the gateway.
-    pub(crate) fn note(&self, entry: GatewayEntry, now: Instant) {
+    pub(crate) fn record(&self, entry: GatewayEntry, now: Instant) {
         let is_text = entry.url.bytes().all(|byte| byte.is_ascii_graphic());
         let is_valid = is_text && entry.url.len() <= URL_BYTES_MAX;
         let mut last_seen = self.last_seen.lock();
@@ -171,23 +169,23 @@ mod tests {
         let long_ago = now
             .checked_sub(2 * REPORT_LIFETIME)
             .expect("since the start");
-        gateways.note(entry(1, "http://gone"), long_ago);
+        gateways.record(entry(1, "http://gone"), long_ago);
         assert!(
             urls(&gateways).is_empty(),
             "the gateway's last report has expired"
         );
-        gateways.note(entry(2, "http://b"), now);
-        gateways.note(entry(3, "http://a"), now);
-        gateways.note(entry(4, "http://b"), now);
+        gateways.record(entry(2, "http://b"), now);
+        gateways.record(entry(3, "http://a"), now);
+        gateways.record(entry(4, "http://b"), now);
         assert_eq!(urls(&gateways), ["http://a", "http://b"]);
-        gateways.note(entry(3, ""), now);
+        gateways.record(entry(3, ""), now);
         assert_eq!(
             urls(&gateways),
             ["http://b"],
             "the gateway has deregistered"
         );
-        gateways.note(entry(5, "http://a b"), now);
-        gateways.note(
+        gateways.record(entry(5, "http://a b"), now);
+        gateways.record(
             entry(6, &format!("http://{}", "x".repeat(URL_BYTES_MAX))),
             now,
         );
@@ -198,9 +196,9 @@ mod tests {
     fn new_gateways_fill_the_table_to_its_bound_and_evict_no_other() {
         let gateways = Gateways::default();
         let now = monotonic_now();
-        gateways.note(entry(0, "http://first"), now);
+        gateways.record(entry(0, "http://first"), now);
         for id in 1..GATEWAYS_MAX as u64 + 50 {
-            gateways.note(entry(id, &format!("http://{id}")), now);
+            gateways.record(entry(id, &format!("http://{id}")), now);
         }
         let live = urls(&gateways);
         assert_eq!(live.len(), GATEWAYS_MAX);

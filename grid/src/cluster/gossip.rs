@@ -30,7 +30,6 @@ const ANSWER_WAIT: Duration = Duration::from_millis(1_000);
 /// Timeout for updating this node's entry in the map.
 const ANNOUNCE_WAIT: Duration = Duration::from_millis(3_000);
 
-/// Runs the gossip loop until stopped.
 pub(crate) async fn run_gossip(components: Arc<Components>, stop: CancellationToken) {
     let mut round = 0;
     update_grid_time(&components);
@@ -39,7 +38,7 @@ pub(crate) async fn run_gossip(components: Arc<Components>, stop: CancellationTo
             .leaderships
             .values()
             .any(|known| known.borrow().leader.is_none());
-        let clock = &components.opener.clock;
+        let clock = &components.resources.clock;
         // A clock jump may need an operator's confirmation, so fast polling would not help.
         let lacks_time = clock.now().is_none() && clock.jump().is_none();
         let is_urgent = leaderless || lacks_time;
@@ -81,9 +80,9 @@ async fn poll_peer(components: &Components, round: usize) {
         return;
     };
     let answered_at = monotonic_now();
-    let about = clock::about(components, *peer).await;
-    let clock = &components.opener.clock;
-    clock.note(*peer, update.clock, (sent_at, answered_at), about);
+    let about = clock::peer_info(components, *peer).await;
+    let clock = &components.resources.clock;
+    clock.record(*peer, update.clock, (sent_at, answered_at), about);
     if let Some(map) = update.map {
         components.learn_map(map);
     }
@@ -113,15 +112,15 @@ fn update_grid_time(components: &Components) {
     };
     let entries = || log_times(components);
     components
-        .opener
+        .resources
         .clock
         .agree(MachineTime::now(), node_counts, is_peer, entries);
 }
 
 /// The newest entry timestamp and the earliest deadline across this node's replicas.
 fn log_times(components: &Components) -> LogTimes {
-    let held = components.held.all();
-    let times = held.iter().map(|(_, member)| {
+    let replicas = components.replicas.all();
+    let times = replicas.iter().map(|(_, member)| {
         let read = |state: &dyn Partition| (state.clock(), state.next_deadline());
         member.replica.read(read)
     });
@@ -166,7 +165,7 @@ pub(super) fn update_since(components: &Components, epoch: u64) -> GossipUpdate 
         let known = *known.borrow();
         let leader = known
             .leader
-            .filter(|_| components.held.is_serving(*group))?;
+            .filter(|_| components.replicas.is_serving(*group))?;
         Some((*group, leader, known.term))
     });
     GossipUpdate {
@@ -179,7 +178,7 @@ pub(super) fn update_since(components: &Components, epoch: u64) -> GossipUpdate 
 
 /// Fetches new revocations from the meta leader, unless this node has its own replica of the meta group.
 async fn fetch_revocations(components: &Components, round: usize) {
-    if components.held.is_serving(META) {
+    if components.replicas.is_serving(META) {
         return;
     }
     let Some(node) = meta_leader(components, round).filter(|node| *node != components.node) else {

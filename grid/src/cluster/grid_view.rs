@@ -75,7 +75,7 @@ impl GridView {
             elastic_level: kind.feature_level().min(ELASTIC_LEVEL),
             connections: AtomicU64::new(0),
             gateways: Gateways::default(),
-            command_delay: SmoothedDelay::of_commands(),
+            command_delay: SmoothedDelay::for_commands(),
             transport,
         }
     }

@@ -20,7 +20,7 @@ pub type KeyId = [u8; 16];
 
 /// The operation to perform with a key ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum KeyOrder {
+pub enum KeyOperation {
     /// Compare the ID with the stored one.
     Compare,
     /// Compare the ID, and store it if the grid has none under that name.
@@ -32,7 +32,7 @@ pub enum KeyOrder {
 /// The result of checking a key ID against the stored one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum KeyVerdict {
-    /// The ID matches. Also returned by [`KeyOrder::Compare`] if no ID is stored under that name yet.
+    /// The ID matches. Also returned by [`KeyOperation::Compare`] if no ID is stored under that name yet.
     Known,
     /// The grid uses a different key.
     Other,
@@ -54,13 +54,13 @@ impl Keys {
         &mut self,
         name: String,
         id: KeyId,
-        order: KeyOrder,
+        order: KeyOperation,
     ) -> Result<(), Rejection> {
         let stored = self.0.get(&name);
-        if order != KeyOrder::Replace && stored.is_some_and(|stored| *stored != id) {
+        if order != KeyOperation::Replace && stored.is_some_and(|stored| *stored != id) {
             return Err(Rejection::OtherKey { name });
         }
-        if order == KeyOrder::Compare || stored == Some(&id) {
+        if order == KeyOperation::Compare || stored == Some(&id) {
             return Ok(());
         }
         if name.len() > NAME_BYTES_MAX || (self.0.len() >= KEYS_MAX && stored.is_none()) {
@@ -92,19 +92,19 @@ mod tests {
     fn the_first_key_counts_until_it_is_replaced() {
         let mut keys = Keys::default();
         let mut apply = |id: u8, order| keys.apply("tickets".to_owned(), [id; 16], order).is_ok();
-        assert!(apply(1, KeyOrder::Compare), "there is none yet");
-        assert!(apply(2, KeyOrder::Introduce));
-        assert!(!apply(1, KeyOrder::Introduce));
-        assert!(!apply(1, KeyOrder::Compare));
-        assert!(apply(2, KeyOrder::Introduce));
-        assert!(apply(1, KeyOrder::Replace));
-        assert!(!apply(2, KeyOrder::Compare));
+        assert!(apply(1, KeyOperation::Compare), "there is none yet");
+        assert!(apply(2, KeyOperation::Introduce));
+        assert!(!apply(1, KeyOperation::Introduce));
+        assert!(!apply(1, KeyOperation::Compare));
+        assert!(apply(2, KeyOperation::Introduce));
+        assert!(apply(1, KeyOperation::Replace));
+        assert!(!apply(2, KeyOperation::Compare));
     }
 
     #[test]
     fn keys_are_bounded() {
         let mut keys = Keys::default();
-        let mut apply = |name: String| keys.apply(name, [1; 16], KeyOrder::Introduce);
+        let mut apply = |name: String| keys.apply(name, [1; 16], KeyOperation::Introduce);
         assert!(apply("x".repeat(NAME_BYTES_MAX + 1)).is_err());
         for number in 0..KEYS_MAX {
             apply(number.to_string()).expect("room");
@@ -121,9 +121,9 @@ mod tests {
         let mut space = MapSpace::default();
         let before = space.slots().len();
         let name = "tickets".to_owned();
-        let order = KeyOrder::Introduce;
+        let order = KeyOperation::Introduce;
         let id = [7; 16];
-        let noted = space.apply_command(MapCommand::NoteKey { name, id, order });
+        let noted = space.apply_command(MapCommand::CheckKey { name, id, order });
         noted.expect("the first");
         let slots = space.slots();
         assert_eq!(slots.len(), before + 1);
@@ -134,9 +134,9 @@ mod tests {
             restored.restore_slot(slot, &bytes).expect("restored");
         }
         let name = "tickets".to_owned();
-        let order = KeyOrder::Compare;
+        let order = KeyOperation::Compare;
         let id = [8; 16];
-        let other = restored.apply_command(MapCommand::NoteKey { name, id, order });
+        let other = restored.apply_command(MapCommand::CheckKey { name, id, order });
         assert!(
             matches!(other, Err(Rejection::OtherKey { .. })),
             "{other:?}"

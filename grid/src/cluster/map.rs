@@ -22,7 +22,7 @@ use crate::node_id::NodeId;
 pub const META: PartitionId = PartitionId(u32::MAX);
 
 /// A group's name in messages for operators.
-pub(super) fn name_of(group: PartitionId) -> String {
+pub(super) fn group_name(group: PartitionId) -> String {
     match group == META {
         true => "the cluster map".to_owned(),
         false => format!("partition {group}"),

@@ -17,7 +17,7 @@ use crate::platform::{monotonic_now, remaining, whole_ms};
 use crate::proposer::admission::CommandClass;
 use crate::proposer::command::EncodedCommand;
 use crate::raft::ProposalError;
-use crate::replica::member::Member;
+use crate::replica::member::RaftMember;
 use crate::transport::TransportError;
 
 /// Timeout of one request to the meta leader.
@@ -39,7 +39,7 @@ pub(super) async fn execute_locally(
     command: &MapCommand,
     deadline: Instant,
 ) -> MetaReply {
-    let Some(meta) = components.held.meta() else {
+    let Some(meta) = components.replicas.meta() else {
         return MetaReply::NotLeader(components.leader(META));
     };
     if let MapCommand::Join(info) = command
@@ -136,13 +136,13 @@ pub(super) fn meta_leader(components: &Components, attempt: usize) -> Option<Nod
 }
 
 /// Reads the map from a local meta replica; `None` before the grid is founded.
-pub(super) fn read_map(meta: &Member) -> Option<ClusterMap> {
+pub(super) fn read_map(meta: &RaftMember) -> Option<ClusterMap> {
     let read = |state: &PartitionState<MapSpace>| state.space().map().cloned();
     meta.replica.read_as(read).flatten()
 }
 
 /// Updates the node's copy of the placement policy from a local meta replica.
-pub(super) fn learn_policy(components: &Components, meta: &Member) {
+pub(super) fn learn_policy(components: &Components, meta: &RaftMember) {
     let cached_serial = components.current_policy().serial;
     let newer = |state: &PartitionState<MapSpace>| {
         let stored = state.space().policy();

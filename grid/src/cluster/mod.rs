@@ -3,7 +3,7 @@
 //! ```text
 //!   admin command ─► meta leader ─► meta group (MapSpace) ═ replicated ═► every holder ─► every node
 //!                                        ▲                                                  │
-//!   reconciler (on the meta leader) ─────┘ next move: plan(map)                 keeper: opens and
+//!   reconciler (on the meta leader) ─────┘ next move: plan(map)                 applier: opens and
 //!        └─► leaders of the groups: add learner, promote, hand over, demote     closes replicas
 //! ```
 //!
@@ -21,6 +21,7 @@
 //! between partitions.
 
 mod admin;
+mod applier;
 mod bootstrap;
 mod capacity;
 #[cfg(test)]
@@ -35,13 +36,11 @@ pub(crate) mod gateways;
 mod gossip;
 pub(crate) mod grid_view;
 pub(crate) mod inquiries;
-mod keeper;
 mod keys;
 pub(crate) mod local_state;
 pub(crate) mod map;
 mod messages;
 mod meta;
-mod newcomer;
 pub(crate) mod observers;
 mod operations;
 mod plan;
@@ -55,29 +54,30 @@ mod space;
 mod step;
 #[cfg(test)]
 mod tests;
+mod voting_floor;
 mod zones;
 
 pub use admin::{MemberAction, MemberChange, MembershipStatus, MovePlan};
 pub use deposits::Deposit;
 pub use inquiries::Inquiry;
-pub use keys::{KeyId, KeyOrder, KeyVerdict};
+pub use keys::{KeyId, KeyOperation, KeyVerdict};
 pub use map::{ClusterMap, GroupEntry, META, NodeEntry, NodeState};
 pub use plan::{Move, MoveReason};
 pub use rejection::Rejection;
 pub use revocations::{Revocation, Revocations};
 pub use zones::ZoneRisk;
 
+pub(crate) use applier::{adopt, apply_maps, peer_specs};
 pub(crate) use bootstrap::Bootstrap;
 pub(crate) use departure::leave;
 pub(crate) use disk_check::{check as check_disk, exchange_disk_reports};
-pub(crate) use gateways::{Briefing, Report, SERVICE_REPORT, may_follow, may_request};
+pub(crate) use gateways::{Heartbeat, HeartbeatReply, SERVICE_HEARTBEAT, may_follow, may_request};
 pub(crate) use gossip::run_gossip;
-pub(crate) use keeper::{adopt, apply_maps, peer_specs};
 pub(crate) use local_state::LocalState;
 pub(crate) use map::NodeInfo;
-pub(crate) use plan::first_holders;
 #[cfg(test)]
-pub(crate) use plan::found;
+pub(crate) use plan::initial_map;
+pub(crate) use plan::initial_replicas;
 pub(crate) use reconciler::reconcile;
 pub(crate) use server::{serve, serve_visit};
 #[cfg(any(test, not(feature = "sim")))]

@@ -9,7 +9,7 @@ use async_recursion::async_recursion;
 use tokio::sync::watch;
 
 use super::gateways::{RevokeRequest, SERVICE_DEPOSIT, SERVICE_KEY, SERVICE_REVOKE};
-use super::keys::{KeyId, KeyOrder, KeyRequest, KeyVerdict};
+use super::keys::{KeyId, KeyOperation, KeyRequest, KeyVerdict};
 use super::meta::execute_meta;
 use super::revocations::{REVOCATIONS_MAX, Revocation, Revocations};
 use super::space::{MapCommand, Rejection};
@@ -68,7 +68,7 @@ impl Router {
         &self,
         name: &str,
         id: KeyId,
-        order: KeyOrder,
+        order: KeyOperation,
         deadline: Instant,
     ) -> Result<KeyVerdict, GridError> {
         if let Some(components) = self.node() {
@@ -114,7 +114,7 @@ impl Router {
 /// Builds a revocation command that every meta replica can decode. Once the grid has reached this build's feature level, all
 /// members run this build or a newer one.
 pub(super) fn revoke_command(components: &Components, order: Revocation, now_s: u64) -> MapCommand {
-    let grid_level = components.opener.feature_level.load(Ordering::Relaxed);
+    let grid_level = components.resources.feature_level.load(Ordering::Relaxed);
     match grid_level >= components.kind.feature_level() {
         true => MapCommand::RevokeAmong {
             order,
@@ -156,14 +156,15 @@ async fn revoke_via_nodes(
 /// Checks a key ID through the meta leader.
 async fn check_key(
     components: &Arc<Components>,
-    (name, id, order): (&str, KeyId, KeyOrder),
+    (name, id, order): (&str, KeyId, KeyOperation),
     deadline: Instant,
 ) -> Result<KeyVerdict, GridError> {
     // During an upgrade, meta replicas on an older build may be unable to decode the command.
-    if components.opener.feature_level.load(Ordering::Relaxed) < components.kind.feature_level() {
+    if components.resources.feature_level.load(Ordering::Relaxed) < components.kind.feature_level()
+    {
         return Ok(KeyVerdict::Unknown);
     }
-    let command = MapCommand::NoteKey {
+    let command = MapCommand::CheckKey {
         name: name.to_owned(),
         id,
         order,
@@ -176,12 +177,12 @@ async fn check_key(
 }
 
 /// Answers a gateway's key check; `None` if the meta group has no quorum.
-pub(super) async fn answer_key(
+pub(super) async fn serve_key_check(
     components: &Arc<Components>,
     request: KeyRequest,
 ) -> Option<KeyVerdict> {
     let wait = Duration::from_millis(request.remaining_ms).min(ATTEMPT_TIMEOUT);
-    let order = (request.name.as_str(), request.id, KeyOrder::Compare);
+    let order = (request.name.as_str(), request.id, KeyOperation::Compare);
     check_key(components, order, monotonic_now() + wait)
         .await
         .ok()

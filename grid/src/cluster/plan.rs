@@ -154,7 +154,7 @@ pub(crate) fn next_move(map: &ClusterMap, conditions: &Conditions) -> Option<Mov
 }
 
 /// The replicas of a partition in a new grid of these nodes without zones. The initial leader comes first.
-pub(crate) fn first_holders(
+pub(crate) fn initial_replicas(
     partition: PartitionId,
     nodes: &[NodeId],
     partitions: u32,
@@ -168,7 +168,7 @@ pub(crate) fn first_holders(
         zone: String::new(),
         rules: LEVEL_FIRST,
     });
-    let map = found(infos.collect(), partitions, replicas);
+    let map = initial_map(infos.collect(), partitions, replicas);
     let group = map.groups.get(&partition);
     group
         .map(|group| group.replicas.clone())
@@ -177,7 +177,7 @@ pub(crate) fn first_holders(
 
 /// Builds the map of a new grid. Replicas go on consecutive nodes of a ring, and are then adjusted for zones and balance. The
 /// feature level is the highest that all nodes support.
-pub(crate) fn found(nodes: Vec<NodeInfo>, partitions: u32, replicas: u32) -> ClusterMap {
+pub(crate) fn initial_map(nodes: Vec<NodeInfo>, partitions: u32, replicas: u32) -> ClusterMap {
     let rules = nodes.iter().map(|info| info.rules).min();
     let nodes: BTreeMap<NodeId, NodeEntry> = nodes
         .into_iter()

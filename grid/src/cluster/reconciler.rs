@@ -14,7 +14,7 @@ use grid_core::{PartitionId, codec};
 use tokio_util::sync::CancellationToken;
 
 use super::capacity::Capacity;
-use super::map::{ClusterMap, GroupEntry, META, name_of};
+use super::map::{ClusterMap, GroupEntry, META, group_name};
 use super::messages::{GroupReply, GroupRequest, SERVICE_GROUP, SERVICE_MAP};
 use super::meta::{execute_meta, read_map};
 use super::plan::{Conditions, MoveReason, next_move};
@@ -81,7 +81,7 @@ fn push_map(components: &Arc<Components>, pushed_epoch: &mut u64) {
     let payload = bytes::Bytes::from(payload);
     for (node, _) in map.members().filter(|(node, _)| *node != components.node) {
         let (transport, payload) = (components.transport.clone(), payload.clone());
-        components.opener.tasks.spawn(async move {
+        components.resources.tasks.spawn(async move {
             // A node that misses the push polls for the map within a second.
             let _ = transport
                 .request(node, Lane::Control, SERVICE_MAP, payload, PUSH_WAIT)
@@ -92,7 +92,7 @@ fn push_map(components: &Arc<Components>, pushed_epoch: &mut u64) {
 
 /// Performs one step. Returns whether more work may be ready immediately.
 async fn run_once(components: &Arc<Components>) -> bool {
-    let Some(meta) = components.held.meta() else {
+    let Some(meta) = components.replicas.meta() else {
         return false;
     };
     if !meta.leadership.borrow().is_local || meta.group.await_linearizable().await.is_err() {
@@ -252,7 +252,10 @@ async fn advance_move(
         Ok(Some(view)) => view,
         Ok(None) => return false,
         Err(error) => {
-            set_activity(components, Some(format!("{}: {error}", name_of(partition))));
+            set_activity(
+                components,
+                Some(format!("{}: {error}", group_name(partition))),
+            );
             return true;
         }
     };
@@ -268,7 +271,10 @@ async fn advance_move(
     );
     let down = &down;
     let step = next_step(&wanted, &view, down);
-    set_activity(components, Some(format!("{}: {step}", name_of(partition))));
+    set_activity(
+        components,
+        Some(format!("{}: {step}", group_name(partition))),
+    );
     if let Some(command) =
         revert_stalled_move(components, map, partition, group, &view, &step, down)
     {
@@ -411,7 +417,7 @@ pub(super) async fn serve_group_request(
     request: GroupRequest,
 ) -> GroupReply {
     let GroupRequest { group, change } = request;
-    let member = components.held.group(group);
+    let member = components.replicas.group(group);
     let member = member.ok_or(MembershipError::NotLeader(None))?;
     match change {
         None => member.group.view().await.map(Some),

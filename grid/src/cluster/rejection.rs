@@ -3,7 +3,7 @@
 use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 
-use super::map::name_of;
+use super::map::group_name;
 use crate::node_id::NodeId;
 
 /// Why a membership change was rejected. The message suggests a remedy.
@@ -168,7 +168,7 @@ pub enum Rejection {
 }
 
 fn names_of(groups: &[PartitionId]) -> String {
-    let names: Vec<String> = groups.iter().copied().map(name_of).collect();
+    let names: Vec<String> = groups.iter().copied().map(group_name).collect();
     names.join(", ")
 }
 

@@ -10,8 +10,8 @@ use super::admin::{check_upgraded, handle_admin_request};
 use super::disks::DiskReport;
 use super::elastic::{reporter, requests};
 use super::gateways::{
-    Briefing, Report, RevokeRequest, SERVICE_DEPOSIT, SERVICE_INQUIRY, SERVICE_KEY, SERVICE_LOAD,
-    SERVICE_REPORT, SERVICE_RESERVE, SERVICE_REVOKE,
+    Heartbeat, HeartbeatReply, RevokeRequest, SERVICE_DEPOSIT, SERVICE_HEARTBEAT, SERVICE_INQUIRY,
+    SERVICE_KEY, SERVICE_LOAD, SERVICE_RESERVE, SERVICE_REVOKE,
 };
 use super::gossip::update_since;
 use super::map::{ClusterMap, NodeInfo};
@@ -88,11 +88,11 @@ pub(crate) fn serve(
         }
         SERVICE_MEMORY => {
             if let Ok(partitions) = codec::decode(payload) {
-                components.opener.memory.note_full_peer(from, partitions);
+                components.resources.memory.note_full_peer(from, partitions);
                 reply_with(reply, &());
             }
         }
-        SERVICE_REPORT => {
+        SERVICE_HEARTBEAT => {
             if let Ok(report) = codec::decode(payload) {
                 reply_with(reply, &answer_gateway_report(components, from, report));
             }
@@ -124,7 +124,7 @@ pub(crate) fn serve(
         SERVICE_INQUIRY => components.inquiries.enqueue_remote(payload, reply),
         SERVICE_KEY => spawn_decoded(components, payload, async |components, request| {
             // Without a verdict, send no reply. The gateway retries.
-            if let Some(verdict) = operations::answer_key(&components, request).await {
+            if let Some(verdict) = operations::serve_key_check(&components, request).await {
                 reply_with(reply, &verdict);
             }
         }),
@@ -186,15 +186,15 @@ async fn join(components: &Arc<Components>, info: NodeInfo) -> JoinReply {
     }
 }
 
-fn answer_gateway_report(components: &Components, from: u64, report: Report) -> Briefing {
+fn answer_gateway_report(components: &Components, from: u64, report: Heartbeat) -> HeartbeatReply {
     let entry = GatewayEntry {
         id: from,
         url: report.url,
         version: report.version,
     };
-    components.gateways.note(entry, monotonic_now());
+    components.gateways.record(entry, monotonic_now());
     let revocations = components.revocations.borrow().since(report.revocations);
-    Briefing {
+    HeartbeatReply {
         grid_id: components.grid_id,
         news: update_since(components, report.epoch),
         revocations,

@@ -8,7 +8,7 @@ use grid_core::{ApplyContext, CodecError, PartitionId, Slot, Space, SpaceView, T
 use serde::{Deserialize, Serialize};
 
 use super::elastic::policy::StoredPolicy;
-use super::keys::{KeyId, KeyOrder, Keys};
+use super::keys::{KeyId, KeyOperation, Keys};
 use super::map::{ClusterMap, NodeInfo, NodeState};
 pub(super) use super::rejection::Rejection;
 use super::revocations::{LEGACY_REVOCATIONS_MAX, Revocation, Revocations};
@@ -68,10 +68,10 @@ pub(crate) enum MapCommand {
         records_max: u32,
     },
     /// Compares or stores a key ID. Propose it only when all members can decode it.
-    NoteKey {
+    CheckKey {
         name: String,
         id: KeyId,
-        order: KeyOrder,
+        order: KeyOperation,
     },
     /// Sets the replica count; the reconciler then adds or drops one replica at a time. Propose it only when all members can
     /// decode it.
@@ -414,7 +414,7 @@ impl MapSpace {
             self.revocations.revoke(order, now_s, records_max);
             return Ok(self.map.as_ref().map_or(0, |map| map.epoch));
         }
-        if let MapCommand::NoteKey { name, id, order } = command {
+        if let MapCommand::CheckKey { name, id, order } = command {
             self.keys.apply(name, id, order)?;
             return Ok(self.map.as_ref().map_or(0, |map| map.epoch));
         }
@@ -423,7 +423,7 @@ impl MapSpace {
             MapCommand::Found(_)
             | MapCommand::Revoke { .. }
             | MapCommand::RevokeAmong { .. }
-            | MapCommand::NoteKey { .. } => {}
+            | MapCommand::CheckKey { .. } => {}
             MapCommand::Join(info) => join(map, info)?,
             MapCommand::Drain {
                 node,

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 
 use super::admin::{MemberAction, prepare};
 use super::map::{ClusterMap, META, NodeInfo, NodeState};
-use super::plan::{Conditions, Move, MoveReason, found, next_move, plan};
+use super::plan::{Conditions, Move, MoveReason, initial_map, next_move, plan};
 use super::space::{MapCommand, MapSpace, Rejection};
 use crate::health::status::DiskProblem;
 use crate::node_id::NodeId;
@@ -28,7 +28,7 @@ pub(super) fn grid(zones: &[&str], partitions: u32, replicas: u32) -> ClusterMap
         .iter()
         .enumerate()
         .map(|(index, zone)| info(index as u64 + 1, zone));
-    found(nodes.collect(), partitions, replicas)
+    initial_map(nodes.collect(), partitions, replicas)
 }
 
 pub(super) fn space(map: &ClusterMap) -> MapSpace {

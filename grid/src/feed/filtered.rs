@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use uuid::Uuid;
 
-use super::{DecodeBatches, Feed, FeedError, Origin, Slice, typed};
+use super::{CastBatch, DecodeBatches, Feed, FeedError, Origin, Slice, typed};
 use crate::service::wire::{FilteredHead, KeyUpdate};
 
 /// The most keys that a node tracks for one reader of one partition. A reader with more gets the events of all keys.
@@ -185,9 +185,9 @@ pub struct FilteredSlice<C> {
 }
 
 /// A [`FilteredSlice`] for a reader that cannot name the space's types.
-pub struct ErasedFilteredSlice {
+pub struct ErasedFilteredSlice<B = Arc<dyn Batch>> {
     /// Each batch with the sequence numbers of its events. A complete batch has none, and counts from 0.
-    pub batches: Vec<(Arc<dyn Batch>, Vec<u32>)>,
+    pub batches: Vec<(B, Vec<u32>)>,
     /// See [`FilteredSlice::upto_index`].
     pub upto_index: u64,
     /// See [`FilteredSlice::serial`].
@@ -239,13 +239,11 @@ impl<S: Space> FilteredFeed<S> {
 
     /// Waits for followed change events, or for a change of the keys to take effect. Cancel safe.
     pub async fn next(&mut self) -> Result<FilteredSlice<S::Change>, FeedError> {
-        let slice = self.read(&erased::decode_batches::<S>).await?;
+        let slice = self.read(&erased::decode_batches::<S>, typed::<S>).await?;
         let batches = slice.batches.into_iter();
-        let batches = batches.map(|(batch, numbers)| {
-            typed::<S>(batch).map(|batch| FilteredBatch { batch, numbers })
-        });
+        let batches = batches.map(|(batch, numbers)| FilteredBatch { batch, numbers });
         Ok(FilteredSlice {
-            batches: batches.collect::<Result<_, _>>()?,
+            batches: batches.collect(),
             upto_index: slice.upto_index,
             serial: slice.serial,
         })
@@ -256,10 +254,14 @@ impl<S: Space> FilteredFeed<S> {
         &mut self,
         kind: &dyn SpaceKind,
     ) -> Result<ErasedFilteredSlice, FeedError> {
-        self.read(&|bytes| kind.decode_batches(bytes)).await
+        self.read(&|bytes| kind.decode_batches(bytes), Ok).await
     }
 
-    async fn read(&mut self, decode: DecodeBatches<'_>) -> Result<ErasedFilteredSlice, FeedError> {
+    async fn read<B>(
+        &mut self,
+        decode: DecodeBatches<'_>,
+        cast: CastBatch<B>,
+    ) -> Result<ErasedFilteredSlice<B>, FeedError> {
         loop {
             self.send_update().await?;
             // An unfiltered feed has every key as soon as it knows its position.
@@ -272,12 +274,9 @@ impl<S: Space> FilteredFeed<S> {
             };
             let (batches, upto_index) = match slice {
                 Some(Slice::Remote(message)) if self.is_filtered => {
-                    return self.decode(&message, decode);
+                    return self.decode(&message, decode, cast);
                 }
-                Some(slice) => {
-                    let slice = self.feed.reader.accept(slice, decode)?;
-                    (slice.batches, slice.upto_index)
-                }
+                Some(slice) => self.feed.reader.accept(slice, decode, cast)?,
                 None => (Vec::new(), self.cursor().index),
             };
             self.is_unconfirmed = false;
@@ -327,16 +326,18 @@ impl<S: Space> FilteredFeed<S> {
         *self = Self::new(feed, Arc::clone(&self.keys), false);
     }
 
-    fn decode(
+    fn decode<B>(
         &mut self,
         message: &[u8],
         decode: DecodeBatches,
-    ) -> Result<ErasedFilteredSlice, FeedError> {
+        cast: CastBatch<B>,
+    ) -> Result<ErasedFilteredSlice<B>, FeedError> {
         let malformed = |_| FeedError::Stopped;
         let (head, rest) =
             codec::decode_prefix::<Result<FilteredHead, FeedError>>(message).map_err(malformed)?;
         let head = head?;
         let (batches, _) = decode(rest).map_err(malformed)?;
+        let batches: Vec<B> = batches.into_iter().map(cast).collect::<Result<_, _>>()?;
         self.feed.reader.advance_past(head.upto_index);
         Ok(ErasedFilteredSlice {
             batches: batches.into_iter().zip(head.numbers).collect(),

@@ -56,6 +56,8 @@ pub struct ErasedSlice {
 
 type DecodeBatches<'a> = &'a (dyn Fn(&[u8]) -> Prefix<'_, Vec<Arc<dyn Batch>>> + Sync);
 
+type CastBatch<B> = fn(Arc<dyn Batch>) -> Result<B, FeedError>;
+
 fn typed<S: Space>(batch: Arc<dyn Batch>) -> Result<Arc<ChangeBatch<S::Change>>, FeedError> {
     let batch: Arc<dyn Any + Send + Sync> = batch;
     batch.downcast().map_err(|_| FeedError::Stopped)
@@ -136,7 +138,7 @@ enum Origin {
         receiver: StreamReceiver,
         /// The last slice has not been acknowledged yet.
         ack_pending: bool,
-        pieces: pieces::Pieces,
+        pieces: pieces::Reassembler,
     },
     Unavailable,
 }
@@ -195,19 +197,24 @@ impl<S: Space> Feed<S> {
     /// future loses no events, and the next call resumes at the same position.
     pub async fn next(&mut self) -> Result<FeedSlice<S::Change>, FeedError> {
         let slice = self.reader.next().await?;
-        let slice = self.reader.accept(slice, &erased::decode_batches::<S>)?;
-        let batches = slice.batches.into_iter().map(typed::<S>);
+        let decode = erased::decode_batches::<S>;
+        let (batches, upto_index) = self.reader.accept(slice, &decode, typed::<S>)?;
         Ok(FeedSlice {
-            batches: batches.collect::<Result<_, _>>()?,
-            upto_index: slice.upto_index,
+            batches,
+            upto_index,
         })
     }
 
     /// Like [`Self::next`], in a grid that runs the space `kind`, which need not be `S`.
     pub async fn next_erased(&mut self, kind: &dyn SpaceKind) -> Result<ErasedSlice, FeedError> {
         let slice = self.reader.next().await?;
-        self.reader
-            .accept(slice, &|bytes| kind.decode_batches(bytes))
+        let (batches, upto_index) =
+            self.reader
+                .accept(slice, &|bytes| kind.decode_batches(bytes), Ok)?;
+        Ok(ErasedSlice {
+            batches,
+            upto_index,
+        })
     }
 }
 
@@ -248,7 +255,7 @@ impl Reader {
                 sender,
                 receiver,
                 ack_pending: false,
-                pieces: pieces::Pieces::default(),
+                pieces: pieces::Reassembler::default(),
             },
             cursor: from.unwrap_or(Cursor::after_entry(partition, 0)),
             is_cursor_unknown: from.is_none(),
@@ -269,8 +276,13 @@ impl Reader {
         self.cursor
     }
 
-    /// Decodes a slice, and advances the cursor past it.
-    fn accept(&mut self, slice: Slice, decode: DecodeBatches) -> Result<ErasedSlice, FeedError> {
+    /// Returns a slice's batches and last index. The cursor advances only if decoding and casting succeed.
+    fn accept<B>(
+        &mut self,
+        slice: Slice,
+        decode: DecodeBatches,
+        cast: CastBatch<B>,
+    ) -> Result<(Vec<B>, u64), FeedError> {
         let (batches, upto_index) = match slice {
             Slice::Local {
                 batches,
@@ -278,14 +290,11 @@ impl Reader {
             } => (batches, upto_index),
             Slice::Remote(message) => decode_slice(&message, decode)?,
         };
+        let batches = batches.into_iter().map(cast).collect::<Result<_, _>>()?;
         self.advance_past(upto_index);
-        Ok(ErasedSlice {
-            batches,
-            upto_index,
-        })
+        Ok((batches, upto_index))
     }
 
-    /// Advances the cursor past the entry at `upto_index`.
     pub(crate) fn advance_past(&mut self, upto_index: u64) {
         self.cursor = Cursor::after_entry(self.cursor.partition, upto_index);
         self.is_cursor_unknown = false;

@@ -30,9 +30,9 @@ pub(crate) fn split(message: Vec<u8>) -> Vec<Bytes> {
 
 /// The pieces of a message that have arrived so far.
 #[derive(Debug, Default)]
-pub(super) struct Pieces(Vec<u8>);
+pub(super) struct Reassembler(Vec<u8>);
 
-impl Pieces {
+impl Reassembler {
     /// Adds a frame, and returns the message if the frame completes it.
     pub(super) fn join(&mut self, frame: Bytes) -> Option<Bytes> {
         let Some((tag @ (&MORE_FOLLOWS | &LAST_PIECE), bytes)) = frame.split_first() else {
@@ -49,7 +49,7 @@ mod tests {
 
     #[test]
     fn a_message_of_any_size_arrives_whole_in_frames_that_fit() {
-        let mut pieces = Pieces::default();
+        let mut pieces = Reassembler::default();
         for (length, frames) in [
             (1, 1),
             (PAYLOAD_BYTES_MAX, 1),

@@ -17,7 +17,7 @@ pub(crate) fn publish(components: &Components) {
         let has_leader = components.has_live_leader(replica.partition);
         publish_replica(replica, has_leader == Some(true));
     }
-    for (partition, member) in components.held.replicas() {
+    for (partition, member) in components.replicas.partitions() {
         gauge!("grid_proposal_queue_bytes", "partition" => partition.to_string())
             .set(member.admission.waiting_bytes() as f64);
     }

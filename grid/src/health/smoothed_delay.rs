@@ -26,11 +26,11 @@ pub(crate) struct SmoothedDelay {
 }
 
 impl SmoothedDelay {
-    pub(crate) fn of_entries() -> Self {
+    pub(crate) fn for_entries() -> Self {
         Self::new(ENTRY_WINDOW)
     }
 
-    pub(crate) fn of_commands() -> Self {
+    pub(crate) fn for_commands() -> Self {
         Self::new(COMMAND_WINDOW)
     }
 
@@ -47,8 +47,7 @@ impl SmoothedDelay {
         whole_ms(platform::since(self.origin))
     }
 
-    /// Records one latency sample.
-    pub(crate) fn note(&self, took: Duration) {
+    pub(crate) fn record(&self, took: Duration) {
         let took_us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
         let now_ms = self.now_ms();
         let before_us = self.average_us(now_ms);
@@ -77,24 +76,24 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_sample_after_a_pause_does_not_revive_the_old_average() {
-        let delay = SmoothedDelay::of_entries();
-        delay.note(Duration::from_secs(1));
+        let delay = SmoothedDelay::for_entries();
+        delay.record(Duration::from_secs(1));
         tokio::time::advance(Duration::from_millis(EXPIRES_AFTER_MS + 1)).await;
-        delay.note(Duration::from_millis(ENTRY_WINDOW));
+        delay.record(Duration::from_millis(ENTRY_WINDOW));
         assert_eq!(delay.average(), Duration::from_millis(1));
     }
 
     #[test]
     fn the_average_follows_the_samples() {
-        let delay = SmoothedDelay::of_entries();
+        let delay = SmoothedDelay::for_entries();
         assert_eq!(delay.average(), Duration::ZERO);
         for _ in 0..100 {
-            delay.note(Duration::from_millis(20));
+            delay.record(Duration::from_millis(20));
         }
         let busy = delay.average();
         assert!(busy > Duration::from_millis(15) && busy <= Duration::from_millis(20));
         for _ in 0..100 {
-            delay.note(Duration::from_millis(1));
+            delay.record(Duration::from_millis(1));
         }
         assert!(delay.average() < Duration::from_millis(3));
     }

@@ -34,7 +34,7 @@ pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
 
 /// Returns when the node may lead again.
 async fn abstain(components: &Components) {
-    let grace_period = Duration::from_millis(components.opener.cluster.election_timeout_max_ms)
+    let grace_period = Duration::from_millis(components.resources.cluster.election_timeout_max_ms)
         * GRACE_ELECTION_TIMEOUTS;
     let mut leaderless: BTreeMap<PartitionId, Instant> = BTreeMap::new();
     loop {
@@ -44,11 +44,11 @@ async fn abstain(components: &Components) {
             .never
             .contains(&components.node);
         let before = std::mem::take(&mut leaderless);
-        for (partition, member) in components.held.all() {
+        for (partition, member) in components.replicas.all() {
             member.group.set_abstaining(abstains);
             if member
                 .group
-                .has_live_leader(|node| components.reaches(node))
+                .has_live_leader(|node| components.can_reach(node))
             {
                 continue;
             }

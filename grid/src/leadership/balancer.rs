@@ -49,7 +49,7 @@ async fn run_once(client: &NodeClient, stable: &mut StableSince) -> bool {
     let (Some(map), policy) = (components.current_map(), components.current_policy()) else {
         return false;
     };
-    let is_balancing_enabled = components.opener.settings.balance_leaders;
+    let is_balancing_enabled = components.resources.settings.balance_leaders;
     let is_own = |step: &Transfer| {
         step.from == components.node
             && (is_balancing_enabled || step.reason != TransferReason::Balance)
@@ -121,7 +121,7 @@ async fn execute(components: &Components, step: &Transfer) -> bool {
         map.moving()
             .is_some_and(|(group, _)| group == step.partition)
     });
-    match components.held.get(step.partition) {
+    match components.replicas.get(step.partition) {
         Some(member)
             if !is_moving
                 && member.leadership.borrow().is_local
@@ -141,7 +141,7 @@ async fn transfer_meta_leadership(
     view: &View,
 ) {
     let Some(meta) = components
-        .held
+        .replicas
         .meta()
         .filter(|meta| meta.leadership.borrow().is_local)
     else {
@@ -161,7 +161,7 @@ async fn transfer_meta_leadership(
 fn assumed_view(components: &Components, map: &ClusterMap) -> View {
     let members = map.members().map(|(node, _)| node);
     let mut view = View {
-        nodes: members.filter(|node| components.reaches(*node)).collect(),
+        nodes: members.filter(|node| components.can_reach(*node)).collect(),
         ..View::default()
     };
     for (&partition, group) in map

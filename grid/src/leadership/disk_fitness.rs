@@ -12,8 +12,8 @@
 //! nodes from trading a leadership back and forth, because they cannot both be that much slower than the other.
 
 use crate::health::status::{DiskProblem, NodeStatus};
-use crate::platform::DiskRoom;
-use crate::wal::RoomLevel;
+use crate::platform::DiskSpace;
+use crate::wal::FreeSpaceLevel;
 
 /// A disk counts as slow only if another node's disk is this many times as fast.
 const SLOWER_TIMES: u64 = 4;
@@ -23,20 +23,20 @@ const CHECKS_UNTIL_SLOW: u32 = 3;
 const CHECKS_UNTIL_RECOVERED: u32 = 30;
 
 /// Classifies the free space against the reserve. `before` is the previous level, for hysteresis.
-pub(crate) fn room_level(
-    before: RoomLevel,
-    room: Option<DiskRoom>,
+pub(crate) fn free_space_level(
+    before: FreeSpaceLevel,
+    room: Option<DiskSpace>,
     reserve_bytes: u64,
-) -> RoomLevel {
+) -> FreeSpaceLevel {
     let Some(room) = room else {
-        return RoomLevel::Plenty;
+        return FreeSpaceLevel::Plenty;
     };
-    let begins_below = |level: RoomLevel| match level {
-        RoomLevel::Plenty => u64::MAX,
-        RoomLevel::Low => reserve_bytes,
-        RoomLevel::Scarce => reserve_bytes / 2,
+    let begins_below = |level: FreeSpaceLevel| match level {
+        FreeSpaceLevel::Plenty => u64::MAX,
+        FreeSpaceLevel::Low => reserve_bytes,
+        FreeSpaceLevel::Scarce => reserve_bytes / 2,
     };
-    let holds = |level: RoomLevel| {
+    let holds = |level: FreeSpaceLevel| {
         let bound = begins_below(level);
         // Leaving a level takes 25% more free space than the threshold for entering it.
         let bound = if before >= level {
@@ -46,9 +46,9 @@ pub(crate) fn room_level(
         };
         room.free_bytes < bound
     };
-    let levels = [RoomLevel::Scarce, RoomLevel::Low];
+    let levels = [FreeSpaceLevel::Scarce, FreeSpaceLevel::Low];
     let found = levels.into_iter().find(|level| holds(*level));
-    found.unwrap_or(RoomLevel::Plenty)
+    found.unwrap_or(FreeSpaceLevel::Plenty)
 }
 
 /// Whether `other` is fit to take the leaderships that this node gives up because of `problem`.
@@ -134,8 +134,8 @@ pub(crate) fn any_much_faster<'a>(
 mod tests {
     use super::*;
 
-    fn free(free_bytes: u64) -> Option<DiskRoom> {
-        Some(DiskRoom {
+    fn free(free_bytes: u64) -> Option<DiskSpace> {
+        Some(DiskSpace {
             free_bytes,
             total_bytes: 10_000,
         })
@@ -143,8 +143,8 @@ mod tests {
 
     #[test]
     fn disk_space_levels_have_hysteresis() {
-        use RoomLevel::{Low, Plenty, Scarce};
-        let level = |before, bytes| room_level(before, free(bytes), 1_000);
+        use FreeSpaceLevel::{Low, Plenty, Scarce};
+        let level = |before, bytes| free_space_level(before, free(bytes), 1_000);
         assert_eq!(level(Plenty, 1_000), Plenty);
         assert_eq!(level(Plenty, 999), Low);
         assert_eq!(level(Low, 1_249), Low, "just above is not enough");
@@ -153,8 +153,8 @@ mod tests {
         assert_eq!(level(Scarce, 624), Scarce);
         assert_eq!(level(Scarce, 625), Low);
         assert_eq!(level(Scarce, 5_000), Plenty);
-        assert_eq!(room_level(Scarce, None, 1_000), Plenty);
-        assert_eq!(room_level(Plenty, free(0), 0), Plenty, "no reserve");
+        assert_eq!(free_space_level(Scarce, None, 1_000), Plenty);
+        assert_eq!(free_space_level(Plenty, free(0), 0), Plenty, "no reserve");
     }
 
     #[test]

@@ -25,7 +25,7 @@ use crate::cluster::elastic::policy::Rank;
 use crate::leadership::Leadership;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
-use crate::replica::member::Member;
+use crate::replica::member::RaftMember;
 
 /// Delay between the campaigns of two voters of a group; longer than an election on a busy machine. If the next voter campaigns
 /// too soon, the vote splits and a whole election timeout is lost.
@@ -52,7 +52,7 @@ struct LostLeader {
 }
 
 async fn replace_lost_leaders(components: &Components) {
-    let lease = Duration::from_millis(components.opener.cluster.election_timeout_max_ms);
+    let lease = Duration::from_millis(components.resources.cluster.election_timeout_max_ms);
     let mut losses = components.transport.losses();
     // At most one entry per group.
     let mut lost: BTreeMap<PartitionId, LostLeader> = BTreeMap::new();
@@ -81,7 +81,7 @@ async fn replace_lost_leaders(components: &Components) {
 /// process may have restarted, and then leads no group.
 async fn campaign_in_turns(components: &Components, mut lost: BTreeMap<PartitionId, LostLeader>) {
     let updated = |partition: PartitionId, loss: LostLeader| {
-        let member = components.held.group(partition)?;
+        let member = components.replicas.group(partition)?;
         loss.updated(&member.leadership.borrow())
     };
     for _ in 0..ROUNDS_MAX {
@@ -123,7 +123,7 @@ fn lost_leaders(components: &Components, due: Instant) -> BTreeMap<PartitionId, 
     if components.local_state.is_draining() {
         return BTreeMap::new();
     }
-    let replicas = components.held.all().into_iter();
+    let replicas = components.replicas.all().into_iter();
     replicas
         .filter_map(|(partition, member)| {
             Some((partition, lost_leader(components, partition, &member, due)?))
@@ -136,7 +136,7 @@ fn lost_leaders(components: &Components, due: Instant) -> BTreeMap<PartitionId, 
 fn lost_leader(
     components: &Components,
     partition: PartitionId,
-    member: &Member,
+    member: &RaftMember,
     due: Instant,
 ) -> Option<LostLeader> {
     let Leadership { leader, term, .. } = *member.leadership.borrow();
@@ -175,7 +175,7 @@ fn campaign_order(
 
 async fn campaign(components: &Components, partition: PartitionId) {
     tracing::debug!(%partition, "the leader is out of reach; this replica campaigns");
-    if let Some(member) = components.held.group(partition) {
+    if let Some(member) = components.replicas.group(partition) {
         member.group.campaign_if_eligible().await;
     }
 }

@@ -19,7 +19,7 @@ use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, remaining, whole_ms};
 use crate::raft::GroupState;
-use crate::replica::member::Member;
+use crate::replica::member::RaftMember;
 
 /// A follower that lags by at most this many entries counts as caught up: it gets the rest within milliseconds.
 pub(crate) const LAG_ENTRIES_MAX: u64 = 64;
@@ -49,7 +49,7 @@ fn can_lead(lag: u64, silent_ms: Option<u64>) -> bool {
 }
 
 /// The followers that can take over a group that this node leads.
-pub(crate) fn candidates(components: &Components, member: &Member) -> Vec<NodeId> {
+pub(crate) fn candidates(components: &Components, member: &RaftMember) -> Vec<NodeId> {
     let GroupState {
         last_log_index,
         voters,
@@ -69,7 +69,7 @@ pub(crate) fn candidates(components: &Components, member: &Member) -> Vec<NodeId
 }
 
 /// Transfers one group's leadership to `to`. Returns whether any other node became leader within [`HANDOVER_WAIT`].
-pub(crate) async fn transfer_leadership(member: &Member, own: NodeId, to: NodeId) -> bool {
+pub(crate) async fn transfer_leadership(member: &RaftMember, own: NodeId, to: NodeId) -> bool {
     let partition = member.replica.partition();
     let started = monotonic_now();
     let mut leadership = member.leadership.clone();
@@ -92,7 +92,7 @@ pub(crate) async fn transfer_leadership(member: &Member, own: NodeId, to: NodeId
 /// Transfers all of this node's leaderships; see [`crate::RunningNode::hand_over`].
 pub(crate) async fn drain(components: &Components, deadline: Instant) -> Handover {
     components.local_state.begin_draining();
-    for (_, member) in components.held.all() {
+    for (_, member) in components.replicas.all() {
         member.group.leave_elections();
     }
     let mut result = Handover::default();
@@ -122,7 +122,7 @@ pub(crate) async fn drain(components: &Components, deadline: Instant) -> Handove
         }
     }
     // The meta group goes last, so that one leader coordinates any moves during the drain. Clients do not wait for it.
-    if let Some(meta) = components.held.meta()
+    if let Some(meta) = components.replicas.meta()
         && let Some(to) = choose_successor(components, &meta, &mut polls_left).await
     {
         transfer_leadership(&meta, components.node, to).await;
@@ -130,8 +130,8 @@ pub(crate) async fn drain(components: &Components, deadline: Instant) -> Handove
     result
 }
 
-fn led_here(components: &Components) -> Vec<(PartitionId, Arc<Member>)> {
-    let replicas = components.held.replicas().into_iter();
+fn led_here(components: &Components) -> Vec<(PartitionId, Arc<RaftMember>)> {
+    let replicas = components.replicas.partitions().into_iter();
     replicas
         .filter(|(_, member)| member.leadership.borrow().is_local)
         .collect()
@@ -141,7 +141,7 @@ fn led_here(components: &Components) -> Vec<(PartitionId, Arc<Member>)> {
 /// problem is the last resort.
 async fn choose_successor(
     components: &Components,
-    member: &Member,
+    member: &RaftMember,
     polls_left: &mut u32,
 ) -> Option<NodeId> {
     loop {
@@ -179,7 +179,7 @@ async fn choose_successor(
 /// How many groups each node leads, as far as this node's replicas know.
 pub(crate) fn leads(components: &Components) -> BTreeMap<NodeId, u32> {
     let mut leads = BTreeMap::new();
-    for (_, member) in components.held.replicas() {
+    for (_, member) in components.replicas.partitions() {
         if let Some(leader) = member.leadership.borrow().leader {
             *leads.entry(leader).or_insert(0) += 1;
         }

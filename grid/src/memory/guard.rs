@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 use super::{MemoryLevel, MemoryStatus};
 use crate::node::components::Components;
 use crate::platform::{self, MemoryReading, monotonic_now};
-use crate::replica::member::Member;
+use crate::replica::member::RaftMember;
 use crate::service::wire::SERVICE_MEMORY;
 
 /// The next sample comes before the state can become full at this rate of growth.
@@ -28,7 +28,7 @@ const EXPANSION_MAX: u64 = 12;
 
 /// Runs until `stop` is cancelled.
 pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
-    let memory = &components.opener.memory;
+    let memory = &components.resources.memory;
     let mut notified_at: Option<Instant> = None;
     loop {
         let mut reading = memory.read();
@@ -56,9 +56,9 @@ pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
 }
 
 fn update(components: &Components, reading: MemoryReading) -> MemoryStatus {
-    let memory = &components.opener.memory;
+    let memory = &components.resources.memory;
     let (before, copy_bytes) = (memory.status(), memory.copy_bytes());
-    let replicas = components.held.replicas();
+    let replicas = components.replicas.partitions();
     let loaded = replicas
         .iter()
         .filter(|(_, member)| member.replica.outage().is_none());
@@ -90,7 +90,7 @@ fn update(components: &Components, reading: MemoryReading) -> MemoryStatus {
 }
 
 /// The newest snapshot, and an allowance for the growth since then.
-fn encoded_bytes(member: &Member) -> u64 {
+fn encoded_bytes(member: &RaftMember) -> u64 {
     member.snapshots.newest_bytes() + member.replica.replay_cost().bytes()
 }
 
@@ -155,8 +155,8 @@ async fn unload_largest(components: &Components, status: &MemoryStatus) {
         .iter()
         .filter(|(_, bytes)| *bytes >= status.share(1));
     let largest = worthwhile.max_by_key(|(_, bytes)| *bytes);
-    if let Some(member) = largest.and_then(|(partition, _)| components.held.get(*partition)) {
-        let reason = components.opener.memory.overflow().to_string();
+    if let Some(member) = largest.and_then(|(partition, _)| components.replicas.get(*partition)) {
+        let reason = components.resources.memory.overflow().to_string();
         let _ = platform::blocking(move || member.replica.unload(&reason)).await;
     }
 }

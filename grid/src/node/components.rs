@@ -16,8 +16,8 @@ use crate::cluster::local_state::LocalState;
 use crate::cluster::map::NodeInfo;
 use crate::cluster::observers::Observers;
 use crate::health::status::{NodeStatus, StartStatus};
-use crate::node::opener::Opener;
 use crate::node::replica_table::ReplicaTable;
+use crate::node::resources::NodeResources;
 use crate::node_id::NodeId;
 use crate::platform::{self, wall_now, whole_ms};
 use crate::storage::Storage;
@@ -29,10 +29,8 @@ pub(crate) struct Components {
     pub(crate) info: NodeInfo,
     /// The node's view of the grid, shared with its clients.
     pub(crate) grid_view: Arc<GridView>,
-    /// Node-wide resources: settings, clock, WAL and tasks.
-    pub(crate) opener: Opener,
-    /// The replicas that are open on this node.
-    pub(crate) held: Arc<ReplicaTable>,
+    pub(crate) resources: NodeResources,
+    pub(crate) replicas: Arc<ReplicaTable>,
     pub(crate) storage: Arc<Storage>,
     pub(crate) local_state: LocalState,
     pub(crate) deposits: Deposits,
@@ -59,7 +57,7 @@ pub(crate) type Attachment = Box<dyn Fn() -> serde_json::Value + Send + Sync>;
 impl Components {
     /// Caches a group's leader, unless the local replica tracks the leader itself.
     pub(crate) fn note_leader(&self, partition: PartitionId, leader: Option<NodeId>, term: u64) {
-        if !self.held.is_serving(partition) {
+        if !self.replicas.is_serving(partition) {
             self.record_leader(partition, leader, term);
         }
     }
@@ -68,7 +66,7 @@ impl Components {
     pub(crate) fn note_removed(&self) {
         self.local_state.removed.store(true, Ordering::Relaxed);
         let text = format!("node {} was removed from the grid", self.node);
-        self.opener.failure.send_if_modified(|failure| {
+        self.resources.failure.send_if_modified(|failure| {
             let is_first = failure.is_none();
             failure.get_or_insert(text);
             is_first
@@ -76,50 +74,52 @@ impl Components {
     }
 
     /// Whether `node` is this node, or one that it is connected to.
-    pub(crate) fn reaches(&self, node: NodeId) -> bool {
+    pub(crate) fn can_reach(&self, node: NodeId) -> bool {
         node == self.node || self.transport.is_reachable(node)
     }
 
     /// Whether the local replica of a partition has a working leader; `None` without a local replica.
     pub(crate) fn has_live_leader(&self, partition: PartitionId) -> Option<bool> {
-        let member = self.held.get(partition)?;
-        Some(member.group.has_live_leader(|node| self.reaches(node)))
+        let member = self.replicas.get(partition)?;
+        Some(member.group.has_live_leader(|node| self.can_reach(node)))
     }
 
     /// The number of a partition's replicas that this node can reach.
     pub(crate) fn reachable_replicas(&self, partition: PartitionId) -> usize {
         let holders = self.holders(partition).into_iter();
-        holders.filter(|node| self.reaches(*node)).count()
+        holders.filter(|node| self.can_reach(*node)).count()
     }
 
     pub(crate) fn status(&self) -> NodeStatus {
-        let replicas = self.held.replicas();
+        let replicas = self.replicas.partitions();
         NodeStatus {
             node_id: self.node,
             grid_id: format!("{:032x}", self.grid_id),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             rules_known: self.kind.feature_level(),
-            rules_followed: self.opener.feature_level.load(Ordering::Relaxed),
+            rules_followed: self.resources.feature_level.load(Ordering::Relaxed),
             uptime_ms: whole_ms(platform::since(self.started)),
             draining: self.local_state.is_draining(),
             start: Some(*self.start.lock()),
-            wal: self.storage.status(self.opener.settings.disk_reserve_bytes),
-            backlog: self.opener.backlog.status(),
-            memory: Some(self.opener.memory.status()),
+            wal: self
+                .storage
+                .status(self.resources.settings.disk_reserve_bytes),
+            backlog: self.resources.backlog.status(),
+            memory: Some(self.resources.memory.status()),
             clock_ms: wall_now().as_millis(),
-            clock_jump: self.opener.clock.jump(),
-            database_clock_ahead_ms: self.opener.clock.database_ahead_ms(),
-            lease_ms: self.opener.cluster.election_timeout_max_ms,
+            clock_jump: self.resources.clock.jump(),
+            database_clock_ahead_ms: self.resources.clock.database_ahead_ms(),
+            lease_ms: self.resources.cluster.election_timeout_max_ms,
             attached: self
                 .attached
                 .read()
                 .iter()
                 .map(|(name, provider)| ((*name).to_owned(), provider()))
                 .collect(),
-            replicas: replicas.iter().map(|(_, held)| held.status()).collect(),
+            replicas: replicas.iter().map(|(_, member)| member.status()).collect(),
             unreachable: self.transport.unreachable(),
             encrypted: self.transport.is_encrypted(),
-            refused_connections: self.transport.refused_counts(),
+            refused_connections: self.transport.rejection_counts(),
             gateways: self.gateways.live(),
             refusals: self
                 .nodes()

@@ -79,7 +79,7 @@ impl NodeRecord {
     /// When `node.json` is unreadable, damaged or of another format.
     pub fn has_apps(directory: &Path) -> Result<Option<bool>, StartError> {
         let path = directory.join("node.json");
-        let text = files::read(&path).map_err(in_file("cannot read", &path))?;
+        let text = files::read(&path).map_err(file_error("cannot read", &path))?;
         text.map(|text| Ok(NodeDirectory::parse(&path, &text)?.format == DATA_FORMAT))
             .transpose()
     }
@@ -90,7 +90,7 @@ impl NodeRecord {
     /// When `node.json` or `cluster.map` is unreadable, damaged or of another format.
     pub fn read(directory: &Path) -> Result<Option<Self>, StartError> {
         let path = directory.join("node.json");
-        let Some(text) = files::read(&path).map_err(in_file("cannot read", &path))? else {
+        let Some(text) = files::read(&path).map_err(file_error("cannot read", &path))? else {
             return Ok(None);
         };
         let identity = NodeDirectory::parse(&path, &text)?;
@@ -111,7 +111,7 @@ pub(crate) struct NodeDirectory {
     path: PathBuf,
 }
 
-pub(crate) fn in_file(what: &str, path: &Path) -> impl Fn(std::io::Error) -> StartError + use<> {
+pub(crate) fn file_error(what: &str, path: &Path) -> impl Fn(std::io::Error) -> StartError + use<> {
     let what = format!("{what} {}", path.display());
     move |source| StartError::Io {
         what: what.clone(),
@@ -145,9 +145,9 @@ impl NodeDirectory {
         node_id: NodeId,
         cluster: &ClusterSettings,
     ) -> Result<ClaimedDirectory, StartError> {
-        fs::create_dir_all(&self.path).map_err(in_file("cannot create", &self.path))?;
+        fs::create_dir_all(&self.path).map_err(file_error("cannot create", &self.path))?;
         let path = self.path.join("node.json");
-        let has_log = has_log(&self.path).map_err(in_file("cannot read", &self.path))?;
+        let has_log = has_log(&self.path).map_err(file_error("cannot read", &self.path))?;
         let expected = Identity {
             format: if cluster.apps {
                 DATA_FORMAT
@@ -160,7 +160,7 @@ impl NodeDirectory {
             incarnation: String::new(),
             has_manifest: false,
         };
-        let text = files::read(&path).map_err(in_file("cannot read", &path))?;
+        let text = files::read(&path).map_err(file_error("cannot read", &path))?;
         let Some(text) = text else {
             if has_log {
                 return Err(StartError::Damaged(format!(
@@ -191,14 +191,14 @@ impl NodeDirectory {
     /// Initializes the directory as a new disk, with a new incarnation.
     fn begin(&self, path: &Path, mut identity: Identity) -> Result<ClaimedDirectory, StartError> {
         let map = self.path.join("cluster.map");
-        files::remove(&map).map_err(in_file("cannot remove", &map))?;
+        files::remove(&map).map_err(file_error("cannot remove", &map))?;
         let snapshots = self.path.join("snapshots");
-        let stores = files::list(&snapshots).map_err(in_file("cannot read", &snapshots))?;
+        let stores = files::list(&snapshots).map_err(file_error("cannot read", &snapshots))?;
         let is_planted = self
             .is_planted()
-            .map_err(in_file("cannot read", &self.path))?;
+            .map_err(file_error("cannot read", &self.path))?;
         for store in stores.iter().filter(|_| !is_planted) {
-            files::remove_all(store).map_err(in_file("cannot empty", store))?;
+            files::remove_all(store).map_err(file_error("cannot empty", store))?;
         }
         let incarnation = random::u64().map_err(|error| StartError::Io {
             what: "the system gives no random bytes".to_owned(),
@@ -213,7 +213,7 @@ impl NodeDirectory {
         identity.incarnation = format!("{incarnation:016x}");
         let text = serde_json::to_vec_pretty(&identity)
             .map_err(|error| StartError::Options(error.to_string()))?;
-        files::replace(path, &text).map_err(in_file("cannot write", path))?;
+        files::replace(path, &text).map_err(file_error("cannot write", path))?;
         Ok(ClaimedDirectory {
             incarnation,
             map: None,
@@ -228,28 +228,28 @@ impl NodeDirectory {
     /// See [`StartError`].
     pub(crate) fn note_manifest(&self) -> Result<(), StartError> {
         let path = self.path.join("node.json");
-        let text = files::read(&path).map_err(in_file("cannot read", &path))?;
+        let text = files::read(&path).map_err(file_error("cannot read", &path))?;
         let damaged =
             |error: serde_json::Error| StartError::Damaged(format!("{}: {error}", path.display()));
         let mut identity: Identity =
             serde_json::from_slice(&text.unwrap_or_default()).map_err(damaged)?;
         identity.has_manifest = true;
         let text = serde_json::to_vec_pretty(&identity).map_err(damaged)?;
-        files::replace(&path, &text).map_err(in_file("cannot write", &path))
+        files::replace(&path, &text).map_err(file_error("cannot write", &path))
     }
 
     /// The file in which an operator accepts the loss of WAL records up to a given record number.
-    pub(crate) fn forgone_path(&self) -> PathBuf {
+    pub(crate) fn accepted_loss_path(&self) -> PathBuf {
         self.path.join(FORGONE)
     }
 
-    /// The record number in [`Self::forgone_path`], or 0 if the file does not exist.
+    /// The record number in [`Self::accepted_loss_path`], or 0 if the file does not exist.
     ///
     /// # Errors
     /// [`StartError::Options`] if the file does not contain a number.
-    pub(crate) fn forgone_records(&self) -> Result<u64, StartError> {
-        let path = self.forgone_path();
-        let text = files::read(&path).map_err(in_file("cannot read", &path))?;
+    pub(crate) fn accepted_loss_upto(&self) -> Result<u64, StartError> {
+        let path = self.accepted_loss_path();
+        let text = files::read(&path).map_err(file_error("cannot read", &path))?;
         let Some(text) = text else { return Ok(0) };
         let number = String::from_utf8_lossy(&text).trim().parse();
         number.map_err(|_| {
@@ -319,7 +319,7 @@ impl NodeDirectory {
 
     fn stored_map(&self) -> Result<Option<ClusterMap>, StartError> {
         let path = self.path.join("cluster.map");
-        let Some(bytes) = files::read(&path).map_err(in_file("cannot read", &path))? else {
+        let Some(bytes) = files::read(&path).map_err(file_error("cannot read", &path))? else {
             return Ok(None);
         };
         let stored: Result<(u16, ClusterMap), _> = codec::decode(&bytes);
@@ -448,7 +448,7 @@ mod tests {
             assert!(snapshot.exists());
         }
 
-        let map = crate::cluster::found(Vec::new(), 4, 3);
+        let map = crate::cluster::initial_map(Vec::new(), 4, 3);
         directory.store_map(&map).expect("stored");
         claim(temporary.path(), 1).expect("its own");
         assert!(!snapshot.exists());
@@ -458,11 +458,11 @@ mod tests {
     fn the_file_of_forgone_records_must_hold_a_number() {
         let temporary = tempfile::tempdir().expect("temporary directory");
         let directory = NodeDirectory::new(temporary.path().to_owned());
-        assert_eq!(directory.forgone_records().expect("no file"), 0);
-        fs::write(directory.forgone_path(), "4200\n").expect("written");
-        assert_eq!(directory.forgone_records().expect("a number"), 4_200);
-        fs::write(directory.forgone_path(), "all").expect("written");
-        assert!(directory.forgone_records().is_err());
+        assert_eq!(directory.accepted_loss_upto().expect("no file"), 0);
+        fs::write(directory.accepted_loss_path(), "4200\n").expect("written");
+        assert_eq!(directory.accepted_loss_upto().expect("a number"), 4_200);
+        fs::write(directory.accepted_loss_path(), "all").expect("written");
+        assert!(directory.accepted_loss_upto().is_err());
     }
 
     #[test]

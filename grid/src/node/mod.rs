@@ -3,12 +3,12 @@
 //! The node must stop if one of its Raft groups terminates or its WAL fails. [`RunningNode::failed`] returns the reason. A panic of
 //! the space, or a lack of memory, only takes one replica out of service.
 
+mod background_tasks;
 pub(crate) mod components;
-mod duties;
 pub(crate) mod identity;
-pub(crate) mod opener;
 mod options;
 pub(crate) mod replica_table;
+pub(crate) mod resources;
 mod start;
 #[cfg(all(test, not(feature = "sim")))]
 mod tests;
@@ -27,7 +27,7 @@ use crate::client::{GridClient, NodeClient, SpaceClient};
 use crate::error::{StartError, await_reason};
 use crate::leadership::handover::{self, Handover};
 use crate::node::components::Components;
-use crate::node::opener::Opener;
+use crate::node::resources::NodeResources;
 
 pub use options::NodeOptions;
 
@@ -99,7 +99,7 @@ impl RunningNode {
     /// rejected or removed the node.
     #[async_recursion]
     pub async fn failed(&self) -> String {
-        await_reason(self.components.opener.failure.subscribe()).await
+        await_reason(self.components.resources.failure.subscribe()).await
     }
 
     /// Whether the grid has removed this node. If so, restarting it is pointless.
@@ -138,12 +138,12 @@ impl RunningNode {
     /// See [`GridNode::shutdown`].
     #[async_recursion]
     pub(crate) async fn shutdown(self) {
-        let Opener { tasks, stop, .. } = &self.components.opener;
+        let NodeResources { tasks, stop, .. } = &self.components.resources;
         stop.cancel();
-        let replicas = self.components.held.replicas();
+        let replicas = self.components.replicas.partitions();
         let stopping = replicas.iter().map(|(_, member)| member.group.shutdown());
         futures_util::future::join_all(stopping).await;
-        if let Some(meta) = self.components.held.meta() {
+        if let Some(meta) = self.components.replicas.meta() {
             meta.group.shutdown().await;
         }
         self.components.transport.shutdown().await;

@@ -62,7 +62,7 @@ impl NodeOptions {
 
     /// The peers to dial before a map is applied. Only founding nodes dial each other at this point. An existing member gets
     /// its peers from its stored map, and a joining node has none until it receives a map.
-    pub(super) fn first_peers(&self, has_map: bool) -> PeerTable {
+    pub(super) fn initial_peers(&self, has_map: bool) -> PeerTable {
         let spec = |address: &String| PeerSpec {
             addresses: vec![address.clone()],
             incarnation: None,
@@ -76,8 +76,7 @@ impl NodeOptions {
         }
     }
 
-    /// Loads and validates the security settings for node-to-node connections.
-    pub(super) fn secure(&self) -> Result<Security, StartError> {
+    pub(super) fn load_security(&self) -> Result<Security, StartError> {
         let invalid = |error: SecurityError| StartError::Options(error.to_string());
         let security = Security::open(&self.settings).map_err(invalid)?;
         let listen = self
@@ -129,8 +128,7 @@ impl NodeOptions {
         Ok((wal, recovered))
     }
 
-    /// Builds this node's description for the cluster map.
-    pub(super) fn introduce(
+    pub(super) fn node_info(
         &self,
         kind: &dyn SpaceKind,
         incarnation: u64,

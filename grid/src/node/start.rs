@@ -9,7 +9,7 @@ use async_recursion::async_recursion;
 use grid_core::SpaceKind;
 use parking_lot::{Mutex, RwLock};
 
-use super::duties;
+use super::background_tasks;
 use super::options::NodeOptions;
 use crate::cluster::deposits::Deposits;
 use crate::cluster::grid_view::GridView;
@@ -21,13 +21,13 @@ use crate::health::status::StartStatus;
 use crate::memory::Memory;
 use crate::node::components::Components;
 use crate::node::identity::NodeDirectory;
-use crate::node::opener::Opener;
+use crate::node::resources::NodeResources;
 use crate::platform::{monotonic_now, since, whole_ms};
 use crate::service::Services;
 use crate::storage::Storage;
 use crate::storage::disk_guard;
 use crate::transport::{Handler, Role, Transport, TransportOptions};
-use crate::wal::RoomLevel;
+use crate::wal::FreeSpaceLevel;
 
 /// See [`GridNode::start`](super::GridNode::start).
 #[async_recursion]
@@ -44,8 +44,8 @@ pub(super) async fn start(
         }
         map.check_build(kind)?;
     }
-    let info = options.introduce(kind, claimed.incarnation)?;
-    let security = options.secure()?;
+    let info = options.node_info(kind, claimed.incarnation)?;
+    let security = options.load_security()?;
     let began = monotonic_now();
     let memory = Memory::new(options.settings.memory_limit_bytes, options.keep_for_pump);
     let (wal, recovered) = options.open_log(claimed.has_manifest, &memory).await?;
@@ -65,7 +65,7 @@ pub(super) async fn start(
         incarnation: claimed.incarnation,
         grid_id,
         fingerprint: options.cluster.fingerprint(),
-        peers: options.first_peers(claimed.map.is_some()),
+        peers: options.initial_peers(claimed.map.is_some()),
         listener: Some(options.listener),
         role: Role::Member,
         security,
@@ -77,7 +77,7 @@ pub(super) async fn start(
     })?;
     let grid_view = Arc::new(GridView::new(kind, node, grid_id, layout, transport));
     let (cluster, settings, log) = (&options.cluster, options.settings, (wal, recovered));
-    let opener = Opener::new(
+    let resources = NodeResources::new(
         &grid_view,
         cluster.clone(),
         settings,
@@ -89,10 +89,10 @@ pub(super) async fn start(
         kind,
         info,
         grid_view,
-        held: Arc::default(),
+        replicas: Arc::default(),
         local_state: LocalState::new(directory.path(), options.members.clone()),
-        storage: Arc::new(Storage::new(directory, Arc::clone(&opener.wal))?),
-        opener,
+        storage: Arc::new(Storage::new(directory, Arc::clone(&resources.wal))?),
+        resources,
         deposits: Deposits::default(),
         inquiries: Inquiries::default(),
         observers: Observers::default(),
@@ -100,10 +100,11 @@ pub(super) async fn start(
         started: monotonic_now(),
         start: Mutex::default(),
     });
-    let Opener { tasks, stop, .. } = &components.opener;
-    let reserve_bytes = components.opener.settings.disk_reserve_bytes;
+    let NodeResources { tasks, stop, .. } = &components.resources;
+    let reserve_bytes = components.resources.settings.disk_reserve_bytes;
     // Check the free disk space before accepting the first command.
-    let level = disk_guard::check_disk_space(&components.storage, RoomLevel::Plenty, reserve_bytes);
+    let level =
+        disk_guard::check_disk_space(&components.storage, FreeSpaceLevel::Plenty, reserve_bytes);
     services.open(Arc::clone(&components));
 
     let founding = Bootstrap {
@@ -112,11 +113,14 @@ pub(super) async fn start(
         partitions: cluster.partitions,
         replicas: cluster.replicas,
     };
-    match claimed.map.or_else(|| founding.alone(&components.info)) {
+    match claimed
+        .map
+        .or_else(|| founding.single_node_map(&components.info))
+    {
         Some(map) => open_replicas(&components, map, log_ms).await?,
         None => drop(tasks.spawn(founding.run(Arc::clone(&components), stop.clone()))),
     }
-    duties::begin(&components, options.keep_for_pump, level);
+    background_tasks::spawn_all(&components, options.keep_for_pump, level);
     Ok(components)
 }
 
@@ -137,7 +141,10 @@ async fn open_replicas(
     *components.start.lock() = StartStatus {
         log_ms,
         replicas_ms: whole_ms(since(began)),
-        replayed_entries: components.opener.replayed_entries.load(Ordering::Relaxed),
+        replayed_entries: components
+            .resources
+            .replayed_entries
+            .load(Ordering::Relaxed),
     };
     Ok(())
 }

@@ -17,7 +17,7 @@ pub(crate) mod fs {
     use std::path::Path;
     use std::time::UNIX_EPOCH;
 
-    use crate::platform::DiskRoom;
+    use crate::platform::DiskSpace;
 
     /// Evicts a file's clean pages from the page cache, so that the next read goes to the disk. If the operating system does
     /// not evict them, reads are served from the cache as usual.
@@ -36,9 +36,9 @@ pub(crate) mod fs {
     pub(crate) fn evict_page_cache(_: &File) {}
 
     /// The free and total space of the file system that holds `path`; `None` if the operating system does not report it.
-    pub(crate) fn room(path: &Path) -> Option<DiskRoom> {
+    pub(crate) fn disk_space(path: &Path) -> Option<DiskSpace> {
         let found = rustix::fs::statvfs(path).ok()?;
-        Some(DiskRoom {
+        Some(DiskSpace {
             free_bytes: found.f_bavail.saturating_mul(found.f_frsize),
             total_bytes: found.f_blocks.saturating_mul(found.f_frsize),
         })
@@ -134,8 +134,8 @@ mod tests {
 
     #[test]
     fn a_disk_has_room_and_a_missing_path_has_none() {
-        let found = fs::room(Path::new("/")).expect("the root");
+        let found = fs::disk_space(Path::new("/")).expect("the root");
         assert!(found.free_bytes <= found.total_bytes && found.total_bytes > 0);
-        assert_eq!(fs::room(Path::new("/nowhere/at/all")), None);
+        assert_eq!(fs::disk_space(Path::new("/nowhere/at/all")), None);
     }
 }

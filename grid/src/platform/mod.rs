@@ -117,9 +117,8 @@ pub(crate) fn wall_now() -> Timestamp {
     Timestamp::from_millis(wall_clock_ms())
 }
 
-/// The free and total space of a file system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct DiskRoom {
+pub(crate) struct DiskSpace {
     /// The space available to unprivileged users.
     pub(crate) free_bytes: u64,
     pub(crate) total_bytes: u64,

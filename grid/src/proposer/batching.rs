@@ -36,7 +36,7 @@ const STREAM_LIFETIME: Duration = Duration::from_millis(100);
 
 /// The partitions that this node leads and that have a stream of commands.
 #[derive(Debug, Default)]
-pub(crate) struct Streams(Mutex<Rounds>);
+pub(crate) struct EntryPacer(Mutex<Rounds>);
 
 #[derive(Debug, Default)]
 struct Rounds {
@@ -46,7 +46,7 @@ struct Rounds {
     next: Option<Instant>,
 }
 
-impl Streams {
+impl EntryPacer {
     /// Returns the earliest time for the partition's next entry, or `None` if no spacing applies. An entry with `commands`
     /// commands is being proposed at `now`, and `delay` is the partition's commit latency.
     pub(super) fn next_round(
@@ -197,7 +197,7 @@ mod tests {
         let now = Instant::now();
         let spacing = |commands, delay, utilisation| {
             let next =
-                Streams::default().next_round(PartitionId(1), commands, delay, utilisation, now);
+                EntryPacer::default().next_round(PartitionId(1), commands, delay, utilisation, now);
             next.unwrap_or(now) - now
         };
         assert_eq!(spacing(STREAM_COMMANDS_MIN - 1, ms(2), 1.0), ms(0));
@@ -209,7 +209,7 @@ mod tests {
 
     #[test]
     fn streams_of_one_node_share_rounds_whose_spacing_grows_with_their_number() {
-        let (streams, start) = (Streams::default(), Instant::now());
+        let (streams, start) = (EntryPacer::default(), Instant::now());
         let next = |partition, delay, after| {
             let next = streams.next_round(PartitionId(partition), 100, delay, 1.0, start + after);
             next.map(|next| next - start)

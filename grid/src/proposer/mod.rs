@@ -25,7 +25,7 @@ use grid_core::{CodecError, CommandRecord, Delivery, Entry, IdempotencyKey, Spac
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use batching::Streams;
+pub(crate) use batching::EntryPacer;
 use batching::{ENTRIES_IN_FLIGHT_MAX, gather};
 
 use crate::REQUEST_LOG;
@@ -127,7 +127,7 @@ pub(crate) struct Proposer {
     pub(crate) submissions: mpsc::Receiver<Submission>,
     pub(crate) admission: Arc<Admission>,
     /// Shared by all proposers of the node.
-    pub(crate) streams: Arc<Streams>,
+    pub(crate) pacer: Arc<EntryPacer>,
     pub(crate) utilisation: Arc<platform::Utilisation>,
     pub(crate) leadership: watch::Receiver<Leadership>,
     pub(crate) clock: Arc<GridClock>,
@@ -311,7 +311,7 @@ impl Proposer {
             let (partition, now) = (self.replica.partition(), monotonic_now());
             let weight = batch.iter().map(Submission::weight).sum();
             not_before =
-                self.streams
+                self.pacer
                     .next_round(partition, weight, delay, self.utilisation.share(), now);
             self.propose(batch, permit).await;
         }
@@ -421,7 +421,7 @@ impl Proposer {
                 commit_seconds.record(took.as_secs_f64());
             }
             if has_client_work {
-                replica.commit_delay().note(took);
+                replica.commit_delay().record(took);
             }
             run_callbacks(waiting, commit_callbacks, result, (partition, proposed_at));
         };

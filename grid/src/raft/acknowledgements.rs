@@ -24,7 +24,7 @@ pub(crate) struct Acknowledgements {
 
 impl Acknowledgements {
     /// Records that `node` accepted a request that the leader of `term` sent at `sent`.
-    pub(super) fn note(&self, node: u64, term: u64, sent: Instant) {
+    pub(super) fn record(&self, node: u64, term: u64, sent: Instant) {
         let mut latest = self.latest.lock();
         let known = latest.entry(node).or_insert((term, sent));
         *known = (*known).max((term, sent));
@@ -115,11 +115,11 @@ mod tests {
         let three = sets([&[1, 2, 3]]);
         assert!(holds(0, &sets([&[1]])), "a single voter needs no peer");
         assert!(!holds(0, &three));
-        acknowledged.note(2, 7, began);
+        acknowledged.record(2, 7, began);
         assert!(holds(999, &three) && !holds(1_000, &three));
         assert!(!holds(0, &sets([&[1, 2, 3], &[1, 4, 5]])), "each set");
         assert!(!holds(0, &sets([&[2, 3, 4]])), "it does not vote itself");
-        acknowledged.note(4, 7, began);
+        acknowledged.record(4, 7, began);
         assert!(holds(0, &sets([&[1, 2, 3], &[1, 4, 5]])));
     }
 
@@ -129,11 +129,11 @@ mod tests {
         let began = Instant::now();
         let later = began + LENGTH / 2;
         let voters = sets([&[1, 2, 3]]);
-        acknowledged.note(2, 6, later);
+        acknowledged.record(2, 6, later);
         assert!(!acknowledged.are_within(LENGTH, later, (1, 7), &voters));
-        acknowledged.note(2, 7, later);
-        acknowledged.note(2, 7, began);
-        acknowledged.note(2, 6, later + LENGTH);
+        acknowledged.record(2, 7, later);
+        acknowledged.record(2, 7, began);
+        acknowledged.record(2, 6, later + LENGTH);
         let now = began + LENGTH;
         assert!(acknowledged.are_within(LENGTH, now, (1, 7), &voters));
     }
@@ -146,10 +146,10 @@ mod tests {
         let majority_time =
             |term, voters: &[BTreeSet<u64>]| acknowledged.latest_of_majority((1, term), voters);
         let five = sets([&[1, 2, 3, 4, 5]]);
-        acknowledged.note(2, 7, at(10));
+        acknowledged.record(2, 7, at(10));
         assert_eq!(majority_time(7, &five), None, "two of five");
-        acknowledged.note(3, 7, at(30));
-        acknowledged.note(4, 7, at(20));
+        acknowledged.record(3, 7, at(30));
+        acknowledged.record(4, 7, at(20));
         assert_eq!(majority_time(7, &five), Some(at(20)));
         assert_eq!(
             majority_time(7, &sets([&[1, 2, 3], &[1, 4, 5]])),

@@ -19,7 +19,7 @@ use super::log_store::LogStore;
 use super::network::PeerNetwork;
 use super::state_machine::StateMachine;
 use super::types::{Callback, EntryBytes, ProposalError, TypeConfig, WriteResult};
-use crate::cluster::disks::Vouchers;
+use crate::cluster::disks::DiskApprovals;
 use crate::error::StartError;
 use crate::health::status::ReplicaRole;
 use crate::platform::Utilisation;
@@ -34,7 +34,7 @@ pub(crate) struct GroupOptions<'a> {
     pub(crate) node: u64,
     pub(crate) cluster: &'a ClusterSettings,
     pub(crate) transport: Transport,
-    pub(crate) vouchers: Arc<Vouchers>,
+    pub(crate) disk_approvals: Arc<DiskApprovals>,
     pub(crate) store: GroupStore,
     pub(crate) utilisation: Arc<Utilisation>,
 }
@@ -93,7 +93,7 @@ impl Group {
             node: options.node,
             group: log.group(),
             acknowledged: Arc::clone(&acknowledged),
-            vouchers: options.vouchers,
+            disk_approvals: options.disk_approvals,
             utilisation: options.utilisation,
         };
         let snapshots_ended = machine.snapshots_ended();
@@ -245,7 +245,7 @@ impl Group {
     }
 
     /// Removes the group's entries from the WAL; see [`LogStore::leave`]. The group must have been shut down.
-    pub(crate) async fn leave_log(&self) -> io::Result<RecoveredGroup> {
+    pub(crate) async fn remove_from_wal(&self) -> io::Result<RecoveredGroup> {
         self.log.leave().await
     }
 

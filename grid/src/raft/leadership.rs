@@ -38,7 +38,7 @@ struct Obstacles {
     /// The operator has set the node never to lead. An explicit campaign is still possible.
     is_abstaining: bool,
     /// A lease promise from before the restart may still be in force.
-    may_have_promised: bool,
+    may_have_granted_lease: bool,
     /// The replica's state has diverged from the other replicas.
     has_diverged: bool,
     /// The log lacks entries that other nodes may rely on this node to have; see [`super::LogStore`]'s floor.
@@ -56,7 +56,7 @@ impl Obstacles {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct PriorState {
     /// The replica has voted, so it may have made a lease promise to another node.
-    pub(crate) may_have_promised: bool,
+    pub(crate) may_have_granted_lease: bool,
     /// The replica is the only voter and has voted for itself.
     pub(crate) is_sole_voter: bool,
     /// The log lacks entries that other nodes may rely on this node to have.
@@ -68,7 +68,7 @@ impl PriorState {
     pub(crate) fn new(node: u64, voters: &[u64], voted_for: Option<u64>, is_behind: bool) -> Self {
         let is_sole_voter = voters == [node] && voted_for == Some(node);
         Self {
-            may_have_promised: voted_for.is_some() && !is_sole_voter,
+            may_have_granted_lease: voted_for.is_some() && !is_sole_voter,
             is_sole_voter,
             is_behind,
         }
@@ -83,7 +83,7 @@ pub(crate) struct Lease {
     pub(super) length: Duration,
     pub(super) acknowledged: Arc<Acknowledgements>,
     /// When any promise from before the restart expires.
-    promised_until: Option<tokio::time::Instant>,
+    prior_lease_until: Option<tokio::time::Instant>,
     is_sole_voter: bool,
     obstacles: Mutex<Obstacles>,
     /// The latest term in which a leadership transfer began.
@@ -102,12 +102,12 @@ impl Lease {
             promise_length,
             length: promise_length - promise_length / LEASE_DRIFT_DIVISOR,
             acknowledged,
-            promised_until: prior
-                .may_have_promised
+            prior_lease_until: prior
+                .may_have_granted_lease
                 .then(|| tokio::time::Instant::now() + promise_length),
             is_sole_voter: prior.is_sole_voter,
             obstacles: Mutex::new(Obstacles {
-                may_have_promised: prior.may_have_promised,
+                may_have_granted_lease: prior.may_have_granted_lease,
                 is_behind: prior.is_behind,
                 ..Obstacles::default()
             }),
@@ -120,8 +120,8 @@ impl Lease {
     }
 
     /// Waits until any promise from before the restart has expired.
-    pub(super) async fn await_prior_promise(&self) {
-        if let Some(until) = self.promised_until {
+    pub(super) async fn await_prior_lease_expiry(&self) {
+        if let Some(until) = self.prior_lease_until {
             tokio::time::sleep_until(until).await;
         }
     }
@@ -187,9 +187,12 @@ impl Group {
     /// the pre-vote, which changes no state. Does nothing while this replica must not campaign.
     pub(crate) async fn campaign_if_eligible(&self) {
         let now = tokio::time::Instant::now();
-        let may_have_promised = self.lease.promised_until.is_some_and(|until| now < until);
+        let may_have_granted_lease = self
+            .lease
+            .prior_lease_until
+            .is_some_and(|until| now < until);
         let obstacles = *self.lease.obstacles.lock();
-        if may_have_promised || obstacles.is_leaving || obstacles.is_unfit() {
+        if may_have_granted_lease || obstacles.is_leaving || obstacles.is_unfit() {
             return;
         }
         if let Err(error) = self.raft.trigger().elect(true).await {
@@ -229,10 +232,10 @@ impl Group {
         if self.lease.is_sole_voter {
             return self.campaign_if_eligible().await;
         }
-        if self.lease.promised_until.is_none() {
+        if self.lease.prior_lease_until.is_none() {
             return;
         }
-        self.lease.await_prior_promise().await;
+        self.lease.await_prior_lease_expiry().await;
         // Without system randomness, the worst case is a repeated election.
         let number = random::u64().unwrap_or_default() as u16;
         let share = f64::from(number) / f64::from(u16::MAX);
@@ -242,7 +245,7 @@ impl Group {
                 .mul_f64(share / CAMPAIGN_SPREAD_DIVISOR),
         )
         .await;
-        self.change_obstacles(|obstacles| obstacles.may_have_promised = false);
+        self.change_obstacles(|obstacles| obstacles.may_have_granted_lease = false);
     }
 
     /// Blocks campaigning until the log has reached its floor. The floor is this node's last entry when the group left the node,
@@ -266,7 +269,7 @@ mod tests {
     use super::*;
 
     const PROMISED: PriorState = PriorState {
-        may_have_promised: true,
+        may_have_granted_lease: true,
         is_sole_voter: false,
         is_behind: false,
     };
@@ -285,7 +288,7 @@ mod tests {
     async fn a_replica_that_voted_before_a_restart_honours_the_lease() {
         let started = tokio::time::Instant::now();
         Lease::new(1_000, Arc::default(), PriorState::default())
-            .await_prior_promise()
+            .await_prior_lease_expiry()
             .await;
         assert_eq!(
             started.elapsed(),
@@ -297,7 +300,7 @@ mod tests {
             Arc::default(),
             PriorState::new(1, &[1], Some(1), false),
         )
-        .await_prior_promise()
+        .await_prior_lease_expiry()
         .await;
         assert_eq!(
             started.elapsed(),
@@ -305,7 +308,7 @@ mod tests {
             "a sole voter made no promise"
         );
         Lease::new(1_000, Arc::default(), PROMISED)
-            .await_prior_promise()
+            .await_prior_lease_expiry()
             .await;
         assert!(started.elapsed() >= Duration::from_secs(1));
     }
@@ -349,7 +352,7 @@ mod tests {
         assert!(!campaigns(|_| ()), "it may have made a promise");
         assert!(!campaigns(|obstacles| obstacles.has_diverged = true));
         assert!(
-            !campaigns(|obstacles| obstacles.may_have_promised = false),
+            !campaigns(|obstacles| obstacles.may_have_granted_lease = false),
             "it has diverged"
         );
         assert!(

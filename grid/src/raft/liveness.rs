@@ -30,7 +30,7 @@ impl LeaderContact {
         }
     }
 
-    pub(super) fn note(&self) {
+    pub(super) fn record(&self) {
         *self.last.lock() = Some(monotonic_now());
     }
 

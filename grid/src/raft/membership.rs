@@ -31,7 +31,6 @@ pub(crate) enum MembershipChange {
     TransferLeader(u64),
 }
 
-/// Why a membership request failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub(crate) enum MembershipError {
     /// This replica does not lead. Retry on the given leader, if one is known.

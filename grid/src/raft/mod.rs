@@ -44,5 +44,5 @@ pub(crate) use linearizable::ReadRejection;
 pub(crate) use log_store::LogStore;
 pub(crate) use membership::{MembershipChange, MembershipError};
 pub(crate) use network::{SERVICE_APPEND_STREAM, SERVICE_RAFT, SERVICE_SNAPSHOT, SnapshotHeader};
-pub(crate) use server::open_envelope;
+pub(crate) use server::decode_envelope;
 pub(crate) use types::{LogId, ProposalError, SnapshotPosition};

@@ -37,7 +37,7 @@ use tokio_util::sync::CancellationToken;
 use super::acknowledgements::Acknowledgements;
 use super::pacing::{FollowerProgress, PacedAppends};
 use super::types::{AppendResult, SnapshotMeta, TypeConfig, Vote};
-use crate::cluster::disks::Vouchers;
+use crate::cluster::disks::DiskApprovals;
 use crate::platform::{self, AsyncFile, Utilisation, monotonic_now};
 use crate::snapshot::SnapshotFile;
 use crate::transport::{Lane, StreamReceiver, Transport, TransportError};
@@ -76,7 +76,6 @@ pub(crate) enum RaftRequest {
 }
 
 impl RaftRequest {
-    /// Whether the request is a leadership transfer.
     pub(crate) fn is_leadership_transfer(&self) -> bool {
         matches!(self, Self::TransferLeader(_))
     }
@@ -99,7 +98,7 @@ pub(crate) struct PeerNetwork {
     pub(crate) group: u32,
     pub(crate) acknowledged: Arc<Acknowledgements>,
     /// The peers that have vouched for this node's disk. Only their votes count.
-    pub(crate) vouchers: Arc<Vouchers>,
+    pub(crate) disk_approvals: Arc<DiskApprovals>,
     pub(crate) utilisation: Arc<Utilisation>,
 }
 
@@ -165,7 +164,7 @@ impl Peer {
     /// Fails if the peer has not vouched for this node's disk, so that its vote is not requested.
     fn check_voucher(&self) -> Result<(), RPCError<TypeConfig>> {
         let peer = self.target;
-        match self.network.vouchers.has_vouched(peer) {
+        match self.network.disk_approvals.is_approved_by(peer) {
             true => Ok(()),
             false => Err(rpc_error(&TransportError::Unreachable { peer })),
         }
@@ -295,7 +294,7 @@ impl AppendReplies {
                         self.seconds.record(took.as_secs_f64());
                         if let Ok(Ok(matched)) = result {
                             self.progress.acknowledge(matched);
-                            self.acknowledged.note(self.target, term, sent);
+                            self.acknowledged.record(self.target, term, sent);
                         }
                     }
                     return Some(result);
@@ -319,7 +318,7 @@ impl RaftNetworkV2<TypeConfig> for Peer {
         let pending = self.call(RaftRequest::Append(rpc), option.hard_ttl());
         let response: AppendEntriesResponse<TypeConfig> = pending.await?;
         if response.is_success() {
-            self.network.acknowledged.note(self.target, term, sent);
+            self.network.acknowledged.record(self.target, term, sent);
         }
         Ok(response)
     }

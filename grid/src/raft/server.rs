@@ -14,7 +14,7 @@ use super::types::TypeConfig;
 use crate::transport::{Replier, StreamReceiver, StreamSender};
 
 /// Decodes a peer's request and the number of the group that it addresses.
-pub(crate) fn open_envelope(payload: &[u8]) -> Option<(u32, RaftRequest)> {
+pub(crate) fn decode_envelope(payload: &[u8]) -> Option<(u32, RaftRequest)> {
     let envelope: RaftEnvelope = codec::decode(payload).ok()?;
     Some((envelope.group, envelope.request))
 }
@@ -23,7 +23,7 @@ impl Group {
     /// Serves a request from another replica of this group.
     pub(crate) async fn serve(&self, request: RaftRequest, reply: Replier) {
         if matches!(request, RaftRequest::Append(_)) {
-            self.contact.note();
+            self.contact.record();
         }
         let bytes = match request {
             RaftRequest::Append(request)
@@ -44,7 +44,7 @@ impl Group {
                 None
             }
             RaftRequest::Vote(request) => {
-                self.lease.await_prior_promise().await;
+                self.lease.await_prior_lease_expiry().await;
                 let reply = self.raft.vote(request).await;
                 reply.ok().map(|reply| codec::encode(&reply))
             }
@@ -82,7 +82,7 @@ impl Group {
                 Some((request, (receiver, log)))
             });
         let contact = Arc::clone(&self.contact);
-        let requests = requests.inspect(move |_| contact.note());
+        let requests = requests.inspect(move |_| contact.record());
         #[cfg(feature = "planted-bugs")]
         if crate::platform::simulated::is_planted("reply-before-commit") {
             return self.serve_appends_too_early(sender, requests).await;

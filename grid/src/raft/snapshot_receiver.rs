@@ -45,7 +45,7 @@ impl Group {
                     header.bytes,
                     (&sender, &mut receiver),
                     SNAPSHOT_STALL,
-                    || self.contact.note(),
+                    || self.contact.record(),
                 )
                 .await?;
                 transfer::keep_alive(&sender, KEEP_ALIVE_PERIOD, self.install(replica, header))

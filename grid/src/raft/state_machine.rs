@@ -203,7 +203,7 @@ impl StateMachine {
             last_membership: self.membership.clone(),
         };
         Builder {
-            view: self.replica.marked_view(),
+            view: self.replica.view_with_replay_mark(),
             meta,
             snapshots: self.snapshots.clone(),
             ended: self.snapshots_ended.clone(),

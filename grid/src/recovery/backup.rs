@@ -18,7 +18,7 @@ use grid_core::{PartitionId, PartitionState, Space, SpaceKind};
 use parking_lot::Mutex;
 
 use crate::cluster::elastic::policy::Policy;
-use crate::cluster::first_holders;
+use crate::cluster::initial_replicas;
 use crate::node::identity::NodeDirectory;
 use crate::node_id::NodeId;
 use crate::platform::fs::{self, File};
@@ -70,7 +70,7 @@ pub fn founding_holders(
     partitions: u32,
     replicas: u32,
 ) -> Vec<NodeId> {
-    first_holders(partition, nodes, partitions, replicas)
+    initial_replicas(partition, nodes, partitions, replicas)
 }
 
 /// Reads a whole snapshot and verifies its checksums, its structure and the invariants of its domain.

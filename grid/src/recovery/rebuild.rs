@@ -28,7 +28,7 @@ use crate::node_id::NodeId;
 use crate::platform::{self, AsyncFile, monotonic_now};
 use crate::raft::SnapshotPosition;
 use crate::recovery::replay;
-use crate::replica::member::Member;
+use crate::replica::member::RaftMember;
 use crate::service::wire::SERVICE_FETCH;
 use crate::snapshot::{discard, transfer};
 use crate::storage::retention;
@@ -97,10 +97,10 @@ pub(super) async fn rebuild_from(
     index_min: u64,
 ) -> Result<Rebuilt, OperationError> {
     let member = components
-        .held
+        .replicas
         .get(partition)
         .ok_or(OperationError::NotHeld)?;
-    let locked = components.held.rebuilding.try_lock();
+    let locked = components.replicas.rebuilding.try_lock();
     let _rebuilding = locked.map_err(|_| OperationError::Busy)?;
     let _loading = member
         .snapshots
@@ -136,7 +136,7 @@ pub(super) async fn rebuild_from(
 
 /// Loads the fetched snapshot and the log after it. Returns the index at which the replica serves again.
 async fn replace_state(
-    member: &Arc<Member>,
+    member: &Arc<RaftMember>,
     position: SnapshotPosition,
 ) -> Result<u64, OperationError> {
     let reached = async {
@@ -149,7 +149,7 @@ async fn replace_state(
         .map_err(|_| OperationError::TimedOut)?;
     let rebuilt = Arc::clone(member);
     let loading = platform::blocking(move || {
-        let Member {
+        let RaftMember {
             snapshots,
             replica,
             group,
@@ -160,7 +160,7 @@ async fn replace_state(
         replay::catch_up(group, replica, &mut *state).map(|()| state)
     });
     let state = loading.await.map_err(failed)?.map_err(failed)?;
-    let Member {
+    let RaftMember {
         snapshots,
         replica,
         group,
@@ -181,7 +181,7 @@ async fn replace_state(
 /// Downloads a snapshot from the leader into the store's `incoming` file.
 async fn fetch(
     components: &Components,
-    member: &Member,
+    member: &RaftMember,
     from: NodeId,
     index_min: u64,
 ) -> Result<SnapshotPosition, OperationError> {
@@ -217,7 +217,7 @@ async fn fetch(
 }
 
 /// Takes a snapshot at the applied index, unless one exists there. Returns the snapshot's index.
-pub(crate) async fn take_snapshot(member: &Member) -> Result<u64, OperationError> {
+pub(crate) async fn take_snapshot(member: &RaftMember) -> Result<u64, OperationError> {
     member.check_in_service()?;
     // A new group has no state to snapshot until it has applied its first leader's entry.
     let mut applied = member.replica.applied();
@@ -239,7 +239,7 @@ pub(crate) async fn take_snapshot(member: &Member) -> Result<u64, OperationError
 
 /// The leader's side of [`fetch`]. An error ends the stream.
 pub(crate) async fn serve_fetch(
-    member: &Member,
+    member: &RaftMember,
     request: FetchRequest,
     sender: StreamSender,
     mut receiver: StreamReceiver,
@@ -250,7 +250,7 @@ pub(crate) async fn serve_fetch(
 }
 
 async fn send(
-    member: &Member,
+    member: &RaftMember,
     request: &FetchRequest,
     sender: &StreamSender,
     receiver: &mut StreamReceiver,

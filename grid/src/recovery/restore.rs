@@ -17,7 +17,7 @@ use grid_core::{PartitionId, SpaceKind};
 
 use crate::error::StartError;
 use crate::memory::Memory;
-use crate::node::identity::in_file;
+use crate::node::identity::file_error;
 use crate::raft::{GroupStore, SnapshotPosition};
 use crate::replica::halt::HaltFile;
 use crate::replica::state::ReplicaState;
@@ -57,8 +57,8 @@ impl RestoreSource {
     pub(crate) fn run(self) -> Result<Restored, StartError> {
         let (partition, directory) = (self.partition, &self.directory);
         let snapshots = SnapshotStore::open(directory.clone(), self.grid_id, partition, self.kind)
-            .map_err(in_file("cannot open", directory))?;
-        let halts = HaltFile::open(directory).map_err(in_file("cannot read", directory))?;
+            .map_err(file_error("cannot open", directory))?;
+        let halts = HaltFile::open(directory).map_err(file_error("cannot read", directory))?;
         let restored = match halts.record().halt {
             Some(halt) => Err(halt.to_string()),
             None => snapshots

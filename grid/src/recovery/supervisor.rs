@@ -22,7 +22,7 @@ use crate::memory::CEILING_PERCENT;
 use crate::node::components::Components;
 use crate::platform::{self, monotonic_now};
 use crate::replica::halt::{ApplyFailure, Halt};
-use crate::replica::member::Member;
+use crate::replica::member::RaftMember;
 use crate::replica::state::Outage;
 
 const PERIOD: Duration = Duration::from_millis(500);
@@ -44,7 +44,7 @@ struct Progress {
 pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
     let mut all: BTreeMap<PartitionId, Progress> = BTreeMap::new();
     while platform::sleep_unless_stopped(PERIOD, &stop).await {
-        for (partition, member) in components.held.replicas() {
+        for (partition, member) in components.replicas.partitions() {
             let progress = all.entry(partition).or_default();
             stop.run_until_cancelled(supervise(&components, &member, progress))
                 .await;
@@ -52,7 +52,11 @@ pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
     }
 }
 
-async fn supervise(components: &Arc<Components>, member: &Arc<Member>, progress: &mut Progress) {
+async fn supervise(
+    components: &Arc<Components>,
+    member: &Arc<RaftMember>,
+    progress: &mut Progress,
+) {
     let (partition, policy) = (member.replica.partition(), components.current_policy());
     let decisions: Vec<&Decision> = policy
         .decisions
@@ -104,7 +108,7 @@ async fn supervise(components: &Arc<Components>, member: &Arc<Member>, progress:
     // Only a rebuild clears a divergence.
     let uses_own_disk =
         halted_at.is_none() && ((is_first && !member.replica.has_diverged()) || peer.is_none());
-    let (tasks, stop) = (&components.opener.tasks, member.stop.clone());
+    let (tasks, stop) = (&components.resources.tasks, member.stop.clone());
     let (components, member) = (Arc::clone(components), Arc::clone(member));
     tasks.spawn(stop.run_until_cancelled_owned(async move {
         // An old snapshot lets the pump replay more. If the log after it fails here, only a current one helps.
@@ -117,7 +121,7 @@ async fn supervise(components: &Arc<Components>, member: &Arc<Member>, progress:
     }));
 }
 
-fn has_memory_for(member: &Member, peer: Option<&NodeStatus>) -> bool {
+fn has_memory_for(member: &RaftMember, peer: Option<&NodeStatus>) -> bool {
     let own = member.replica.memory.status();
     let on_peer =
         peer.and_then(|peer| Some(peer.memory.as_ref()?.bytes_of(member.replica.partition())));
@@ -128,7 +132,11 @@ fn has_memory_for(member: &Member, peer: Option<&NodeStatus>) -> bool {
 }
 
 /// Another voter that is in service and has applied the entry at `index`.
-async fn serving_peer(components: &Components, member: &Member, index: u64) -> Option<NodeStatus> {
+async fn serving_peer(
+    components: &Components,
+    member: &RaftMember,
+    index: u64,
+) -> Option<NodeStatus> {
     let others = member
         .group
         .state()
@@ -147,7 +155,7 @@ async fn serving_peer(components: &Components, member: &Member, index: u64) -> O
     })
 }
 
-fn follow_decisions(member: &Member, halt: &Halt, decisions: &[&Decision]) -> io::Result<()> {
+fn follow_decisions(member: &RaftMember, halt: &Halt, decisions: &[&Decision]) -> io::Result<()> {
     let purged_index = member.group.state().purged_index;
     // After a missed skip, newer snapshots contain the skipped step. Without an older start, they came from a leader.
     if purged_index == 0
@@ -179,7 +187,7 @@ fn follow_decisions(member: &Member, halt: &Halt, decisions: &[&Decision]) -> io
 }
 
 /// A replica that was absent during a skip may have applied the step, for example on a fixed build.
-fn halt_at_missed_skip(member: &Member, decisions: &[&Decision], progress: &mut Progress) {
+fn halt_at_missed_skip(member: &RaftMember, decisions: &[&Decision], progress: &mut Progress) {
     for decision in decisions {
         let index = decision.index;
         let Some(step) = decision
@@ -213,15 +221,15 @@ fn halt_at_missed_skip(member: &Member, decisions: &[&Decision], progress: &mut 
 }
 
 /// Loads the state from this node's disk.
-async fn reload(components: &Components, member: &Arc<Member>) {
+async fn reload(components: &Components, member: &Arc<RaftMember>) {
     let _loading = member.snapshots.loading().lock().await;
-    let _rebuilding = components.held.rebuilding.lock().await;
+    let _rebuilding = components.replicas.rebuilding.lock().await;
     if !matches!(member.replica.outage(), Some(Outage::Unloaded(_))) {
         return;
     }
     let loaded = Arc::clone(member);
     let loading = platform::blocking(move || {
-        let Member {
+        let RaftMember {
             snapshots,
             replica,
             group,

@@ -29,7 +29,7 @@ use crate::health::status::Divergence;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::{self, wall_now};
-use crate::replica::member::Member;
+use crate::replica::member::RaftMember;
 use crate::service::wire::{SERVICE_DIVERGED, SERVICE_HASHES};
 
 /// Interval between a leader's comparisons.
@@ -93,7 +93,7 @@ fn compare_hashes(hashes: &BTreeMap<NodeId, StateHash>) -> HashVerdict {
 pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
     let mut previous_indexes: BTreeMap<PartitionId, u64> = BTreeMap::new();
     while platform::sleep_unless_stopped(PERIOD, &stop).await {
-        for (_, member) in components.held.replicas() {
+        for (_, member) in components.replicas.partitions() {
             if member.replica.has_diverged() {
                 // An earlier leadership transfer may have failed.
                 member.group.step_down().await;
@@ -111,7 +111,7 @@ pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
 
 /// Picks the indexes to compare in this round. One is the applied index of the previous round, which the followers have reached
 /// by now. The other is the latest mark before it, which a slow follower has too.
-fn indexes(member: &Member, previous_indexes: &mut BTreeMap<PartitionId, u64>) -> Vec<u64> {
+fn indexes(member: &RaftMember, previous_indexes: &mut BTreeMap<PartitionId, u64>) -> Vec<u64> {
     let partition = member.replica.partition();
     let applied = member.replica.read(|state| state.applied_index());
     let earlier = previous_indexes
@@ -126,7 +126,7 @@ fn indexes(member: &Member, previous_indexes: &mut BTreeMap<PartitionId, u64>) -
 async fn compare(components: &Components, previous_indexes: &mut BTreeMap<PartitionId, u64>) {
     let mut requests: BTreeMap<NodeId, HashesRequest> = BTreeMap::new();
     let mut found: BTreeMap<(PartitionId, u64), BTreeMap<NodeId, StateHash>> = BTreeMap::new();
-    for (partition, member) in components.held.replicas() {
+    for (partition, member) in components.replicas.partitions() {
         if !member.leadership.borrow().is_local || member.replica.has_diverged() {
             continue;
         }
@@ -183,7 +183,7 @@ async fn handle_comparison(
     index: u64,
     hashes: &BTreeMap<NodeId, StateHash>,
 ) {
-    let Some(member) = components.held.get(partition) else {
+    let Some(member) = components.replicas.get(partition) else {
         return;
     };
     let (Some(own), Some(other)) = (
@@ -241,7 +241,7 @@ pub(crate) fn answer(components: &Components, request: &HashesRequest) -> Hashes
         .iter()
         .take(PARTITIONS_MAX as usize)
         .map(|(partition, indexes)| {
-            let member = components.held.get(*partition);
+            let member = components.replicas.get(*partition);
             let member = member.filter(|member| member.replica.is_in_service());
             indexes
                 .iter()
@@ -253,7 +253,7 @@ pub(crate) fn answer(components: &Components, request: &HashesRequest) -> Hashes
 }
 
 /// Marks this replica as diverged and stops serving, if its hash really differs from the majority's.
-pub(crate) async fn handle_notice(member: &Member, notice: DivergenceNotice) {
+pub(crate) async fn handle_notice(member: &RaftMember, notice: DivergenceNotice) {
     let Some(own) = member.replica.hash_at(notice.index) else {
         return;
     };

@@ -6,7 +6,7 @@ mod each;
 pub(crate) mod halt;
 pub(crate) mod hash_trail;
 pub(crate) mod member;
-pub(crate) mod recency;
 pub(crate) mod relay;
+pub(crate) mod staleness;
 pub(crate) mod state;
 pub(crate) mod sync_point;

@@ -26,7 +26,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::client::NodeClient;
 use crate::platform::{self, monotonic_now};
-use crate::replica::member::Member;
+use crate::replica::member::RaftMember;
 use crate::service::wire::BatchAck;
 
 /// The pause before an undelivered batch is sent again.
@@ -57,7 +57,7 @@ async fn relay_while_leader(client: NodeClient, partition: PartitionId) {
         .is_ok()
     {
         let term = leadership.borrow().term;
-        if let Some(member) = client.components.held.get(partition) {
+        if let Some(member) = client.components.replicas.get(partition) {
             let mut deposed = leadership.clone();
             let deposed = deposed.wait_for(|current| !current.is_local || current.term != term);
             let round = Box::pin(RelayTerm::new(client.clone(), member).run());
@@ -136,7 +136,7 @@ fn tampered(mut messages: Vec<SentMessage>) -> Vec<SentMessage> {
 /// The relay's state for one term as a partition's leader.
 struct RelayTerm {
     client: NodeClient,
-    member: Arc<Member>,
+    member: Arc<RaftMember>,
     partition: PartitionId,
     layout: SlotLayout,
     queues: BTreeMap<PartitionId, DestinationQueue>,
@@ -149,7 +149,7 @@ struct RelayTerm {
 }
 
 impl RelayTerm {
-    fn new(client: NodeClient, member: Arc<Member>) -> Self {
+    fn new(client: NodeClient, member: Arc<RaftMember>) -> Self {
         Self {
             partition: member.replica.partition(),
             layout: client.layout(),
@@ -303,7 +303,7 @@ impl RelayTerm {
     /// Proposes the pending receipts. They are retried until committed, because a full disk may reject them and no later batch
     /// may come to produce them again.
     async fn propose_receipts(&mut self) {
-        let clock = &self.client.components.opener.clock;
+        let clock = &self.client.components.resources.clock;
         let latest = self.receipts.values().map(|(_, at, _)| *at).max();
         if let Some(at) = latest {
             clock.sleep_until(at).await;

@@ -169,7 +169,7 @@ impl ReplicaState {
             fault: Mutex::new(None),
             pending_sync_point: PendingSyncPoint::default(),
             apply_times: ApplyTimes::default(),
-            commit_delay: SmoothedDelay::of_entries(),
+            commit_delay: SmoothedDelay::for_entries(),
             replay_cost: ReplayCost::default(),
             slow_queries: Arc::new(Semaphore::new(SLOW_QUERIES_MAX)),
         }
@@ -207,7 +207,7 @@ impl ReplicaState {
         };
         let took = platform::since(started);
         self.apply_seconds.record(took.as_secs_f64());
-        self.apply_times.note(index, started, started + took);
+        self.apply_times.record(index, started, started + took);
         if tracing::enabled!(target: REQUEST_LOG, tracing::Level::DEBUG) {
             self.log_commands(index, bytes);
         }
@@ -386,7 +386,7 @@ impl ReplicaState {
     }
 
     /// A view for a snapshot, with the matching [`ReplayMark`]. Must be called between two entries.
-    pub(crate) fn marked_view(&self) -> Option<(Box<dyn View>, ReplayMark)> {
+    pub(crate) fn view_with_replay_mark(&self) -> Option<(Box<dyn View>, ReplayMark)> {
         self.read_loaded(|state| (state.view(), self.replay_cost.mark()))
     }
 

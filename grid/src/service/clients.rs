@@ -34,7 +34,7 @@ pub(super) fn execute(
     let Ok(request) = codec::decode_borrowed::<ExecuteRequest<'_>>(payload) else {
         return;
     };
-    let Some(member) = components.held.get(request.partition) else {
+    let Some(member) = components.replicas.get(request.partition) else {
         return reply_with(reply, &ExecuteReply::UnknownPartition);
     };
     let command = EncodedCommand {
@@ -63,10 +63,10 @@ async fn accept_batch(
     partition: PartitionId,
     batch: MessageBatch,
 ) -> BatchReply {
-    let Some(member) = components.held.get(partition) else {
+    let Some(member) = components.replicas.get(partition) else {
         return BatchReply::NotLeader(None);
     };
-    let accepting = member.accept_batch(&components.opener.clock, batch);
+    let accepting = member.accept_batch(&components.resources.clock, batch);
     match tokio::time::timeout(BATCH_TIMEOUT, accepting).await {
         Ok(Ok(ack)) => BatchReply::Told(ack),
         Ok(Err(ProposalError::NotLeader(leader))) => BatchReply::NotLeader(leader),
@@ -78,7 +78,7 @@ pub(super) async fn query(components: &Arc<Components>, payload: &Bytes, reply: 
     let Ok((request, query)) = codec::decode_prefix::<QueryRequest>(payload) else {
         return;
     };
-    let Some(member) = components.held.get(request.partition) else {
+    let Some(member) = components.replicas.get(request.partition) else {
         return reply_with(reply, &QueryReply::UnknownPartition);
     };
     let deadline = platform::monotonic_now() + Duration::from_millis(request.remaining_ms);
@@ -114,7 +114,7 @@ pub(super) async fn query_each(components: &Components, payload: &Bytes, reply: 
         return;
     };
     let mut message = Vec::new();
-    for answer in components.held.answer_each(&partitions, &*query).await {
+    for answer in components.replicas.answer_each(&partitions, &*query).await {
         let encoded = answer.and_then(|answer| components.kind.encode_answer(&*answer).ok());
         let encoded = encoded.filter(|bytes| message.len() + bytes.len() <= ANSWERS_BYTES_MAX);
         message.push(u8::from(encoded.is_some()));
@@ -129,7 +129,7 @@ pub(super) async fn feed(
     priority: ReplayPriority,
     (sender, mut receiver): (StreamSender, StreamReceiver),
 ) {
-    let member = components.held.get(header.partition);
+    let member = components.replicas.get(header.partition);
     let Some(member) = member.filter(|member| member.is_serving()) else {
         return;
     };

@@ -40,7 +40,7 @@ pub(super) async fn serve(
     (sender, receiver): (StreamSender, StreamReceiver),
 ) -> Option<()> {
     let member = components
-        .held
+        .replicas
         .get(header.partition)
         .filter(|member| member.is_serving())?;
     let mut reader = member.feed(header.from, ReplayPriority::Normal);

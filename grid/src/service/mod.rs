@@ -9,14 +9,14 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use grid_core::{PartitionId, codec};
 
-use crate::client::{admin, leader_orders};
+use crate::client::{admin, leader_commands};
 use crate::clock;
 use crate::cluster;
 use crate::error::OperationError;
 use crate::feed::{Reach, ReplayPriority};
 use crate::node::components::Components;
 use crate::raft::{
-    SERVICE_APPEND_STREAM, SERVICE_RAFT, SERVICE_SNAPSHOT, SnapshotHeader, open_envelope,
+    SERVICE_APPEND_STREAM, SERVICE_RAFT, SERVICE_SNAPSHOT, SnapshotHeader, decode_envelope,
 };
 use crate::recovery::rebuild::{self, FetchRequest};
 use crate::replica::divergence::{self, DivergenceNotice, HashesRequest};
@@ -25,7 +25,7 @@ use crate::transport::{Handler, Replier, StreamReceiver, StreamSender};
 use clients::{execute, feed, query, query_each, receive_batch};
 use wire::{
     SERVICE_DIGEST, SERVICE_DIVERGED, SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED, SERVICE_FEED,
-    SERVICE_FETCH, SERVICE_FILTERED_FEED, SERVICE_HASHES, SERVICE_LEADER_ORDER,
+    SERVICE_FETCH, SERVICE_FILTERED_FEED, SERVICE_HASHES, SERVICE_LEADER_COMMAND,
     SERVICE_MESSAGE_BATCH, SERVICE_PROVIDED, SERVICE_QUERY, SERVICE_QUERY_EACH, SERVICE_READ_INDEX,
     SERVICE_REBUILD, SERVICE_REPLAY, SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT, reply_with,
     spawn_decoded,
@@ -67,17 +67,17 @@ impl Handler for Services {
                 tokio::spawn(async move { receive_batch(&components, &payload, reply).await });
             }
             SERVICE_RAFT => {
-                let Some((group, request)) = open_envelope(&payload) else {
+                let Some((group, request)) = decode_envelope(&payload) else {
                     return;
                 };
-                if !components.opener.vouchers.has_vouched(from) {
+                if !components.resources.disk_approvals.is_approved_by(from) {
                     return;
                 }
                 // A node that is about to stop ignores leadership transfers. The sender stays leader or tries another node.
                 if request.is_leadership_transfer() && components.local_state.is_draining() {
                     return;
                 }
-                if let Some(member) = components.held.group(PartitionId(group)) {
+                if let Some(member) = components.replicas.group(PartitionId(group)) {
                     let group = member.group.clone();
                     tokio::spawn(async move { group.serve(request, reply).await });
                 }
@@ -88,8 +88,8 @@ impl Handler for Services {
             }
             SERVICE_READ_INDEX => {
                 spawn_decoded(components, &payload, async |components, partition| {
-                    if let Some(member) = components.held.get(partition) {
-                        reply_with(reply, &member.recency.read_index().await);
+                    if let Some(member) = components.replicas.get(partition) {
+                        reply_with(reply, &member.staleness.read_index().await);
                     }
                 })
             }
@@ -106,7 +106,7 @@ impl Handler for Services {
                 components,
                 &payload,
                 async |components, notice: DivergenceNotice| {
-                    if let Some(member) = components.held.get(notice.partition) {
+                    if let Some(member) = components.replicas.get(notice.partition) {
                         divergence::handle_notice(&member, notice).await;
                     }
                     reply_with(reply, &());
@@ -119,7 +119,7 @@ impl Handler for Services {
             }
             SERVICE_TAKE_SNAPSHOT => {
                 spawn_decoded(components, &payload, async |components, partition| {
-                    let taken = match components.held.get(partition) {
+                    let taken = match components.replicas.get(partition) {
                         Some(member) => rebuild::take_snapshot(&member).await,
                         None => Err(OperationError::NotHeld),
                     };
@@ -127,7 +127,7 @@ impl Handler for Services {
                 })
             }
             SERVICE_DIGEST => spawn_decoded(components, &payload, async |components, partition| {
-                if let Some(member) = components.held.get(partition)
+                if let Some(member) = components.replicas.get(partition)
                     && let Some(digest) = admin::digest_of(&member).await
                 {
                     reply_with(reply, &digest);
@@ -138,9 +138,9 @@ impl Handler for Services {
                     reply.send(data);
                 }
             }
-            SERVICE_LEADER_ORDER => {
+            SERVICE_LEADER_COMMAND => {
                 spawn_decoded(components, &payload, async |components, order| {
-                    let result = leader_orders::execute_order(&components, order).await;
+                    let result = leader_commands::execute_on_leader(&components, order).await;
                     reply_with(reply, &result);
                 })
             }
@@ -169,7 +169,7 @@ impl Handler for Services {
             return;
         };
         let is_raft = matches!(service, SERVICE_APPEND_STREAM | SERVICE_SNAPSHOT);
-        if is_raft && !components.opener.vouchers.has_vouched(from) {
+        if is_raft && !components.resources.disk_approvals.is_approved_by(from) {
             return;
         }
         match service {
@@ -177,7 +177,7 @@ impl Handler for Services {
                 let Ok(group) = codec::decode::<u32>(&header) else {
                     return;
                 };
-                if let Some(member) = components.held.group(PartitionId(group)) {
+                if let Some(member) = components.replicas.group(PartitionId(group)) {
                     let group = member.group.clone();
                     tokio::spawn(async move { group.serve_appends(sender, receiver).await });
                 }
@@ -186,7 +186,7 @@ impl Handler for Services {
                 let Ok(header) = codec::decode::<SnapshotHeader>(&header) else {
                     return;
                 };
-                if let Some(member) = components.held.group(PartitionId(header.group)) {
+                if let Some(member) = components.replicas.group(PartitionId(header.group)) {
                     tokio::spawn(async move {
                         member
                             .group
@@ -199,7 +199,7 @@ impl Handler for Services {
                 components,
                 &header,
                 async |components, request: FetchRequest| {
-                    if let Some(member) = components.held.get(request.partition) {
+                    if let Some(member) = components.replicas.get(request.partition) {
                         rebuild::serve_fetch(&member, request, sender, receiver).await;
                     }
                 },

@@ -46,7 +46,7 @@ pub(crate) const SERVICE_FILTERED_FEED: u8 = 32;
 /// Service: the monitoring data that this node provides under a name.
 pub(crate) const SERVICE_PROVIDED: u8 = 33;
 /// Service: an operator's command for a partition's leader.
-pub(crate) const SERVICE_LEADER_ORDER: u8 = 34;
+pub(crate) const SERVICE_LEADER_COMMAND: u8 = 34;
 
 /// Service: running hashes at given indexes.
 pub(crate) const SERVICE_HASHES: u8 = 40;

@@ -12,7 +12,7 @@ pub(crate) struct LogMargin<'a> {
     /// Estimates the bytes of log after an index.
     pub(crate) bytes_after: &'a dyn Fn(u64) -> u64,
     /// Snapshots up to this index are so old that the log before them need not be retained. 0 if there is no such snapshot.
-    pub(crate) old_upto: u64,
+    pub(crate) expired_upto: u64,
 }
 
 impl LogMargin<'_> {
@@ -39,7 +39,7 @@ impl RetainedIndexes {
         let passed = &indexes[..indexes.partition_point(|index| *index <= pumped)];
         let is_beyond_margin = |index: &&u64| {
             margin.bytes == 0
-                || **index <= margin.old_upto
+                || **index <= margin.expired_upto
                 || margin.between(**index, pumped) >= margin.bytes
         };
         // Until the pump is far enough past any snapshot, the oldest one serves as the base.
@@ -51,7 +51,7 @@ impl RetainedIndexes {
             .copied();
         let is_far_from_base = |index: &&u64| {
             base.is_some_and(|base| {
-                let is_old = base <= margin.old_upto;
+                let is_old = base <= margin.expired_upto;
                 **index > base && (is_old || margin.between(base, **index) >= margin.bytes / 2)
             })
         };
@@ -80,12 +80,12 @@ mod tests {
         indexes: &[u64],
         pumped: u64,
         bytes: u64,
-        old_upto: u64,
+        expired_upto: u64,
     ) -> (Option<u64>, Option<u64>, Option<u64>) {
         let margin = LogMargin {
             bytes,
             bytes_after: &|index| (1_000 - index) * 10,
-            old_upto,
+            expired_upto,
         };
         let chosen = RetainedIndexes::of(indexes, pumped, margin);
         (chosen.base, chosen.next_base, chosen.newest)

@@ -223,7 +223,7 @@ impl SnapshotStore {
     /// # Errors
     /// [`io::ErrorKind::StorageFull`].
     pub(crate) fn check_room(&self, bytes: u64) -> io::Result<()> {
-        match fs::room(&self.inner.directory) {
+        match fs::disk_space(&self.inner.directory) {
             Some(room) if room.free_bytes < bytes => Err(io::ErrorKind::StorageFull.into()),
             _ => Ok(()),
         }
@@ -293,7 +293,7 @@ impl SnapshotStore {
     }
 
     /// Decodes one of [`Self::undecoded_after`], and sets it aside if it is corrupt. Blocking.
-    pub(crate) fn decode_found(&self, index: u64, file: &SnapshotFile) {
+    pub(crate) fn verify_decodes(&self, index: u64, file: &SnapshotFile) {
         match self.decode(&file.path) {
             Ok(()) => self.note_decoded(index),
             Err(error) => drop(self.set_aside(index, &error)),
@@ -382,7 +382,7 @@ impl SnapshotStore {
     }
 
     /// The index of the newest snapshot written before `before_ms` (ms since the Unix epoch), or 0 if there is none.
-    pub(crate) fn old_upto(&self, before_ms: u64) -> u64 {
+    pub(crate) fn expired_upto(&self, before_ms: u64) -> u64 {
         let retained = self.inner.retained.lock();
         let mut old = retained.iter().rev();
         let old = old.find(|(_, retained)| (1..before_ms).contains(&retained.written_at_ms));

@@ -85,7 +85,7 @@ fn an_undecodable_snapshot_of_an_earlier_process_is_set_aside_before_it_is_relie
     std::fs::write(directory.path().join("0.snap"), bytes).expect("written");
     let store = open(&directory);
     let (_, file) = store.newest().expect("its header is sound");
-    store.decode_found(0, &file);
+    store.verify_decodes(0, &file);
     assert!(store.newest_index().is_none() && store.unreplaced_file().is_some());
 }
 

@@ -27,9 +27,9 @@ use crate::leadership::handover;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::{self, fs, monotonic_now};
-use crate::replica::member::Member;
+use crate::replica::member::RaftMember;
 use crate::storage::Storage;
-use crate::wal::RoomLevel;
+use crate::wal::FreeSpaceLevel;
 
 const PERIOD: Duration = Duration::from_millis(1_000);
 /// The timeout for status requests to the other nodes.
@@ -40,9 +40,13 @@ const LOW_SPACE_CHECKS_MAX: u32 = 3;
 const PROBE_BYTES: usize = 4_096;
 
 /// Measures the free disk space and reports the resulting level to the WAL.
-pub(crate) fn check_disk_space(storage: &Storage, before: RoomLevel, reserve: u64) -> RoomLevel {
-    let room = fs::room(storage.directory.path());
-    let level = disk_fitness::room_level(before, room, reserve);
+pub(crate) fn check_disk_space(
+    storage: &Storage,
+    before: FreeSpaceLevel,
+    reserve: u64,
+) -> FreeSpaceLevel {
+    let room = fs::disk_space(storage.directory.path());
+    let level = disk_fitness::free_space_level(before, room, reserve);
     if level != before {
         let free_bytes = room.map_or(0, |room| room.free_bytes);
         tracing::warn!(
@@ -52,7 +56,7 @@ pub(crate) fn check_disk_space(storage: &Storage, before: RoomLevel, reserve: u6
             "the disk's free space level has changed"
         );
     }
-    storage.wal.set_disk_room(level);
+    storage.wal.set_disk_level(level);
     level
 }
 
@@ -70,18 +74,18 @@ fn probe(directory: &Path) -> Option<u64> {
 }
 
 /// Checks the disk every [`PERIOD`] until `stop` is cancelled.
-pub(crate) async fn run(client: NodeClient, mut level: RoomLevel, stop: CancellationToken) {
+pub(crate) async fn run(client: NodeClient, mut level: FreeSpaceLevel, stop: CancellationToken) {
     let components = &*client.components;
-    let settings = &components.opener.settings;
+    let settings = &components.resources.settings;
     let mut low_space_checks = 0;
     let mut detector = SlowDiskDetector::new(settings.slow_sync_ms);
     while platform::sleep_unless_stopped(PERIOD, &stop).await {
         level = check_disk_space(&components.storage, level, settings.disk_reserve_bytes);
         let (own_us, others) = check_sync_latency(&client, &mut detector).await;
         // A brief shortage is normal while the next segment is being prepared. A lasting one means that it cannot be created.
-        let is_short = components.storage.wal.room() > RoomLevel::Plenty;
+        let is_short = components.storage.wal.free_space_level() > FreeSpaceLevel::Plenty;
         low_space_checks = if is_short { low_space_checks + 1 } else { 0 };
-        let problem = if level > RoomLevel::Plenty || low_space_checks > LOW_SPACE_CHECKS_MAX {
+        let problem = if level > FreeSpaceLevel::Plenty || low_space_checks > LOW_SPACE_CHECKS_MAX {
             Some(DiskProblem::Full)
         } else {
             detector.is_slow().then_some(DiskProblem::Slow)
@@ -145,16 +149,17 @@ async fn peer_statuses(client: &NodeClient) -> Vec<NodeStatus> {
 }
 
 fn leads_any(components: &Components) -> bool {
-    let held = components.held.all();
-    held.iter()
-        .any(|(_, held)| held.leadership.borrow().is_local)
+    let replicas = components.replicas.all();
+    replicas
+        .iter()
+        .any(|(_, member)| member.leadership.borrow().is_local)
 }
 
 /// Transfers each leadership to the eligible node in `fit` with the fewest leaderships. Stops at the first failed transfer, so
 /// that the next check starts from fresh status.
 async fn transfer_leaderships(components: &Components, fit: &[NodeId]) {
     let mut leads = handover::leads(components);
-    for (_, member) in components.held.replicas() {
+    for (_, member) in components.replicas.partitions() {
         let Some(to) = choose_successor(components, &member, fit, &leads) else {
             continue;
         };
@@ -163,7 +168,7 @@ async fn transfer_leaderships(components: &Components, fit: &[NodeId]) {
         }
         *leads.entry(to).or_insert(0) += 1;
     }
-    if let Some(meta) = components.held.meta()
+    if let Some(meta) = components.replicas.meta()
         && let Some(to) = choose_successor(components, &meta, fit, &leads)
     {
         transfer(components, &meta, to).await;
@@ -173,7 +178,7 @@ async fn transfer_leaderships(components: &Components, fit: &[NodeId]) {
 /// Chooses the next leader for a group that this node leads.
 fn choose_successor(
     components: &Components,
-    member: &Member,
+    member: &RaftMember,
     fit: &[NodeId],
     leads: &BTreeMap<NodeId, u32>,
 ) -> Option<NodeId> {
@@ -187,7 +192,7 @@ fn choose_successor(
         .min_by_key(|node| (rank(*node), leads.get(node).copied().unwrap_or(0), *node))
 }
 
-async fn transfer(components: &Components, member: &Member, to: NodeId) -> bool {
+async fn transfer(components: &Components, member: &RaftMember, to: NodeId) -> bool {
     metrics::counter!("grid_leaderships_moved_off_disk_total").increment(1);
     handover::transfer_leadership(member, components.node, to).await
 }

@@ -20,7 +20,7 @@ pub(crate) struct Storage {
     pub(crate) directory: NodeDirectory,
     pub(crate) wal: Arc<Wal>,
     /// An operator has accepted the loss of WAL records up to this record number.
-    pub(crate) forgone_records: u64,
+    pub(crate) accepted_loss_upto: u64,
     /// The reason why this node's disk makes it unfit to lead, if any.
     pub(crate) problem: Mutex<Option<DiskProblem>>,
     /// The scrubber's progress and findings.
@@ -31,7 +31,7 @@ impl Storage {
     /// Starts with no disk problem and no scrub findings.
     pub(crate) fn new(directory: NodeDirectory, wal: Arc<Wal>) -> Result<Self, StartError> {
         Ok(Self {
-            forgone_records: directory.forgone_records()?,
+            accepted_loss_upto: directory.accepted_loss_upto()?,
             directory,
             wal,
             problem: Mutex::default(),
@@ -42,7 +42,7 @@ impl Storage {
     /// The storage part of the node's status.
     pub(crate) fn status(&self, reserve_bytes: u64) -> WalStatus {
         let wal = self.wal.stats();
-        let room = fs::room(self.directory.path());
+        let room = fs::disk_space(self.directory.path());
         WalStatus {
             segments: wal.segments,
             bytes: wal.bytes,

@@ -29,10 +29,10 @@ use crate::cluster::META;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform;
-use crate::replica::member::Member;
+use crate::replica::member::RaftMember;
 use crate::replica::sync_point::WRITING;
 use crate::snapshot::LogMargin;
-use crate::wal::{RoomLevel, Wal};
+use crate::wal::{FreeSpaceLevel, Wal};
 
 const PERIOD: Duration = Duration::from_millis(1_000);
 /// How long to wait for a snapshot that is not being written.
@@ -122,7 +122,7 @@ pub(crate) async fn run(
     let snapshots = async {
         while platform::sleep_unless_stopped(PERIOD, &stop).await {
             let mut pinning = pinning_groups(components);
-            for (partition, member) in components.held.all() {
+            for (partition, member) in components.replicas.all() {
                 if !stop.is_cancelled()
                     && may_take_snapshot(&member)
                     && is_due(components, &member, policy, &pinning)
@@ -141,8 +141,8 @@ pub(crate) async fn run(
         let mut last_rotation = LastRotation::default();
         while platform::sleep_unless_stopped(PERIOD, &stop).await {
             let pinning = pinning_groups(components);
-            for (partition, member) in components.held.all() {
-                let has_old = member.snapshots.old_upto(age_cutoff_ms()) > 0;
+            for (partition, member) in components.replicas.all() {
+                let has_old = member.snapshots.expired_upto(age_cutoff_ms()) > 0;
                 if let Some(base) = clean_up(&member, policy, pinning.contains(&partition.0)).await
                 {
                     if aged.lock().remove(&partition) || has_old {
@@ -166,12 +166,12 @@ fn age_cutoff_ms() -> u64 {
 
 impl RetentionPolicy {
     /// No pump reads the cluster map.
-    fn has_pump(self, member: &Member) -> bool {
+    fn has_pump(self, member: &RaftMember) -> bool {
         self.keep_for_pump && member.replica.partition() != META
     }
 
     /// The applied index, and the index up to which no pump needs the log.
-    fn positions(self, member: &Member) -> (u64, u64) {
+    fn positions(self, member: &RaftMember) -> (u64, u64) {
         let (applied, pumped) = member
             .replica
             .read(|state| (state.applied_index(), state.pumped_index()));
@@ -188,27 +188,27 @@ impl RetentionPolicy {
 
 /// The groups whose entries keep WAL segments that should be freed.
 fn pinning_groups(components: &Components) -> Vec<u32> {
-    let (wal, replicas) = (&components.storage.wal, components.held.replicas());
+    let (wal, replicas) = (&components.storage.wal, components.replicas.partitions());
     let state_bytes: u64 = replicas
         .iter()
         .map(|(_, member)| member.snapshots.newest_bytes())
         .sum();
     let segments_max = SEGMENTS_MIN.max(state_bytes / STATE_DIVISOR / wal.stats().segment_bytes);
     let mut groups = wal.groups_to_unpin(usize::try_from(segments_max).unwrap_or(usize::MAX));
-    if wal.room() > RoomLevel::Plenty {
+    if wal.free_space_level() > FreeSpaceLevel::Plenty {
         groups.extend(wal.pinned_by().map(|(_, group)| group));
     }
     groups
 }
 
 /// A snapshot of a diverged state would be wrong too. A backup's snapshots go first, since their views cost memory while they wait.
-fn may_take_snapshot(member: &Member) -> bool {
+fn may_take_snapshot(member: &RaftMember) -> bool {
     WRITING.available_permits() > 0
         && member.replica.is_in_service()
         && !member.snapshots.is_backing_off()
 }
 
-fn pays_off(member: &Member, stagger: Stagger) -> bool {
+fn pays_off(member: &RaftMember, stagger: Stagger) -> bool {
     let bytes = member.snapshots.newest_bytes();
     bytes <= CHEAP_BYTES_MAX
         || member.replica.replay_cost().bytes() >= stagger.scale(bytes / STATE_DIVISOR)
@@ -216,7 +216,7 @@ fn pays_off(member: &Member, stagger: Stagger) -> bool {
 
 fn is_due(
     components: &Components,
-    member: &Member,
+    member: &RaftMember,
     policy: RetentionPolicy,
     pinning: &[u32],
 ) -> bool {
@@ -239,8 +239,8 @@ fn is_due(
 /// most one, so that the other reasons get their turn.
 async fn bound_replay(components: &Components, bytes_max: u64) {
     let stagger = Stagger::of(components.node, &components.nodes());
-    let cost = |(_, member): &(_, Arc<Member>)| member.replica.replay_cost().bytes();
-    let mut replicas = components.held.replicas();
+    let cost = |(_, member): &(_, Arc<RaftMember>)| member.replica.replay_cost().bytes();
+    let mut replicas = components.replicas.partitions();
     replicas.retain(|(_, member)| may_take_snapshot(member));
     replicas.sort_by_cached_key(|replica| std::cmp::Reverse(cost(replica)));
     // A large replica that must wait does not make the small ones take snapshots in its place.
@@ -256,7 +256,7 @@ async fn bound_replay(components: &Components, bytes_max: u64) {
 }
 
 /// Removes obsolete snapshots, and returns the index up to which the log can now be purged.
-async fn clean_up(member: &Member, policy: RetentionPolicy, is_pinning: bool) -> Option<u64> {
+async fn clean_up(member: &RaftMember, policy: RetentionPolicy, is_pinning: bool) -> Option<u64> {
     // Loading a new state needs the log.
     if !member.replica.is_in_service() || member.snapshots.loading().try_lock().is_err() {
         return None;
@@ -269,7 +269,7 @@ async fn clean_up(member: &Member, policy: RetentionPolicy, is_pinning: bool) ->
         .undecoded_after(member.group.state().purged_index)
     {
         let snapshots = member.snapshots.clone();
-        let decoding = platform::in_background(move || snapshots.decode_found(index, &file));
+        let decoding = platform::in_background(move || snapshots.verify_decodes(index, &file));
         member.stop.run_until_cancelled(decoding).await?.ok()?;
     }
     let margin = LogMargin {
@@ -278,14 +278,14 @@ async fn clean_up(member: &Member, policy: RetentionPolicy, is_pinning: bool) ->
             false => 0,
         },
         bytes_after: &|index| member.wal.bytes_after(member.replica.partition().0, index),
-        old_upto: member.snapshots.old_upto(age_cutoff_ms()),
+        expired_upto: member.snapshots.expired_upto(age_cutoff_ms()),
     };
     let base = member.snapshots.retain(pumped, margin)?;
     (base > member.group.state().purged_index).then_some(base)
 }
 
 /// Takes a snapshot newer than index `newest`, however long the write takes. Returns `false` if it fails or does not begin.
-pub(crate) async fn take(member: &Member, newest: u64) -> bool {
+pub(crate) async fn take(member: &RaftMember, newest: u64) -> bool {
     let started = platform::monotonic_now();
     let failures = member.snapshots.failures();
     // Subscribe before requesting the snapshot, so that its completion is not missed.

@@ -22,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 use crate::health::status::DamagedFile;
 use crate::node::replica_table::ReplicaTable;
 use crate::platform::{self, wall_now};
-use crate::replica::member::Member;
+use crate::replica::member::RaftMember;
 use crate::snapshot::SnapshotCheck;
 use crate::storage::Storage;
 use crate::storage::retention;
@@ -38,7 +38,7 @@ const FINDINGS_MAX: usize = 16;
 /// The background task that verifies a node's WAL segments and snapshots.
 pub(crate) struct Scrubber {
     pub(crate) storage: Arc<Storage>,
-    pub(crate) held: Arc<ReplicaTable>,
+    pub(crate) replicas: Arc<ReplicaTable>,
     /// The read rate limit. 0 disables scrubbing.
     pub(crate) bytes_per_s: u64,
     /// The pause between two passes.
@@ -66,7 +66,7 @@ impl Scrubber {
             self.check_segment(target).await;
             self.close_resolved_findings();
         }
-        for (_, member) in self.held.all() {
+        for (_, member) in self.replicas.all() {
             self.check_snapshots(&member).await;
         }
         let mut status = self.storage.scrub.lock();
@@ -121,7 +121,7 @@ impl Scrubber {
         }
     }
 
-    async fn check_snapshots(&self, member: &Member) {
+    async fn check_snapshots(&self, member: &RaftMember) {
         for index in member.snapshots.indexes() {
             let Some(check) = member.snapshots.begin_check(index) else {
                 continue;
@@ -197,7 +197,7 @@ impl Scrubber {
         let segments = self.storage.wal.scrub_targets().into_iter();
         let paths = segments.map(|target| target.path().display().to_string());
         let mut needed: Vec<String> = paths.collect();
-        for (_, member) in self.held.all() {
+        for (_, member) in self.replicas.all() {
             needed.extend(member.snapshots.unreplaced_file());
         }
         needed

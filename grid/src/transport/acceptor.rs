@@ -139,11 +139,11 @@ impl Acceptor {
                 );
             }
             Ok(Err(HandshakeError::RefusedHere { rejection, peer })) => {
-                self.rejections.refused_here(peer, &rejection);
+                self.rejections.rejected_locally(peer, &rejection);
             }
             Ok(Err(HandshakeError::Garbage)) => self.rejections.dropped("garbage"),
             Ok(Err(HandshakeError::RefusedThere(rejection))) => {
-                self.rejections.refused_there(None, &rejection);
+                self.rejections.rejected_by_peer(None, &rejection);
             }
             Ok(Err(HandshakeError::Io(_))) => self.rejections.dropped("incomplete"),
             Err(_) => self.rejections.dropped("timeout"),
@@ -151,7 +151,7 @@ impl Acceptor {
     }
 
     /// Serves a guest, which may use only the guest services.
-    fn serve_guest(&self, hello: &Hello, wire: wire::Wire) {
+    fn serve_guest(&self, hello: &Hello, wire: wire::PeerSocket) {
         let Ok(permit) = Arc::clone(&self.guests).try_acquire_owned() else {
             self.rejections.dropped("too_many");
             return;
@@ -169,7 +169,7 @@ impl Acceptor {
     }
 
     /// Serves a gateway until its connection closes.
-    fn serve_gateway(&self, hello: &Hello, wire: wire::Wire) {
+    fn serve_gateway(&self, hello: &Hello, wire: wire::PeerSocket) {
         let Ok(permit) = Arc::clone(&self.gateways).try_acquire_owned() else {
             self.rejections.dropped("too_many");
             return;

@@ -189,11 +189,11 @@ impl Dialler {
         let peer = self.peer();
         match error {
             HandshakeError::RefusedHere { rejection, .. } => {
-                self.rejections.refused_here(Some(peer), &rejection);
+                self.rejections.rejected_locally(Some(peer), &rejection);
                 *self.slot.rejection.write() = Some(rejection);
             }
             HandshakeError::RefusedThere(rejection) => {
-                self.rejections.refused_there(Some(peer), &rejection);
+                self.rejections.rejected_by_peer(Some(peer), &rejection);
                 *self.slot.rejection.write() = Some(rejection);
             }
             HandshakeError::Garbage => self.rejections.dropped("garbage"),

@@ -45,7 +45,6 @@ pub(crate) const FINGERPRINT_BYTES_MAX: usize = 256;
 const DETAIL_BYTES_MAX: usize = 512;
 const WELCOME: u8 = 0;
 
-/// Why a connection was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum RejectionReason {
     /// The nodes speak different versions of the transport.
@@ -141,7 +140,6 @@ impl HandshakeRejection {
     }
 }
 
-/// Why a handshake failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum HandshakeError {
     /// This side rejected the connection.
@@ -390,7 +388,7 @@ pub(super) async fn refuse<S: AsyncWrite + Unpin>(socket: &mut S, rejection: &Ha
 }
 
 /// Rejects a node that sends its handshake in plaintext. Returns the error to report on this side.
-pub(super) async fn refuse_plaintext<S: AsyncRead + AsyncWrite + Unpin>(
+pub(super) async fn reject_plaintext<S: AsyncRead + AsyncWrite + Unpin>(
     socket: &mut S,
 ) -> HandshakeError {
     let hello = match read_message(socket).await {

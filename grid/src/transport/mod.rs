@@ -345,8 +345,8 @@ impl Transport {
     }
 
     /// Sets whether gateways without certificates must prove that they know the grid's secret.
-    pub(crate) fn demand_gateway_secret(&self, is_demanded: bool) {
-        self.inner.security.demand_secret(is_demanded);
+    pub(crate) fn require_gateway_secret(&self, is_demanded: bool) {
+        self.inner.security.require_secret(is_demanded);
     }
 
     pub(crate) fn is_encrypted(&self) -> bool {
@@ -354,7 +354,7 @@ impl Transport {
     }
 
     /// The number of connections, by reason, that either side rejected or that were dropped as not coming from a node.
-    pub(crate) fn refused_counts(&self) -> BTreeMap<String, u64> {
+    pub(crate) fn rejection_counts(&self) -> BTreeMap<String, u64> {
         self.inner.rejections.counts()
     }
 

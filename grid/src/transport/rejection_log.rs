@@ -48,8 +48,7 @@ impl RejectionLog {
         *self.counts.lock().entry(reason).or_default() += 1;
     }
 
-    /// Records that this node rejected `peer`.
-    pub(super) fn refused_here(&self, peer: Option<u64>, rejection: &HandshakeRejection) {
+    pub(super) fn rejected_locally(&self, peer: Option<u64>, rejection: &HandshakeRejection) {
         let reason = rejection.reason.name();
         self.count(reason);
         if !self.should_log(peer, reason) {
@@ -62,8 +61,7 @@ impl RejectionLog {
         }
     }
 
-    /// Records that `peer` rejected this node.
-    pub(super) fn refused_there(&self, peer: Option<u64>, rejection: &HandshakeRejection) {
+    pub(super) fn rejected_by_peer(&self, peer: Option<u64>, rejection: &HandshakeRejection) {
         let reason = rejection.reason.name();
         self.count(reason);
         if !self.should_log(peer, reason) {

@@ -307,7 +307,7 @@ impl Security {
     }
 
     /// Sets whether gateways must prove that they know the secret. Gateways of older builds cannot.
-    pub(super) fn demand_secret(&self, is_required: bool) {
+    pub(super) fn require_secret(&self, is_required: bool) {
         self.gateways
             .is_required
             .store(is_required, Ordering::Relaxed);
@@ -508,7 +508,7 @@ mod tests {
         );
         let trusting = security(None);
         assert!(is_admitted(&trusting, Role::Gateway, 7, String::new()));
-        node.demand_secret(false);
+        node.require_secret(false);
         assert!(
             is_admitted(&node, Role::Gateway, 7, String::new()),
             "of an older build, while an upgrade lasts"

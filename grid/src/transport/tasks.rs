@@ -9,7 +9,7 @@ use super::connection::{CloseOnDrop, Connection};
 use super::handler::Handler;
 use super::outbound::{WriteEnd, WriteTimeouts, write_frames};
 use super::reader::{ReadEnd, read_frames};
-use super::wire::{self, Wire};
+use super::wire::{self, PeerSocket};
 
 /// A peer that accepts no bytes for this long is disconnected.
 const WRITE_STALL_MS: u64 = 10_000;
@@ -23,7 +23,7 @@ const SILENCE_MAX_MS: u64 = 5_000;
 /// Starts the two tasks of a connection. When one ends the other does too.
 pub(super) fn spawn_tasks(
     connection: &Arc<Connection>,
-    wire: Wire,
+    wire: PeerSocket,
     handler: Option<Arc<dyn Handler>>,
     tasks: &TaskTracker,
 ) {

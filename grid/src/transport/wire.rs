@@ -18,7 +18,7 @@ use tokio::time::timeout;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
 use super::handshake::{
-    HandshakeError, HandshakeRejection, RejectionReason, refuse, refuse_plaintext,
+    HandshakeError, HandshakeRejection, RejectionReason, refuse, reject_plaintext,
 };
 use super::security::{PeerIdentity, Security, any_node};
 use super::tls_error::explain;
@@ -33,12 +33,12 @@ const LINGER_BYTES_MAX: u64 = 16 << 10;
 const LINGER_TIME: Duration = Duration::from_millis(500);
 
 /// A byte stream to a peer, before and during the handshake.
-pub(super) enum Wire {
+pub(super) enum PeerSocket {
     Plain(TcpStream),
     Tls(Box<TlsStream<TcpStream>>),
 }
 
-impl Wire {
+impl PeerSocket {
     /// The peer's authenticated identity.
     pub(super) fn identity(&self) -> PeerIdentity {
         match self {
@@ -49,7 +49,7 @@ impl Wire {
 }
 
 /// Connects to a node.
-pub(super) async fn dial(address: &str, security: &Security) -> Result<Wire, HandshakeError> {
+pub(super) async fn dial(address: &str, security: &Security) -> Result<PeerSocket, HandshakeError> {
     let stream = net::dial(address).await?;
     let Some(client) = security.client() else {
         let peer_address = stream.peer_addr()?;
@@ -63,18 +63,18 @@ pub(super) async fn dial(address: &str, security: &Security) -> Result<Wire, Han
                 peer: None,
             });
         }
-        return Ok(Wire::Plain(stream));
+        return Ok(PeerSocket::Plain(stream));
     };
     let connected = TlsConnector::from(client).connect(any_node(), stream).await;
     let stream = connected.map_err(|error| explain(error, &format!("the node at {address}")))?;
-    Ok(Wire::Tls(Box::new(stream.into())))
+    Ok(PeerSocket::Tls(Box::new(stream.into())))
 }
 
 /// Prepares a stream that the listener accepted.
 pub(super) async fn accepted(
     mut stream: TcpStream,
     security: &Security,
-) -> Result<Wire, HandshakeError> {
+) -> Result<PeerSocket, HandshakeError> {
     stream.set_nodelay(true)?;
     let mut first = [0];
     if stream.peek(&mut first).await? == 0 {
@@ -85,7 +85,7 @@ pub(super) async fn accepted(
         Some(server) if speaks_tls => {
             let accepted = TlsAcceptor::from(server).accept(stream).into_fallible();
             match accepted.await {
-                Ok(stream) => Ok(Wire::Tls(Box::new(stream.into()))),
+                Ok(stream) => Ok(PeerSocket::Tls(Box::new(stream.into()))),
                 Err((error, stream)) => {
                     linger(stream).await;
                     Err(match explain(error, "a node that dialled") {
@@ -100,7 +100,7 @@ pub(super) async fn accepted(
                 }
             }
         }
-        Some(_) => Err(refuse_plaintext(&mut stream).await),
+        Some(_) => Err(reject_plaintext(&mut stream).await),
         None if speaks_tls => {
             let rejection = HandshakeRejection::new(
                 RejectionReason::Plaintext,
@@ -114,7 +114,7 @@ pub(super) async fn accepted(
                 peer: None,
             })
         }
-        None => Ok(Wire::Plain(stream)),
+        None => Ok(PeerSocket::Plain(stream)),
     }
 }
 
@@ -130,25 +130,25 @@ async fn linger(mut stream: TcpStream) {
 }
 
 /// Splits the stream into its read and write halves, after the handshake.
-pub(super) fn split(wire: Wire) -> (WireReader, WireWriter) {
+pub(super) fn split(wire: PeerSocket) -> (SocketReader, SocketWriter) {
     match wire {
-        Wire::Plain(stream) => {
+        PeerSocket::Plain(stream) => {
             let (read, write) = stream.into_split();
-            (WireReader::Plain(read), WireWriter::Plain(write))
+            (SocketReader::Plain(read), SocketWriter::Plain(write))
         }
-        Wire::Tls(stream) => {
+        PeerSocket::Tls(stream) => {
             let (read, write) = tokio::io::split(*stream);
-            (WireReader::Tls(read), WireWriter::Tls(write))
+            (SocketReader::Tls(read), SocketWriter::Tls(write))
         }
     }
 }
 
-pub(super) enum WireReader {
+pub(super) enum SocketReader {
     Plain(OwnedReadHalf),
     Tls(ReadHalf<TlsStream<TcpStream>>),
 }
 
-pub(super) enum WireWriter {
+pub(super) enum SocketWriter {
     Plain(OwnedWriteHalf),
     Tls(WriteHalf<TlsStream<TcpStream>>),
 }
@@ -226,7 +226,7 @@ macro_rules! writable {
     };
 }
 
-readable!(Wire);
-writable!(Wire);
-readable!(WireReader);
-writable!(WireWriter);
+readable!(PeerSocket);
+writable!(PeerSocket);
+readable!(SocketReader);
+writable!(SocketWriter);

@@ -17,13 +17,14 @@
 //! * A record with a bad checksum is a torn tail only if no later record shows that it had been synced. Otherwise it is
 //!   corruption, and the log does not open. The log also does not open if a segment listed in its manifest is missing.
 //! * A failed write or sync poisons the log: nothing is retried, and every later call fails. A full disk is not a failure: the
-//!   log rejects new work early (see [`RoomLevel`]), and waits if space runs out anyway.
+//!   log rejects new work early (see [`FreeSpaceLevel`]), and waits if space runs out anyway.
 //!
 //! The WAL treats payloads as opaque bytes. It does not repair corruption: `scrubber` gets corrupt segments freed. It does not
 //! compact the live entries of a slow group: `retention` makes that group take a snapshot.
 
 mod checkpoint;
 mod error;
+mod free_space;
 mod index;
 mod locations;
 mod manifest;
@@ -36,7 +37,6 @@ mod read_ahead;
 mod read_ahead;
 mod record;
 mod recovery;
-mod room;
 mod scan;
 mod scrub;
 mod segment;
@@ -69,8 +69,8 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 pub(crate) use error::WalError;
+pub(crate) use free_space::FreeSpaceLevel;
 pub(crate) use options::WalOptions;
-pub(crate) use room::RoomLevel;
 pub(crate) use scrub::{ScrubTarget, SegmentCheck};
 pub(crate) use types::{DurableCallback, Recovered, RecoveredGroup, TornTail, WalEntry, WalStats};
 
@@ -243,7 +243,6 @@ impl Wal {
         chunks
     }
 
-    /// Persists a group's vote.
     pub(crate) fn save_vote(&self, group: u32, vote: Bytes, done: DurableCallback) {
         self.submit(Some(done), |_| {
             vec![Operation::new(Kind::Vote, group, vote.into())]
@@ -375,24 +374,24 @@ impl Wal {
     }
 
     /// Whether to accept new commands: the log has not failed, and they would not use the reserve that is needed to free space.
-    /// See [`RoomLevel`].
+    /// See [`FreeSpaceLevel`].
     pub(crate) fn writable(&self) -> bool {
-        !self.shared.has_failed() && self.shared.room_level() == RoomLevel::Plenty
+        !self.shared.has_failed() && self.shared.free_space_level() == FreeSpaceLevel::Plenty
     }
 
     /// Whether to accept entries replicated from leaders on other nodes.
     pub(crate) fn accepts_entries(&self) -> bool {
-        !self.shared.has_failed() && self.shared.room_level() < RoomLevel::Scarce
+        !self.shared.has_failed() && self.shared.free_space_level() < FreeSpaceLevel::Scarce
     }
 
     /// The lower of the free space on the disk and in the segments, as a level.
-    pub(crate) fn room(&self) -> RoomLevel {
-        self.shared.room_level()
+    pub(crate) fn free_space_level(&self) -> FreeSpaceLevel {
+        self.shared.free_space_level()
     }
 
     /// Sets the disk's level of free space, as measured by the disk guard.
-    pub(crate) fn set_disk_room(&self, level: RoomLevel) {
-        self.shared.room.set_disk(level);
+    pub(crate) fn set_disk_level(&self, level: FreeSpaceLevel) {
+        self.shared.free_space.set_disk(level);
     }
 
     /// A watch channel that holds the reason for the log's failure, once it has failed.

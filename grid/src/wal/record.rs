@@ -90,7 +90,6 @@ pub(super) fn span(body_bytes: usize) -> usize {
     (HEADER_BYTES + body_bytes).next_multiple_of(ALIGNMENT)
 }
 
-/// Encodes a record and appends it to `out`.
 pub(super) fn encode(
     out: &mut Vec<u8>,
     salt: u64,

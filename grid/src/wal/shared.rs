@@ -8,10 +8,10 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
+use super::free_space::{FreeSpace, FreeSpaceLevel};
 use super::index::Index;
 use super::pins::Pins;
 use super::record::Kind;
-use super::room::{Room, RoomLevel};
 use super::segment::Segment;
 use super::spare::SpareState;
 use super::sync_times::SyncTimes;
@@ -50,7 +50,7 @@ pub(super) struct Shared {
     pub(super) spares: Arc<SpareState>,
     /// The reason for the log's failure. Once it is set, nothing more is written.
     pub(super) failure: watch::Sender<Option<String>>,
-    pub(super) room: Room,
+    pub(super) free_space: FreeSpace,
     pub(super) segment_bytes: u64,
     pub(super) times: Mutex<SyncTimes>,
     /// The number of the last record that is synced.
@@ -75,7 +75,7 @@ impl Shared {
             committed: Mutex::default(),
             spares: Arc::default(),
             failure: watch::Sender::new(None),
-            room: Room::new(segment_bytes),
+            free_space: FreeSpace::new(segment_bytes),
             segment_bytes,
             times: Mutex::new(SyncTimes::new(monotonic_now())),
             synced_number: AtomicU64::new(0),
@@ -88,8 +88,8 @@ impl Shared {
         self.failure.borrow().is_some()
     }
 
-    pub(super) fn room_level(&self) -> RoomLevel {
-        self.room.level(self.spares.is_ready())
+    pub(super) fn free_space_level(&self) -> FreeSpaceLevel {
+        self.free_space.level(self.spares.is_ready())
     }
 
     pub(super) fn stats(&self) -> WalStats {

@@ -81,7 +81,6 @@ impl Drop for Queue {
     }
 }
 
-/// Creates a queue with a capacity of `operations_max`.
 pub(super) fn queue(operations_max: usize) -> (Queue, Inbox) {
     let (sender, operations) = sync_channel(operations_max);
     let (waker, wake_ups) = sync_channel(1);

@@ -32,7 +32,6 @@ impl Queue {
     }
 }
 
-/// Creates a queue with a capacity of `operations_max`.
 pub(super) fn queue(operations_max: usize) -> (Queue, mpsc::Receiver<Operation>) {
     let (sender, receiver) = mpsc::channel(operations_max);
     (Queue(sender), receiver)

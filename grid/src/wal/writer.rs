@@ -376,7 +376,7 @@ impl Writer {
 
     fn publish_space_left(&self) {
         let left = self.active.bytes.saturating_sub(self.offset);
-        self.shared.room.set_left_in_segment(left);
+        self.shared.free_space.set_left_in_segment(left);
     }
 }
 

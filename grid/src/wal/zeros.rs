@@ -65,7 +65,7 @@ pub(super) fn no_room() -> io::Error {
 
 /// Fails early if the disk is known to have less than `bytes` free.
 pub(super) fn check_room(directory: &Path, bytes: u64) -> io::Result<()> {
-    match fs::room(directory) {
+    match fs::disk_space(directory) {
         Some(room) if room.free_bytes < bytes => Err(no_room()),
         _ => Ok(()),
     }

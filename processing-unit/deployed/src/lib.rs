@@ -31,7 +31,7 @@ mod status;
 pub use interface::{Audience, EntityType, Interface, Item, Kind, Role, Roles};
 pub use json::Json;
 pub use messages::*;
-pub use names::{Address, check_name, homes, webhook_receiver};
+pub use names::{Address, check_name, home_keys, webhook_receiver};
 pub use runtime::Program;
 pub use state::{Entry, Units, View};
 pub use status::*;

@@ -60,7 +60,7 @@ pub const LOG_LINES_MAX: usize = 200;
 
 /// The timers and messages that one call may cause, directly or through each other, without a pause.
 pub const CHAIN_MAX: u32 = 4_096;
-/// Below `LEVEL_CONTAINMENT`, only a timer that is set at least this far ahead starts a new chain, in ms.
+/// Below `LEVEL_FAULT_ISOLATION`, only a timer that is set at least this far ahead starts a new chain, in ms.
 pub const CHAIN_PAUSE_MS: u64 = 1_000;
 /// A unit's messages in flight from one partition to one range of slots. Commands and timers may use half of them.
 pub const OPEN_MESSAGES_MAX: u32 = 512;

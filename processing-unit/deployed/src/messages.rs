@@ -28,7 +28,7 @@ pub enum Command {
     /// Retries or discards a unit's failed timers, messages and migrations in one partition. It also repeats the current step of
     /// an unfinished deployment, in case a partition was restored without it.
     Failed {
-        /// The partition's key in [`homes`](crate::homes).
+        /// The partition's key in [`home_keys`](crate::home_keys).
         home: Uuid,
         /// The unit's name.
         unit: String,
@@ -37,7 +37,7 @@ pub enum Command {
     },
     /// Retries or discards single failed tasks in one partition.
     Resolve {
-        /// The partition's key in [`homes`](crate::homes).
+        /// The partition's key in [`home_keys`](crate::home_keys).
         home: Uuid,
         /// The unit's name.
         unit: String,
@@ -115,7 +115,7 @@ pub struct Call {
 pub struct ChangeRequest {
     /// The unit's name.
     pub unit: String,
-    /// See [`homes`](crate::homes).
+    /// See [`home_keys`](crate::home_keys).
     pub homes: Vec<Uuid>,
     /// The epoch against which the gateway has checked compatibility; 0 for a new unit.
     pub expected_epoch: u64,
@@ -299,7 +299,7 @@ pub enum Cause {
 
 /// A read request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "`home` is the partition's key in `homes`")]
+#[expect(missing_docs, reason = "`home` is the partition's key in `home_keys`")]
 pub enum Query {
     /// Runs a query or a watch handler. `now` is the gateway's time.
     Call {
@@ -509,7 +509,7 @@ pub struct Event {
 /// A partition's change of a unit's active version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Activation {
-    /// The partition's key in [`homes`](crate::homes).
+    /// The partition's key in [`home_keys`](crate::home_keys).
     pub home: Uuid,
     /// The unit's name.
     pub unit: String,
@@ -522,7 +522,7 @@ pub struct Activation {
 /// A completed deployment, rollback or removal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Deployment {
-    /// The coordinator's key in [`homes`](crate::homes).
+    /// The coordinator's key in [`home_keys`](crate::home_keys).
     pub home: Uuid,
     /// The unit's name.
     pub unit: String,

@@ -108,7 +108,7 @@ pub fn webhook_receiver(unit: &str, webhook: &str) -> Uuid {
 /// One key in each partition, in the order of the partitions. A partition keeps its modules and queues in that key's slot. The
 /// first partition coordinates deployments.
 #[must_use]
-pub fn homes(layout: SlotLayout) -> Vec<Uuid> {
+pub fn home_keys(layout: SlotLayout) -> Vec<Uuid> {
     let mut homes = vec![Uuid::nil(); layout.partitions() as usize];
     let mut missing = homes.len();
     let mut candidates = (0_u128..).map(|n| uuid::Builder::from_custom_bytes(n.to_be_bytes()));

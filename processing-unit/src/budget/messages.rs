@@ -33,7 +33,7 @@ impl message::Command for SetBudget {
         LEVEL_BUDGETS
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         false
     }
 }

@@ -18,7 +18,7 @@ use crate::domain::Domain;
 /// The owning entity, which determines the slot, and the value's ID within that entity.
 pub type Key = (Uuid, Uuid);
 
-/// A value of [`Timed`], which may have a deadline.
+/// A value of [`DeadlineMap`], which may have a deadline.
 pub trait Due: Clone + Debug + Serialize + DeserializeOwned + Send + Sync + 'static {
     /// The next deadline.
     fn due(&self) -> Option<Timestamp>;
@@ -26,13 +26,13 @@ pub trait Due: Clone + Debug + Serialize + DeserializeOwned + Send + Sync + 'sta
 
 /// Invariant: `due` has the deadline of everything in `slots`, and `bytes` the logical size of each entity in them.
 #[derive(Debug)]
-pub struct Timed<T> {
+pub struct DeadlineMap<T> {
     slots: SlotMap<Entities<Key, Named<T>>>,
     pub due: Deadlines<Key>,
     bytes: ShardedMap<Uuid, u64>,
 }
 
-impl<T: Due> Default for Timed<T> {
+impl<T: Due> Default for DeadlineMap<T> {
     fn default() -> Self {
         Self {
             slots: SlotMap::default(),
@@ -46,7 +46,7 @@ fn key_range(entity: Uuid) -> RangeInclusive<Key> {
     (entity, Uuid::nil())..=(entity, Uuid::max())
 }
 
-impl<T: Due> Timed<T> {
+impl<T: Due> DeadlineMap<T> {
     pub fn get(&self, key: Key) -> Option<&T> {
         let slot = self.slots.get(Slot::of(key.0))?;
         slot.get(&key).map(|stored| &stored.0)
@@ -118,7 +118,7 @@ impl<T: Due> Timed<T> {
     }
 }
 
-impl<T: Due> Domain for Timed<T> {
+impl<T: Due> Domain for DeadlineMap<T> {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.slots.clone())
     }
@@ -139,7 +139,7 @@ impl<T: Due> Domain for Timed<T> {
     }
 }
 
-/// Implements `Domain` for a type whose state is the [`Timed`] in one field.
+/// Implements `Domain` for a type whose state is the [`DeadlineMap`] in one field.
 #[macro_export]
 macro_rules! timed_domain {
     ($Space:ident.$field:ident) => {

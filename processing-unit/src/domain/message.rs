@@ -18,7 +18,7 @@ pub trait Command {
     /// pays, refunds, checks in, cancels or archives does not count as adding, and so must not grow the entity without bound.
     ///
     /// It also decides whether the command is rejected while memory is full, unless the space makes an exception.
-    fn adds(&self) -> bool;
+    fn adds_data(&self) -> bool;
 }
 
 /// The reason why a request was rejected.

@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 use super::message::Notice;
 use super::unread_messages::Unread;
-use crate::feature_level::LEVEL_CONTAINMENT;
+use crate::feature_level::LEVEL_FAULT_ISOLATION;
 use crate::suspension::{Change, SuspensionSpace, Work, WorkDetails};
 
 /// All domains of a partition, whose change events have the type `C`.
@@ -45,7 +45,7 @@ pub trait DomainSet<C: From<Change>> {
         for message in readable {
             self.deliver_late(context, Work::Message(message));
         }
-        if has_readable && level >= LEVEL_CONTAINMENT {
+        if has_readable && level >= LEVEL_FAULT_ISOLATION {
             // They are the next deadlines now, and the caller must learn their entity first.
             return;
         }
@@ -91,7 +91,7 @@ pub trait DomainSet<C: From<Change>> {
     /// Delivers work that has waited for a feature level or an archived entity. It gets a step of its own: within the step that
     /// released it, a panic could not be skipped, or would recur with each reload.
     fn deliver_late(&mut self, context: &mut ApplyContext<C>, work: Work) {
-        match context.feature_level() >= LEVEL_CONTAINMENT {
+        match context.feature_level() >= LEVEL_FAULT_ISOLATION {
             true => self.suspensions().schedule(context, work),
             false => self.deliver_work(context, work),
         }

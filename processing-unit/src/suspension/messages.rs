@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::domain::message::{self, ChangeKind, rejections};
-use crate::feature_level::LEVEL_CONTAINMENT;
+use crate::feature_level::LEVEL_FAULT_ISOLATION;
 use crate::ids::UserId;
 use crate::moment::Moment;
 use crate::money::Money;
@@ -33,10 +33,10 @@ impl message::Command for Command {
     }
 
     fn since(&self) -> u16 {
-        LEVEL_CONTAINMENT
+        LEVEL_FAULT_ISOLATION
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         false
     }
 }

@@ -15,7 +15,7 @@ use super::messages::{
 use crate::common::deadlines::scheduled_by;
 use crate::common::named::variant_path;
 use crate::common::slots::SlotsView;
-use crate::common::timed::{Due, Timed};
+use crate::common::timed::{DeadlineMap, Due};
 use crate::domain::Domain;
 use crate::ids::{Actor, UserId};
 use crate::moment::Moment;
@@ -110,7 +110,7 @@ impl WorkDetails for () {}
 #[derive(Debug, Default)]
 pub struct SuspensionSpace<D = ()> {
     /// Keyed by entity and sequence number.
-    items: Timed<StoredItem>,
+    items: DeadlineMap<StoredItem>,
     details: PhantomData<D>,
 }
 

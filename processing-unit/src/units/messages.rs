@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::domain::message::{self, ChangeKind, JobKind, RecordKey};
-use crate::feature_level::{LEVEL_CONTAINMENT, LEVEL_UNITS};
+use crate::feature_level::{LEVEL_FAULT_ISOLATION, LEVEL_UNITS};
 use crate::ids::UserId;
 use crate::webhook::Webhook;
 
@@ -45,12 +45,12 @@ impl message::Command for Command {
     fn since(&self) -> u16 {
         match self {
             Self::Call(_) | Self::Change(_) | Self::Failed { .. } => LEVEL_UNITS,
-            Self::Resolve { .. } | Self::Edit { .. } => LEVEL_CONTAINMENT,
+            Self::Resolve { .. } | Self::Edit { .. } => LEVEL_FAULT_ISOLATION,
         }
     }
 
     /// Units have byte limits of their own.
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         false
     }
 }
@@ -64,7 +64,7 @@ impl message::Query for Query {
 impl message::Notice for Notice {
     fn since(&self) -> u16 {
         match self.body {
-            NoticeBody::Blocked(_) | NoticeBody::Unblocked(_) => LEVEL_CONTAINMENT,
+            NoticeBody::Blocked(_) | NoticeBody::Unblocked(_) => LEVEL_FAULT_ISOLATION,
             _ => LEVEL_UNITS,
         }
     }

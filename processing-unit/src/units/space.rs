@@ -16,9 +16,9 @@ use crate::budget;
 use crate::common::slots::SlotsView;
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
-use crate::feature_level::LEVEL_CONTAINMENT;
+use crate::feature_level::LEVEL_FAULT_ISOLATION;
 use crate::ids::Actor;
-use crate::jobs::{JobClass, body_of};
+use crate::jobs::{JobClass, encode_body};
 use crate::messages::{self, Task};
 use crate::moment::Moment;
 use crate::webhook::{Webhook, WebhookOutcome};
@@ -38,7 +38,7 @@ impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
     }
 
     fn has_containment(&self) -> bool {
-        self.0.feature_level() >= LEVEL_CONTAINMENT
+        self.0.feature_level() >= LEVEL_FAULT_ISOLATION
     }
 
     fn is_memory_full(&self) -> bool {
@@ -63,7 +63,7 @@ impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
 
     fn send(&mut self, from: Uuid, to: Uuid, notice: Notice) {
         self.0
-            .request(from, to, body_of(&messages::Notice::Units(notice)));
+            .request(from, to, encode_body(&messages::Notice::Units(notice)));
     }
 
     fn may_enqueue(&self) -> bool {
@@ -87,7 +87,7 @@ impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
             name: sent.name,
             webhook,
         };
-        self.0.open_job(key, body_of(&Task::UnitWebhook(job)));
+        self.0.open_job(key, encode_body(&Task::UnitWebhook(job)));
     }
 
     fn warm_up(&mut self, program: Arc<Program>) {

@@ -10,12 +10,12 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection, PgConnection, Row};
 
-use crate::accounts::faults::{Mails, send};
+use crate::accounts::faults::{MailServer, send};
 use crate::cluster::clocks::{DAY_S, FaultyClocks};
 use crate::storage::restores::{buy, restore, server, verify};
 use crate::support::nodes::NODES;
 use crate::support::{Grid, person, text, wait_for};
-use markers::{Business, ERASED, RETAINED, follow_clock, found_in, plant_texts};
+use markers::{ERASED, RETAINED, UserActivity, follow_clock, found_in, plant_texts};
 
 /// The strings that must disappear: the user's name, email address and login, the end of her push endpoint, her device's label, and
 /// the prefix of every password hash.
@@ -131,7 +131,7 @@ async fn await_archived_snapshots(
 }
 
 /// Registers a user, so that all of `TRACES` are stored.
-async fn register(grid: &Grid, mails: &Mails, user: uuid::Uuid) {
+async fn register(grid: &Grid, mails: &MailServer, user: uuid::Uuid) {
     let [name, mail, login, browser, label, _] = TRACES;
     let code = mails.code(grid, mail).await;
     let request =
@@ -155,7 +155,7 @@ async fn register(grid: &Grid, mails: &Mails, user: uuid::Uuid) {
 /// Stores every trace and marker for a user who has a ticket for the event.
 async fn plant(
     grid: &Grid,
-    (mails, clock): (&Mails, &FaultyClocks),
+    (mails, clock): (&MailServer, &FaultyClocks),
     event_id: &str,
     ann: uuid::Uuid,
 ) {
@@ -168,7 +168,7 @@ async fn plant(
         json!({"event_id": event_id, "ticket_id": ticket.expect("her ticket")["ticket_id"]});
     let credentials = json!({"who": login, "password": PASSWORD});
     plant_texts(grid, ann, credentials, ticket).await;
-    let business = Business::begin(grid, ann).await;
+    let business = UserActivity::begin(grid, ann).await;
     clock.set(NODES[0], DAY_S);
     business.finish(grid, ann).await;
 }
@@ -213,7 +213,7 @@ async fn an_erased_user_is_in_no_file_or_table_after_the_retention_periods() {
         return;
     };
     let data = folder.path().join("data");
-    let mails = Mails::start(folder.path()).await;
+    let mails = MailServer::start(folder.path()).await;
     let with_database = ["--database-url", &database.url, "--config", &mails.config];
     let environment = clock.environment();
     let environment = environment

@@ -11,14 +11,14 @@ use crate::support::nodes::NODES;
 use crate::support::{Grid, sigkill, text, wait_for};
 
 /// A mail server that the test can take down. It is also the only push service.
-pub(crate) struct Mails {
+pub(crate) struct MailServer {
     pub(crate) sandbox: Sandbox,
     is_up: watch::Sender<bool>,
     /// The configuration of a grid that uses this server.
     pub(crate) config: String,
 }
 
-impl Mails {
+impl MailServer {
     pub(crate) async fn start(folder: &Path) -> Self {
         let started = app_providers::sandbox::start(&folder.join("book")).await;
         let sandbox = started.expect("the sandbox listens");
@@ -94,7 +94,7 @@ pub(crate) async fn send(grid: &Grid, login: Option<&Value>, path: &str, body: V
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_old_address_is_notified_despite_a_mail_outage_and_killed_leaders() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let mails = Mails::start(folder.path()).await;
+    let mails = MailServer::start(folder.path()).await;
     let arguments = ["--no-database", "--config", &mails.config];
     let grid = Grid::up_with(&folder.path().join("data"), &arguments);
     let (old, new) = ("ann@example.com", "ann@new.example");

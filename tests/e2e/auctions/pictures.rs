@@ -149,7 +149,7 @@ async fn a_catalogue_becomes_one_sale_once(grid: &Grid, folder: &Path) {
     let pictures = async || grid.get(&lot, person(1)).await["about"]["pictures"].take();
     let mut expected = pictures().await.as_array().expect("a list").clone();
     let added = pictures::jpeg(&[90; 256], 8, 8).expect("a picture").bytes;
-    expected.push(pictures::written(pictures::id_of(&added)).into());
+    expected.push(pictures::format_id(pictures::id_of(&added)).into());
     std::fs::write(folder.join("more.jpg"), added).expect("written");
     std::fs::write(&table, "lot,image\n1,more.jpg\n").expect("written");
     assert_eq!(

@@ -171,7 +171,7 @@ async fn a_leaders_clock_that_jumps_an_hour_ends_no_hold_and_no_auction_early_or
         })
         .await;
         // If the leader trusted its clock, its next entry would fire every deadline up to that time.
-        cluster.crowd.holds(&NODES, PROGRESS_HOLDS).await;
+        cluster.crowd.await_holds(&NODES, PROGRESS_HOLDS).await;
         assert_eq!(status(&cluster.nodes, &open), "open", "{jump_s} s");
         let short = auction(&cluster, "1s");
         await_auction_end(&cluster.nodes, &short).await;
@@ -236,7 +236,7 @@ async fn a_start_with_a_clock_a_month_ahead_ends_no_auction_until_an_operator_co
         nodes.await_ready(node).await;
     }
     let all = "node 1, node 2, node 3";
-    let finding = nodes.finding(&NODES, "clock_jumped", all, &[]).await;
+    let finding = nodes.await_finding(&NODES, "clock_jumped", all, &[]).await;
     assert!(text(&finding["cause"]).contains("30 days ahead"));
     let short = create_auction(&nodes, "1s").to_string();
     await_auction_end(&nodes, &short).await;

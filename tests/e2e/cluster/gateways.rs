@@ -118,7 +118,7 @@ async fn a_standalone_gateway_sells_while_nodes_and_leaders_fail() {
     }
     let restarted = restarting.wait_with_output().expect("our child");
     assert!(restarted.status.success(), "{restarted:?}");
-    crowd.holds(&[1, 2], 20).await;
+    crowd.await_holds(&[1, 2], 20).await;
     crowd.close().await;
     let shown = grid.run(&["auction", "show", &auction_id]).done();
     assert_eq!(shown["bids"], BIDS, "each once: {shown}");
@@ -134,9 +134,9 @@ async fn the_clients_of_a_killed_gateway_resume_at_another_with_their_cursors() 
     let subscribe = json!({"type": "subscribe", "id": 1, "auction_id": auction_id});
     let mut client = Grid::connect_at(one, person(5)).await;
     client.send(&subscribe).await;
-    client.next_of("snapshot").await;
+    client.next_of_type("snapshot").await;
     assert_eq!(bid(&grid, two, &auction_id, 3, 10).await.0, 201);
-    let seen = client.next_of("bid_placed").await;
+    let seen = client.next_of_type("bid_placed").await;
 
     let pid = grid.gateway_process_pid(0);
     sigkill(pid);
@@ -172,7 +172,7 @@ async fn the_clients_of_a_killed_gateway_resume_at_another_with_their_cursors() 
         assert_eq!(client.next().await["type"], "bid_placed");
     }
     assert_eq!(bid(&grid, one, &auction_id, 4, 13).await.0, 201);
-    let live = client.next_of("bid_placed").await;
+    let live = client.next_of_type("bid_placed").await;
     assert_eq!(live["data"]["amount"]["amount"], "13.00", "{live}");
     grid.stop().await;
 }
@@ -399,10 +399,10 @@ async fn standalone_gateways_need_their_own_certificate_under_mutual_tls() {
     let mut client = Grid::connect_at(&url, person(5)).await;
     let subscribe = json!({"type": "subscribe", "id": 1, "auction_id": auction_id});
     client.send(&subscribe).await;
-    client.next_of("snapshot").await;
+    client.next_of_type("snapshot").await;
     let pid = i32::try_from(gateway.id()).expect("a process ID");
     kill(Pid::from_raw(pid), Signal::SIGTERM).expect("our child");
-    let goodbye = client.next_of("goodbye").await;
+    let goodbye = client.next_of_type("goodbye").await;
     assert_eq!(goodbye["data"]["reason"], "draining", "{goodbye}");
     let status = wait_for("the gateway exits", async || {
         gateway.try_wait().expect("our child")

@@ -225,7 +225,7 @@ async fn sources_and_targets_killed_amid_moves_leave_one_owner() {
         .collect();
     let crowd = Crowd::start(&urls, text(&event["event_id"]));
     let observer = Observer::begin(&grid);
-    crowd.holds(&NODES, 10).await;
+    crowd.await_holds(&NODES, 10).await;
     for round in 0..rounds {
         let node = NODES[round as usize % NODES.len()];
         let after = Duration::from_millis(round * 97 % 400);
@@ -236,10 +236,10 @@ async fn sources_and_targets_killed_amid_moves_leave_one_owner() {
         kill_amid_moves(&grid, "activate", node, round % 2 == 1, after).await;
         await_settled(&grid).await;
         await_target_placement(&grid).await;
-        crowd.holds(&NODES, 10).await;
+        crowd.await_holds(&NODES, 10).await;
     }
     for node in NODES {
-        crowd.holds(&[node], 1).await;
+        crowd.await_holds(&[node], 1).await;
     }
     let owners = observer.end().await;
     assert_eq!(owners.slots_epochs.len(), 1, "slots stay where they are");

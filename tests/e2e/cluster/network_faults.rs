@@ -40,7 +40,7 @@ impl LoadedCluster {
         let id = event_id.parse().expect("an id");
         let partition = SlotLayout::new(4).expect("in range").partition_of(id).0;
         let crowd = Crowd::start(nodes.urls(), event_id);
-        crowd.holds(&NODES, PROGRESS_HOLDS).await;
+        crowd.await_holds(&NODES, PROGRESS_HOLDS).await;
         let leader = wait_for("the partition is led", async || {
             nodes.leader(1, partition).await
         })
@@ -60,9 +60,9 @@ impl LoadedCluster {
 
     /// Waits until the grid has recovered, and checks the history.
     pub(crate) async fn close(self) -> History {
-        self.crowd.holds(&NODES, PROGRESS_HOLDS).await;
+        self.crowd.await_holds(&NODES, PROGRESS_HOLDS).await;
         for node in NODES {
-            self.crowd.holds(&[node], 1).await;
+            self.crowd.await_holds(&[node], 1).await;
         }
         self.nodes.await_state("healthy").await;
         let history = self.crowd.close().await;
@@ -109,9 +109,9 @@ impl LoadedCluster {
         let cut = Instant::now();
         set(outwards, inwards);
         // The majority elects a new leader and serves its clients. The old leader has no quorum.
-        let resumed_at = self.crowd.holds(&others, PROGRESS_HOLDS).await;
+        let resumed_at = self.crowd.await_holds(&others, PROGRESS_HOLDS).await;
         self.crowd.await_rejection(leader).await;
-        self.crowd.holds(&others, PROGRESS_HOLDS).await;
+        self.crowd.await_holds(&others, PROGRESS_HOLDS).await;
         wait_for("another node leads", async || {
             let now = self.nodes.leader(others[0], self.partition).await?;
             (now != leader).then_some(())
@@ -119,7 +119,7 @@ impl LoadedCluster {
         .await;
         let healed_at = Instant::now();
         set(LinkState::Open, LinkState::Open);
-        self.crowd.holds(&[leader], PROGRESS_HOLDS).await;
+        self.crowd.await_holds(&[leader], PROGRESS_HOLDS).await;
         IsolatedLeader {
             name,
             leader,
@@ -133,7 +133,7 @@ impl LoadedCluster {
     async fn close_after(self, cuts: &[IsolatedLeader]) {
         let history = self.close().await;
         for cut in cuts {
-            let answered = history.answered(cut.leader, cut.resumed_at, cut.healed_at);
+            let answered = history.answered_count(cut.leader, cut.resumed_at, cut.healed_at);
             assert_eq!(answered, 0, "{}: the leader answers nothing", cut.name);
             println!(
                 "MEASURED {}: the majority had taken {PROGRESS_HOLDS} holds {:.1} s after the cut",
@@ -188,7 +188,10 @@ async fn an_isolated_follower_causes_no_election_and_serves_no_outdated_reads() 
         (misses(leader, isolated) && misses(isolated, leader)).then_some(())
     })
     .await;
-    cluster.crowd.holds(&[leader, other], PROGRESS_HOLDS).await;
+    cluster
+        .crowd
+        .await_holds(&[leader, other], PROGRESS_HOLDS)
+        .await;
     // The follower can no longer bound its staleness, so it forwards the read to a replica that can.
     wait_for("another replica serves the follower's reads", async || {
         let is_served = cluster
@@ -211,7 +214,10 @@ async fn an_isolated_follower_causes_no_election_and_serves_no_outdated_reads() 
     // The follower loses its link to the other follower too.
     cluster.nodes.set_link(isolated, other, LinkState::Silent);
     cluster.nodes.set_link(other, isolated, LinkState::Silent);
-    cluster.crowd.holds(&[leader, other], PROGRESS_HOLDS).await;
+    cluster
+        .crowd
+        .await_holds(&[leader, other], PROGRESS_HOLDS)
+        .await;
     wait_for("the follower's state is too stale", async || {
         let is_served = cluster
             .crowd
@@ -222,7 +228,7 @@ async fn an_isolated_follower_causes_no_election_and_serves_no_outdated_reads() 
     .await;
     assert!(cluster.crowd.serves_stale_read(other, STALENESS_MAX).await);
     cluster.nodes.set_all_links(LinkState::Open);
-    cluster.crowd.holds(&[isolated], PROGRESS_HOLDS).await;
+    cluster.crowd.await_holds(&[isolated], PROGRESS_HOLDS).await;
     wait_for("the follower catches up", async || {
         let is_served = cluster
             .crowd
@@ -259,7 +265,7 @@ async fn a_flapping_slow_or_lossy_network_loses_no_write() {
         lost_one_in: 25,
     });
     for node in NODES {
-        cluster.crowd.holds(&[node], PROGRESS_HOLDS).await;
+        cluster.crowd.await_holds(&[node], PROGRESS_HOLDS).await;
     }
     cluster.nodes.set_all_links(LinkState::Open);
     let history = cluster.close().await;
@@ -304,7 +310,7 @@ async fn lose_packets(cluster: &LoadedCluster) {
     let mut is_any_lost = false;
     for _ in 0..LOSS_ROUNDS_MAX {
         for node in NODES {
-            cluster.crowd.holds(&[node], PROGRESS_HOLDS).await;
+            cluster.crowd.await_holds(&[node], PROGRESS_HOLDS).await;
         }
         is_any_lost = NODES.iter().any(|node| namespaces.lost_packets(*node) > 0);
         if is_any_lost {

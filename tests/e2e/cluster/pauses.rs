@@ -20,7 +20,7 @@ async fn a_paused_leader_serves_no_stale_read_after_it_resumes() {
     let mut cluster = LoadedCluster::open(folder.path()).await;
     let (leader, others) = (cluster.leader, cluster.others());
     cluster.nodes.signal(leader, Signal::SIGSTOP);
-    cluster.crowd.holds(&others, PROGRESS_HOLDS).await;
+    cluster.crowd.await_holds(&others, PROGRESS_HOLDS).await;
     // The peers drop its connections after about six seconds, which the paused node does not notice either.
     wait_for("the other nodes consider the paused one down", async || {
         let status = cluster.nodes.status(others[0]).await?;
@@ -31,12 +31,12 @@ async fn a_paused_leader_serves_no_stale_read_after_it_resumes() {
             .then_some(())
     })
     .await;
-    cluster.crowd.holds(&others, PROGRESS_HOLDS).await;
+    cluster.crowd.await_holds(&others, PROGRESS_HOLDS).await;
     // These reads start after all those holds, and reach a process that has not noticed the pause.
-    cluster.crowd.read_later(leader, READS_WAITING);
-    cluster.crowd.holds(&others, 5).await;
+    cluster.crowd.spawn_reads(leader, READS_WAITING);
+    cluster.crowd.await_holds(&others, 5).await;
     cluster.nodes.signal(leader, Signal::SIGCONT);
-    cluster.crowd.holds(&[leader], PROGRESS_HOLDS).await;
+    cluster.crowd.await_holds(&[leader], PROGRESS_HOLDS).await;
     old_acknowledgements_give_a_paused_leader_no_lease(&mut cluster).await;
     let history = cluster.close().await;
     println!(
@@ -55,11 +55,11 @@ async fn old_acknowledgements_give_a_paused_leader_no_lease(cluster: &mut Loaded
         .await;
         let others = others(leader);
         cluster.nodes.signal(leader, Signal::SIGSTOP);
-        cluster.crowd.holds(&others, 5).await;
-        cluster.crowd.read_later(leader, READS_WAITING);
-        cluster.crowd.holds(&others, 5).await;
+        cluster.crowd.await_holds(&others, 5).await;
+        cluster.crowd.spawn_reads(leader, READS_WAITING);
+        cluster.crowd.await_holds(&others, 5).await;
         cluster.nodes.signal(leader, Signal::SIGCONT);
-        cluster.crowd.holds(&[leader], 5).await;
+        cluster.crowd.await_holds(&[leader], 5).await;
     }
 }
 

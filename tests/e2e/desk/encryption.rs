@@ -43,7 +43,7 @@ async fn open_desk_request(grid: &Grid) -> Vec<String> {
         let mut listener = grid.connect(1, user).await;
         let subscribe = json!({"type": "subscribe", "id": 1, "topic": topic});
         listener.send(&subscribe).await;
-        listener.next_of("snapshot").await;
+        listener.next_of_type("snapshot").await;
         listeners.push(listener);
     }
     let question = json!({"subject": "My seat", "text": "Is it still mine?"});

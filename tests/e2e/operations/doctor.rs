@@ -22,13 +22,13 @@ async fn the_doctor_distinguishes_an_isolated_node_a_dead_node_and_a_stopped_dat
         "diverged_replica",
     ];
     let stopped = nodes
-        .finding(&all, "database_stopped", "the database", &others)
+        .await_finding(&all, "database_stopped", "the database", &others)
         .await;
     assert!(!stopped["evidence"].as_array().expect("a list").is_empty());
 
     nodes.set_reachable(3, false);
     let cut_off = nodes
-        .finding(
+        .await_finding(
             &all,
             "partitioned_node",
             "node 3",
@@ -45,15 +45,15 @@ async fn the_doctor_distinguishes_an_isolated_node_a_dead_node_and_a_stopped_dat
 
     nodes.kill(3);
     let dead = nodes
-        .finding(&all, "dead_node", "node 3", &["partitioned_node"])
+        .await_finding(&all, "dead_node", "node 3", &["partitioned_node"])
         .await;
     assert!(text(&dead["action"]).contains("--node-id 3"), "{dead}");
     // Also when only one gateway is named, and the dead node's is not known.
-    nodes.finding(&[1], "dead_node", "node 3", &[]).await;
+    nodes.await_finding(&[1], "dead_node", "node 3", &[]).await;
 
     nodes.kill(2);
     nodes
-        .finding(
+        .await_finding(
             &all,
             "no_quorum",
             "4 of the partitions",
@@ -74,7 +74,7 @@ async fn the_doctor_reports_a_full_disk() {
     };
     let nodes = Nodes::start_with(folder.path(), "--no-database", &[REAL_SEGMENTS]).await;
     let full = nodes
-        .finding(
+        .await_finding(
             &[1, 2, 3],
             "disk_full",
             "node 2",

@@ -182,10 +182,10 @@ async fn a_client_resumes_at_another_gateway(grid: &Grid, auction_id: &str) {
     client
         .send(&json!({"type": "subscribe", "id": 1, "auction_id": auction_id}))
         .await;
-    client.next_of("snapshot").await;
+    client.next_of_type("snapshot").await;
     grid.post(&bids, person(4), json!({"amount": "11.00"}))
         .await;
-    let seen = client.next_of("bid_placed").await;
+    let seen = client.next_of_type("bid_placed").await;
     drop(client);
     for (bidder, amount) in [(3, "12.00"), (4, "13.00")] {
         grid.post(&bids, person(bidder), json!({"amount": amount}))
@@ -204,6 +204,6 @@ async fn a_client_resumes_at_another_gateway(grid: &Grid, auction_id: &str) {
     }
     grid.post(&bids, person(3), json!({"amount": "14.00"}))
         .await;
-    let live = client.next_of("bid_placed").await;
+    let live = client.next_of_type("bid_placed").await;
     assert_eq!(live["data"]["amount"]["amount"], "14.00", "{live}");
 }

@@ -61,7 +61,7 @@ fn root() -> PathBuf {
 }
 
 /// The metrics in the manual's tables, each with its label's values if those are a fixed set.
-pub(super) fn described() -> BTreeMap<String, Vec<String>> {
+pub(super) fn documented_metrics() -> BTreeMap<String, Vec<String>> {
     let manual =
         std::fs::read_to_string(root().join("docs/reference/metrics.md")).expect("the manual");
     let rows = manual.lines().filter_map(|line| {
@@ -118,7 +118,7 @@ async fn exactly_the_documented_metrics_are_exported_from_the_first_scrape() {
     grid.post(&confirm, person(1), paid).await;
     grid.post(&holds, person(2), wanted).await;
 
-    let mut described = described();
+    let mut described = documented_metrics();
     // These need a deployed unit: see `unit_health`.
     described.retain(|name, _| !name.starts_with("grid_unit_"));
     // This one needs a halt: see `cluster::halts`.

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use test_support::modules::{PARKING_1, PARKING_2};
 
-use super::metrics::{Scrape, check, described};
+use super::metrics::{Scrape, check, documented_metrics};
 use crate::support::{Grid, person, text, wait_for};
 use crate::units::deploy;
 
@@ -63,7 +63,7 @@ async fn metrics_and_the_doctor_follow_a_unit_through_a_faulty_upgrade() {
     open(&grid, "old");
     wait_for_sum(&grid, "grid_unit_entities", 1.0).await;
     wait_for_sum(&grid, "grid_unit_calls_total", 1.0).await;
-    for name in described().keys() {
+    for name in documented_metrics().keys() {
         if name.starts_with("grid_unit_") {
             wait_for(name, async || values(&grid, name).await.pop()).await;
         }

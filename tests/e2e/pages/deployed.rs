@@ -151,7 +151,7 @@ pub(super) async fn deploy(
 }
 
 /// Issues a token for `person(number)`, which that user's requests to `grid` carry from now on.
-pub(super) fn admit(grid: &mut Grid, number: u128, roles: &str) -> String {
+pub(super) fn issue_token(grid: &mut Grid, number: u128, roles: &str) -> String {
     let token = token(grid, number, roles);
     grid.tokens.insert(person(number), token.clone());
     token

@@ -19,12 +19,12 @@ const SCHEMES: [&str; 2] = ["light", "dark"];
 const IS_SHOWN: &str = "!globalThis.isLeft && !document.getElementById('visitor').hidden
     && ![...document.querySelectorAll('[aria-busy=true]')].some(one => one.parentElement.checkVisibility())";
 
-pub(super) fn in_project(path: &str) -> PathBuf {
+pub(super) fn project_path(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
 }
 
 pub(super) fn read(path: &str) -> String {
-    std::fs::read_to_string(in_project(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
+    std::fs::read_to_string(project_path(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
 pub(super) async fn open(page: &mut Page, path: &str) {
@@ -120,7 +120,7 @@ impl Visitor {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_page_is_accessible_in_every_language() {
-    if !in_project(AXE).exists() {
+    if !project_path(AXE).exists() {
         test_support::skip!("barriers on the pages, because there is no axe: run ./test --all");
         return;
     }
@@ -144,7 +144,7 @@ async fn member(site: &DemoSite, grid: &Grid, visitor: &Visitor) -> (Page, [Stri
     let name = "Maximiliane Oberhuber-Lichtenstein";
     let mail = "maximiliane.oberhuber-lichtenstein@example.com";
     phone.register(name, mail, "").await;
-    phone.arrives_at("/").await;
+    phone.await_path("/").await;
     let lot = &visitor.auction;
     let bid = format!(
         "import('/web/client.js').then(async ({{ grid }}) => {{
@@ -154,7 +154,7 @@ async fn member(site: &DemoSite, grid: &Grid, visitor: &Visitor) -> (Page, [Stri
     );
     phone.page.eval(&bid).await;
     visitor.bid(grid, visitor.user, "120.00").await;
-    phone.sees("#bell-count").await;
+    phone.await_visible("#bell-count").await;
     let tickets = grid.get("/v1/me/tickets", visitor.user).await;
     let ticket = json!({"event_id": visitor.event, "ticket_id": tickets["items"][0]["ticket_id"]});
     let offer = json!({"ticket": ticket});
@@ -164,7 +164,7 @@ async fn member(site: &DemoSite, grid: &Grid, visitor: &Visitor) -> (Page, [Stri
 }
 
 fn languages() -> Vec<String> {
-    let files = std::fs::read_dir(in_project("apps/web/languages")).expect("the folder");
+    let files = std::fs::read_dir(project_path("apps/web/languages")).expect("the folder");
     let names = files.map(|file| file.expect("an entry").file_name());
     let tag = |name: OsString| name.to_string_lossy().replace(".json", "");
     let mut tags: Vec<String> = names.map(tag).collect();

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use data_pump::database::{Database, DatabaseChoice, DatabaseError, DatabaseOptions, provide};
+use data_pump::database::{
+    Database, DatabaseChoice, DatabaseError, DatabaseOptions, find_or_start,
+};
 use data_pump::verify::Verifier;
 use grid_core::SlotLayout;
 use serde_json::{Value, json};
@@ -12,7 +14,7 @@ use uuid::Uuid;
 
 use crate::support::buyers::Crowd;
 use crate::support::nodes::{NODES, leader_in};
-use crate::support::sql_proxy::{Point, SqlProxy, StoppedTransaction};
+use crate::support::sql_proxy::{SqlProxy, StopPoint, StoppedTransaction};
 use crate::support::{Grid, TIMEOUT, person, sample, sigkill, text, wait_for};
 
 const USER: &str = "spacegrid";
@@ -44,7 +46,7 @@ impl Rig {
         let folder = tempfile::tempdir().expect("temporary directory");
         let mut options = DatabaseOptions::new(folder.path().join("sql"));
         options.choice = DatabaseChoice::Supervised;
-        let database = match provide(options).await {
+        let database = match find_or_start(options).await {
             Ok(database) => database,
             Err(DatabaseError::NotInstalled) => {
                 test_support::skip!("the pump's faults, because PostgreSQL is not installed");
@@ -173,7 +175,7 @@ impl Rig {
         let totals = app_sql::verify::sale_totals(&mut verifier, event_id)
             .await
             .expect("read");
-        assert!(totals.is_whole(), "{totals:?}");
+        assert!(totals.is_consistent(), "{totals:?}");
         assert_eq!(totals.holds, self.holds);
         assert_eq!(verifier.torn_entries().await.expect("read"), 0);
         let verdict = self.grid.run(&["verify"]).done();
@@ -199,14 +201,18 @@ async fn a_pump_killed_at_any_point_of_a_transaction_loses_and_repeats_nothing()
     let Some(mut rig) = Rig::start(Grid::import_venue).await else {
         return;
     };
-    for point in [Point::BeforeBegin, Point::AfterRows, Point::AfterCommit] {
+    for point in [
+        StopPoint::BeforeBegin,
+        StopPoint::AfterRows,
+        StopPoint::AfterCommit,
+    ] {
         let stopped = rig.proxy.stop_at(point);
         rig.hold().await;
         let caught = tokio::time::timeout(TIMEOUT, stopped).await;
         let caught = caught.expect("a transaction in time").expect("caught");
         // Confirm that the transaction stopped at the intended point.
-        let expected = rig.holds - u64::from(point != Point::AfterCommit);
-        if point != Point::BeforeBegin {
+        let expected = rig.holds - u64::from(point != StopPoint::AfterCommit);
+        if point != StopPoint::BeforeBegin {
             assert_eq!(rig.holds_in_sql().await, Some(expected), "{point:?}");
         }
         rig.kill(caught).await;
@@ -217,7 +223,7 @@ async fn a_pump_killed_at_any_point_of_a_transaction_loses_and_repeats_nothing()
 
     // The commit's reply is lost without a kill, so the same pump finds the database ahead.
     let before = rig.fences();
-    let stopped = rig.proxy.stop_at(Point::AfterCommit);
+    let stopped = rig.proxy.stop_at(StopPoint::AfterCommit);
     rig.hold().await;
     let caught = tokio::time::timeout(TIMEOUT, stopped).await;
     drop(caught.expect("a transaction in time").expect("caught"));
@@ -240,22 +246,22 @@ async fn a_leader_killed_during_a_database_outage_loses_and_repeats_no_change() 
     let gateways = (0..NODES.len()).map(|place| rig.grid.gateway(place).to_owned());
     let urls: BTreeMap<u64, String> = NODES.into_iter().zip(gateways).collect();
     let crowd = Crowd::start(&urls, &rig.event_id);
-    crowd.holds(&NODES, PROGRESS_HOLDS).await;
+    crowd.await_holds(&NODES, PROGRESS_HOLDS).await;
     rig.proxy.set_open(false);
-    crowd.holds(&NODES, PROGRESS_HOLDS).await;
+    crowd.await_holds(&NODES, PROGRESS_HOLDS).await;
     let holds_in_sql = rig.holds_in_sql().await;
     let leader = rig.leader().await;
     let process = rig.grid.node_pid(leader);
     sigkill(process);
     rig.await_restart(leader, process).await;
-    crowd.holds(&NODES, PROGRESS_HOLDS).await;
+    crowd.await_holds(&NODES, PROGRESS_HOLDS).await;
     assert_eq!(
         rig.holds_in_sql().await,
         holds_in_sql,
         "the database is down"
     );
     rig.proxy.set_open(true);
-    crowd.holds(&NODES, PROGRESS_HOLDS).await;
+    crowd.await_holds(&NODES, PROGRESS_HOLDS).await;
     rig.holds = crowd.close().await.holds();
     rig.verify().await;
     rig.stop().await;

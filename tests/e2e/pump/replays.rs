@@ -408,7 +408,7 @@ async fn an_on_sales_replay_adds_up_to_the_clients_seat_maps() {
     client
         .send(&json!({"type": "subscribe", "id": 1, "event_id": id}))
         .await;
-    client.next_of("snapshot").await;
+    client.next_of_type("snapshot").await;
     let holds = format!("/v1/events/{id}/holds");
     for buyer in 20..32 {
         let body = json!({"quantity": 2, "best_available": true});
@@ -435,7 +435,7 @@ async fn an_on_sales_replay_adds_up_to_the_clients_seat_maps() {
     let mut steps = replayed.iter().peekable();
     let mut covered = 0;
     while covered < end {
-        let seen = client.next_of("seats_changed").await;
+        let seen = client.next_of_type("seats_changed").await;
         covered = entry_of(&seen);
         let mut merged = Seats::default();
         while let Some(step) = steps.next_if(|step| entry_of(step) <= covered) {

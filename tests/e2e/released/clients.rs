@@ -62,7 +62,7 @@ async fn bid_in_stored_auction(grid: &Grid, row: &Row) {
     client
         .send(&json!({"type": "subscribe", "id": 1, "auction_id": id}))
         .await;
-    let snapshot = client.next_of("snapshot").await;
+    let snapshot = client.next_of_type("snapshot").await;
     has_fields(
         &snapshot,
         &["id", "auction_id", "cursor", "timestamp", "epoch"],
@@ -94,7 +94,7 @@ async fn bid_in_stored_auction(grid: &Grid, row: &Row) {
     );
     let bid = |id: u32, amount: &str| json!({"type": "place_bid", "id": id, "auction_id": row["auction_id"], "amount": amount, "key": format!("k{id}")});
     client.send(&bid(3, "150.00")).await;
-    let reply = client.next_of("reply").await;
+    let reply = client.next_of_type("reply").await;
     assert_eq!(
         (&reply["id"], &reply["data"]["rank"]),
         (&json!(3), &json!(1))
@@ -107,16 +107,16 @@ async fn bid_in_stored_auction(grid: &Grid, row: &Row) {
 
     let mut client = grid.connect(2, person(2)).await;
     client.send(&bid(4, "150.00")).await;
-    let refused = client.next_of("error").await;
+    let refused = client.next_of_type("error").await;
     assert_eq!(refused["code"], "bid_too_low", "{refused}");
     has_fields(&refused["detail"], &["minimum"]);
     let resume = json!({
         "type": "subscribe", "id": 5, "auction_id": id, "from": snapshot["cursor"], "epoch": snapshot["epoch"],
     });
     client.send(&resume).await;
-    let resumed = client.next_of("resumed").await;
+    let resumed = client.next_of_type("resumed").await;
     assert_eq!(resumed["data"]["mode"], "replayed", "{resumed}");
-    let placed = client.next_of("bid_placed").await;
+    let placed = client.next_of_type("bid_placed").await;
     has_fields(&placed, &["auction_id", "cursor", "timestamp"]);
     has_fields(
         &placed["data"],

@@ -5,7 +5,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use sqlx::PgConnection;
 
-use super::archiving::{listed, read, request_as_buyer};
+use super::archiving::{await_list_len, read, request_as_buyer};
 use crate::support::browser::{Browser, chromium};
 use crate::support::{Grid, person, text, wait_for};
 
@@ -109,8 +109,8 @@ pub(super) async fn archive_sales(grid: &Grid, sale_id: &str, auction_id: &str) 
         (&found["total"], &found["lots"]),
         (&json!(1), &before[3]["lots"])
     );
-    listed(grid, "/v1/archive/sales", 1).await;
-    listed(grid, "/v1/archive/sales?own=true", 0).await;
+    await_list_len(grid, "/v1/archive/sales", 1).await;
+    await_list_len(grid, "/v1/archive/sales?own=true", 0).await;
     let hosted = grid.get("/v1/archive/sales?own=true", person(HOST)).await;
     assert_eq!(hosted, json!({"items": [before[0]["sale"]]}));
     let first = as_manager(grid, "archived_sales", &json!({"own": true, "limit": 1}));
@@ -127,11 +127,11 @@ pub(super) async fn archive_sales(grid: &Grid, sale_id: &str, auction_id: &str) 
     let note = async |tracking: &str| {
         let body = json!({"sale_id": sale_id, "number": 1, "tracking": tracking});
         grid.post("/v1/invoices/note", person(HOST), body).await;
-        listed(grid, "/v1/archive/sales", 0).await;
+        await_list_len(grid, "/v1/archive/sales", 0).await;
     };
     note("first").await;
     grid.run(&["sale", "archive", sale_id]).done();
-    listed(grid, "/v1/archive/sales", 1).await;
+    await_list_len(grid, "/v1/archive/sales", 1).await;
     assert_eq!(
         grid.get(&paths[1], person(1)).await["tracking"],
         "first",
@@ -221,7 +221,7 @@ pub(super) async fn check_pages(grid: &Grid) {
 
 /// Expects that the test has backdated all packs. Only the replaced packs of requests may be deleted.
 pub(super) async fn check_archiving_by_age(grid: &Grid, sql: &mut PgConnection) {
-    listed(grid, "/v1/archive/sales", 1).await;
+    await_list_len(grid, "/v1/archive/sales", 1).await;
     wait_for("replaced packs of requests are deleted", async || {
         let counts = sqlx::query_as(
             "SELECT count(*) FILTER (WHERE kind = 'requests'), count(*) FILTER (WHERE kind = 'sale'),

@@ -67,7 +67,7 @@ pub(super) async fn read(grid: &Grid, paths: &[String]) -> Vec<Value> {
     all
 }
 
-pub(super) async fn listed(grid: &Grid, path: &str, count: usize) {
+pub(super) async fn await_list_len(grid: &Grid, path: &str, count: usize) {
     wait_for(path, async || {
         let page = grid.get(path, person(1)).await;
         (page["items"].as_array()?.len() == count).then_some(())
@@ -98,7 +98,7 @@ async fn refund_at_a_desk(grid: &Grid, (event, hold): (&str, &Value)) {
     grid.post("/v1/requests/refund", person(2), refund).await;
 }
 
-pub(super) async fn change(sql: &mut PgConnection, statement: &'static str) {
+pub(super) async fn execute_sql(sql: &mut PgConnection, statement: &'static str) {
     let changed = sqlx::query(statement).execute(sql).await;
     assert!(changed.expect("changed").rows_affected() > 0, "{statement}");
 }
@@ -120,12 +120,12 @@ async fn lose_all_packs(url: &str) {
     })
     .await;
     // The later steps count the replaced packs.
-    change(
+    execute_sql(
         &mut sql,
         "INSERT INTO packs TABLE old_packs ON CONFLICT DO NOTHING",
     )
     .await;
-    change(
+    execute_sql(
         &mut sql,
         "INSERT INTO pack_holdings TABLE old_holdings ON CONFLICT DO NOTHING",
     )
@@ -182,7 +182,7 @@ async fn lost_packs_are_read_and_erased_after_their_only_replica_has_moved() {
     let mut sql = PgConnection::connect(&database.url)
         .await
         .expect("a connection");
-    change(&mut sql, "DELETE FROM packs").await;
+    execute_sql(&mut sql, "DELETE FROM packs").await;
     let path = format!("/v1/events/{event}");
     let (status, shown) = grid
         .call_at(gateway, Method::GET, &path, person(1), Value::Null)
@@ -245,8 +245,8 @@ async fn archived_entities_are_read_from_the_database_and_reloaded_for_changes()
     assert_eq!(grid.run(&only_old).done()["archived"], 0);
     assert!(archived("auction"));
     wait_for("the event begins", async || archived("event").then_some(())).await;
-    listed(&grid, "/v1/archive/events", 1).await;
-    listed(&grid, "/v1/archive/auctions", 1).await;
+    await_list_len(&grid, "/v1/archive/events", 1).await;
+    await_list_len(&grid, "/v1/archive/auctions", 1).await;
     let none = vec![json!({"items": []}); 4];
     assert_eq!(read(&grid, &lists("")).await, none);
     assert_eq!(read(&grid, &lists("archive/")).await, pages);
@@ -256,7 +256,7 @@ async fn archived_entities_are_read_from_the_database_and_reloaded_for_changes()
     assert_eq!(grid.run(&["verify"]).done()["ok"], true);
 
     refund_at_a_desk(&grid, (&event, &hold)).await;
-    listed(&grid, "/v1/events", 1).await;
+    await_list_len(&grid, "/v1/events", 1).await;
     grid.run(&["event", "archive", &event]).done();
     let request = json!({"event_id": event, "order_id": hold});
     let returned = grid
@@ -290,19 +290,19 @@ async fn archived_entities_are_read_from_the_database_and_reloaded_for_changes()
         (packs.await.ok() == Some(5_i64)).then_some(())
     })
     .await;
-    listed(&grid, "/v1/events", 1).await;
+    await_list_len(&grid, "/v1/events", 1).await;
     grid.stop().await;
-    change(
+    execute_sql(
         &mut sql,
         "UPDATE packs SET written_at = '2000-01-01', unused_since = '2000-01-01'",
     )
     .await;
     let grid = Grid::up_with_env(&data, &arguments, &later);
-    listed(&grid, "/v1/events", 0).await;
+    await_list_len(&grid, "/v1/events", 0).await;
     sales_and_requests::check_archiving_by_age(&grid, &mut sql).await;
 
     await_expiry_of_copies(&data).await;
-    change(&mut sql, "DELETE FROM packs").await;
+    execute_sql(&mut sql, "DELETE FROM packs").await;
     let (status, lost) = request_as_buyer(&grid, Method::GET, &by_id[3], Value::Null).await;
     assert_eq!(status, 500, "{lost}");
     let verdict = grid.run(&["verify"]).json;

@@ -7,7 +7,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::operations::metrics::Scrape;
-use crate::support::{Grid, grid_command, is_full, person, short_or_full, text, wait_for};
+use crate::support::{Grid, grid_command, is_full_run, person, short_or_full, text, wait_for};
 use crate::units::deploy;
 
 fn limit_bytes() -> u64 {
@@ -55,7 +55,7 @@ fn module() -> Vec<u8> {
 
 fn up(directory: &Path, setting_bytes: u64) -> Grid {
     let mut program = grid_command();
-    if is_full() {
+    if is_full_run() {
         let binary = program.get_program().to_owned();
         program = Command::new("sh");
         program
@@ -167,7 +167,7 @@ async fn fill_pay_restart_and_delete(by_timer: bool) {
     assert_eq!(pids(&grid), started, "no node has stopped");
     grid.stop().await;
 
-    if is_full() {
+    if is_full_run() {
         let small = up(folder.path(), limit_bytes() / 2);
         assert!(
             finding(&small, "replica_unloaded")

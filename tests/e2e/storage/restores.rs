@@ -4,7 +4,9 @@ mod consistency;
 
 use std::path::Path;
 
-use data_pump::database::{Database, DatabaseChoice, DatabaseError, DatabaseOptions, provide};
+use data_pump::database::{
+    Database, DatabaseChoice, DatabaseError, DatabaseOptions, find_or_start,
+};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::{Value, json};
@@ -15,7 +17,7 @@ use crate::support::{Grid, Outcome, grid as run_grid, person, sigkill, sold, tex
 pub(crate) async fn server(folder: &Path) -> Option<Database> {
     let mut options = DatabaseOptions::new(folder.join("sql"));
     options.choice = DatabaseChoice::Supervised;
-    match provide(options).await {
+    match find_or_start(options).await {
         Ok(database) => Some(database),
         Err(DatabaseError::NotInstalled) => {
             test_support::skip!("no PostgreSQL is installed on this machine");

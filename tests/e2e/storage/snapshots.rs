@@ -59,7 +59,7 @@ async fn snapshots_under_writes_cause_no_election_and_lose_nothing() {
                 "round {round}: {taken:?}"
             );
         }
-        cluster.crowd.holds(&NODES, HOLDS_BETWEEN).await;
+        cluster.crowd.await_holds(&NODES, HOLDS_BETWEEN).await;
     }
     assert_eq!(
         terms(&cluster).await,

@@ -93,7 +93,7 @@ pub(crate) struct History {
 
 impl History {
     /// The number of requests to a node's gateway that were both sent and answered between `from` and `until`.
-    pub(crate) fn answered(&self, node: u64, from: Instant, until: Instant) -> usize {
+    pub(crate) fn answered_count(&self, node: u64, from: Instant, until: Instant) -> usize {
         let within = |begun: Instant, ended: Instant| begun > from && ended < until;
         let holds = self.holds.iter().filter(|hold| hold.node == node);
         let reads = self.linearizable_reads().filter(|read| read.node == node);
@@ -356,7 +356,7 @@ impl Crowd {
 
     /// Waits until these nodes' gateways have acknowledged `count` holds that were requested after this call. Returns the time at
     /// which they had.
-    pub(crate) async fn holds(&self, nodes: &[u64], count: usize) -> Instant {
+    pub(crate) async fn await_holds(&self, nodes: &[u64], count: usize) -> Instant {
         let since = Instant::now();
         let first = self.shared.history().holds.len();
         wait_for(
@@ -395,7 +395,7 @@ impl Crowd {
     }
 
     /// Starts `count` concurrent reads at one node, which may answer them late.
-    pub(crate) fn read_later(&mut self, node: u64, count: usize) {
+    pub(crate) fn spawn_reads(&mut self, node: u64, count: usize) {
         for _ in 0..count {
             let shared = Arc::clone(&self.shared);
             self.tasks

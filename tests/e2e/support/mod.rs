@@ -39,13 +39,13 @@ const POLL_INTERVAL_MIN: Duration = Duration::from_millis(25);
 const POLL_INTERVAL_MAX: Duration = Duration::from_millis(400);
 
 /// Whether heavy tests run in their full form: `./test --full` sets `TEST_FULL=1`.
-pub(crate) fn is_full() -> bool {
+pub(crate) fn is_full_run() -> bool {
     std::env::var_os("TEST_FULL").is_some_and(|value| value == "1")
 }
 
 /// Chooses a size for the short form of a test, which CI runs, or for the full form.
 pub(crate) fn short_or_full<T>(short: T, full: T) -> T {
-    if is_full() { full } else { short }
+    if is_full_run() { full } else { short }
 }
 
 /// The result of a command.
@@ -79,7 +79,7 @@ pub(crate) fn grid_command_at(program: &Path) -> Command {
     command
         .env("SSL_CERT_FILE", root)
         .env_remove("SSL_CERT_DIR");
-    if !is_full() {
+    if !is_full_run() {
         command.env("_RJEM_MALLOC_CONF", "thp:never");
     }
     command
@@ -517,7 +517,7 @@ impl Client {
     }
 
     /// The next message of a type.
-    pub(crate) async fn next_of(&mut self, kind: &str) -> Value {
+    pub(crate) async fn next_of_type(&mut self, kind: &str) -> Value {
         loop {
             let message = self.next().await;
             if message["type"] == kind {

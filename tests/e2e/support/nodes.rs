@@ -323,7 +323,7 @@ impl Nodes {
     }
 
     /// Waits until the doctor reports `code` for `subject`, and none of the codes in `absent`.
-    pub(crate) async fn finding(
+    pub(crate) async fn await_finding(
         &self,
         via: &[u64],
         code: &str,

@@ -21,7 +21,7 @@ const MESSAGE_BYTES_MAX: usize = 256 << 20;
 
 /// Where a transaction is stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Point {
+pub(crate) enum StopPoint {
     /// `BEGIN` has not reached the server.
     BeforeBegin,
     /// The rows have reached the server, and `COMMIT` has not.
@@ -41,7 +41,7 @@ pub(crate) struct StoppedTransaction {
 
 #[derive(Debug)]
 struct Trap {
-    point: Point,
+    point: StopPoint,
     caught: oneshot::Sender<StoppedTransaction>,
 }
 
@@ -55,7 +55,7 @@ struct Shared {
 
 impl Shared {
     /// Stops the transaction if the trap is set for this point, and waits until its connection should close.
-    async fn pass(&self, point: Point, pid: i32) -> bool {
+    async fn pass(&self, point: StopPoint, pid: i32) -> bool {
         let trap = {
             let mut trap = self.trap.lock().expect("not poisoned");
             trap.take_if(|trap| trap.point == point)
@@ -73,7 +73,7 @@ impl Shared {
         false
     }
 
-    fn is_set(&self, point: Point) -> bool {
+    fn is_set(&self, point: StopPoint) -> bool {
         let trap = self.trap.lock().expect("not poisoned");
         trap.as_ref().is_some_and(|trap| trap.point == point)
     }
@@ -112,7 +112,7 @@ impl SqlProxy {
     }
 
     /// Stops the next transaction of a pump that comes to a point.
-    pub(crate) fn stop_at(&self, point: Point) -> oneshot::Receiver<StoppedTransaction> {
+    pub(crate) fn stop_at(&self, point: StopPoint) -> oneshot::Receiver<StoppedTransaction> {
         let (caught, receiver) = oneshot::channel();
         *self.shared.trap.lock().expect("not poisoned") = Some(Trap { point, caught });
         receiver
@@ -237,15 +237,15 @@ async fn forward_requests(
         let query = (tag == b'Q').then(|| split_text(&body).0);
         if is_pump && query == Some(b"BEGIN") {
             transaction.writes_changes = false;
-            if !shared.pass(Point::BeforeBegin, pid).await {
+            if !shared.pass(StopPoint::BeforeBegin, pid).await {
                 return None;
             }
         }
         if is_pump && query == Some(b"COMMIT") && transaction.writes_changes {
-            if !shared.pass(Point::AfterRows, pid).await {
+            if !shared.pass(StopPoint::AfterRows, pid).await {
                 return None;
             }
-            if shared.is_set(Point::AfterCommit) {
+            if shared.is_set(StopPoint::AfterCommit) {
                 expected.send_replace(true);
             }
         }
@@ -264,7 +264,7 @@ async fn forward_responses(
     loop {
         let (tag, body) = read_message(&mut from).await?;
         let is_committed = tag == b'C' && split_text(&body).0 == b"COMMIT";
-        if is_committed && *expecting.borrow() && !shared.pass(Point::AfterCommit, pid).await {
+        if is_committed && *expecting.borrow() && !shared.pass(StopPoint::AfterCommit, pid).await {
             return None;
         }
         write_message(&mut to, Some(tag), &body).await?;

@@ -163,10 +163,10 @@ async fn a_subscription_resumes_on_another_gateway(grid: &Grid) {
     watcher
         .send(&json!({"type": "subscribe", "id": 1, "topic": "unit", "entity": entity}))
         .await;
-    let snapshot = watcher.next_of("snapshot").await;
+    let snapshot = watcher.next_of_type("snapshot").await;
     assert_eq!(snapshot["data"], json!({"value": 1}));
     watcher.send(&add).await;
-    let event = watcher.next_of("unit_event").await;
+    let event = watcher.next_of_type("unit_event").await;
     assert_eq!(
         event["data"],
         json!({"entity": entity, "name": "changed", "data": {"value": 2}})
@@ -176,14 +176,14 @@ async fn a_subscription_resumes_on_another_gateway(grid: &Grid) {
     let mut reconnected = grid.connect(1, person(1)).await;
     reconnected.send(&add).await;
     assert_eq!(
-        reconnected.next_of("reply").await["data"],
+        reconnected.next_of_type("reply").await["data"],
         json!({"value": 3})
     );
     let resume = json!({"type": "subscribe", "topic": "unit", "entity": entity, "from": event["cursor"], "epoch": snapshot["epoch"]});
     reconnected.send(&resume).await;
     assert_eq!(reconnected.next().await["type"], "resumed");
     assert_eq!(
-        reconnected.next_of("unit_event").await["data"]["data"]["value"],
+        reconnected.next_of_type("unit_event").await["data"]["data"]["value"],
         3
     );
     for (entity, code) in [
@@ -193,7 +193,7 @@ async fn a_subscription_resumes_on_another_gateway(grid: &Grid) {
         reconnected
             .send(&json!({"type": "subscribe", "topic": "unit", "entity": entity}))
             .await;
-        assert_eq!(reconnected.next_of("error").await["code"], code);
+        assert_eq!(reconnected.next_of_type("error").await["code"], code);
     }
 }
 
@@ -294,7 +294,7 @@ async fn roles_timers_and_webhooks(grid: &Grid) {
     watcher
         .send(&json!({"type": "subscribe", "topic": "unit", "entity": "parking/garage/new"}))
         .await;
-    watcher.next_of("snapshot").await;
+    watcher.next_of_type("snapshot").await;
     assert_rejected(&try_deploy(grid, PARKING_1, &[]), "a migration is missing");
     assert_eq!(
         deploy(grid, PARKING_1, &["--force"])["forced"]

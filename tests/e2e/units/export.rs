@@ -8,7 +8,7 @@ mod emitter;
 use std::path::Path;
 use std::time::Instant;
 
-use data_pump::database::{DatabaseChoice, DatabaseError, DatabaseOptions, provide};
+use data_pump::database::{DatabaseChoice, DatabaseError, DatabaseOptions, find_or_start};
 use futures_util::future::join_all;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use super::deploy;
 use crate::support::{
-    Grid, grid as run_grid, is_full, person, short_or_full, sigkill, text, wait_for,
+    Grid, grid as run_grid, is_full_run, person, short_or_full, sigkill, text, wait_for,
 };
 use broker::{Broker, Consumer, SECRET};
 use emitter::{BATCH, Caller, MODULE, OrderChecker};
@@ -66,7 +66,7 @@ async fn print_delays(grid: &Grid, consumer: &mut Consumer, order: &mut OrderChe
     let entity = "emitter/source/timed";
     let subscribe = json!({"type": "subscribe", "id": 1, "topic": "unit", "entity": entity});
     watcher.send(&subscribe).await;
-    watcher.next_of("snapshot").await;
+    watcher.next_of_type("snapshot").await;
     let (mut to_consumer, mut to_watcher) = (Vec::new(), Vec::new());
     for _ in 0..short_or_full(21, 501) {
         let start = Instant::now();
@@ -81,7 +81,7 @@ async fn print_delays(grid: &Grid, consumer: &mut Consumer, order: &mut OrderChe
                 ms()
             },
             async {
-                watcher.next_of("unit_event").await;
+                watcher.next_of_type("unit_event").await;
                 ms()
             },
         );
@@ -108,7 +108,7 @@ async fn events_arrive_once_and_in_order_while_the_broker_and_leaders_are_killed
     broker.set_message_bytes_max(-1).await;
     let config = broker.settings(&["unit.emitter.source.tick"]);
     let mut arguments = vec!["--partitions", "4"];
-    arguments.extend((!is_full()).then_some("--no-database"));
+    arguments.extend((!is_full_run()).then_some("--no-database"));
     let grid = start(folder.path(), "grid", &config, &arguments);
     deploy(&grid, &MODULE, &[]);
     let (mut consumer, mut order) = (broker.consumer(), OrderChecker::default());
@@ -202,7 +202,7 @@ async fn the_export_resumes_after_a_rejection_a_purge_and_a_restore_from_the_dat
     broker.set_message_bytes_max(1_500).await;
     let mut options = DatabaseOptions::new(folder.path().join("sql"));
     options.choice = DatabaseChoice::Supervised;
-    let database = match provide(options).await {
+    let database = match find_or_start(options).await {
         Err(DatabaseError::NotInstalled) => {
             test_support::skip!("the export from SQL, because PostgreSQL is not installed");
             return;

@@ -9,7 +9,7 @@ use test_support::modules::PARKING_1;
 use tokio::time::timeout;
 
 use super::deploy;
-use super::sql::{await_rows, database, printed};
+use super::sql::{await_rows, database, stdout_of};
 use crate::cluster::members::JoinProcess;
 use crate::pages::console::visit_platform_console;
 use crate::storage::restores::{restore, server, verify};
@@ -181,7 +181,7 @@ async fn the_platform_alone_runs_a_unit_through_a_failover_and_both_restores() {
     drop(client);
     assert_taken(&grid, &path("first"), 4).await;
     grid.run(&["audit", "verify"]).done();
-    assert!(printed(&path("first"), &["replay", GARAGE, "--private"]).contains("B 3"));
+    assert!(stdout_of(&path("first"), &["replay", GARAGE, "--private"]).contains("B 3"));
     grid.stop().await;
 
     // From here on the choice comes from the stored data, without the flag.

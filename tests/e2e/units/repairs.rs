@@ -212,13 +212,16 @@ async fn a_subscriber_whom_the_handler_no_longer_admits_is_removed(grid: &Grid) 
     let subscribe = json!({"type": "subscribe", "topic": "unit", "entity": "mirror/thing/shop"});
     let mut watcher = grid.connect(0, person(1)).await;
     watcher.send(&subscribe).await;
-    watcher.next_of("snapshot").await;
+    watcher.next_of_type("snapshot").await;
     grid.run(&["unit", "delete", "mirror/thing/shop", "--yes"])
         .done();
-    assert_eq!(watcher.next_of("goodbye").await["data"]["reason"], "resync");
+    assert_eq!(
+        watcher.next_of_type("goodbye").await["data"]["reason"],
+        "resync"
+    );
     let mut reconnected = grid.connect(0, person(1)).await;
     reconnected.send(&subscribe).await;
-    assert_eq!(reconnected.next_of("error").await["code"], "forbidden");
+    assert_eq!(reconnected.next_of_type("error").await["code"], "forbidden");
 }
 
 async fn a_waiting_webhook_follows_its_corrected_url(grid: &Grid) {

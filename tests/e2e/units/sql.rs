@@ -34,7 +34,7 @@ pub(super) async fn await_rows(sql: &mut PgConnection, query: &str, expected: &[
 }
 
 /// The standard output of a command that must succeed, as text.
-pub(super) fn printed(folder: &Path, arguments: &[&str]) -> String {
+pub(super) fn stdout_of(folder: &Path, arguments: &[&str]) -> String {
     let mut command = grid_command();
     let output = command.arg("--data-dir").arg(folder).args(arguments);
     let output = output.output().expect("the binary is built");
@@ -61,7 +61,7 @@ async fn views_follow_a_unit_through_upgrade_rollback_and_removal() {
     let entity = "counter/counter/visits";
     let subscribe = json!({"type": "subscribe", "id": 1, "topic": "unit", "entity": entity});
     watcher.send(&subscribe).await;
-    watcher.next_of("snapshot").await;
+    watcher.next_of_type("snapshot").await;
     call(&grid, entity, "add", &json!({"amount": 3}));
     let opening = json!({"name": "North", "spaces": 5, "hold_seconds": 600});
     call(&grid, "parking/garage/north", "open", &opening);
@@ -104,14 +104,14 @@ async fn views_follow_a_unit_through_upgrade_rollback_and_removal() {
     grid.run(&["verify"]).done();
     grid.run(&["audit", "verify"]).done();
 
-    let replayed = printed(folder, &["replay", entity, "--format", "json"]);
+    let replayed = stdout_of(folder, &["replay", entity, "--format", "json"]);
     let replayed: Value = serde_json::from_str(&replayed).expect("one message");
-    assert_eq!(replayed, watcher.next_of("unit_event").await);
+    assert_eq!(replayed, watcher.next_of_type("unit_event").await);
     // The history outlives the unit.
-    let public = printed(folder, &["replay", "parking/garage/north"]);
+    let public = stdout_of(folder, &["replay", "parking/garage/north"]);
     assert!(public.contains("deleted row of reservations"), "{public}");
     assert!(!public.contains("A 1"), "{public}");
-    let private = printed(folder, &["replay", "parking/garage/north", "--private"]);
+    let private = stdout_of(folder, &["replay", "parking/garage/north", "--private"]);
     assert!(private.contains(r#""plate":"A 1""#), "{private}");
     let typo = grid.run(&["replay", "counter/counter/vsits"]);
     assert_eq!(typo.code, 1, "{typo:?}");
@@ -199,7 +199,7 @@ async fn prove(grid: &Grid, folder: &Path, sql: &mut PgConnection, key: &str) ->
             test_support::skip!("the verifier in Python, because python3 does not run: {error}");
         }
     }
-    printed(folder, &["audit", "check", &proof, "--key", public_key])
+    stdout_of(folder, &["audit", "check", &proof, "--key", public_key])
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -220,7 +220,7 @@ async fn awkward_values_survive_sql_and_edited_rows_are_found_and_repaired() {
     grid.run(&["audit", "verify"]).done();
 
     let history = |from| {
-        printed(
+        stdout_of(
             folder,
             &["replay", "odd/shelf/one", "--private", "--from", from],
         )
@@ -232,12 +232,15 @@ async fn awkward_values_survive_sql_and_edited_rows_are_found_and_repaired() {
         let ending = format!("  {}\n", shown.replace('\u{202e}', r"\u{202e}"));
         assert_eq!(from_sql.matches(&ending).count(), 2, "{value}: {from_sql}");
     }
-    let public = printed(folder, &["replay", "odd/shelf/one"]);
+    let public = stdout_of(folder, &["replay", "odd/shelf/one"]);
     assert!(
         public.contains("filled (private)\n") && !public.contains("Only"),
         "{public}"
     );
-    assert_eq!(printed(folder, &["--json", "replay", "odd/shelf/one"]), "");
+    assert_eq!(
+        stdout_of(folder, &["--json", "replay", "odd/shelf/one"]),
+        ""
+    );
 
     let sql = &mut database(folder).await;
     for (key, shown) in [

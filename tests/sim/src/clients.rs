@@ -44,7 +44,7 @@ const REPEAT_PERCENT: u64 = 10;
 const DUPLICATE_PERCENT: u64 = 25;
 
 /// The result of checking a run event against the invariants.
-pub(crate) type Checked = Result<(), Violation>;
+pub(crate) type CheckResult = Result<(), Violation>;
 
 /// A client's operation, with the state that it keeps across retries.
 #[derive(Clone, Debug)]
@@ -354,8 +354,8 @@ impl Clients {
         response: Response,
         now_ms: u64,
         history: &mut History,
-        check: &mut dyn FnMut(&History, &RunEvent<'_>) -> Checked,
-    ) -> Checked {
+        check: &mut dyn FnMut(&History, &RunEvent<'_>) -> CheckResult,
+    ) -> CheckResult {
         let Some(number) = self.waiting.remove(&request_id) else {
             return self.on_duplicate_response(request_id, &response, history, check);
         };
@@ -420,8 +420,8 @@ impl Clients {
         request_id: RequestId,
         response: &Response,
         history: &mut History,
-        check: &mut dyn FnMut(&History, &RunEvent<'_>) -> Checked,
-    ) -> Checked {
+        check: &mut dyn FnMut(&History, &RunEvent<'_>) -> CheckResult,
+    ) -> CheckResult {
         let Some(job) = self.duplicates.remove(&request_id) else {
             return Ok(());
         };
@@ -444,8 +444,8 @@ impl Clients {
         executed: &Executed<Reply>,
         now_ms: u64,
         history: &mut History,
-        check: &mut dyn FnMut(&History, &RunEvent<'_>) -> Checked,
-    ) -> Checked {
+        check: &mut dyn FnMut(&History, &RunEvent<'_>) -> CheckResult,
+    ) -> CheckResult {
         let Some(run_event) = job.executed(executed) else {
             return Ok(());
         };

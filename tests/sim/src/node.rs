@@ -8,7 +8,7 @@ use std::time::Duration;
 use app_rules::Unit;
 use app_rules::accounts::person::MailOutcome;
 use app_rules::desk::webhook::WebhookOutcome;
-use app_rules::domains::{Task, read_task, write_result};
+use app_rules::domains::{Task, decode_task, encode_result};
 use grid::elastic::ScaleStatus;
 use grid::simulation::{Listener, enter};
 use grid::{FeedError, FeedSlice, GridClient, GridNode, MemberChange, NodeOptions, StartError};
@@ -227,14 +227,14 @@ async fn run_outbox_jobs(client: GridClient<Unit>, provider: Rc<RefCell<Provider
         for partition in client.local_partitions() {
             let open = client.jobs_after(partition, 0).into_iter();
             for job in open.flat_map(|open| open.errands) {
-                let result = match read_task(&job.body) {
+                let result = match decode_task(&job.body) {
                     Some(Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task)) => {
-                        write_result(&provider.borrow_mut().answer(job.key, &task))
+                        encode_result(&provider.borrow_mut().answer(job.key, &task))
                     }
-                    Some(Task::Mail(_) | Task::Push(_)) => write_result(&MailOutcome::Sent),
+                    Some(Task::Mail(_) | Task::Push(_)) => encode_result(&MailOutcome::Sent),
                     Some(Task::Passes(_)) => Vec::new(),
                     Some(Task::Signal(_) | Task::UnitWebhook(_)) => {
-                        write_result(&WebhookOutcome::Taken { status: 200 })
+                        encode_result(&WebhookOutcome::Taken { status: 200 })
                     }
                     None => continue,
                 };

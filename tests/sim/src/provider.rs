@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use app_rules::Money;
 use app_rules::payments::payment::{
-    DisputeState, Disputed, Gone, SentBack, SentBackState, Task, TaskResult,
+    DisputeState, ProviderDispute, ProviderRefund, ProviderRefundState, Reversals, Task, TaskResult,
 };
 use uuid::Uuid;
 
@@ -107,7 +107,7 @@ pub(crate) struct Payment {
     /// The final result once reported. Only an authorisation can change it afterwards.
     result: Option<TaskResult>,
     /// The amount and state of each refund, by the grid's refund ID.
-    refunds: BTreeMap<Uuid, (Money, SentBackState)>,
+    refunds: BTreeMap<Uuid, (Money, ProviderRefundState)>,
     external_refund: Option<Money>,
     dispute: Option<(Money, DisputeState)>,
     /// The results of mutating jobs by idempotency key, so that a retry gets the same result.
@@ -118,7 +118,7 @@ impl Payment {
     /// The operator's net amount after refunds and lost disputes, in minor units. Includes amounts in open disputes.
     pub(crate) fn net_amount(&self) -> i64 {
         let refunds = self.refunds.values();
-        let refunds = refunds.filter(|(_, state)| *state != SentBackState::Failed);
+        let refunds = refunds.filter(|(_, state)| *state != ProviderRefundState::Failed);
         let refunds: i64 = refunds.map(|(money, _)| money.minor).sum();
         let external_refund = self.external_refund.map_or(0, |money| money.minor);
         let lost = self.dispute;
@@ -140,7 +140,7 @@ impl Payment {
     /// Whether the refund has succeeded.
     pub(crate) fn has_sent(&self, refund_id: Uuid) -> bool {
         let refund = self.refunds.get(&refund_id);
-        refund.is_some_and(|(_, state)| *state == SentBackState::Sent)
+        refund.is_some_and(|(_, state)| *state == ProviderRefundState::Sent)
     }
 
     /// Sets the final result unless there already is one, and returns the stored result.
@@ -207,17 +207,19 @@ impl Payment {
     ) -> TaskResult {
         let known = self.refunds.get(&refund_id).map(|(_, state)| *state);
         match known {
-            Some(SentBackState::Sent) => return TaskResult::Paid,
-            Some(SentBackState::WithBank) => return TaskResult::WithBank,
-            Some(SentBackState::Failed) | None => {}
+            Some(ProviderRefundState::Sent) => return TaskResult::Paid,
+            Some(ProviderRefundState::WithBank) => return TaskResult::WithBank,
+            Some(ProviderRefundState::Failed) | None => {}
         }
         let (state, job_result) = match pick(&REFUND_OUTCOMES, job_key) {
             _ if self.refundable() < money.minor => return TaskResult::Declined,
             RefundOutcome::Refused => return TaskResult::Declined,
             RefundOutcome::NoFunds if !is_retry => return TaskResult::NoFunds,
-            RefundOutcome::Sent | RefundOutcome::NoFunds => (SentBackState::Sent, TaskResult::Paid),
+            RefundOutcome::Sent | RefundOutcome::NoFunds => {
+                (ProviderRefundState::Sent, TaskResult::Paid)
+            }
             RefundOutcome::SentLater | RefundOutcome::FailsLater => {
-                (SentBackState::WithBank, TaskResult::WithBank)
+                (ProviderRefundState::WithBank, TaskResult::WithBank)
             }
         };
         self.refunds.insert(refund_id, (money, state));
@@ -229,20 +231,20 @@ impl Payment {
         let Some((_, state)) = self.refunds.get_mut(&refund_id) else {
             return TaskResult::Declined;
         };
-        if *state == SentBackState::WithBank {
+        if *state == ProviderRefundState::WithBank {
             *state = match pick(&REFUND_OUTCOMES, job_key) {
-                RefundOutcome::FailsLater => SentBackState::Failed,
-                _ => SentBackState::Sent,
+                RefundOutcome::FailsLater => ProviderRefundState::Failed,
+                _ => ProviderRefundState::Sent,
             };
         }
         match *state {
-            SentBackState::Sent => TaskResult::Paid,
+            ProviderRefundState::Sent => TaskResult::Paid,
             _ => TaskResult::Declined,
         }
     }
 
     /// Advances the payment's [`Incident`], and returns all its refunds and disputes.
-    fn review(&mut self, reference: Uuid) -> Gone {
+    fn review(&mut self, reference: Uuid) -> Reversals {
         let refundable = Money {
             minor: self.refundable(),
             ..self.money
@@ -262,24 +264,24 @@ impl Payment {
             };
         }
         let grid_refunds = self.refunds.iter();
-        let grid_refunds = grid_refunds.map(|(refund_id, (money, state))| SentBack {
+        let grid_refunds = grid_refunds.map(|(refund_id, (money, state))| ProviderRefund {
             reference: format!("refund {refund_id}"),
             refund_id: Some(*refund_id),
             money: *money,
             state: *state,
         });
-        let external_refund = self.external_refund.map(|money| SentBack {
+        let external_refund = self.external_refund.map(|money| ProviderRefund {
             reference: format!("elsewhere {reference}"),
             refund_id: None,
             money,
-            state: SentBackState::Sent,
+            state: ProviderRefundState::Sent,
         });
-        let disputed = self.dispute.map(|(money, state)| Disputed {
+        let disputed = self.dispute.map(|(money, state)| ProviderDispute {
             reference: format!("dispute {reference}"),
             money,
             state,
         });
-        Gone {
+        Reversals {
             refunds: grid_refunds.chain(external_refund).collect(),
             disputes: disputed.into_iter().collect(),
         }

@@ -19,7 +19,7 @@ use async_recursion::async_recursion;
 use futures_util::FutureExt as _;
 use gateway::cache::Cache;
 use gateway::calls::Operation;
-use gateway::grid::{Grid, Reflected};
+use gateway::grid::{Grid, ReadPosition};
 use gateway::{ErrorCode, Failure, Pending};
 use grid::{EncodedCommand, Executed, GridError, Read, RoutingClient};
 use grid_core::{Cursor, PartitionId, Space};
@@ -172,7 +172,7 @@ impl AppGrid {
         partition: PartitionId,
         query: Query,
         read: Read,
-    ) -> Result<(Answer, Reflected), Failure> {
+    ) -> Result<(Answer, ReadPosition), Failure> {
         let deadline = self.deadline();
         let again = (read != Read::Linearizable).then(|| query.clone());
         let answered = self.query_once(partition, query, read, deadline).await?;
@@ -193,10 +193,10 @@ impl AppGrid {
         query: Query,
         read: Read,
         deadline: Instant,
-    ) -> Result<(Answer, Reflected), Failure> {
+    ) -> Result<(Answer, ReadPosition), Failure> {
         let response = self.client.query(partition, query.clone(), read, deadline);
         let answered = response.await?;
-        let reflected = Reflected {
+        let read_position = ReadPosition {
             position: answered.position,
             age: answered.age,
         };
@@ -204,7 +204,7 @@ impl AppGrid {
             Answer::Away(pack) => Box::pin(self.query_archive(pack, query, deadline)).await?,
             answer => answer,
         };
-        Ok((answer, reflected))
+        Ok((answer, read_position))
     }
 
     /// Queries a domain of the table. An empty result is normal there, so the query is never repeated.
@@ -214,10 +214,10 @@ impl AppGrid {
         query: DomainQuery,
         read: Read,
         deadline: Instant,
-    ) -> Result<(domains::Answer, Reflected), Failure> {
+    ) -> Result<(domains::Answer, ReadPosition), Failure> {
         let query = Query::Domain(Named(query));
         match self.query_once(partition, query, read, deadline).await? {
-            (Answer::Domain(Named(answer)), reflected) => Ok((answer, reflected)),
+            (Answer::Domain(Named(answer)), read_position) => Ok((answer, read_position)),
             _ => Err(Failure::unexpected("another domain's answer")),
         }
     }
@@ -238,9 +238,9 @@ impl AppGrid {
         partition: PartitionId,
         query: BoxOfficeQuery,
         read: Read,
-    ) -> Result<(box_office::Answer, Reflected), Failure> {
+    ) -> Result<(box_office::Answer, ReadPosition), Failure> {
         match self.query(partition, Query::BoxOffice(query), read).await? {
-            (Answer::BoxOffice(answer), reflected) => Ok((answer, reflected)),
+            (Answer::BoxOffice(answer), read_position) => Ok((answer, read_position)),
             _ => Err(Failure::unexpected("another domain's answer")),
         }
     }
@@ -250,9 +250,9 @@ impl AppGrid {
         partition: PartitionId,
         query: auction::Query,
         read: Read,
-    ) -> Result<(auction::Answer, Reflected), Failure> {
+    ) -> Result<(auction::Answer, ReadPosition), Failure> {
         match self.query(partition, Query::Auction(query), read).await? {
-            (Answer::Auction(answer), reflected) => Ok((answer, reflected)),
+            (Answer::Auction(answer), read_position) => Ok((answer, read_position)),
             _ => Err(Failure::unexpected("another domain's answer")),
         }
     }
@@ -262,13 +262,13 @@ impl AppGrid {
         &self,
         auction_id: AuctionId,
         read: Read,
-    ) -> Result<(auction::AuctionView, Reflected), Failure> {
+    ) -> Result<(auction::AuctionView, ReadPosition), Failure> {
         let partition = self.layout.partition_of(auction_id.0);
         let query = auction::Query::Auction { auction_id };
         match self.query_auctions(partition, query, read).await? {
-            (auction::Answer::Auction(Some(view)), reflected) => {
+            (auction::Answer::Auction(Some(view)), read_position) => {
                 self.currencies.insert(auction_id, view.terms.currency);
-                Ok((*view, reflected))
+                Ok((*view, read_position))
             }
             (auction::Answer::Auction(None), _) => {
                 Err(Failure::not_found("there is no such auction"))

@@ -31,7 +31,7 @@ const INVALID_REQUEST_CODES: [&str; 4] = [
 
 /// One attempt to buy, or to return or transfer a purchase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PurchaseNote {
+pub struct PurchaseAttempt {
     /// The time of the attempt, in milliseconds since the Unix epoch.
     pub at_ms: i64,
     /// The requested operation, such as `check_out`.
@@ -56,14 +56,14 @@ type RejectionKey = (&'static str, &'static str, IpAddr, Uuid, Uuid);
 #[derive(Debug, Default)]
 struct Notes {
     /// Notes for the next drain.
-    new: Vec<PurchaseNote>,
+    new: Vec<PurchaseAttempt>,
     /// Recent rejections, with the number of their repeats.
-    rejections: BTreeMap<RejectionKey, PurchaseNote>,
+    rejections: BTreeMap<RejectionKey, PurchaseAttempt>,
 }
 
 impl Notes {
     /// Returns `false` if the buffer is full and the note was dropped.
-    fn add(&mut self, note: PurchaseNote) -> bool {
+    fn add(&mut self, note: PurchaseAttempt) -> bool {
         let is_full = self.new.len() + self.rejections.len() >= NOTES_MAX;
         if note.outcome == "ok" {
             if !is_full {
@@ -83,15 +83,15 @@ impl Notes {
         if !is_full {
             self.new.push(note);
             self.rejections
-                .insert(key, PurchaseNote { times: 0, ..note });
+                .insert(key, PurchaseAttempt { times: 0, ..note });
         }
         !is_full
     }
 
     /// Drains the new notes, and the repeat counts whose window has ended by `now_ms`.
-    fn take(&mut self, now_ms: i64) -> Vec<PurchaseNote> {
+    fn take(&mut self, now_ms: i64) -> Vec<PurchaseAttempt> {
         let mut taken = std::mem::take(&mut self.new);
-        let is_in_window = |note: &PurchaseNote| note.at_ms + REJECTIONS_MS > now_ms;
+        let is_in_window = |note: &PurchaseAttempt| note.at_ms + REJECTIONS_MS > now_ms;
         self.rejections.retain(|_, note| {
             let stays = is_in_window(note);
             if !stays && note.times > 0 {
@@ -104,12 +104,12 @@ impl Notes {
 }
 
 #[derive(Debug, Default)]
-pub struct Purchases {
+pub struct PurchaseLog {
     is_enabled: AtomicBool,
     notes: Mutex<Notes>,
 }
 
-impl Purchases {
+impl PurchaseLog {
     pub(crate) fn note(
         &self,
         caller: &Caller,
@@ -120,7 +120,7 @@ impl Purchases {
         if !self.is_enabled.load(Ordering::Relaxed) {
             return;
         }
-        let note = PurchaseNote {
+        let note = PurchaseAttempt {
             at_ms: jiff::Timestamp::now().as_millisecond(),
             operation,
             person: caller.user.0,
@@ -156,7 +156,7 @@ impl Purchases {
     }
 
     /// Drains the notes. The last drain also flushes the repeat counts whose window is still open.
-    pub fn take(&self, is_last: bool) -> Vec<PurchaseNote> {
+    pub fn take(&self, is_last: bool) -> Vec<PurchaseAttempt> {
         let now_ms = match is_last {
             true => i64::MAX,
             false => jiff::Timestamp::now().as_millisecond(),
@@ -192,8 +192,8 @@ fn is_about_buying(action: Action) -> bool {
 mod tests {
     use super::*;
 
-    fn note(at_ms: i64, person: u128, outcome: &'static str) -> PurchaseNote {
-        PurchaseNote {
+    fn note(at_ms: i64, person: u128, outcome: &'static str) -> PurchaseAttempt {
+        PurchaseAttempt {
             at_ms,
             operation: "hold_seats",
             person: Uuid::from_u128(person),

@@ -11,7 +11,7 @@ use tickets::{Issuer, PassService, TicketSigner};
 
 use crate::grid::AppGrid;
 use crate::payments::providers::{PaymentSetup, ProviderQueries};
-use crate::purchases::Purchases;
+use crate::purchases::PurchaseLog;
 use crate::ticketing::waiting_room::{self, Lobby};
 
 #[derive(Debug)]
@@ -20,7 +20,7 @@ pub struct CoreState {
     /// This gateway's users in waiting rooms.
     pub(crate) lobby: Arc<Lobby>,
     /// The purchase log.
-    pub purchases: Purchases,
+    pub purchases: PurchaseLog,
     /// Set once payment providers are configured; unset if buyers pay outside the grid.
     pub payments: OnceLock<PaymentSetup>,
     /// The settings that all ticket documents share.
@@ -42,7 +42,7 @@ impl CoreState {
         Ok(Self {
             grid: Arc::new(AppGrid::new(Arc::clone(setup.grid))),
             lobby: Arc::default(),
-            purchases: Purchases::default(),
+            purchases: PurchaseLog::default(),
             payments: OnceLock::new(),
             issuer: Arc::new(ticket_issuer(setup.settings, setup.ticket_key)?),
             signer: TicketSigner::new(setup.ticket_key),

@@ -3,7 +3,7 @@
 
 use app_api_core::{AppGrid, ContextExt, CoreExt};
 use app_rules::UserId;
-use app_rules::accounts::handle::Act;
+use app_rules::accounts::handle::HandleOp;
 use app_rules::accounts::person::{Account, AccountChange, AccountCommand, Identifier, Rejection};
 use gateway::Failure;
 use gateway::calls::CallContext;
@@ -47,7 +47,7 @@ pub(super) async fn change(
 ) -> Result<OwnAccount, Failure> {
     let (shared, caller) = (context.shared, context.by.caller);
     shared.logins().accounts()?;
-    shared.edge.guess(&caller)?;
+    shared.edge.charge_login_attempt(&caller)?;
     let before = store::require_account(context.grid(), caller.user).await?;
     let session_id = fresh_session(&caller, &before)?;
     let change = Box::pin(validate(context, (caller.user, session_id), &before, sent)).await?;
@@ -89,7 +89,7 @@ async fn validate(
     if count != 1 {
         return Err(not_exactly_one());
     }
-    let show_code = || Act::ShowCode {
+    let show_code = || HandleOp::ShowCode {
         shown: typed(sent.code.as_deref().unwrap_or_default()),
         newcomer: user,
     };
@@ -121,7 +121,7 @@ async fn validate(
                 .login(text)
                 .ok_or_else(|| Failure::bad_request(rule))?;
             return Ok(AccountChange::Login(Some(
-                claim(name, Act::Claim(user)).await?,
+                claim(name, HandleOp::Claim(user)).await?,
             )));
         }
         (None, None) => {}
@@ -165,7 +165,7 @@ async fn claim_handle(
     (grid, key): (&AppGrid, CommandKey),
     user: UserId,
     name: Identifier,
-    act: Act,
+    act: HandleOp,
 ) -> Result<Identifier, Failure> {
     match store::act_once(grid, key, name.handle, act).await? == Some(user) {
         true => Ok(name),

@@ -1,7 +1,7 @@
 //! One-time codes and links that prove control of an email address or a phone number.
 
 use app_api_core::{ContextExt, CoreExt};
-use app_rules::accounts::handle::{Act, Code, LOGIN_CODE_MS, Shown};
+use app_rules::accounts::handle::{Code, CodeProof, HandleOp, LOGIN_CODE_MS};
 use app_rules::accounts::person::{self, SetPerson};
 use app_rules::{UserId, fold_code};
 use gateway::Failure;
@@ -61,8 +61,8 @@ pub(crate) fn digits(code: &str) -> String {
         .collect()
 }
 
-pub(super) fn typed(code: &str) -> Shown {
-    Shown::Digits(digits(code))
+pub(super) fn typed(code: &str) -> CodeProof {
+    CodeProof::Digits(digits(code))
 }
 
 /// Rejects an invalid name or language.
@@ -87,12 +87,12 @@ pub(super) async fn request_code(
     let keys = shared.logins().accounts()?;
     check_person(None, sent.language.as_ref())?;
     let name = store::read_name(shared, &sent.who).await?;
-    let found = store::found_by(grid, name.handle()).await?;
+    let found = store::find_by_handle(grid, name.handle()).await?;
     let is_for_phone = matches!(name, Name::Phone(_));
     let is_new_to_account = found.is_none() && caller.session.is_some();
     let to = match (&name, &found) {
         (Name::Phone(number), _) => {
-            let address = shared.settings.identity.address_of_phone(&number.text);
+            let address = shared.settings.identity.sms_email_address(&number.text);
             let rule = "who: this house sends nothing to phones; use an email address";
             let address = address.ok_or_else(|| Failure::bad_request(rule))?;
             if !shared.settings.quotas.allows_texts_to(&number.text) {
@@ -164,10 +164,10 @@ async fn send(
     );
     let act = if profile::mailbox_of(shared, counted_as).await? == handle {
         shared.edge.code(caller)?;
-        Act::CountAndSendCode(code)
+        HandleOp::CountAndSendCode(code)
     } else {
         profile::count_for_recipient(shared, (caller, key), counted_as).await?;
-        Act::SendCode(code)
+        HandleOp::SendCode(code)
     };
     shared.state().login_batching.wait().await;
     store::act_once(shared.app_grid(), key, handle, act)

@@ -11,7 +11,7 @@ use app_rules::accounts::person::Person;
 use app_rules::domains::{self, Answer, Command, DomainQuery, Done};
 use app_rules::{EventId, Money, TicketId, UserId};
 use gateway::calls::Permission::{Anybody, Known};
-use gateway::calls::{Call, CallContext, Price};
+use gateway::calls::{Call, CallContext, Cost};
 use gateway::quotas::{Meter, Quota};
 use gateway::{Failure, Shared};
 use schemars::JsonSchema;
@@ -31,7 +31,7 @@ pub(crate) fn calls() -> Vec<Call> {
             .alias("find_recipient", "/v1/gifts/recipient"),
         command_with("offer_gift", "/v1/gifts/offer", Known, offer)
             .quota(Quota::Each(Meter::Transfers))
-            .priced(Price::AllPartitions),
+            .rate_cost(Cost::AllPartitions),
         query_with("gifts", "/v1/gifts", Known, list)
             .described_as("List the gifts that the caller has offered."),
         basic_command_with("withdraw_gift", "/v1/gifts/withdraw", withdraw),
@@ -86,11 +86,11 @@ async fn find_recipient(
     sent: RecipientQuery,
 ) -> Result<Recipient, Failure> {
     let (shared, grid) = (context.shared, context.grid());
-    shared.edge.guess(&context.by.caller)?;
+    shared.edge.charge_login_attempt(&context.by.caller)?;
     match (sent.mail, sent.user) {
         (Some(mail), None) => {
             let mail = store::read_mail(shared, &mail).await?;
-            let owner = store::found_by(grid, mail.handle).await?;
+            let owner = store::find_by_handle(grid, mail.handle).await?;
             let name = match owner {
                 Some((owner, _)) => short_name(grid, owner).await?,
                 None => None,
@@ -216,7 +216,7 @@ async fn offer(context: CallContext<'_>, (): (), sent: OfferGift) -> Result<OwnG
     features::check(shared, &offer.clone().into())?;
     if let Some(text) = sent.mail {
         let mut mail = store::read_mail(shared, &text).await?;
-        match store::found_by(grid, mail.handle).await? {
+        match store::find_by_handle(grid, mail.handle).await? {
             Some((owner, account)) => {
                 mail = account.mail;
                 offer.language = profile::of(grid, owner).await?.language.or(offer.language);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use app_api_core::{AppGrid, CoreExt, calls};
 use app_rules::accounts::person::{self, EndLinks, ShowAccessCode};
 use app_rules::domains::{Answer, Command, DomainQuery};
-use app_rules::{LEVEL_TICKETS, UserId};
+use app_rules::{LEVEL_TICKET_DELIVERY, UserId};
 use axum::extract::State;
 use gateway::connection::http::{AuthenticatedCaller, Body, HttpResult, created, ok};
 use gateway::protocol::message::Empty;
@@ -19,7 +19,7 @@ use crate::state::StateExt;
 
 /// How often a user's emailed links have been revoked.
 pub(crate) async fn links_ended(grid: &AppGrid, user: UserId) -> Result<u32, Failure> {
-    if grid.client.feature_level() < LEVEL_TICKETS {
+    if grid.client.feature_level() < LEVEL_TICKET_DELIVERY {
         return Ok(0);
     }
     let query = DomainQuery::Person(person::Query::LinksEnded { user });
@@ -30,8 +30,9 @@ pub(crate) async fn links_ended(grid: &AppGrid, user: UserId) -> Result<u32, Fai
 }
 
 /// Revokes the emailed links to a guest's tickets.
-pub(crate) async fn end_links(shared: &Shared, user: UserId) -> Result<(), Failure> {
-    if !shared.logins().is_guest(user) || shared.grid.client.feature_level() < LEVEL_TICKETS {
+pub(crate) async fn revoke_links(shared: &Shared, user: UserId) -> Result<(), Failure> {
+    if !shared.logins().is_guest(user) || shared.grid.client.feature_level() < LEVEL_TICKET_DELIVERY
+    {
         return Ok(());
     }
     let command = Command::Person(person::Command::EndLinks(EndLinks { user }));
@@ -58,7 +59,7 @@ pub(super) async fn redeem_return_link(
         return Err(Failure::new(ErrorCode::Forbidden, text).into());
     }
     // Access codes are unavailable until the upgrade ends, so the link gives full access.
-    match shared.grid.client.feature_level() >= LEVEL_TICKETS {
+    match shared.grid.client.feature_level() >= LEVEL_TICKET_DELIVERY {
         true => created(&shared.logins().read_only_login(link.user)?),
         false => created(&shared.logins().guest_login(user)?),
     }

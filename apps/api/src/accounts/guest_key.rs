@@ -11,7 +11,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use gateway::people::tokens::issuers::RestrictedKey;
 use gateway::people::{Caller, Role};
-use gateway::{ErrorCode, Failure, IdentityKey, IdentityPublicKey, TokenOrder};
+use gateway::{ErrorCode, Failure, IdentityKey, IdentityPublicKey, TokenSpec};
 use ring::hmac;
 use serde::Serialize;
 use uuid::Uuid;
@@ -109,7 +109,7 @@ impl GuestKey {
 
     /// Issues a token for a buyer, or for a guest who came by a link.
     pub(super) fn issue(&self, user: Uuid, role: Role, now_s: u64) -> Result<GuestLogin, Failure> {
-        let order = TokenOrder {
+        let order = TokenSpec {
             user,
             roles: &[role.as_str().to_owned()],
             issued_at_s: now_s,
@@ -132,7 +132,7 @@ impl RestrictedKey for GuestKey {
     }
 
     fn may_sign_for(&self, caller: &Caller) -> bool {
-        self.is_guest(caller.user.0) && caller.roles.are_guests()
+        self.is_guest(caller.user.0) && caller.roles.is_guest_role()
     }
 }
 

@@ -11,9 +11,9 @@
 //! as they are, because the guest may be in the middle of a checkout.
 
 use app_api_core::CoreExt;
-use app_rules::accounts::handle::Act;
-use app_rules::accounts::person::{AccountCommand, MOVED_IN_MAX};
-use app_rules::{LEVEL_TERMS, UserId};
+use app_rules::accounts::handle::HandleOp;
+use app_rules::accounts::person::{AccountCommand, MERGED_IDS_MAX};
+use app_rules::{LEVEL_ORDER_TERMS, UserId};
 use gateway::{Failure, Shared};
 use uuid::Uuid;
 
@@ -21,7 +21,7 @@ use super::{profile, store};
 use crate::state::StateExt;
 
 fn is_enabled(shared: &Shared) -> bool {
-    shared.logins().accounts().is_ok() && shared.grid.client.feature_level() >= LEVEL_TERMS
+    shared.logins().accounts().is_ok() && shared.grid.client.feature_level() >= LEVEL_ORDER_TERMS
 }
 
 /// The handle of a guest's confirmed address. `None` for an account, and for a user of the identity provider: access to their
@@ -53,10 +53,10 @@ pub(crate) async fn follow_address(
 ) -> Result<(), Failure> {
     let after = confirmed_address(shared, user).await?;
     if let Some(former) = before.filter(|_| before != after) {
-        store::act(shared.app_grid(), former, Act::RemoveGuest(user)).await?;
+        store::act(shared.app_grid(), former, HandleOp::RemoveGuest(user)).await?;
     }
     if let Some(address) = after
-        && store::act(shared.app_grid(), address, Act::AddGuest(user))
+        && store::act(shared.app_grid(), address, HandleOp::AddGuest(user))
             .await?
             .is_some()
     {
@@ -72,10 +72,10 @@ async fn join(shared: &Shared, address: Uuid) -> Result<(), Failure> {
     if guests.is_empty() {
         return Ok(());
     }
-    let Some((owner, account)) = store::found_by(grid, address).await? else {
+    let Some((owner, account)) = store::find_by_handle(grid, address).await? else {
         return Ok(());
     };
-    let mut room = MOVED_IN_MAX.saturating_sub(account.moved_in.len());
+    let mut room = MERGED_IDS_MAX.saturating_sub(account.moved_in.len());
     for guest in guests.into_iter().rev() {
         if guest != owner && !account.moved_in.contains(&guest) {
             if room == 0 {
@@ -87,7 +87,7 @@ async fn join(shared: &Shared, address: Uuid) -> Result<(), Failure> {
                 room -= 1;
             }
         }
-        store::act(grid, address, Act::RemoveGuest(guest)).await?;
+        store::act(grid, address, HandleOp::RemoveGuest(guest)).await?;
     }
     Ok(())
 }

@@ -2,7 +2,7 @@
 //! spellings of a name.
 
 use app_rules::UserId;
-use app_rules::accounts::person::{Identifier, read_address, without_invisible};
+use app_rules::accounts::person::{Identifier, parse_email, without_invisible};
 use credentials::address::{canonical_mail, read_login, read_phone, read_phone_as_typed};
 use gateway::Failure;
 use ring::hmac;
@@ -28,9 +28,9 @@ impl Name {
 
 /// Derives handles. They are stored, so the derivation must never change.
 #[derive(Debug)]
-pub(crate) struct Naming(hmac::Key);
+pub(crate) struct HandleKey(hmac::Key);
 
-impl Naming {
+impl HandleKey {
     pub(crate) fn new(seed: Uuid) -> Self {
         Self(hmac::Key::new(hmac::HMAC_SHA256, seed.as_bytes()))
     }
@@ -55,7 +55,7 @@ impl Naming {
     }
 
     pub(crate) fn mail(&self, text: &str) -> Option<Identifier> {
-        let text = read_address(&without_invisible(text))?;
+        let text = parse_email(&without_invisible(text))?;
         let handle = self.handle("mail", &canonical_mail(&text));
         Some(Identifier { text, handle })
     }
@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn an_address_without_a_tag_is_counted_under_its_handle() {
-        let naming = Naming::new(Uuid::nil());
+        let naming = HandleKey::new(Uuid::nil());
         let handle = naming.mail("ann@example.com").expect("an address").handle;
         assert_eq!(
             ["Ann@Example.com", "ann+seats@example.com"].map(|address| naming.mailbox(address)),
@@ -102,7 +102,7 @@ mod tests {
 
     #[test]
     fn handles_keep_their_released_values() {
-        let naming = Naming::new(Uuid::nil());
+        let naming = HandleKey::new(Uuid::nil());
         let handle = |text| {
             naming
                 .read(text)

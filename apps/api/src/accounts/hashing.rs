@@ -39,7 +39,7 @@ impl Hashing {
         let _ = self.0.get_or_init(start).try_send(Box::new(job));
         async move {
             let text = "many passwords are being checked: try again, or log in by a code";
-            let busy = |_| Failure::later(ErrorCode::Overloaded, text, RETRY_AFTER_MS);
+            let busy = |_| Failure::retry_after(ErrorCode::Overloaded, text, RETRY_AFTER_MS);
             outcome.await.map_err(busy)
         }
     }

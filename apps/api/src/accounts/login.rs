@@ -3,7 +3,7 @@
 use app_api_core::ticketing::queries::find_ticket;
 use app_api_core::{CoreExt, calls};
 use app_rules::UserId;
-use app_rules::accounts::handle::{self, Act, Shown};
+use app_rules::accounts::handle::{self, CodeProof, HandleOp};
 use app_rules::accounts::person::{Account, AccountCommand, Enter, Proof, Rejection, Session};
 use gateway::calls::CallContext;
 use gateway::convert::now;
@@ -103,7 +103,7 @@ pub(super) async fn log_in(
         caller.roles.insert(Role::Holder);
     }
     shared.logins().accounts()?;
-    shared.edge.guess(&caller)?;
+    shared.edge.charge_login_attempt(&caller)?;
     check_person(sent.name.as_ref(), sent.language.as_ref())?;
     let tokens = match Box::pin(authenticate(shared, &caller, &mut sent)).await {
         Ok(found) => Box::pin(complete_login(shared, &caller, found, sent)).await,
@@ -141,10 +141,10 @@ async fn authenticate(
             let read = ids(&link).filter(|[_, secret]| !secret.is_nil());
             let rule = "link: it is incomplete; copy the whole link from the email";
             let [handle, secret] = read.ok_or_else(|| Failure::bad_request(rule))?;
-            by_code(shared, caller, (handle, Shown::Link(secret)), sent).await
+            by_code(shared, caller, (handle, CodeProof::Link(secret)), sent).await
         }
         (Some(who), (None, None, Some(password), None)) if !sets_password => {
-            let found = store::found_by(shared.app_grid(), who.handle()).await?;
+            let found = store::find_by_handle(shared.app_grid(), who.handle()).await?;
             let owner = found.as_ref().map(|(owner, _)| *owner);
             let device = known_device(keys, sent.device.as_deref(), owner);
             let user = owner.unwrap_or(UserId(who.handle()));
@@ -167,7 +167,7 @@ async fn authenticate(
 async fn by_code(
     shared: &Shared,
     caller: &Caller,
-    (id, shown): (Uuid, Shown),
+    (id, shown): (Uuid, CodeProof),
     sent: &mut LogIn,
 ) -> Result<LoginSubject, Failure> {
     let grid = shared.app_grid();
@@ -194,7 +194,7 @@ async fn by_code(
     };
     let verified = Box::pin(before_using_code(shared, (id, handle.owner, &shown), sent)).await?;
     let former = match mail {
-        Some(_) => merge::former(shared, caller, id).await?,
+        Some(_) => merge::mergeable_user(shared, caller, id).await?,
         None => None,
     };
     let draw = || Ok(uuid::Builder::from_random_bytes(random()?.to_le_bytes()).into_uuid());
@@ -203,14 +203,14 @@ async fn by_code(
         None => UserId(grid.place(draw).await?),
     };
     shared.state().login_batching.wait().await;
-    let owner = store::act(grid, id, Act::ShowCode { shown, newcomer }).await?;
+    let owner = store::act(grid, id, HandleOp::ShowCode { shown, newcomer }).await?;
     let mut user = owner.ok_or_else(code_expired)?;
     if mail.is_some() && user != newcomer {
         let account = store::account(grid, user).await?;
         // The handle's owner has a different email address: an address change was interrupted.
         if account.is_some_and(|account| account.mail.handle != id) {
-            store::act(grid, id, Act::Release(user)).await?;
-            let owner = store::act(grid, id, Act::Claim(newcomer)).await?;
+            store::act(grid, id, HandleOp::Release(user)).await?;
+            let owner = store::act(grid, id, HandleOp::Claim(newcomer)).await?;
             user = owner.ok_or_else(code_expired)?;
         }
     }
@@ -231,7 +231,7 @@ async fn by_code(
 /// Returns the user whose second factor was accepted.
 async fn before_using_code(
     shared: &Shared,
-    (id, owner, shown): (Uuid, Option<UserId>, &Shown),
+    (id, owner, shown): (Uuid, Option<UserId>, &CodeProof),
     sent: &LogIn,
 ) -> Result<Option<UserId>, Failure> {
     let grid = shared.app_grid();
@@ -245,7 +245,7 @@ async fn before_using_code(
         return Ok(None);
     }
     // The code comes first: the other rejections reveal whether the address has an account.
-    store::act(grid, id, Act::CheckCode(shown.clone())).await?;
+    store::act(grid, id, HandleOp::CheckCode(shown.clone())).await?;
     consent?;
     let Some((user, app)) = app else {
         return Ok(None);
@@ -281,7 +281,7 @@ async fn by_provider(shared: &Shared, caller: &Caller) -> Result<(UserId, Proof)
         return Err(none());
     }
     let link = store::naming(shared).await?.at_provider(caller.user);
-    let (user, _) = store::found_by(shared.app_grid(), link)
+    let (user, _) = store::find_by_handle(shared.app_grid(), link)
         .await?
         .ok_or_else(none)?;
     Ok((user, Proof::Handle(link)))
@@ -308,7 +308,7 @@ async fn complete_login(
     let has_second_factor = check_second_factor(shared, &found, before.as_deref(), typed).await?;
     let former = match found.registration {
         Some(Registration { former }) => former,
-        None => merge::former(shared, caller, mail).await?,
+        None => merge::mergeable_user(shared, caller, mail).await?,
     };
     let links = link(shared, former, user).await?;
     let mut merged = None;
@@ -412,6 +412,6 @@ async fn link(
     let Some(link) = former.and_then(|former| former.link) else {
         return Ok(None);
     };
-    let owner = store::act(shared.app_grid(), link, Act::Claim(user)).await?;
+    let owner = store::act(shared.app_grid(), link, HandleOp::Claim(user)).await?;
     Ok((owner == Some(user)).then_some(link))
 }

@@ -27,7 +27,7 @@ pub(super) struct FormerUser {
 ///
 /// Emailed links get forwarded and tokens get shared, so they carry their user ID only to the account of the email
 /// address that they belong to.
-pub(super) async fn former(
+pub(super) async fn mergeable_user(
     shared: &Shared,
     caller: &Caller,
     mail: Uuid,
@@ -47,7 +47,9 @@ pub(super) async fn former(
     } else if identity.is_trusted() || shared.logins().is_guest(user) {
         (true, None)
     } else {
-        let known = identity.introduction(user).filter(|known| known.is_proven);
+        let known = identity
+            .profile_claims(user)
+            .filter(|known| known.is_proven);
         let is_theirs = is_same_address(known.and_then(|known| known.mail));
         (is_theirs, Some(naming.at_provider(user)))
     };

@@ -43,7 +43,7 @@ pub(crate) mod store;
 
 use app_api_core::calls::{basic_command_with, command_with, query_with};
 use gateway::calls::Permission::{Anybody, Known, Staff};
-use gateway::calls::{Call, Price};
+use gateway::calls::{Call, Cost};
 use gateway::quotas::{Meter, Quota};
 
 /// This module's entries in the table of calls.
@@ -118,7 +118,7 @@ pub(crate) fn calls() -> Vec<Call> {
         ),
         query_with("staff", "/v1/staff", Staff, staff::list)
             .described_as("List the accounts that have roles.")
-            .priced(Price::AllPartitions),
+            .rate_cost(Cost::AllPartitions),
         command_with("set_roles", "/v1/staff/roles", Staff, staff::set_roles),
     ]
 }

@@ -2,7 +2,7 @@
 
 use app_api_core::CoreExt;
 use app_rules::UserId;
-use app_rules::accounts::handle::Act;
+use app_rules::accounts::handle::HandleOp;
 use app_rules::accounts::person::Rejection;
 use credentials::password;
 use gateway::people::random;
@@ -46,10 +46,10 @@ pub(super) async fn check(
 ) -> Result<String, Failure> {
     let counted = [*user.as_bytes(), device.unwrap_or_default().into_bytes()].concat();
     let tries = shared.logins().keys().name(Purpose::Tries, &counted);
-    store::act(shared.app_grid(), tries, Act::TryPassword {}).await?;
+    store::act(shared.app_grid(), tries, HandleOp::TryPassword {}).await?;
     let verify = move || password::verify(&typed, hash.as_deref()).then_some(hash);
     let matched = shared.state().hashing.run(verify).await?.flatten();
     let matched = matched.ok_or_else(|| store::refused(Rejection::WrongLogin {}))?;
-    store::act(shared.app_grid(), tries, Act::PasswordWasRight {}).await?;
+    store::act(shared.app_grid(), tries, HandleOp::PasswordWasRight {}).await?;
     Ok(matched)
 }

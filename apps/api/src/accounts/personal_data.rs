@@ -7,7 +7,7 @@ use app_rules::accounts::person::{self, Notification};
 use app_rules::auctions::reputation::{self, Reputation};
 use app_rules::desk::{self, DESK_ID, DeskQuery};
 use app_rules::domains::{Answer, DomainQuery, UserOverview};
-use app_rules::{LEVEL_DESK, LEVEL_PEOPLE, LEVEL_SALEROOM, UserId};
+use app_rules::{LEVEL_ACCOUNTS, LEVEL_DESK, LEVEL_SALEROOM, UserId};
 use gateway::Failure;
 use gateway::calls::CallContext;
 use schemars::JsonSchema;
@@ -71,7 +71,7 @@ pub(super) async fn personal_data(
     let grid = context.grid();
     let unexpected = || Failure::unexpected("expected personal data");
     let query = person::Query::News { user }.into();
-    let notifications = match read(context, LEVEL_PEOPLE, (user.0, query)).await? {
+    let notifications = match read(context, LEVEL_ACCOUNTS, (user.0, query)).await? {
         Some(Answer::Person(person::Answer::News(own))) => own.news,
         Some(_) => return Err(unexpected()),
         None => Vec::new(),
@@ -89,7 +89,7 @@ pub(super) async fn personal_data(
         None => Vec::new(),
     };
     let member = staff.into_iter().find(|member| member.user == user);
-    let gifts = match grid.client.feature_level() >= LEVEL_PEOPLE {
+    let gifts = match grid.client.feature_level() >= LEVEL_ACCOUNTS {
         true => gifts::offered_by(grid, user).await?,
         false => Vec::new(),
     };

@@ -4,7 +4,7 @@ use app_api_core::{AppGrid, CoreExt, calls};
 use app_rules::accounts::mailbox::CountCode;
 use app_rules::accounts::person::{self, Person, SetPerson};
 use app_rules::domains::{Answer, Command, DomainQuery};
-use app_rules::{LEVEL_LEAN, LEVEL_TICKETS, UserId};
+use app_rules::{LEVEL_SALE_ARCHIVING, LEVEL_TICKET_DELIVERY, UserId};
 use gateway::calls::Requester;
 use gateway::grid::CommandKey;
 use gateway::people::Caller;
@@ -37,10 +37,12 @@ pub(crate) async fn count_code(
 
 /// The entity that counts a recipient's codes. The counts start again when the grid reaches feature level 23.
 pub(crate) async fn mailbox_of(shared: &Shared, address: &str) -> Result<Uuid, Failure> {
-    Ok(match shared.grid.client.feature_level() >= LEVEL_LEAN {
-        true => store::naming(shared).await?.mailbox(address),
-        false => shared.state().mailboxes.of(address),
-    })
+    Ok(
+        match shared.grid.client.feature_level() >= LEVEL_SALE_ARCHIVING {
+            true => store::naming(shared).await?.mailbox(address),
+            false => shared.state().mailboxes.of(address),
+        },
+    )
 }
 
 /// Counts a message in the grid, where the limit for its recipient holds across all gateways.
@@ -67,14 +69,14 @@ pub(crate) async fn complete(
     let by = requester.user();
     set.mail = set.mail.map(|mail| person::without_invisible(&mail));
     person::check(&set).map_err(refused)?;
-    let known = shared.identity.introduction(by);
+    let known = shared.identity.profile_claims(by);
     let known = known.filter(|known| known.is_proven);
-    let proven = known.and_then(|known| person::read_address(&known.mail?));
-    let wanted = set.mail.as_deref().and_then(person::read_address);
+    let proven = known.and_then(|known| person::parse_email(&known.mail?));
+    let wanted = set.mail.as_deref().and_then(person::parse_email);
     let is_proven = proven.is_some() && proven == wanted;
     set.is_proven = Some(is_proven);
     if let Some(address) =
-        wanted.filter(|_| !is_proven && shared.grid.client.feature_level() >= LEVEL_TICKETS)
+        wanted.filter(|_| !is_proven && shared.grid.client.feature_level() >= LEVEL_TICKET_DELIVERY)
     {
         let before = of(shared.app_grid(), by).await?;
         // An address that is already confirmed gets no code.

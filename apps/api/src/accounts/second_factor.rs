@@ -127,7 +127,7 @@ async fn own_account(context: CallContext<'_>) -> Result<(Box<Account>, Uuid), F
     let (shared, caller) = (context.shared, context.by.caller);
     shared.logins().accounts()?;
     store::check_second_factors(context.grid())?;
-    shared.edge.guess(&caller)?;
+    shared.edge.charge_login_attempt(&caller)?;
     let account = store::require_account(context.grid(), caller.user).await?;
     let session_id = fresh_session(&caller, &account)?;
     check_may_change(shared, &account, session_id)?;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use app_api_core::{ContextExt, CoreExt};
 use app_rules::accounts::person::{Account, AccountCommand, Rejection, StaffRole};
-use app_rules::{LEVEL_PEOPLE, Moment, UserId};
+use app_rules::{LEVEL_ACCOUNTS, Moment, UserId};
 use gateway::calls::CallContext;
 use gateway::convert::now;
 use gateway::grid::CommandKey;
@@ -177,7 +177,7 @@ pub(crate) async fn end_tokens(
 
 /// Ends all of a user's sessions and their push subscriptions.
 pub(crate) async fn end_all(shared: &Shared, user: UserId) -> Result<(), Failure> {
-    if shared.grid.client.feature_level() < LEVEL_PEOPLE {
+    if shared.grid.client.feature_level() < LEVEL_ACCOUNTS {
         return Ok(());
     }
     let before = store::account(shared.app_grid(), user).await?;

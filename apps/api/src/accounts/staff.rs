@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use app_api_core::{AppGrid, ContextExt};
 use app_rules::UserId;
-use app_rules::accounts::handle::{Act, STAFF_ID};
+use app_rules::accounts::handle::{HandleOp, STAFF_ID};
 use app_rules::accounts::person::{AccountCommand, Rejection, StaffRole};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use gateway::Failure;
@@ -92,7 +92,7 @@ pub(super) async fn set_roles(
     // Add to the list first and remove from it last, so that every account with roles is listed.
     let has_roles = !sent.roles.is_empty();
     if has_roles {
-        store::act_once(grid, key, STAFF_ID, Act::List(user)).await?;
+        store::act_once(grid, key, STAFF_ID, HandleOp::List(user)).await?;
     }
     let is_unchanged = sent.roles == before.roles;
     let (roles, by) = (sent.roles, context.by.user());
@@ -111,7 +111,7 @@ pub(super) async fn set_roles(
         return Err(failure);
     }
     if !has_roles {
-        store::act_once(grid, key, STAFF_ID, Act::Unlist(user)).await?;
+        store::act_once(grid, key, STAFF_ID, HandleOp::Unlist(user)).await?;
     }
     member(grid, user)
         .await?

@@ -1,17 +1,17 @@
 //! Reads and writes handles and accounts in the grid.
 
 use app_api_core::{AppGrid, ContextExt, CoreExt, calls};
-use app_rules::accounts::handle::{self, Act, NAMING_ID};
+use app_rules::accounts::handle::{self, HASH_KEY_ID, HandleOp};
 use app_rules::accounts::person::{self, Account, AccountCommand, Identifier};
 use app_rules::domains::{self, Answer, Command, DomainQuery, Done};
-use app_rules::{LEVEL_ACCESS, LEVEL_PEOPLE, UserId};
+use app_rules::{LEVEL_ACCESS_CONTROL, LEVEL_ACCOUNTS, UserId};
 use gateway::calls::CallContext;
 use gateway::grid::CommandKey;
 use gateway::people::random;
 use gateway::{Failure, Shared};
 use uuid::Uuid;
 
-use super::handles::{Name, Naming};
+use super::handles::{HandleKey, Name};
 use super::keys::Purpose;
 use crate::state::StateExt;
 
@@ -21,16 +21,21 @@ pub(crate) fn refused(rejection: person::Rejection) -> Failure {
 }
 
 /// The key that derives this grid's handles. The first gateway that needs it generates it.
-pub(crate) async fn naming(shared: &Shared) -> Result<&Naming, Failure> {
+pub(crate) async fn naming(shared: &Shared) -> Result<&HandleKey, Failure> {
     let load = async || {
         let grid = shared.app_grid();
-        let mut seed = handle(grid, NAMING_ID).await?.seed;
+        let mut seed = handle(grid, HASH_KEY_ID).await?.seed;
         if seed.is_none() {
-            act(grid, NAMING_ID, Act::Seed(Uuid::from_u128(random()?))).await?;
-            seed = handle(grid, NAMING_ID).await?.seed;
+            act(
+                grid,
+                HASH_KEY_ID,
+                HandleOp::Seed(Uuid::from_u128(random()?)),
+            )
+            .await?;
+            seed = handle(grid, HASH_KEY_ID).await?.seed;
         }
         let seed = seed.ok_or_else(|| Failure::unexpected("handles have no key"));
-        seed.map(Naming::new)
+        seed.map(HandleKey::new)
     };
     shared
         .state()
@@ -44,7 +49,9 @@ pub(crate) async fn naming(shared: &Shared) -> Result<&Naming, Failure> {
 pub(crate) async fn read_name(shared: &Shared, typed: &str) -> Result<Name, Failure> {
     let naming = naming(shared).await?;
     if let Some(phone) = naming.phone_as_typed(typed)
-        && found_by(shared.app_grid(), phone.handle).await?.is_some()
+        && find_by_handle(shared.app_grid(), phone.handle)
+            .await?
+            .is_some()
     {
         return Ok(Name::Phone(phone));
     }
@@ -61,17 +68,17 @@ pub(crate) fn no_mail() -> Failure {
 
 /// Rejects the request while the grid's feature level is too low for accounts.
 pub(crate) fn check_feature_level(grid: &AppGrid) -> Result<(), Failure> {
-    grid.require(LEVEL_PEOPLE, "accounts, gifts and notifications")
+    grid.require(LEVEL_ACCOUNTS, "accounts, gifts and notifications")
 }
 
 /// Whether the grid's feature level has second factors and consent to terms.
 pub(super) fn has_second_factors(grid: &AppGrid) -> bool {
-    grid.client.feature_level() >= LEVEL_ACCESS
+    grid.client.feature_level() >= LEVEL_ACCESS_CONTROL
 }
 
 /// Rejects a request that needs that level during an upgrade.
 pub(super) fn check_second_factors(grid: &AppGrid) -> Result<(), Failure> {
-    grid.require(LEVEL_ACCESS, "second factors and consent")
+    grid.require(LEVEL_ACCESS_CONTROL, "second factors and consent")
 }
 
 pub(crate) async fn handle(grid: &AppGrid, handle: Uuid) -> Result<handle::Answer, Failure> {
@@ -84,7 +91,11 @@ pub(crate) async fn handle(grid: &AppGrid, handle: Uuid) -> Result<handle::Answe
 }
 
 /// Applies an action to a handle, and returns its owner afterwards.
-pub(super) async fn act(grid: &AppGrid, handle: Uuid, act: Act) -> Result<Option<UserId>, Failure> {
+pub(super) async fn act(
+    grid: &AppGrid,
+    handle: Uuid,
+    act: HandleOp,
+) -> Result<Option<UserId>, Failure> {
     act_once(grid, grid.command_key(UserId(handle), None)?, handle, act).await
 }
 
@@ -93,7 +104,7 @@ pub(super) async fn act_once(
     grid: &AppGrid,
     key: CommandKey,
     handle: Uuid,
-    act: Act,
+    act: HandleOp,
 ) -> Result<Option<UserId>, Failure> {
     check_feature_level(grid)?;
     let command = Command::Handle(handle::Command { handle, act });
@@ -108,7 +119,7 @@ pub(super) async fn act_once(
 
 /// A user's account, including its secrets.
 pub(crate) async fn account(grid: &AppGrid, user: UserId) -> Result<Option<Box<Account>>, Failure> {
-    if grid.client.feature_level() < LEVEL_PEOPLE {
+    if grid.client.feature_level() < LEVEL_ACCOUNTS {
         return Ok(None);
     }
     let query = DomainQuery::Person(person::Query::Account { user });
@@ -125,14 +136,14 @@ pub(super) async fn require_account(grid: &AppGrid, user: UserId) -> Result<Box<
 }
 
 /// The user ID and the account that own a handle.
-pub(crate) async fn found_by(
+pub(crate) async fn find_by_handle(
     grid: &AppGrid,
     id: Uuid,
 ) -> Result<Option<(UserId, Box<Account>)>, Failure> {
     account_of_owner(grid, id, handle(grid, id).await?.owner).await
 }
 
-/// Like [`found_by`], for a caller that has already read the handle.
+/// Like [`find_by_handle`], for a caller that has already read the handle.
 pub(super) async fn account_of_owner(
     grid: &AppGrid,
     id: Uuid,
@@ -185,7 +196,7 @@ pub(crate) async fn user_named(shared: &Shared, who: &str) -> Result<UserId, Fai
         Ok(user) => account(shared.app_grid(), user).await?.map(|_| user),
         Err(_) => {
             let name = read_name(shared, who).await?;
-            found_by(shared.app_grid(), name.handle())
+            find_by_handle(shared.app_grid(), name.handle())
                 .await?
                 .map(|found| found.0)
         }

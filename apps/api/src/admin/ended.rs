@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use app_api_core::CoreExt;
 use app_rules::archive::ended::{self, Kind};
-use app_rules::archive::inquiry::{ARCHIVED_AT_A_TIME_MAX, Finding, Inquiry};
-use app_rules::{LEVEL_ENDED, Moment, domains};
+use app_rules::archive::pump_api::{ARCHIVE_IDS_MAX, PumpRequest, PumpResponse};
+use app_rules::{LEVEL_ARCHIVING, Moment, domains};
 use axum::extract::{Path, State};
 use axum::http::Uri;
 use gateway::calls::RawRequest;
@@ -95,24 +95,24 @@ pub(super) async fn archive(
     known: AuthenticatedCaller,
     body: Body,
 ) -> HttpResult {
-    known.must_manage("only a manager can archive entities")?;
-    check_upgraded(&shared, LEVEL_ENDED)?;
+    known.require_manager("only a manager can archive entities")?;
+    check_upgraded(&shared, LEVEL_ARCHIVING)?;
     let Archive { mut ids } = body.json().await?;
     ids.sort_unstable();
     ids.dedup();
     let requested = ids.len();
-    if requested > ARCHIVED_AT_A_TIME_MAX {
-        let text = format!("`ids` may have at most {ARCHIVED_AT_A_TIME_MAX} entries");
+    if requested > ARCHIVE_IDS_MAX {
+        let text = format!("`ids` may have at most {ARCHIVE_IDS_MAX} entries");
         return Err(Failure::bad_request(text).into());
     }
-    let (inquiry, deadline) = (Inquiry::Archive(ids), Instant::now() + ARCHIVE_WAIT);
+    let (inquiry, deadline) = (PumpRequest::Archive(ids), Instant::now() + ARCHIVE_WAIT);
     let found = shared.app_grid().inquire(&inquiry, deadline).await;
     let found = found.map_err(|failure| Failure {
         message: "archiving needs the database, and no node reaches it: see `grid pump status`"
             .into(),
         ..failure
     });
-    let Finding::Staying(staying) = found? else {
+    let PumpResponse::NotArchived(staying) = found? else {
         return Err(Failure::unexpected("expected the result of archiving").into());
     };
     let archived = requested.saturating_sub(staying.len());

@@ -16,17 +16,17 @@ pub(crate) async fn position_of(grid: &AppGrid, id: Uuid) -> Result<Cursor, Fail
         auction_id: AuctionId(id),
     };
     let read = Read::Linearizable;
-    let (answer, reflected) = grid.query_auctions(partition, query, read).await?;
+    let (answer, read_position) = grid.query_auctions(partition, query, read).await?;
     if matches!(answer, auction::Answer::Auction(Some(_))) {
-        return Ok(reflected.position);
+        return Ok(read_position.position);
     }
     let query = box_office::Query::Overview {
         event_id: EventId(id),
     };
-    if let (box_office::Answer::Overview(Some(_)), reflected) =
+    if let (box_office::Answer::Overview(Some(_)), read_position) =
         grid.query_box_office(partition, query, read).await?
     {
-        return Ok(reflected.position);
+        return Ok(read_position.position);
     }
     let mut head = saleroom::Query::from(saleroom::QueryKind::Head { sale_id: id });
     // Operators can see drafts too.

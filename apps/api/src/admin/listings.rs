@@ -52,7 +52,7 @@ pub(super) async fn bidders(
 ) -> HttpResult {
     let auction_id = AuctionId(http::id(&id)?);
     let paging = (list.after.get()?, list.limit.get());
-    let (bids, reflected) =
+    let (bids, read_position) =
         query_bids(shared.app_grid(), auction_id, paging, Read::Linearizable).await?;
     let bidders = bids.iter().map(|bid| Bidder {
         number: bid.number,
@@ -60,7 +60,7 @@ pub(super) async fn bidders(
         bidder_id: bid.bidder.0,
     });
     let page = Page::of(bidders.collect(), list.limit.get(), |bidder| bidder.number);
-    ok_at(&page, reflected)
+    ok_at(&page, read_position)
 }
 
 /// An event's holds, including paid ones, ordered by their first seat.
@@ -79,8 +79,8 @@ pub(super) async fn holders(
     let response = shared
         .app_grid()
         .query_box_office(partition, query, Read::Linearizable);
-    let (holds, reflected) = match response.await? {
-        (box_office::Answer::Holds(Some(holds)), reflected) => (holds, reflected),
+    let (holds, read_position) = match response.await? {
+        (box_office::Answer::Holds(Some(holds)), read_position) => (holds, read_position),
         (box_office::Answer::Holds(None), _) => return Err(no_event().into()),
         _ => return Err(Failure::unexpected("expected holds").into()),
     };
@@ -102,7 +102,7 @@ pub(super) async fn holders(
     let first_seat = |holder: &Holder| holder.seats.first().copied().unwrap_or_default();
     ok_at(
         &Page::of(holders.collect(), list.limit.get(), first_seat),
-        reflected,
+        read_position,
     )
 }
 
@@ -127,7 +127,7 @@ pub(super) async fn events(
     let response = shared
         .app_grid()
         .query_box_office(partition, query, Read::Linearizable);
-    let (box_office::Answer::Events(events), reflected) = response.await? else {
+    let (box_office::Answer::Events(events), read_position) = response.await? else {
         return Err(Failure::unexpected("expected events").into());
     };
     let listed = events.iter().map(|event| ListedEvent {
@@ -135,7 +135,7 @@ pub(super) async fn events(
     });
     ok_at(
         &Page::of(listed.collect(), limit, |event| event.event_id),
-        reflected,
+        read_position,
     )
 }
 
@@ -153,13 +153,13 @@ pub(super) async fn items(
     let response = shared
         .app_grid()
         .query_auctions(partition, query, Read::Linearizable);
-    let (auction::Answer::Items(items), reflected) = response.await? else {
+    let (auction::Answer::Items(items), read_position) = response.await? else {
         return Err(Failure::unexpected("expected items").into());
     };
     let views = items.into_iter().map(views::item).collect();
     ok_at(
         &Page::of(views, list.limit.get(), |item| item.item_id),
-        reflected,
+        read_position,
     )
 }
 
@@ -177,7 +177,7 @@ pub(super) async fn records(
     };
     let partition = http::partition(&partition)?;
     let response = grid.query_domain(partition, query, Read::Linearizable, grid.deadline());
-    let (answer, reflected) = response.await?;
+    let (answer, read_position) = response.await?;
     let (records, next) = match answer {
         domains::Answer::RecordPage { records, next } => (records, next),
         domains::Answer::Records { records, next } => (records, next.map(|slot| (slot, 0))),
@@ -187,7 +187,7 @@ pub(super) async fn records(
     let rows = records.map(|record| match record {
         // A unit's data is its own JSON, with no variant names to remove.
         Record::UnitRow(_) | Record::Deployment(_) => (record.key(), to_raw_value(&record.data())),
-        _ => (record.key(), Ok(calls::plain(&record.data()))),
+        _ => (record.key(), Ok(calls::client_json(&record.data()))),
     });
-    record_page(rows.collect(), next, reflected)
+    record_page(rows.collect(), next, read_position)
 }

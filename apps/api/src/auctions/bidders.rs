@@ -95,7 +95,7 @@ pub(super) async fn register(
     mut sent: RegisterToBid,
 ) -> DomainResult<Paddle> {
     if let Some(typed) = &sent.mail {
-        let address = person::read_address(&person::without_invisible(typed));
+        let address = person::parse_email(&person::without_invisible(typed));
         sent.mail = Some(address.ok_or_else(store::no_mail)?);
     }
     let command = |reputation| {

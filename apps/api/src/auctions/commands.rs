@@ -12,7 +12,7 @@ use app_rules::{AuctionId, ItemId};
 use axum::http::Method;
 use gateway::Failure;
 use gateway::calls::Permission::Seller;
-use gateway::calls::{Call, CallContext, minted};
+use gateway::calls::{Call, CallContext, derived_bits};
 use gateway::quotas::{Meter, Quota};
 use grid_core::Slot;
 use schemars::JsonSchema;
@@ -110,7 +110,7 @@ async fn create(
         }
         _ => return Err(Failure::bad_request("either `item_id` or `item` is needed")),
     };
-    let auction_id = Slot::of(item_id).mint(minted(key, b"auction"));
+    let auction_id = Slot::of(item_id).mint(derived_bits(key, b"auction"));
     let auction = new_auction(auction_id, item, body)?;
     let new_feature = auction.item.details().map(|_| "these details of a lot");
     let new_feature = new_feature.or(auction.item.estimate().map(|_| "estimates"));
@@ -120,7 +120,7 @@ async fn create(
     };
     let reply = grid.execute_auction(context.creating(key, auction_id)?, command, None);
     let reply = reply.await.map_err(|failure| match new_feature {
-        Some(feature) => failure.too_new(feature),
+        Some(feature) => failure.with_upgrade_hint(feature),
         None => failure,
     });
     match reply? {

@@ -7,13 +7,13 @@ use app_rules::auctions::saleroom::{ConsignorEdit, LotEdit, PICTURES_MAX, ROWS_M
 use axum::http::Method;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use gateway::calls::{Call, CallContext, Permission, Price};
+use gateway::calls::{Call, CallContext, Cost, Permission};
 use gateway::quotas::Quota;
 use gateway::{ErrorCode, Failure};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use sheets::amount::DecimalSign;
-use sheets::catalogue::pictures::{ENDINGS, by_number, files_in, folded, is_address};
+use sheets::catalogue::pictures::{EXTENSIONS, by_number, files_in, folded, is_url};
 use sheets::catalogue::{self, Defaults, Lot, sale};
 use sheets::columns::Columns;
 use sheets::{date, table};
@@ -21,7 +21,7 @@ use uuid::Uuid;
 
 use super::office::catalogue_page;
 use crate::calls::guards::Guard;
-use crate::uploads::{self, listed};
+use crate::uploads::{self, error_lines};
 
 /// The largest catalogue, in bytes.
 const FILE_BYTES_MAX: usize = 8_000_000;
@@ -37,7 +37,10 @@ pub(crate) fn calls() -> Vec<Call> {
     let read = Call::command("read_lots", route, Permission::Known, read_lots)
         .quota(Quota::Commands)
         .guarded(&Guard::Sale);
-    vec![read.at_most(BODY_BYTES_MAX).priced(Price::AllPartitions)]
+    vec![
+        read.body_limit(BODY_BYTES_MAX)
+            .rate_cost(Cost::AllPartitions),
+    ]
 }
 
 /// Convert a catalogue into requests for `set_consignors` and `edit_lots`, without storing it. For the sale's staff.
@@ -179,7 +182,7 @@ impl ReadLots {
             sheet: self.sheet.as_deref(),
             is_upload: true,
         };
-        let to_failure = |errors: Vec<_>| Failure::bad_request(listed(&errors).join("\n"));
+        let to_failure = |errors: Vec<_>| Failure::bad_request(error_lines(&errors).join("\n"));
         let mut table = table::read(&file, format, &columns).map_err(to_failure)?;
         let mut notes = std::mem::take(&mut table.notes);
         // The response lists these columns in `ignored_columns`.
@@ -237,7 +240,7 @@ fn match_pictures(lots: &[Lot], files: &[String]) -> (Vec<Vec<String>>, Vec<Stri
         let with_ending = |ending| files.get(&format!("{name}.{ending}"));
         files
             .get(&name)
-            .or_else(|| ENDINGS.iter().find_map(with_ending))
+            .or_else(|| EXTENSIONS.iter().find_map(with_ending))
             .copied()
     };
     let labels: Vec<&str> = lots.iter().map(|lot| lot.number.as_str()).collect();
@@ -245,7 +248,7 @@ fn match_pictures(lots: &[Lot], files: &[String]) -> (Vec<Vec<String>>, Vec<Stri
     for (lot, numbered) in lots.iter().zip(by_number(files.clone(), &labels).0) {
         let mut own = Vec::new();
         for cell in &lot.images {
-            let named = match is_address(cell) {
+            let named = match is_url(cell) {
                 true => vec![(cell.as_str(), find(cell))],
                 false => files_in(cell, find),
             };

@@ -3,7 +3,7 @@
 use app_api_core::ContextExt;
 use app_api_core::auctions::bids::live_bid_call;
 use app_api_core::calls::{self, basic_command, check_allowed, query_with};
-use app_rules::LEVEL_LIVE;
+use app_rules::LEVEL_LIVE_SALES;
 use app_rules::auctions::auction::Actor;
 use app_rules::auctions::saleroom::{
     Announce, Answer, Paddle, RegisterFloorBidder, RingNotices, RingStatus, Rings, RingsQuery,
@@ -38,7 +38,7 @@ pub(super) async fn rings_for(
     by: Actor,
     which: RingsQuery,
 ) -> Result<Rings, Failure> {
-    context.grid().require(LEVEL_LIVE, "live lots")?;
+    context.grid().require(LEVEL_LIVE_SALES, "live lots")?;
     let query = DomainQuery::from(which).with_caller(by);
     let found = calls::read(context.grid(), which.sale_id, query).await?;
     check_allowed(&found)?;

@@ -17,7 +17,7 @@ use app_rules::{LEVEL_CONSIGNMENT, UserId};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use gateway::Failure;
 use gateway::calls::Permission::Known;
-use gateway::calls::{Call, CallContext, Price};
+use gateway::calls::{Call, CallContext, Cost};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -30,7 +30,7 @@ use crate::calls::guards::Guard;
 const PROFILES_IN_FLIGHT_MAX: usize = 16;
 
 pub(crate) fn calls() -> Vec<Call> {
-    let large = |call: Call| call.guarded(&Guard::Sale).at_most(CATALOGUE_BYTES_MAX);
+    let large = |call: Call| call.guarded(&Guard::Sale).body_limit(CATALOGUE_BYTES_MAX);
     vec![
         large(basic_command::<EditLots, LotsEdited>(
             "edit_lots",
@@ -71,7 +71,7 @@ pub(crate) fn calls() -> Vec<Call> {
             Known,
             consignors,
         )
-        .priced(Price::AllPartitions),
+        .rate_cost(Cost::AllPartitions),
         basic_command::<IssueStatements, StatementsIssued>(
             "issue_statements",
             "/v1/saleroom/issue-statements",
@@ -82,7 +82,7 @@ pub(crate) fn calls() -> Vec<Call> {
             "/v1/saleroom/mark-sellers-paid",
         )),
         query_with("sale_people", "/v1/saleroom/people", Known, people)
-            .priced(Price::AllPartitions),
+            .rate_cost(Cost::AllPartitions),
         basic_command_with("find_sale_user", "/v1/saleroom/find-user", find_user),
     ]
 }

@@ -10,7 +10,7 @@ use app_api_core::calls::{
 use app_api_core::grid::SaleKind;
 use app_rules::Named;
 use app_rules::archive::ended::Kind;
-use app_rules::archive::inquiry::{Finding, Inquiry, Listed, Listing};
+use app_rules::archive::pump_api::{ArchiveEntry, Listing, PumpRequest, PumpResponse};
 use app_rules::auctions::auction::Status;
 use app_rules::auctions::reputation::{
     self, DecideObjection, MARKS_LISTED_MAX, Mark, ObjectToMark, Reputation,
@@ -18,17 +18,17 @@ use app_rules::auctions::reputation::{
 use app_rules::auctions::saleroom::{
     self, Answer, AnswerSecondOffer, CancelSale, Catalogue, CatalogueQuery, CorrectInvoice, Create,
     CreditInvoice, DrawsQuery, FindLots, FoundLots, InvoiceAuction, InvoiceStatus, InvoicesQuery,
-    LookFrom, LotCost, LotCostQuery, LotNow, LotPage, LotQuery, LotsSet, NoteInvoice, OwnSale,
-    OwnSaleQuery, OwnSales, Paddle, PaddlesQuery, PayInvoice, PromoterDraws, PublishSale,
-    QueryKind, RunLot, SALES_LISTED_MAX, SaleAccount, SaleAccountQuery, SaleHead, SaleInvoices,
-    SaleList, SalePaddles, SaleTerms, SalesQuery, Search, SetLimit, SetLots, SetSale, WatchLot,
+    LotCost, LotCostQuery, LotNow, LotPage, LotQuery, LotsSet, NoteInvoice, OwnSale, OwnSaleQuery,
+    OwnSales, Paddle, PaddlesQuery, PayInvoice, PromoterDraws, PublishSale, QueryKind, RunLot,
+    SALES_LISTED_MAX, SaleAccount, SaleAccountQuery, SaleHead, SaleInvoices, SaleList, SalePaddles,
+    SaleTerms, SalesQuery, Search, SearchCursor, SetLimit, SetLots, SetSale, WatchLot,
     WithdrawLotBid,
 };
 use app_rules::domains::{self, Command, DomainQuery};
 use futures_util::TryFutureExt;
 use gateway::Failure;
 use gateway::calls::Permission::{Bidder, Known, Seller, Staff, Watcher};
-use gateway::calls::{Call, CallContext, Price};
+use gateway::calls::{Call, CallContext, Cost};
 use gateway::grid::scatter::{Partial, first};
 use gateway::people::random_secret;
 use gateway::quotas::{Meter, Quota};
@@ -52,36 +52,37 @@ pub(crate) fn calls() -> Vec<Call> {
     let running = [
         command_with("create_sale", "/v1/saleroom/create", Seller, create)
             .quota(Quota::Each(Meter::Drafts))
-            .at_most(CATALOGUE_BYTES_MAX),
+            .body_limit(CATALOGUE_BYTES_MAX),
         basic_command::<SetSale, SaleHead>("set_sale", "/v1/saleroom/set")
             .guarded(&Guard::Sale)
-            .at_most(CATALOGUE_BYTES_MAX),
+            .body_limit(CATALOGUE_BYTES_MAX),
         basic_command::<SetLots, LotsSet>("set_lots", "/v1/saleroom/set-lots")
             .guarded(&Guard::Sale)
-            .at_most(CATALOGUE_BYTES_MAX),
+            .body_limit(CATALOGUE_BYTES_MAX),
         basic_command::<PublishSale, SaleHead>("publish_sale", "/v1/saleroom/publish"),
         basic_command::<CancelSale, SaleHead>("cancel_sale", "/v1/saleroom/cancel"),
         basic_command::<RunLot, LotNow>("run_lot", "/v1/saleroom/run-lot"),
         basic_command::<SetLimit, Paddle>("set_limit", "/v1/saleroom/set-limit"),
         query_with("sale_paddles", "/v1/saleroom/paddles", Known, paddles)
-            .priced(Price::AllPartitions),
+            .rate_cost(Cost::AllPartitions),
         query::<InvoicesQuery, SaleInvoices>("sale_invoices", "/v1/saleroom/invoices", Known)
-            .priced(Price::AllPartitions),
+            .rate_cost(Cost::AllPartitions),
         query::<SaleAccountQuery, SaleAccount>("sale_account", "/v1/saleroom/account", Known)
-            .priced(Price::AllPartitions),
+            .rate_cost(Cost::AllPartitions),
     ];
     let browsing = [
-        query_with("list_sales", "/v1/saleroom/sales", Watcher, list).priced(Price::AllPartitions),
+        query_with("list_sales", "/v1/saleroom/sales", Watcher, list)
+            .rate_cost(Cost::AllPartitions),
         query_with("find_lots", "/v1/saleroom/find", Watcher, find)
-            .priced(Price::AllPartitions)
+            .rate_cost(Cost::AllPartitions)
             .cached(),
         query::<CatalogueQuery, Catalogue>("catalogue", "/v1/saleroom/catalogue", Watcher)
-            .priced(Price::Entries)
+            .rate_cost(Cost::Entries)
             .cached(),
         query::<LotQuery, LotPage>("lot", "/v1/saleroom/lot", Watcher),
         query::<LotCostQuery, LotCost>("lot_cost", "/v1/saleroom/cost", Watcher),
         query::<DrawsQuery, PromoterDraws>("promoter_draws", "/v1/saleroom/draws", Watcher)
-            .priced(Price::AllPartitions),
+            .rate_cost(Cost::AllPartitions),
     ];
     let bidding = [
         command_with(
@@ -98,7 +99,7 @@ pub(crate) fn calls() -> Vec<Call> {
         query::<OwnSaleQuery, OwnSale>("my_sale", "/v1/saleroom/mine", Known),
         query_with("my_sales", "/v1/saleroom/all-mine", Known, own)
             .described_as("List the sales in which the caller bids, watches or sells.")
-            .priced(Price::AllPartitions),
+            .rate_cost(Cost::AllPartitions),
     ];
     let paying = [
         query_with("invoice", "/v1/invoice", Known, office::invoice),
@@ -124,7 +125,7 @@ pub(crate) fn calls() -> Vec<Call> {
             .quota(Quota::Each(Meter::Records)),
         query_with("objections", "/v1/reputation/objections", Staff, objections)
             .described_as("List the objections that await a manager's decision.")
-            .priced(Price::AllPartitions),
+            .rate_cost(Cost::AllPartitions),
         command::<DecideObjection, Mark>("decide_objection", "/v1/reputation/decide", Staff),
     ];
     let calls = running.into_iter().chain(browsing).chain(bidding);
@@ -194,7 +195,9 @@ async fn list(
         _ => None,
     });
     Ok(all.await?.map(|all| SaleList {
-        sales: first(all, filter.most(), |sale| filter.place_of(sale.last_end)),
+        sales: first(all, filter.page_size(), |sale| {
+            filter.sort_key(sale.last_end)
+        }),
     }))
 }
 
@@ -272,7 +275,7 @@ async fn search_partition(
     wanted: &FindLots,
 ) -> Result<FoundLots, Failure> {
     let mut search = Search::new(wanted).map_err(|rejection| refused(rejection.into()))?;
-    let mut next = Some(LookFrom::Sale(wanted.sale_id.unwrap_or_default(), 0));
+    let mut next = Some(SearchCursor::Sale(wanted.sale_id.unwrap_or_default(), 0));
     for _ in 0..SEARCH_STEPS_MAX {
         let Some(from) = next else {
             break;
@@ -291,7 +294,7 @@ async fn search_partition(
     }
     Ok(FoundLots {
         is_partial: next.is_some(),
-        ..search.part()
+        ..search.into_partial()
     })
 }
 
@@ -301,7 +304,7 @@ async fn search_archive(
     search: &mut Search<'_>,
     wanted: &FindLots,
 ) -> bool {
-    let inquiry = Inquiry::List(Listing {
+    let inquiry = PumpRequest::List(Listing {
         kind: Kind::Auction,
         after: None,
         limit: ARCHIVED_MAX,
@@ -311,12 +314,12 @@ async fn search_archive(
     });
     let grid = context.grid();
     let deadline = context.coverage.deadline(grid);
-    let Ok(Finding::Listed(listed)) = grid.inquire(&inquiry, deadline).await else {
+    let Ok(PumpResponse::Page(listed)) = grid.inquire(&inquiry, deadline).await else {
         return false;
     };
     for Named(one) in &listed {
-        if let Listed::Auction(auction) = one {
-            search.look_at(auction);
+        if let ArchiveEntry::Auction(auction) = one {
+            search.consider_auction(auction);
         }
     }
     listed.len() < ARCHIVED_MAX as usize
@@ -329,12 +332,12 @@ async fn search_archived_sales(
     wanted: &FindLots,
 ) -> bool {
     let grid = context.grid();
-    let inquiry = Inquiry::FindLots(Named(Box::new(wanted.clone())));
+    let inquiry = PumpRequest::FindLots(Named(Box::new(wanted.clone())));
     if grid.client.feature_level() < Kind::Sale.since() {
         return true;
     }
     let deadline = context.coverage.deadline(grid);
-    let Ok(Finding::Lots(Named(found))) = grid.inquire(&inquiry, deadline).await else {
+    let Ok(PumpResponse::Lots(Named(found))) = grid.inquire(&inquiry, deadline).await else {
         return false;
     };
     let is_complete = !found.is_partial;

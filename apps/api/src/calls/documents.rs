@@ -12,8 +12,8 @@ mod typescript;
 use std::path::Path;
 
 use app_api_core::topics::table::TOPIC_KINDS;
-use gateway::calls::Parts;
-use gateway::protocol::schema::whole;
+use gateway::calls::PathValues;
+use gateway::protocol::schema::inlined;
 use serde_json::Value;
 
 use super::CALLS;
@@ -60,7 +60,7 @@ fn every_call_has_a_summary_and_unique_names() {
     for call in CALLS.iter() {
         assert!(call.summary().len() > 10, "{}", call.name);
         assert!(
-            call.address.len() <= Parts::default().len(),
+            call.address.len() <= PathValues::default().len(),
             "{}",
             call.name
         );
@@ -80,8 +80,8 @@ fn no_response_is_an_externally_tagged_enum() {
         let events = topic.events.iter().map(|(_, event)| *event);
         events.chain([topic.snapshot])
     });
-    for describe_response in CALLS.iter().map(|call| call.answer).chain(of_topics) {
-        let schema = whole(describe_response);
+    for describe_response in CALLS.iter().map(|call| call.response).chain(of_topics) {
+        let schema = inlined(describe_response);
         let is_tag = |variant: &Value| {
             variant["properties"]
                 .as_object()

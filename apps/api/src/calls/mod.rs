@@ -56,7 +56,7 @@ pub static CALLS: LazyLock<CallTable> = LazyLock::new(|| {
 
 /// The codes that are not an [`gateway::ErrorCode`].
 #[cfg(test)]
-pub(crate) fn own_codes() -> Vec<&'static str> {
+pub(crate) fn domain_codes() -> Vec<&'static str> {
     [
         &[gateway::protocol::code::QUOTA_EXCEEDED][..],
         &app_rules::domains::REJECTION_CODES,

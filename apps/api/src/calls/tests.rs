@@ -4,15 +4,15 @@ use app_api_core::protocol::body::{BidBody, HoldBody};
 use app_api_core::ticketing::holds::seat_choice;
 use axum::http::Uri;
 use gateway::Failure;
-use gateway::calls::{Call, Input, Price, RawRequest};
-use gateway::connection::http::calls::price;
+use gateway::calls::{Call, Cost, Input, RawRequest};
+use gateway::connection::http::calls::cost;
 use gateway::protocol::request::{BadMessage, Envelope, Request};
 use gateway::protocol::shape::BODY_BYTES_MAX;
 use gateway::protocol::text::Text;
 use grid::CommandClass;
 
 use super::CALLS;
-use crate::routes::route_price;
+use crate::routes::route_cost;
 
 /// The path parameters and the body that a message's call handler receives.
 fn given<S>(text: &str) -> Result<(Vec<String>, S), Failure>
@@ -22,8 +22,8 @@ where
     let Request::Call(called) = Envelope::read(text, &CALLS).expect("well-formed").request else {
         panic!("no call");
     };
-    let (call, sent) = (called.call, called.sent());
-    let address = call.address_in(sent)?.into_iter().flatten();
+    let (call, sent) = (called.call, called.raw());
+    let address = call.path_params_in(sent)?.into_iter().flatten();
     let (request, _) = match call.name {
         "hold_seats" => call.read_command(sent)?,
         _ => call.read(sent)?,
@@ -177,13 +177,13 @@ fn lists_are_priced_by_the_work_that_they_request() {
     ] {
         let uri = Uri::from_static(address);
         assert_eq!(
-            price(CALLS.named(name), &uri, &route_price),
+            cost(CALLS.named(name), &uri, &route_cost),
             expected,
             "{address}"
         );
     }
     let in_message = RawRequest::Data(r#"{"auction_id":"a","limit":250}"#);
-    assert_eq!(Price::Entries.of(in_message), 3);
+    assert_eq!(Cost::Entries.of(in_message), 3);
 }
 
 #[test]

@@ -257,8 +257,8 @@ fn decode_message(text: &str) -> Option<bytes::Bytes> {
 
 /// Decodes a call as far as is possible without a grid.
 fn decode_call(called: &CallMessage<'_>) -> Result<(), Failure> {
-    let (call, sent) = (called.call, called.sent());
-    call.address_in(sent)?;
+    let (call, sent) = (called.call, called.raw());
+    call.path_params_in(sent)?;
     match call.name {
         "place_bid" => {
             let (bid, _) = call.read::<BidBody>(sent)?;

@@ -68,7 +68,7 @@ impl Frame {
     pub(super) fn style(&self) -> String {
         let colours = [
             ("light", self.branding.colour),
-            ("dark", self.branding.dark_screens_colour()),
+            ("dark", self.branding.dark_theme_colour()),
         ];
         let rules = colours.into_iter().filter_map(|(scheme, colour)| {
             let rule = format!(":root {{ --accent: {}; }}", colour?);

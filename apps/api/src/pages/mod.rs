@@ -60,7 +60,7 @@ const VIDEO_PERMISSIONS: &str =
 #[derive(Debug)]
 pub(crate) struct Pages {
     frame: Frame,
-    /// Replaced only while the files are being edited: see [`WebFiles::being_edited`].
+    /// Replaced only while the files are being edited: see [`WebFiles::reread_from_disk`].
     site: Mutex<Arc<Site>>,
     sharing: Sharing,
     policy: HeaderValue,
@@ -90,7 +90,7 @@ impl Pages {
         video: Option<&VideoOrigins>,
     ) -> Arc<Self> {
         let frame = Frame::new(time_zone, house);
-        let folder = WebFiles::being_edited().unwrap_or_else(|| files.clone());
+        let folder = WebFiles::reread_from_disk().unwrap_or_else(|| files.clone());
         Arc::new(Self {
             site: Mutex::new(Arc::new(Site::new(folder, &frame))),
             frame,
@@ -101,7 +101,7 @@ impl Pages {
     }
 
     fn site(&self) -> Arc<Site> {
-        let edited = WebFiles::being_edited();
+        let edited = WebFiles::reread_from_disk();
         let mut site = self.site.lock();
         if let Some(folder) = edited.filter(|folder| *folder != site.folder) {
             *site = Arc::new(Site::new(folder, &self.frame));
@@ -157,7 +157,7 @@ impl Pages {
         };
         let Some(file) = self.sharing.sitemap(shared, &origin).await else {
             let text = "the sitemap is not ready: try again later";
-            let failure = Failure::later(ErrorCode::Unavailable, text, SITEMAP_RETRY_MS);
+            let failure = Failure::retry_after(ErrorCode::Unavailable, text, SITEMAP_RETRY_MS);
             return Problem::from(failure).into_response();
         };
         self.answer(&file, request, None)

@@ -17,7 +17,7 @@ use serde::Deserialize;
 use super::bundle::bundle;
 use super::frame::{Frame, escaped};
 use super::sentences::{Language, SentenceKeys};
-use super::styles::Words;
+use super::styles::SelectorNames;
 
 const STYLE: &str = "style.css";
 const LANGUAGES: &str = "languages/";
@@ -172,7 +172,7 @@ impl Site {
             languages.map(|(name, all)| files.add(&owner, name, used_keys.of(all).into()));
         let languages = languages.collect::<Vec<_>>().join(" ");
         let english = self.languages().get(ENGLISH).map(|all| used_keys.of(all));
-        let style = Words::of(scripts().chain([shell, main])).rules_of(&self.style);
+        let style = SelectorNames::of(scripts().chain([shell, main])).rules_of(&self.style);
 
         let mut placeholders = self.placeholders.clone();
         placeholders.extend([

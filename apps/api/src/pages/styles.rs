@@ -14,13 +14,13 @@ const fn is_of_name(character: char) -> bool {
 
 /// The candidate class names and IDs of a page.
 #[derive(Debug)]
-pub(super) struct Words<'page> {
+pub(super) struct SelectorNames<'page> {
     whole: BTreeSet<&'page str>,
     /// Words that begin or end with a hyphen, from which a script may build a name.
     parts: Vec<&'page str>,
 }
 
-impl<'page> Words<'page> {
+impl<'page> SelectorNames<'page> {
     /// Classes and IDs are quoted in both HTML and scripts, so only the text between each line's first and last quote is scanned.
     pub(super) fn of(texts: impl Iterator<Item = &'page str>) -> Self {
         let mut whole = BTreeSet::new();
@@ -110,7 +110,7 @@ mod tests {
             "<p class=\"badge\">",
             "lot(`seat-${kind}`, `${prefix}-name`)",
         ];
-        let words = Words::of(page.into_iter());
+        let words = SelectorNames::of(page.into_iter());
         for used_rules in [
             "p{a: b;}",
             ".badge.good{content: \"}\";}",

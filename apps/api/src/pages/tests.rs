@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use app_api_core::protocol::codes::ERROR_CODES;
-use gateway::pages::file::pack;
+use gateway::pages::file::gzip;
 use gateway::pages::folder::CONSOLE;
 use gateway::{ErrorCode, WebFiles};
 
 use super::*;
-use crate::calls::own_codes;
+use crate::calls::domain_codes;
 
 static FOLDER: LazyLock<WebFiles> = LazyLock::new(|| {
     let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
@@ -117,7 +117,7 @@ fn the_descriptions_and_the_client_know_every_code() {
     let codes = [first, &ERROR_CODES, rest].concat();
     let codes: Vec<_> = codes.into_iter().map(ErrorCode::as_str).collect();
     // The codes of declared domains come last. The client has no special handling for them.
-    let described_codes = [&codes[..], &own_codes()].concat();
+    let described_codes = [&codes[..], &domain_codes()].concat();
     for name in ["openapi.json", "asyncapi.json"] {
         let document: serde_json::Value = serde_json::from_str(named(name)).expect("JSON");
         let described = &document["components"]["schemas"]["Code"]["enum"];
@@ -323,7 +323,7 @@ fn the_most_visited_pages_stay_within_their_size_budgets() {
     for (owner, english_max, any_max) in FIRST_LOADS_MAX {
         let weight = |name: &str| {
             let text = served(&SITE, name, Some(owner));
-            pack(text.as_bytes()).map_or(text.len(), |packed| packed.len())
+            gzip(text.as_bytes()).map_or(text.len(), |gzipped| gzipped.len())
         };
         let main = format!("{owner}.html");
         let page = SITE.pages.iter().find(|page| page.main == main);

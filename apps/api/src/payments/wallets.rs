@@ -10,7 +10,7 @@ use app_rules::payments::rates::{self, Rates, SetRates};
 use app_rules::payments::wallet::{
     self, EndPayment, Exchange, Moved, Payment, Quoted, TopUp, Transfer, Wallets, Withdraw,
 };
-use app_rules::{LEVEL_MONEY, Money};
+use app_rules::{LEVEL_PAYMENT_TRACKING, Money};
 use gateway::Failure;
 use gateway::calls::Permission::{Anybody, Known, Staff};
 use gateway::calls::{Call, CallContext};
@@ -41,7 +41,7 @@ pub(crate) fn calls() -> Vec<Call> {
 async fn set_rates(context: CallContext<'_>, (): (), mut sent: SetRates) -> DomainResult<Rates> {
     let fingerprint = fingerprint_of(&sent.clone().into());
     // Earlier feature levels accept a future date without confirmation, and do not know the field.
-    sent.anyway &= context.grid().client.feature_level() >= LEVEL_MONEY;
+    sent.anyway &= context.grid().client.feature_level() >= LEVEL_PAYMENT_TRACKING;
     as_caller(context, &fingerprint, sent.into()).await
 }
 

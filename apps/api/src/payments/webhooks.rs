@@ -75,7 +75,7 @@ async fn receive(
     if !is_accepted.unwrap_or(false) {
         let text = "the webhook cannot be processed now: deliver it again later";
         let retry_after_ms = shared.edge.rng.retry_after_ms();
-        return Err(Failure::later(ErrorCode::Unavailable, text, retry_after_ms).into());
+        return Err(Failure::retry_after(ErrorCode::Unavailable, text, retry_after_ms).into());
     }
     ok(&json!({}))
 }

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use app_api_core::AppGrid;
 use app_rules::UserId;
-use app_rules::archive::inquiry::{Finding, Inquiry, NewPicture, PictureId, PictureSize};
+use app_rules::archive::pump_api::{NewPicture, PictureId, PictureSize, PumpRequest, PumpResponse};
 use bytes::Bytes;
 use gateway::cache::Cache;
 use gateway::{ErrorCode, Failure};
@@ -46,14 +46,14 @@ impl Default for PictureCache {
 
 fn database_unavailable() -> Failure {
     let text = "pictures are kept in the database, which cannot be reached just now";
-    Failure::later(ErrorCode::Unavailable, text, MISSED_FOR.as_millis() as u64)
+    Failure::retry_after(ErrorCode::Unavailable, text, MISSED_FOR.as_millis() as u64)
 }
 
 async fn fetch_picture(grid: &AppGrid, (id, size): PictureKey) -> Result<Bytes, Failure> {
-    let inquiry = Inquiry::Picture(id, size);
+    let inquiry = PumpRequest::Picture(id, size);
     match grid.inquire(&inquiry, grid.deadline()).await {
-        Ok(Finding::Picture(Some(jpeg))) => Ok(jpeg.into_vec().into()),
-        Ok(Finding::Picture(None)) => Err(Failure::not_found("there is no such picture")),
+        Ok(PumpResponse::Picture(Some(jpeg))) => Ok(jpeg.into_vec().into()),
+        Ok(PumpResponse::Picture(None)) => Err(Failure::not_found("there is no such picture")),
         _ => Err(database_unavailable()),
     }
 }
@@ -124,14 +124,14 @@ pub(super) async fn store(
     sent_by: UserId,
     Prepared { large, small }: Prepared,
 ) -> Result<(), Failure> {
-    let inquiry = Inquiry::KeepPicture(Box::new(NewPicture {
+    let inquiry = PumpRequest::StorePicture(Box::new(NewPicture {
         id,
         sent_by,
         large: large.bytes.into(),
         small: small.bytes.into(),
     }));
     match grid.inquire(&inquiry, grid.deadline()).await {
-        Ok(Finding::Kept) => Ok(()),
+        Ok(PumpResponse::Stored) => Ok(()),
         _ => Err(database_unavailable()),
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use app_api_core::CoreExt;
-use app_rules::archive::inquiry::PictureSize;
+use app_rules::archive::pump_api::PictureSize;
 use axum::Router;
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderName, Method, header};
@@ -51,7 +51,7 @@ async fn add(
     let upload = uploads.receive(&shared.body_budget, request.into_body());
     let (id, prepared) = charge.settle(upload.await)?;
     let answer = json!({
-        "picture_id": pictures::written(id),
+        "picture_id": pictures::format_id(id),
         "width": prepared.large.width,
         "height": prepared.large.height,
     });
@@ -66,7 +66,7 @@ async fn show(
     size: PictureSize,
 ) -> HttpResult {
     let id = u128::from_str_radix(&text, 16).map(u128::to_be_bytes).ok();
-    let id = id.filter(|id| pictures::written(*id) == text);
+    let id = id.filter(|id| pictures::format_id(*id) == text);
     let id = id.ok_or_else(|| {
         Failure::bad_request("a picture's ID must be 32 lowercase hexadecimal digits")
     })?;

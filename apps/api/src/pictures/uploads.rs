@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use app_rules::archive::inquiry::PictureId;
+use app_rules::archive::pump_api::PictureId;
 use axum::body::{Body, HttpBody};
 use gateway::body_budget::{BodyBudget, Lane};
 use gateway::{ErrorCode, Failure};
 use http_body_util::BodyExt;
-use pictures::{FILE_BYTES_MAX, Prepared, Unfit};
+use pictures::{FILE_BYTES_MAX, PictureError, Prepared};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
@@ -41,12 +41,12 @@ impl Default for PictureUploads {
 
 fn busy() -> Failure {
     let text = "many pictures are being prepared: send this one again in a moment";
-    Failure::later(ErrorCode::Overloaded, text, RETRY_AFTER_MS)
+    Failure::retry_after(ErrorCode::Overloaded, text, RETRY_AFTER_MS)
 }
 
-fn to_failure(unfit: &Unfit) -> Failure {
+fn to_failure(unfit: &PictureError) -> Failure {
     let code = match unfit {
-        Unfit::TooLong | Unfit::TooManyPixels(..) => ErrorCode::MessageTooLarge,
+        PictureError::TooLong | PictureError::TooManyPixels(..) => ErrorCode::MessageTooLarge,
         _ => ErrorCode::BadRequest,
     };
     Failure::new(code, unfit.to_string())
@@ -58,7 +58,7 @@ async fn read(mut body: Body, length: usize) -> Result<Vec<u8>, Failure> {
         let frame = frame.map_err(|_| Failure::bad_request("the file could not be read"))?;
         let part = frame.into_data().unwrap_or_default();
         if file.len() + part.len() > FILE_BYTES_MAX {
-            return Err(to_failure(&Unfit::TooLong));
+            return Err(to_failure(&PictureError::TooLong));
         }
         file.extend_from_slice(&part);
     }
@@ -74,21 +74,21 @@ impl PictureUploads {
     ) -> Result<(PictureId, Prepared), Failure> {
         let length = body.size_hint().exact().unwrap_or(FILE_BYTES_MAX as u64);
         if length > FILE_BYTES_MAX as u64 {
-            return Err(to_failure(&Unfit::TooLong));
+            return Err(to_failure(&PictureError::TooLong));
         }
         let _place = self.files.try_acquire().map_err(|_| busy())?;
-        let received = budget.to_receive(Lane::Staff, length as usize).await?;
+        let received = budget.reserve_receive(Lane::Staff, length as usize).await?;
         let file = timeout(ARRIVAL_WAIT, read(body, length as usize)).await;
         let file = file.map_err(|_| Failure::bad_request("the file did not arrive in time"))??;
         let permit = Arc::clone(&self.decoders).acquire_owned().await;
         let permit = permit.map_err(|_| busy())?;
-        let decoding = budget.to_decode(DECODING_BYTES).await?;
+        let decoding = budget.reserve_decode(DECODING_BYTES).await?;
         let prepared = tokio::task::spawn_blocking(move || {
             // Decoding continues if the client disconnects, so this task holds the permits.
             let _held = (permit, received, decoding);
             pictures::prepare(&file).map(|prepared| (pictures::id_of(&file), prepared))
         });
-        let panicked = |_| Err(Unfit::Damaged("its decoder failed".to_owned()));
+        let panicked = |_| Err(PictureError::Damaged("its decoder failed".to_owned()));
         let prepared = prepared.await.unwrap_or_else(panicked);
         prepared.map_err(|unfit| to_failure(&unfit))
     }

@@ -2,7 +2,7 @@
 //! strangers fill a desk, so this check reads how full the desk is, which holds across gateways and restarts.
 
 use app_api_core::{CoreExt, calls};
-use app_rules::LEVEL_ACCESS;
+use app_rules::LEVEL_ACCESS_CONTROL;
 use app_rules::desk::{self, DESK_ID, REQUESTS_MAX, TEXT_BYTES_MAX};
 use app_rules::domains::Answer;
 use gateway::calls::{CallResult, RawRequest, Work};
@@ -24,7 +24,7 @@ pub(super) async fn check(
     desk_id: Option<Uuid>,
     is_new_request: bool,
 ) -> Result<(), Failure> {
-    if shared.grid.client.feature_level() < LEVEL_ACCESS {
+    if shared.grid.client.feature_level() < LEVEL_ACCESS_CONTROL {
         return Ok(());
     }
     let settings = &shared.settings.quotas;

@@ -14,7 +14,7 @@ use app_rules::ticketing::show::{
     AboutEvent, Answer, CopyCodes, EditEvent, Opening, PriceCode, Right, SaleStep, SharedCodeUse,
     Show, ShowQuery,
 };
-use app_rules::{EventId, LEVEL_TERMS, Moment};
+use app_rules::{EventId, LEVEL_ORDER_TERMS, Moment};
 use gateway::calls::CallContext;
 use gateway::convert::now;
 use gateway::{ErrorCode, Failure};
@@ -89,7 +89,7 @@ async fn follow_date(
     for deadline in phases.chain(codes) {
         let Some(shifted) = shift.deadlines.get(deadline) else {
             let text = "the event was edited at the same moment: try again";
-            return Err(Failure::later(ErrorCode::Overloaded, text, 100));
+            return Err(Failure::retry_after(ErrorCode::Overloaded, text, 100));
         };
         *deadline = *shifted;
     }
@@ -195,7 +195,7 @@ pub(super) async fn add_date(
     let mut limited_codes = None;
     if supports_schedules {
         // Validated with its codes, so that a rejected code leaves no half-made event.
-        let checked = edit.check_first(&new, LEVEL_TERMS);
+        let checked = edit.check_as_first_edit(&new, LEVEL_ORDER_TERMS);
         checked.map_err(|rejection| refused(rejection.into()))?;
         limited_codes = take_limited_codes(&mut edit, old_id, &office.shared_codes);
     }

@@ -11,7 +11,7 @@ use app_rules::ticketing::box_office;
 use app_rules::ticketing::order::SetTimeZone;
 use app_rules::ticketing::show::{EditEvent, Opening};
 use app_rules::{
-    Command, Currency, EventId, LEVEL_HALLS, LEVEL_REPAIRS, LEVEL_TICKETS, Moment, Money,
+    Command, Currency, EventId, LEVEL_HALLS, LEVEL_REPAIRS, LEVEL_TICKET_DELIVERY, Moment, Money,
 };
 use axum::http::Method;
 use gateway::calls::Permission::Seller;
@@ -35,7 +35,7 @@ pub(crate) fn calls() -> Vec<Call> {
             .logged_as("offer")
             .creates(misplaced_term)
             // A venue may be as large as the settings allow.
-            .at_most(usize::MAX),
+            .body_limit(usize::MAX),
     ]
 }
 
@@ -53,7 +53,7 @@ async fn create_event(
     let (shared, requester) = (context.shared, context.by);
     let key = requester.key(shared.app_grid())?;
     let event_id = new_sale_id(context, SaleKind::Event, body.dedicated).await?;
-    let supports_zones = shared.grid.client.feature_level() >= LEVEL_TICKETS;
+    let supports_zones = shared.grid.client.feature_level() >= LEVEL_TICKET_DELIVERY;
     let zone = match body.time_zone.as_deref() {
         Some(named) if !supports_zones => {
             zones::named(named)?;
@@ -114,7 +114,7 @@ pub(crate) async fn create(
             return Err(Failure::needs_upgrade("`billing.keep_years`"));
         }
         // Validated first, so that a rejected edit leaves no half-made event.
-        edit.check_first(&event, grid.client.feature_level())
+        edit.check_as_first_edit(&event, grid.client.feature_level())
             .map_err(|rejection| calls::refused(rejection.into()))?;
     }
     check_prices(context.shared, event.currency, prices_of(&event.sections))?;
@@ -130,8 +130,8 @@ pub(crate) async fn create(
         large_halls::prepare(grid, context.by.caller, event_id, &announced).await?;
     }
     let created = grid.execute_box_office(operation, command).await;
-    let box_office::Reply::EventCreated { seats, .. } =
-        created.map_err(|failure| failure.too_new("halls with more than rows of seats"))?
+    let box_office::Reply::EventCreated { seats, .. } = created
+        .map_err(|failure| failure.with_upgrade_hint("halls with more than rows of seats"))?
     else {
         return Err(Failure::unexpected(
             "expected the reply to creating an event",

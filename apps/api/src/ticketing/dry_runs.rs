@@ -1,7 +1,7 @@
 //! Dry runs, which are queries and so stay out of the log.
 
 use app_api_core::ContextExt;
-use app_api_core::calls::{DomainResult, plain, query_entity, refused};
+use app_api_core::calls::{DomainResult, client_json, query_entity, refused};
 use app_rules::domains::Answer;
 use app_rules::ticketing::order::{self, CounterOrder, CounterSale};
 use app_rules::ticketing::show::{self, EditHall, HallEffect, QueryKind};
@@ -23,7 +23,7 @@ pub(crate) async fn edit_hall(
         edit: Box::new(edit),
     });
     match query_entity(context, event_id, query.into()).await? {
-        Answer::Show(show::Answer::HallPreview(effect)) => Ok(plain(&effect).into()),
+        Answer::Show(show::Answer::HallPreview(effect)) => Ok(client_json(&effect).into()),
         _ => Err(Failure::unexpected("expected the effect of an edit")),
     }
 }
@@ -39,7 +39,7 @@ pub(crate) async fn sell_at_counter(
         by: context.by.caller.actor(),
     };
     match query_entity(context, event_id, query.into()).await? {
-        Answer::Tickets(order::Answer::CounterPreview(Ok(sale))) => Ok(plain(&sale).into()),
+        Answer::Tickets(order::Answer::CounterPreview(Ok(sale))) => Ok(client_json(&sale).into()),
         Answer::Tickets(order::Answer::CounterPreview(Err(rejection))) => {
             Err(refused(rejection.into()))
         }

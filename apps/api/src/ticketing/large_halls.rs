@@ -1,7 +1,7 @@
 //! Has the replicas prepare the creation or edit of a large hall, so that the command does not stall its partition.
 
 use app_api_core::AppGrid;
-use app_rules::{Command, EventId, LEVEL_ACCESS, Prepare, Query};
+use app_rules::{Command, EventId, LEVEL_ACCESS_CONTROL, Prepare, Query};
 use gateway::Failure;
 use gateway::calls::Operation;
 use gateway::people::Caller;
@@ -12,7 +12,7 @@ const SEATS_MIN: usize = 25_000;
 
 /// Whether a command about a hall of this size should be prepared.
 pub(crate) fn is_large(grid: &AppGrid, seats: usize) -> bool {
-    seats >= SEATS_MIN && grid.client.feature_level() >= LEVEL_ACCESS
+    seats >= SEATS_MIN && grid.client.feature_level() >= LEVEL_ACCESS_CONTROL
 }
 
 /// Returns when the leader has done the work of `command`, which the caller then sends as usual.

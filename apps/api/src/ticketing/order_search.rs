@@ -7,7 +7,7 @@ use app_api_core::calls::{query_entity, query_partition};
 use app_rules::accounts::person::{self, BuyerName};
 use app_rules::ticketing::order::Order;
 use app_rules::ticketing::show::{self, Answer, QueryKind};
-use app_rules::{EventId, HoldId, LEVEL_ACCESS, UserId, domains, fold};
+use app_rules::{EventId, HoldId, LEVEL_ACCESS_CONTROL, UserId, domains, fold};
 use gateway::Failure;
 use gateway::calls::CallContext;
 use gateway::grid::scatter::Partial;
@@ -70,11 +70,11 @@ pub(crate) async fn find_orders(
     let (mut people, mut customers) = (BTreeSet::new(), BTreeSet::new());
     let (words, is_upgraded) = (
         fold(&text),
-        context.grid().client.feature_level() >= LEVEL_ACCESS,
+        context.grid().client.feature_level() >= LEVEL_ACCESS_CONTROL,
     );
     for person in &mut matching.list {
         person.mail = None;
-        match is_upgraded && !person.has_words(&words) {
+        match is_upgraded && !person.matches_search(&words) {
             true => customers.insert(person.user),
             false => people.insert(person.user),
         };

@@ -18,14 +18,14 @@ use app_rules::ticketing::order::{
     SetTimeZone, SettleRefund, TicketTransferred, TicketsReturned, TransferTicket, UndoCheckIn,
 };
 use app_rules::ticketing::show::{self, HoldPricesQuery, Right};
-use app_rules::{LEVEL_TERMS, LEVEL_TICKETS, TicketId};
+use app_rules::{LEVEL_ORDER_TERMS, LEVEL_TICKET_DELIVERY, TicketId};
 use gateway::Failure;
 use gateway::calls::Permission::{Known, Owner, Watcher};
 use gateway::calls::{Call, CallContext};
 use gateway::people::Role;
 use gateway::quotas::{Meter, Quota};
 use grid::Read;
-use tickets::{NotRead, TicketSigner, read_scanned};
+use tickets::{ScanError, TicketSigner, verify_scanned};
 
 use super::ownership::{no_right, office};
 use super::schedule::shift_for_move;
@@ -124,7 +124,9 @@ async fn return_terms(
     (): (),
     query: ReturnTermsQuery,
 ) -> Result<ReturnTerms, Failure> {
-    context.grid().require(LEVEL_TERMS, "`return_terms`")?;
+    context
+        .grid()
+        .require(LEVEL_ORDER_TERMS, "`return_terms`")?;
     let (entity, holder) = (query.event_id.0, context.by.user());
     let query = order::Query::ReturnTerms { query, holder };
     match query_entity(context, entity, query.into()).await? {
@@ -150,7 +152,7 @@ async fn check_in(
         Ok(()) => execute(context, &fingerprint, by, scanned.into()).await,
         Err(failure) => Err(failure),
     };
-    context.shared.state().scanned(done.as_ref().err());
+    context.shared.state().count_scan(done.as_ref().err());
     done.map(DomainResponse::from)
 }
 
@@ -159,14 +161,14 @@ fn read_ticket(signer: &TicketSigner, scanned: &mut CheckIn) -> Result<(), Failu
         return Ok(());
     };
     let refuse = |rejection| Err(refused(domains::Rejection::Tickets(rejection)));
-    match read_scanned(&signer.public_key(), &code) {
+    match verify_scanned(&signer.public_key(), &code) {
         Ok(ticket) if ticket.event_id == scanned.event_id.0 => {
             scanned.ticket_id = Some(TicketId(ticket.ticket_id));
             scanned.seat = Some(ticket.seat);
             Ok(())
         }
-        Ok(_) | Err(NotRead::Unsigned) => refuse(order::Rejection::TicketEnded {}),
-        Err(NotRead::Unreadable) => refuse(order::Rejection::Unreadable {}),
+        Ok(_) | Err(ScanError::Unsigned) => refuse(order::Rejection::TicketEnded {}),
+        Err(ScanError::Unreadable) => refuse(order::Rejection::Unreadable {}),
     }
 }
 
@@ -190,7 +192,7 @@ async fn move_event(
     let fingerprint = fingerprint_of(&moved.clone().into());
     moved.time_zone = match (&moved.time_zone, &moved.venue) {
         (Some(zone), _) => Some(zones::named(zone)?),
-        (None, Some(venue)) if context.grid().client.feature_level() >= LEVEL_TICKETS => {
+        (None, Some(venue)) if context.grid().client.feature_level() >= LEVEL_TICKET_DELIVERY => {
             zones::of_place(venue)
         }
         _ => None,

@@ -6,7 +6,7 @@ use app_rules::ticketing::show::{self, Right, ShowsQuery};
 use axum::http::Method;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use gateway::calls::{Call, CallContext, Permission, Price};
+use gateway::calls::{Call, CallContext, Cost, Permission};
 use gateway::people::authorisation::{Action, allows};
 use gateway::quotas::Quota;
 use gateway::{ErrorCode, Failure};
@@ -14,7 +14,7 @@ use plans::{ImportOptions, Plan, Source};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use sheets::columns::Columns;
-use sheets::{Mistake, table};
+use sheets::{InputError, table};
 
 use super::ownership::list_shows;
 use crate::calls::guards::Guard;
@@ -30,7 +30,10 @@ pub(crate) fn calls() -> Vec<Call> {
     let read = Call::command("read_plan", route, Permission::Known, read_plan)
         .quota(Quota::Commands)
         .guarded(&Guard::Editor);
-    vec![read.at_most(BODY_BYTES_MAX).priced(Price::AllPartitions)]
+    vec![
+        read.body_limit(BODY_BYTES_MAX)
+            .rate_cost(Cost::AllPartitions),
+    ]
 }
 
 /// Convert a seating plan into a hall, without storing it. For users who may create or edit an event.
@@ -71,7 +74,7 @@ pub(crate) async fn check_allowed(context: CallContext<'_>) -> Result<(), Failur
     }
     let mine = ShowsQuery {
         mine: true,
-        limit: Some(show::LINES_MAX as u32),
+        limit: Some(show::LIST_ROWS_MAX as u32),
         ..ShowsQuery::default()
     };
     // One event is proof enough, so a lost partition matters only if no other has one.
@@ -126,8 +129,8 @@ impl ReadPlan {
 }
 
 /// Lists the errors, one per line.
-fn to_failure(errors: &[Mistake]) -> Failure {
-    let mut lines = uploads::listed(errors);
+fn to_failure(errors: &[InputError]) -> Failure {
+    let mut lines = uploads::error_lines(errors);
     if lines.iter().any(|line| line.contains(" --")) {
         lines.push(
             "options such as these are those of `grid import venue`: here, change the file".into(),

@@ -21,15 +21,15 @@ use app_rules::ticketing::order::{
 };
 use app_rules::ticketing::show::{
     AboutArtist, Answer, Artist, ArtistQuery, ArtistsQuery, Displaced, EditHall, EventFigures,
-    EventFiguresQuery, EventOffice, HallEdit, HallEffect, HoldPricesQuery, KeepArtist, LINES_MAX,
-    OfficeQuery, PaidBy, Right, SeatChange, SeatGroup, Show, ShowLine, ShowQuery, ShowsQuery,
-    TicketInvoice, TicketInvoiceQuery,
+    EventFiguresQuery, EventOffice, HallEdit, HallEffect, HoldPricesQuery, KeepArtist,
+    LIST_ROWS_MAX, OfficeQuery, PaidBy, Right, SeatChange, SeatGroup, Show, ShowLine, ShowQuery,
+    ShowsQuery, TicketInvoice, TicketInvoiceQuery,
 };
 use app_rules::{EventId, Named, UserId, fold};
 use gateway::Failure;
 use gateway::calls::Permission::{Known, Owner, Seller, Watcher};
-use gateway::calls::operation::minted_id;
-use gateway::calls::{Call, CallContext, Price};
+use gateway::calls::operation::derived_id;
+use gateway::calls::{Call, CallContext, Cost};
 use gateway::grid::scatter::{Partial, first};
 use gateway::quotas::{Meter, Quota};
 use grid::Read;
@@ -53,33 +53,33 @@ const EDIT_BYTES_MAX: usize = 256 << 10;
 pub(crate) fn calls() -> Vec<Call> {
     let showing = [
         query::<ShowQuery, Show>("show", "/v1/shows/one", Watcher),
-        query_with("shows", "/v1/shows", Watcher, list).priced(Price::AllPartitions),
+        query_with("shows", "/v1/shows", Watcher, list).rate_cost(Cost::AllPartitions),
         query::<ArtistQuery, Artist>("artist", "/v1/artist", Watcher),
-        query_with("artists", "/v1/artists", Watcher, artists).priced(Price::AllPartitions),
+        query_with("artists", "/v1/artists", Watcher, artists).rate_cost(Cost::AllPartitions),
     ];
     let editing = [
         query_with("event_office", "/v1/shows/office", Known, with_people),
         basic_command_with("find_event_staff", "/v1/shows/find-staff", find_staff)
-            .priced(Price::AllPartitions),
+            .rate_cost(Cost::AllPartitions),
         basic_command_with("edit_event", "/v1/shows/edit", edit_event)
             .guarded(&Guard::Event(None))
-            .at_most(EDIT_BYTES_MAX),
+            .body_limit(EDIT_BYTES_MAX),
         // A hall may be as large as the settings allow.
         basic_command_with("edit_hall", "/v1/shows/hall", edit_hall)
             .guarded(&Guard::Event(Some(Right::Edit)))
-            .at_most(usize::MAX)
-            .priced(Price::AllPartitions),
+            .body_limit(usize::MAX)
+            .rate_cost(Cost::AllPartitions),
         command_with("add_date", "/v1/shows/add-date", Seller, add_date)
             .quota(Quota::Each(Meter::Drafts)),
         command_with("set_artist", "/v1/artists/set", Seller, set_artist)
             .quota(Quota::Each(Meter::Drafts))
-            .at_most(EDIT_BYTES_MAX),
+            .body_limit(EDIT_BYTES_MAX),
     ];
     let running = [
         query::<EventFiguresQuery, EventFigures>("event_figures", "/v1/shows/figures", Known)
-            .priced(Price::AllPartitions),
+            .rate_cost(Cost::AllPartitions),
         query_with("find_orders", "/v1/shows/orders", Known, find_orders)
-            .priced(Price::AllPartitions),
+            .rate_cost(Cost::AllPartitions),
         basic_command_with("sell_at_counter", "/v1/shows/counter", sell_at_counter),
         basic_command::<MoveTicket, TicketTransferred>("move_ticket", "/v1/tickets/move"),
         command::<SendTickets, Order>("send_tickets", "/v1/tickets/send", Known)
@@ -115,8 +115,8 @@ async fn list(
     filter: ShowsQuery,
 ) -> Result<Partial<ShowList>, Failure> {
     let all = list_shows(context, filter);
-    let order = |line: &ShowLine| (filter.place_of(line.starts_at), line.event_id);
-    let mut all = all.await?.map(|all| first(all, filter.most(), order));
+    let order = |line: &ShowLine| (filter.sort_key(line.starts_at), line.event_id);
+    let mut all = all.await?.map(|all| first(all, filter.page_size(), order));
     for line in all.list.iter_mut().filter(|line| line.time_zone.is_none()) {
         line.time_zone = context.shared.core().time_zone_name();
     }
@@ -139,7 +139,7 @@ async fn artists(
         _ => None,
     });
     Ok(all.await?.map(|all| ArtistList {
-        artists: first(all, LINES_MAX, |artist| {
+        artists: first(all, LIST_ROWS_MAX, |artist| {
             (fold(&artist.about.name), artist.artist_id)
         }),
     }))
@@ -344,7 +344,7 @@ async fn sell_at_counter(
     if sent.way == PaidBy::Cash && !till::takes_cash(context.shared) {
         return Err(refused(order::Rejection::NoCash {}.into()));
     }
-    let anonymous = UserId(minted_id(context.by.key(context.grid())?, b"buyer"));
+    let anonymous = UserId(derived_id(context.by.key(context.grid())?, b"buyer"));
     let order = CounterOrder {
         event_id,
         wish: sent.wish,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use app_rules::Unit;
 use futures_util::{SinkExt, StreamExt};
-use gateway::{AdminToken, Gateway, GatewayOptions, Home, Mode, SUBPROTOCOL, TlsOptions};
+use gateway::{AdminToken, Gateway, GatewayOptions, Mode, SUBPROTOCOL, TlsOptions, Topology};
 use grid::{GridNode, NodeOptions};
 use grid_config::{ClusterSettings, GatewaySettings, NodeSettings};
 use grid_core::Space;
@@ -127,11 +127,11 @@ impl Grid {
     }
 
     /// Three nodes of one grid, each with its gateway and a replica of everything.
-    pub(crate) async fn three() -> [Self; 3] {
-        Self::three_with(3, || Mode::Trusted, |_| ()).await
+    pub(crate) async fn three_nodes() -> [Self; 3] {
+        Self::three_nodes_with(3, || Mode::Trusted, |_| ()).await
     }
 
-    pub(crate) async fn three_with(
+    pub(crate) async fn three_nodes_with(
         replicas: u32,
         mode: fn() -> Mode,
         change: fn(&mut GatewaySettings),
@@ -233,7 +233,7 @@ impl Grid {
             web_files,
             listener: free_port(),
             tls,
-            home: Home::Node {
+            topology: Topology::Node {
                 client: node.client().for_space(),
                 admin_token: AdminToken::parse(ADMIN_TOKEN).expect("a token"),
             },

@@ -1,6 +1,6 @@
 //! A gateway without applications, in front of a grid without them.
 
-use gateway::{IdentityKey, Mode, TokenOrder};
+use gateway::{IdentityKey, Mode, TokenSpec};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use test_support::modules::COUNTER;
@@ -67,7 +67,7 @@ async fn a_token_admits_a_units_command_until_its_user_logs_out() {
     .await;
     deploy(&grid, COUNTER, "").await;
     let token = key
-        .issue(&TokenOrder {
+        .issue(&TokenSpec {
             user: person(1),
             roles: &[],
             issued_at_s: jiff::Timestamp::now().as_second() as u64,

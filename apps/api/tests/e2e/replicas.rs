@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use app_rules::Unit;
-use gateway::{Gateway, GatewayOptions, Home, Mode};
+use gateway::{Gateway, GatewayOptions, Mode, Topology};
 use grid::{ConnectOptions, GridConnection};
 use grid_config::{GatewaySettings, NodeSettings};
 use reqwest::{Method, StatusCode};
@@ -18,7 +18,7 @@ const UNREADY_MAX: Duration = Duration::from_secs(12);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_entity_is_found_at_every_gateway_at_once() {
-    let nodes = Grid::three().await;
+    let nodes = Grid::three_nodes().await;
     let mut watchers = Vec::new();
     for node in &nodes {
         watchers.push(node.connect(person(5)).await);
@@ -52,7 +52,7 @@ async fn a_new_entity_is_found_at_every_gateway_at_once() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
-    let [one, two, three] = Grid::three().await;
+    let [one, two, three] = Grid::three_nodes().await;
     let members = [&one, &two, &three].map(|node| node.peers().to_owned());
     let connection = GridConnection::<Unit>::open(
         ConnectOptions {
@@ -69,7 +69,7 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
         web_files: crate::harness::web_files().clone(),
         listener: free_port(),
         tls: None,
-        home: Home::Alone {
+        topology: Topology::Standalone {
             client: connection.client().for_space(),
         },
         settings: GatewaySettings::default(),
@@ -140,7 +140,7 @@ async fn new_guests_avoid_a_partition_that_is_down() {
         own_key: Some(crate::accounts::identity_provider::own_key().public()),
     };
     let [one, two, three] =
-        Grid::three_with(1, mode, |settings| settings.identity.guests_may_buy = true).await;
+        Grid::three_nodes_with(1, mode, |settings| settings.identity.guests_may_buy = true).await;
     three.stop().await;
     let guests = (0..24).map(|_| async {
         let (_, login) = one.call(Method::POST, "/v1/guests", None, &[], None).await;

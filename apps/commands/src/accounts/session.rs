@@ -25,7 +25,7 @@ pub(crate) async fn run(context: &Context, command: SessionCommand) -> anyhow::R
         .ok_or_else(|| Failure::Usage("name the sessions' user with --user".to_owned()))?;
     let path = format!("/admin/v1/sessions/{user}/revoke");
     let nothing = serde_json::json!({});
-    let revoked: Revoked = context.api()?.operate(&path, &nothing).await?;
+    let revoked: Revoked = context.api()?.admin_request(&path, &nothing).await?;
     context.output.result(&revoked, || {
         format!("{} has to log in again", revoked.user_id)
     })

@@ -123,7 +123,7 @@ async fn create(context: &Context, args: CreateArgs) -> anyhow::Result<()> {
         .checked_add(args.duration)
         .map_err(|error| Failure::Usage(format!("--duration: {error}")))?;
     let currency = args.currency;
-    let amount = |option: &str, text: &str| match amount::typed(text, currency) {
+    let amount = |option: &str, text: &str| match amount::parse_minor(text, currency) {
         Ok(minor) => Ok(currency.format_amount(minor)),
         Err(error) => Err(Failure::Usage(format!("{option} {text}: {error}"))),
     };

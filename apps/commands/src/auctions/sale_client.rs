@@ -29,7 +29,7 @@ pub(crate) async fn has_picture(api: &Api, id: &str) -> anyhow::Result<bool> {
 
 /// Uploads a picture, unless the grid has it.
 pub(crate) async fn send_picture(api: &Api, file: &[u8]) -> anyhow::Result<UploadOutcome> {
-    let id = pictures::written(pictures::id_of(file));
+    let id = pictures::format_id(pictures::id_of(file));
     if has_picture(api, &id).await? {
         return Ok(UploadOutcome::AlreadyStored(id));
     }

@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use app_sql::resync::EntityKind;
 use app_sql::verify;
 use cli_platform::comparison::{
-    ComparedCounts, Differences, EXAMPLES_MAX, RETRY_PAUSE, Verification, database, different,
-    untimed,
+    ComparedCounts, Differences, EXAMPLES_MAX, RETRY_PAUSE, Verification, database, diff_fields,
+    with_deadline_paused,
 };
 use cli_shared::api::Api;
 use data_pump::verify::Verifier;
@@ -39,7 +39,7 @@ pub(crate) async fn compare(
         let grid = in_grid(api, kind, entity).await?;
         let sql = in_sql(verifier, kind, entity).await;
         let sql = sql.map_err(|error| database(&error))?;
-        let unequal = persistent_differences(different(&grid, &sql), earlier.as_ref());
+        let unequal = persistent_differences(diff_fields(&grid, &sql), earlier.as_ref());
         if unequal.is_empty() {
             return Ok(Vec::new());
         }
@@ -84,11 +84,11 @@ pub(crate) async fn compare_entities(run: &mut Verification<'_>) -> anyhow::Resu
             bar.inc_length(1);
             Ok(())
         };
-        untimed(deadline, for_each_entity(api, count)).await?;
+        with_deadline_paused(deadline, for_each_entity(api, count)).await?;
     }
     let (mut compared, mut unlisted) = (ComparedCounts::default(), 0_u64);
     for_each_entity(api, async |entity| {
-        let mut found = untimed(
+        let mut found = with_deadline_paused(
             deadline,
             Box::pin(compare(api, verifier, entity, Instant::now())),
         )
@@ -112,7 +112,7 @@ pub(crate) async fn compare_entities(run: &mut Verification<'_>) -> anyhow::Resu
     Ok(compared)
 }
 
-pub(crate) async fn find_lost_packs(run: &mut Verification<'_>) -> anyhow::Result<()> {
+pub(crate) async fn find_missing_archives(run: &mut Verification<'_>) -> anyhow::Result<()> {
     let verifier = &mut run.verifier;
     let repaired_by = run.deadline.min(Instant::now() + PACK_REPAIR_WAIT);
     let mut lost = verify::lost_packs(verifier, LOST_PACKS_MAX).await;

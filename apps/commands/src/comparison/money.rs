@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use app_sql::verify::{self, WrittenMoney};
+use app_sql::verify::{self, CurrencyTotals};
 use cli_platform::comparison::{EXAMPLES_MAX, RETRY_PAUSE, Totals, Verification, database};
 use data_pump::verify::{DatabaseError, Verifier};
 use serde::Serialize;
@@ -12,7 +12,7 @@ use serde::Serialize;
 struct Sums {
     /// `None` if the sums are off, but the tables were backfilled from memory and lack earlier postings.
     adds_up: Option<bool>,
-    currencies: Vec<WrittenMoney>,
+    currencies: Vec<CurrencyTotals>,
 }
 
 pub(crate) async fn check(run: &mut Verification<'_>) -> anyhow::Result<Totals> {

@@ -53,7 +53,7 @@ pub(crate) struct DemoOptions {
     /// The location of the demo's mailbox, which captures emails instead of delivering them.
     pub(crate) mailbox_url: String,
     /// Whether the sandbox handles payments, so that no real provider would be charged.
-    pub(crate) sandbox_pays: bool,
+    pub(crate) uses_payment_sandbox: bool,
     /// How many shows, and lots of each sale, get pictures.
     pub(crate) pictures_max: usize,
     /// Whether the demo has a live sale, and an arena with a drawn plan.
@@ -189,7 +189,7 @@ pub(crate) async fn create(
     let login: Login = api.get("/v1/login").await?;
     let level = members::read(api).await?.0.rules;
     let has_lots = level >= LEVEL_SALEROOM;
-    let charity = Sale::for_charity(api, options.sandbox_pays);
+    let charity = Sale::for_charity(api, options.uses_payment_sandbox);
     let ((event, shows), auctions, sale, charity, _) = tokio::try_join!(
         Box::pin(create_events(api, data_dir, options.is_showcase, level)),
         create_auctions(api, options.is_showcase),
@@ -221,7 +221,7 @@ impl Demo {
     }
 
     pub(crate) async fn fund_promoter(&self, api: &Api) {
-        if self.options.sandbox_pays
+        if self.options.uses_payment_sandbox
             && let Some(charity) = &self.charity
             && let Err(error) = charity.fund_promoter(api).await
         {

@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use crate::auctions::sale_client::{self, UploadOutcome};
 use crate::client::submit;
-use crate::sample::{self, Sample};
+use crate::sample::{self, SampleLot};
 
 /// When the first lot of each sale ends.
 const FIRST_END: SignedDuration = SignedDuration::from_mins(10);
@@ -32,7 +32,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 pub(crate) struct Sale {
     pub(crate) id: Uuid,
     pub(crate) title: &'static str,
-    pub(crate) samples: Vec<Sample>,
+    pub(crate) samples: Vec<SampleLot>,
 }
 
 fn euros(amount: &str) -> Value {
@@ -44,14 +44,14 @@ impl Sale {
         api: &Api,
         title: &'static str,
         mut terms: Value,
-        samples: Vec<Sample>,
+        samples: Vec<SampleLot>,
     ) -> anyhow::Result<Self> {
         terms["title"] = json!(title);
         terms["currency"] = json!("EUR");
         terms["place"] = json!("Hamburg");
         terms["issuer"] =
             json!({"name": "Sample Auction House", "address": "Musterkai 1\n20457 Hamburg"});
-        let lots: Vec<NewLot> = samples.iter().map(Sample::lot).collect();
+        let lots: Vec<NewLot> = samples.iter().map(SampleLot::lot).collect();
         let id = sale_client::create(api, &terms, false).await?;
         sale_client::set_lots(api, id, &lots).await?;
         sale_client::publish(api, id).await?;

@@ -22,7 +22,7 @@ use crate::parsers::date;
 use crate::parsers::existing_lots;
 use crate::parsers::lots::{self, Defaults, Lot, Schedule};
 use crate::parsers::table::{self, Table};
-use crate::parsers::{Mistake, file};
+use crate::parsers::{InputError, file};
 
 /// The number of concurrent requests.
 const REQUESTS_IN_FLIGHT_MAX: usize = 16;
@@ -143,7 +143,7 @@ pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::R
         lots::FIELDS
     };
     let columns = args.table.columns(fields, lots::REPEATED)?;
-    let invalid_file = |input_errors: Vec<Mistake>| invalid_file(&args.file, &input_errors);
+    let invalid_file = |input_errors: Vec<InputError>| invalid_file(&args.file, &input_errors);
     let mut table = table::read(&bytes, args.table.format(), &columns).map_err(invalid_file)?;
     let mut notes = std::mem::take(&mut table.notes);
     let mut defaults = args.defaults();

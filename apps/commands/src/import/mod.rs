@@ -17,7 +17,7 @@ use jiff::tz::TimeZone;
 use sheets::amount::DecimalSign;
 use sheets::text;
 
-use crate::parsers::Mistake;
+use crate::parsers::InputError;
 use crate::parsers::columns::{Columns, Field};
 use crate::parsers::date;
 use crate::parsers::table::Format;
@@ -126,7 +126,7 @@ fn lines(notes: &[String]) -> String {
 }
 
 /// Builds the failure that lists a file's errors in order.
-fn invalid_file(path: &Path, input_errors: &[Mistake]) -> Failure {
+fn invalid_file(path: &Path, input_errors: &[InputError]) -> Failure {
     let count = input_errors.len();
     let mut text = format!(
         "{}: {count} error{}; nothing was imported",

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use app_rules::Currency;
-use app_rules::payments::rates::{AHEAD_MS_MAX, Rates, SetRates, Worth};
+use app_rules::payments::rates::{AHEAD_MS_MAX, BaseRate, Rates, SetRates};
 use app_rules::payments::wallet::RATE_SCALE;
 use clap::Args;
 use cli_shared::context::Context;
@@ -154,7 +154,7 @@ fn large_changes(current: &Rates, new_rates: &SetRates) -> Vec<String> {
             now => (before, now),
         };
         let is_large = more * 100 > less * (100 + LARGE_CHANGE_PERCENT);
-        let before = u64::try_from(before).ok().and_then(Worth::of_scaled)?;
+        let before = u64::try_from(before).ok().and_then(BaseRate::from_scaled)?;
         let base = new_rates.base.code();
         is_large.then(|| format!("{code}: {worth} for one {base}, and {before} so far"))
     });
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
 
     fn rates(base: &str, rates: &[(&str, &str)]) -> SetRates {
-        let worth = |text| Worth::read(text).expect("a number");
+        let worth = |text| BaseRate::parse(text).expect("a number");
         SetRates {
             base: Currency::from_code(base).expect("known"),
             date: "2026-12-18".to_owned(),

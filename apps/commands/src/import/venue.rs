@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use app_rules::Currency;
 use clap::Args;
 use cli_shared::context::Context;
-use cli_shared::output::{grouped, plain, table};
+use cli_shared::output::{plain, table, with_commas};
 use jiff::Timestamp;
 use plans::{ImportOptions, Plan, Source};
 use serde_json::{Value, json};
@@ -13,7 +13,7 @@ use sheets::amount;
 
 use super::{TableArgs, invalid_file};
 use crate::client::CreatedEvent;
-use crate::parsers::{Mistake, file, venue};
+use crate::parsers::{InputError, file, venue};
 
 /// The largest plan file, in bytes. Other products write several hundred bytes per seat.
 const PLAN_BYTES_MAX: u64 = 128 << 20;
@@ -84,7 +84,7 @@ impl VenueArgs {
     /// Reads the seating plan, and the event's terms from the file and the options.
     fn read(&self) -> anyhow::Result<(Plan, venue::Terms)> {
         let bytes = file::read_within(&self.file, PLAN_BYTES_MAX)?;
-        let invalid_file = |input_errors: Vec<Mistake>| invalid_file(&self.file, &input_errors);
+        let invalid_file = |input_errors: Vec<InputError>| invalid_file(&self.file, &input_errors);
         let source = Source::of(&bytes, self.table.format()).map_err(invalid_file)?;
         let import_options = ImportOptions {
             currency: self.currency,
@@ -119,12 +119,12 @@ fn categories(plan: &Plan) -> String {
     for category in &plan.categories {
         rows.add_row([
             &*plain(&category.name),
-            &*grouped(category.seats.into()),
+            &*with_commas(category.seats.into()),
             category.price.as_deref().unwrap_or("?"),
             if category.held_back { "held back" } else { "" },
         ]);
     }
-    let (format, seats) = (plan.format.name(), grouped(plan.seats.into()));
+    let (format, seats) = (plan.format.name(), with_commas(plan.seats.into()));
     format!("{format} with {seats} seats\n{rows}")
 }
 
@@ -164,7 +164,7 @@ pub(crate) async fn import_venue(context: &Context, args: &VenueArgs) -> anyhow:
         format!(
             "created event {} with {} seats\nload it: grid load onsale --rate 1000 --duration 10s",
             event.event_id,
-            grouped(event.seats)
+            with_commas(event.seats)
         )
     })
 }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use sheets::catalogue::sale::moment;
 use uuid::Uuid;
 
-use super::{Mistake, unless};
+use super::{InputError, ok_or_errors};
 pub(crate) use sheets::catalogue::{Defaults, FIELDS, Lot, REPEATED, read};
 
 /// The default schedule for lots without their own times.
@@ -92,7 +92,7 @@ pub(crate) fn requests(
     lots: &[Lot],
     schedule: Schedule,
     now: Timestamp,
-) -> Result<Vec<Value>, Vec<Mistake>> {
+) -> Result<Vec<Value>, Vec<InputError>> {
     let mut input_errors = Vec::new();
     let mut bodies = Vec::with_capacity(lots.len());
     let mut delay = SignedDuration::ZERO;
@@ -102,16 +102,18 @@ pub(crate) fn requests(
         delay = delay.saturating_add(schedule.stagger);
         let Some(end) = end else {
             let reason = "the end is too far away: see --stagger";
-            input_errors.push(Mistake::of_line(lot.line, reason));
+            input_errors.push(InputError::of_line(lot.line, reason));
             continue;
         };
         let terms = terms(lot, start, end);
         match terms.check(moment(now).0) {
             Ok(()) => bodies.push(body(lot, start, end)),
-            Err(rejection) => input_errors.push(Mistake::of_line(lot.line, rejection.to_string())),
+            Err(rejection) => {
+                input_errors.push(InputError::of_line(lot.line, rejection.to_string()))
+            }
         }
     }
-    unless(bodies, input_errors)
+    ok_or_errors(bodies, input_errors)
 }
 
 #[cfg(test)]
@@ -131,14 +133,14 @@ mod tests {
         bytes: &[u8],
         map: &[&str],
         defaults: &Defaults,
-    ) -> Result<Vec<Lot>, Vec<Mistake>> {
+    ) -> Result<Vec<Lot>, Vec<InputError>> {
         let map: Vec<String> = map.iter().map(|entry| (*entry).to_owned()).collect();
         let columns = Columns::new(FIELDS, REPEATED, &map, &[]).expect("known fields");
         let table = table::read(bytes, Format::default(), &columns)?;
         read(&table, defaults, &mut Vec::new())
     }
 
-    fn read_text(text: &str) -> Result<Vec<Lot>, Vec<Mistake>> {
+    fn read_text(text: &str) -> Result<Vec<Lot>, Vec<InputError>> {
         read_with(text.as_bytes(), &[], &Defaults::default())
     }
 
@@ -147,7 +149,7 @@ mod tests {
         lots.iter().map(|lot| body(lot, start, end)).collect()
     }
 
-    fn places(input_errors: &[Mistake]) -> Vec<(u64, &str)> {
+    fn places(input_errors: &[InputError]) -> Vec<(u64, &str)> {
         let places = input_errors.iter();
         places
             .map(|input_error| (input_error.line, input_error.place.as_str()))

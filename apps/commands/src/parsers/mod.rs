@@ -13,6 +13,6 @@ mod rates_prices;
 mod rates_xml;
 pub(crate) mod venue;
 
-use sheets::unless;
+use sheets::ok_or_errors;
 
-pub(crate) use sheets::{Mistake, columns, date, table};
+pub(crate) use sheets::{InputError, columns, date, table};

@@ -12,7 +12,7 @@ use std::io::{Cursor, Read as _};
 use std::sync::LazyLock;
 
 use app_rules::Currency;
-use app_rules::payments::rates::Worth;
+use app_rules::payments::rates::BaseRate;
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::Encoding;
 use jiff::civil::Date;
@@ -22,7 +22,7 @@ use sheets::text::decode;
 use super::columns::{Columns, Field, Kind};
 use super::rates_prices::{self, Price};
 use super::table::{self, Format, Row, Table, is_workbook};
-use super::{Mistake, rates_xml, unless};
+use super::{InputError, ok_or_errors, rates_xml};
 use crate::parsers::date;
 
 /// The maximum uncompressed size of a file in an archive.
@@ -100,7 +100,7 @@ pub(crate) struct RateOptions {
 pub(crate) struct RateList {
     pub(crate) base: Currency,
     pub(crate) date: Date,
-    pub(crate) rates: BTreeMap<String, Worth>,
+    pub(crate) rates: BTreeMap<String, BaseRate>,
     /// Notes for the user about skipped data.
     pub(crate) notes: Vec<String>,
 }
@@ -143,7 +143,7 @@ pub(crate) fn read(
     format: Format<'_>,
     columns: &Columns,
     options: RateOptions,
-) -> Result<RateList, Vec<Mistake>> {
+) -> Result<RateList, Vec<InputError>> {
     let bytes = unpacked(bytes).map_err(|input_error| vec![input_error])?;
     let encoding = format.encoding.or_else(|| likely_encoding(&bytes));
     let format = Format { encoding, ..format };
@@ -169,7 +169,7 @@ fn likely_encoding(bytes: &[u8]) -> Option<&'static Encoding> {
 }
 
 /// Extracts the only table of a ZIP archive. Other input is returned unchanged.
-fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, Mistake> {
+fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, InputError> {
     let Ok(mut archive) = zip::ZipArchive::new(Cursor::new(bytes)) else {
         return Ok(bytes.into());
     };
@@ -190,9 +190,9 @@ fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, Mistake> {
             "an archive with {} tables: unpack it and name one",
             names.len()
         );
-        return Err(Mistake::of_line(1, reason));
+        return Err(InputError::of_line(1, reason));
     };
-    let damaged = |error: String| Mistake::of_line(1, format!("a damaged archive: {error}"));
+    let damaged = |error: String| InputError::of_line(1, format!("a damaged archive: {error}"));
     let file = archive.by_name(name);
     let file = file.map_err(|error| damaged(error.to_string()))?;
     let mut content = Vec::new();
@@ -201,13 +201,13 @@ fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, Mistake> {
         .map_err(|error| damaged(error.to_string()))?;
     if content.len() as u64 > UNPACKED_BYTES_MAX {
         let reason = format!("{name} is larger than {} MiB", UNPACKED_BYTES_MAX >> 20);
-        return Err(Mistake::of_line(1, reason));
+        return Err(InputError::of_line(1, reason));
     }
     Ok(content.into())
 }
 
 /// Splits `JPY`, `100 JPY` or `JPY100` into the code and the quoted quantity.
-pub(super) fn currency_in(text: &str) -> (String, Option<u32>) {
+pub(super) fn split_currency_and_quantity(text: &str) -> (String, Option<u32>) {
     let is_digit = |c: char| c.is_ascii_digit();
     let text = text.trim();
     let (code, unit) = match text.find(|c| !is_digit(c)) {
@@ -242,24 +242,24 @@ fn is_remark(row: &Row, columns: &[(&str, Option<u32>, usize)]) -> bool {
     row.cell(0) == UNITS_BELOW || (!columns.is_empty() && columns.iter().all(is_word))
 }
 
-fn newest_day(table: &Table) -> Result<Day, Vec<Mistake>> {
+fn newest_day(table: &Table) -> Result<Day, Vec<InputError>> {
     let mut day = Day {
         notes: table.notes.clone(),
         ..Day::default()
     };
     let mut input_errors = Vec::new();
-    let place = |field: &str| table.layout.places(field).first().copied();
+    let place = |field: &str| table.layout.columns_of(field).first().copied();
     let list = place("code").or(place("currency")).zip(place("rate"));
     let amount = place("amount");
     let columns: Vec<(&str, Option<u32>, usize)> = Currency::codes()
         .filter_map(|code| {
-            let (_, unit) = currency_in(table.layout.heading(code)?);
+            let (_, unit) = split_currency_and_quantity(table.layout.heading(code)?);
             Some((code, unit, place(code)?))
         })
         .collect();
     if list.is_none() && columns.is_empty() {
         let reason = "no rates: give columns currency and rate, or one column per currency";
-        return Err(vec![Mistake::of_line(table.line, reason)]);
+        return Err(vec![InputError::of_line(table.line, reason)]);
     }
     for row in &table.rows {
         let text = place("date").map_or("", |place| row.cell(place));
@@ -269,7 +269,7 @@ fn newest_day(table: &Table) -> Result<Day, Vec<Mistake>> {
                 Ok(date) => Some(date),
                 Err(_) if is_remark(row, &columns) => continue,
                 Err(reason) => {
-                    input_errors.push(Mistake::at(row.line, "date", reason));
+                    input_errors.push(InputError::at(row.line, "date", reason));
                     continue;
                 }
             },
@@ -278,7 +278,7 @@ fn newest_day(table: &Table) -> Result<Day, Vec<Mistake>> {
             continue;
         }
         let listed = list.map(|(code, rate)| {
-            let (code, unit) = currency_in(row.cell(code));
+            let (code, unit) = split_currency_and_quantity(row.cell(code));
             (code, unit, rate)
         });
         let columns = columns.iter();
@@ -290,7 +290,7 @@ fn newest_day(table: &Table) -> Result<Day, Vec<Mistake>> {
                     Ok(unit) => Some(unit),
                     Err(_) => {
                         let reason = "must be the number of currency units that the rate is for, such as 1 or 100";
-                        input_errors.push(Mistake::at(row.line, "amount", reason));
+                        input_errors.push(InputError::at(row.line, "amount", reason));
                         continue;
                     }
                 },
@@ -305,14 +305,14 @@ fn newest_day(table: &Table) -> Result<Day, Vec<Mistake>> {
         }
     }
     day.above = day_above(&table.above);
-    unless(day, input_errors)
+    ok_or_errors(day, input_errors)
 }
 
-fn rate_list(mut day: Day, options: RateOptions) -> Result<RateList, Vec<Mistake>> {
+fn rate_list(mut day: Day, options: RateOptions) -> Result<RateList, Vec<InputError>> {
     day.entries
         .retain(|entry| !MISSING.contains(&entry.text.as_str()));
     let first = day.entries.first().map_or(1, |entry| entry.line);
-    let file_error = |reason: &str| vec![Mistake::of_line(first, reason)];
+    let file_error = |reason: &str| vec![InputError::of_line(first, reason)];
     if day.entries.is_empty() {
         return Err(file_error("the file has no rates"));
     }
@@ -334,7 +334,7 @@ fn rate_list(mut day: Day, options: RateOptions) -> Result<RateList, Vec<Mistake
     let mut unknown = Vec::new();
     for entry in day.entries {
         let mut reject =
-            |reason: &str| input_errors.push(Mistake::at(entry.line, &entry.code, reason));
+            |reason: &str| input_errors.push(InputError::at(entry.line, &entry.code, reason));
         let Some(worth) = parse_rate(&entry.text, decimal) else {
             reject("no rate such as 1.0843");
             continue;
@@ -368,7 +368,7 @@ fn rate_list(mut day: Day, options: RateOptions) -> Result<RateList, Vec<Mistake
         }
     };
     let notes = day.notes;
-    unless(
+    ok_or_errors(
         RateList {
             base,
             date,
@@ -383,8 +383,8 @@ fn rate_list(mut day: Day, options: RateOptions) -> Result<RateList, Vec<Mistake
 fn quoted_rates(
     listed: &[Price],
     base: Currency,
-    input_errors: &mut Vec<Mistake>,
-) -> BTreeMap<String, Worth> {
+    input_errors: &mut Vec<InputError>,
+) -> BTreeMap<String, BaseRate> {
     let mut rates = BTreeMap::new();
     for price in listed {
         if price.currency != base {
@@ -392,7 +392,7 @@ fn quoted_rates(
         } else if price.worth.to_string() != "1" {
             let reason = "is quoted against another currency: if the rates are prices, name their \
                           currency with --prices-in; otherwise name the base currency with --base";
-            input_errors.push(Mistake::at(price.line, base.code(), reason));
+            input_errors.push(InputError::at(price.line, base.code(), reason));
         }
     }
     rates
@@ -422,7 +422,7 @@ fn decimal_sign<'a, T: Iterator<Item = &'a str>>(texts: impl Fn() -> T) -> Optio
 }
 
 /// Parses a rate. Excess decimal places are rounded, provided enough significant digits remain.
-fn parse_rate(text: &str, decimal: DecimalSign) -> Option<Worth> {
+fn parse_rate(text: &str, decimal: DecimalSign) -> Option<BaseRate> {
     let (point, thousands) = match decimal {
         DecimalSign::Point => ('.', ','),
         DecimalSign::Comma => (',', '.'),
@@ -431,13 +431,13 @@ fn parse_rate(text: &str, decimal: DecimalSign) -> Option<Worth> {
     let text = text.replace(|c: char| is_space(c) || c == thousands, "");
     let text = text.replace(point, ".");
     let Some((whole, fraction)) = text.split_once('.') else {
-        return Worth::read(&text);
+        return BaseRate::parse(&text);
     };
     let Some((retained, excess)) = fraction
         .split_at_checked(DIGITS_MAX)
         .filter(|(_, excess)| !excess.is_empty())
     else {
-        return Worth::read(&text);
+        return BaseRate::parse(&text);
     };
     let digits = format!("{whole}{retained}");
     let digits = digits.trim_start_matches('0');
@@ -451,7 +451,7 @@ fn parse_rate(text: &str, decimal: DecimalSign) -> Option<Worth> {
     let rounded = digits.parse::<u64>().ok()? + u64::from(excess.as_bytes()[0] >= b'5');
     let digits = format!("{rounded:0width$}", width = DIGITS_MAX + 1);
     let (whole, fraction) = digits.split_at(digits.len() - DIGITS_MAX);
-    Worth::read(&format!("{whole}.{fraction}"))
+    BaseRate::parse(&format!("{whole}.{fraction}"))
 }
 
 #[cfg(test)]
@@ -470,7 +470,7 @@ mod tests {
     fn read_with(bytes: &[u8], options: RateOptions) -> Result<RateList, Vec<String>> {
         let columns = Columns::new(&FIELDS, &[], &[], &[]).expect("no options");
         let read = read(bytes, Format::default(), &columns, options);
-        read.map_err(|input_errors| input_errors.iter().map(Mistake::to_string).collect())
+        read.map_err(|input_errors| input_errors.iter().map(InputError::to_string).collect())
     }
 
     fn rates(bytes: &[u8]) -> String {

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use app_rules::Currency;
-use app_rules::payments::rates::Worth;
+use app_rules::payments::rates::BaseRate;
 use app_rules::payments::wallet::RATE_SCALE;
 
-use super::Mistake;
+use super::InputError;
 
 /// An inverted rate must keep at least four significant digits.
 const SCALED_MIN: u128 = 1_000;
@@ -18,7 +18,7 @@ pub(super) struct Price {
     /// The quoted quantity of the currency.
     pub(super) unit: u32,
     /// The price of that quantity.
-    pub(super) worth: Worth,
+    pub(super) worth: BaseRate,
 }
 
 /// Converts prices in `home` to units of each currency per unit of a base currency. The base is `requested`, else the euro (as at
@@ -27,8 +27,8 @@ pub(super) fn inverted(
     prices: &[Price],
     home: Currency,
     requested: Option<Currency>,
-    input_errors: &mut Vec<Mistake>,
-) -> (Currency, BTreeMap<String, Worth>) {
+    input_errors: &mut Vec<InputError>,
+) -> (Currency, BTreeMap<String, BaseRate>) {
     let euro = Currency::from_code("EUR");
     let price_of = |currency: Currency| {
         let listed = prices.iter().find(|price| price.currency == currency);
@@ -43,7 +43,7 @@ pub(super) fn inverted(
     let Some((base_costs, base_unit)) = price_of(base) else {
         let line = prices.first().map_or(1, |price| price.line);
         let reason = format!("{} is not in the list: name another --base", base.code());
-        input_errors.push(Mistake::of_line(line, reason));
+        input_errors.push(InputError::of_line(line, reason));
         return (base, BTreeMap::new());
     };
     let mut rates = BTreeMap::new();
@@ -54,7 +54,7 @@ pub(super) fn inverted(
             continue;
         };
         let mut reject =
-            |reason: &str| input_errors.push(Mistake::at(line, currency.code(), reason));
+            |reason: &str| input_errors.push(InputError::at(line, currency.code(), reason));
         let numerator = u128::from(base_costs) * u128::from(unit) * u128::from(RATE_SCALE);
         let denominator = u128::from(costs) * u128::from(base_unit);
         if denominator == 0 || numerator == 0 {
@@ -62,7 +62,7 @@ pub(super) fn inverted(
             continue;
         }
         let scaled = (numerator + denominator / 2) / denominator;
-        let worth = u64::try_from(scaled).ok().and_then(Worth::of_scaled);
+        let worth = u64::try_from(scaled).ok().and_then(BaseRate::from_scaled);
         match worth.filter(|_| scaled >= SCALED_MIN) {
             Some(worth) => {
                 rates.insert(currency.code().to_owned(), worth);

@@ -10,8 +10,8 @@
 use jiff::civil::Date;
 use quick_xml::events::{BytesStart, Event};
 
-use super::Mistake;
-use super::rates::{Day, Entry, currency_in};
+use super::InputError;
+use super::rates::{Day, Entry, split_currency_and_quantity};
 use crate::parsers::date;
 
 /// The attribute and element names that banks use, in lower case.
@@ -32,7 +32,7 @@ struct Element {
 impl Element {
     fn set_field(&mut self, name: &str, text: &str) {
         if CODES.contains(&name) {
-            let (code, unit) = currency_in(text);
+            let (code, unit) = split_currency_and_quantity(text);
             // A currency's name may appear alongside its code; skip the name.
             if code.len() == 3 {
                 self.code = Some(code);
@@ -73,7 +73,7 @@ impl Lines<'_> {
     }
 }
 
-pub(super) fn read(text: &str) -> Result<Day, Mistake> {
+pub(super) fn read(text: &str) -> Result<Day, InputError> {
     let mut reader = quick_xml::Reader::from_str(text);
     let mut lines = Lines {
         text,
@@ -87,7 +87,7 @@ pub(super) fn read(text: &str) -> Result<Day, Mistake> {
         let line = lines.at(reader.buffer_position());
         let event = reader.read_event();
         let event =
-            event.map_err(|error| Mistake::of_line(line, format!("{error}: fetch it again")))?;
+            event.map_err(|error| InputError::of_line(line, format!("{error}: fetch it again")))?;
         let ended = match event {
             Event::Start(element) => {
                 open.push(start_element(&element, line, &mut date)?);
@@ -109,7 +109,7 @@ pub(super) fn read(text: &str) -> Result<Day, Mistake> {
             Event::End(_) => open.pop(),
             Event::Eof if !open.is_empty() => {
                 let reason = "the file ends too early: fetch it again";
-                return Err(Mistake::of_line(line, reason));
+                return Err(InputError::of_line(line, reason));
             }
             Event::Eof => break,
             _ => None,
@@ -119,7 +119,7 @@ pub(super) fn read(text: &str) -> Result<Day, Mistake> {
         }
     }
     match day.entries.is_empty() {
-        true => Err(Mistake::of_line(
+        true => Err(InputError::of_line(
             1,
             "XML without rates, such as <Cube currency='USD' rate='1.0843'/>",
         )),
@@ -131,7 +131,7 @@ fn start_element(
     element: &BytesStart<'_>,
     line: u64,
     date: &mut Option<Date>,
-) -> Result<Element, Mistake> {
+) -> Result<Element, InputError> {
     let mut started = Element {
         name: element.local_name().as_ref().to_lowercase(),
         ..Element::default()
@@ -146,6 +146,6 @@ fn start_element(
     Ok(started)
 }
 
-fn read_date(line: u64, text: &str) -> Result<Date, Mistake> {
-    date::day(text).map_err(|why| Mistake::at(line, "time", why))
+fn read_date(line: u64, text: &str) -> Result<Date, InputError> {
+    date::day(text).map_err(|why| InputError::at(line, "time", why))
 }

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use sheets::columns::{Columns, is_near};
 use sheets::located::{Document, Fields, Located};
-use sheets::{Mistake, unless};
+use sheets::{InputError, ok_or_errors};
 
 /// The default time until the event starts: 30 days.
 const STARTS_IN_HOURS: i64 = 30 * 24;
@@ -58,7 +58,7 @@ pub(crate) fn read(
     columns: Columns,
     (options, overrides): (&ImportOptions, &Overrides),
     now: Timestamp,
-) -> Result<(Plan, Terms), Vec<Mistake>> {
+) -> Result<(Plan, Terms), Vec<InputError>> {
     let mut notes = Vec::new();
     let (mut document, root) = Document::parse(source.venue().unwrap_or("{}"))?;
     let fields = document.object(&root);
@@ -155,7 +155,7 @@ fn copy_valid<'a, T: DeserializeOwned + Serialize>(
 
 impl Terms {
     /// Builds the whole body; fails if the currency or a price is missing. `file_name` is the event's fallback name.
-    pub(crate) fn body(self, plan: &Plan, file_name: &str) -> Result<Value, Vec<Mistake>> {
+    pub(crate) fn body(self, plan: &Plan, file_name: &str) -> Result<Value, Vec<InputError>> {
         let unpriced = plan.categories.iter().filter(|it| it.price.is_none());
         let mut missing: Vec<String> = unpriced
             .map(|it| {
@@ -168,7 +168,10 @@ impl Terms {
         if plan.currency.is_none() {
             missing = vec!["the plan has no currency: give it with --currency".to_owned()];
         }
-        let mut body = unless(self.0, missing.into_iter().map(Mistake::of_file).collect())?;
+        let mut body = ok_or_errors(
+            self.0,
+            missing.into_iter().map(InputError::of_file).collect(),
+        )?;
         let rows = plan.sections.iter().flat_map(|section| &section.rows);
         let tables = rows.filter(|row| row.table).map(|row| row.seats.count());
         let limit = tables.fold(MAX_SEATS_PER_BUYER, u32::max);
@@ -192,7 +195,7 @@ fn time<'a>(document: &mut Document<'a>, value: &Located<'a>) -> Option<Timestam
     match text.parse() {
         Ok(time) => Some(time),
         Err(_) => {
-            document.wrong(value, "must be a time such as 2026-06-01T19:00:00Z");
+            document.add_error(value, "must be a time such as 2026-06-01T19:00:00Z");
             None
         }
     }
@@ -215,14 +218,14 @@ mod tests {
     fn read_with(
         text: &str,
         all_options: (&ImportOptions, &Overrides),
-    ) -> Result<(Value, Vec<String>), Vec<Mistake>> {
+    ) -> Result<(Value, Vec<String>), Vec<InputError>> {
         let source = Source::of(text.as_bytes(), Format::default())?;
         let columns = Columns::new(plans::FIELDS, &[], &[], &[]).expect("no options");
         let (plan, terms) = super::read(&source, columns, all_options, now())?;
         Ok((terms.body(&plan, "file")?, plan.notes))
     }
 
-    fn read(text: &str, overrides: &Overrides) -> Result<Value, Vec<Mistake>> {
+    fn read(text: &str, overrides: &Overrides) -> Result<Value, Vec<InputError>> {
         read_with(text, (&ImportOptions::default(), overrides)).map(|(body, _)| body)
     }
 
@@ -276,7 +279,7 @@ mod tests {
         };
         let input_errors = read(&options).expect_err("one is missing");
         let expected = "House hold has no price: give it with --price 'House hold=AMOUNT'";
-        assert_eq!(input_errors, [Mistake::of_file(expected)]);
+        assert_eq!(input_errors, [InputError::of_file(expected)]);
         options
             .prices
             .push(("House hold".to_owned(), "0".to_owned()));

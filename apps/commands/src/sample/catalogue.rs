@@ -4,7 +4,7 @@ use csv::StringRecord;
 
 /// A lot, with its amounts in whole euros.
 #[derive(Clone, Debug)]
-pub(crate) struct Sample {
+pub(crate) struct SampleLot {
     pub(crate) number: u64,
     /// Determines details that are not in the catalogue. Renumbering the lot does not change it.
     pub(super) seed: u64,
@@ -19,7 +19,7 @@ pub(crate) struct Sample {
     pub(super) is_live: bool,
 }
 
-impl Sample {
+impl SampleLot {
     fn parse(row: &StringRecord) -> Option<Self> {
         let euros = |column: usize| row[column].strip_suffix(".00")?.parse::<u64>().ok();
         let number = row[0].parse().ok()?;
@@ -39,8 +39,8 @@ impl Sample {
     }
 }
 
-pub(super) fn samples() -> Vec<Sample> {
+pub(super) fn samples() -> Vec<SampleLot> {
     let rows = csv::Reader::from_reader(super::LOTS.as_bytes()).into_records();
-    let lots: Option<_> = rows.map(|row| Sample::parse(&row.ok()?)).collect();
+    let lots: Option<_> = rows.map(|row| SampleLot::parse(&row.ok()?)).collect();
     lots.expect("the embedded catalogue is valid")
 }

@@ -9,7 +9,7 @@ mod sale;
 mod theatre;
 
 pub(crate) use arena_plan::arena_plan;
-pub(crate) use catalogue::Sample;
+pub(crate) use catalogue::SampleLot;
 pub(crate) use sale::{charity, live, sale, table};
 
 /// The request body for an arena of exactly 20,000 seats: a floor, a lower bowl, club boxes, an upper bowl.

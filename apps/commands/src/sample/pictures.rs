@@ -1,6 +1,6 @@
 //! The pictures of the sample lots and shows. `scripts/sample-pictures` makes the files.
 
-use super::catalogue::Sample;
+use super::catalogue::SampleLot;
 use super::programme::Motif;
 
 macro_rules! jpeg {
@@ -10,7 +10,7 @@ macro_rules! jpeg {
 }
 
 /// An overview and a close-up, which all lots of a category share.
-pub(crate) fn of_lot(lot: &Sample) -> &'static [&'static [u8]] {
+pub(crate) fn of_lot(lot: &SampleLot) -> &'static [&'static [u8]] {
     macro_rules! by_category {
         ($($category:literal)+) => {
             match lot.category.as_str() {

@@ -5,7 +5,7 @@ use app_rules::{Money, UserId};
 use sheets::catalogue::euro;
 use uuid::Uuid;
 
-use super::catalogue::{Sample, samples};
+use super::catalogue::{SampleLot, samples};
 
 /// The sections in sale order, each with its categories and its shipping cost per lot, in euros.
 const SECTIONS: [(&str, &[&str], Option<u64>); 6] = [
@@ -50,43 +50,49 @@ const DONATION_START: u64 = 10;
 /// The live sale has one in this many lots.
 const LIVE_EVERY: usize = 32;
 
-fn numbered(lots: impl Iterator<Item = Sample>) -> Vec<Sample> {
+fn numbered(lots: impl Iterator<Item = SampleLot>) -> Vec<SampleLot> {
     let lots = lots.zip(1..);
-    lots.map(|(lot, number)| Sample { number, ..lot }).collect()
+    lots.map(|(lot, number)| SampleLot { number, ..lot })
+        .collect()
 }
 
 /// All lots, section by section.
-pub(crate) fn sale() -> Vec<Sample> {
+pub(crate) fn sale() -> Vec<SampleLot> {
     let mut lots = samples();
-    lots.sort_by_key(Sample::section);
+    lots.sort_by_key(SampleLot::section);
     numbered(lots.into_iter())
 }
 
 /// A few donated lots for a silent auction.
-pub(crate) fn charity() -> Vec<Sample> {
+pub(crate) fn charity() -> Vec<SampleLot> {
     let lots = samples();
     let first_lot_of = |object: &&str| {
         lots.iter()
             .find(|lot| lot.title.ends_with(&format!(", {object}")))
     };
-    numbered(DONATIONS.iter().filter_map(first_lot_of).map(|lot| Sample {
-        start: DONATION_START,
-        reserve: None,
-        is_donated: true,
-        ..lot.clone()
-    }))
+    numbered(
+        DONATIONS
+            .iter()
+            .filter_map(first_lot_of)
+            .map(|lot| SampleLot {
+                start: DONATION_START,
+                reserve: None,
+                is_donated: true,
+                ..lot.clone()
+            }),
+    )
 }
 
 /// A selection from all sections, as live lots.
-pub(crate) fn live() -> Vec<Sample> {
-    numbered(sale().into_iter().step_by(LIVE_EVERY).map(|lot| Sample {
+pub(crate) fn live() -> Vec<SampleLot> {
+    numbered(sale().into_iter().step_by(LIVE_EVERY).map(|lot| SampleLot {
         reserve: None,
         is_live: true,
         ..lot
     }))
 }
 
-impl Sample {
+impl SampleLot {
     fn section(&self) -> Option<usize> {
         let mut sections = SECTIONS.iter();
         sections.position(|(_, categories, _)| categories.contains(&self.category.as_str()))
@@ -131,13 +137,13 @@ impl Sample {
 }
 
 /// Lots of [`sale`] in CSV.
-pub(crate) fn table(lots: &[Sample]) -> anyhow::Result<String> {
+pub(crate) fn table(lots: &[SampleLot]) -> anyhow::Result<String> {
     let heading = "lot,title,category,description,estimate_low,estimate_high,starting_price,reserve,currency,\
                    section,condition,seller,shipping,tax_rule";
     let mut writer = csv::Writer::from_writer(Vec::new());
     writer.write_record(heading.split(','))?;
     let amount = |money: Money| euro().format_amount(money.minor);
-    for lot in lots.iter().map(Sample::lot) {
+    for lot in lots.iter().map(SampleLot::lot) {
         let cells = [
             Some(lot.label),
             Some(lot.title),

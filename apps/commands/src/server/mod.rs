@@ -11,7 +11,7 @@ use app_api::{EventPublisher, GatewayExt as _};
 use app_providers::{AppJobRunner, Mailer, PassUpdater, Providers, PushSender, SavedPasses};
 use app_sql::purchases::{self, Purchase};
 use cli_platform::application::NodeServices;
-use cli_platform::commands::server::node_pump::PURCHASES;
+use cli_platform::commands::server::node_pump::PURCHASE_LOG_DIR;
 use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
 use data_pump::pump::Uploader;
@@ -103,5 +103,5 @@ pub(crate) fn purchase_uploader(gateway: &Gateway, directory: &Path) -> Uploader
         });
         notes.collect()
     });
-    purchases::uploader(directory.join(PURCHASES), take)
+    purchases::uploader(directory.join(PURCHASE_LOG_DIR), take)
 }

@@ -5,12 +5,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 use cli_platform::commands::up::database::DatabaseState;
-use cli_shared::output::grouped;
+use cli_shared::output::with_commas;
 use data_pump::reports::{self, Selection};
 use uuid::Uuid;
 
 use super::progress::Progress;
-use super::world::{Arena, Purchase, World};
+use super::world::{Arena, Purchase, ShowcaseEnv};
 use crate::client::Holder;
 
 /// How long the database may take to catch up. Another scenario may keep it stopped for a part of that time.
@@ -62,12 +62,12 @@ async fn missing_in_sql(url: &str, event_id: Uuid, ledger: &[Purchase]) -> anyho
 
 /// Returns the verdict, or an error that says what is wrong.
 pub(super) async fn run(
-    world: &World,
+    world: &ShowcaseEnv,
     arena: &Arena,
     progress: &Progress,
 ) -> anyhow::Result<String> {
     let ledger = arena.ledger.lock().clone();
-    let purchases = grouped(ledger.len() as u64);
+    let purchases = with_commas(ledger.len() as u64);
     progress.step(format!(
         "Checking all {purchases} purchases that simulated buyers saw confirmed."
     ));

@@ -8,7 +8,7 @@ use serde_json::json;
 use tokio::time::sleep;
 use uuid::Uuid;
 
-use super::world::{World, simulated_user};
+use super::world::{ShowcaseEnv, simulated_user};
 use crate::client::{Auction, submit};
 use crate::demo::sales::Sale;
 use crate::demo::{AUCTIONS, Demo, create_auction};
@@ -29,14 +29,14 @@ fn log_failure(outcome: anyhow::Result<()>) {
 }
 
 /// A new simulated user, under a name that says so.
-pub(super) async fn named_user(world: &World, role: &str) -> anyhow::Result<Uuid> {
+pub(super) async fn named_user(world: &ShowcaseEnv, role: &str) -> anyhow::Result<Uuid> {
     let user = simulated_user()?;
     let name = json!({"name": format!("Simulated {role} {:04x}", user.as_u128() as u16)});
     submit(&world.client(user), "/v1/person/set", &name).await?;
     Ok(user)
 }
 
-async fn purchase(world: &World) -> anyhow::Result<()> {
+async fn purchase(world: &ShowcaseEnv) -> anyhow::Result<()> {
     world.keep_seats_on_sale().await?;
     world
         .buy(&world.arena(), named_user(world, "buyer").await?)
@@ -51,7 +51,7 @@ struct AuctionSlot {
 }
 
 impl AuctionSlot {
-    async fn bid_or_replace(&mut self, world: &World) -> anyhow::Result<()> {
+    async fn bid_or_replace(&mut self, world: &ShowcaseEnv) -> anyhow::Result<()> {
         let auction: Auction = world.api.get(&format!("/v1/auctions/{}", self.id)).await?;
         if !auction.can_still_sell() {
             self.id = create_auction(&world.api, &AUCTIONS[self.index], true).await?;
@@ -70,7 +70,7 @@ impl AuctionSlot {
         submit(&world.client(self.bidders[0]), &path, &bid).await
     }
 
-    async fn run(mut self, world: &World) {
+    async fn run(mut self, world: &ShowcaseEnv) {
         sleep(BID_PAUSE * self.index as u32 / AUCTIONS.len() as u32).await;
         loop {
             log_failure(self.bid_or_replace(world).await);
@@ -79,7 +79,7 @@ impl AuctionSlot {
     }
 }
 
-pub(super) async fn run(world: &World, demo: &Demo) {
+pub(super) async fn run(world: &ShowcaseEnv, demo: &Demo) {
     let buying = async {
         if world.can_simulate {
             loop {

@@ -9,13 +9,13 @@ use anyhow::bail;
 use serde_json::{Value, json};
 
 use super::crowd::named_user;
-use super::world::World;
+use super::world::ShowcaseEnv;
 use crate::client::submit;
 
 const POLL_PAUSE: Duration = Duration::from_millis(200);
 const POLLS_MAX: u32 = 150;
 
-pub(super) async fn create(world: &World) -> anyhow::Result<()> {
+pub(super) async fn create(world: &ShowcaseEnv) -> anyhow::Result<()> {
     let behaviour = format!("{}/behaviour", world.mailbox_url.trim_end_matches("/mail"));
     let http = http_client::plain();
     let outage = json!({"away_ms": (POLL_PAUSE * POLLS_MAX).as_millis()});
@@ -26,7 +26,7 @@ pub(super) async fn create(world: &World) -> anyhow::Result<()> {
     outcome
 }
 
-async fn top_up_and_suspend(world: &World) -> anyhow::Result<()> {
+async fn top_up_and_suspend(world: &ShowcaseEnv) -> anyhow::Result<()> {
     let buyer = named_user(world, "buyer").await?;
     let money = json!({"money": {"amount": "25.00", "currency": "EUR"}});
     submit(&world.client(buyer), "/v1/wallets/top-up", &money).await?;

@@ -30,7 +30,7 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use crate::demo::Demo;
-use world::{Switches, World};
+use world::{ScenarioControls, ShowcaseEnv};
 
 /// The default rate of a rush. Two slow cores must reach it, or the autoscaler sees too little load to add a node.
 pub(crate) const RUSH_PER_S: u32 = if IS_QUICK { 100 } else { 2_000 };
@@ -40,7 +40,7 @@ pub(crate) struct Showcase {
     url: String,
     /// Taken when the server starts.
     listener: Mutex<Option<TcpListener>>,
-    switches: Switches,
+    switches: ScenarioControls,
 }
 
 impl Showcase {
@@ -55,7 +55,7 @@ impl Showcase {
         Ok(Self {
             url: format!("http://{}", listener.local_addr()?),
             listener: Mutex::new(Some(listener)),
-            switches: Switches {
+            switches: ScenarioControls {
                 rush_per_s,
                 nodes,
                 kill: watch::Sender::new(0),
@@ -93,7 +93,7 @@ impl Showcase {
             .lock()
             .take()
             .context("the showcase runs already")?;
-        let world = Arc::new(World::new(api, demo, self.switches.clone())?);
+        let world = Arc::new(ShowcaseEnv::new(api, demo, self.switches.clone())?);
         let (api, pictures_max) = (&world.api, demo.options.pictures_max);
         let conducting = async {
             if let Some(live) = &demo.live
@@ -107,7 +107,7 @@ impl Showcase {
         };
         let paying = async {
             demo.fund_promoter(api).await;
-            if demo.options.sandbox_pays
+            if demo.options.uses_payment_sandbox
                 && world.can_simulate
                 && let Err(error) = failed_payment::create(&world).await
             {

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, bail, ensure};
 use cli_platform::commands::up::database::DatabaseState;
 use cli_platform::status::cluster::ClusterStatus;
-use cli_shared::output::grouped;
+use cli_shared::output::with_commas;
 use grid::health::PartitionHealth;
 use grid_core::SlotLayout;
 use serde_json::{Value, json};
@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use super::check;
 use super::progress::Progress;
-use super::world::{Arena, World, simulated_user};
+use super::world::{Arena, ShowcaseEnv, simulated_user};
 use crate::client::rejection_code;
 
 const RUSH_TIME: Duration = Duration::from_secs(45);
@@ -48,8 +48,7 @@ impl Scenario {
         }
     }
 
-    /// Why the scenario cannot run in this grid.
-    pub(super) fn obstacle(self, world: &World) -> Option<&'static str> {
+    pub(super) fn unavailable_reason(self, world: &ShowcaseEnv) -> Option<&'static str> {
         let has_own_database = match &*world.switches.database.borrow() {
             DatabaseState::Running { source, .. } => source == "private",
             DatabaseState::Starting => true,
@@ -68,7 +67,7 @@ impl Scenario {
     /// `console` is the node that serves the console.
     pub(super) async fn run(
         self,
-        world: &Arc<World>,
+        world: &Arc<ShowcaseEnv>,
         progress: &Progress,
         console: u64,
     ) -> anyhow::Result<String> {
@@ -89,7 +88,7 @@ fn is_rejection(error: &anyhow::Error) -> bool {
 }
 
 async fn rush_buyer(
-    world: Arc<World>,
+    world: Arc<ShowcaseEnv>,
     arena: Arc<Arena>,
     number: u64,
     pays: bool,
@@ -106,7 +105,7 @@ async fn rush_buyer(
     }
 }
 
-async fn offer_load(world: &Arc<World>, arena: &Arc<Arena>) -> (u64, u64) {
+async fn offer_load(world: &Arc<ShowcaseEnv>, arena: &Arc<Arena>) -> (u64, u64) {
     // Each buyer sends two requests.
     let buyers_per_s = u64::from(world.switches.rush_per_s / 2);
     let one_in = (buyers_per_s * RUSH_TIME.as_secs() / RUSH_PURCHASES).max(4);
@@ -136,7 +135,7 @@ async fn offer_load(world: &Arc<World>, arena: &Arc<Arena>) -> (u64, u64) {
 }
 
 /// Reports each change in the number of running nodes.
-async fn report_growth(world: &World, progress: &Progress) -> std::convert::Infallible {
+async fn report_growth(world: &ShowcaseEnv, progress: &Progress) -> std::convert::Infallible {
     let mut nodes_max = None;
     loop {
         if let Ok(cluster) = ClusterStatus::fetch(&world.api).await {
@@ -150,9 +149,13 @@ async fn report_growth(world: &World, progress: &Progress) -> std::convert::Infa
     }
 }
 
-async fn rush(world: &Arc<World>, arena: &Arc<Arena>, progress: &Progress) -> anyhow::Result<()> {
+async fn rush(
+    world: &Arc<ShowcaseEnv>,
+    arena: &Arc<Arena>,
+    progress: &Progress,
+) -> anyhow::Result<()> {
     let (rate, seconds) = (
-        grouped(u64::from(world.switches.rush_per_s)),
+        with_commas(u64::from(world.switches.rush_per_s)),
         RUSH_TIME.as_secs(),
     );
     progress.step(format!(
@@ -164,14 +167,14 @@ async fn rush(world: &Arc<World>, arena: &Arc<Arena>, progress: &Progress) -> an
     };
     progress.step(format!(
         "The rush is over: {} buyers came, and {failed} of them got no answer.",
-        grouped(arrived)
+        with_commas(arrived)
     ));
     Ok(())
 }
 
 /// Polls the status until `extract` finds something in it.
 async fn await_status<T>(
-    world: &World,
+    world: &ShowcaseEnv,
     timeout_message: &str,
     extract: impl Fn(&ClusterStatus) -> Option<T>,
 ) -> anyhow::Result<T> {
@@ -201,7 +204,7 @@ fn partition_of(cluster: &ClusterStatus, event_id: Uuid) -> Option<&PartitionHea
 
 /// The arena's partition and its leader, once that is another node than the console's.
 async fn leader_to_kill(
-    world: &World,
+    world: &ShowcaseEnv,
     arena: &Arena,
     progress: &Progress,
     console: u64,
@@ -232,7 +235,7 @@ async fn leader_to_kill(
             .find(|voter| *voter != console)
             .context("no other replica")?;
         let path = format!("/admin/v1/partitions/{}/leader/{other}", partition.0);
-        match world.api.operate::<Value>(&path, &json!({})).await {
+        match world.api.admin_request::<Value>(&path, &json!({})).await {
             Ok(_) => {
                 progress.step(format!("Node {console} serves this console, so it has handed the arena to node {other} first."));
                 return Ok((partition.0, other));
@@ -244,7 +247,7 @@ async fn leader_to_kill(
 }
 
 async fn kill_leader(
-    world: &World,
+    world: &ShowcaseEnv,
     arena: &Arena,
     progress: &Progress,
     console: u64,
@@ -282,7 +285,11 @@ async fn kill_leader(
     Ok(())
 }
 
-async fn stop_database(world: &World, arena: &Arena, progress: &Progress) -> anyhow::Result<()> {
+async fn stop_database(
+    world: &ShowcaseEnv,
+    arena: &Arena,
+    progress: &Progress,
+) -> anyhow::Result<()> {
     let mut database = world.switches.database.clone();
     let mut await_running = async move |is_running: bool| {
         let waiting =
@@ -304,7 +311,7 @@ async fn stop_database(world: &World, arena: &Arena, progress: &Progress) -> any
         let purchases = arena.ledger.lock().len() - before;
         progress.step(format!(
             "{} purchases were confirmed without a database.",
-            grouped(purchases as u64)
+            with_commas(purchases as u64)
         ));
     }
     world.switches.pause_database.send_replace(false);

@@ -14,10 +14,10 @@ use tokio::net::TcpListener;
 
 use super::progress::Progress;
 use super::scenarios::Scenario;
-use super::world::World;
+use super::world::ShowcaseEnv;
 
 struct Server {
-    world: Arc<World>,
+    world: Arc<ShowcaseEnv>,
     token: AdminToken,
     scenarios: [(Scenario, Arc<Progress>); 3],
 }
@@ -33,7 +33,7 @@ type Rejection = (StatusCode, &'static str);
 
 pub(super) async fn serve(
     listener: TcpListener,
-    world: Arc<World>,
+    world: Arc<ShowcaseEnv>,
     token: AdminToken,
 ) -> anyhow::Result<()> {
     let scenarios = Scenario::ALL.map(|scenario| (scenario, Arc::default()));
@@ -67,7 +67,7 @@ async fn list(
 ) -> Result<Json<Value>, Rejection> {
     server.authorize(&headers)?;
     let listed = server.scenarios.iter().map(|(scenario, progress)| {
-        json!({"name": scenario.name(), "obstacle": scenario.obstacle(&server.world), "run": progress.read()})
+        json!({"name": scenario.name(), "obstacle": scenario.unavailable_reason(&server.world), "run": progress.read()})
     });
     Ok(Json(listed.collect()))
 }
@@ -86,7 +86,7 @@ async fn start(
         StatusCode::NOT_FOUND,
         "the scenarios are rush, kill-leader and stop-database",
     ))?;
-    if let Some(obstacle) = scenario.obstacle(&server.world) {
+    if let Some(obstacle) = scenario.unavailable_reason(&server.world) {
         return Err((StatusCode::CONFLICT, obstacle));
     }
     if !progress.begin() {

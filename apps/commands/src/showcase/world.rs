@@ -22,7 +22,7 @@ const ARENA_SEATS: usize = 20_000;
 
 /// The connections to the supervisor and the database.
 #[derive(Clone)]
-pub(super) struct Switches {
+pub(super) struct ScenarioControls {
     pub(super) rush_per_s: u32,
     /// The nodes that `grid up` started with.
     pub(super) nodes: usize,
@@ -46,12 +46,12 @@ pub(super) struct Arena {
     pub(super) ledger: Mutex<Vec<Purchase>>,
 }
 
-pub(super) struct World {
+pub(super) struct ShowcaseEnv {
     /// The operator's client.
     pub(super) api: Api,
     /// One client per gateway; each tries its own gateway first.
     clients: Vec<Api>,
-    pub(super) switches: Switches,
+    pub(super) switches: ScenarioControls,
     /// Simulated users state their own IDs, which only mode `trusted` accepts.
     pub(super) can_simulate: bool,
     pub(super) mailbox_url: String,
@@ -83,8 +83,8 @@ impl Arena {
     }
 }
 
-impl World {
-    pub(super) fn new(api: Api, demo: &Demo, switches: Switches) -> anyhow::Result<Self> {
+impl ShowcaseEnv {
+    pub(super) fn new(api: Api, demo: &Demo, switches: ScenarioControls) -> anyhow::Result<Self> {
         let client = |first: usize| {
             let mut gateways = api.gateways().to_vec();
             gateways.rotate_left(first);

@@ -6,7 +6,7 @@ use app_rules::archive::ended::Kind;
 use clap::Subcommand;
 use cli_shared::api::{Money, escape};
 use cli_shared::context::Context;
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{table, with_commas};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -82,9 +82,9 @@ async fn list(context: &Context) -> anyhow::Result<()> {
                     event.name.clone(),
                     event.venue.clone(),
                     event.on_sale_at.clone(),
-                    grouped(event.seats),
-                    grouped(event.count(|section| section.held)),
-                    grouped(event.count(|section| section.sold)),
+                    with_commas(event.seats),
+                    with_commas(event.count(|section| section.held)),
+                    with_commas(event.count(|section| section.sold)),
                 ]);
             }
             rows.to_string()
@@ -103,10 +103,10 @@ async fn show(context: &Context, event_id: &str) -> anyhow::Result<()> {
             rows.add_row([
                 section.name.clone(),
                 section.price.to_string(),
-                grouped(section.total),
-                grouped(section.available),
-                grouped(section.held),
-                grouped(section.sold),
+                with_commas(section.total),
+                with_commas(section.available),
+                with_commas(section.held),
+                with_commas(section.sold),
             ]);
         }
         format!(
@@ -115,7 +115,7 @@ async fn show(context: &Context, event_id: &str) -> anyhow::Result<()> {
             event.venue,
             event.starts_at,
             event.on_sale_at,
-            grouped(event.seats),
+            with_commas(event.seats),
             event.max_seats_per_buyer
         )
     })

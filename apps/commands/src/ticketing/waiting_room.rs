@@ -1,11 +1,11 @@
 //! `grid waitingroom`: creates and controls an event's waiting room.
 
-use app_checks::draw::{self, Room};
+use app_checks::draw::{self, WaitingRoomStatus};
 use clap::{Args, Subcommand};
 use cli_shared::api::escape;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{table, with_commas};
 use serde_json::{Value, json};
 
 /// `grid waitingroom …`
@@ -151,7 +151,7 @@ async fn control(
 }
 
 fn print(context: &Context, value: &Value) -> anyhow::Result<()> {
-    let room: Room = serde_json::from_value(value.clone())?;
+    let room: WaitingRoomStatus = serde_json::from_value(value.clone())?;
     context.output.result(value, || {
         let mut rows = table(["", "people"]);
         for (name, count) in [
@@ -165,7 +165,7 @@ fn print(context: &Context, value: &Value) -> anyhow::Result<()> {
             ("too slow", room.expired),
             ("returned the pass", room.given_back),
         ] {
-            rows.add_row([name.to_owned(), grouped(count.into())]);
+            rows.add_row([name.to_owned(), with_commas(count.into())]);
         }
         let state = match (room.phase.as_str(), room.paused) {
             (phase, false) => phase.to_owned(),
@@ -176,10 +176,10 @@ fn print(context: &Context, value: &Value) -> anyhow::Result<()> {
              {} unsold seats\nthe next rank is {}\ncommitment {}\n\n{rows}",
             room.event_id,
             room.opens_at,
-            grouped(room.rate_per_minute.into()),
+            with_commas(room.rate_per_minute.into()),
             room.pass_seconds,
-            grouped(room.passes_open_max.into()),
-            grouped(room.unsold.into()),
+            with_commas(room.passes_open_max.into()),
+            with_commas(room.unsold.into()),
             room.next_rank,
             room.commitment,
         )
@@ -188,8 +188,8 @@ fn print(context: &Context, value: &Value) -> anyhow::Result<()> {
 
 async fn proof(context: &Context, event_id: &str) -> anyhow::Result<()> {
     let api = context.api()?;
-    let room = Room::read(&api, &escape(event_id)).await?;
-    let rows = draw::read_order(&api, &escape(event_id)).await?;
+    let room = WaitingRoomStatus::read(&api, &escape(event_id)).await?;
+    let rows = draw::read_early_entries(&api, &escape(event_id)).await?;
     let proof = draw::verify(&room, &rows)?;
     context.output.result(&proof, || {
         let verdict = match proof.ok {
@@ -202,8 +202,8 @@ async fn proof(context: &Context, event_id: &str) -> anyhow::Result<()> {
             proof.secret,
             proof.entropy,
             proof.seed,
-            grouped(proof.early.into()),
+            with_commas(proof.early.into()),
         )
     })?;
-    Failure::reported_unless(proof.ok)
+    Failure::from_printed_check(proof.ok)
 }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use cli_platform::security::keys::{identity_key_of, signer_of};
+use cli_platform::security::keys::{read_identity_key, signer_of};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use tokio::signal::unix::{SignalKind, signal};
@@ -32,7 +32,7 @@ pub(crate) async fn run(context: &Context, args: VideoArgs) -> anyhow::Result<()
     };
     let mut api = context.api()?;
     if let Some(path) = &args.identity_key {
-        api = api.with_signer(Some(signer_of(identity_key_of(path)?)));
+        api = api.with_signer(Some(signer_of(read_identity_key(path)?)));
     }
     let server = MediaServer::new(settings.video, &context.data_dir)?;
     if let Some(warning) = server.version_warning() {

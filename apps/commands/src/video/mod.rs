@@ -126,7 +126,7 @@ impl MediaServer {
         tokio::select! {
             error = access::serve(listener, &api, &streams) => Err(error),
             never = streams.keep_polling() => Ok(never),
-            never = streams.keep_stopping_ended(&api) => Ok(never),
+            never = streams.stop_streams_of_ended_sales(&api) => Ok(never),
             never = process::keep_running(self, &configuration.file) => Ok(never),
             never = self.guard_disk(&configuration, is_recording) => Ok(never),
             never = Recordings::new(&self.folder).keep_logging(&api) => Ok(never),

@@ -183,7 +183,7 @@ impl Streams {
     }
 
     /// An encoder that is left running would show the room after the sale, and fill the disk.
-    pub(super) async fn keep_stopping_ended(&self, api: &Api) -> Infallible {
+    pub(super) async fn stop_streams_of_ended_sales(&self, api: &Api) -> Infallible {
         loop {
             tokio::time::sleep(SALE_CHECK_PAUSE).await;
             let running: Vec<_> = (self.state.lock().streams.iter())

@@ -13,7 +13,7 @@ use image::{ColorType, ImageDecoder, ImageError, Limits, RgbImage};
 use moxcms::{ColorProfile, DataColorSpace, Layout, TransformOptions};
 
 use crate::encoder::downscaled;
-use crate::{FILE_BYTES_MAX, Unfit};
+use crate::{FILE_BYTES_MAX, PictureError};
 
 /// The limit for the decoded pixels of a file.
 const UNPACKED_BYTES_MAX: u64 = 256 << 20;
@@ -30,12 +30,12 @@ struct Decoded {
     profile: Option<Vec<u8>>,
 }
 
-fn damaged(error: &ImageError) -> Unfit {
-    Unfit::Damaged(error.to_string().trim().to_owned())
+fn damaged(error: &ImageError) -> PictureError {
+    PictureError::Damaged(error.to_string().trim().to_owned())
 }
 
 /// Chooses the decoder by the file's first bytes. The result may be larger than `side_px`.
-fn decode(file: &[u8], side_px: u32) -> Result<Decoded, Unfit> {
+fn decode(file: &[u8], side_px: u32) -> Result<Decoded, PictureError> {
     fn boxed<'a>(decoder: impl ImageDecoder + 'a) -> Box<dyn ImageDecoder + 'a> {
         Box::new(decoder)
     }
@@ -62,16 +62,18 @@ fn decode(file: &[u8], side_px: u32) -> Result<Decoded, Unfit> {
             (0, b"<svg", "SVG"),
         ];
         let other = others.iter().find(|(at, mark, _)| has(*at, mark));
-        return Err(other.map_or(Unfit::NoPicture, |(_, _, kind)| Unfit::OtherKind(kind)));
+        return Err(other.map_or(PictureError::NoPicture, |(_, _, kind)| {
+            PictureError::OtherKind(kind)
+        }));
     };
     decode_whole(decoder.map_err(|error| damaged(&error))?)
 }
 
-fn decode_whole(mut decoder: Box<dyn ImageDecoder + '_>) -> Result<Decoded, Unfit> {
+fn decode_whole(mut decoder: Box<dyn ImageDecoder + '_>) -> Result<Decoded, PictureError> {
     let ((width, height), colours) = (decoder.dimensions(), decoder.color_type());
     let bytes = decoder.total_bytes();
     if u64::from(width) * u64::from(height) > PIXELS_MAX || bytes > UNPACKED_BYTES_MAX {
-        return Err(Unfit::TooManyPixels(width, height));
+        return Err(PictureError::TooManyPixels(width, height));
     }
     // Unreadable metadata is no reason to reject a picture.
     let orientation = decoder.orientation().unwrap_or(Orientation::NoTransforms);
@@ -81,16 +83,18 @@ fn decode_whole(mut decoder: Box<dyn ImageDecoder + '_>) -> Result<Decoded, Unfi
     unpacked.map_err(|error| damaged(&error))?;
     let pixels = RgbImage::from_raw(width, height, on_white(samples, colours));
     Ok(Decoded {
-        pixels: pixels.filter(|_| bytes > 0).ok_or(Unfit::NoPicture)?,
+        pixels: pixels
+            .filter(|_| bytes > 0)
+            .ok_or(PictureError::NoPicture)?,
         orientation,
         profile,
     })
 }
 
 /// The picture upright, on white, in sRGB, and at most `side_px` wide and high.
-pub(crate) fn read(file: &[u8], side_px: u32) -> Result<RgbImage, Unfit> {
+pub(crate) fn read(file: &[u8], side_px: u32) -> Result<RgbImage, PictureError> {
     if file.len() > FILE_BYTES_MAX {
-        return Err(Unfit::TooLong);
+        return Err(PictureError::TooLong);
     }
     let Decoded {
         pixels,

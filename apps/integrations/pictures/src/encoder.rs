@@ -6,7 +6,7 @@ use image::RgbImage;
 use image::imageops::{FilterType, resize, thumbnail};
 use jpeg_encoder::{ChromaSubsamplingMethod, ColorType, Encoder};
 
-use crate::Unfit;
+use crate::PictureError;
 
 /// Tried in this order, before a picture is made smaller to fit.
 const QUALITIES: [u8; 3] = [85, 75, 60];
@@ -58,13 +58,13 @@ fn encoded(
     colours: ColorType,
     (width, height): (u32, u32),
     quality: u8,
-) -> Result<Jpeg, Unfit> {
-    let side = |px| u16::try_from(px).map_err(|_| Unfit::TooManyPixels(width, height));
+) -> Result<Jpeg, PictureError> {
+    let side = |px| u16::try_from(px).map_err(|_| PictureError::TooManyPixels(width, height));
     let mut bytes = Vec::new();
     let mut encoder = Encoder::new(&mut bytes, quality);
     encoder.set_chroma_subsampling_method(ChromaSubsamplingMethod::Average);
     let written = encoder.encode(samples, side(width)?, side(height)?, colours);
-    written.map_err(|error| Unfit::Damaged(error.to_string()))?;
+    written.map_err(|error| PictureError::Damaged(error.to_string()))?;
     Ok(Jpeg {
         width,
         height,
@@ -73,7 +73,7 @@ fn encoded(
 }
 
 /// The best JPEG that fits.
-pub(crate) fn encode_within(pixels: &RgbImage, limits: JpegLimits) -> Result<Jpeg, Unfit> {
+pub(crate) fn encode_within(pixels: &RgbImage, limits: JpegLimits) -> Result<Jpeg, PictureError> {
     let mut side_px = limits.side_px;
     loop {
         let pixels = downscaled(pixels, side_px);
@@ -91,6 +91,6 @@ pub(crate) fn encode_within(pixels: &RgbImage, limits: JpegLimits) -> Result<Jpe
 ///
 /// # Errors
 /// If there are fewer pixels than `width` times `height`.
-pub fn jpeg(rgba: &[u8], width: u32, height: u32) -> Result<Jpeg, Unfit> {
+pub fn jpeg(rgba: &[u8], width: u32, height: u32) -> Result<Jpeg, PictureError> {
     encoded(rgba, ColorType::Rgba, (width, height), 90)
 }

@@ -30,9 +30,8 @@ const SMALL: encoder::JpegLimits = encoder::JpegLimits {
     bytes: 48 << 10,
 };
 
-/// Why a file is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unfit {
+pub enum PictureError {
     /// Over [`FILE_BYTES_MAX`].
     #[error("the file has more than {} MB: save the picture smaller, as JPEG", FILE_BYTES_MAX / 1_000_000)]
     TooLong,
@@ -71,15 +70,15 @@ pub fn id_of(file: &[u8]) -> [u8; 16] {
 
 /// Formats an ID as it appears in lots and URLs.
 #[must_use]
-pub fn written(id: [u8; 16]) -> String {
+pub fn format_id(id: [u8; 16]) -> String {
     format!("{:032x}", u128::from_be_bytes(id))
 }
 
 /// Takes up to some seconds, and up to about 600 MB for the largest pictures.
 ///
 /// # Errors
-/// See [`Unfit`]. Sizes are checked before any pixel is decoded.
-pub fn prepare(file: &[u8]) -> Result<Prepared, Unfit> {
+/// See [`PictureError`]. Sizes are checked before any pixel is decoded.
+pub fn prepare(file: &[u8]) -> Result<Prepared, PictureError> {
     let pixels = decoder::read(file, LARGE.side_px)?;
     Ok(Prepared {
         large: encoder::encode_within(&pixels, LARGE)?,

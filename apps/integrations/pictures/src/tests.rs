@@ -119,15 +119,27 @@ fn a_rejection_names_its_cause() {
     let frame = bomb.windows(2).position(|mark| mark == b"\xff\xc0");
     bomb[frame.expect("a frame") + 5..][..4].fill(0xf0);
     let rejection = |file: &[u8]| prepare(file).expect_err("refused");
-    assert_eq!(rejection(&bomb), Unfit::TooManyPixels(61_680, 61_680));
-    assert_eq!(rejection(&vec![0; FILE_BYTES_MAX + 1]), Unfit::TooLong);
-    assert_eq!(rejection(b"\0\0\0\x18ftypheic"), Unfit::OtherKind("HEIC"));
-    assert_eq!(rejection(b""), Unfit::NoPicture);
-    assert_eq!(rejection(b"<html>"), Unfit::NoPicture);
+    assert_eq!(
+        rejection(&bomb),
+        PictureError::TooManyPixels(61_680, 61_680)
+    );
+    assert_eq!(
+        rejection(&vec![0; FILE_BYTES_MAX + 1]),
+        PictureError::TooLong
+    );
+    assert_eq!(
+        rejection(b"\0\0\0\x18ftypheic"),
+        PictureError::OtherKind("HEIC")
+    );
+    assert_eq!(rejection(b""), PictureError::NoPicture);
+    assert_eq!(rejection(b"<html>"), PictureError::NoPicture);
     let preview = photograph(8, 8, |_| ());
     let whole = photograph(64, 64, |to| to.add_exif_metadata(&preview).expect("fits"));
     for length in [30, whole.len() - 20] {
-        assert!(matches!(rejection(&whole[..length]), Unfit::Damaged(_)));
+        assert!(matches!(
+            rejection(&whole[..length]),
+            PictureError::Damaged(_)
+        ));
     }
 }
 
@@ -197,7 +209,7 @@ fn a_64_megapixel_photograph_is_accepted_and_larger_progressive_ones_are_not() {
         .large;
     assert_eq!((large.width, large.height), (1_600, 1_200));
     let rejection = prepare(&claiming(12_000, 9_000, true)).expect_err("too much memory");
-    assert_eq!(rejection, Unfit::TooManyPixels(12_000, 9_000));
+    assert_eq!(rejection, PictureError::TooManyPixels(12_000, 9_000));
     assert!(prepare(&claiming(64, 0, false)).is_err());
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use app_rules::ticketing::box_office::SECTIONS_MAX;
 use app_rules::{Currency, fold};
-use sheets::{Mistake, amount, unless};
+use sheets::{InputError, amount, ok_or_errors};
 
 use crate::options::ImportOptions;
 use crate::words::{ACCESSIBLE, COMPANION, HELD_BACK, POOR_VIEW, words};
@@ -153,10 +153,10 @@ impl Categories {
         options: &ImportOptions,
         currency: Option<Currency>,
         notes: &mut Vec<String>,
-    ) -> Result<(), Vec<Mistake>> {
+    ) -> Result<(), Vec<InputError>> {
         if options.prices.len().max(options.hold_back.len()) > CATEGORIES_MAX {
             let reason = format!("name at most {CATEGORIES_MAX} categories");
-            return Err(vec![Mistake::of_file(reason)]);
+            return Err(vec![InputError::of_file(reason)]);
         }
         let mut errors = Vec::new();
         let mut prices = BTreeMap::new();
@@ -170,7 +170,7 @@ impl Categories {
                 continue;
             };
             let name = &self.all[index].name;
-            match currency.map(|currency| amount::typed(text, currency)) {
+            match currency.map(|currency| amount::parse_minor(text, currency)) {
                 Some(Ok(price)) => drop(prices.insert(index, price)),
                 Some(Err(error)) => errors.push(format!("the price of {name}: {error}")),
                 None => {}
@@ -194,6 +194,6 @@ impl Categories {
             }
             category.marks.held_back = is_held.unwrap_or(category.marks.held_back);
         }
-        unless((), errors.into_iter().map(Mistake::of_file).collect())
+        ok_or_errors((), errors.into_iter().map(InputError::of_file).collect())
     }
 }

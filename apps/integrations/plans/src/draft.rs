@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use app_rules::Currency;
-use app_rules::ticketing::box_office::{HYPHEN, LABEL_BYTES_MAX, SEATS_MAX, SECTIONS_MAX};
+use app_rules::ticketing::box_office::{ESCAPED_HYPHEN, LABEL_BYTES_MAX, SEATS_MAX, SECTIONS_MAX};
 use sheets::plain_text::one_line;
 
 use crate::categories::{Categories, Marks};
@@ -105,7 +105,7 @@ pub(crate) struct Draft {
 
 /// A name as the box office stores it, with three bytes for a hyphen.
 fn stored_name(name: &str) -> String {
-    name.replace('-', HYPHEN)
+    name.replace('-', ESCAPED_HYPHEN)
 }
 
 /// Truncates a name to the length of a label.
@@ -115,7 +115,7 @@ pub(crate) fn truncated(name: &str) -> &str {
 
 pub(crate) fn check_name(name: &str) -> Result<(), String> {
     let hyphens = name.bytes().filter(|byte| *byte == b'-').count();
-    match name.len() + hyphens * (HYPHEN.len() - 1) {
+    match name.len() + hyphens * (ESCAPED_HYPHEN.len() - 1) {
         0 => Err("has no name: give it one".to_owned()),
         1..=LABEL_BYTES_MAX => Ok(()),
         _ => Err(format!(

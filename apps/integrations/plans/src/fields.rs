@@ -6,7 +6,7 @@ use std::fmt;
 use serde::de::{self, DeserializeOwned, Visitor};
 use serde::{Deserialize, Deserializer};
 use sheets::located::unreadable;
-use sheets::{Mistake, unless};
+use sheets::{InputError, ok_or_errors};
 
 use crate::draft::{Draft, ERRORS_MAX, clean_label};
 use crate::plan::Format;
@@ -103,7 +103,7 @@ impl UnusedFields {
 pub(crate) fn parse<T: DeserializeOwned>(
     json: &str,
     format: Format,
-) -> Result<(T, UnusedFields), Vec<Mistake>> {
+) -> Result<(T, UnusedFields), Vec<InputError>> {
     let mut unused = BTreeSet::new();
     let mut deserializer = serde_json::Deserializer::from_str(json);
     let parsed = serde_ignored::deserialize(&mut deserializer, |path| {
@@ -124,7 +124,7 @@ pub(crate) fn parse<T: DeserializeOwned>(
 #[derive(Debug, Default)]
 pub(crate) struct DraftBuilder {
     pub(crate) draft: Draft,
-    errors: Vec<Mistake>,
+    errors: Vec<InputError>,
 }
 
 impl DraftBuilder {
@@ -134,14 +134,14 @@ impl DraftBuilder {
             return;
         }
         if let Err(reason) = read(&mut self.draft) {
-            let error = Mistake::of_file(reason);
+            let error = InputError::of_file(reason);
             if self.errors.last() != Some(&error) {
                 self.errors.push(error);
             }
         }
     }
 
-    pub(crate) fn finish(self) -> Result<Draft, Vec<Mistake>> {
-        unless(self.draft, self.errors)
+    pub(crate) fn finish(self) -> Result<Draft, Vec<InputError>> {
+        ok_or_errors(self.draft, self.errors)
     }
 }

@@ -15,7 +15,7 @@ use sheets::amount::{self, Notation, ParsedAmount};
 use sheets::columns::{self, Columns, Field};
 use sheets::plain_text::strip_zero_fraction;
 use sheets::table::{self, Table};
-use sheets::{Mistake, unless};
+use sheets::{InputError, ok_or_errors};
 
 use crate::categories::{Marks, PRICE_SEPARATOR};
 use crate::draft::{
@@ -60,7 +60,7 @@ struct Line<'a> {
 
 impl<'a> Line<'a> {
     fn get(&self, name: &str) -> Option<&'a str> {
-        let place = self.table.layout.places(name).first()?;
+        let place = self.table.layout.columns_of(name).first()?;
         let cell = strip_zero_fraction(self.row.cells.get(*place)?);
         (!cell.is_empty()).then_some(cell)
     }
@@ -149,7 +149,7 @@ pub(crate) fn read(
     file_format: table::Format<'_>,
     columns: Columns,
     options: &ImportOptions,
-) -> Result<Draft, Vec<Mistake>> {
+) -> Result<Draft, Vec<InputError>> {
     let columns = columns.at_most(SEATS_MAX, "an event has no more seats, so make several");
     let table = &table::read(bytes, file_format, &columns)?;
     let lines: Vec<Line<'_>> = table.rows.iter().map(|row| Line { row, table }).collect();
@@ -163,7 +163,7 @@ pub(crate) fn read(
     for (line, priced) in wanted.iter().zip(priced) {
         let added = priced.and_then(|(section, category)| hall.add(line, section, category));
         if let Err((place, reason)) = added {
-            errors.push(Mistake::at(line.row.line, place, reason));
+            errors.push(InputError::at(line.row.line, place, reason));
         }
         if errors.len() == ERRORS_MAX || hall.draft.exceeds_seat_limit() {
             break;
@@ -171,9 +171,9 @@ pub(crate) fn read(
     }
     if wanted.is_empty() {
         let reason = "there are no seats on sale below it";
-        errors.push(Mistake::of_line(table.line, reason));
+        errors.push(InputError::of_line(table.line, reason));
     }
-    let mut draft = unless(hall.draft, table.with_addresses(errors))?;
+    let mut draft = ok_or_errors(hall.draft, table.with_cell_refs(errors))?;
     if let left_out @ 1.. = lines.len() - wanted.len() {
         draft.note(format!(
             "left out: {left_out} lines of seats that are not on sale"
@@ -235,7 +235,7 @@ impl<'a> Hall<'a> {
         table: &'a Table,
         lines: &[Line<'_>],
         options: &'a ImportOptions,
-    ) -> Result<Self, Vec<Mistake>> {
+    ) -> Result<Self, Vec<InputError>> {
         let mut draft = Draft::default();
         draft.notes.clone_from(&table.notes);
         let has_sections = table.has("section") || !table.layout.unused.is_empty();
@@ -246,13 +246,13 @@ impl<'a> Hall<'a> {
         }
         let mut missing = Vec::new();
         for name in ["section", "row"] {
-            if table.layout.places(name).is_empty() && (has_sections || name != "section") {
+            if table.layout.columns_of(name).is_empty() && (has_sections || name != "section") {
                 let reason =
                     format!("this column is missing: say which it is with --map {name}=COLUMN");
-                missing.push(Mistake::at(table.line, name, reason));
+                missing.push(InputError::at(table.line, name, reason));
             }
         }
-        let signs = table.layout.heading("price").map(amount::signs_in);
+        let signs = table.layout.heading("price").map(amount::currency_signs);
         let signs = signs.unwrap_or_default();
         let from_heading = signs.iter().find_map(|sign| amount::currency(sign));
         let mut named = lines.iter().filter_map(|line| line.get("currency"));
@@ -282,7 +282,7 @@ impl<'a> Hall<'a> {
             rows: BTreeMap::new(),
             last_row: String::new(),
         };
-        unless(hall, missing)
+        ok_or_errors(hall, missing)
     }
 
     /// A line's section, and its category if it names one.

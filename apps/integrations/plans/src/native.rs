@@ -8,7 +8,7 @@ use app_rules::Currency;
 use app_rules::ticketing::box_office::{CORNERS_MAX, LABEL_BYTES_MAX, Point};
 use app_rules::ticketing::show;
 use sheets::located::{Document, Fields, Located};
-use sheets::{Mistake, amount};
+use sheets::{InputError, amount};
 
 use crate::draft::{Draft, Kind, Landmark, Row, STANDING_ROW, Seat, check_name};
 use crate::geometry::Vec2;
@@ -50,7 +50,7 @@ struct Reader<'a> {
     section_names: BTreeSet<String>,
 }
 
-pub(crate) fn read(json: &str, currency: Option<Currency>) -> Result<Draft, Vec<Mistake>> {
+pub(crate) fn read(json: &str, currency: Option<Currency>) -> Result<Draft, Vec<InputError>> {
     let (document, root) = Document::parse(json)?;
     let mut reader = Reader {
         document,
@@ -64,14 +64,16 @@ pub(crate) fn read(json: &str, currency: Option<Currency>) -> Result<Draft, Vec<
 impl<'a> Reader<'a> {
     /// Returns the value, or records its error.
     fn check<T>(&mut self, value: &Located<'a>, result: Result<T, String>) -> Option<T> {
-        result.map_err(|why| self.document.wrong(value, why)).ok()
+        result
+            .map_err(|why| self.document.add_error(value, why))
+            .ok()
     }
 
     fn non_empty_array(&mut self, value: &Located<'a>, what: &str) -> Vec<Located<'a>> {
         let elements = self.document.array(value);
         if elements.as_ref().is_some_and(Vec::is_empty) {
             let reason = format!("must have at least one {what}");
-            self.document.wrong(value, reason);
+            self.document.add_error(value, reason);
         }
         elements.unwrap_or_default()
     }
@@ -130,7 +132,7 @@ impl<'a> Reader<'a> {
             false => self.document.string(&value)?,
         };
         let currency = self.draft.currency?;
-        let price = amount::typed(&text, currency).map_err(|error| error.to_string());
+        let price = amount::parse_minor(&text, currency).map_err(|error| error.to_string());
         let price = self.check(&value, price)?;
         let subcategory = self.draft.categories.at_price(category?, price, currency);
         self.check(&value, subcategory)
@@ -153,7 +155,7 @@ impl<'a> Reader<'a> {
 
     fn section(&mut self, value: &Located<'a>) -> Option<()> {
         let fields = self.document.object(value)?;
-        self.document.only(&fields, SECTION_FIELDS);
+        self.document.deny_unknown(&fields, SECTION_FIELDS);
         let named = self.add_section(&fields);
         let category = self.priced_category(&fields, named.map(|(_, category)| category));
         let (rank, is_standing) = (self.rank(&fields), self.flag(&fields, "standing"));
@@ -241,7 +243,7 @@ impl<'a> Reader<'a> {
         is_standing: bool,
     ) -> Option<Row> {
         let fields = self.document.object(value)?;
-        self.document.only(&fields, ROW_FIELDS);
+        self.document.deny_unknown(&fields, ROW_FIELDS);
         let name = self.document.required(&fields, "name").and_then(|value| {
             let name = self.document.string(&value)?;
             self.check(&value, check_name(&name).map(|()| name))
@@ -309,7 +311,7 @@ impl<'a> Reader<'a> {
             let Some(fields) = self.document.object(&value) else {
                 continue;
             };
-            self.document.only(&fields, &["price", "seats"]);
+            self.document.deny_unknown(&fields, &["price", "seats"]);
             let subcategory = self.priced_category(&fields, category).unwrap_or_default();
             let named = self.document.required(&fields, "seats");
             for index in named
@@ -318,7 +320,7 @@ impl<'a> Reader<'a> {
             {
                 if std::mem::replace(&mut is_priced[index], true) {
                     let reason = format!("seat {} has two prices", seats[index].name);
-                    return self.document.wrong(&value, reason);
+                    return self.document.add_error(&value, reason);
                 }
                 seats[index].category = subcategory;
             }

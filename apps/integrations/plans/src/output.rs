@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sheets::Mistake;
+use sheets::InputError;
 
 use crate::categories::{self, Marks};
 use crate::draft::{self, Draft, Kind, Seat};
@@ -23,7 +23,7 @@ fn points(positions: &[Vec2]) -> Vec<[i32; 2]> {
 }
 
 /// Fails if a standing area has several prices.
-pub(crate) fn plan(mut draft: Draft, format: Format) -> Result<Plan, Vec<Mistake>> {
+pub(crate) fn plan(mut draft: Draft, format: Format) -> Result<Plan, Vec<InputError>> {
     let categories = &draft.categories.all;
     let formatted_price = |category: &categories::Category| {
         let (currency, price) = draft.currency.zip(category.price)?;
@@ -37,7 +37,7 @@ pub(crate) fn plan(mut draft: Draft, format: Format) -> Result<Plan, Vec<Mistake
     for section in &draft.sections {
         for row in &section.rows {
             list.check_standing(&section.name, row, &mut draft.notes)
-                .map_err(|reason| vec![Mistake::of_file(reason)])?;
+                .map_err(|reason| vec![InputError::of_file(reason)])?;
             row.seats.iter().for_each(|seat| counts[seat.category] += 1);
         }
     }

@@ -1,7 +1,7 @@
 //! Seating plans of pretix: zones of rows, and drawn areas. Every position is relative to its parent.
 
 use serde::Deserialize;
-use sheets::Mistake;
+use sheets::InputError;
 
 use crate::draft::{self, Draft, EMPTY_SECTIONS, Landmark, ONLY_SECTION};
 use crate::fields::{DraftBuilder, Label, parse};
@@ -108,7 +108,7 @@ impl Area {
     }
 }
 
-pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
+pub(crate) fn read(json: &str) -> Result<Draft, Vec<InputError>> {
     let (plan, unused): (Plan, _) = parse(json, Format::Pretix)?;
     let mut builder = DraftBuilder::default();
     unused.report(&mut builder.draft);

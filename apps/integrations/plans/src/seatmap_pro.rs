@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use sheets::Mistake;
+use sheets::InputError;
 
 use crate::draft::{self, Draft, Kind, Landmark, STANDING_ROW, truncated};
 use crate::fields::{DraftBuilder, Label, parse};
@@ -291,7 +291,7 @@ impl Section {
     }
 }
 
-pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
+pub(crate) fn read(json: &str) -> Result<Draft, Vec<InputError>> {
     let (spec, unused): (Spec, _) = parse(json, Format::SeatmapPro)?;
     let mut builder = DraftBuilder::default();
     unused.report(&mut builder.draft);

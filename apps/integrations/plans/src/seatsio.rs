@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use sheets::Mistake;
+use sheets::InputError;
 
 use crate::categories::Marks;
 use crate::draft::{
@@ -142,20 +142,20 @@ struct DrawingContext<'a> {
     scale: f64,
 }
 
-pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
+pub(crate) fn read(json: &str) -> Result<Draft, Vec<InputError>> {
     let (chart, unused): (Chart, _) = parse(json, Format::Seatsio)?;
     // seats.io requires only internal labels to be unique.
     let mut draft = chart.draft(true).or_else(|_| {
         let mut draft = chart.draft(false)?;
         draft.note("the displayed labels are not unique, so the chart's own labels are used");
-        Ok::<_, Vec<Mistake>>(draft)
+        Ok::<_, Vec<InputError>>(draft)
     })?;
     unused.report(&mut draft);
     Ok(draft)
 }
 
 impl Chart {
-    fn draft(&self, as_displayed: bool) -> Result<Draft, Vec<Mistake>> {
+    fn draft(&self, as_displayed: bool) -> Result<Draft, Vec<InputError>> {
         let mut builder = DraftBuilder::default();
         builder.draft.title = self.name.non_empty().map(str::to_owned);
         let mut categories = BTreeMap::new();

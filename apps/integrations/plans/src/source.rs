@@ -1,8 +1,8 @@
 //! Detects the format of a plan, and converts it to a hall.
 
 use sheets::columns::Columns;
-use sheets::located::{Document, json_in};
-use sheets::{Mistake, table, text};
+use sheets::located::{Document, extract_json};
+use sheets::{InputError, table, text};
 
 use crate::draft::{Draft, EMPTY_SECTIONS};
 use crate::options::ImportOptions;
@@ -32,11 +32,11 @@ pub struct Source<'a> {
     note: Option<String>,
 }
 
-fn rejection(reason: impl Into<String>) -> Vec<Mistake> {
-    vec![Mistake::of_file(reason)]
+fn rejection(reason: impl Into<String>) -> Vec<InputError> {
+    vec![InputError::of_file(reason)]
 }
 
-fn format_of(json: &str) -> Result<Format, Vec<Mistake>> {
+fn format_of(json: &str) -> Result<Format, Vec<InputError>> {
     let mut brackets = json.bytes().filter(|byte| matches!(byte, b'{' | b'['));
     if brackets.nth(BRACKETS_MAX).is_some() {
         return Err(rejection(format!(
@@ -60,7 +60,7 @@ impl<'a> Source<'a> {
     ///
     /// # Errors
     /// The file is not readable text, or is JSON of an unknown format.
-    pub fn of(bytes: &'a [u8], file_format: table::Format<'a>) -> Result<Self, Vec<Mistake>> {
+    pub fn of(bytes: &'a [u8], file_format: table::Format<'a>) -> Result<Self, Vec<InputError>> {
         let mut source = Self {
             bytes,
             file_format,
@@ -77,7 +77,7 @@ impl<'a> Source<'a> {
             )));
         }
         let decoded = text::decode(bytes, file_format.encoding).map_err(|error| vec![error])?;
-        if let Some(json) = json_in(&decoded.text) {
+        if let Some(json) = extract_json(&decoded.text) {
             (source.format, source.json, source.note) = (format_of(&json)?, json, decoded.note);
         }
         Ok(source)
@@ -93,7 +93,7 @@ impl<'a> Source<'a> {
     ///
     /// # Errors
     /// The errors in the plan or in the options.
-    pub fn read(&self, columns: Columns, options: &ImportOptions) -> Result<Plan, Vec<Mistake>> {
+    pub fn read(&self, columns: Columns, options: &ImportOptions) -> Result<Plan, Vec<InputError>> {
         let mut draft = match self.format {
             Format::Pretix => apply_geometry(pretix::read(&self.json)?)?,
             Format::Seatsio => apply_geometry(seatsio::read(&self.json)?)?,
@@ -111,7 +111,7 @@ impl<'a> Source<'a> {
 }
 
 /// Derives aisles, ranks and floors from a draft's drawing.
-fn apply_geometry(mut draft: Draft) -> Result<Draft, Vec<Mistake>> {
+fn apply_geometry(mut draft: Draft) -> Result<Draft, Vec<InputError>> {
     let empty = draft
         .sections
         .extract_if(.., |section| section.rows.is_empty());

@@ -149,7 +149,7 @@ pub fn strip_approximation(text: &str) -> &str {
 }
 
 /// Parses a single amount, as on a command line.
-pub fn typed(text: &str, currency: Currency) -> Result<i64, NotAnAmount> {
+pub fn parse_minor(text: &str, currency: Currency) -> Result<i64, NotAnAmount> {
     read(text, currency)?.minor(Notation::Usual(DecimalSign::Point), currency)
 }
 
@@ -251,7 +251,7 @@ pub fn named_currency(text: &str) -> Result<Currency, String> {
 }
 
 /// The signs and codes of currencies in a heading such as `Estimate (£)`.
-pub fn signs_in(heading: &str) -> Vec<&str> {
+pub fn currency_signs(heading: &str) -> Vec<&str> {
     let words = heading.split(|c: char| c.is_whitespace() || "()[]_:,/".contains(c));
     let is_sign = |word: &&str| {
         let sign = normalise_symbol(word);
@@ -421,7 +421,11 @@ mod tests {
             ("KWD", "0,500", 500),
             ("KWD", "1.250,500 د.ك.", 1_250_500),
         ] {
-            assert_eq!(typed(text, currency(code)), Ok(minor), "{text} {code}");
+            assert_eq!(
+                parse_minor(text, currency(code)),
+                Ok(minor),
+                "{text} {code}"
+            );
         }
     }
 
@@ -446,7 +450,7 @@ mod tests {
             ("EUR", ""),
             ("JPY", "12,50"),
         ] {
-            assert!(typed(text, currency(code)).is_err(), "{text} {code}");
+            assert!(parse_minor(text, currency(code)).is_err(), "{text} {code}");
         }
     }
 

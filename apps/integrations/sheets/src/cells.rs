@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use crate::columns::{Field, Kind};
-use crate::mistake::Mistake;
+use crate::input_error::InputError;
 use crate::number_format::{DIGITS_MAX, NumberFormat, general};
 use crate::row::{Row, Stored};
 
@@ -21,14 +21,14 @@ const ERRORS: &str = "#N/A #REF! #VALUE! #DIV/0! #NAME? #NUM! #NULL! #SPILL! #CA
 pub(crate) fn resolve_cells(
     rows: &mut [Row],
     fields: &BTreeMap<usize, &Field>,
-) -> Vec<(usize, Mistake)> {
+) -> Vec<(usize, InputError)> {
     let mut errors = Vec::new();
     for row in rows {
         let stored: BTreeMap<usize, Stored> = std::mem::take(&mut row.stored).into_iter().collect();
         for (index, field) in fields.range(..row.cells.len()) {
             let cell = &mut row.cells[*index];
             if let Err(reason) = resolve_cell(cell, stored.get(index), field.kind) {
-                errors.push((*index, Mistake::at(row.line, field.name, reason)));
+                errors.push((*index, InputError::at(row.line, field.name, reason)));
             }
         }
         if errors.len() >= ERRORS_MAX {

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::mistake::{Mistake, unless};
+use crate::input_error::{InputError, ok_or_errors};
 use crate::row::Row;
 
 /// The most rows of a table, unless its kind says otherwise.
@@ -131,7 +131,7 @@ impl Columns {
     }
 
     /// How many fields a row names, as a heading would.
-    pub(crate) fn known_in(&self, row: &Row) -> usize {
+    pub(crate) fn count_known_headings(&self, row: &Row) -> usize {
         let mut known: Vec<&str> = row
             .cells
             .iter()
@@ -145,7 +145,7 @@ impl Columns {
     /// The field of each column that has one, by place.
     pub(crate) fn fields_in(&self, layout: &Layout) -> BTreeMap<usize, &'static Field> {
         let places = |field: &'static Field| {
-            let places = layout.places(field.name).iter();
+            let places = layout.columns_of(field.name).iter();
             places.map(move |index| (*index, field))
         };
         self.fields.iter().flat_map(places).collect()
@@ -178,7 +178,7 @@ impl Columns {
     }
 
     /// Maps every column to a field, or reports the columns that are ambiguous.
-    pub(crate) fn layout(&self, heading: &Row, rows: &[Row]) -> Result<Layout, Vec<Mistake>> {
+    pub(crate) fn layout(&self, heading: &Row, rows: &[Row]) -> Result<Layout, Vec<InputError>> {
         let mut layout = Layout {
             places: BTreeMap::new(),
             headings: heading.cells.clone(),
@@ -188,7 +188,7 @@ impl Columns {
         };
         let mut errors = Vec::new();
         let mut report = |name: &str, reason: String| {
-            errors.push(Mistake::at(heading.line, name, reason));
+            errors.push(InputError::at(heading.line, name, reason));
         };
         for (index, name) in heading.cells.iter().enumerate() {
             if let Some(field) = self.field(name) {
@@ -243,7 +243,7 @@ impl Columns {
                 report(name, format!("there is no column {other}"));
             }
         }
-        unless(layout, errors)
+        ok_or_errors(layout, errors)
     }
 
     /// The field whose name a heading probably misspells.
@@ -265,14 +265,13 @@ impl Columns {
 }
 
 impl Layout {
-    /// The indexes of a field's columns.
-    pub fn places(&self, field: &str) -> &[usize] {
+    pub fn columns_of(&self, field: &str) -> &[usize] {
         self.places.get(field).map_or(&[][..], Vec::as_slice)
     }
 
     /// The heading of a field's column in this file.
     pub fn heading(&self, field: &str) -> Option<&str> {
-        let index = self.places(field).first()?;
+        let index = self.columns_of(field).first()?;
         self.headings.get(*index).map(String::as_str)
     }
 

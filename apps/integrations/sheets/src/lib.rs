@@ -14,8 +14,8 @@ pub mod catalogue;
 mod cells;
 pub mod columns;
 pub mod date;
+mod input_error;
 pub mod located;
-mod mistake;
 mod number_format;
 pub mod plain_text;
 mod row;
@@ -23,4 +23,4 @@ pub mod table;
 pub mod text;
 mod workbook;
 
-pub use mistake::{Mistake, unless};
+pub use input_error::{InputError, ok_or_errors};

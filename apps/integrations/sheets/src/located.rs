@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
-use crate::mistake::Mistake;
+use crate::input_error::InputError;
 use crate::plain_text::strip_zero_fraction;
 use crate::table::FENCE;
 
@@ -37,7 +37,7 @@ pub struct Fields<'a> {
 #[derive(Debug)]
 pub struct Document<'a> {
     text: &'a str,
-    errors: Vec<Mistake>,
+    errors: Vec<InputError>,
 }
 
 /// A string, borrowed where nothing in it is escaped.
@@ -45,7 +45,7 @@ pub struct Document<'a> {
 struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
 
 /// The JSON in a text, or `None` for a table. Surrounding prose and trailing commas are replaced by spaces, so positions stay the same.
-pub fn json_in(text: &str) -> Option<String> {
+pub fn extract_json(text: &str) -> Option<String> {
     let is_fence = |line: &str| line.trim_start().starts_with(FENCE);
     let lines = text.split('\n');
     let lines = lines.map(|line| if is_fence(line) { "" } else { line });
@@ -60,7 +60,7 @@ pub fn json_in(text: &str) -> Option<String> {
 
 impl<'a> Document<'a> {
     /// Parses the root value. Invalid JSON gives a single error.
-    pub fn parse(text: &'a str) -> Result<(Self, Located<'a>), Vec<Mistake>> {
+    pub fn parse(text: &'a str) -> Result<(Self, Located<'a>), Vec<InputError>> {
         match serde_json::from_str::<&RawValue>(text) {
             Ok(raw) => {
                 let document = Self {
@@ -79,8 +79,7 @@ impl<'a> Document<'a> {
         }
     }
 
-    /// Records an error at a value's position.
-    pub fn wrong(&mut self, value: &Located<'a>, reason: impl Into<String>) {
+    pub fn add_error(&mut self, value: &Located<'a>, reason: impl Into<String>) {
         if self.errors.len() == ERRORS_MAX {
             return;
         }
@@ -89,7 +88,7 @@ impl<'a> Document<'a> {
             (value.raw.get().as_ptr() as usize).saturating_sub(self.text.as_ptr() as usize);
         let before = self.text.get(..offset).unwrap_or_default();
         let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
-        self.errors.push(Mistake {
+        self.errors.push(InputError {
             line: before.matches('\n').count() as u64 + 1,
             column: Some(before[line_start..].chars().count() as u64 + 1),
             place: value.path.clone(),
@@ -98,9 +97,8 @@ impl<'a> Document<'a> {
     }
 
     /// The value, or every error in the text's order.
-    pub fn finish<T>(mut self, value: Option<T>) -> Result<T, Vec<Mistake>> {
-        self.errors
-            .sort_by_key(|mistake| (mistake.line, mistake.column));
+    pub fn finish<T>(mut self, value: Option<T>) -> Result<T, Vec<InputError>> {
+        self.errors.sort_by_key(|error| (error.line, error.column));
         match value {
             Some(value) if self.errors.is_empty() => Ok(value),
             _ => Err(self.errors),
@@ -114,7 +112,7 @@ impl<'a> Document<'a> {
                 fields,
             }),
             Err(_) => {
-                self.wrong(value, "must be an object {…}");
+                self.add_error(value, "must be an object {…}");
                 None
             }
         }
@@ -123,7 +121,7 @@ impl<'a> Document<'a> {
     pub fn array(&mut self, value: &Located<'a>) -> Option<Vec<Located<'a>>> {
         match serde_json::from_str::<Vec<&RawValue>>(value.raw.get()) {
             Ok(elements) if elements.len() > ELEMENTS_MAX => {
-                self.wrong(value, format!("must have at most {ELEMENTS_MAX} entries"));
+                self.add_error(value, format!("must have at most {ELEMENTS_MAX} entries"));
                 None
             }
             Ok(elements) => Some(
@@ -137,7 +135,7 @@ impl<'a> Document<'a> {
                     .collect(),
             ),
             Err(_) => {
-                self.wrong(value, "must be an array […]");
+                self.add_error(value, "must be an array […]");
                 None
             }
         }
@@ -147,7 +145,7 @@ impl<'a> Document<'a> {
         match serde_json::from_str::<Text<'_>>(value.raw.get()) {
             Ok(Text(text)) => Some(text.into_owned()),
             Err(_) => {
-                self.wrong(value, "must be a string");
+                self.add_error(value, "must be a string");
                 None
             }
         }
@@ -158,7 +156,7 @@ impl<'a> Document<'a> {
         match strip_zero_fraction(value.raw.get().trim_matches('"')).parse::<u64>() {
             Ok(number) if number >= least => Some(number),
             _ => {
-                self.wrong(value, format!("must be a whole number, at least {least}"));
+                self.add_error(value, format!("must be a whole number, at least {least}"));
                 None
             }
         }
@@ -167,18 +165,17 @@ impl<'a> Document<'a> {
     /// Deserialises a value, and records the type's own error message.
     pub fn typed<T: DeserializeOwned>(&mut self, value: &Located<'a>) -> Option<T> {
         let read = serde_json::from_str(value.raw.get());
-        read.map_err(|error| self.wrong(value, without_position(&error.to_string())))
+        read.map_err(|error| self.add_error(value, without_position(&error.to_string())))
             .ok()
     }
 
     /// Records an error for an unknown field, and lists the known ones.
     pub fn unknown(&mut self, field: &Located<'a>, known: &[&str]) {
         let reason = format!("unknown field; known are {}", known.join(", "));
-        self.wrong(field, reason);
+        self.add_error(field, reason);
     }
 
-    /// Rejects all fields that are not in `known`.
-    pub fn only(&mut self, fields: &Fields<'a>, known: &[&str]) {
+    pub fn deny_unknown(&mut self, fields: &Fields<'a>, known: &[&str]) {
         for field in fields.others(known) {
             self.unknown(&field, known);
         }
@@ -188,7 +185,7 @@ impl<'a> Document<'a> {
     pub fn required(&mut self, fields: &Fields<'a>, name: &str) -> Option<Located<'a>> {
         let found = fields.get(name);
         if found.is_none() {
-            self.wrong(&fields.owner, format!("`{name}` is missing"));
+            self.add_error(&fields.owner, format!("`{name}` is missing"));
         }
         found
     }
@@ -233,8 +230,8 @@ impl Located<'_> {
 }
 
 /// Converts a parser's error for a whole text, and prefixes it with `what`.
-pub fn unreadable(what: &str, error: &serde_json::Error) -> Mistake {
-    Mistake {
+pub fn unreadable(what: &str, error: &serde_json::Error) -> InputError {
+    InputError {
         line: error.line() as u64,
         column: Some(error.column() as u64),
         place: String::new(),

@@ -35,7 +35,7 @@ struct Section {
 
 /// A number as its cell shows it, but with a decimal point and without thousands separators.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Shown {
+pub(crate) struct FormattedNumber {
     pub(crate) prefix: String,
     /// With the format's zeros, and its text between the digits.
     pub(crate) digits: String,
@@ -46,7 +46,7 @@ pub(crate) struct Shown {
     pub(crate) unrounded: Option<String>,
 }
 
-impl Shown {
+impl FormattedNumber {
     /// Puts the format's text around a number.
     pub(crate) fn around(&self, number: &str) -> String {
         let text = format!("{}{number}{}", self.prefix, self.suffix);
@@ -111,7 +111,7 @@ impl NumberFormat {
     }
 
     /// `None` if the cell does not show the number, or only its thousands.
-    pub(crate) fn show(&self, value: f64) -> Option<Shown> {
+    pub(crate) fn show(&self, value: f64) -> Option<FormattedNumber> {
         // The sections for negative numbers and zero hide the meaning, as `(5)` and `-` do, so the first one is used for them too.
         let applies = |section: &&Section| section.applies_to(value);
         match self.sections.iter().find(applies) {
@@ -184,7 +184,7 @@ impl Section {
         })
     }
 
-    fn show(&self, value: f64) -> Option<Shown> {
+    fn show(&self, value: f64) -> Option<FormattedNumber> {
         if !self.has_number() || self.is_scaled_down {
             return None;
         }
@@ -193,7 +193,7 @@ impl Section {
         } else {
             value
         });
-        let mut shown = Shown {
+        let mut shown = FormattedNumber {
             prefix: self.prefix.clone(),
             digits: value.to_string(),
             number: value.to_string(),

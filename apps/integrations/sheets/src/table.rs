@@ -8,11 +8,11 @@ use html_escape::decode_html_entities;
 use crate::amount::{self, DecimalSign};
 use crate::cells;
 use crate::columns::{Columns, Layout};
-use crate::mistake::{Mistake, unless};
+use crate::input_error::{InputError, ok_or_errors};
 pub use crate::row::Row;
 use crate::row::{CELLS_MAX, column_letters, trimmed};
 use crate::text::decode;
-use crate::workbook::{self, Sheet, Visible};
+use crate::workbook::{self, Sheet, VisibleRows};
 
 /// Rows that are searched for the headings.
 const HEADING_ROWS_MAX: usize = 30;
@@ -67,20 +67,20 @@ pub struct Table {
 impl Table {
     /// Adds the address of its cell to each error that names a field in a workbook's row.
     #[must_use]
-    pub fn with_addresses(&self, errors: Vec<Mistake>) -> Vec<Mistake> {
-        let addressed = |mistake: Mistake| match self.layout.places(&mistake.place) {
-            [place] if mistake.line > self.line => self.at_cell(*place, mistake),
-            _ => mistake,
+    pub fn with_cell_refs(&self, errors: Vec<InputError>) -> Vec<InputError> {
+        let addressed = |error: InputError| match self.layout.columns_of(&error.place) {
+            [place] if error.line > self.line => self.at_cell(*place, error),
+            _ => error,
         };
         errors.into_iter().map(addressed).collect()
     }
 
-    fn at_cell(&self, place: usize, mut mistake: Mistake) -> Mistake {
+    fn at_cell(&self, place: usize, mut error: InputError) -> InputError {
         if let Some(first) = self.first_column {
             let letters = column_letters(first + place);
-            mistake.place = format!("{} (cell {letters}{})", mistake.place, mistake.line);
+            error.place = format!("{} (cell {letters}{})", error.place, error.line);
         }
-        mistake
+        error
     }
 
     /// Rejects the cells that are spoilt or ambiguous, and the hidden columns that would be used without an explicit mapping.
@@ -88,7 +88,7 @@ impl Table {
         &mut self,
         columns: &Columns,
         hidden_indexes: &[usize],
-    ) -> Result<(), Vec<Mistake>> {
+    ) -> Result<(), Vec<InputError>> {
         let fields = columns.fields_in(&self.layout);
         let mut errors = Vec::new();
         for place in hidden_indexes {
@@ -101,17 +101,17 @@ impl Table {
                 let reason = format!(
                     "this column is hidden: unhide or delete it, or say --map {name}='{heading}' or --leave-out '{heading}'"
                 );
-                errors.push((*place, Mistake::at(self.line, name, reason)));
+                errors.push((*place, InputError::at(self.line, name, reason)));
             }
         }
         errors.extend(cells::resolve_cells(&mut self.rows, &fields));
-        let addressed = |(place, mistake)| self.at_cell(place, mistake);
-        unless((), errors.into_iter().map(addressed).collect())
+        let addressed = |(place, error)| self.at_cell(place, error);
+        ok_or_errors((), errors.into_iter().map(addressed).collect())
     }
 
     /// Whether any row has a value for a field.
     pub fn has(&self, field: &str) -> bool {
-        let places = self.layout.places(field);
+        let places = self.layout.columns_of(field);
         let has_values = |row: &Row| places.iter().any(|place| !row.cell(*place).is_empty());
         self.rows.iter().any(has_values)
     }
@@ -121,7 +121,7 @@ impl Row {
     /// Whether the row has nothing but units, as one below the headings may: currencies, and dashes where there are none.
     fn has_units(&self) -> bool {
         let is_unit = |cell: &String| {
-            let signs = amount::signs_in(cell);
+            let signs = amount::currency_signs(cell);
             cell.is_empty() || matches!(cell.as_str(), "-" | "–" | "—") || signs == [cell]
         };
         self.cells.iter().all(is_unit)
@@ -147,15 +147,15 @@ pub fn is_workbook(bytes: &[u8]) -> bool {
 }
 
 /// Finds the table in a file, or returns its errors.
-pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table, Vec<Mistake>> {
+pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table, Vec<InputError>> {
     let (mut notes, mut first_column, mut hidden_indexes) = (Vec::new(), None, Vec::new());
     let (rows, usual_decimal) = if is_workbook(bytes) {
         let sheet = sheet(bytes, format, columns, &mut notes);
-        let sheet = sheet.map_err(|reason| vec![Mistake::of_line(1, reason)])?;
+        let sheet = sheet.map_err(|reason| vec![InputError::of_line(1, reason)])?;
         (first_column, hidden_indexes) = (Some(sheet.first_column), sheet.hidden_indexes);
         (sheet.rows, DecimalSign::Point)
     } else {
-        let decoded = decode(bytes, format.encoding).map_err(|mistake| vec![mistake])?;
+        let decoded = decode(bytes, format.encoding).map_err(|error| vec![error])?;
         notes.extend(decoded.note);
         // Old spreadsheets end lines with a carriage return alone.
         let text = decoded.text.replace("\r\n", "\n").replace('\r', "\n");
@@ -172,9 +172,9 @@ pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table
         };
         // Enough to detect too many rows, allowing for titles and totals.
         let enough = columns.rows_max.0 + 2 * HEADING_ROWS_MAX;
-        let (rows, mistake) = parse_csv(&text, separator, enough);
-        match mistake {
-            Some(mistake) if heading(&rows, columns).1.is_some() => return Err(vec![mistake]),
+        let (rows, error) = parse_csv(&text, separator, enough);
+        match error {
+            Some(error) if heading(&rows, columns).1.is_some() => return Err(vec![error]),
             _ => (rows, usual),
         }
     };
@@ -184,7 +184,7 @@ pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table
             Some(row) => (row.line, columns.missing()),
             None => (1, "the file is empty".to_owned()),
         };
-        return Err(vec![Mistake::of_line(line, reason)]);
+        return Err(vec![InputError::of_line(line, reason)]);
     };
     let mut rows = rows;
     let below = rows.split_off(at + 1);
@@ -200,7 +200,7 @@ pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table
     if below.first().is_some_and(Row::has_units) {
         let units = below.remove(0);
         for (name, unit) in heading.cells.iter_mut().zip(&units.cells) {
-            if !amount::signs_in(unit).is_empty() {
+            if !amount::currency_signs(unit).is_empty() {
                 *name = format!("{name} ({unit})");
             }
         }
@@ -211,7 +211,7 @@ pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table
     let (most, advice) = columns.rows_max;
     if let Some(row) = below.get(most) {
         let reason = format!("more than {most} rows: {advice}");
-        return Err(vec![Mistake::of_line(row.line, reason)]);
+        return Err(vec![InputError::of_line(row.line, reason)]);
     }
     let layout = columns.layout(heading, &below)?;
     check_widths(heading, &below, &layout)?;
@@ -236,7 +236,7 @@ fn heading(rows: &[Row], columns: &Columns) -> (usize, Option<usize>) {
     let searched = rows.iter().take(HEADING_ROWS_MAX).enumerate();
     let mut best = (0, None);
     for (place, row) in searched {
-        let known = columns.known_in(row);
+        let known = columns.count_known_headings(row);
         if known > best.0 {
             best = (known, Some(place));
         }
@@ -261,7 +261,7 @@ fn separator(text: &str, columns: &Columns) -> u8 {
 }
 
 /// Parses up to `rows_max` non-empty rows. Also returns the error that ended the parsing, if any.
-fn parse_csv(text: &str, separator: u8, rows_max: usize) -> (Vec<Row>, Option<Mistake>) {
+fn parse_csv(text: &str, separator: u8, rows_max: usize) -> (Vec<Row>, Option<InputError>) {
     let mut reader = csv::ReaderBuilder::new()
         .has_headers(false)
         .flexible(true)
@@ -275,8 +275,8 @@ fn parse_csv(text: &str, separator: u8, rows_max: usize) -> (Vec<Row>, Option<Mi
             Ok(true) => {}
             Ok(false) => break,
             Err(error) => {
-                let mistake = Mistake::of_line(before.line(), format!("no table: {error}"));
-                return (rows, Some(mistake));
+                let error = InputError::of_line(before.line(), format!("no table: {error}"));
+                return (rows, Some(error));
             }
         }
         let raw = &text[before.byte() as usize..reader.position().byte() as usize];
@@ -285,7 +285,7 @@ fn parse_csv(text: &str, separator: u8, rows_max: usize) -> (Vec<Row>, Option<Mi
         let line = before.line() + skipped as u64;
         if !closes_its_quotes(&raw[skipped..], char::from(separator)) {
             let reason = "a quotation mark here belongs to no other: within a cell in quotation marks it is doubled";
-            return (rows, Some(Mistake::of_line(line, reason)));
+            return (rows, Some(InputError::of_line(line, reason)));
         }
         if record.iter().all(|cell| cell.trim().is_empty()) {
             continue;
@@ -294,7 +294,7 @@ fn parse_csv(text: &str, separator: u8, rows_max: usize) -> (Vec<Row>, Option<Mi
         if cells > CELLS_MAX {
             let reason =
                 format!("more than {CELLS_MAX} cells: delete the columns that are not needed");
-            return (rows, Some(Mistake::of_line(line, reason)));
+            return (rows, Some(InputError::of_line(line, reason)));
         }
         let cells: Vec<String> = record.iter().map(trimmed).collect();
         if cells.iter().any(|cell| !cell.is_empty() && cell != FENCE) {
@@ -347,7 +347,7 @@ fn sheet(
     format: Format<'_>,
     columns: &Columns,
     notes: &mut Vec<String>,
-) -> Result<Visible, String> {
+) -> Result<VisibleRows, String> {
     let workbook = workbook::read(bytes, format.sheet, format.is_upload)?;
     // Templates may hide the row of the headings that programs read.
     let heading_line = |sheet: &Sheet| {
@@ -401,14 +401,14 @@ fn omission_note(what: &str, parts: &[impl ToString]) -> Option<String> {
 
 /// Rejects rows that are too short or too long. Programs omit empty trailing cells, so a row may lack pictures and
 /// unused columns. Any other missing cell suggests truncation, and an extra one an unquoted separator.
-fn check_widths(heading: &Row, rows: &[Row], layout: &Layout) -> Result<(), Vec<Mistake>> {
+fn check_widths(heading: &Row, rows: &[Row], layout: &Layout) -> Result<(), Vec<InputError>> {
     let needed = heading.cells.len();
     let is_wrong = |row: &&Row| {
         let is_cut = row.cells.len() < layout.end;
         let is_long = row.cells.iter().skip(needed).any(|cell| !cell.is_empty());
         is_cut || is_long
     };
-    let errors: Vec<Mistake> = rows
+    let errors: Vec<InputError> = rows
         .iter()
         .filter(is_wrong)
         .map(|row| {
@@ -416,10 +416,10 @@ fn check_widths(heading: &Row, rows: &[Row], layout: &Layout) -> Result<(), Vec<
             let reason = format!(
                 "has {has} fields, the headings are {needed}: put cells with a separator in quotation marks"
             );
-            Mistake::of_line(row.line, reason)
+            InputError::of_line(row.line, reason)
         })
         .collect();
-    unless((), errors)
+    ok_or_errors((), errors)
 }
 
 #[cfg(test)]

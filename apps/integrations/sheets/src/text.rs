@@ -3,7 +3,7 @@
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::{Encoding, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
-use crate::mistake::Mistake;
+use crate::input_error::InputError;
 
 /// Pairs of bytes that are looked at to recognise UTF-16 without its mark.
 const SAMPLED_PAIRS: usize = 100;
@@ -35,7 +35,7 @@ pub fn encoding(name: &str) -> Result<&'static Encoding, String> {
 }
 
 /// Decodes a file: by its byte order mark, else as `named`, else by detection.
-pub fn decode(bytes: &[u8], named: Option<&'static Encoding>) -> Result<Decoded, Mistake> {
+pub fn decode(bytes: &[u8], named: Option<&'static Encoding>) -> Result<Decoded, InputError> {
     let (known, start) = match Encoding::for_bom(bytes) {
         Some((encoding, length)) => (Some(encoding), length),
         None => (named.or_else(|| utf16_without_mark(bytes)), 0),
@@ -54,7 +54,10 @@ pub fn decode(bytes: &[u8], named: Option<&'static Encoding>) -> Result<Decoded,
     if is_damaged {
         let before = text.split('\u{fffd}').next().unwrap_or_default();
         let line = line_at(before.as_bytes(), before.len());
-        return Err(Mistake::of_line(line, format!("not {}", encoding.name())));
+        return Err(InputError::of_line(
+            line,
+            format!("not {}", encoding.name()),
+        ));
     }
     Ok(Decoded {
         text: text.into_owned(),
@@ -87,13 +90,13 @@ fn utf16_without_mark(bytes: &[u8]) -> Option<&'static Encoding> {
 
 /// Decodes text that is not UTF-8. Only Windows-1252 is detected. Any other code page must be named, because a wrong guess would corrupt
 /// names.
-fn code_page(bytes: &[u8], line: u64) -> Result<Decoded, Mistake> {
+fn code_page(bytes: &[u8], line: u64) -> Result<Decoded, InputError> {
     let as_utf8 = String::from_utf8_lossy(bytes);
     let letters = || as_utf8.chars().filter(|c| !c.is_ascii());
     let broken = letters().filter(|c| *c == '\u{fffd}').count();
     if letters().count() >= 2 * broken {
         let reason = "a character here is not UTF-8, and the rest of the file is: type it again";
-        let text = decode_mixed(bytes).ok_or_else(|| Mistake::of_line(line, reason))?;
+        let text = decode_mixed(bytes).ok_or_else(|| InputError::of_line(line, reason))?;
         let note = format!(
             "line {line}: a character that is not UTF-8 is read as Windows-1252: {}",
             first_word(text.lines().nth(line as usize - 1).unwrap_or_default())
@@ -117,7 +120,7 @@ fn code_page(bytes: &[u8], line: u64) -> Result<Decoded, Mistake> {
             sample_in(guess),
             sample_in(WINDOWS_1252)
         );
-        return Err(Mistake::of_line(line, reason));
+        return Err(InputError::of_line(line, reason));
     }
     let (text, _) = WINDOWS_1252.decode_without_bom_handling(bytes);
     Ok(Decoded {
@@ -185,9 +188,9 @@ mod tests {
         let words = "lot,title\n1,Подсвечник бронза\n2,Медаль серебро\n";
         let cyrillic = encoding("windows-1251").expect("known");
         let (bytes, _, _) = cyrillic.encode(words);
-        let mistake = decode(&bytes, None).expect_err("not guessed");
+        let error = decode(&bytes, None).expect_err("not guessed");
         let choice = "“Подсвечник” in windows-1251, or “Ïîäñâå÷íèê” in windows-1252";
-        assert!(mistake.reason.contains(choice), "{mistake}");
+        assert!(error.reason.contains(choice), "{error}");
         let named = decode(&bytes, Some(cyrillic)).expect("named");
         assert_eq!(named.text, words);
         assert!(encoding("latin").is_err());

@@ -24,7 +24,7 @@ use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipWriter};
 
 use super::rsa_key::RsaKey;
-use super::{Issuer, PrintedTicket, TicketFormat, Unwritable};
+use super::{Issuer, PrintedTicket, RenderError, TicketFormat};
 
 const DATA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.7.1");
 const SIGNED_DATA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.7.2");
@@ -181,7 +181,7 @@ impl AppleIssuer {
     }
 
     /// A detached signature of some bytes, as CMS has it.
-    fn sign(&self, bytes: &[u8]) -> der::Result<Result<Vec<u8>, Unwritable>> {
+    fn sign(&self, bytes: &[u8]) -> der::Result<Result<Vec<u8>, RenderError>> {
         let attribute = |oid, value| {
             let values = SetOfVec::try_from(vec![value])?;
             der::Result::Ok(Attribute { oid, values })
@@ -311,10 +311,10 @@ impl TicketFormat for ApplePass {
         issuer.apple.is_some()
     }
 
-    fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, Unwritable> {
-        let not_configured = || Unwritable("there is no account with Apple".to_owned());
+    fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, RenderError> {
+        let not_configured = || RenderError("there is no account with Apple".to_owned());
         let apple = issuer.apple.as_ref().ok_or_else(not_configured)?;
-        let unwritable = |error: &dyn std::fmt::Display| Unwritable(error.to_string());
+        let unwritable = |error: &dyn std::fmt::Display| RenderError(error.to_string());
         let pass = apple.pass_json(ticket, issuer).to_string();
         let mut files = vec![("pass.json", pass.as_bytes())];
         files.extend(ICONS);
@@ -405,13 +405,13 @@ mod tests {
             (Uuid::from_u128(1), ticket("").seat_label)
         );
         let token = text("authenticationToken");
-        assert!(issuer.is_pass_known(&settings.pass_type, &serial, &token));
+        assert!(issuer.is_pass_token(&settings.pass_type, &serial, &token));
         for (pass_type, serial, token) in [
             ("pass.example.other", serial.as_str(), token.as_str()),
             (&settings.pass_type, "other", &token),
             (&settings.pass_type, &serial, "other"),
         ] {
-            assert!(!issuer.is_pass_known(pass_type, serial, token));
+            assert!(!issuer.is_pass_token(pass_type, serial, token));
         }
         let manifest: Value = serde_json::from_slice(&file("manifest.json")).expect("JSON");
         assert_eq!(manifest.as_object().map(Map::len), Some(3));

@@ -3,7 +3,7 @@
 use jiff::Zoned;
 use jiff::tz::Offset;
 
-use super::{Issuer, PrintedTicket, TicketFormat, Unwritable};
+use super::{Issuer, PrintedTicket, RenderError, TicketFormat};
 
 /// Longer lines are folded.
 const LINE_BYTES_MAX: usize = 75;
@@ -67,7 +67,7 @@ impl TicketFormat for CalendarEntry {
         "text/calendar"
     }
 
-    fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, Unwritable> {
+    fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, RenderError> {
         let event = &ticket.event;
         let starts_at = event.starts_at(issuer);
         let mut out = String::new();
@@ -86,7 +86,11 @@ impl TicketFormat for CalendarEntry {
         let now = jiff::Timestamp::now().strftime("%Y%m%dT%H%M%SZ");
         add(&mut out, "DTSTAMP", &now.to_string());
         // An entry with a higher sequence number replaces the saved one.
-        add(&mut out, "SEQUENCE", &(event.moved_ms / 60_000).to_string());
+        add(
+            &mut out,
+            "SEQUENCE",
+            &(event.rescheduled_ms / 60_000).to_string(),
+        );
         match zone {
             Some(name) => {
                 let at = starts_at.strftime("%Y%m%dT%H%M%S").to_string();

@@ -76,9 +76,8 @@ pub struct VerifiedTicket {
     pub seat: String,
 }
 
-/// Why scanned text is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NotRead {
+pub enum ScanError {
     /// A well-formed code without a valid signature of this grid.
     Unsigned,
     /// Not a ticket code: other text, a truncated code, or one in an unknown keyboard layout.
@@ -99,18 +98,18 @@ pub fn verify_ticket_code(public_key: &str, code: &str) -> Option<VerifiedTicket
 ///
 /// # Errors
 /// If the text is malformed or its signature is invalid.
-pub fn read_scanned(public_key: &str, text: &str) -> Result<VerifiedTicket, NotRead> {
+pub fn verify_scanned(public_key: &str, text: &str) -> Result<VerifiedTicket, ScanError> {
     let text: String = text.split_whitespace().collect();
-    let key = key_of(public_key).ok_or(NotRead::Unreadable)?;
+    let key = key_of(public_key).ok_or(ScanError::Unreadable)?;
     if text.len() > TEXT_BYTES_MAX {
-        return Err(NotRead::Unreadable);
+        return Err(ScanError::Unreadable);
     }
-    let mut why = NotRead::Unreadable;
+    let mut why = ScanError::Unreadable;
     for reading in keyboards::readings(&text) {
         match read(&key, &reading) {
             Ok(ticket) => return Ok(ticket),
-            Err(NotRead::Unsigned) => why = NotRead::Unsigned,
-            Err(NotRead::Unreadable) => {}
+            Err(ScanError::Unsigned) => why = ScanError::Unsigned,
+            Err(ScanError::Unreadable) => {}
         }
     }
     Err(why)
@@ -121,10 +120,10 @@ fn key_of(public_key: &str) -> Option<VerifyingKey> {
     VerifyingKey::from_bytes(&key).ok()
 }
 
-fn read(key: &VerifyingKey, code: &str) -> Result<VerifiedTicket, NotRead> {
+fn read(key: &VerifyingKey, code: &str) -> Result<VerifiedTicket, ScanError> {
     let bytes = URL_SAFE_NO_PAD.decode(code).ok();
-    let bytes = bytes.ok_or(NotRead::Unreadable)?;
-    let ticket = parts(&bytes).ok_or(NotRead::Unreadable)?;
+    let bytes = bytes.ok_or(ScanError::Unreadable)?;
+    let ticket = parts(&bytes).ok_or(ScanError::Unreadable)?;
     let (signed, signature) = bytes.split_at(bytes.len() - SIGNATURE_BYTES);
     let signature = Signature::from_slice(signature);
     let is_signed = signature.is_ok_and(|signature| key.verify(signed, &signature).is_ok());
@@ -132,8 +131,8 @@ fn read(key: &VerifyingKey, code: &str) -> Result<VerifiedTicket, NotRead> {
     let is_uuid = |id: Uuid| id.get_variant() == uuid::Variant::RFC4122;
     match is_signed {
         true => Ok(ticket),
-        false if is_uuid(ticket.ticket_id) && is_uuid(ticket.event_id) => Err(NotRead::Unsigned),
-        false => Err(NotRead::Unreadable),
+        false if is_uuid(ticket.ticket_id) && is_uuid(ticket.event_id) => Err(ScanError::Unsigned),
+        false => Err(ScanError::Unreadable),
     }
 }
 
@@ -201,11 +200,11 @@ mod tests {
             .replace('\0', "Z");
         let german = german.replace('-', "ß").replace('_', "?");
         for typed in [&code, &german, &format!(" {code}\n")] {
-            let read = read_scanned(&key, typed).expect("a ticket");
+            let read = verify_scanned(&key, typed).expect("a ticket");
             assert_eq!(read.ticket_id, ticket_id, "{typed}");
         }
         let stranger = TicketSigner::new(&[8; 32]).code(ticket_id, event_id, "A-1-12");
-        assert_eq!(read_scanned(&key, &stranger), Err(NotRead::Unsigned));
+        assert_eq!(verify_scanned(&key, &stranger), Err(ScanError::Unsigned));
         for nothing in [
             "",
             "A",
@@ -213,7 +212,7 @@ mod tests {
             "https://example.com/",
             &"x".repeat(9_000),
         ] {
-            assert_eq!(read_scanned(&key, nothing), Err(NotRead::Unreadable));
+            assert_eq!(verify_scanned(&key, nothing), Err(ScanError::Unreadable));
         }
     }
 }

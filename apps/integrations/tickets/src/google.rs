@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::rsa_key::RsaKey;
-use super::{Issuer, PrintedEvent, PrintedTicket, TicketFormat, Unwritable};
+use super::{Issuer, PrintedEvent, PrintedTicket, RenderError, TicketFormat};
 
 /// Browsers truncate longer links.
 const LINK_BYTES_MAX: usize = 1_800;
@@ -95,7 +95,7 @@ impl GoogleIssuer {
         class
     }
 
-    fn sign(&self, claims: &Value) -> Result<String, Unwritable> {
+    fn sign(&self, claims: &Value) -> Result<String, RenderError> {
         let part = |value: &Value| URL_SAFE_NO_PAD.encode(value.to_string());
         let header = json!({"alg": "RS256", "typ": "JWT"});
         let signed = format!("{}.{}", part(&header), part(claims));
@@ -107,7 +107,7 @@ impl GoogleIssuer {
         &self,
         event: &PrintedEvent,
         issuer: &Issuer,
-    ) -> Result<Option<GoogleClass>, Unwritable> {
+    ) -> Result<Option<GoogleClass>, RenderError> {
         let Some(token_url) = &self.token_url else {
             return Ok(None);
         };
@@ -128,7 +128,7 @@ impl GoogleIssuer {
     }
 
     /// The link that adds a ticket to the wallet.
-    fn link(&self, object: &Value, classes: &[Value]) -> Result<String, Unwritable> {
+    fn link(&self, object: &Value, classes: &[Value]) -> Result<String, RenderError> {
         let claims = json!({
             "iss": self.mail,
             "aud": "google",
@@ -162,8 +162,8 @@ impl TicketFormat for GooglePass {
         issuer.google.is_some()
     }
 
-    fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, Unwritable> {
-        let not_configured = || Unwritable("there is no account with Google".to_owned());
+    fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, RenderError> {
+        let not_configured = || RenderError("there is no account with Google".to_owned());
         let account = issuer.google.as_ref().ok_or_else(not_configured)?;
         let event = &ticket.event;
         let mut object = json!({

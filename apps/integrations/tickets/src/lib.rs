@@ -4,7 +4,7 @@
 //! ```text
 //!   ticket ──► TicketSigner ──► code ──┬─► page (`text` typesets every script), picture, calendar
 //!                 ▲                    └─► Apple's and Google's passes
-//!   scanner input ──► read_scanned (`keyboards` corrects a wrong keyboard layout)
+//!   scanner input ──► verify_scanned (`keyboards` corrects a wrong keyboard layout)
 //! ```
 //!
 //! Invariant: users' text is escaped in every format.
@@ -35,7 +35,7 @@ use uuid::Uuid;
 
 use apple::AppleIssuer;
 pub use apple::{ApplePush, PassService, Serial};
-pub use code::{NotRead, TicketSigner, VerifiedTicket, read_scanned, verify_ticket_code};
+pub use code::{ScanError, TicketSigner, VerifiedTicket, verify_scanned, verify_ticket_code};
 pub use google::GoogleClass;
 use google::GoogleIssuer;
 pub use language::{Language, Place, with_separators, zone_name};
@@ -55,7 +55,7 @@ pub struct PrintedEvent {
     /// The venue's time zone, if it differs from the operator's.
     pub zone: Option<TimeZone>,
     /// When the event was last rescheduled, in milliseconds since the Unix epoch; 0 for never.
-    pub moved_ms: u64,
+    pub rescheduled_ms: u64,
     pub is_cancelled: bool,
 }
 
@@ -85,7 +85,7 @@ pub struct PrintedTicket {
 /// A ticket cannot be rendered, because of a bug or an invalid font.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub struct Unwritable(pub(crate) String);
+pub struct RenderError(pub(crate) String);
 
 /// The operator's settings for all tickets.
 #[derive(Debug, Default)]
@@ -137,7 +137,7 @@ impl Issuer {
     ///
     /// # Errors
     /// When the account's key cannot sign.
-    pub fn google_class(&self, event: &PrintedEvent) -> Result<Option<GoogleClass>, Unwritable> {
+    pub fn google_class(&self, event: &PrintedEvent) -> Result<Option<GoogleClass>, RenderError> {
         match &self.google {
             Some(google) => google.class_for_google(event, self),
             None => Ok(None),
@@ -152,7 +152,7 @@ impl Issuer {
 
     /// Whether `token` is the authentication token of this pass.
     #[must_use]
-    pub fn is_pass_known(&self, pass_type: &str, serial: &str, token: &str) -> bool {
+    pub fn is_pass_token(&self, pass_type: &str, serial: &str, token: &str) -> bool {
         let apple = self.apple.as_ref();
         apple.is_some_and(|apple| apple.is_known(pass_type, serial, token))
     }
@@ -173,7 +173,7 @@ pub trait TicketFormat: Sync {
         true
     }
     /// Renders a ticket.
-    fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, Unwritable>;
+    fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, RenderError>;
 }
 
 /// The PDF, which is also attached to emails.
@@ -215,7 +215,7 @@ mod fixtures {
                 place: "Everybody, Arena".to_owned(),
                 starts_ms: 1_893_456_000_000,
                 zone: None,
-                moved_ms: 0,
+                rescheduled_ms: 0,
                 is_cancelled: false,
             },
             seat: "Block 1, row 2, seat 3".to_owned(),

@@ -11,7 +11,7 @@ use krilla::surface::Surface;
 use qrcode::{Color, EcLevel, QrCode};
 
 use super::text::{TextBounds, Typesetter};
-use super::{Issuer, PrintedTicket, TicketFormat, Unwritable};
+use super::{Issuer, PrintedTicket, RenderError, TicketFormat};
 
 /// A5, in points: it prints well on A4 and on letter paper.
 const PAGE: (f32, f32) = (420.0, 595.0);
@@ -64,9 +64,9 @@ fn draw_code(
     surface: &mut Surface<'_>,
     code: &str,
     (left, top): (f32, f32),
-) -> Result<(), Unwritable> {
+) -> Result<(), RenderError> {
     let code = QrCode::with_error_correction_level(code, EcLevel::M);
-    let code = code.map_err(|error| Unwritable(error.to_string()))?;
+    let code = code.map_err(|error| RenderError(error.to_string()))?;
     let dots = code.width();
     let dot = CODE_SIZE / (dots as f32 + 2.0 * QUIET_MODULES);
     let mut path = PathBuilder::new();
@@ -94,13 +94,13 @@ impl TicketFormat for PdfPage {
         "application/pdf"
     }
 
-    fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, Unwritable> {
+    fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, RenderError> {
         pages(std::slice::from_ref(ticket), issuer)
     }
 }
 
 /// One PDF with a page for each ticket.
-pub fn pages(tickets: &[PrintedTicket], issuer: &Issuer) -> Result<Vec<u8>, Unwritable> {
+pub fn pages(tickets: &[PrintedTicket], issuer: &Issuer) -> Result<Vec<u8>, RenderError> {
     let mut document = Document::new();
     if let Some(first) = tickets.first() {
         let metadata = Metadata::new().title(first.event.name.clone());
@@ -111,18 +111,18 @@ pub fn pages(tickets: &[PrintedTicket], issuer: &Issuer) -> Result<Vec<u8>, Unwr
     }
     document
         .finish()
-        .map_err(|error| Unwritable(format!("{error:?}")))
+        .map_err(|error| RenderError(format!("{error:?}")))
 }
 
 fn add_page(
     document: &mut Document,
     ticket: &PrintedTicket,
     issuer: &Issuer,
-) -> Result<(), Unwritable> {
+) -> Result<(), RenderError> {
     let mut typesetter = issuer.typesetter();
     let event = &ticket.event;
     let settings = PageSettings::from_wh(PAGE.0, PAGE.1);
-    let settings = settings.ok_or_else(|| Unwritable("a page of no size".to_owned()))?;
+    let settings = settings.ok_or_else(|| RenderError("a page of no size".to_owned()))?;
     let mut page = document.start_page_with(settings);
     let mut surface = page.surface();
     surface.set_fill(Some(black()));

@@ -4,7 +4,7 @@ use qrcode::render::svg;
 use qrcode::types::QrError;
 use qrcode::{EcLevel, QrCode};
 
-use super::{Issuer, PrintedTicket, TicketFormat, Unwritable};
+use super::{Issuer, PrintedTicket, RenderError, TicketFormat};
 
 pub(super) struct Picture;
 
@@ -17,9 +17,9 @@ impl TicketFormat for Picture {
         "image/svg+xml"
     }
 
-    fn write(&self, ticket: &PrintedTicket, _: &Issuer) -> Result<Vec<u8>, Unwritable> {
+    fn write(&self, ticket: &PrintedTicket, _: &Issuer) -> Result<Vec<u8>, RenderError> {
         let picture = picture(&ticket.code);
-        let picture = picture.map_err(|error| Unwritable(error.to_string()))?;
+        let picture = picture.map_err(|error| RenderError(error.to_string()))?;
         Ok(picture.into_bytes())
     }
 }

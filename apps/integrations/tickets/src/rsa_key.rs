@@ -5,7 +5,7 @@ use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair};
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use rustls::pki_types::pem::PemObject;
 
-use super::Unwritable;
+use super::RenderError;
 
 #[derive(Debug)]
 pub(super) struct RsaKey(RsaKeyPair);
@@ -21,7 +21,7 @@ impl RsaKey {
     }
 
     /// A signature by RSASSA-PKCS1-v1_5 with SHA-256.
-    pub(super) fn sign(&self, bytes: &[u8]) -> Result<Vec<u8>, Unwritable> {
+    pub(super) fn sign(&self, bytes: &[u8]) -> Result<Vec<u8>, RenderError> {
         let mut signature = vec![0; self.0.public().modulus_len()];
         self.0
             .sign(
@@ -30,7 +30,7 @@ impl RsaKey {
                 bytes,
                 &mut signature,
             )
-            .map_err(|_| Unwritable("the key cannot sign".to_owned()))?;
+            .map_err(|_| RenderError("the key cannot sign".to_owned()))?;
         Ok(signature)
     }
 }

@@ -35,7 +35,6 @@ pub fn part_in(pack_id: Uuid, owner: Uuid) -> Option<u32> {
     (difference & SHARED_BITS == 0 && of_part(owner, part) == pack_id).then_some(part)
 }
 
-/// Whether a pack holds the invoice of this single auction.
 pub(crate) fn is_of_invoice(pack_id: Uuid, auction_id: Uuid) -> bool {
     part_in(pack_id, auction_id) == Some(0)
 }

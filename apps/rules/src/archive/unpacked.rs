@@ -6,7 +6,7 @@ use grid_core::{ApplyContext, CodecError, PartitionId, Space as _, Timestamp};
 use uuid::Uuid;
 
 use crate::archive::ended::{Kind, Pack};
-use crate::archive::inquiry::{Holding, Listed};
+use crate::archive::pump_api::{ArchiveEntry, UserRecords};
 use crate::auctions::{auction, saleroom};
 use crate::common::named::Named;
 use crate::desk::DeskExcerpt;
@@ -17,7 +17,7 @@ use crate::unit::{Answer, Command, Query, Reply, Unit};
 
 /// A processing unit that holds only one pack, and so answers and rejects as the grid did.
 #[derive(Debug)]
-pub struct Unpacked {
+pub struct ArchivedEntity {
     entity: Uuid,
     kind: Kind,
     desk_id: Option<Uuid>,
@@ -28,16 +28,16 @@ pub struct Unpacked {
 #[derive(Debug)]
 pub struct PackSummary {
     /// The row in lists.
-    pub listed: Listed,
+    pub listed: ArchiveEntry,
     /// Each user's part.
-    pub people: BTreeMap<UserId, Holding>,
+    pub people: BTreeMap<UserId, UserRecords>,
     /// The earliest deadline that deletes personal data.
     pub expires_at: Option<Timestamp>,
     /// The search words of a public sale.
     pub words: Option<String>,
 }
 
-impl Unpacked {
+impl ArchivedEntity {
     /// Decodes a pack whose digest was checked.
     ///
     /// # Errors
@@ -80,8 +80,11 @@ impl Unpacked {
         let pack = Pack::decode(bytes)?;
         let (mut people, expires_at) = (people_in(&pack), pack.expires_at());
         let (listed, words) = match pack {
-            Pack::Sale(sale) => (Listed::Sale(Box::new(sale.listed())), sale.search_words()),
-            Pack::Requests(requests) => (Listed::Requests(requests.lines()), None),
+            Pack::Sale(sale) => (
+                ArchiveEntry::Sale(Box::new(sale.listed())),
+                sale.search_words(),
+            ),
+            Pack::Requests(requests) => (ArchiveEntry::Requests(requests.lines()), None),
             Pack::Auction(_) | Pack::Event { .. } => {
                 let unpacked = Self::of(entity, pack);
                 unpacked.add_bids_or_tickets(&mut people);
@@ -97,7 +100,7 @@ impl Unpacked {
         })
     }
 
-    fn add_bids_or_tickets(&self, people: &mut BTreeMap<UserId, Holding>) {
+    fn add_bids_or_tickets(&self, people: &mut BTreeMap<UserId, UserRecords>) {
         let limit = usize::MAX;
         for (person, holding) in people {
             let (bidder, buyer) = (*person, *person);
@@ -113,18 +116,20 @@ impl Unpacked {
         }
     }
 
-    fn listed(&self) -> Option<Listed> {
+    fn listed(&self) -> Option<ArchiveEntry> {
         let (auction_id, event_id) = (AuctionId(self.entity), EventId(self.entity));
         let query = match self.kind {
             Kind::Auction => Query::Auction(auction::Query::Auction { auction_id }),
             _ => Query::BoxOffice(box_office::Query::Event { event_id }),
         };
         match self.query(&query) {
-            Answer::Auction(auction::Answer::Auction(view)) => Some(Listed::Auction(view?)),
+            Answer::Auction(auction::Answer::Auction(view)) => Some(ArchiveEntry::Auction(view?)),
             Answer::BoxOffice(box_office::Answer::Event(view)) => {
                 let domains = self.unit.domains();
-                let about = domains.orders.about(&domains.sales.box_office, event_id);
-                Some(Listed::Event(Box::new(view?), about))
+                let about = domains
+                    .orders
+                    .event_metadata(&domains.sales.box_office, event_id);
+                Some(ArchiveEntry::Event(Box::new(view?), about))
             }
             _ => None,
         }
@@ -177,15 +182,15 @@ impl Unpacked {
 }
 
 /// The users of a pack, with all of their holdings except bids and tickets.
-fn people_in(pack: &Pack) -> BTreeMap<UserId, Holding> {
-    let empty_holding = |person| (person, Holding::default());
+fn people_in(pack: &Pack) -> BTreeMap<UserId, UserRecords> {
+    let empty_holding = |person| (person, UserRecords::default());
     let (sale, orders) = match pack {
         Pack::Auction(auction) => return auction.bidders().map(empty_holding).collect(),
         Pack::Event { sale, orders, .. } => (sale, orders),
         Pack::Sale(sale) => {
-            let holding = |own| Holding {
+            let holding = |own| UserRecords {
                 sale: Some(Box::new(own)),
-                ..Holding::default()
+                ..UserRecords::default()
             };
             return sale
                 .own_views()
@@ -193,17 +198,17 @@ fn people_in(pack: &Pack) -> BTreeMap<UserId, Holding> {
                 .collect();
         }
         Pack::Requests(requests) => {
-            let mut people = BTreeMap::<UserId, Holding>::new();
+            let mut people = BTreeMap::<UserId, UserRecords>::new();
             for (client, own) in requests.own_views() {
                 people.entry(client).or_default().requests.push(own);
             }
             return people;
         }
     };
-    let mut people: BTreeMap<UserId, Holding> = sale.holders().map(empty_holding).collect();
+    let mut people: BTreeMap<UserId, UserRecords> = sale.holders().map(empty_holding).collect();
     for order in orders.iter().flat_map(order::Packed::orders) {
         let holding = people.entry(order.buyer).or_default();
-        holding.orders.insert(0, order.seen_by_buyer());
+        holding.orders.insert(0, order.buyer_view());
     }
     people
 }

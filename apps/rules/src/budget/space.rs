@@ -9,7 +9,7 @@ use super::messages::{BUDGET_BYTES_DEFAULT, BUDGET_BYTES_MAX, EntityBudget, Reje
 use crate::auctions::saleroom::SaleroomSpace;
 use crate::common::slots::{Entities, SlotsView, ids_in, restore_slot, take_entity};
 use crate::domain::Domain;
-use crate::feature_level::LEVEL_ACCESS;
+use crate::feature_level::LEVEL_ACCESS_CONTROL;
 use crate::ids::Actor;
 use crate::messages::Context;
 
@@ -31,7 +31,7 @@ impl BudgetSpace {
             return Err(Rejection::Forbidden {});
         }
         // A small budget would reject all further bids, so for a sale this is a staff command.
-        let checks_conflicts = context.feature_level() >= LEVEL_ACCESS;
+        let checks_conflicts = context.feature_level() >= LEVEL_ACCESS_CONTROL;
         if checks_conflicts && saleroom.has_paddle(entity, by.user) {
             return Err(Rejection::CallerBids {});
         }

@@ -38,14 +38,14 @@ const SORTED_MAX: usize = 2_048;
 
 /// A search term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Mark {
+pub(crate) enum SearchTerm {
     /// The entity's state, below [`STATES_MAX`].
     State(u8),
     /// The hash of a word, or of a run of characters.
     Shared(u64),
 }
 
-impl Mark {
+impl SearchTerm {
     /// The mark of a text that is matched as a whole.
     pub(crate) fn word(text: &str) -> Self {
         Self::Shared(xxh3_64(text.as_bytes()))
@@ -103,13 +103,13 @@ impl<K> Default for SignatureFile<K> {
 
 impl<K: Copy + Ord> SignatureFile<K> {
     /// Adds an entity that is not there yet.
-    pub(crate) fn add(&mut self, key: K, marks: impl IntoIterator<Item = Mark>) {
+    pub(crate) fn add(&mut self, key: K, marks: impl IntoIterator<Item = SearchTerm>) {
         self.slices
             .resize_with(SHARED_BITS + STATES_MAX, Vec::default);
         let number = self.keys.len();
         self.keys.push(key);
         self.numbers.insert(key, number as u32);
-        for slice in marks.into_iter().flat_map(Mark::slices) {
+        for slice in marks.into_iter().flat_map(SearchTerm::slices) {
             self.set(slice, number);
         }
     }
@@ -155,22 +155,31 @@ impl<K: Copy + Ord> SignatureFile<K> {
     }
 
     pub(crate) fn change_state(&mut self, key: K, state: u8) {
-        self.replace(key, SHARED_BITS..self.slices.len(), [Mark::State(state)]);
+        self.replace(
+            key,
+            SHARED_BITS..self.slices.len(),
+            [SearchTerm::State(state)],
+        );
     }
 
     /// Replaces an entity's marks, and keeps its state.
-    pub(crate) fn change_marks(&mut self, key: K, marks: impl IntoIterator<Item = Mark>) {
+    pub(crate) fn change_marks(&mut self, key: K, marks: impl IntoIterator<Item = SearchTerm>) {
         self.replace(key, 0..SHARED_BITS, marks);
     }
 
-    fn replace(&mut self, key: K, slices: Range<usize>, marks: impl IntoIterator<Item = Mark>) {
+    fn replace(
+        &mut self,
+        key: K,
+        slices: Range<usize>,
+        marks: impl IntoIterator<Item = SearchTerm>,
+    ) {
         let Some(number) = self.numbers.get(&key).map(|number| *number as usize) else {
             return;
         };
         for slice in slices {
             self.unset(slice, number);
         }
-        for slice in marks.into_iter().flat_map(Mark::slices) {
+        for slice in marks.into_iter().flat_map(SearchTerm::slices) {
             self.set(slice, number);
         }
     }
@@ -183,7 +192,7 @@ impl<K: Copy + Ord> SignatureFile<K> {
     /// others are left out.
     pub(crate) fn search(
         &self,
-        marks: &[Mark],
+        marks: &[SearchTerm],
         after: Option<K>,
     ) -> Box<dyn Iterator<Item = (K, bool)> + '_>
     where
@@ -211,7 +220,7 @@ impl<K: Copy + Ord> SignatureFile<K> {
     }
 
     /// A bitmap of the entities that have a bit in every slice of `marks`, which must not be empty.
-    fn candidates(&self, marks: &[Mark]) -> Vec<u64> {
+    fn candidates(&self, marks: &[SearchTerm]) -> Vec<u64> {
         let slices: BTreeSet<usize> = marks.iter().flat_map(|mark| mark.slices()).collect();
         let mut found = vec![u64::MAX; self.keys.len().div_ceil(64)];
         for slice in slices
@@ -255,13 +264,13 @@ mod tests {
     fn index(titles: &[String]) -> SignatureFile<usize> {
         let mut index = SignatureFile::default();
         for (place, title) in titles.iter().enumerate() {
-            index.add(titles.len() - place, Mark::of_text(title));
+            index.add(titles.len() - place, SearchTerm::of_text(title));
         }
         index
     }
 
     fn keys(index: &SignatureFile<usize>, text: &str, after: Option<usize>) -> Vec<usize> {
-        let found = index.search(&Mark::of_part(text), after);
+        let found = index.search(&SearchTerm::of_part(text), after);
         found
             .filter(|(_, fits)| *fits)
             .map(|(key, _)| key)
@@ -326,17 +335,20 @@ mod tests {
     fn an_entity_is_found_by_the_state_that_it_is_in() {
         let mut index = SignatureFile::default();
         for key in 0..200 {
-            index.add(key, [Mark::State(0), Mark::word("glass")]);
+            index.add(key, [SearchTerm::State(0), SearchTerm::word("glass")]);
         }
         index.change_state(130, 2);
         index.change_state(131, 3);
         index.change_state(131, 2);
-        let found = |marks: &[Mark]| -> Vec<i32> {
+        let found = |marks: &[SearchTerm]| -> Vec<i32> {
             index.search(marks, None).map(|(key, _)| key).collect()
         };
-        assert_eq!(found(&[Mark::State(2), Mark::word("glass")]), [130, 131]);
-        assert_eq!(found(&[Mark::State(0)]).len(), 198);
-        assert!(found(&[Mark::State(3)]).is_empty());
-        assert!(found(&[Mark::State(0), Mark::word("lights")]).is_empty());
+        assert_eq!(
+            found(&[SearchTerm::State(2), SearchTerm::word("glass")]),
+            [130, 131]
+        );
+        assert_eq!(found(&[SearchTerm::State(0)]).len(), 198);
+        assert!(found(&[SearchTerm::State(3)]).is_empty());
+        assert!(found(&[SearchTerm::State(0), SearchTerm::word("lights")]).is_empty());
     }
 }

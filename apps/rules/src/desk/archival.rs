@@ -15,11 +15,11 @@ use super::excerpt::DeskExcerpt;
 use super::messages::Notice;
 use super::queries::{RequestLine, StaffQuery};
 use super::request::OwnRequest;
-use super::retention::TEXTS_KEPT_MS;
+use super::retention::TEXT_RETENTION_MS;
 use super::settings::DeskRole;
 use super::space::DeskSpace;
 use super::state::{ArchivedBlock, Desk, StoredRequest};
-use crate::archive::ended::messages::Away;
+use crate::archive::ended::messages::ArchiveRef;
 use crate::archive::pack_id;
 use crate::common::named::Named;
 use crate::ids::{Actor, UserId};
@@ -88,7 +88,9 @@ fn ended_requests_in(desk: &Desk, block: u32) -> impl Iterator<Item = &StoredReq
 /// Only the deadline of its texts records when a request ended. Once they are deleted, the time of its last activity is used.
 fn ended_at(stored: &StoredRequest) -> Timestamp {
     let active_at = stored.request.solved_at.unwrap_or(stored.written_at);
-    stored.due.map_or(active_at.0, |due| due - TEXTS_KEPT_MS)
+    stored
+        .due
+        .map_or(active_at.0, |due| due - TEXT_RETENTION_MS)
 }
 
 impl DeskSpace {
@@ -129,14 +131,14 @@ impl DeskSpace {
         })
     }
 
-    pub(crate) fn has_archived(&self, pack: Away) -> bool {
+    pub(crate) fn has_archived(&self, pack: ArchiveRef) -> bool {
         let block = self
             .block_of_pack(pack.entity)
             .and_then(|(_, desk, block)| desk.archived.get(&block));
         block.is_some_and(|block| block.pack == pack)
     }
 
-    pub(crate) fn take_out(&mut self, packed: &Packed, pack: Away) {
+    pub(crate) fn take_out(&mut self, packed: &Packed, pack: ArchiveRef) {
         let Some(last) = packed.requests().next_back() else {
             return;
         };
@@ -180,7 +182,7 @@ impl DeskSpace {
     }
 
     /// The pack that has the request with this ID's number, if that request is archived.
-    pub(crate) fn away_request(&self, desk_id: Uuid, request_id: Uuid) -> Option<Away> {
+    pub(crate) fn archived_request(&self, desk_id: Uuid, request_id: Uuid) -> Option<ArchiveRef> {
         let (desk, number) = (self.desk(desk_id)?, request_id.as_u128() as u32);
         let block = desk.archived.get(&block_of(number))?;
         ((1..=block.last).contains(&number) && desk.by_number(number).is_none())
@@ -188,12 +190,17 @@ impl DeskSpace {
     }
 
     /// A pack that a query needs. Lists and statistics name one only if the caller may read them.
-    pub(crate) fn away_for(&self, desk_id: Uuid, query: &StaffQuery, by: Actor) -> Option<Away> {
+    pub(crate) fn archive_for_query(
+        &self,
+        desk_id: Uuid,
+        query: &StaffQuery,
+        by: Actor,
+    ) -> Option<ArchiveRef> {
         let desk = self
             .desk(desk_id)
             .filter(|desk| !desk.archived.is_empty())?;
         match query {
-            StaffQuery::Request(query) => self.away_request(desk_id, query.request_id),
+            StaffQuery::Request(query) => self.archived_request(desk_id, query.request_id),
             StaffQuery::Requests(_) | StaffQuery::Figures(_)
                 if desk.config.role(by) == Some(DeskRole::Lead) =>
             {

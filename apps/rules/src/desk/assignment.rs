@@ -118,7 +118,6 @@ impl<'a> IndexedDesk<'a> {
         moves.max().map(|(.., number)| (number, to))
     }
 
-    /// The next timed action and its time.
     pub(super) fn next_due(self) -> Option<(Timestamp, Due)> {
         let config = &self.desk.config;
         let away = config

@@ -8,7 +8,7 @@ use super::chat::{StoredChatMessage, message};
 use super::messages::{Done, MESSAGES_MAX, MarkRead, Rejection};
 use super::request::{ChatSide, RequestStatus};
 use super::work::DeskWriter;
-use crate::feature_level::LEVEL_TERMS;
+use crate::feature_level::LEVEL_ORDER_TERMS;
 use crate::ids::Actor;
 
 impl DeskWriter<'_, '_> {
@@ -31,7 +31,7 @@ impl DeskWriter<'_, '_> {
             by: Some(by.user),
             text: message(text)?,
         };
-        let is_duplicate = match self.context.feature_level() >= LEVEL_TERMS {
+        let is_duplicate = match self.context.feature_level() >= LEVEL_ORDER_TERMS {
             true => {
                 // A client also answers a change of status that came without a message.
                 let is_with_desk = matches!(

@@ -12,7 +12,7 @@ use super::space::DeskSpace;
 use super::state::OwnRequests;
 use crate::accounts::person::messages::{self as person, Mail, MailKind};
 use crate::common::slots::remove_and_free;
-use crate::feature_level::{LEVEL_DESK, LEVEL_LEAN, LEVEL_PEOPLE};
+use crate::feature_level::{LEVEL_ACCOUNTS, LEVEL_DESK, LEVEL_SALE_ARCHIVING};
 use crate::ids::UserId;
 use crate::messages::{Context, may_notify, write};
 use crate::moment::Moment;
@@ -21,8 +21,7 @@ use crate::moment::Moment;
 const REQUESTS_LISTED_MAX: usize = 100;
 
 impl DeskSpace {
-    /// Stores the current state of one of a user's requests.
-    pub(super) fn update_copy(&mut self, context: Context, user: UserId, own: OwnRequest) {
+    pub(super) fn update_client_copy(&mut self, context: Context, user: UserId, own: OwnRequest) {
         let entry = self.entry(user);
         let requests = &mut entry.requests;
         let mut copy = requests.iter_mut().rev();
@@ -40,7 +39,7 @@ impl DeskSpace {
             }
         }
         self.remember_desk(context, user, own.desk_id, own.filed_at);
-        if is_answered && context.feature_level() >= LEVEL_PEOPLE && may_notify(context) {
+        if is_answered && context.feature_level() >= LEVEL_ACCOUNTS && may_notify(context) {
             let mail = Mail {
                 about: Some(own.request_id),
                 ..Mail::of(MailKind::RequestAnswered)
@@ -102,7 +101,7 @@ impl DeskSpace {
         entry.forgotten_at = Some(context.now());
         let mut desks = entry.desks.clone();
         // The user keeps no trace of their archived requests at the default desk.
-        desks.extend((context.feature_level() >= LEVEL_LEAN).then_some(DESK_ID));
+        desks.extend((context.feature_level() >= LEVEL_SALE_ARCHIVING).then_some(DESK_ID));
         for desk_id in desks {
             write(context, (user.0, desk_id), Notice::Forget {});
         }

@@ -15,7 +15,7 @@ use super::queries::{Answer, FiguresQuery, RequestLine, RequestLines, RequestsQu
 use super::request::RequestStatus;
 use super::request_list::{REQUESTS_LISTED_MAX, requests};
 use super::state::{ArchivedBlock, Desk, DeskConfig};
-use crate::archive::ended::messages::Away;
+use crate::archive::ended::messages::ArchiveRef;
 use crate::common::named::Named;
 use crate::ids::UserId;
 
@@ -26,7 +26,7 @@ pub struct DeskExcerpt {
     pub(super) config: DeskConfig,
     partial: Option<PartialAnswer>,
     /// The packs that the answer may need, each with its highest number, ascending.
-    packs: Vec<(u32, Away)>,
+    packs: Vec<(u32, ArchiveRef)>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -108,7 +108,7 @@ impl DeskExcerpt {
     }
 
     /// The next pack to pass to [`Self::add`], or `None` once the answer is complete.
-    pub fn next_pack(&mut self) -> Option<Away> {
+    pub fn next_pack(&mut self) -> Option<ArchiveRef> {
         let (last, pack) = self.packs.pop()?;
         match &self.partial {
             Some(PartialAnswer::List { page, .. }) if page.next > Some(last) => None,

@@ -16,10 +16,10 @@ use super::messages::{
     Assign, DeskRole, Done, FileRequest, REQUESTS_OPEN_MAX, Rejection, SetStatus,
 };
 use super::request::{AboutKind, ChatSide, DeskRequest, RequestStatus};
-use super::retention::TEXTS_KEPT_MS;
+use super::retention::TEXT_RETENTION_MS;
 use super::state::StoredRequest;
 use super::work::{DeskWriter, RETRY_DELAY_MS};
-use crate::feature_level::LEVEL_TERMS;
+use crate::feature_level::LEVEL_ORDER_TERMS;
 use crate::ids::{Actor, UserId};
 
 const HOUR_MS: u64 = 3_600_000;
@@ -50,7 +50,7 @@ impl DeskWriter<'_, '_> {
         let own: Vec<&StoredRequest> = own.collect();
         let is_duplicate = |stored: &&&StoredRequest| {
             let is_open = stored.request.status.is_open();
-            let is_same_matter = self.context.feature_level() < LEVEL_TERMS
+            let is_same_matter = self.context.feature_level() < LEVEL_ORDER_TERMS
                 || (stored.request.about == command.about && stored.request.messages == 1);
             is_open
                 && is_same_matter
@@ -185,7 +185,7 @@ impl DeskWriter<'_, '_> {
                 let hours = self.desk.config.close_after_hours;
                 Some(now + u64::from(hours) * HOUR_MS)
             }
-            status if status.is_over() => Some(now + TEXTS_KEPT_MS),
+            status if status.is_over() => Some(now + TEXT_RETENTION_MS),
             _ => None,
         };
     }

@@ -13,7 +13,7 @@ pub use super::settings::*;
 use crate::common::named::is_default;
 use crate::common::requests::commands;
 use crate::domain::message::{self, ChangeKind, RecordKey, rejections};
-use crate::feature_level::{LEVEL_DESK, LEVEL_LEAN, LEVEL_REPAIRS};
+use crate::feature_level::{LEVEL_DESK, LEVEL_REPAIRS, LEVEL_SALE_ARCHIVING};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
 
@@ -302,7 +302,7 @@ impl message::Command for DeskCommand {
         LEVEL_DESK
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         match self {
             Self::File(_) | Self::Write(_) | Self::Note(_) => true,
             Self::Cancel(_)
@@ -528,7 +528,7 @@ impl message::Notice for Notice {
     fn since(&self) -> u16 {
         match self {
             Self::Changed(_) | Self::Forget {} => LEVEL_DESK,
-            Self::Archived { .. } | Self::Returned(_) => LEVEL_LEAN,
+            Self::Archived { .. } | Self::Returned(_) => LEVEL_SALE_ARCHIVING,
             Self::StaffNamed { .. } => LEVEL_REPAIRS,
         }
     }

@@ -55,6 +55,8 @@ pub use lifecycle::REQUESTS_MAX;
 pub use messages::*;
 pub use processing_unit::webhook;
 pub use request_list::REQUESTS_LISTED_MAX;
-pub use retention::{TEXT_BYTES_MAX, TEXT_BYTES_OF_PERSON_MAX, TEXTS_KEPT_MS, TEXTS_OF_PERSON_MAX};
+pub use retention::{
+    TEXT_BYTES_MAX, TEXT_BYTES_OF_PERSON_MAX, TEXT_RETENTION_MS, TEXTS_OF_PERSON_MAX,
+};
 pub use space::DeskSpace;
 pub use webhook_delivery::RECEIVERS_MAX;

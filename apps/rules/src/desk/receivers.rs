@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::request::{DeskRequest, RequestStatus};
-use crate::LEVEL_ACCESS;
+use crate::LEVEL_ACCESS_CONTROL;
 use crate::moment::Moment;
 
 /// How many webhooks a receiver keeps. Older ones are dropped, even if they were not sent.
@@ -196,7 +196,7 @@ impl ReceiverState {
             return false;
         }
         self.under_way = None;
-        if feature_level >= LEVEL_ACCESS
+        if feature_level >= LEVEL_ACCESS_CONTROL
             && let Some(WebhookOutcome::Refused {
                 status: Some(GONE),
                 reason,

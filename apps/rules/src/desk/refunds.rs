@@ -8,7 +8,7 @@ use super::messages::{Done, MESSAGES_MAX, REFUNDS_MAX, RefundRequest, Rejection}
 use super::request::{ChatSide, RequestStatus};
 use super::state::StoredRequest;
 use super::work::DeskWriter;
-use crate::feature_level::{LEVEL_ACCESS, LEVEL_BUDGETS};
+use crate::feature_level::{LEVEL_ACCESS_CONTROL, LEVEL_BUDGETS};
 use crate::ids::Actor;
 use crate::messages::write;
 use crate::ticketing::order::desk_refunds::{
@@ -30,7 +30,7 @@ impl DeskWriter<'_, '_> {
             )));
         }
         let mut client_ids = Vec::new();
-        if self.context.feature_level() >= LEVEL_ACCESS {
+        if self.context.feature_level() >= LEVEL_ACCESS_CONTROL {
             client_ids.push(stored.request.client);
             client_ids.extend(command.client_moved_in);
         }
@@ -50,7 +50,6 @@ impl DeskWriter<'_, '_> {
         Ok(Done::Request(Box::new(stored.request)))
     }
 
-    /// Handles the event's report on a refund.
     pub(super) fn on_refund_update(&mut self, update: DeskRefundUpdate) {
         let Some(stored) = self.desk.request(update.request_id) else {
             return;
@@ -69,7 +68,7 @@ impl DeskWriter<'_, '_> {
                 refunds.push(refund);
                 let has_failed = |refund: &RequestRefund| refund.stage == RefundStage::Failed;
                 let had_failed = before.as_ref().is_some_and(has_failed);
-                let is_done = refunds.iter().all(RequestRefund::is_on_its_way);
+                let is_done = refunds.iter().all(RequestRefund::is_dispatched);
                 if has_failed(&refund) && !had_failed {
                     let reason = match refund.detail {
                         Some(RefundDetail::CameBack) => "the buyer's bank sent it back",

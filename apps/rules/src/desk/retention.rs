@@ -11,7 +11,7 @@ use super::work::DeskWriter;
 use crate::ids::UserId;
 
 /// How long the texts of an ended request are kept, in ms.
-pub const TEXTS_KEPT_MS: u64 = 90 * 24 * 3_600_000;
+pub const TEXT_RETENTION_MS: u64 = 90 * 24 * 3_600_000;
 /// Maximum requests per user that keep their texts at a desk. Beyond it, the texts of ended requests
 /// are deleted.
 pub const TEXTS_OF_PERSON_MAX: usize = 100;

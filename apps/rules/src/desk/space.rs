@@ -82,10 +82,9 @@ impl DeskSpace {
         done
     }
 
-    /// Handles a cross-partition message between a user and a desk.
     pub(crate) fn deliver(&mut self, context: Context, message: &PartitionMessage, notice: Notice) {
         match notice {
-            Notice::Changed(own) => self.update_copy(context, UserId(message.to), own),
+            Notice::Changed(own) => self.update_client_copy(context, UserId(message.to), own),
             Notice::Archived { request_id } => self.drop_copy(UserId(message.to), request_id),
             Notice::Returned(own) => self.restore_copy(UserId(message.to), own),
             Notice::StaffNamed { at } => {
@@ -154,7 +153,6 @@ impl DeskSpace {
         });
     }
 
-    /// Fires the earliest deadline.
     pub(crate) fn fire_next(&mut self, context: Context) {
         let Some((_, desk_id)) = self.due.first().copied() else {
             return;

@@ -15,7 +15,7 @@ use super::queries::RequestLine;
 use super::receivers::ReceiverState;
 use super::request::{AboutKind, ChatSide, DeskRequest, OwnRequest};
 use super::settings::{DeskRole, DeskSettings, Staff};
-use crate::archive::ended::messages::Away;
+use crate::archive::ended::messages::ArchiveRef;
 use crate::common::named::{Named, is_default};
 use crate::common::slots::{Entities, SlotState, decode_entities, encode_entities};
 use crate::ids::{Actor, UserId};
@@ -49,7 +49,7 @@ pub(super) struct Desk {
 /// The summary of a pack of requests.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct ArchivedBlock {
-    pub(super) pack: Away,
+    pub(super) pack: ArchiveRef,
     /// The highest number in the pack, and when that request was filed.
     pub(super) last: u32,
     pub(super) last_filed_at: Moment,
@@ -120,7 +120,6 @@ impl DeskConfig {
         member.is_some_and(|member| member.until.is_some())
     }
 
-    /// An agent's display name.
     pub(super) fn name_of(&self, user: UserId) -> Option<String> {
         self.staff.get(&user)?.name.clone()
     }

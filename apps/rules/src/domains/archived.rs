@@ -5,10 +5,10 @@ use grid_core::relay::outbox::OutboxJob;
 use uuid::Uuid;
 
 use super::Domains;
-use crate::archive::ended::{Away, Spaces, SpacesRef, Waiting};
+use crate::archive::ended::{ArchiveRef, Spaces, SpacesRef, Waiting};
 use crate::auctions::saleroom;
 use crate::desk;
-use crate::feature_level::LEVEL_LEAN;
+use crate::feature_level::LEVEL_SALE_ARCHIVING;
 use crate::host::HostedKind;
 use crate::ids::UserId;
 use crate::messages::{Command, Context, DomainQuery, Notice, Task};
@@ -38,39 +38,39 @@ impl Domains {
         }
     }
 
-    pub(crate) fn away_of(&self, command: &Command) -> Option<Away> {
+    pub(crate) fn archive_for_command(&self, command: &Command) -> Option<ArchiveRef> {
         let ended = &self.ended;
         match command {
-            Command::Tickets(command) => ended.away(command.event_id().0),
-            Command::Show(_) => ended.away(command.entity(ANY_USER)),
-            Command::Host(set) if set.kind == HostedKind::Sale => ended.away_sale(set.id),
-            Command::Host(set) => ended.away(set.id),
+            Command::Tickets(command) => ended.archived(command.event_id().0),
+            Command::Show(_) => ended.archived(command.entity(ANY_USER)),
+            Command::Host(set) if set.kind == HostedKind::Sale => ended.archived_sale(set.id),
+            Command::Host(set) => ended.archived(set.id),
             // An archived invoice comes first: it rejects the command without the auction.
             Command::Saleroom(saleroom::Command::InvoiceAuction(request)) => {
                 let id = request.auction_id.0;
-                ended.away_sale(id).or_else(|| ended.away(id))
+                ended.archived_sale(id).or_else(|| ended.archived(id))
             }
-            Command::Saleroom(_) => ended.away_sale(command.entity(ANY_USER)),
+            Command::Saleroom(_) => ended.archived_sale(command.entity(ANY_USER)),
             Command::Desk(of_desk) => self
                 .desks
-                .away_request(command.entity(ANY_USER), of_desk.request_id()?),
+                .archived_request(command.entity(ANY_USER), of_desk.request_id()?),
             _ => None,
         }
     }
 
     /// A query about several events or sales covers only the entities in memory.
-    pub(crate) fn away_for(&self, query: &DomainQuery) -> Option<Away> {
+    pub(crate) fn archive_for_query(&self, query: &DomainQuery) -> Option<ArchiveRef> {
         use order::Query::{About, Cancelled, Own};
         let ended = &self.ended;
         match query {
             DomainQuery::Tickets(About { among } | Cancelled { among }) => match among[..] {
-                [event_id] => ended.away(event_id.0),
+                [event_id] => ended.archived(event_id.0),
                 _ => None,
             },
             DomainQuery::Tickets(Own { .. }) => None,
-            DomainQuery::Show(request) => ended.away(request.event_id()?.0),
-            DomainQuery::Tickets(_) => ended.away(query.entity(ANY_USER)),
-            DomainQuery::Saleroom(query) => ended.away_sale(match &query.wanted {
+            DomainQuery::Show(request) => ended.archived(request.event_id()?.0),
+            DomainQuery::Tickets(_) => ended.archived(query.entity(ANY_USER)),
+            DomainQuery::Saleroom(query) => ended.archived_sale(match &query.wanted {
                 saleroom::QueryKind::Find {
                     asked: arguments, ..
                 } => arguments.sale_id?,
@@ -79,15 +79,17 @@ impl Domains {
             DomainQuery::Desk(desk::Query::Staffed {
                 asked: arguments,
                 by,
-            }) => self.desks.away_for(query.entity(ANY_USER), arguments, *by),
+            }) => self
+                .desks
+                .archive_for_query(query.entity(ANY_USER), arguments, *by),
             _ => None,
         }
     }
 
-    pub(super) fn away_of_job(&self, job: &OutboxJob, task: &Task) -> Option<Away> {
+    pub(super) fn archive_for_job(&self, job: &OutboxJob, task: &Task) -> Option<ArchiveRef> {
         match task {
-            Task::Order(_) => self.ended.away(job.entity),
-            Task::Saleroom(_) => self.ended.away_sale(job.entity),
+            Task::Order(_) => self.ended.archived(job.entity),
+            Task::Saleroom(_) => self.ended.archived_sale(job.entity),
             _ => None,
         }
     }
@@ -100,12 +102,12 @@ impl Domains {
         notice: Option<&Notice>,
     ) -> bool {
         let pack = match notice {
-            _ if context.feature_level() < LEVEL_LEAN => self.ended.away(message.to),
-            Some(Notice::Saleroom(_)) => self.ended.away_sale(message.to),
+            _ if context.feature_level() < LEVEL_SALE_ARCHIVING => self.ended.archived(message.to),
+            Some(Notice::Saleroom(_)) => self.ended.archived_sale(message.to),
             // A sale addresses its postings to its own ID, but only the wallets' ledger takes them.
             Some(Notice::SaleMoney(_)) => None,
             Some(Notice::RefundNews(update)) => {
-                self.desks.away_request(message.to, update.request_id)
+                self.desks.archived_request(message.to, update.request_id)
             }
             // The requests in memory lose their texts now, even while the database is down.
             Some(Notice::Desk(desk::Notice::Forget {})) => {
@@ -122,7 +124,7 @@ impl Domains {
                 }
                 None
             }
-            _ => self.ended.away(message.to),
+            _ => self.ended.archived(message.to),
         };
         if let Some(pack) = pack {
             self.ended

@@ -5,7 +5,7 @@ use grid_core::relay::outbox::OutboxJob;
 use uuid::Uuid;
 
 use crate::common::named::from_bytes;
-use crate::messages::{Notice, Task, read_task};
+use crate::messages::{Notice, Task, decode_task};
 use crate::money::Money;
 use crate::payments::wallet;
 use crate::suspension::{Item, Work, WorkDetails};
@@ -48,7 +48,7 @@ fn money_in(message: &PartitionMessage) -> Option<Money> {
 }
 
 fn payment_of(job: &OutboxJob) -> Option<Uuid> {
-    match read_task(&job.body)? {
+    match decode_task(&job.body)? {
         Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task) => Some(task.payment_id()),
         _ => None,
     }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::domain::message::{self, ChangeKind, rejections};
-use crate::feature_level::LEVEL_ACCESS;
+use crate::feature_level::LEVEL_ACCESS_CONTROL;
 use crate::ids::{ItemId, UserId};
 
 /// The kinds of entity that have a host.
@@ -40,10 +40,10 @@ impl message::Command for SetHost {
     }
 
     fn since(&self) -> u16 {
-        LEVEL_ACCESS
+        LEVEL_ACCESS_CONTROL
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         // A sale remembers each former host, up to a fixed number.
         false
     }

@@ -10,7 +10,7 @@ use crate::common::slots::{Entities, SlotsView};
 use crate::domain::Domain;
 use crate::ids::{Actor, AuctionId, EventId};
 use crate::messages::Context;
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::show::{ShowSpace, set_event_host};
 
 /// Transfers entities between hosts. It has no state.
@@ -29,7 +29,7 @@ impl HostSpace {
         by: Actor,
         SetHost { kind, id, host }: SetHost,
         auctions: &mut AuctionSpace,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         saleroom: &mut SaleroomSpace,
         shows: &mut ShowSpace,
     ) -> Result<HostSet, Rejection> {

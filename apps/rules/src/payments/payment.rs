@@ -182,23 +182,23 @@ pub enum TaskResult {
     /// The operator's balance at the provider is too low, so the refund must be retried later.
     NoFunds,
     /// The payment's refunds and disputes.
-    Reviewed(Gone),
+    Reviewed(Reversals),
     /// The amount is authorised on a card, for about seven days.
     Held,
 }
 
 /// The refunds and disputes that a provider reports for a payment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Gone {
+pub struct Reversals {
     /// All refunds, including those made outside the grid. A retried refund has only its last attempt.
-    pub refunds: Vec<SentBack>,
+    pub refunds: Vec<ProviderRefund>,
     /// Chargebacks, decided or pending.
-    pub disputes: Vec<Disputed>,
+    pub disputes: Vec<ProviderDispute>,
 }
 
 /// A refund as the provider reports it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SentBack {
+pub struct ProviderRefund {
     /// The provider's ID of the refund.
     pub reference: String,
     /// The grid's ID of the refund, if the grid ordered it.
@@ -207,13 +207,13 @@ pub struct SentBack {
     /// The refunded amount.
     pub money: Money,
     /// The refund's status.
-    pub state: SentBackState,
+    pub state: ProviderRefundState,
 }
 
 /// The status of a refund at the provider.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum SentBackState {
+pub enum ProviderRefundState {
     /// It is pending at the bank.
     WithBank,
     /// It has succeeded.
@@ -224,7 +224,7 @@ pub enum SentBackState {
 
 /// A chargeback, pending or decided.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Disputed {
+pub struct ProviderDispute {
     /// The provider's ID of the dispute.
     pub reference: String,
     /// The disputed amount.

@@ -12,7 +12,7 @@ use crate::common::slots::{SlotsView, restore_slot};
 use crate::common::weight::weigh;
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
-use crate::feature_level::LEVEL_MONEY;
+use crate::feature_level::LEVEL_PAYMENT_TRACKING;
 use crate::ids::Actor;
 use crate::messages::{Context, Record};
 use crate::moment::Moment;
@@ -44,7 +44,7 @@ fn is_date(text: &str) -> bool {
 
 /// Whether a date is at most [`AHEAD_MS_MAX`] ahead; `None` if the date does not exist.
 fn is_past_or_near(date: &str, now: Timestamp) -> Option<bool> {
-    let Moment(begins) = Moment::of_day(date)?;
+    let Moment(begins) = Moment::parse_date(date)?;
     Some(begins <= now + AHEAD_MS_MAX)
 }
 
@@ -67,7 +67,7 @@ impl RatesSpace {
             return Err(invalid("date: a day such as 2026-12-18"));
         }
         let now = context.now();
-        let checks_calendar = context.feature_level() >= LEVEL_MONEY;
+        let checks_calendar = context.feature_level() >= LEVEL_PAYMENT_TRACKING;
         if checks_calendar {
             match is_past_or_near(&command.date, now) {
                 Some(true) => {}

@@ -2,11 +2,11 @@
 
 use grid_core::Demand;
 
-use super::on_sale::Sales;
+use super::on_sale::OnSales;
 use super::order::OrderSpace;
 use super::show::schedule::Opening;
 
-impl Sales {
+impl OnSales {
     /// Visits every event that is not cancelled. Each unsold seat counts as one buyer, unless more users are waiting.
     pub(crate) fn visit_demand(&self, orders: &OrderSpace, visit: &mut dyn FnMut(Demand)) {
         for event_id in self.box_office.event_ids() {

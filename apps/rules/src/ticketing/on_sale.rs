@@ -14,12 +14,12 @@ use crate::ticketing::waiting_room::WaitingRoomSpace;
 
 /// A partition's ticket on-sales. Auction sales are in `saleroom`.
 #[derive(Debug, Default)]
-pub(crate) struct Sales {
+pub(crate) struct OnSales {
     pub(crate) box_office: BoxOfficeSpace,
     pub(crate) waiting_rooms: WaitingRoomSpace,
 }
 
-impl Sales {
+impl OnSales {
     /// Applies a box office command. Holding seats of an event with a waiting room needs a pass. A rejection changes nothing.
     pub(crate) fn apply(&mut self, context: Context, command: Command) -> Result<Reply, Rejection> {
         let bought = match &command {
@@ -66,13 +66,13 @@ impl Sales {
             && !matches!(reply, Reply::AlreadyConfirmed(_))
         {
             self.waiting_rooms
-                .bought(context, &self.box_office, event_id, buyer);
+                .on_purchase(context, &self.box_office, event_id, buyer);
         }
         Ok(reply)
     }
 
     /// Sells a paid hold. If the hold has expired, sells the same seats if they are still free.
-    pub(crate) fn take_payment(
+    pub(crate) fn sell_paid_hold(
         &mut self,
         context: Context,
         (event_id, hold_id): (EventId, HoldId),
@@ -89,7 +89,7 @@ impl Sales {
             Reply::Confirmed { tickets, .. } => {
                 if let Some(buyer) = buyer {
                     self.waiting_rooms
-                        .bought(context, &self.box_office, event_id, buyer);
+                        .on_purchase(context, &self.box_office, event_id, buyer);
                 }
                 Ok(tickets)
             }

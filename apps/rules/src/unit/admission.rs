@@ -37,7 +37,7 @@ pub(super) fn growth_of(
     use domains::Command::{Desk, Handle, Mailbox, Person, Saleroom, Show, Tickets, Wallet};
     use saleroom::Command::{Bid, BidLive, ChangeBuyer, Correct, SellLot, SetExemption};
 
-    let usual = match command.adds() {
+    let usual = match command.adds_data() {
         true => Growth::Rejected,
         false => Growth::Allowed,
     };
@@ -60,7 +60,9 @@ pub(super) fn growth_of(
             Wallet(wallet::Command::Transfer(_)) => Growth::Rejected,
             Desk(DeskCommand::SetDesk(_)) if is_new_entity => Growth::Rejected,
             Person(person::Command::Forget(_)) => Growth::Allowed,
-            Handle(command) if matches!(command.act, handle::Act::Release(_)) => Growth::Allowed,
+            Handle(command) if matches!(command.act, handle::HandleOp::Release(_)) => {
+                Growth::Allowed
+            }
             Person(_) | Handle(_) | Mailbox(_) | Wallet(_) if is_new_entity => {
                 Growth::FromReserve(Reserve::NewUsers)
             }

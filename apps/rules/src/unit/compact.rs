@@ -85,7 +85,6 @@ fn read_live<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<LiveSta
     Ok(Option::deserialize(from)?.map(|Named(live)| live))
 }
 
-/// Appends a step of the kind `bid`.
 pub(super) fn encode_bid_step(step: &LotStep, out: &mut Vec<u8>) -> Result<(), CodecError> {
     #[derive(Serialize)]
     struct Lot<'a>(#[serde(with = "LotFields")] &'a LotNow);

@@ -3,11 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use super::{CompactBid, CompactBidReply, Prepare};
-use crate::archive::ended::Away;
+use crate::archive::ended::ArchiveRef;
 use crate::auctions::{auction, saleroom};
 use crate::common::named::{Named, to_bytes, variant_path};
 use crate::domains;
-use crate::feature_level::LEVEL_COMPACT;
+use crate::feature_level::LEVEL_COMPACT_BIDS;
 use crate::ids::EventId;
 use crate::ticketing::{box_office, waiting_room};
 
@@ -30,7 +30,7 @@ impl Command {
     pub fn of_domain(issued: domains::Issued, feature_level: u16) -> Self {
         match issued.command {
             domains::Command::Saleroom(saleroom::Command::Bid(bid))
-                if feature_level >= LEVEL_COMPACT =>
+                if feature_level >= LEVEL_COMPACT_BIDS =>
             {
                 Self::LotBid(CompactBid { by: issued.by, bid })
             }
@@ -61,8 +61,7 @@ impl Command {
         variant_path(&encoded.unwrap_or_default())
     }
 
-    /// See [`crate::domain::message::Command::adds`].
-    pub(super) fn adds(&self) -> bool {
+    pub(super) fn adds_data(&self) -> bool {
         use auction::Command as A;
         use box_office::Command as B;
         use waiting_room::Command as W;
@@ -91,7 +90,7 @@ impl Command {
                 | W::Resume { .. }
                 | W::SetRate { .. } => false,
             },
-            Self::Domain(Named(issued)) => issued.command.adds(),
+            Self::Domain(Named(issued)) => issued.command.adds_data(),
             Self::Prepare(_) => false,
             Self::LotBid(_) => true,
         }
@@ -107,7 +106,7 @@ pub enum Reply {
     WaitingRoom(Result<waiting_room::Reply, waiting_room::Rejection>),
     Domain(Named<Result<domains::Done, domains::Rejection>>),
     /// The command's entity is archived.
-    Away(Away),
+    Away(ArchiveRef),
     /// The reply to [`Command::Prepare`].
     Preparing,
     /// The reply to an accepted [`Command::LotBid`].
@@ -154,7 +153,7 @@ pub enum Answer {
     WaitingRoom(waiting_room::Answer),
     Domain(Named<domains::Answer>),
     /// The query's entity is archived.
-    Away(Away),
+    Away(ArchiveRef),
     /// The response to [`Query::Prepared`].
     Prepared,
 }

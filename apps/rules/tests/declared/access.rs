@@ -5,15 +5,15 @@ use app_rules::domains::Command;
 use app_rules::host::{HostedKind, SetHost};
 use app_rules::ids::Actor;
 use app_rules::ticketing::order::CancelEvent;
-use app_rules::{LEVEL_ACCESS, Reply, budget};
+use app_rules::{LEVEL_ACCESS_CONTROL, Reply, budget};
 use serde_json::{Value, json};
 
 use crate::archive::{offer, run, vase};
 use crate::auctions::room::{HOST, Room, SALE, billing};
 use crate::desk::refunds_and_webhooks::refund_of;
-use crate::desk::requests::{at_desk, come, file, set_staff};
+use crate::desk::requests::{file_request, mark_present, send_desk, set_staff};
 use crate::test_grid::{TestGrid, money, restored, user};
-use crate::ticketing::orders::{EVENT, buy, current_order, host, selling_under};
+use crate::ticketing::orders::{EVENT, buy, current_order, grid_with_seats_at_level, host};
 
 /// The user whom `Room` gives the role manager.
 const MANAGER: u128 = 52;
@@ -29,11 +29,11 @@ fn sale_with_a_bid() -> Room {
 }
 
 fn register(room: &mut Room, who: u128) -> Result<Value, &'static str> {
-    room.tries(who, "Enrol", json!({"billing": billing("A bidder")}))
+    room.try_run(who, "Enrol", json!({"billing": billing("A bidder")}))
 }
 
 fn as_manager(room: &mut Room, who: u128, command: Command) -> Result<(), &'static str> {
-    let done = room.grid.order_as(Actor::new(user(who), true), command);
+    let done = room.grid.submit_as(Actor::new(user(who), true), command);
     done.map(drop).map_err(|rejection| rejection.code())
 }
 
@@ -76,7 +76,7 @@ fn a_manager_with_a_paddle_has_no_staff_rights_in_that_sale() {
         ("Cancel", json!({})),
         ("Credit", json!({"number": 1})),
     ] {
-        let rejection = room.tries(MANAGER, command, fields).err();
+        let rejection = room.try_run(MANAGER, command, fields).err();
         assert_eq!(rejection, Some("forbidden"), "{command}");
     }
     for command in [small_budget(), transfer_to(NEW_HOST)] {
@@ -95,13 +95,13 @@ fn the_sender_of_a_staff_command_gets_no_paddle() {
     let mut room = sale_with_a_bid();
     let mut terms = room.query(HOST, "Catalogue", json!({}))["sale"]["terms"].clone();
     terms["staff"] = json!([user(7), user(8)]);
-    room.does(HOST, "SetSale", json!({ "terms": terms }));
-    room.does(7, "SetLimit", json!({"paddle": 1}));
-    room.tries(8, "SetLimit", json!({"paddle": 9}))
+    room.run(HOST, "SetSale", json!({ "terms": terms }));
+    room.run(7, "SetLimit", json!({"paddle": 1}));
+    room.try_run(8, "SetLimit", json!({"paddle": 9}))
         .expect_err("no such paddle");
     terms["staff"] = json!([]);
-    room.does(HOST, "SetSale", json!({ "terms": terms }));
-    room.does(MANAGER, "WithdrawBid", json!({"lot": 1, "paddle": 1}));
+    room.run(HOST, "SetSale", json!({ "terms": terms }));
+    room.run(MANAGER, "WithdrawBid", json!({"lot": 1, "paddle": 1}));
     as_manager(&mut room, OTHER_MANAGER, small_budget()).expect("a manager");
     restart(&mut room);
 
@@ -114,13 +114,13 @@ fn the_sender_of_a_staff_command_gets_no_paddle() {
 #[test]
 fn a_paddle_from_before_the_upgrade_stays_and_ends_a_managers_rights() {
     let mut grid = TestGrid::new();
-    grid.rules = LEVEL_ACCESS - 1;
+    grid.rules = LEVEL_ACCESS_CONTROL - 1;
     let mut old = Room::on_grid(grid, &json!({"deposit": null}), &[json!({})]);
     register(&mut old, MANAGER).expect("a bidder");
-    old.does(MANAGER, "SetLimit", json!({"paddle": 1}));
+    old.run(MANAGER, "SetLimit", json!({"paddle": 1}));
 
-    old.grid.rules = LEVEL_ACCESS;
-    let rejection = old.tries(MANAGER, "SetLimit", json!({"paddle": 1})).err();
+    old.grid.rules = LEVEL_ACCESS_CONTROL;
+    let rejection = old.try_run(MANAGER, "SetLimit", json!({"paddle": 1})).err();
     assert_eq!(rejection, Some("forbidden"));
     register(&mut old, MANAGER).expect("the same paddle");
     old.bid(MANAGER, 1, 10_000);
@@ -128,7 +128,10 @@ fn a_paddle_from_before_the_upgrade_stays_and_ends_a_managers_rights() {
 
 #[test]
 fn a_manager_who_has_bid_cannot_close_a_single_auction() {
-    for (rules, may_close) in [(LEVEL_ACCESS - 1, true), (LEVEL_ACCESS, false)] {
+    for (rules, may_close) in [
+        (LEVEL_ACCESS_CONTROL - 1, true),
+        (LEVEL_ACCESS_CONTROL, false),
+    ] {
         let mut grid = TestGrid::new();
         grid.rules = rules;
         let (auction_id, _) = offer(&mut grid, 1, vase());
@@ -157,7 +160,7 @@ fn a_manager_who_has_bid_cannot_close_a_single_auction() {
 #[test]
 fn a_transferred_sale_has_another_host_and_the_same_sellers() {
     let mut room = sale_with_a_bid();
-    let by_host = room.grid.order(user(HOST), transfer_to(NEW_HOST));
+    let by_host = room.grid.submit(user(HOST), transfer_to(NEW_HOST));
     assert_eq!(by_host.err().map(|it| it.code()), Some("forbidden"));
     assert_eq!(
         as_manager(&mut room, MANAGER, transfer_to(1)),
@@ -167,12 +170,12 @@ fn a_transferred_sale_has_another_host_and_the_same_sellers() {
     restart(&mut room);
 
     assert_eq!(
-        room.tries(HOST, "Cancel", json!({})).err(),
+        room.try_run(HOST, "Cancel", json!({})).err(),
         Some("forbidden")
     );
     assert_eq!(register(&mut room, HOST).err(), Some("own_lot"));
     let lot = |label| json!({"label": label, "title": "Jug", "start": money(10_000)});
-    room.does(NEW_HOST, "SetLots", json!({"lots": [lot("2"), lot("3")]}));
+    room.run(NEW_HOST, "SetLots", json!({"lots": [lot("2"), lot("3")]}));
     let lots = &room.query(NEW_HOST, "Account", json!({}))["lots"];
     assert_eq!(
         (&lots[1]["seller"], &lots[2]["seller"]),
@@ -183,7 +186,10 @@ fn a_transferred_sale_has_another_host_and_the_same_sellers() {
 
 #[test]
 fn ownership_needs_the_role_only_from_its_feature_level_on() {
-    for (rules, is_accepted) in [(LEVEL_ACCESS - 1, true), (LEVEL_ACCESS, false)] {
+    for (rules, is_accepted) in [
+        (LEVEL_ACCESS_CONTROL - 1, true),
+        (LEVEL_ACCESS_CONTROL, false),
+    ] {
         let former_host = Actor {
             lacks_host_role: true,
             ..Actor::new(host(), false)
@@ -192,7 +198,7 @@ fn ownership_needs_the_role_only_from_its_feature_level_on() {
             event_id: EVENT,
             reason: None,
         };
-        let done = selling_under(rules, 4).order_as(former_host, cancel.into());
+        let done = grid_with_seats_at_level(rules, 4).submit_as(former_host, cancel.into());
         assert_eq!(done.is_ok(), is_accepted, "level {rules}");
     }
 }
@@ -200,14 +206,14 @@ fn ownership_needs_the_role_only_from_its_feature_level_on() {
 #[test]
 fn a_desk_refunds_only_orders_of_the_requests_client() {
     let (ann, ben, agent) = (user(1), user(2), user(50));
-    for (rules, tickets_left) in [(LEVEL_ACCESS - 1, 0), (LEVEL_ACCESS, 1)] {
-        let mut grid: TestGrid = selling_under(rules, 4);
+    for (rules, tickets_left) in [(LEVEL_ACCESS_CONTROL - 1, 0), (LEVEL_ACCESS_CONTROL, 1)] {
+        let mut grid: TestGrid = grid_with_seats_at_level(rules, 4);
         set_staff(&mut grid, &[agent]);
-        come(&mut grid, agent);
+        mark_present(&mut grid, agent);
         let anns = buy(&mut grid, ann, &[1]);
-        let bens_request = file(&mut grid, ben, "I am ill");
-        at_desk(&mut grid, agent, refund_of(bens_request, &anns)).expect("an agent");
-        grid.settle();
+        let bens_request = file_request(&mut grid, ben, "I am ill");
+        send_desk(&mut grid, agent, refund_of(bens_request, &anns)).expect("an agent");
+        grid.deliver_all();
         let order = current_order(&mut grid, anns.order_id);
         assert_eq!(order.tickets.len(), tickets_left, "level {rules}");
     }

@@ -1,8 +1,8 @@
 //! Archiving and restoring events and auctions: answers stay the same, and no message for them is lost.
 
 use app_rules::accounts::person::{MailKind, SetPerson};
-use app_rules::archive::ended::{self, Away, Digest, Kind, Rejection};
-use app_rules::archive::inquiry::Listed;
+use app_rules::archive::ended::{self, ArchiveRef, Digest, Kind, Rejection};
+use app_rules::archive::pump_api::ArchiveEntry;
 use app_rules::auctions::auction::{self, ItemChoice, NewAuction, NewItem, WithdrawalPolicy};
 use app_rules::domains::{self, Done};
 use app_rules::payments::payment::TaskResult;
@@ -11,18 +11,19 @@ use app_rules::ticketing::box_office::Row;
 use app_rules::ticketing::order::{self, Order, OrdersQuery, RefundStage, ReturnTickets};
 use app_rules::ticketing::show::EditHall;
 use app_rules::{
-    Answer, AuctionId, Command, ItemId, LEVEL_ENDED, Moment, Named, PackSummary, Query, Reply,
-    Unit, Unpacked, UserId,
+    Answer, ArchivedEntity, AuctionId, Command, ItemId, LEVEL_ARCHIVING, Moment, Named,
+    PackSummary, Query, Reply, Unit, UserId,
 };
 use grid_core::{Slot, Space as _, Timestamp, codec};
 use serde_json::json;
 use uuid::Uuid;
 
-use crate::accounts::profiles::{MAIL, addressee, confirm, kinds, set};
-use crate::desk::requests::{at_desk, come, file, manager, set_staff};
+use crate::accounts::profiles::{MAIL, addressee, confirm, kinds, set_email};
+use crate::desk::requests::{file_request, manager, mark_present, send_desk, set_staff};
 use crate::test_grid::{TestGrid, euro, restored, user};
 use crate::ticketing::orders::{
-    EVENT, STARTS_MS, buy, current_order, hold, host, return_tickets, selling, selling_under,
+    EVENT, STARTS_MS, buy, current_order, grid_with_seats, grid_with_seats_at_level, hold, host,
+    return_tickets,
 };
 use crate::ticketing::theatre::{row, section};
 
@@ -43,23 +44,23 @@ pub(crate) fn run(grid: &mut TestGrid, entity: Uuid, command: Command) -> Reply 
     reply.expect("of a command")
 }
 
-pub(crate) fn order(
+pub(crate) fn submit_archival(
     grid: &mut TestGrid,
     command: ended::Command,
 ) -> Result<ended::Done, Rejection> {
-    match grid.order_as(manager(), command.into()) {
+    match grid.submit_as(manager(), command.into()) {
         Ok(Done::Ended(done)) => Ok(done),
         Err(domains::Rejection::Ended(rejection)) => Err(rejection),
         other => panic!("{other:?}"),
     }
 }
 
-pub(crate) fn pack(grid: &mut TestGrid, entity: Uuid) -> Result<(Away, Vec<u8>), Rejection> {
+pub(crate) fn pack(grid: &mut TestGrid, entity: Uuid) -> Result<(ArchiveRef, Vec<u8>), Rejection> {
     let now = Moment(now(grid));
     match grid.query(host(), ended::Query::Pack { entity, now }.into()) {
         domains::Answer::Ended(ended::Answer::Pack(bytes)) => {
             let digest = Digest::of(&bytes);
-            Ok((Away { entity, digest }, bytes.into_vec()))
+            Ok((ArchiveRef { entity, digest }, bytes.into_vec()))
         }
         domains::Answer::Ended(ended::Answer::Stays(why)) => Err(why),
         other => panic!("{other:?}"),
@@ -73,12 +74,12 @@ pub(crate) fn pass_time(grid: &mut TestGrid) {
         grid.now += 100;
         grid.apply(partition, None, vec![]);
     }
-    grid.settle();
+    grid.deliver_all();
 }
 
-pub(crate) fn archive(grid: &mut TestGrid, entity: Uuid) -> (Away, Vec<u8>) {
+pub(crate) fn archive(grid: &mut TestGrid, entity: Uuid) -> (ArchiveRef, Vec<u8>) {
     let (away, bytes) = pack(grid, entity).expect("it has ended");
-    let left = order(grid, ended::Command::Leave(away));
+    let left = submit_archival(grid, ended::Command::Leave(away));
     assert_eq!(left, Ok(ended::Done::Left));
     pass_time(grid);
     (away, bytes)
@@ -86,7 +87,7 @@ pub(crate) fn archive(grid: &mut TestGrid, entity: Uuid) -> (Away, Vec<u8>) {
 
 fn bring(
     grid: &mut TestGrid,
-    pack: Away,
+    pack: ArchiveRef,
     bytes: &[u8],
     part: usize,
 ) -> Result<ended::Done, Rejection> {
@@ -97,17 +98,17 @@ fn bring(
         offset: (part * half) as u64,
         piece: bytes.chunks(half).nth(part).expect("two").to_vec().into(),
     };
-    order(grid, command)
+    submit_archival(grid, command)
 }
 
-pub(crate) fn bring_back(grid: &mut TestGrid, (pack, bytes): &(Away, Vec<u8>)) {
+pub(crate) fn reload(grid: &mut TestGrid, (pack, bytes): &(ArchiveRef, Vec<u8>)) {
     bring(grid, *pack, bytes, 0).expect("taken");
     grid.partitions = grid.partitions.iter().map(restored).collect();
     assert_eq!(bring(grid, *pack, bytes, 1), Ok(ended::Done::Back));
 }
 
 /// The packs that a pump would reload now.
-pub(crate) fn to_reload(grid: &TestGrid) -> Vec<Away> {
+pub(crate) fn pending_reloads(grid: &TestGrid) -> Vec<ArchiveRef> {
     let now = now(grid);
     let spaces = grid
         .partitions
@@ -121,24 +122,24 @@ pub(crate) fn to_reload(grid: &TestGrid) -> Vec<Away> {
 fn own_orders(grid: &mut TestGrid, user: UserId) -> Vec<Order> {
     let partition = grid.layout.partition_of(user.0);
     let orders = &grid.state(partition).space().domains().orders;
-    orders.own(user).orders
+    orders.user_orders(user).orders
 }
 
 /// An event that has begun, of which two have bought after so many others. Returns it with the order of the first of the two.
 fn after_the_show(others: u32) -> (TestGrid, Order) {
-    let mut grid = selling_under(LEVEL_ENDED, 6 + others);
+    let mut grid = grid_with_seats_at_level(LEVEL_ARCHIVING, 6 + others);
     grid.is_checked = false;
     for other in 0..others {
         buy(&mut grid, user(100 + u128::from(other)), &[7 + other]);
     }
     grid.is_checked = true;
-    set(&mut grid, user(1), MAIL).expect("an address");
+    set_email(&mut grid, user(1), MAIL).expect("an address");
     let written_to = addressee(&mut grid, user(1), MailKind::Code);
     let code = written_to.and_then(|them| them.code).expect("sent");
     assert!(confirm(&mut grid, user(1), &code));
     let order = buy(&mut grid, user(1), &[1, 2]);
     buy(&mut grid, user(2), &[4]);
-    grid.settle();
+    grid.deliver_all();
     grid.now = STARTS_MS;
     (grid, order)
 }
@@ -188,17 +189,17 @@ fn an_event_answers_from_its_pack_and_after_its_return_as_it_did_before() {
     let rejected = hold(&mut grid, user(3), &[6]);
     assert_eq!(rejected, Err(box_office::Rejection::EventOver));
 
-    let unpacked = Unpacked::new(EVENT.0, &archived.1).expect("as packed");
+    let unpacked = ArchivedEntity::new(EVENT.0, &archived.1).expect("as packed");
     let from_pack = queries.iter().map(|query| unpacked.query(query));
     assert_eq!(from_pack.collect::<Vec<_>>(), before);
     let PackSummary { listed, people, .. } =
-        Unpacked::describe(EVENT.0, &archived.1).expect("as packed");
-    assert!(matches!(listed, Listed::Event(event, _) if event.name == "Concert"));
+        ArchivedEntity::describe(EVENT.0, &archived.1).expect("as packed");
+    assert!(matches!(listed, ArchiveEntry::Event(event, _) if event.name == "Concert"));
     let tickets = people.iter().map(|(who, has)| (*who, has.tickets.len()));
     assert_eq!(tickets.collect::<Vec<_>>(), [(user(1), 2), (user(2), 1)]);
     assert_eq!(people[&user(1)].orders, std::slice::from_ref(&order));
 
-    bring_back(&mut grid, &archived);
+    reload(&mut grid, &archived);
     assert_eq!(answers(&mut grid), before);
     pass_time(&mut grid);
     assert_eq!(own_orders(&mut grid, user(1)), [order]);
@@ -207,7 +208,7 @@ fn an_event_answers_from_its_pack_and_after_its_return_as_it_did_before() {
 
 #[test]
 fn an_event_is_archived_only_when_settled_and_unchanged_since_packing() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let bought = buy(&mut grid, user(1), &[1]);
     assert_eq!(pack(&mut grid, EVENT.0), Err(Rejection::NotEnded));
     assert_eq!(pack(&mut grid, ITEM.0), Err(Rejection::NotFound));
@@ -215,10 +216,13 @@ fn an_event_is_archived_only_when_settled_and_unchanged_since_packing() {
     let (earlier, _) = pack(&mut grid, EVENT.0).expect("it has begun");
     return_tickets(&mut grid, host(), &bought).expect("the host may");
     assert_eq!(pack(&mut grid, EVENT.0), Err(Rejection::NotSettled));
-    grid.provide_for(EVENT.0, &TaskResult::Paid);
+    grid.finish_job_of(EVENT.0, &TaskResult::Paid);
     let leave = ended::Command::Leave(earlier);
-    assert_eq!(order(&mut grid, leave.clone()), Err(Rejection::Changed));
-    let by_host = grid.order(host(), leave.into());
+    assert_eq!(
+        submit_archival(&mut grid, leave.clone()),
+        Err(Rejection::Changed)
+    );
+    let by_host = grid.submit(host(), leave.into());
     assert_eq!(by_host, Err(Rejection::Forbidden.into()));
     hold(&mut grid, user(2), &[2]).expect("free");
     assert_eq!(pack(&mut grid, EVENT.0), Err(Rejection::BeingSold));
@@ -263,18 +267,18 @@ fn a_refund_is_checked_against_the_pack_and_the_reload_sends_no_other_mail() {
     };
     let reply = run(&mut grid, EVENT.0, by(host()));
     assert_eq!(reply, Reply::Away(archived.0));
-    let unpacked = Unpacked::new(EVENT.0, &archived.1).expect("as packed");
+    let unpacked = ArchivedEntity::new(EVENT.0, &archived.1).expect("as packed");
     let rejected = unpacked.check_rejected(by(user(9)), Unit::RULES, now(&grid));
     let (_, unpacked) = rejected.expect("a stranger's");
     let rejected = unpacked.check_rejected(by(host()), Unit::RULES, now(&grid));
     assert!(rejected.is_none(), "the host may");
 
-    bring_back(&mut grid, &archived);
+    reload(&mut grid, &archived);
     let partition = grid.layout.partition_of(EVENT.0);
     let copy = restored(grid.state(partition));
     *grid.state(partition) = copy;
     return_tickets(&mut grid, host(), &bought).expect("the host may");
-    grid.provide_for(EVENT.0, &TaskResult::Paid);
+    grid.finish_job_of(EVENT.0, &TaskResult::Paid);
     pass_time(&mut grid);
     let all = [mailed, vec![MailKind::MoneyBack]].concat();
     assert_eq!(kinds(&mut grid, user(1)), all);
@@ -287,23 +291,23 @@ fn a_desk_refund_waits_until_its_archived_event_is_reloaded() {
     let (mut grid, bought) = after_the_show(0);
     let eve = user(50);
     set_staff(&mut grid, &[eve]);
-    come(&mut grid, eve);
+    mark_present(&mut grid, eve);
     let archived = archive(&mut grid, EVENT.0);
-    let request_id = file(&mut grid, user(1), "I was ill");
+    let request_id = file_request(&mut grid, user(1), "I was ill");
     let refund = crate::desk::refunds_and_webhooks::refund_of(request_id, &bought);
-    at_desk(&mut grid, eve, refund).expect("the caller is on the staff");
-    grid.settle();
+    send_desk(&mut grid, eve, refund).expect("the caller is on the staff");
+    grid.deliver_all();
     pass_time(&mut grid);
-    let wanted = |grid: &mut TestGrid| -> Vec<Away> {
+    let wanted = |grid: &mut TestGrid| -> Vec<ArchiveRef> {
         let partition = grid.layout.partition_of(EVENT.0);
         let ended = &grid.state(partition).space().domains().ended;
         ended.wanted().collect()
     };
     assert_eq!(wanted(&mut grid), [archived.0]);
-    bring_back(&mut grid, &archived);
+    reload(&mut grid, &archived);
     assert_eq!(wanted(&mut grid), []);
     assert_eq!(
-        current_order(&mut grid, bought.order_id).gone_back(),
+        current_order(&mut grid, bought.order_id).refunded_minor(),
         10_000
     );
 }
@@ -385,10 +389,11 @@ fn an_item_is_archived_with_its_last_auction_and_reloaded_with_any() {
     assert_eq!(ended_by(&mut grid, u64::MAX), [] as [Uuid; 0]);
     let (_, again) = offer(&mut grid, 3, item.clone());
     assert_eq!(again, Reply::Away(second));
-    let PackSummary { people, .. } = Unpacked::describe(auctions[1], &bytes).expect("as packed");
+    let PackSummary { people, .. } =
+        ArchivedEntity::describe(auctions[1], &bytes).expect("as packed");
     assert!(people[&user(2)].bids[0].leads);
 
-    bring_back(&mut grid, &first);
+    reload(&mut grid, &first);
     assert_eq!(query_partition(&mut grid, ITEM.0, &of_item), described);
     assert!(matches!(offer(&mut grid, 3, item).1, Reply::Auction(Ok(_))));
 }
@@ -407,7 +412,7 @@ fn the_format_and_digest_of_a_pack_never_change() {
 
 #[test]
 fn a_large_event_leaves_and_returns_alike_whether_or_not_a_replica_has_prepared_it() {
-    let mut grid = selling(30_000);
+    let mut grid = grid_with_seats(30_000);
     grid.is_checked = false;
     let order_of_ann = buy(&mut grid, user(1), &[1]);
     grid.now = STARTS_MS;
@@ -428,7 +433,7 @@ fn a_large_event_leaves_and_returns_alike_whether_or_not_a_replica_has_prepared_
         }
     };
     assert_eq!(part(&mut grid), ended::Answer::NotPrepared);
-    order(&mut grid, ended::Command::Prepare { entity }).expect("it has ended");
+    submit_archival(&mut grid, ended::Command::Prepare { entity }).expect("it has ended");
     let (stale, _) = pack(&mut grid, entity).expect("it has ended");
     assert!(
         matches!(part(&mut grid), ended::Answer::PackPart { digest, .. } if digest == stale.digest)
@@ -442,14 +447,14 @@ fn a_large_event_leaves_and_returns_alike_whether_or_not_a_replica_has_prepared_
     });
     let edit = json!({"event_id": EVENT, "edit": {"add": [section("B", 10, rows.collect())]}});
     let edit: EditHall = serde_json::from_value(edit).expect("an edit");
-    grid.order(host(), edit.into()).expect("edited");
+    grid.submit(host(), edit.into()).expect("edited");
     assert_eq!(part(&mut grid), ended::Answer::NotPrepared);
     assert_eq!(
-        order(&mut grid, ended::Command::Leave(stale)),
+        submit_archival(&mut grid, ended::Command::Leave(stale)),
         Err(Rejection::Changed)
     );
 
-    order(&mut grid, ended::Command::Prepare { entity }).expect("it has ended");
+    submit_archival(&mut grid, ended::Command::Prepare { entity }).expect("it has ended");
     let (away, bytes) = pack(&mut grid, entity).expect("it has ended");
     let (length, (first, last)) = (bytes.len() as u64, bytes.split_at(ended::PIECE_BYTES_MAX));
     let piece = |offset, piece: &[u8]| ended::Command::Bring {
@@ -471,7 +476,7 @@ fn a_large_event_leaves_and_returns_alike_whether_or_not_a_replica_has_prepared_
         *unprepared.state(partition) = restored(grid.state(partition));
         unprepared.continue_after(&grid);
         let ends = [&mut grid, &mut unprepared].map(|grid| {
-            assert_eq!(order(grid, command.clone()), Ok(done));
+            assert_eq!(submit_archival(grid, command.clone()), Ok(done));
             grid.state(partition).view().digest().expect("encodes")
         });
         assert_eq!(ends[0], ends[1]);
@@ -484,22 +489,22 @@ fn a_large_event_leaves_and_returns_alike_whether_or_not_a_replica_has_prepared_
 
 #[test]
 fn a_buyer_keeps_no_ticket_name_for_an_archived_event() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let named = |name: &str| SetPerson {
         name: Some(name.to_owned()),
         ..SetPerson::default()
     };
-    grid.order(user(1), named("Ann Lee").into())
+    grid.submit(user(1), named("Ann Lee").into())
         .expect("a name");
     buy(&mut grid, user(1), &[1]);
-    grid.settle();
+    grid.deliver_all();
     let size = |grid: &mut TestGrid| {
         let partition = grid.layout.partition_of(user(1).0);
         grid.state(partition).space().domains().size_of(user(1).0).0
     };
     let mut fresh = TestGrid::new();
     fresh
-        .order(user(1), named("Ann Lee").into())
+        .submit(user(1), named("Ann Lee").into())
         .expect("a name");
     grid.now = STARTS_MS;
     archive(&mut grid, EVENT.0);

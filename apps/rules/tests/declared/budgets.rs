@@ -21,7 +21,7 @@ use crate::archive::archive;
 use crate::auctions::room::{HOST, Room, SALE, billing};
 use crate::test_grid::{TestGrid, money, restored, user};
 use crate::ticketing::orders::{
-    EVENT, buy, hold, host, return_tickets, selling, selling_under, tasks,
+    EVENT, buy, grid_with_seats, grid_with_seats_at_level, hold, host, payment_jobs, return_tickets,
 };
 use crate::ticketing::theatre::{Theatre, block, euros, row, section};
 use crate::ticketing::tickets::check_in;
@@ -30,7 +30,7 @@ const FULL: Rejection = Rejection::Budget(budget::Rejection::EntityFull {});
 
 fn set_budget(grid: &mut TestGrid, entity: Uuid, bytes: Option<u64>) -> Result<(), Rejection> {
     let manager = Actor::new(user(900), true);
-    grid.order_as(manager, SetBudget { entity, bytes }.into())
+    grid.submit_as(manager, SetBudget { entity, bytes }.into())
         .map(drop)
 }
 
@@ -60,7 +60,7 @@ fn is_hold_rejected_as_full(grid: &mut TestGrid) -> bool {
 
 #[test]
 fn a_full_event_rejects_additions_and_is_still_paid_refunded_checked_in_cancelled_and_archived() {
-    let mut grid = selling(10);
+    let mut grid = grid_with_seats(10);
     let (first, second) = (buy(&mut grid, user(1), &[1]), buy(&mut grid, user(2), &[2]));
     let held = hold(&mut grid, user(3), &[3]).expect("free");
     fill(&mut grid, EVENT.0);
@@ -72,18 +72,18 @@ fn a_full_event_rejects_additions_and_is_still_paid_refunded_checked_in_cancelle
         seat: "A-1-2".to_owned(),
         to: user(4),
     };
-    assert_eq!(grid.order(user(2), transfer.into()), Err(FULL));
+    assert_eq!(grid.submit(user(2), transfer.into()), Err(FULL));
 
     let mut theatre = Theatre(grid);
     assert_eq!(theatre.pay(user(3), held).stage, order::Stage::Paid);
     check_in(&mut theatre.0, host(), first.tickets[0].ticket_id).expect("checked in");
     return_tickets(&mut theatre.0, host(), &second).expect("refunded");
     theatre
-        .order::<CancelEvent>(host(), json!({}))
+        .submit::<CancelEvent>(host(), json!({}))
         .expect("cancelled");
     theatre.wait(1_000);
-    while let Some((_, refund)) = tasks(&mut theatre.0).pop() {
-        theatre.provider(app_rules::HoldId(refund.payment_id()), &TaskResult::Paid);
+    while let Some((_, refund)) = payment_jobs(&mut theatre.0).pop() {
+        theatre.finish_payment_job(app_rules::HoldId(refund.payment_id()), &TaskResult::Paid);
     }
     let (bytes, budget_bytes) = size_of(&mut theatre.0, EVENT.0);
     assert!(bytes > budget_bytes, "finishing uses reserved room");
@@ -93,13 +93,13 @@ fn a_full_event_rejects_additions_and_is_still_paid_refunded_checked_in_cancelle
 
 #[test]
 fn only_managers_set_a_budget_and_a_raised_one_accepts_additions_again() {
-    let mut grid = selling(10);
+    let mut grid = grid_with_seats(10);
     let request = SetBudget {
         entity: EVENT.0,
         bytes: Some(1),
     };
     let forbidden = budget::Rejection::Forbidden {}.into();
-    assert_eq!(grid.order(host(), request.into()), Err(forbidden));
+    assert_eq!(grid.submit(host(), request.into()), Err(forbidden));
     for bytes in [0, BUDGET_BYTES_MAX + 1] {
         let out_of_range = budget::Rejection::OutOfRange {}.into();
         assert_eq!(
@@ -126,12 +126,12 @@ fn only_managers_set_a_budget_and_a_raised_one_accepts_additions_again() {
 
 #[test]
 fn an_event_that_is_sold_and_returned_without_end_becomes_full() {
-    let mut grid = selling(10);
+    let mut grid = grid_with_seats(10);
     let (bytes, _) = size_of(&mut grid, EVENT.0);
     set_budget(&mut grid, EVENT.0, Some(bytes + 2_000)).expect("in range");
     let mut theatre = Theatre(grid);
     let sales = (0..100).take_while(|_| {
-        let Ok(sale) = theatre.counter(json!({"seats": ["A-1-1"]})) else {
+        let Ok(sale) = theatre.sell_at_counter(json!({"seats": ["A-1-1"]})) else {
             return false;
         };
         let order = serde_json::from_value(sale["order"].clone()).expect("an order");
@@ -143,7 +143,7 @@ fn an_event_that_is_sold_and_returned_without_end_becomes_full() {
 
 #[test]
 fn a_ticket_of_a_full_event_is_not_handed_over_as_a_gift() {
-    let (mut grid, from) = (selling(4), user(1));
+    let (mut grid, from) = (grid_with_seats(4), user(1));
     let bought = buy(&mut grid, from, &[1]).tickets.remove(0);
     let ticket = GivenTicket {
         event_id: EVENT,
@@ -155,7 +155,7 @@ fn a_ticket_of_a_full_event_is_not_handed_over_as_a_gift() {
         .gift_id;
     assert!(size_of(&mut grid, from.0).0 > 0);
     fill(&mut grid, EVENT.0);
-    grid.order(
+    grid.submit(
         user(2),
         Take {
             from,
@@ -165,7 +165,7 @@ fn a_ticket_of_a_full_event_is_not_handed_over_as_a_gift() {
         .into(),
     )
     .expect("taking");
-    grid.settle();
+    grid.deliver_all();
     let gifts = json!(grid.query(from, gift::Query { from }.into())).to_string();
     assert!(
         gifts.contains(&json!(GiftState::Failed).to_string()),
@@ -188,7 +188,7 @@ fn the_followers_of_a_cancelled_auction_are_woken_over_several_turns_and_all_lea
             auction_id: Some(auction_id),
             ..Follow::default()
         };
-        grid.order(user(2_000 + number), follow.into())
+        grid.submit(user(2_000 + number), follow.into())
             .expect("followed");
     }
     assert!(size_of(&mut grid, auction_id.0).0 > alone + 2_500 * 32);
@@ -215,15 +215,15 @@ fn won(lots: u32) -> Room {
     let labels: Vec<_> = (2..=lots).map(|label| label.to_string()).collect();
     for labels in labels.chunks(100) {
         let lot = |label| json!({"label": label, "title": lot["title"], "start": money(10_000)});
-        room.does(
+        room.run(
             HOST,
             "SetLots",
             json!({"lots": labels.iter().map(lot).collect::<Vec<_>>(),}),
         );
     }
-    room.with_wallet(1, 10_000_000);
+    room.register_funded(1, 10_000_000);
     for lot in 1..=lots {
-        room.tries(1, "Bid", json!({"lot": lot, "amount": money(10_000)}))
+        room.try_run(1, "Bid", json!({"lot": lot, "amount": money(10_000)}))
             .expect("a bid");
     }
     let is_open = |room: &mut Room| room.query(1, "Own", json!({}))["invoices"] == json!([]);
@@ -242,7 +242,7 @@ fn won(lots: u32) -> Room {
 
 fn correct(room: &mut Room, who: u128, number: u64) -> Result<u64, &'static str> {
     let sent = json!({"number": number, "billing": billing(&format!("Name {number}"))});
-    let corrected = room.tries(who, "Correct", sent)?;
+    let corrected = room.try_run(who, "Correct", sent)?;
     Ok(corrected["number"].as_u64().expect("a number"))
 }
 
@@ -296,7 +296,7 @@ fn corrections_fill_a_sale_whose_answers_come_in_pages_and_whose_invoice_is_stil
     assert!(pages > 5 && records.starts_with(&space.domains().records(Slot::of(SALE))));
 
     room.grid.is_checked = true;
-    room.does(1, "Pay", json!({"number": number}));
+    room.run(1, "Pay", json!({"number": number}));
     assert_eq!(
         room.query(1, "Invoice", json!({"number": number}))["invoice"]["state"],
         "paid"
@@ -322,7 +322,7 @@ fn a_hall_cannot_grow_beyond_its_limit_in_bytes() {
     assert!(is_too_large(
         &theatre
             .0
-            .order(host(), edit.into())
+            .submit(host(), edit.into())
             .unwrap_err()
             .to_string()
     ));
@@ -348,12 +348,12 @@ fn the_search_for_best_seats_ends_within_its_budget_and_older_levels_search_on()
     let mut theatre = unchecked(app_rules::LEVEL_BUDGETS, rows.collect());
     assert_eq!(
         theatre
-            .gets(json!({"quantity": 8, "apart": true}))
+            .allocate(json!({"quantity": 8, "apart": true}))
             .split(' ')
             .count(),
         8
     );
-    let no_place = theatre.gets(json!({"quantity": 8, "wheelchairs": 1, "apart": true}));
+    let no_place = theatre.allocate(json!({"quantity": 8, "wheelchairs": 1, "apart": true}));
     assert!(no_place.starts_with("NotEnoughSeats"), "{no_place}");
 
     // The first piece uses up the thorough part of the budget, and the rest does not cover this row.
@@ -364,17 +364,17 @@ fn the_search_for_best_seats_ends_within_its_budget_and_older_levels_search_on()
             json!({"aisles_after": (0..199_999).collect::<Vec<_>>()}),
         )]
     };
-    let single = unchecked(app_rules::LEVEL_BUDGETS, endless()).gets(json!({"quantity": 1}));
+    let single = unchecked(app_rules::LEVEL_BUDGETS, endless()).allocate(json!({"quantity": 1}));
     assert!(single.starts_with("Field-1-999"), "{single}");
     let seat_request = json!({"quantity": 3, "apart": true});
-    let rejection = unchecked(app_rules::LEVEL_BUDGETS, endless()).gets(seat_request.clone());
+    let rejection = unchecked(app_rules::LEVEL_BUDGETS, endless()).allocate(seat_request.clone());
     assert!(
         rejection.contains("name a section, or choose seats"),
         "{rejection}"
     );
     assert_eq!(
         unchecked(LEVEL_HALLS, endless())
-            .gets(seat_request)
+            .allocate(seat_request)
             .split(' ')
             .count(),
         3
@@ -388,7 +388,7 @@ fn the_last_seat_of_the_largest_hall_is_found() {
         .collect();
     let rows = vec![row("1", 200_000, json!({"uses": held_back}))];
     let mut theatre = unchecked(app_rules::LEVEL_BUDGETS, rows);
-    assert_eq!(theatre.gets(json!({"quantity": 1})), "Field-1-200000");
+    assert_eq!(theatre.allocate(json!({"quantity": 1})), "Field-1-200000");
 }
 
 #[test]
@@ -407,7 +407,7 @@ fn dry_runs_are_queries_with_the_answers_and_rejections_of_the_commands() {
     ] {
         let sent = json!({"event_id": EVENT, "edit": {"changes": changes}, "dry_run": true});
         let edit: EditHall = serde_json::from_value(sent).expect("an edit");
-        let expected = match theatre.0.order(by, edit.clone().into()) {
+        let expected = match theatre.0.submit(by, edit.clone().into()) {
             Ok(domains::Done::Show(show::Done::Hall(effect))) => show::Answer::HallPreview(effect),
             Err(Rejection::Show(rejection)) => show::Answer::Refused(rejection),
             other => panic!("{other:?}"),
@@ -436,7 +436,7 @@ fn dry_runs_are_queries_with_the_answers_and_rejections_of_the_commands() {
     let sent = json!({"event_id": EVENT, "buyer": user(99), "way": "cash", "wish": {"quantity": 2}, "dry_run": true});
     let sale: CounterOrder = serde_json::from_value(sent).expect("a sale");
     for by in [host(), user(1)] {
-        let expected = match theatre.0.order(by, sale.clone().into()) {
+        let expected = match theatre.0.submit(by, sale.clone().into()) {
             Ok(domains::Done::Tickets(order::Done::Counter(sale))) => Ok(sale),
             Err(Rejection::Tickets(rejection)) => Err(rejection),
             other => panic!("{other:?}"),
@@ -456,7 +456,7 @@ fn dry_runs_are_queries_with_the_answers_and_rejections_of_the_commands() {
 
 #[test]
 fn below_the_level_of_budgets_an_event_grows_and_afterwards_it_opens_and_is_measured() {
-    let mut grid = selling_under(LEVEL_HALLS, 10);
+    let mut grid = grid_with_seats_at_level(LEVEL_HALLS, 10);
     let (before, _) = size_of(&mut grid, EVENT.0);
     buy(&mut grid, user(1), &[1]);
     grid.rules = app_rules::LEVEL_BUDGETS;

@@ -7,14 +7,14 @@ use app_rules::ticketing::order::{Checkout, Stage};
 use app_rules::{Command, Reply, domains};
 use serde_json::json;
 
-use crate::accounts::logins::{SESSION, enter, wait};
-use crate::accounts::profiles::introduce;
-use crate::archive::{archive, bring_back, run};
+use crate::accounts::logins::{SESSION, start_session, wait};
+use crate::accounts::profiles::set_confirmed_email;
+use crate::archive::{archive, reload, run};
 use crate::auctions::room::Room;
 use crate::suspension::{bid, join, open_auction, rejected, with_waiting_room};
 use crate::test_grid::{TestGrid, money, user};
 use crate::ticketing::orders::{
-    EVENT, PRICE, STARTS_MS, current_order, hold, host, return_tickets, selling,
+    EVENT, PRICE, STARTS_MS, current_order, grid_with_seats, hold, host, return_tickets,
 };
 use crate::ticketing::theatre::Theatre;
 use crate::ticketing::tickets::check_in;
@@ -23,7 +23,7 @@ const FULL: domains::Rejection = domains::Rejection::Budget(Rejection::MemoryFul
 
 #[test]
 fn a_rejected_hold_succeeds_with_the_same_key_once_there_is_room() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let command = Command::BoxOffice(box_office::Command::HoldSeats {
         event_id: EVENT,
         buyer: user(1),
@@ -32,7 +32,7 @@ fn a_rejected_hold_succeeds_with_the_same_key_once_there_is_room() {
     grid.directives.is_memory_full = true;
     assert_eq!(run(&mut grid, EVENT.0, command.clone()), rejected(FULL));
     grid.directives.is_memory_full = false;
-    grid.keys -= 1;
+    grid.last_key -= 1;
     assert!(matches!(
         run(&mut grid, EVENT.0, command),
         Reply::BoxOffice(Ok(_))
@@ -41,17 +41,17 @@ fn a_rejected_hold_succeeds_with_the_same_key_once_there_is_room() {
 
 #[test]
 fn new_buyers_pay_for_their_holds_by_card_and_wallet_and_the_event_is_wound_up() {
-    let mut theatre = Theatre(selling(4));
+    let mut theatre = Theatre(grid_with_seats(4));
     let [by_card, hold_id] =
         [1, 2].map(|seat| hold(&mut theatre.0, user(seat.into()), &[seat]).expect("free"));
     theatre.0.directives.is_memory_full = true;
-    introduce(&mut theatre.0, user(1));
+    set_confirmed_email(&mut theatre.0, user(1));
     let paid = theatre.pay(user(1), by_card);
     let grid = &mut theatre.0;
     check_in(grid, host(), paid.tickets[0].ticket_id).expect("checked in");
 
     grid.pay_in(user(2), PRICE);
-    enter(grid, user(2), SESSION);
+    start_session(grid, user(2), SESSION);
     assert_eq!(grid.transfer(user(2), user(3), 1), Err(FULL));
     let checkout = Checkout {
         event_id: EVENT,
@@ -59,15 +59,15 @@ fn new_buyers_pay_for_their_holds_by_card_and_wallet_and_the_event_is_wound_up()
         with: vec![],
         from_wallet: Some(money(PRICE)),
     };
-    grid.order(user(2), checkout.into()).expect("begun");
-    grid.settle();
+    grid.submit(user(2), checkout.into()).expect("begun");
+    grid.deliver_all();
     let paid = current_order(grid, hold_id);
     assert_eq!(paid.stage, Stage::Paid);
     return_tickets(grid, host(), &paid).expect("refunded");
     wait(grid, STARTS_MS);
     assert_eq!(grid.available(user(2), "EUR"), PRICE);
     let archived = archive(grid, EVENT.0);
-    bring_back(grid, &archived);
+    reload(grid, &archived);
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn new_users_exhaust_a_reserve_that_survives_a_restart_and_is_refilled_when_ther
             ..SetPerson::default()
         };
         grid.now = began;
-        grid.order(user, set.into()).map(drop)
+        grid.submit(user, set.into()).map(drop)
     };
     let (last, others) = users.split_last().expect("many");
     for user in others {
@@ -94,8 +94,8 @@ fn new_users_exhaust_a_reserve_that_survives_a_restart_and_is_refilled_when_ther
     }
     wait(&mut grid, 0);
     assert_eq!(set_name(&mut grid, *last), Err(FULL));
-    enter(&mut grid, users[0], SESSION);
-    grid.order(users[1], ForgetPerson { user: None }.into())
+    start_session(&mut grid, users[0], SESSION);
+    grid.submit(users[1], ForgetPerson { user: None }.into())
         .expect("erased");
     let closing_bid = run(&mut grid, auction_id.0, bid(auction_id, 2, 100_000));
     assert!(
@@ -112,17 +112,17 @@ fn new_users_exhaust_a_reserve_that_survives_a_restart_and_is_refilled_when_ther
 #[test]
 fn a_lot_takes_bids_only_in_its_last_ten_minutes_and_its_invoice_is_paid() {
     let mut room = Room::new(&json!({}), &[json!({})]);
-    room.with_wallet(1, 100_000);
+    room.register_funded(1, 100_000);
     room.grid.directives.is_memory_full = true;
     room.grid.now = 109 * 60_000;
     assert_eq!(
-        room.tries(1, "Bid", json!({"lot": 1, "amount": money(10_000)})),
+        room.try_run(1, "Bid", json!({"lot": 1, "amount": money(10_000)})),
         Err("memory_full")
     );
     room.grid.now += 60_000;
     room.bid(1, 1, 10_000);
     room.end();
-    room.does(1, "Pay", json!({"number": 1}));
+    room.run(1, "Pay", json!({"number": 1}));
     assert_eq!(
         room.query(1, "Invoice", json!({"number": 1}))["invoice"]["state"],
         "paid"

@@ -43,7 +43,9 @@ fn take(grid: &mut TestGrid, step: &Step, kept: &mut BTreeMap<u32, PartitionStat
             // To oneself: refused.
             let _ = grid.transfer(user(from), user(to), minor);
         }
-        Step::Bring(from, to, limit) => grid.bring(PartitionId(from), PartitionId(to), limit),
+        Step::Bring(from, to, limit) => {
+            grid.deliver_batch(PartitionId(from), PartitionId(to), limit)
+        }
         Step::Acknowledge(by, to) => grid.acknowledge(PartitionId(by), PartitionId(to)),
         Step::Keep(partition) => {
             kept.insert(partition, restored(grid.state(PartitionId(partition))));
@@ -58,7 +60,7 @@ fn settle(grid: &mut TestGrid) {
         for from in grid.layout.iter() {
             for to in grid.layout.iter() {
                 let before = grid.state(from).post().messages().acknowledged(to).mark;
-                grid.bring(from, to, usize::MAX);
+                grid.deliver_batch(from, to, usize::MAX);
                 let taken = grid.state(to).post().messages().taken(from).mark;
                 let has_forgotten = taken.number < before.number
                     || (taken.number == before.number && taken != before);
@@ -75,7 +77,7 @@ fn settle(grid: &mut TestGrid) {
             }
         }
     }
-    assert_eq!(grid.on_its_way(), 0);
+    assert_eq!(grid.money_in_transit(), 0);
 }
 
 /// How often each transfer was booked at its ends: sent, received or returned.

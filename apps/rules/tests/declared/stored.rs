@@ -11,11 +11,11 @@ use app_rules::accounts::person::{
     PersonQuery, SetPerson, ShowAccessCode, Subject,
 };
 use app_rules::auctions::auction::Actor;
-use app_rules::domains::{Command, DomainQuery, Done, Task, read_task, write_result};
+use app_rules::domains::{Command, DomainQuery, Done, Task, decode_task, encode_result};
 use app_rules::payments::payment::{
-    self, DisputeState, Disputed, Gone, SentBack, SentBackState, TaskResult,
+    self, DisputeState, ProviderDispute, ProviderRefund, ProviderRefundState, Reversals, TaskResult,
 };
-use app_rules::payments::rates::{RATES_ID, SetRates, Worth};
+use app_rules::payments::rates::{BaseRate, RATES_ID, SetRates};
 use app_rules::payments::wallet::{
     self, EndPayment, Exchange, Quote, Rate, TopUp, Transfer, Withdraw,
 };
@@ -26,8 +26,8 @@ use app_rules::ticketing::order::{
 };
 use app_rules::ticketing::passes;
 use app_rules::{
-    Currency, HoldId, LEVEL_DOMAINS, LEVEL_MONEY, LEVEL_ORDERS, LEVEL_TICKETS, Named, TicketId,
-    UserId,
+    Currency, HoldId, LEVEL_DOMAINS, LEVEL_ORDERS, LEVEL_PAYMENT_TRACKING, LEVEL_TICKET_DELIVERY,
+    Named, TicketId, UserId,
 };
 use grid_core::relay::outbox::JobUpdate;
 use grid_core::{Delivery, PartitionId, Slot, Space as _, Timestamp, codec};
@@ -36,7 +36,7 @@ use uuid::Uuid;
 
 use crate::payments::seat_payments::Event;
 use crate::test_grid::{PARTITIONS, TestGrid, money, restored, user};
-use crate::ticketing::orders::{EVENT, STARTS_MS, check_out, hold, host, selling_under};
+use crate::ticketing::orders::{EVENT, STARTS_MS, check_out, grid_with_seats_at_level, hold, host};
 
 const STEPS: u64 = 2_500;
 
@@ -174,7 +174,11 @@ impl Life {
                 date: format!("1970-01-{:02}", dice.roll(9)),
                 anyway: dice.roll(4) == 0,
                 margin: 100,
-                rates: [("USD".to_owned(), Worth::read("1.0843").expect("a number"))].into(),
+                rates: [(
+                    "USD".to_owned(),
+                    BaseRate::parse("1.0843").expect("a number"),
+                )]
+                .into(),
             }
             .into(),
         }
@@ -322,7 +326,7 @@ impl Life {
         if order.since() > self.grid.rules {
             return;
         }
-        match self.grid.order_as(by, order) {
+        match self.grid.submit_as(by, order) {
             Ok(Done::Wallet(wallet::Done::Quoted(quoted))) => self.ids.push(quoted.quote_id),
             Ok(Done::Wallet(wallet::Done::Payment(payment))) => self.ids.push(payment.payment_id),
             _ => {}
@@ -345,12 +349,12 @@ impl Life {
             let reference = format!("r-{}", dice.roll(3));
             let (money, refund_id) = (money(1_000), None);
             let states = [
-                SentBackState::Sent,
-                SentBackState::Failed,
-                SentBackState::WithBank,
+                ProviderRefundState::Sent,
+                ProviderRefundState::Failed,
+                ProviderRefundState::WithBank,
             ];
             let state = dice.pick(&states).expect("three");
-            let sent = SentBack {
+            let sent = ProviderRefund {
                 reference: reference.clone(),
                 refund_id,
                 money,
@@ -358,12 +362,12 @@ impl Life {
             };
             let states = [DisputeState::Open, DisputeState::Won, DisputeState::Lost];
             let state = dice.pick(&states).expect("three");
-            let disputed = Disputed {
+            let disputed = ProviderDispute {
                 reference,
                 money,
                 state,
             };
-            return TaskResult::Reviewed(Gone {
+            return TaskResult::Reviewed(Reversals {
                 refunds: vec![sent],
                 disputes: dice.toss().then_some(disputed).into_iter().collect(),
             });
@@ -389,11 +393,11 @@ impl Life {
             return;
         };
         let number = job.number;
-        self.grid.note(&job.body);
-        let news = match read_task(&job.body).expect("known") {
+        self.grid.add_to_hash(&job.body);
+        let news = match decode_task(&job.body).expect("known") {
             _ if self.dice.roll(20) == 0 => JobUpdate::Drop { number },
             Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task) => {
-                let result = write_result(&self.provider_says(number, &task));
+                let result = encode_result(&self.provider_says(number, &task));
                 JobUpdate::Done { number, result }
             }
             Task::Signal(_) | Task::Push(_) | Task::UnitWebhook(_) => JobUpdate::Drop { number },
@@ -403,7 +407,7 @@ impl Life {
                     MailOutcome::Refused,
                     MailOutcome::Unknown,
                 ];
-                let result = write_result(&self.dice.pick(&outcomes).expect("three"));
+                let result = encode_result(&self.dice.pick(&outcomes).expect("three"));
                 JobUpdate::Done { number, result }
             }
         };
@@ -422,7 +426,7 @@ impl Life {
             }
             2..6 => {
                 let from = PartitionId(self.dice.roll(PARTITIONS.into()) as u32);
-                self.grid.bring(from, partition, usize::MAX);
+                self.grid.deliver_batch(from, partition, usize::MAX);
                 self.grid.acknowledge(partition, from);
             }
             6..9 => {
@@ -440,7 +444,7 @@ impl Life {
         let state = self.grid.state(partition);
         *state = restored(state);
         let digest = state.view().digest().expect("encodes").to_string();
-        self.grid.note(digest.as_bytes());
+        self.grid.add_to_hash(digest.as_bytes());
     }
 
     /// Every question, as nodes ask and answer each other.
@@ -488,8 +492,10 @@ impl Life {
             for partition in self.grid.layout.iter() {
                 let query = app_rules::Query::Domain(Named(question.clone().with_caller(by)));
                 let answer = self.grid.state(partition).space().query(&query);
-                self.grid.note(&codec::encode(&query).expect("plain"));
-                self.grid.note(&codec::encode(&answer).expect("plain"));
+                self.grid
+                    .add_to_hash(&codec::encode(&query).expect("plain"));
+                self.grid
+                    .add_to_hash(&codec::encode(&answer).expect("plain"));
             }
         }
     }
@@ -498,13 +504,13 @@ impl Life {
 /// The hash of everything that is stored in a long life under these rules.
 fn stored(rules: u16) -> String {
     let mut life = Life {
-        grid: selling_under(rules, 20),
+        grid: grid_with_seats_at_level(rules, 20),
         dice: Dice(rules.into()),
         holds: Vec::new(),
         ids: Vec::new(),
     };
     life.grid.is_checked = false;
-    life.grid.noted = Some(sha2::Sha256::new());
+    life.grid.hasher = Some(sha2::Sha256::new());
     for seat in [1, 2] {
         let hold_id = hold(&mut life.grid, user(1), &[seat]).expect("free");
         life.holds.push((user(1), hold_id));
@@ -516,21 +522,21 @@ fn stored(rules: u16) -> String {
         if step == STEPS * 7 / 8 && rules >= LEVEL_ORDERS {
             let (event_id, reason) = (EVENT, Some("Rain".to_owned()));
             let cancel = CancelEvent { event_id, reason };
-            life.grid.order(host(), cancel.into()).expect("cancelled");
+            life.grid.submit(host(), cancel.into()).expect("cancelled");
         }
         life.step();
     }
     let unknown = vec![0x81, 0xa3, b'N', b'e', b'w', 1];
     for person in [user(1), UserId(RATES_ID)] {
-        Event::new().write_bytes(&mut life.grid, person, unknown.clone());
+        Event::new().send_bytes(&mut life.grid, person, unknown.clone());
     }
     life.query();
     life.grid
         .layout
         .iter()
         .for_each(|partition| life.restart(partition));
-    let noted = life.grid.noted.take().expect("begun").finalize();
-    noted[..8].iter().fold(String::new(), |mut text, byte| {
+    let digest = life.grid.hasher.take().expect("begun").finalize();
+    digest[..8].iter().fold(String::new(), |mut text, byte| {
         let _ = write!(text, "{byte:02x}");
         text
     })
@@ -538,7 +544,12 @@ fn stored(rules: u16) -> String {
 
 #[test]
 fn what_was_stored_under_any_rules_is_the_same_bytes() {
-    let rules = [LEVEL_DOMAINS, LEVEL_ORDERS, LEVEL_MONEY, LEVEL_TICKETS];
+    let rules = [
+        LEVEL_DOMAINS,
+        LEVEL_ORDERS,
+        LEVEL_PAYMENT_TRACKING,
+        LEVEL_TICKET_DELIVERY,
+    ];
     let recorded = [
         "a349b8608429c844",
         "e4dd9fffbcb2b384",

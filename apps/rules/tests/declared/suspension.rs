@@ -22,11 +22,11 @@ use uuid::Uuid;
 use crate::accounts::gifts;
 use crate::archive::{self, run};
 use crate::auctions::room::{Room, SALE};
-use crate::desk::requests::{come, manager, staffed};
+use crate::desk::requests::{grid_with_agents, manager, mark_present};
 use crate::payments::seat_payments::Event;
 use crate::test_grid::{TestGrid, money, restored, user};
 use crate::ticketing::orders::{
-    EVENT, HOLD_MS, STARTS_MS, buy, current_order, hold, host, selling,
+    EVENT, HOLD_MS, STARTS_MS, buy, current_order, grid_with_seats, hold, host,
 };
 use crate::ticketing::theatre::Theatre;
 
@@ -50,7 +50,7 @@ pub(crate) fn bid(auction_id: AuctionId, bidder: u128, amount: i64) -> Command {
 
 /// An event whose waiting room opens at 10 s.
 pub(crate) fn with_waiting_room() -> TestGrid {
-    let mut grid = selling(10);
+    let mut grid = grid_with_seats(10);
     let room = Box::new(NewRoom {
         event_id: EVENT,
         opens_at: Some(Timestamp::from_millis(10_000)),
@@ -170,7 +170,7 @@ fn a_suspended_auction_takes_no_bid_after_its_end_and_notifies_no_follower() {
         auction_id: Some(auction_id),
         ..Follow::default()
     };
-    grid.order(user(2), follow.into()).expect("followed");
+    grid.submit(user(2), follow.into()).expect("followed");
     check_suspension(&mut grid, auction_id.0, |grid| {
         grid.now += STARTS_MS;
         let reply = run(grid, auction_id.0, bid(auction_id, 2, 100_000));
@@ -181,7 +181,7 @@ fn a_suspended_auction_takes_no_bid_after_its_end_and_notifies_no_follower() {
 
 #[test]
 fn a_suspended_event_goes_on_selling_and_frees_expired_seats_after_the_resume() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     hold(&mut grid, user(1), &[1]).expect("free");
     check_suspension(&mut grid, EVENT.0, |grid| {
         hold(grid, user(2), &[1]).expect_err("still held");
@@ -207,7 +207,7 @@ fn the_rounds_of_cancellations_hall_edits_and_archiving_are_suspended_and_resume
         |theatre| {
             drop(
                 theatre
-                    .order::<CancelEvent>(host(), json!({}))
+                    .submit::<CancelEvent>(host(), json!({}))
                     .expect("cancelled"),
             )
         },
@@ -220,11 +220,11 @@ fn the_rounds_of_cancellations_hall_edits_and_archiving_are_suspended_and_resume
         |Theatre(grid)| {
             grid.now = STARTS_MS;
             let (pack, _) = archive::pack(grid, EVENT.0).expect("ended");
-            archive::order(grid, ended::Command::Leave(pack)).expect("archived");
+            archive::submit_archival(grid, ended::Command::Leave(pack)).expect("archived");
         },
     ];
     for start in starts {
-        let mut theatre = Theatre(selling(4));
+        let mut theatre = Theatre(grid_with_seats(4));
         buy(&mut theatre.0, user(1), &[1]);
         start(&mut theatre);
         check_suspension(&mut theatre.0, EVENT.0, |_| {});
@@ -240,27 +240,27 @@ fn the_deadlines_of_sales_and_reputations_are_suspended_and_resumed() {
     let is_apart =
         |number: &u128| room.grid.layout.partition_of(user(*number).0) != room.partition();
     let bidder = (1..10).find(is_apart).expect("three partitions");
-    room.with_wallet(bidder, 100_000);
+    room.register_funded(bidder, 100_000);
     room.bid(bidder, 1, 10_000);
-    room.does(bidder, "WithdrawBid", json!({"lot": 1}));
+    room.run(bidder, "WithdrawBid", json!({"lot": 1}));
     skip_deadline(&mut room.grid, SALE);
     check_suspension(&mut room.grid, user(bidder).0, |_| {});
-    let late = room.tries(bidder, "Bid", json!({"lot": 1, "amount": money(20_000)}));
+    let late = room.try_run(bidder, "Bid", json!({"lot": 1, "amount": money(20_000)}));
     assert_eq!(late, Err("lot_not_open"));
 }
 
 #[test]
 fn the_deadlines_of_desks_logins_and_gifts_are_suspended_and_resumed() {
-    let mut grid = staffed(&[user(1)]);
-    come(&mut grid, user(1));
+    let mut grid = grid_with_agents(&[user(1)]);
+    mark_present(&mut grid, user(1));
     check_suspension(&mut grid, desk::DESK_ID, |_| {});
 
     let (mut grid, from) = (TestGrid::new(), user(1));
     let attempt = handle::Command {
         handle: Uuid::max(),
-        act: handle::Act::TryPassword {},
+        act: handle::HandleOp::TryPassword {},
     };
-    grid.order(from, attempt.into()).expect("counted");
+    grid.submit(from, attempt.into()).expect("counted");
     check_suspension(&mut grid, Uuid::max(), |_| {});
 
     grid.pay_in(from, 500);
@@ -268,7 +268,7 @@ fn the_deadlines_of_desks_logins_and_gifts_are_suspended_and_resumed() {
         .expect("offered")
         .gift_id;
     check_suspension(&mut grid, from.0, |grid| {
-        let late = grid.order(
+        let late = grid.submit(
             user(2),
             Take {
                 from,
@@ -284,7 +284,7 @@ fn the_deadlines_of_desks_logins_and_gifts_are_suspended_and_resumed() {
 
 #[test]
 fn a_suspension_leaves_other_entities_alone_and_keeps_its_own_from_the_archive() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let partition = grid.layout.partition_of(EVENT.0);
     let mut others = (1..100).map(Uuid::from_u128);
     let other = others
@@ -298,15 +298,15 @@ fn a_suspension_leaves_other_entities_alone_and_keeps_its_own_from_the_archive()
     let (pack, _) = archive::pack(&mut grid, EVENT.0).expect("the hold has expired");
     skip_deadline(&mut grid, EVENT.0);
     let (entity, id) = (EVENT.0, listed(&mut grid, EVENT.0)[1].id);
-    let discarded = grid.order_as(
+    let discarded = grid.submit_as(
         manager(),
         suspension::Command::Discard { entity, id }.into(),
     );
     assert_eq!(discarded, Err(Rejection::NotDiscardable {}.into()));
-    let by_host = grid.order(host(), suspension::Command::Resume { entity }.into());
+    let by_host = grid.submit(host(), suspension::Command::Resume { entity }.into());
     assert_eq!(by_host, Err(Rejection::Forbidden {}.into()));
     assert_eq!(
-        archive::order(&mut grid, ended::Command::Leave(pack)),
+        archive::submit_archival(&mut grid, ended::Command::Leave(pack)),
         Err(ended::Rejection::Suspended)
     );
     resume(&mut grid, entity);
@@ -325,7 +325,7 @@ fn a_skipped_command_and_its_retry_are_rejected_at_any_feature_level() {
         );
         grid.directives
             .skips
-            .push(Step::Command(IdempotencyKey(grid.keys + 1)));
+            .push(Step::Command(IdempotencyKey(grid.last_key + 1)));
         let (reply, changes) = grid.apply(
             grid.layout.partition_of(auction_id.0),
             Some(command.clone()),
@@ -336,7 +336,7 @@ fn a_skipped_command_and_its_retry_are_rejected_at_any_feature_level() {
             (changes.len(), names(&changes)),
             (1, vec!["command_skipped"])
         );
-        grid.keys -= 1;
+        grid.last_key -= 1;
         assert_eq!(run(&mut grid, auction_id.0, command), skipped);
     }
 }
@@ -366,7 +366,7 @@ fn deliver_transfer(grid: &mut TestGrid, from: UserId, minor: i64, is_skipped: b
             to: to.0,
         }));
     let [from, to] = [from, to].map(|user| grid.layout.partition_of(user.0));
-    grid.bring(from, to, usize::MAX);
+    grid.deliver_batch(from, to, usize::MAX);
     grid.acknowledge(to, from);
 }
 
@@ -420,13 +420,13 @@ fn messages_overtake_a_full_queue_and_none_is_lost() {
     }
     assert_eq!(grid.available(user(9), "EUR"), 1);
     resume(&mut grid, user(9).0);
-    grid.settle();
+    grid.deliver_all();
     assert_eq!(grid.available(user(9), "EUR"), QUEUED_MAX as i64 + 1);
 }
 
 #[test]
 fn a_skipped_payment_result_buys_the_seats_after_the_resume() {
-    let mut theatre = Theatre(selling(4));
+    let mut theatre = Theatre(grid_with_seats(4));
     let hold_id = hold(&mut theatre.0, user(1), &[1]).expect("free");
     theatre.begin_paying(user(1), hold_id);
     let grid = &mut theatre.0;
@@ -436,7 +436,7 @@ fn a_skipped_payment_result_buys_the_seats_after_the_resume() {
         .outbox()
         .iter();
     grid.directives.skips = jobs.map(|job| Step::JobResult(job.key)).collect();
-    grid.provide_for(EVENT.0, &TaskResult::Paid);
+    grid.finish_job_of(EVENT.0, &TaskResult::Paid);
     assert_ne!(current_order(grid, hold_id).stage, Stage::Paid);
     assert_eq!(listed(grid, EVENT.0)[0].payment_id, Some(hold_id.0));
     resume(grid, EVENT.0);
@@ -453,7 +453,7 @@ fn a_message_that_waited_for_a_feature_level_can_be_skipped() {
         order_id: HoldId(SALE),
         money: money(300),
     });
-    Event::new().write_bytes(
+    Event::new().send_bytes(
         &mut grid,
         ann,
         rmp_serde::to_vec_named(&notice).expect("plain"),

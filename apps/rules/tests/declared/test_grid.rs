@@ -1,7 +1,7 @@
 //! A fixture of several partitions that are driven entry by entry, with a simulated relay between them.
 
 use app_rules::auctions::auction::Actor;
-use app_rules::domains::{self, Command, Done, Notice, Rejection, Task, read_task};
+use app_rules::domains::{self, Command, Done, Notice, Rejection, Task, decode_task};
 use app_rules::payments::payment::TaskResult;
 use app_rules::payments::wallet::{self, Account, Answer, Books, Query, TopUp, Transfer};
 use app_rules::{Change, Currency, Money, Named, Reply, Unit, UserId};
@@ -43,13 +43,13 @@ pub(crate) struct TestGrid {
     /// Whether all rules are checked after each entry.
     pub(crate) is_checked: bool,
     /// The idempotency key of the latest entry.
-    pub(crate) keys: u128,
+    pub(crate) last_key: u128,
     /// The skips apply only to the next entry.
     pub(crate) directives: Directives,
     /// Each partition's wallet postings, with the index of their entry.
     pub(crate) postings: Vec<Vec<(u64, wallet::Posted)>>,
     /// A running hash of all stored bytes, if the test enables it.
-    pub(crate) noted: Option<Sha256>,
+    pub(crate) hasher: Option<Sha256>,
 }
 
 impl TestGrid {
@@ -61,21 +61,21 @@ impl TestGrid {
             now: 1_000,
             rules: Unit::RULES,
             is_checked: true,
-            keys: 0,
+            last_key: 0,
             directives: Directives::default(),
             postings: vec![Vec::new(); PARTITIONS as usize],
-            noted: None,
+            hasher: None,
         }
     }
 
     /// Has its next entry be the same as the other's.
     pub(crate) fn continue_after(&mut self, other: &Self) {
-        (self.now, self.keys) = (other.now, other.keys);
+        (self.now, self.last_key) = (other.now, other.last_key);
     }
 
-    pub(crate) fn note(&mut self, bytes: &[u8]) {
-        if let Some(noted) = &mut self.noted {
-            noted.update(bytes);
+    pub(crate) fn add_to_hash(&mut self, bytes: &[u8]) {
+        if let Some(hasher) = &mut self.hasher {
+            hasher.update(bytes);
         }
     }
 
@@ -90,8 +90,8 @@ impl TestGrid {
         deliveries: Vec<Delivery>,
     ) -> (Option<Reply>, Vec<Change>) {
         self.now += 1;
-        self.keys += 1;
-        let (now, key) = (Timestamp::from_millis(self.now), self.keys);
+        self.last_key += 1;
+        let (now, key) = (Timestamp::from_millis(self.now), self.last_key);
         let body = command.map(|command| codec::encode(&command).expect("plain"));
         let mut entry = Entry::tick(now, key).with_deliveries(deliveries);
         entry.rules = self.rules;
@@ -117,9 +117,9 @@ impl TestGrid {
             Outcome::Reply { reply, .. } => reply,
             other => panic!("{other:?}"),
         });
-        if self.noted.is_some() {
+        if self.hasher.is_some() {
             let output = codec::encode(&(&reply, &applied.batch.changes)).expect("plain");
-            self.note(&[bytes, output].concat());
+            self.add_to_hash(&[bytes, output].concat());
         }
         let changes = applied.batch.changes.clone();
         for change in &changes {
@@ -133,12 +133,12 @@ impl TestGrid {
         (reply, changes)
     }
 
-    pub(crate) fn order(&mut self, by: UserId, command: Command) -> Result<Done, Rejection> {
+    pub(crate) fn submit(&mut self, by: UserId, command: Command) -> Result<Done, Rejection> {
         let is_manager = false;
-        self.order_as(Actor::new(by, is_manager), command)
+        self.submit_as(Actor::new(by, is_manager), command)
     }
 
-    pub(crate) fn order_as(
+    pub(crate) fn submit_as(
         &mut self,
         by: Actor,
         domain_command: Command,
@@ -183,7 +183,7 @@ impl TestGrid {
         by: UserId,
         command: wallet::Command,
     ) -> Result<wallet::Done, Rejection> {
-        match self.order(by, Command::Wallet(command))? {
+        match self.submit(by, Command::Wallet(command))? {
             Done::Wallet(done) => Ok(done),
             other => panic!("{other:?}"),
         }
@@ -205,29 +205,24 @@ impl TestGrid {
     }
 
     /// Finishes a user's oldest payment job with this result.
-    pub(crate) fn provide(&mut self, of: UserId, result: &TaskResult) {
-        self.provide_for(of.0, result);
+    pub(crate) fn finish_user_job(&mut self, of: UserId, result: &TaskResult) {
+        self.finish_job_of(of.0, result);
     }
 
     /// The same for any entity.
-    pub(crate) fn provide_for(&mut self, entity: Uuid, result: &TaskResult) {
+    pub(crate) fn finish_job_of(&mut self, entity: Uuid, result: &TaskResult) {
         let partition = self.layout.partition_of(entity);
         let jobs = self.state(partition).post().outbox();
         let is_theirs = |job: &OutboxJob| {
-            let is_for_phones = matches!(read_task(&job.body), Some(Task::Passes(_)));
+            let is_for_phones = matches!(decode_task(&job.body), Some(Task::Passes(_)));
             job.entity == entity && !is_for_phones
         };
         let job = jobs.iter().find(|job| is_theirs(job));
         let number = job.expect("one is open").number;
-        self.provide_number(partition, number, result);
+        self.finish_job(partition, number, result);
     }
 
-    pub(crate) fn provide_number(
-        &mut self,
-        partition: PartitionId,
-        number: u64,
-        result: &TaskResult,
-    ) {
+    pub(crate) fn finish_job(&mut self, partition: PartitionId, number: u64, result: &TaskResult) {
         let result = rmp_serde::to_vec_named(result).expect("plain");
         let update = JobUpdate::Done { number, result };
         self.apply(partition, None, vec![Delivery::Errand(update)]);
@@ -245,8 +240,8 @@ impl TestGrid {
             url: "http://127.0.0.1/p-1".to_owned(),
             receipt_due: false,
         };
-        self.provide(by, &opened);
-        self.provide(by, &TaskResult::Paid);
+        self.finish_user_job(by, &opened);
+        self.finish_user_job(by, &TaskResult::Paid);
     }
 
     /// The unacknowledged messages from one partition to another.
@@ -267,7 +262,7 @@ impl TestGrid {
         }
     }
 
-    pub(crate) fn bring(&mut self, from: PartitionId, to: PartitionId, limit: usize) {
+    pub(crate) fn deliver_batch(&mut self, from: PartitionId, to: PartitionId, limit: usize) {
         let batch = self.batch(from, to, limit);
         self.apply(to, None, vec![Delivery::Parcel(batch)]);
     }
@@ -290,7 +285,7 @@ impl TestGrid {
     }
 
     /// Money that has left one wallet and not reached the other.
-    pub(crate) fn on_its_way(&self) -> i128 {
+    pub(crate) fn money_in_transit(&self) -> i128 {
         let mut sum = 0;
         for (from, state) in (0..).map(PartitionId).zip(&self.partitions) {
             let sent = state.post().messages().after(0, usize::MAX).filter(|sent| {
@@ -324,19 +319,19 @@ impl TestGrid {
         let books = self.books();
         books.check().expect("zero");
         let clearing = books.0.get(&(euro(), Account::Clearing)).copied();
-        assert_eq!(clearing.unwrap_or(0), self.on_its_way());
+        assert_eq!(clearing.unwrap_or(0), self.money_in_transit());
     }
 
-    pub(crate) fn settle(&mut self) {
+    pub(crate) fn deliver_all(&mut self) {
         for _ in 0..3 {
             for from in self.layout.iter() {
                 for to in self.layout.iter() {
-                    self.bring(from, to, usize::MAX);
+                    self.deliver_batch(from, to, usize::MAX);
                     self.acknowledge(to, from);
                 }
             }
         }
-        assert_eq!(self.on_its_way(), 0);
+        assert_eq!(self.money_in_transit(), 0);
     }
 
     pub(crate) fn available(&mut self, of: UserId, currency: &str) -> i64 {

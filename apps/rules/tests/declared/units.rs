@@ -47,7 +47,7 @@ fn layout() -> SlotLayout {
 }
 
 fn change(expected_epoch: u64, action: Action) -> units::Command {
-    let (unit, homes) = ("parking".to_owned(), units::homes(layout()));
+    let (unit, homes) = ("parking".to_owned(), units::home_keys(layout()));
     units::Command::Change(Box::new(ChangeRequest {
         unit,
         homes,

@@ -3,7 +3,7 @@
 use app_rules::domains::{Answer, DomainQuery, Notice, UnreadMessages};
 use app_rules::payments::wallet;
 use app_rules::ticketing::order::WalletNotice;
-use app_rules::{HoldId, LEVEL_MONEY, LEVEL_ORDERS, Moment, Named, Query, UserId};
+use app_rules::{HoldId, LEVEL_ORDERS, LEVEL_PAYMENT_TRACKING, Moment, Named, Query, UserId};
 use uuid::Uuid;
 
 use crate::payments::seat_payments::{Event, answer_after};
@@ -33,7 +33,7 @@ fn a_message_of_a_newer_feature_level_survives_a_restart_and_is_delivered_after_
         money: wanted,
     });
     let body = rmp_serde::to_vec_named(&notice).expect("plain");
-    assert_eq!(event.write_bytes(&mut grid, ann, body), None);
+    assert_eq!(event.send_bytes(&mut grid, ann, body), None);
     assert_eq!(grid.available(ann, "EUR"), 500);
     let stored = UnreadMessages {
         from: Event::ID,
@@ -57,7 +57,7 @@ fn a_message_of_a_newer_feature_level_survives_a_restart_and_is_delivered_after_
     assert!(again.as_millis() > grid.now, "{again}");
 
     let number = grid.state(partition).post().messages().sent();
-    grid.rules = LEVEL_MONEY;
+    grid.rules = LEVEL_PAYMENT_TRACKING;
     grid.apply(partition, None, vec![]);
     assert_eq!(unread(&mut grid, ann), []);
     assert_eq!(grid.available(ann, "EUR"), 200);
@@ -76,7 +76,7 @@ fn an_unknown_message_is_stored_byte_for_byte() {
     let (mut grid, mut event) = (TestGrid::new(), Event::new());
     let ann = user(1);
     for number in 0..3 {
-        event.write_bytes(&mut grid, ann, vec![0x81, 0xa3, b'N', b'e', b'w', number]);
+        event.send_bytes(&mut grid, ann, vec![0x81, 0xa3, b'N', b'e', b'w', number]);
     }
     grid.apply(grid.layout.partition_of(ann.0), None, vec![]);
     let stored = unread(&mut grid, ann);

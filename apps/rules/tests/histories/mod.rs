@@ -283,13 +283,13 @@ pub(crate) fn entries(
 
 /// The IDs that the grid has generated so far, with their owners.
 #[derive(Default)]
-pub(crate) struct Minted {
+pub(crate) struct GeneratedIds {
     bids: Vec<(AuctionId, BidId, UserId)>,
     minimums: BTreeMap<AuctionId, i64>,
     holds: Vec<(EventId, HoldId, UserId)>,
 }
 
-impl Minted {
+impl GeneratedIds {
     pub(crate) fn record(&mut self, changes: &[Change]) {
         for change in changes {
             match change {

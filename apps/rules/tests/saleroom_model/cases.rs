@@ -15,53 +15,53 @@ macro_rules! enum_with_all {
 enum_with_all! {
     /// The situations that are counted.
     Case {
-        Action,
-        Rejected,
-        Tie,
-        SilentTie,
-        OverLimit,
+        ActionApplied,
+        ActionRejected,
+        TiedMaximums,
+        TieOnSilentLot,
+        BidOverLimit,
         LeaderStoppedByLimit,
-        LimitBelowUse,
+        LimitSetBelowUsedAmount,
         MaximumRaised,
         MaximumLowered,
-        RaisedToReserve,
+        PriceRaisedToReserve,
         PriceFell,
-        NextBidLeads,
-        OutbidBidCapped,
-        LedLotWithdrawn,
+        RunnerUpTakesLead,
+        LosingBidCappedAtLimit,
+        LotWithLeaderWithdrawn,
         SoldLotWithdrawn,
-        InvoicedEarly,
-        ReleasedAfterItsEnd,
-        HeldBackForAWeek,
-        Added,
-        Extended,
-        EndedLate,
-        OnlyEndCheckLate,
-        LateTooOften,
-        Sold,
-        PassedBelowReserve,
+        WithdrawalOfInvoicedLot,
+        LotReleasedAfterEndTime,
+        LotHeldBackForAWeek,
+        LotAdded,
+        SoftCloseExtension,
+        ExtendedAfterLateTimer,
+        OnlyEndCheckTimerLate,
+        LateTimerExtensionsExhausted,
+        LotSold,
+        UnsoldBelowReserve,
         SaleEnded,
-        RunWithOtherMaximums,
+        MaximumSecrecyChecked,
     }
 }
 
 enum_with_all! {
     /// The bugs that can be planted in the model.
     PlantedBug {
-        TiesGoToTheLater,
+        LaterBidWinsTie,
         LeadersIgnoreTheirLimit,
-        WonLotsAreFree,
-        ReservesLiftNoPrice,
+        LimitIgnoresWonLots,
+        PriceNotRaisedToReserve,
         PricesNeverFall,
-        OutbidBidsAreNotCapped,
+        LosingBidNotCapped,
         LateThresholdTooLow,
     }
 }
 
 #[derive(Default)]
-pub(crate) struct Cases([u64; Case::ALL.len()]);
+pub(crate) struct CaseCounts([u64; Case::ALL.len()]);
 
-impl Cases {
+impl CaseCounts {
     pub(crate) const fn count(&mut self, case: Case) {
         self.0[case as usize] += 1;
     }

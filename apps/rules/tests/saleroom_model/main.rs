@@ -14,7 +14,7 @@ use app_rules::auctions::saleroom::{Answer, Change, Done, LotNow, Rejection, Sal
 use app_rules::{Named, domains};
 use grid_core::Space as _;
 
-use cases::{Case, Cases, PlantedBug};
+use cases::{Case, CaseCounts, PlantedBug};
 use generator::Generator;
 use naive::{Expected, Sale};
 use real::{Effects, RealSale};
@@ -167,8 +167,8 @@ fn run_sequence(
         actions.push(action);
         let (effects, expected) = (real.apply(action), model.apply(index, action));
         left -= usize::from(!generator.is_waiting(model));
-        cases.push(Case::Action);
-        cases.extend(expected.is_err().then_some(Case::Rejected));
+        cases.push(Case::ActionApplied);
+        cases.extend(expected.is_err().then_some(Case::ActionRejected));
         check_reply(&effects, &expected)?;
         let steps = steps_of(&effects, &mut last_step)?;
         check_eq("the steps", &steps, &std::mem::take(&mut model.steps))?;
@@ -188,13 +188,13 @@ fn run_sequence(
     check_catalogue(&real, model)?;
     cases.extend(model.has_ended().then_some(Case::SaleEnded));
     if is_thorough && check_secrecy(model, actions, (&real, all_effects))? {
-        cases.push(Case::RunWithOtherMaximums);
+        cases.push(Case::MaximumSecrecyChecked);
     }
     Ok(cases)
 }
 
 /// Runs one seed. The error has the first difference from the model, and the sequence that led to it.
-fn run(seed: u64, cases: &mut Cases, planted_bug: Option<PlantedBug>) -> Result<(), String> {
+fn run(seed: u64, cases: &mut CaseCounts, planted_bug: Option<PlantedBug>) -> Result<(), String> {
     let mut generator = Generator::new(seed);
     let terms: Terms = generator.terms();
     let (mut model, mut actions) = (Sale::new(&terms, cases, planted_bug), Vec::new());
@@ -223,7 +223,7 @@ fn env_number(name: &str) -> Option<u64> {
 fn whole_sales_match_the_naive_model_and_reveal_no_maximum() {
     let first = env_number("TEST_SEED").unwrap_or(0);
     let count = env_number("TEST_SEQUENCES").unwrap_or(SEQUENCES_DEFAULT);
-    let mut cases = Cases::default();
+    let mut cases = CaseCounts::default();
     for seed in first..first + count {
         run(seed, &mut cases, None).unwrap_or_else(|message| panic!("{message}"));
     }
@@ -241,7 +241,7 @@ fn whole_sales_match_the_naive_model_and_reveal_no_maximum() {
 #[test]
 fn every_bug_planted_in_the_model_is_found() {
     for planted_bug in PlantedBug::ALL {
-        let fails = |seed, planted_bug| run(seed, &mut Cases::default(), planted_bug).is_err();
+        let fails = |seed, planted_bug| run(seed, &mut CaseCounts::default(), planted_bug).is_err();
         let mut seeds = 0..SEQUENCES_DEFAULT;
         let found = seeds.find(|seed| fails(*seed, Some(*planted_bug)) && !fails(*seed, None));
         println!("{planted_bug:?}: seed {found:?}");

@@ -6,7 +6,7 @@ use app_rules::Moment;
 use app_rules::auctions::saleroom::{LotEvent, LotNow, LotState, PriceReason, Rejection};
 use grid_core::Timestamp;
 
-use crate::cases::{Case, Cases, PlantedBug};
+use crate::cases::{Case, CaseCounts, PlantedBug};
 use crate::scenario::{Action, BEGIN_MS, HOUR_MS, LotSpec, ModelReply, Step, Terms};
 
 /// The expected reply, or every rejection that applies: the docs do not say which takes precedence.
@@ -107,14 +107,14 @@ pub(crate) struct Sale<'a> {
     pub(crate) steps: Vec<Step>,
     /// The indexes of the actions with an accepted maximum that no price and no other bid has reached.
     pub(crate) hidden_maximums: Vec<usize>,
-    cases: &'a mut Cases,
+    cases: &'a mut CaseCounts,
     planted_bug: Option<PlantedBug>,
 }
 
 impl<'a> Sale<'a> {
     pub(crate) fn new(
         terms: &'a Terms,
-        cases: &'a mut Cases,
+        cases: &'a mut CaseCounts,
         planted_bug: Option<PlantedBug>,
     ) -> Self {
         let mut sale = Self {
@@ -190,7 +190,8 @@ impl<'a> Sale<'a> {
     pub(crate) fn used(&self, paddle: u32, except: Option<usize>) -> i64 {
         let mut sum = 0;
         for (at, lot) in self.lots.iter().enumerate() {
-            let is_won = lot.state == LotState::Sold && !self.has_bug(PlantedBug::WonLotsAreFree);
+            let is_won =
+                lot.state == LotState::Sold && !self.has_bug(PlantedBug::LimitIgnoresWonLots);
             if Some(at) == except {
                 continue;
             } else if lot.spec.is_silent && lot.is_unfinished() {
@@ -239,7 +240,7 @@ impl<'a> Sale<'a> {
         }
         if let Some(reserve) = lot.spec.reserve
             && (price + 1..=reach).contains(&reserve)
-            && !self.has_bug(PlantedBug::ReservesLiftNoPrice)
+            && !self.has_bug(PlantedBug::PriceNotRaisedToReserve)
         {
             (price, why) = (reserve, PriceReason::Reserve);
         }
@@ -290,7 +291,7 @@ impl<'a> Sale<'a> {
         let lot = &mut self.lots[at];
         if !lot.spec.is_silent && end > lot.ends_at {
             lot.ends_at = end;
-            self.cases.count(Case::Extended);
+            self.cases.count(Case::SoftCloseExtension);
         }
     }
 
@@ -318,7 +319,7 @@ impl<'a> Sale<'a> {
             } => self.withdraw_bid(lot as usize - 1, paddle, by_staff),
             Action::SetLimit { paddle, limit } => {
                 if limit.is_some_and(|limit| limit < self.used(paddle, None)) {
-                    self.cases.count(Case::LimitBelowUse);
+                    self.cases.count(Case::LimitSetBelowUsedAmount);
                 }
                 self.limits[paddle as usize - 1] = limit;
                 Ok(ModelReply::Limit(limit.map(|it| self.terms.money(it))))
@@ -372,7 +373,7 @@ impl<'a> Sale<'a> {
             rejections.push(Rejection::BelowAsk { ask });
         }
         if !leads && room < if is_maximum { minimum } else { bid.amount } {
-            self.cases.count(Case::OverLimit);
+            self.cases.count(Case::BidOverLimit);
             let room = self.terms.money(room);
             rejections.push(Rejection::OverLimit { room });
         }
@@ -413,7 +414,7 @@ impl<'a> Sale<'a> {
         });
         let next = lot.best_without(lot.leader());
         if next.is_some_and(|next| Some(next.maximum) == lot.price()) {
-            self.cases.count(Case::SilentTie);
+            self.cases.count(Case::TieOnSilentLot);
         }
     }
 
@@ -436,7 +437,7 @@ impl<'a> Sale<'a> {
         match lot.spec.reserve {
             Some(reserve) if (lead.price + 1..=reach).contains(&reserve) => {
                 (lead.price, lead.why) = (reserve, PriceReason::Reserve);
-                self.cases.count(Case::RaisedToReserve);
+                self.cases.count(Case::PriceRaisedToReserve);
                 true
             }
             _ => false,
@@ -452,13 +453,13 @@ impl<'a> Sale<'a> {
         if let Some(leader) = leader {
             let is_tie = leader.1 == challenger.1;
             let keeps_lead =
-                leader.1 > challenger.1 || is_tie && !self.has_bug(PlantedBug::TiesGoToTheLater);
+                leader.1 > challenger.1 || is_tie && !self.has_bug(PlantedBug::LaterBidWinsTie);
             let (loser, reach) = if keeps_lead { challenger } else { leader };
             if keeps_lead {
                 winner = leader;
             }
             if is_tie {
-                self.cases.count(Case::Tie);
+                self.cases.count(Case::TiedMaximums);
             }
             if reach == loser.maximum {
                 self.hidden_maximums
@@ -511,9 +512,9 @@ impl<'a> Sale<'a> {
         let mut bids = std::mem::take(&mut self.lots[at].bids);
         for bid in &mut bids {
             let room = self.available_limit(bid.paddle, at);
-            if room < bid.maximum && !self.has_bug(PlantedBug::OutbidBidsAreNotCapped) {
+            if room < bid.maximum && !self.has_bug(PlantedBug::LosingBidNotCapped) {
                 bid.maximum = room;
-                self.cases.count(Case::OutbidBidCapped);
+                self.cases.count(Case::LosingBidCappedAtLimit);
             }
         }
         let lot = &mut self.lots[at];
@@ -522,7 +523,7 @@ impl<'a> Sale<'a> {
         let best = lot.best_without(None);
         if let Some(best) = best {
             lot.bid_of_mut(best.paddle).is_revived = true;
-            self.cases.count(Case::NextBidLeads);
+            self.cases.count(Case::RunnerUpTakesLead);
         }
         self.lots[at].lead = best.map(|best| self.priced(at, best, best.maximum));
     }

@@ -7,7 +7,7 @@ use app_rules::domains::{DomainChange, Record};
 use app_rules::{Change, Named};
 use data_pump::projections::changes::ChangeRow;
 use data_pump::projections::records::RecordRow;
-use data_pump::projections::values::{PlacedChange, json, version};
+use data_pump::projections::values::{LoggedChange, json, version};
 use processing_unit::AnyChange;
 use uuid::Uuid;
 
@@ -16,12 +16,12 @@ use crate::{auctions, hosts, payments, ticketing};
 
 /// # Panics
 /// If the change belongs to another space.
-pub fn typed(change: &dyn AnyChange) -> &Change {
+pub fn downcast(change: &dyn AnyChange) -> &Change {
     change.downcast().expect("a change of the applications")
 }
 
 /// The rows of a run of changes.
-pub fn plan(changes: &[PlacedChange<'_>]) -> RowSets {
+pub fn plan(changes: &[LoggedChange<'_>]) -> RowSets {
     let mut rows = RowSets::default();
     rows.changes.reserve(changes.len());
     for placed in changes {
@@ -32,8 +32,8 @@ pub fn plan(changes: &[PlacedChange<'_>]) -> RowSets {
 }
 
 /// Applies a change to the rows of the current-state tables.
-pub fn project(rows: &mut RowSets, placed: &PlacedChange<'_>) {
-    match typed(placed.change) {
+pub fn project(rows: &mut RowSets, placed: &LoggedChange<'_>) {
+    match downcast(placed.change) {
         Change::Auction(change) => auctions::planner::plan_auction(rows, placed, change),
         Change::BoxOffice(change) => ticketing::planner::plan_box_office(rows, placed, change),
         // Waiting rooms have no table: their views read `changes`.
@@ -58,16 +58,16 @@ pub fn plan_record(rows: &mut RowSets, record: &Record, version: i64) {
 }
 
 /// The change's row in the table `changes`.
-pub fn change_row(placed: &PlacedChange<'_>) -> ChangeRow {
+pub fn change_row(placed: &LoggedChange<'_>) -> ChangeRow {
     ChangeRow::new(
         placed,
         kind_and_entity(placed.change),
-        json(typed(placed.change)),
+        json(downcast(placed.change)),
     )
 }
 
 pub fn kind_and_entity(change: &dyn AnyChange) -> (&'static str, Uuid) {
-    match typed(change) {
+    match downcast(change) {
         Change::Auction(change) => {
             use app_rules::auctions::auction::Change as C;
             let kind = match change {

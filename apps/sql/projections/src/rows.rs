@@ -39,7 +39,7 @@ pub struct RowSets {
     /// Tickets of earlier batches that are no longer valid, by (event, ticket).
     pub ticket_ends: BTreeMap<(Uuid, Uuid), TicketEnded>,
     /// Tickets that were both sold and ended within this batch.
-    pub brief_tickets: Vec<(TicketRow, TicketEnded)>,
+    pub sold_and_ended: Vec<(TicketRow, TicketEnded)>,
     /// The current state of declared domains.
     pub records: RecordRows,
     pub postings: Vec<PostingRow>,

@@ -6,7 +6,7 @@
 
 use data_pump::projections::changes::{self, ChangeRow};
 use data_pump::projections::records::{self, RecordRows};
-use data_pump::projections::rows::{Applied, Conflict, Rows};
+use data_pump::projections::rows::{BatchOutcome, Conflict, Rows};
 use data_pump::projections::statement_builder::{InsertMode, execute, fetch};
 use futures_util::future::BoxFuture;
 use sqlx::PgConnection;
@@ -35,9 +35,9 @@ impl Rows for RowSets {
         connection: &'a mut PgConnection,
         partition: i32,
         mode: InsertMode,
-    ) -> BoxFuture<'a, sqlx::Result<Applied>> {
+    ) -> BoxFuture<'a, sqlx::Result<BatchOutcome>> {
         Box::pin(async move {
-            let mut applied = Applied::default();
+            let mut applied = BatchOutcome::default();
             let mut inserted = changes::write(connection, partition, &self.changes, mode).await?;
             inserted += execute(connection, auctions::items(self, mode)).await?;
             inserted += execute(connection, auctions::auctions(partition, self, mode)).await?;
@@ -53,7 +53,7 @@ impl Rows for RowSets {
             inserted += execute(connection, ticketing::holds(self, mode)).await?;
             // End tickets first, because their seats may have new tickets in the same batch.
             let ended = execute(connection, ticketing::ticket_ends(self)).await?;
-            inserted += execute(connection, ticketing::brief_tickets(self)).await?;
+            inserted += execute(connection, ticketing::sold_and_ended(self)).await?;
             let written = execute(connection, ticketing::tickets(self, mode)).await?;
             if written < self.tickets.len() as u64 {
                 let found = fetch(connection, ticketing::ticket_conflicts(self)).await?;

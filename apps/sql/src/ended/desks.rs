@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use app_rules::archive::inquiry::{Finding, Listed};
+use app_rules::archive::pump_api::{ArchiveEntry, PumpResponse};
 use app_rules::desk::{self, DeskExcerpt, StaffQuery};
 use app_rules::domains::{self, DomainQuery};
 use app_rules::{Answer, Named, Query, UserId};
@@ -43,7 +43,7 @@ pub(super) async fn excerpt(
 pub(super) async fn answer_over_packs(
     shared: &Arc<Shared>,
     query: &Query,
-) -> Result<Option<Finding>, PackError> {
+) -> Result<Option<PumpResponse>, PackError> {
     let Query::Domain(Named(query @ DomainQuery::Desk(desk::Query::Staffed { asked, by }))) = query
     else {
         return Ok(None);
@@ -53,10 +53,10 @@ pub(super) async fn answer_over_packs(
     }
     let mut excerpt = excerpt(shared, query.entity(by.user), Some((*asked, by.user))).await?;
     while let Some(pack) = excerpt.next_pack() {
-        if let Listed::Requests(lines) = fetch_summary(shared, pack).await? {
+        if let ArchiveEntry::Requests(lines) = fetch_summary(shared, pack).await? {
             excerpt.add(lines);
         }
     }
     let answer = excerpt.into_answer().map(domains::Answer::Desk);
-    Ok(answer.map(|answer| Finding::Answer(Box::new(Answer::Domain(Named(answer))))))
+    Ok(answer.map(|answer| PumpResponse::Answer(Box::new(Answer::Domain(Named(answer))))))
 }

@@ -1,9 +1,9 @@
 //! Compresses and encrypts the contents of the pack tables. Each value is bound to its row, and decrypts in no other.
 
-use app_rules::archive::ended::{Away, Digest};
-use app_rules::archive::inquiry::Listed;
+use app_rules::archive::ended::{ArchiveRef, Digest};
+use app_rules::archive::pump_api::ArchiveEntry;
 use app_rules::auctions::saleroom::SaleStage;
-use app_rules::{PackSummary, Unpacked, UserId};
+use app_rules::{ArchivedEntity, PackSummary, UserId};
 use data_pump::archive::Seal;
 use uuid::Uuid;
 use zstd::bulk::Compressor;
@@ -23,7 +23,7 @@ pub(super) enum Part {
 
 impl Part {
     /// The bytes that bind an encrypted value to its row. Stored packs become unreadable if this format changes.
-    fn place(self, pack: Away) -> Vec<u8> {
+    fn place(self, pack: ArchiveRef) -> Vec<u8> {
         let name: &[u8] = match &self {
             Self::Whole => b"whole",
             Self::Listed => b"listed",
@@ -36,7 +36,7 @@ impl Part {
 /// Builds a pack's encrypted rows. Returns `None` if the pack cannot be decoded or the system's random source fails.
 pub(super) fn rows(seal: &Seal, entity: Uuid, bytes: &[u8]) -> Option<PackRow> {
     let digest = Digest::of(bytes);
-    let pack = Away { entity, digest };
+    let pack = ArchiveRef { entity, digest };
     let mut compressor = Compressor::new(COMPRESSION_LEVEL).ok()?;
     let mut sealed = |part: Part, bytes: &[u8]| {
         seal.seal(&part.place(pack), &[&compressor.compress(bytes).ok()?])
@@ -46,7 +46,7 @@ pub(super) fn rows(seal: &Seal, entity: Uuid, bytes: &[u8]) -> Option<PackRow> {
         people,
         expires_at,
         words,
-    } = Unpacked::describe(entity, bytes).ok()?;
+    } = ArchivedEntity::describe(entity, bytes).ok()?;
     let (kind, ended_at) = listed.kind_and_end();
     let mut holdings = Vec::with_capacity(people.len());
     for (person, holding) in people {
@@ -55,16 +55,16 @@ pub(super) fn rows(seal: &Seal, entity: Uuid, bytes: &[u8]) -> Option<PackRow> {
         holdings.push(HoldingRow { person, holding });
     }
     let sale = match &listed {
-        Listed::Sale(sale) if sale.head.stage != SaleStage::Draft => Some(SaleColumns {
+        ArchiveEntry::Sale(sale) if sale.head.stage != SaleStage::Draft => Some(SaleColumns {
             staff: sale.staff.iter().map(|user| user.0).collect(),
             words,
         }),
         _ => None,
     };
     let owner = match &listed {
-        Listed::Sale(sale) => sale.head.sale_id,
-        Listed::Requests(lines) => lines.first()?.request.desk_id,
-        Listed::Event(..) | Listed::Auction(_) => entity,
+        ArchiveEntry::Sale(sale) => sale.head.sale_id,
+        ArchiveEntry::Requests(lines) => lines.first()?.request.desk_id,
+        ArchiveEntry::Event(..) | ArchiveEntry::Auction(_) => entity,
     };
     Some(PackRow {
         pack,
@@ -80,7 +80,11 @@ pub(super) fn rows(seal: &Seal, entity: Uuid, bytes: &[u8]) -> Option<PackRow> {
 }
 
 /// Decrypts and decompresses a value. Returns `None` if it was altered, moved to another row, or encrypted with an unknown key.
-pub(super) fn open(seal: &Seal, (pack, part): (Away, Part), sealed: &[u8]) -> Option<Vec<u8>> {
+pub(super) fn open(
+    seal: &Seal,
+    (pack, part): (ArchiveRef, Part),
+    sealed: &[u8],
+) -> Option<Vec<u8>> {
     let compressed = seal.open(&part.place(pack), sealed).ok()?;
     zstd::stream::decode_all(&compressed[..]).ok()
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use app_rules::archive::ended::{self, Kind};
-use app_rules::{LEVEL_ENDED, Moment};
+use app_rules::{LEVEL_ARCHIVING, Moment};
 use data_pump::pump::wall_clock_ms;
 use futures_util::future::join_all;
 use grid_core::{Cursor, PartitionId, Timestamp};
@@ -204,7 +204,7 @@ async fn scan(shared: &Arc<Shared>, age_ms: u64) -> Result<bool, PackError> {
     let client = &shared.client;
     let mut led: Vec<PartitionId> = client.local_partitions().collect();
     led.retain(|partition| client.look_at_led(*partition, |_| ()).is_some());
-    if led.is_empty() || client.feature_level() < LEVEL_ENDED {
+    if led.is_empty() || client.feature_level() < LEVEL_ARCHIVING {
         return Ok(false);
     }
     let by = Timestamp::from_millis(wall_clock_ms().saturating_sub(age_ms));

@@ -34,7 +34,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use app_rules::archive::inquiry::{Finding, Inquiry};
+use app_rules::archive::pump_api::{PumpRequest, PumpResponse};
 use data_pump::pump::{ApplicationTasks, PumpContext};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -88,20 +88,22 @@ async fn serve_requests(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<grid:
                 .is_some()
             {}
             let shared = Arc::clone(&shared);
-            match Inquiry::decode(&envelope.payload) {
-                Ok(Inquiry::Archive(entities)) if archive_requests.len() < ARCHIVE_REQUESTS_MAX => {
+            match PumpRequest::decode(&envelope.payload) {
+                Ok(PumpRequest::Archive(entities))
+                    if archive_requests.len() < ARCHIVE_REQUESTS_MAX =>
+                {
                     archive_requests.spawn(async move {
                         let skipped = eviction::archive(&shared, entities, Duration::ZERO).await;
-                        send_response(envelope, skipped.map(Finding::Staying));
+                        send_response(envelope, skipped.map(PumpResponse::NotArchived));
                     });
                 }
-                Ok(Inquiry::Copy(request)) if copy_requests.len() < COPY_REQUESTS_MAX => {
+                Ok(PumpRequest::Copy(request)) if copy_requests.len() < COPY_REQUESTS_MAX => {
                     copy_requests.spawn(async move {
                         send_response(envelope, copies::serve(&shared, request).await)
                     });
                 }
                 // Leave the request to another node, which may have capacity or run a newer build that can decode it.
-                Ok(Inquiry::Archive(_) | Inquiry::Copy(_)) | Err(_) => {}
+                Ok(PumpRequest::Archive(_) | PumpRequest::Copy(_)) | Err(_) => {}
                 Ok(inquiry) => drop(reads.try_send((envelope, inquiry))),
             }
         }
@@ -112,7 +114,10 @@ async fn serve_requests(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<grid:
     shared.pump.until_stopped(both).await;
 }
 
-async fn serve_reads(shared: &Arc<Shared>, mut queued: mpsc::Receiver<(grid::Inquiry, Inquiry)>) {
+async fn serve_reads(
+    shared: &Arc<Shared>,
+    mut queued: mpsc::Receiver<(grid::Inquiry, PumpRequest)>,
+) {
     let mut reader = Reader::new(Arc::clone(shared));
     loop {
         let (envelope, inquiry) = match tokio::time::timeout(READER_IDLE_MAX, queued.recv()).await {
@@ -125,33 +130,35 @@ async fn serve_reads(shared: &Arc<Shared>, mut queued: mpsc::Receiver<(grid::Inq
         };
         let found = match inquiry {
             _ if envelope.is_given_up() => continue,
-            Inquiry::Archive(_) | Inquiry::Copy(_) => continue,
-            Inquiry::Ask(pack, query) => reader.query(pack, &query).await,
-            Inquiry::Try(pack, command) => reader.reload_for_command(pack, &command).await,
-            Inquiry::List(listing) => reader.list(&listing).await,
-            Inquiry::Holdings {
+            PumpRequest::Archive(_) | PumpRequest::Copy(_) => continue,
+            PumpRequest::Query(pack, query) => reader.query(pack, &query).await,
+            PumpRequest::TryCommand(pack, command) => {
+                reader.reload_for_command(pack, &command).await
+            }
+            PumpRequest::List(listing) => reader.list(&listing).await,
+            PumpRequest::UserRecords {
                 person,
                 kind,
                 limit,
             } => reader.holdings(person, kind, limit).await,
-            Inquiry::Sales(listing) => reader.sales(listing).await,
-            Inquiry::FindLots(search) => reader.find_lots(&search.0).await,
-            Inquiry::KeepPicture(picture) => pictures::store(shared, &picture).await,
-            Inquiry::Picture(id, size) => pictures::read(shared, id, size).await,
+            PumpRequest::Sales(listing) => reader.sales(listing).await,
+            PumpRequest::FindLots(search) => reader.find_lots(&search.0).await,
+            PumpRequest::StorePicture(picture) => pictures::store(shared, &picture).await,
+            PumpRequest::Picture(id, size) => pictures::read(shared, id, size).await,
         };
         send_response(envelope, found);
     }
 }
 
-fn send_response(envelope: grid::Inquiry, found: Result<Finding, PackError>) {
+fn send_response(envelope: grid::Inquiry, found: Result<PumpResponse, PackError>) {
     let finding = found.unwrap_or_else(|trouble| match trouble {
         PackError::Lost(_) => {
             tracing::error!("{trouble}");
-            Finding::Lost
+            PumpResponse::Lost
         }
         _ => {
             tracing::debug!(%trouble, "the archive is unavailable");
-            Finding::Later
+            PumpResponse::Unavailable
         }
     });
     if let Ok(answer) = finding.encode() {

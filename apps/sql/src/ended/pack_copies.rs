@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use app_rules::archive::inquiry::CopyId;
+use app_rules::archive::pump_api::CopyId;
 use grid::NodeId;
 use tokio::sync::{Mutex, watch};
 

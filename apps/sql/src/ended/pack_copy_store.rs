@@ -11,8 +11,8 @@ use std::os::unix::fs::{DirBuilderExt as _, FileExt as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use app_rules::archive::ended::{Away, Digest};
-use app_rules::archive::inquiry::CopyId;
+use app_rules::archive::ended::{ArchiveRef, Digest};
+use app_rules::archive::pump_api::CopyId;
 use data_pump::audit::from_hex;
 use grid_core::{PartitionId, codec};
 use ring::digest::{Context, SHA256};
@@ -29,9 +29,9 @@ const INDEX_OFFSET: u64 = 4;
 pub(super) fn encode(
     partition: PartitionId,
     created_ms: u64,
-    packs: &[(Away, &[u8])],
+    packs: &[(ArchiveRef, &[u8])],
 ) -> io::Result<(CopyId, Vec<u8>)> {
-    let index: Vec<(Away, u64)> = packs
+    let index: Vec<(ArchiveRef, u64)> = packs
         .iter()
         .map(|(pack, bytes)| (*pack, bytes.len() as u64))
         .collect();
@@ -179,13 +179,13 @@ impl Store {
     }
 
     /// The packs of a copy, with their positions in the file.
-    pub(super) fn index(&self, copy: CopyId) -> io::Result<Vec<(Away, Range<u64>)>> {
+    pub(super) fn index(&self, copy: CopyId) -> io::Result<Vec<(ArchiveRef, Range<u64>)>> {
         let length = self
             .read(copy, 0..INDEX_OFFSET)?
             .try_into()
             .map_err(|_| damaged())?;
         let mut end = INDEX_OFFSET + u64::from(u32::from_le_bytes(length));
-        let index: Vec<(Away, u64)> =
+        let index: Vec<(ArchiveRef, u64)> =
             codec::decode(&self.read(copy, INDEX_OFFSET..end)?).map_err(|_| damaged())?;
         let placed = index.into_iter().map(|(pack, length)| {
             let start = end;
@@ -258,7 +258,7 @@ mod tests {
 
     use super::*;
 
-    const PACK: Away = Away {
+    const PACK: ArchiveRef = ArchiveRef {
         entity: Uuid::max(),
         digest: Digest([7; 32]),
     };

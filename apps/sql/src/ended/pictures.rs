@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use app_rules::archive::inquiry::{Finding, NewPicture, PictureId, PictureSize};
+use app_rules::archive::pump_api::{NewPicture, PictureId, PictureSize, PumpResponse};
 use uuid::Uuid;
 
 use super::error::PackError;
@@ -13,7 +13,7 @@ use super::tables::{begin_durably, with_connection};
 pub(super) async fn store(
     shared: &Arc<Shared>,
     picture: &NewPicture,
-) -> Result<Finding, PackError> {
+) -> Result<PumpResponse, PackError> {
     let insert = sqlx::query(
         "INSERT INTO pictures (picture_id, sent_by, large, small) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING",
     );
@@ -28,14 +28,14 @@ pub(super) async fn store(
         transaction.commit().await
     });
     written.await?;
-    Ok(Finding::Kept)
+    Ok(PumpResponse::Stored)
 }
 
 pub(super) async fn read(
     shared: &Arc<Shared>,
     id: PictureId,
     size: PictureSize,
-) -> Result<Finding, PackError> {
+) -> Result<PumpResponse, PackError> {
     let query = sqlx::query_scalar::<_, Vec<u8>>(match size {
         PictureSize::Large => "SELECT large FROM pictures WHERE picture_id = $1",
         PictureSize::Small => "SELECT small FROM pictures WHERE picture_id = $1",
@@ -44,5 +44,5 @@ pub(super) async fn read(
     let jpeg = with_connection(shared, async |connection| {
         query.fetch_optional(connection).await
     });
-    Ok(Finding::Picture(jpeg.await?.map(Into::into)))
+    Ok(PumpResponse::Picture(jpeg.await?.map(Into::into)))
 }

@@ -4,10 +4,12 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use app_rules::archive::ended::{Away, Kind};
-use app_rules::archive::inquiry::{Finding, Holding, Listed, Listing, SaleListing, SaleScope};
-use app_rules::auctions::saleroom::{self, FindLots, FoundLots, LookFrom, QueryKind, Search};
-use app_rules::{Answer, Named, Query, Unit, Unpacked, UserId, domains};
+use app_rules::archive::ended::{ArchiveRef, Kind};
+use app_rules::archive::pump_api::{
+    ArchiveEntry, Listing, PumpResponse, SaleListing, SaleScope, UserRecords,
+};
+use app_rules::auctions::saleroom::{self, FindLots, FoundLots, QueryKind, Search, SearchCursor};
+use app_rules::{Answer, ArchivedEntity, Named, Query, Unit, UserId, domains};
 use data_pump::pump::wall_clock_ms;
 use grid_core::{Space as _, Timestamp};
 
@@ -31,9 +33,9 @@ const LOT_SEARCH_TIME_MAX: Duration = Duration::from_secs(1);
 const OWN_SALES_BYTES_MAX: usize = 8 << 20;
 
 struct CachedPack {
-    pack: Away,
+    pack: ArchiveRef,
     bytes: usize,
-    unpacked: Unpacked,
+    unpacked: ArchivedEntity,
 }
 
 /// Serves queries from archived packs, and caches the unpacked ones.
@@ -49,12 +51,11 @@ impl Reader {
         Self { shared, cache }
     }
 
-    /// Empties the cache.
     pub(super) fn clear_cache(&mut self) {
         self.cache.clear();
     }
 
-    async fn take(&mut self, pack: Away) -> Result<CachedPack, PackError> {
+    async fn take(&mut self, pack: ArchiveRef) -> Result<CachedPack, PackError> {
         let mut cached = self.take_cached_or_fetch(pack).await?;
         if let Some(desk_id) = cached.unpacked.desk_id() {
             cached
@@ -64,14 +65,15 @@ impl Reader {
         Ok(cached)
     }
 
-    async fn take_cached_or_fetch(&mut self, pack: Away) -> Result<CachedPack, PackError> {
+    async fn take_cached_or_fetch(&mut self, pack: ArchiveRef) -> Result<CachedPack, PackError> {
         let place = self.cache.iter().position(|cached| cached.pack == pack);
         if let Some(cached) = place.and_then(|place| self.cache.remove(place)) {
             return Ok(cached);
         }
         let packed = fetch(&self.shared, pack).await?;
         let bytes = packed.len();
-        let unpacking = tokio::task::spawn_blocking(move || Unpacked::new(pack.entity, &packed));
+        let unpacking =
+            tokio::task::spawn_blocking(move || ArchivedEntity::new(pack.entity, &packed));
         match unpacking.await {
             Ok(Ok(unpacked)) => Ok(CachedPack {
                 pack,
@@ -94,22 +96,26 @@ impl Reader {
     }
 
     /// Answers a query as the grid would have.
-    pub(super) async fn query(&mut self, pack: Away, query: &Query) -> Result<Finding, PackError> {
+    pub(super) async fn query(
+        &mut self,
+        pack: ArchiveRef,
+        query: &Query,
+    ) -> Result<PumpResponse, PackError> {
         if let Some(finding) = desks::answer_over_packs(&self.shared, query).await? {
             return Ok(finding);
         }
         let cached = self.take(pack).await?;
         let answer = cached.unpacked.query(query);
         self.put_back(cached);
-        Ok(Finding::Answer(Box::new(answer)))
+        Ok(PumpResponse::Answer(Box::new(answer)))
     }
 
     /// Loads a pack back into the grid for a command, unless the command would be rejected.
     pub(super) async fn reload_for_command(
         &mut self,
-        pack: Away,
+        pack: ArchiveRef,
         command: &[u8],
-    ) -> Result<Finding, PackError> {
+    ) -> Result<PumpResponse, PackError> {
         let command = Unit::wire_codec().decode_command(command);
         let command = command.map_err(|_| PackError::Other("a command is of a newer build"))?;
         let cached = self.take(pack).await?;
@@ -120,16 +126,16 @@ impl Reader {
         {
             Some((reply, unpacked)) => {
                 self.put_back(CachedPack { unpacked, ..cached });
-                Ok(Finding::Refusal(Box::new(reply)))
+                Ok(PumpResponse::Rejection(Box::new(reply)))
             }
             None => reload_entity(&self.shared, pack)
                 .await
-                .map(|()| Finding::Back),
+                .map(|()| PumpResponse::Reloaded),
         }
     }
 
     /// A page of archived entities. Candidates that SQL could not filter are filtered here, so a page may take several queries.
-    pub(super) async fn list(&self, listing: &Listing) -> Result<Finding, PackError> {
+    pub(super) async fn list(&self, listing: &Listing) -> Result<PumpResponse, PackError> {
         let limit = listing.limit.clamp(1, tables::ROWS_MAX);
         let deadline = Instant::now() + SEARCH_TIME_MAX;
         let (mut page, mut after, mut batch) = (Vec::new(), listing.after, limit);
@@ -137,17 +143,17 @@ impl Reader {
             let candidates = tables::listed(&self.shared, listing, (after, batch)).await?;
             for candidate in &candidates {
                 let listed =
-                    Named(self.decrypt(&candidate.listed, Part::Listed, Listed::decode)?);
+                    Named(self.decrypt(&candidate.listed, Part::Listed, ArchiveEntry::decode)?);
                 if candidate.is_filtered || matches_filter(listing, &listed.0) {
                     page.push(listed);
                 }
                 if page.len() == limit as usize {
-                    return Ok(Finding::Listed(page));
+                    return Ok(PumpResponse::Page(page));
                 }
                 after = Some(candidate.listed.0.entity);
             }
             if candidates.len() < batch as usize {
-                return Ok(Finding::Listed(page));
+                return Ok(PumpResponse::Page(page));
             }
             batch = tables::ROWS_MAX;
         }
@@ -155,16 +161,20 @@ impl Reader {
         Err(PackError::Other("the search of the archive takes too long"))
     }
 
-    pub(super) async fn sales(&self, listing: SaleListing) -> Result<Finding, PackError> {
+    pub(super) async fn sales(&self, listing: SaleListing) -> Result<PumpResponse, PackError> {
         let rows = tables::sales(&self.shared, listing, &[]).await?;
-        let listed = rows
-            .iter()
-            .map(|row| self.decrypt(row, Part::Listed, Listed::decode).map(Named));
-        listed.collect::<Result<_, _>>().map(Finding::Listed)
+        let listed = rows.iter().map(|row| {
+            self.decrypt(row, Part::Listed, ArchiveEntry::decode)
+                .map(Named)
+        });
+        listed.collect::<Result<_, _>>().map(PumpResponse::Page)
     }
 
     /// Searches the lots of the latest matching sales. The result is marked as partial if more sales match.
-    pub(super) async fn find_lots(&mut self, request: &FindLots) -> Result<Finding, PackError> {
+    pub(super) async fn find_lots(
+        &mut self,
+        request: &FindLots,
+    ) -> Result<PumpResponse, PackError> {
         let mut search =
             Search::new(request).map_err(|_| PackError::Other("a search exceeds its limits"))?;
         let deadline = Instant::now() + LOT_SEARCH_TIME_MAX;
@@ -181,8 +191,8 @@ impl Reader {
                 break;
             }
             let cached = self.take(pack).await?;
-            let mut next = Some(LookFrom::Sale(pack.entity, 0));
-            while let Some(from @ LookFrom::Sale(..)) = next.take() {
+            let mut next = Some(SearchCursor::Sale(pack.entity, 0));
+            while let Some(from @ SearchCursor::Sale(..)) = next.take() {
                 let query = saleroom::Query::from(QueryKind::Find {
                     asked: Box::new(request.clone()),
                     from,
@@ -199,9 +209,9 @@ impl Reader {
             }
             self.put_back(cached);
         }
-        Ok(Finding::Lots(Named(FoundLots {
+        Ok(PumpResponse::Lots(Named(FoundLots {
             is_partial,
-            ..search.part()
+            ..search.into_partial()
         })))
     }
 
@@ -211,7 +221,7 @@ impl Reader {
         person: UserId,
         kind: Kind,
         limit: u32,
-    ) -> Result<Finding, PackError> {
+    ) -> Result<PumpResponse, PackError> {
         let rows = tables::holdings(&self.shared, (person, kind), limit).await?;
         let [mut tickets, mut orders, mut bids, mut requests] = [limit as usize; 4];
         let mut bytes = 0;
@@ -221,7 +231,7 @@ impl Reader {
                 break;
             }
             let (mut holding, length) = self.decrypt(row, Part::Of(person), |bytes| {
-                Ok((Holding::decode(bytes)?, bytes.len()))
+                Ok((UserRecords::decode(bytes)?, bytes.len()))
             })?;
             bytes += length;
             // Gateways list an event's tickets in this order.
@@ -232,7 +242,7 @@ impl Reader {
             truncate(&mut holding.requests, &mut requests);
             holdings.push(Named(holding));
         }
-        Ok(Finding::Holdings(holdings))
+        Ok(PumpResponse::UserRecords(holdings))
     }
 
     fn decrypt<T>(
@@ -253,19 +263,19 @@ fn truncate<T>(items: &mut Vec<T>, room: &mut usize) {
 }
 
 /// The same filter as for the entities in memory.
-fn matches_filter(listing: &Listing, listed: &Listed) -> bool {
+fn matches_filter(listing: &Listing, listed: &ArchiveEntry) -> bool {
     let normalise = match listed {
-        Listed::Event(..) => app_rules::fold,
+        ArchiveEntry::Event(..) => app_rules::fold,
         _ => str::to_lowercase,
     };
     let wanted = normalise(listing.text.as_deref().unwrap_or_default());
     let has_text = |text: &String| normalise(text).contains(&wanted);
     match listed {
-        Listed::Event(event, _) => [&event.name, &event.artist, &event.venue]
+        ArchiveEntry::Event(event, _) => [&event.name, &event.artist, &event.venue]
             .into_iter()
             .any(has_text),
-        Listed::Sale(_) | Listed::Requests(_) => false,
-        Listed::Auction(auction) => {
+        ArchiveEntry::Sale(_) | ArchiveEntry::Requests(_) => false,
+        ArchiveEntry::Auction(auction) => {
             let category = listing.category.as_ref();
             has_text(&auction.terms.title)
                 && category.is_none_or(|category| *category == auction.terms.category)

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use app_rules::Unit;
-use app_rules::archive::ended::{Away, Command, Digest, Done, PIECE_BYTES_MAX, Query};
-use app_rules::archive::inquiry::Listed;
+use app_rules::archive::ended::{ArchiveRef, Command, Digest, Done, PIECE_BYTES_MAX, Query};
+use app_rules::archive::pump_api::ArchiveEntry;
 use data_pump::pump::wall_clock_ms;
 use grid_core::Timestamp;
 
@@ -27,7 +27,7 @@ const EXPIRED_AT_A_TIME_MAX: usize = 64;
 /// Reads and decrypts a column of a pack's row. A missing row is first repaired from the nodes' copies.
 async fn decrypt(
     shared: &Arc<Shared>,
-    pack: Away,
+    pack: ArchiveRef,
     (column, part): (&'static str, Part),
 ) -> Result<Option<Vec<u8>>, PackError> {
     let mut sealed = tables::read(shared, pack, column).await?;
@@ -39,22 +39,25 @@ async fn decrypt(
 }
 
 /// Reads and decrypts a pack, and verifies its digest.
-pub(super) async fn fetch(shared: &Arc<Shared>, pack: Away) -> Result<Vec<u8>, PackError> {
+pub(super) async fn fetch(shared: &Arc<Shared>, pack: ArchiveRef) -> Result<Vec<u8>, PackError> {
     let bytes = decrypt(shared, pack, ("pack", Part::Whole)).await?;
     let bytes = bytes.filter(|bytes| Digest::of(bytes) == pack.digest);
     bytes.ok_or(PackError::Lost(pack.entity))
 }
 
 /// Reads and decrypts a pack's summary.
-pub(super) async fn fetch_summary(shared: &Arc<Shared>, pack: Away) -> Result<Listed, PackError> {
+pub(super) async fn fetch_summary(
+    shared: &Arc<Shared>,
+    pack: ArchiveRef,
+) -> Result<ArchiveEntry, PackError> {
     let bytes = decrypt(shared, pack, ("listed", Part::Listed)).await?;
     bytes
-        .and_then(|bytes| Listed::decode(&bytes).ok())
+        .and_then(|bytes| ArchiveEntry::decode(&bytes).ok())
         .ok_or(PackError::Lost(pack.entity))
 }
 
 /// Returns once the entity is in memory. If the database is newer than the pack and lacks the entity's rows, they are refilled.
-pub(super) async fn reload_entity(shared: &Arc<Shared>, pack: Away) -> Result<(), PackError> {
+pub(super) async fn reload_entity(shared: &Arc<Shared>, pack: ArchiveRef) -> Result<(), PackError> {
     let bytes = fetch(shared, pack).await?;
     let listed = fetch_summary(shared, pack).await?;
     let mut offset = 0;
@@ -114,7 +117,7 @@ pub(super) async fn reload_requested(shared: Arc<Shared>) {
     shared.pump.until_stopped(task).await;
 }
 
-fn packs_to_reload(shared: &Shared) -> Vec<Away> {
+fn packs_to_reload(shared: &Shared) -> Vec<ArchiveRef> {
     let now = Timestamp::from_millis(wall_clock_ms());
     let of_unit = |unit: &Unit| {
         let ended = &unit.domains().ended;

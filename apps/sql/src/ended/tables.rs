@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use app_rules::UserId;
-use app_rules::archive::ended::{Away, Digest, Kind};
-use app_rules::archive::inquiry::{Listed, Listing, SaleListing, SaleScope};
+use app_rules::archive::ended::{ArchiveRef, Digest, Kind};
 use app_rules::archive::pack_id;
+use app_rules::archive::pump_api::{ArchiveEntry, Listing, SaleListing, SaleScope};
 use data_pump::columns::{log_index, partition_number};
 use data_pump::projections::values;
 use data_pump::pump::WriterFailure;
@@ -23,7 +23,7 @@ pub(super) const ROWS_MAX: u32 = 1_000;
 /// The encrypted rows of one pack.
 #[derive(Debug)]
 pub(super) struct PackRow {
-    pub(super) pack: Away,
+    pub(super) pack: ArchiveRef,
     /// The entity that the pack's change events name.
     pub(super) owner: Uuid,
     pub(super) kind: Kind,
@@ -51,7 +51,7 @@ pub(super) struct HoldingRow {
 }
 
 /// Encrypted bytes, with the pack that they belong to.
-pub(super) type Sealed = (Away, Vec<u8>);
+pub(super) type Sealed = (ArchiveRef, Vec<u8>);
 
 /// Runs `work` on one of the pump's connections.
 pub(super) fn with_connection<T>(
@@ -113,7 +113,7 @@ pub(super) async fn instance(shared: &Arc<Shared>) -> Result<Option<String>, Wri
 /// The entities of the given packs that the database lacks.
 pub(super) async fn missing(
     shared: &Arc<Shared>,
-    packs: &[Away],
+    packs: &[ArchiveRef],
 ) -> Result<Vec<Uuid>, WriterFailure> {
     let (entities, digests): (Vec<_>, Vec<_>) = packs
         .iter()
@@ -222,7 +222,7 @@ async fn set_columns(connection: &mut PgConnection, row: &PackRow) -> Result<(),
 /// Reads the column `pack` or `listed` of a pack, still encrypted.
 pub(super) async fn read(
     shared: &Arc<Shared>,
-    pack: Away,
+    pack: ArchiveRef,
     column: &'static str,
 ) -> Result<Option<Vec<u8>>, WriterFailure> {
     let sql = format!("SELECT {column} FROM packs WHERE entity = $1 AND digest = $2");
@@ -350,18 +350,18 @@ pub(super) async fn listed(
 pub(super) async fn refill_if_missing(
     shared: &Arc<Shared>,
     entity: Uuid,
-    listed: &Listed,
+    listed: &ArchiveEntry,
 ) -> Result<(), WriterFailure> {
     let record = match listed {
-        Listed::Sale(sale) => Some(("sale", sale.head.sale_id, String::new())),
-        Listed::Requests(lines) => lines.first().map(|line| {
+        ArchiveEntry::Sale(sale) => Some(("sale", sale.head.sale_id, String::new())),
+        ArchiveEntry::Requests(lines) => lines.first().map(|line| {
             (
                 "request",
                 line.request.desk_id,
                 line.request.request_id.to_string(),
             )
         }),
-        Listed::Event(..) | Listed::Auction(_) => None,
+        ArchiveEntry::Event(..) | ArchiveEntry::Auction(_) => None,
     };
     let (kind, owner, part) = record.unwrap_or_default();
     let partition = shared.client.layout().partition_of(entity);
@@ -386,5 +386,5 @@ pub(super) async fn refill_if_missing(
 fn sealed((entity, digest, sealed): (Uuid, Vec<u8>, Vec<u8>)) -> Sealed {
     // A malformed digest becomes zeros, so that decrypting the row fails.
     let digest = Digest(digest.try_into().unwrap_or_default());
-    (Away { entity, digest }, sealed)
+    (ArchiveRef { entity, digest }, sealed)
 }

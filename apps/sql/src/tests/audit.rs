@@ -5,7 +5,7 @@ mod edits;
 use data_pump::archive::{ArchiveReader, RestoreRecord, TakeOver};
 use data_pump::audit::*;
 use data_pump::internals::{Signing, WritePosition};
-use data_pump::pump::ChangePlace;
+use data_pump::pump::ChangePosition;
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
 use super::fixtures::{
@@ -186,7 +186,7 @@ async fn a_history_that_was_written_anew_does_not_fit_roots_kept_elsewhere() {
 
 #[tokio::test]
 async fn dead_lettered_changes_have_their_place_and_keep_it_when_they_are_written_later() {
-    use data_pump::pump::{DeadLetterFilter, Dropped, PumpOperator};
+    use data_pump::pump::{DeadLetterFilter, DropTarget, PumpOperator};
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };
@@ -228,13 +228,13 @@ async fn dead_lettered_changes_have_their_place_and_keep_it_when_they_are_writte
     let mut operator = PumpOperator::connect(&database.database.url)
         .await
         .expect("connects");
-    let last = ChangePlace {
+    let last = ChangePosition {
         partition: 0,
         log_index: 12,
         seq: 0,
     };
     operator
-        .drop_dead_letters(Dropped::Change(last), "somebody", "for a test")
+        .drop_dead_letters(DropTarget::Change(last), "somebody", "for a test")
         .await
         .expect("dropped");
     let entities = operator

@@ -3,7 +3,7 @@
 
 use data_pump::internals::WriteOutcome;
 use data_pump::pump::{
-    ChangePlace, DeadLetterFilter, DeadLetteredChange, Dropped, OperatorError, PumpOperator,
+    ChangePosition, DeadLetterFilter, DeadLetteredChange, DropTarget, OperatorError, PumpOperator,
     WriteError,
 };
 use sqlx::{AssertSqlSafe, PgConnection};
@@ -337,13 +337,13 @@ async fn dropped_dead_letters_are_recorded() {
         .await
         .expect("goes on");
     let mut operator = operator(&database).await;
-    let first = ChangePlace {
+    let first = ChangePosition {
         partition: 0,
         log_index: 8,
         seq: 0,
     };
     let dropped = operator
-        .drop_dead_letters(Dropped::Change(first), "somebody", "a typing error")
+        .drop_dead_letters(DropTarget::Change(first), "somebody", "a typing error")
         .await
         .expect("dropped");
     assert_eq!((dropped, dead_letter_count(&mut connection).await), (1, 3));
@@ -356,7 +356,7 @@ async fn dropped_dead_letters_are_recorded() {
     .expect("recorded");
     assert_eq!(reason, "somebody: a typing error");
     let again = operator
-        .drop_dead_letters(Dropped::Change(first), "somebody", "again")
+        .drop_dead_letters(DropTarget::Change(first), "somebody", "again")
         .await;
     assert!(matches!(again, Err(OperatorError::NotDeadLettered)));
     // The changes that it blocked can now be written.
@@ -368,7 +368,7 @@ async fn dropped_dead_letters_are_recorded() {
         2
     );
     let gone = operator
-        .drop_dead_letters(Dropped::Entity(id(3)), "somebody", "nothing is left")
+        .drop_dead_letters(DropTarget::Entity(id(3)), "somebody", "nothing is left")
         .await;
     assert!(matches!(gone, Err(OperatorError::NotDeadLettered)));
 }

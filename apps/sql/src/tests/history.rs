@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use app_projections::planner::{change_row, kind_and_entity, typed};
+use app_projections::planner::{change_row, downcast, kind_and_entity};
 use app_rules::auctions::auction::{
     self, Details, Estimate, IncrementStep, ItemChoice, NewAuction, NewItem, NotSoldReason,
     Outcome, SoftClose, WithdrawalPolicy,
@@ -50,7 +50,7 @@ fn expected(entries: &[Entry], entity: Uuid) -> Vec<StoredChange<Change>> {
             index: placed.log_index,
             seq: placed.seq,
             at: placed.at,
-            change: typed(placed.change).clone(),
+            change: downcast(placed.change).clone(),
         })
         .collect()
 }
@@ -79,7 +79,7 @@ async fn a_history_has_the_changes_of_one_auction_or_event() {
 
     let history = history::open(url, id(3)).await.expect("answers");
     let history = history.expect("there");
-    assert_eq!(history.reach().upto_index, 12);
+    assert_eq!(history.extent().upto_index, 12);
     let mut first = Vec::new();
     let taken = history.read(decode_change, |change| {
         first.push(change.index);

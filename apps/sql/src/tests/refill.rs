@@ -432,7 +432,7 @@ async fn an_edited_hall_has_the_same_rows_from_the_log_and_from_memory() {
     let totals = verify::sale_totals(&mut verifier, EVENT.0)
         .await
         .expect("read");
-    assert!(totals.is_whole(), "{totals:?}");
+    assert!(totals.is_consistent(), "{totals:?}");
     assert_eq!(
         verify::seats_sold_twice(&mut verifier, EVENT.0)
             .await

@@ -87,7 +87,7 @@ async fn the_tables_match_the_changes_of_an_event_and_an_auction() {
     let auction = verify::auction(&mut verifier, id(3)).await.expect("read");
     assert_eq!(
         auction,
-        Some(verify::WrittenAuction {
+        Some(verify::SqlAuction {
             auction_id: id(3),
             item_id: id(2),
             host: id(1),
@@ -125,7 +125,7 @@ async fn the_tables_match_the_changes_of_an_event_and_an_auction() {
         of_holds.collect::<BTreeSet<_>>(),
         of_seats.collect::<BTreeSet<_>>()
     );
-    let seats = |hold: &verify::WrittenHold| (hold.expires_ms.is_some(), hold.seats);
+    let seats = |hold: &verify::SqlHold| (hold.expires_ms.is_some(), hold.seats);
     let held_and_sold: BTreeSet<_> = holds.iter().map(seats).collect();
     assert_eq!(held_and_sold, BTreeSet::from([(true, 1), (false, 2)]));
     let event = verify::event(&mut verifier, id(5))
@@ -448,7 +448,7 @@ async fn a_single_connection_is_shared_and_closed_at_the_end_of_the_round() {
 async fn the_embedded_database_serves_writers_and_reports_in_turns() {
     use catching_up::bids;
 
-    use data_pump::database::{DatabaseChoice, DatabaseOptions, DatabaseSource, provide};
+    use data_pump::database::{DatabaseChoice, DatabaseOptions, DatabaseSource, find_or_start};
     use data_pump::reports;
 
     const WRITERS: u32 = 4;
@@ -492,7 +492,7 @@ async fn the_embedded_database_serves_writers_and_reports_in_turns() {
 
     let mut options = DatabaseOptions::new(folder.path());
     options.choice = DatabaseChoice::Embedded;
-    let database = provide(options).await.expect("starts again");
+    let database = find_or_start(options).await.expect("starts again");
     let mut connection = PgConnection::connect(&database.url).await.expect("answers");
     let bids = number(&mut connection, "SELECT count(*) FROM bids").await;
     assert_eq!(bids, i64::from(WRITERS) * 2_048);

@@ -9,7 +9,7 @@ use uuid::Uuid;
 read_by_name! {
     /// A row of `auctions`, with the number of its bids. Amounts are in minor units.
     #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-    pub struct WrittenAuction {
+    pub struct SqlAuction {
         pub auction_id: Uuid,
         pub item_id: Uuid,
         pub host: Uuid,
@@ -42,9 +42,8 @@ read_by_name! {
 }
 
 read_by_name! {
-    /// A row of `items`.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-    pub struct WrittenItem {
+    pub struct SqlItem {
         pub owner: Uuid,
         pub name: String,
         pub description: String,
@@ -55,11 +54,9 @@ read_by_name! {
 }
 
 read_by_name! {
-    /// A row of `bids`.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-    pub struct WrittenBid {
+    pub struct SqlBid {
         pub bid_id: Uuid,
-        /// The user who placed the bid.
         pub bidder: Uuid,
         /// The bidder's number in this auction.
         pub alias: i32,
@@ -67,7 +64,6 @@ read_by_name! {
         pub amount: i64,
         /// When it was accepted, in milliseconds since the Unix epoch.
         pub at_ms: i64,
-        /// Whether the bid was withdrawn.
         pub withdrawn: bool,
     }
 }
@@ -77,7 +73,7 @@ read_by_name! {
 pub async fn auction(
     verifier: &mut Verifier,
     auction_id: Uuid,
-) -> Result<Option<WrittenAuction>, sqlx::Error> {
+) -> Result<Option<SqlAuction>, sqlx::Error> {
     let sql =
         "SELECT a.auction_id, a.item_id, a.host, a.title, a.category, a.currency, a.starting_price,
                 a.status, a.bids AS standing, a.current_price, a.minimum_next,
@@ -94,10 +90,7 @@ pub async fn auction(
 
 /// An item, or `None` if it is not in the database.
 #[async_recursion]
-pub async fn item(
-    verifier: &mut Verifier,
-    item_id: Uuid,
-) -> Result<Option<WrittenItem>, sqlx::Error> {
+pub async fn item(verifier: &mut Verifier, item_id: Uuid) -> Result<Option<SqlItem>, sqlx::Error> {
     let sql = "SELECT owner, name, description, category,
                 ARRAY(SELECT jsonb_array_elements_text(images)) AS images
          FROM items WHERE item_id = $1";
@@ -106,10 +99,7 @@ pub async fn item(
 
 /// An auction's bids in the order in which they were accepted.
 #[async_recursion]
-pub async fn bids(
-    verifier: &mut Verifier,
-    auction_id: Uuid,
-) -> Result<Vec<WrittenBid>, sqlx::Error> {
+pub async fn bids(verifier: &mut Verifier, auction_id: Uuid) -> Result<Vec<SqlBid>, sqlx::Error> {
     let sql = "SELECT bid_id, bidder, alias, amount, (extract(epoch FROM at) * 1000)::bigint AS at_ms, withdrawn
          FROM bids WHERE auction_id = $1 ORDER BY log_index, seq";
     verifier.rows_of(sql, auction_id).await

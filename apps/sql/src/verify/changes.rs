@@ -38,14 +38,14 @@ pub struct SaleTotals {
     /// Descriptions of the first five contradictions.
     pub examples: Vec<String>,
     /// Seats whose row differs from the replayed state.
-    pub other_rows: u64,
+    pub mismatched_rows: u64,
 }
 
 impl SaleTotals {
     /// Whether no change is missing, duplicated or out of order.
     #[must_use]
-    pub fn is_whole(&self) -> bool {
-        self.contradictions == 0 && self.other_rows == 0
+    pub fn is_consistent(&self) -> bool {
+        self.contradictions == 0 && self.mismatched_rows == 0
     }
 }
 
@@ -157,7 +157,7 @@ impl Replay {
             };
             **row != expected
         });
-        self.totals.other_rows = other.count() as u64;
+        self.totals.mismatched_rows = other.count() as u64;
         self.totals
     }
 }
@@ -260,10 +260,10 @@ mod tests {
             held(3, 1),
         ];
         let totals = check(&changes, b"sha");
-        assert!(totals.is_whole(), "{totals:?}");
+        assert!(totals.is_consistent(), "{totals:?}");
         let counts = (totals.holds, totals.releases, totals.sales, totals.tickets);
         assert_eq!(counts, (3, 1, 1, 1));
-        assert_eq!(check(&changes, b"sHa").other_rows, 1);
+        assert_eq!(check(&changes, b"sHa").mismatched_rows, 1);
     }
 
     #[test]
@@ -284,9 +284,9 @@ mod tests {
         };
         let changes = [held(1, 0), sold(1, 0), ended, held(2, 0), sold(2, 0)];
         let totals = check(&changes, b"s");
-        assert!(totals.is_whole() && totals.ended == 1, "{totals:?}");
+        assert!(totals.is_consistent() && totals.ended == 1, "{totals:?}");
         let without = [&changes[..2], &changes[3..]].concat();
-        assert!(!check(&without, b"s").is_whole());
+        assert!(!check(&without, b"s").is_consistent());
     }
 
     #[test]
@@ -295,15 +295,18 @@ mod tests {
         for place in 0..changes.len() {
             let mut lacking = changes.to_vec();
             lacking.remove(place);
-            assert!(!check(&lacking, b"s").is_whole(), "without {place}");
+            assert!(!check(&lacking, b"s").is_consistent(), "without {place}");
             let mut doubled = changes.to_vec();
             doubled.insert(place, changes[place].clone());
-            assert!(!check(&doubled, b"s").is_whole(), "{place} twice");
+            assert!(!check(&doubled, b"s").is_consistent(), "{place} twice");
         }
         for place in 1..changes.len() {
             let mut misplaced = changes.to_vec();
             misplaced.swap(place - 1, place);
-            assert!(!check(&misplaced, b"s").is_whole(), "{place} too early");
+            assert!(
+                !check(&misplaced, b"s").is_consistent(),
+                "{place} too early"
+            );
         }
     }
 }

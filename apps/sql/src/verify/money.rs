@@ -9,7 +9,7 @@ use uuid::Uuid;
 read_by_name! {
     /// The totals of one currency. Amounts are in its major unit.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-    pub struct WrittenMoney {
+    pub struct CurrencyTotals {
         /// ISO 4217 code.
         pub currency: String,
         /// Total of the users' wallets.
@@ -38,7 +38,7 @@ read_by_name! {
 
 /// The totals of each currency. A posting and its wallet are written together, so the totals balance even during transfers.
 #[async_recursion]
-pub async fn money(verifier: &mut Verifier) -> Result<Vec<WrittenMoney>, sqlx::Error> {
+pub async fn money(verifier: &mut Verifier) -> Result<Vec<CurrencyTotals>, sqlx::Error> {
     sqlx::query_as(
         "WITH booked AS (
              SELECT person, currency, account, major_units(sum(gain)::bigint, min(minor_digits)) AS gain

@@ -1,7 +1,7 @@
 //! Reads the records of entities in memory, and checks the packs of archived ones.
 
 use async_recursion::async_recursion;
-use data_pump::verify::{Verifier, WrittenRecord};
+use data_pump::verify::{SqlRecord, Verifier};
 use futures_util::TryStreamExt as _;
 use uuid::Uuid;
 
@@ -12,7 +12,7 @@ pub async fn scan_records(
     verifier: &mut Verifier,
     partition: u32,
     requests_in_memory: Vec<Uuid>,
-    visit: &mut (dyn FnMut(WrittenRecord) + Send),
+    visit: &mut (dyn FnMut(SqlRecord) + Send),
 ) -> Result<(), sqlx::Error> {
     // A derived pack ID has its owner's ID from the tenth character on, with the part's number XORed into the last eight: see
     // `app_rules::archive::pack_id`.

@@ -7,9 +7,8 @@ use serde::Serialize;
 use uuid::Uuid;
 
 read_by_name! {
-    /// A row of `seats`.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-    pub struct WrittenSeat {
+    pub struct SqlSeat {
         /// `available`, `held` or `sold`.
         pub state: String,
         /// `held_back` or `taken_out`, for a seat that is `held` without a buyer.
@@ -28,9 +27,8 @@ read_by_name! {
 }
 
 read_by_name! {
-    /// A row of `events`.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-    pub struct WrittenEvent {
+    pub struct SqlEvent {
         pub name: String,
         pub artist: String,
         pub venue: String,
@@ -49,7 +47,7 @@ read_by_name! {
 read_by_name! {
     /// A row of `holds` that is active or paid.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-    pub struct WrittenHold {
+    pub struct SqlHold {
         pub hold_id: Uuid,
         /// The user who created the hold.
         pub buyer: Uuid,
@@ -75,7 +73,7 @@ read_by_name! {
 read_by_name! {
     /// A row of `tickets`. The price is in minor units.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-    pub struct WrittenTicket {
+    pub struct SqlTicket {
         pub seat_index: i32,
         pub ticket_id: Uuid,
         pub buyer: Uuid,
@@ -97,10 +95,7 @@ read_by_name! {
 
 /// An event's seats, in index order.
 #[async_recursion]
-pub async fn seats(
-    verifier: &mut Verifier,
-    event_id: Uuid,
-) -> Result<Vec<WrittenSeat>, sqlx::Error> {
+pub async fn seats(verifier: &mut Verifier, event_id: Uuid) -> Result<Vec<SqlSeat>, sqlx::Error> {
     let sql = "SELECT state, kept, section, label, price, buyer, hold_id FROM seats
          WHERE event_id = $1 ORDER BY seat_index";
     verifier.rows_of(sql, event_id).await
@@ -111,7 +106,7 @@ pub async fn seats(
 pub async fn event(
     verifier: &mut Verifier,
     event_id: Uuid,
-) -> Result<Option<WrittenEvent>, sqlx::Error> {
+) -> Result<Option<SqlEvent>, sqlx::Error> {
     let sql = "SELECT name, artist, venue, host, (extract(epoch FROM starts_at) * 1000)::bigint AS starts_ms,
                 (extract(epoch FROM on_sale_at) * 1000)::bigint AS on_sale_ms, currency,
                 max_seats_per_buyer::bigint, hold_ms, seats
@@ -121,10 +116,7 @@ pub async fn event(
 
 /// An event's active and paid holds.
 #[async_recursion]
-pub async fn holds(
-    verifier: &mut Verifier,
-    event_id: Uuid,
-) -> Result<Vec<WrittenHold>, sqlx::Error> {
+pub async fn holds(verifier: &mut Verifier, event_id: Uuid) -> Result<Vec<SqlHold>, sqlx::Error> {
     let sql = "SELECT hold_id, buyer, seats, payment_reference,
                 CASE state WHEN 'held' THEN (extract(epoch FROM expires_at) * 1000)::bigint END AS expires_ms
          FROM holds WHERE event_id = $1 AND state IN ('held', 'confirmed')";
@@ -166,7 +158,7 @@ pub async fn seat_states(verifier: &mut Verifier, event_id: Uuid) -> Result<Vec<
 pub async fn tickets(
     verifier: &mut Verifier,
     event_id: Uuid,
-) -> Result<Vec<WrittenTicket>, sqlx::Error> {
+) -> Result<Vec<SqlTicket>, sqlx::Error> {
     let sql = "SELECT seat_index, ticket_id, buyer, price FROM tickets
          WHERE event_id = $1 ORDER BY seat_index";
     verifier.rows_of(sql, event_id).await
@@ -193,7 +185,6 @@ pub async fn seats_sold_twice(verifier: &mut Verifier, event_id: Uuid) -> Result
     .await
 }
 
-/// The orders of an event.
 #[async_recursion]
 pub async fn orders(verifier: &mut Verifier, event_id: Uuid) -> Result<Vec<OrderRow>, sqlx::Error> {
     let sql = "SELECT order_id, stage, total::text, refunded::text, good_tickets FROM orders WHERE event_id = $1";

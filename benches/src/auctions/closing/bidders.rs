@@ -12,7 +12,7 @@ use uuid::Uuid;
 use super::model::AcceptedBid;
 use crate::api::{Api, Money};
 use crate::auctions::lots::{Bidder, STEP_MINOR, Sale, euros};
-use crate::harness::sequence::Sequence;
+use crate::harness::seeded_rng::SeededRng;
 
 /// A bidder's initial wallet balance, in cents.
 pub(super) const WALLET_MINOR: u64 = 10_000_000;
@@ -62,7 +62,7 @@ impl OpenLots {
     }
 
     /// A lot, every other time the newest, and an amount for it.
-    fn choose(&self, random: &mut Sequence) -> Option<(u32, u64)> {
+    fn choose(&self, random: &mut SeededRng) -> Option<(u32, u64)> {
         let mut all = self.lock();
         let all = all.as_mut()?;
         all.retain(|lot| lot.until > Instant::now());
@@ -118,7 +118,7 @@ pub(super) struct Paid {
 /// A bidder, with the replies to their bids.
 pub(super) struct SimulatedBidder {
     bidder: Bidder,
-    random: Sequence,
+    random: SeededRng,
     pub(super) accepted: Vec<AcceptedBid>,
     pub(super) refused: u64,
 }
@@ -189,7 +189,7 @@ impl SimulatedBidder {
         ensure!(has_money, "a bidder's money does not arrive");
         let mut person = Self {
             bidder: sale.register(user).await?,
-            random: Sequence::new(user.as_u128() as u64),
+            random: SeededRng::new(user.as_u128() as u64),
             accepted: Vec::new(),
             refused: 0,
         };

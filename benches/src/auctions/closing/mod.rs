@@ -27,8 +27,8 @@ use crate::auctions::history::{run_grid, steps_of};
 use crate::auctions::lots::{KEEP_OPEN_LOT, Sale, euros};
 use crate::context::Context;
 use crate::harness::fault::{kill_and_await_recovery, leader_of};
-use crate::harness::sequence::Sequence;
-use crate::output::{Output, grouped};
+use crate::harness::seeded_rng::SeededRng;
+use crate::output::{Output, with_commas};
 use crate::payments::top_up;
 use crate::rolling::{RESTART_WAIT, await_healthy};
 use accounts::Expected;
@@ -52,7 +52,7 @@ pub(crate) struct ClosingPlan {
     pub(crate) kills: u32,
     pub(crate) bidders: u32,
     /// Whether lots that are still open after the last kill are withdrawn instead of awaited.
-    pub(crate) is_hurried: bool,
+    pub(crate) withdraws_open_lots: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -148,7 +148,7 @@ async fn kill_leaders(
     lots: &OpenLots,
 ) -> anyhow::Result<Vec<(u32, i64)>> {
     let partitions = context.grid_file()?.partitions;
-    let mut random = Sequence::new(sale.id.as_u128() as u64);
+    let mut random = SeededRng::new(sale.id.as_u128() as u64);
     add_lot(sale, lots, Duration::ZERO).await?;
     await_ends(sale).await?;
     let bar = context.output.bar(plan.kills.into(), "kills");
@@ -164,7 +164,7 @@ async fn kill_leaders(
         bar.inc(1);
     }
     bar.finish_and_clear();
-    if !plan.is_hurried {
+    if !plan.withdraws_open_lots {
         await_ends(sale).await?;
     }
     lots.close();
@@ -284,9 +284,9 @@ impl ClosingReport {
                 self.sale_id,
                 self.kills_before_end_ms.len(),
                 self.kills_in_last_second,
-                grouped(self.accepted_bids as u64),
+                with_commas(self.accepted_bids as u64),
                 self.lost_bids,
-                grouped(self.refused_bids),
+                with_commas(self.refused_bids),
                 self.lots_sold,
                 self.late_ends,
                 paid.collect::<Vec<_>>().join(", "),

@@ -9,7 +9,7 @@ use super::model::Violations;
 use crate::auctions::watch::Latency;
 use crate::auctions::watch::audience::Delivery;
 use crate::harness::machine::Machine;
-use crate::output::{Output, grouped, table};
+use crate::output::{Output, table, with_commas};
 
 /// The target for the delays of steps, in ms. It depends on the machine, so it is not checked.
 const DELAY_GOAL_MS: u32 = 200;
@@ -90,7 +90,7 @@ impl LiveReport {
                 of.snapshots,
                 of.resumed,
             ];
-            rows.add_row([name.to_owned()].into_iter().chain(counts.map(grouped)));
+            rows.add_row([name.to_owned()].into_iter().chain(counts.map(with_commas)));
         }
         rows.to_string()
     }

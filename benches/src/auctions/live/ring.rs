@@ -18,7 +18,7 @@ use uuid::Uuid;
 use super::model::{Action, GRACE_MS, Receipt, lead_of};
 use crate::api::random_uuid;
 use crate::auctions::lots::{Bidder, LotState, STEP_MINOR, Sale, billing_party, euros};
-use crate::harness::sequence::Sequence;
+use crate::harness::seeded_rng::SeededRng;
 
 /// The number of online bidders. They bid in turn, so that no connection is closed as idle.
 const BIDDERS: usize = 6;
@@ -134,7 +134,7 @@ pub(super) struct Ring {
     /// The next to bid comes first.
     online: Vec<OnlineBidder>,
     floor_paddle: u32,
-    pub(super) random: Sequence,
+    pub(super) random: SeededRng,
     /// Hammers that were rejected with `stale_step` or `grace_time`.
     pub(super) rejected_hammers: u32,
 }
@@ -166,7 +166,7 @@ impl Ring {
             },
             online,
             floor_paddle: floor.paddle,
-            random: Sequence::new(sale.id.as_u128() as u64),
+            random: SeededRng::new(sale.id.as_u128() as u64),
             rejected_hammers: 0,
         })
     }

@@ -16,7 +16,7 @@ use anyhow::Context as _;
 use uuid::Uuid;
 
 use super::bare::{Listening, WriteAck};
-use super::report::{Cost, Latency, Phase, Rounds, Side, latency_ms};
+use super::report::{Cost, Latency, Phase, Rounds, ServerResult, latency_ms};
 use super::watchers::{Handshake, WatcherStats};
 use super::worker_pool::{self, WorkerPool};
 use super::{
@@ -212,7 +212,7 @@ pub(super) async fn one_at_a_time(
     watched: &mut WatchedAuction,
     plan: &WatchPlan,
     bare: Option<Baseline>,
-) -> anyhow::Result<Vec<Side>> {
+) -> anyhow::Result<Vec<ServerResult>> {
     if plan.peers.is_empty() {
         return Ok(Vec::new());
     }
@@ -239,7 +239,7 @@ pub(super) async fn one_at_a_time(
         let latency = done.latency();
         if let Some(rounds) = Rounds::new(done.rounds) {
             let ratio = gateway.rate_per_s() / rounds.rate_per_s();
-            sides.push(Side::new(
+            sides.push(ServerResult::new(
                 &baseline.name,
                 baseline.sockets,
                 (rounds, latency),
@@ -249,7 +249,7 @@ pub(super) async fn one_at_a_time(
     }
     sides.insert(
         0,
-        Side::new("gateway", watched.connected, (gateway, latency), None),
+        ServerResult::new("gateway", watched.connected, (gateway, latency), None),
     );
     Ok(sides)
 }

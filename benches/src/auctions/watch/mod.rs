@@ -271,7 +271,7 @@ pub(crate) async fn run(
         Rounds::new(bursts),
         Rounds::new(loops),
     )
-    .with_sides(sides)
+    .with_server_results(sides)
     .with_latencies(&latency_ms(&stats.latencies)))
 }
 

@@ -9,7 +9,7 @@ use serde_json::json;
 use super::watchers::WatcherStats;
 use super::{WatchPlan, WatchedAuction};
 use crate::harness::machine::Machine;
-use crate::output::{Output, grouped, table};
+use crate::output::{Output, table, with_commas};
 
 /// The target number of watchers.
 const WANTED_WATCHERS: f64 = 100_000.0;
@@ -157,7 +157,7 @@ struct Bare {
 
 /// One server's results in the comparison that sends one update at a time.
 #[derive(Debug, Serialize)]
-pub(crate) struct Side {
+pub(crate) struct ServerResult {
     name: String,
     #[serde(flatten)]
     rounds: Rounds,
@@ -168,7 +168,7 @@ pub(crate) struct Side {
     ok: bool,
 }
 
-impl Side {
+impl ServerResult {
     pub(super) fn new(
         name: &str,
         sockets: usize,
@@ -185,7 +185,7 @@ impl Side {
     }
 }
 
-fn sides_text(sides: &[Side]) -> String {
+fn sides_text(sides: &[ServerResult]) -> String {
     if sides.is_empty() {
         return String::new();
     }
@@ -205,7 +205,7 @@ fn sides_text(sides: &[Side]) -> String {
                 side.name,
                 if side.ok { "" } else { " (INCOMPLETE)" }
             ),
-            grouped(side.rounds.rate_per_s() as u64),
+            with_commas(side.rounds.rate_per_s() as u64),
             format!("{:.2}", side.rounds.cost.cpu_us_a_message),
             format!("{:.1}", side.latency.p50_ms),
             format!("{:.1}", side.latency.p99_ms),
@@ -232,7 +232,7 @@ pub(crate) struct WatchReport {
     cost: Cost,
     burst: Option<Rounds>,
     bare: Option<Bare>,
-    sides: Vec<Side>,
+    sides: Vec<ServerResult>,
     resident_bytes_a_connection: f64,
     resident_bytes_goal: f64,
     /// The cores needed for 100,000 watchers at 5 updates a second, extrapolated from the measured cost per message.
@@ -286,7 +286,7 @@ impl WatchReport {
         }
     }
 
-    pub(super) fn with_sides(mut self, sides: Vec<Side>) -> Self {
+    pub(super) fn with_server_results(mut self, sides: Vec<ServerResult>) -> Self {
         self.ok &= sides.iter().all(|side| side.ok);
         self.sides = sides;
         self
@@ -313,9 +313,9 @@ impl WatchReport {
         let mut row = |name: &str, phase: &Phase, cost: Cost| {
             rows.add_row([
                 name.to_owned(),
-                grouped(phase.updates),
-                grouped(phase.delivered),
-                grouped(phase.delivered_per_s as u64),
+                with_commas(phase.updates),
+                with_commas(phase.delivered),
+                with_commas(phase.delivered_per_s as u64),
                 format!("{:.2}", cost.cpu_us_a_message),
                 format!("{:.0}", phase.bytes_a_message),
             ]);
@@ -341,8 +341,8 @@ impl WatchReport {
              {:.0} bytes resident a connection (wanted: at most {:.0})\n\
              cores for 100,000 watchers of 5 updates/s: {:.1}\n{}\n",
             self.machine.text(),
-            grouped(self.connected as u64),
-            grouped(self.watchers as u64),
+            with_commas(self.connected as u64),
+            with_commas(self.watchers as u64),
             self.gateways,
             self.connect_seconds,
             sides_text(&self.sides),
@@ -373,8 +373,8 @@ impl WatchReport {
         {
             lines.push(format!(
                 "{name}: {} of {} delivered, {} missed, {} twice, {} connections ended {:?}",
-                grouped(phase.delivered),
-                grouped(phase.updates * self.connected as u64),
+                with_commas(phase.delivered),
+                with_commas(phase.updates * self.connected as u64),
                 phase.missed,
                 phase.doubled,
                 phase.lost,

@@ -14,7 +14,7 @@ use super::worker_pool::WorkerPool;
 use super::{POLL_PAUSE, SETTLE, WatchPlan, WatchedAuction, await_deliveries, usage};
 use crate::api::{Api, random_uuid};
 use crate::auctions::lots::{Bidder, KEEP_OPEN_LOT, STEP_MINOR, Sale};
-use crate::output::{Output, grouped, table};
+use crate::output::{Output, table, with_commas};
 
 /// From one lot's end to the next one's.
 pub(crate) const PACE: Duration = Duration::from_secs(2);
@@ -252,7 +252,7 @@ impl WatchSaleReport {
                     side.lost_connections, side.bytes_a_message,
                 ];
                 let costs = [format!("{:.1}", side.cpu_us_a_message), rounds.join(" ")];
-                rows.add_row([name.to_owned()].into_iter().chain(counts.map(grouped)).chain(costs));
+                rows.add_row([name.to_owned()].into_iter().chain(counts.map(with_commas)).chain(costs));
             }
             format!(
                 "{rows}\n\n{} lots closed; a message of the sale costs {:.2} times one of the auction (goal: at most {RATIO_GOAL})\n{}",

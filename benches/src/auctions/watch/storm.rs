@@ -9,7 +9,7 @@ use serde_json::json;
 use super::{POLL_PAUSE, WatchPlan, WatchedAuction, await_deliveries};
 use crate::api::Api;
 use crate::harness::machine::Machine;
-use crate::output::{Output, grouped};
+use crate::output::{Output, with_commas};
 
 /// The target time for all watchers to resume.
 const RESUME_GOAL_MS: u64 = 10_000;
@@ -119,19 +119,19 @@ impl StormReport {
         let served: Vec<String> = self
             .served_from
             .iter()
-            .map(|(from, count)| format!("{from} {}", grouped(*count)))
+            .map(|(from, count)| format!("{from} {}", with_commas(*count)))
             .collect();
         format!(
             "{}\n{} watchers were cut off at once; {} are back after {:.1} s (wanted: {} s)\n\
              {} updates, {} delivered, {} missed, {} twice, {} snapshots instead\n\
              served from: {}\n{}\n",
             self.machine.text(),
-            grouped(self.connected as u64),
-            grouped(self.resumed as u64),
+            with_commas(self.connected as u64),
+            with_commas(self.resumed as u64),
             self.resumed_in_ms as f64 / 1e3,
             self.resumed_goal_ms / 1_000,
-            grouped(self.updates),
-            grouped(self.delivered),
+            with_commas(self.updates),
+            with_commas(self.delivered),
             self.missed,
             self.doubled,
             self.snapshots,

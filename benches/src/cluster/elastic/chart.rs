@@ -1,7 +1,7 @@
 //! The chart of a day: load, nodes and latency over one time axis.
 
 use super::day::{Day, Sample};
-use crate::output::grouped;
+use crate::output::with_commas;
 use crate::svg::{Anchor, COLOURS, FAINT_INK, INK, Svg, px};
 use crate::value_axis::{ValueAxis, round_step};
 
@@ -57,7 +57,9 @@ pub(crate) fn draw(day: &Day) -> String {
             .flat_map(|(_, value)| samples.iter().map(|sample| value(sample)));
         let highest = values.fold(1.0, f64::max).ceil() as i64;
         let axis = ValueAxis::new((0, highest), (top, top + PANEL_HEIGHT));
-        axis.draw(&mut svg, LEFT, RIGHT, |value| grouped(value.unsigned_abs()));
+        axis.draw(&mut svg, LEFT, RIGHT, |value| {
+            with_commas(value.unsigned_abs())
+        });
         let y = |value: f64| axis.y(0) + (axis.y(highest) - axis.y(0)) * value / highest as f64;
         for (place, (name, value)) in panel.iter().enumerate().rev() {
             let colour = [COLOURS[0], COLOURS[5]][place];

@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::api::Api;
 use crate::cluster::scenario::ScenarioResult;
 use crate::harness::recorder::Recorder;
-use crate::output::{Output, grouped, table};
+use crate::output::{Output, table, with_commas};
 
 pub(super) const SCALE_PATH: &str = "/admin/v1/scale";
 pub(super) const NODES_AT_REST: u64 = 3;
@@ -191,7 +191,7 @@ impl ScenarioResult for Day {
             rows.add_row([
                 (*name).to_owned(),
                 format!("{:.0}", last.at_s - began_s),
-                grouped(quantile(|sample| sample.requests_per_s, 0.5) as u64),
+                with_commas(quantile(|sample| sample.requests_per_s, 0.5) as u64),
                 format!("{} to {}", first.size.nodes, last.size.nodes),
                 samples
                     .iter()

@@ -143,7 +143,7 @@ pub(crate) async fn run(
         return Err(Failure::Usage(text).into());
     }
     let configure = async |settings: &Value| {
-        api.operate::<Value>(SCALE_PATH, &json!({"settings": settings}))
+        api.admin_request::<Value>(SCALE_PATH, &json!({"settings": settings}))
             .await
     };
     configure(&plan.settings()).await?;

@@ -45,7 +45,7 @@ struct PhaseCounts {
 pub(super) struct Meter(Mutex<PhaseCounts>);
 
 #[derive(Clone, Debug, Default, Serialize)]
-pub(super) struct PhaseFigures {
+pub(super) struct PhaseStats {
     pub(super) sent_per_s: f64,
     pub(super) goodput_per_s: f64,
     pub(super) refused_per_s: f64,
@@ -92,12 +92,12 @@ impl Meter {
         counted.seconds.clone()
     }
 
-    pub(super) fn figures(&self) -> PhaseFigures {
+    pub(super) fn figures(&self) -> PhaseStats {
         let counted = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let sum = |of: fn(&SecondCounts) -> u64| counted.seconds.iter().map(of).sum::<u64>();
         let per_s = |of| sum(of) as f64 / counted.seconds.len() as f64;
         let at = |quantile| counted.done.value_at_quantile(quantile) as f64 / 1e3;
-        PhaseFigures {
+        PhaseStats {
             sent_per_s: per_s(|second| second.sent),
             goodput_per_s: per_s(|second| second.ok),
             refused_per_s: per_s(|second| second.refused),

@@ -27,16 +27,16 @@ use crate::data_dir::DataDir;
 use crate::failure::Failure;
 use crate::harness::machine::Machine;
 use crate::harness::plan::{CONNECTING_MAX, START_PAUSE};
-use crate::harness::sequence::Sequence;
+use crate::harness::seeded_rng::SeededRng;
 use crate::harness::session::GatewayAddresses;
 use crate::harness::usage::CpuTimes;
-use crate::output::{Output, grouped, table};
+use crate::output::{Output, table, with_commas};
 use crate::pump::await_events_written;
 use crate::seat_map::SeatMap;
 use crate::ticketing::venue::{EventView, create};
 use flood::{Connection, Schedule};
 use memory::Memory;
-use meter::{Meter, PhaseFigures, SecondCounts};
+use meter::{Meter, PhaseStats, SecondCounts};
 
 /// The minimum goodput under overload, as a fraction of the peak.
 const GOODPUT_RATIO_MIN: f64 = 0.8;
@@ -78,7 +78,7 @@ struct Phase {
     name: &'static str,
     /// The scheduled request rate; absent in the closed loop.
     wanted_per_s: Option<f64>,
-    figures: PhaseFigures,
+    figures: PhaseStats,
     /// The most memory that each node used, in MiB; empty without the grid's data directory.
     rss_mib: Vec<(u64, u64)>,
     /// The CPU utilisation of the whole machine, including other processes.
@@ -126,7 +126,7 @@ async fn open(
     let opening = (0..plan.connections).map(|number| {
         let (event, place) = (number % events.len(), number / events.len());
         let seats = labels[place * each..(place + 1) * each].to_vec();
-        let user = Sequence::new(plan.seed ^ ((number as u64) << 32)).uuid();
+        let user = SeededRng::new(plan.seed ^ ((number as u64) << 32)).uuid();
         let mut flood = Connection::new(Arc::clone(&target), number, user, events[event], seats);
         flood.is_impatient = plan.impatient;
         async move { flood.open().await.map(|()| flood) }
@@ -264,7 +264,7 @@ impl OverloadReport {
             "node memory, MiB",
             "processors",
         ]);
-        let rate = |rate: f64| grouped(rate.round() as u64);
+        let rate = |rate: f64| with_commas(rate.round() as u64);
         for phase in &self.phases {
             let figures = &phase.figures;
             let memory: Vec<String> = phase
@@ -279,7 +279,7 @@ impl OverloadReport {
                 rate(figures.goodput_per_s),
                 rate(figures.refused_per_s),
                 rate(figures.unsent_per_s),
-                grouped(figures.errors),
+                with_commas(figures.errors),
                 format!("{:.1}", figures.p50_ms),
                 format!("{:.1}", figures.p99_ms),
                 format!("{:.1}", figures.max_ms),
@@ -321,10 +321,10 @@ mod tests {
         Phase {
             name: "base",
             wanted_per_s: None,
-            figures: PhaseFigures {
+            figures: PhaseStats {
                 goodput_per_s: 100.0,
                 mean_ms: 10.0,
-                ..PhaseFigures::default()
+                ..PhaseStats::default()
             },
             rss_mib: Vec::new(),
             busy_percent: None,

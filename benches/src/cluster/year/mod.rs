@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use crate::api::Api;
 use crate::context::Context;
 use crate::harness::usage::Usage;
-use crate::output::{grouped, table};
+use crate::output::{table, with_commas};
 use crate::payments::top_up;
 use crate::programs::GRID;
 use crate::rolling::process_id;
@@ -133,7 +133,7 @@ async fn settled_usage(
 async fn snapshots_mb(api: &Api) -> anyhow::Result<f64> {
     for (node, replica) in ClusterView::fetch(api).await?.leaders() {
         let path = format!("/admin/v1/partitions/{}/snapshot", replica.partition);
-        api.operate::<IgnoredAny>(&path, &json!({"node": node}))
+        api.admin_request::<IgnoredAny>(&path, &json!({"node": node}))
             .await?;
     }
     let cluster = ClusterView::fetch(api).await?;
@@ -257,10 +257,10 @@ impl YearReport {
         for (number, month) in (1..).zip(&self.months) {
             rows.add_row([
                 format!("{number}"),
-                grouped(month.events),
-                grouped(month.auctions),
-                grouped(month.sales),
-                grouped(month.requests),
+                with_commas(month.events),
+                with_commas(month.auctions),
+                with_commas(month.sales),
+                with_commas(month.requests),
                 format!("{:.0} s", month.selling_s),
                 format!("{:.0} s", month.archiving_s),
             ]);
@@ -274,7 +274,7 @@ impl YearReport {
         };
         let counts = self.read_back.counts.iter();
         let counts: Vec<_> = counts
-            .map(|(kind, count)| format!("{} {kind:?}", grouped(*count)).to_lowercase())
+            .map(|(kind, count)| format!("{} {kind:?}", with_commas(*count)).to_lowercase())
             .collect();
         format!(
             "{rows}\n\nthe largest node: {}\nwithout the program's file: {}\nall snapshots: {}\nread back: {}; entities that lack any: {}",

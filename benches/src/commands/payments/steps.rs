@@ -7,21 +7,21 @@ use jiff::SignedDuration;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::super::common::positive;
+use super::super::common::positive_duration;
 use super::{CancelledSale, PaymentsArgs, PaymentsReport, Switch};
 use crate::api::{Api, random_uuid};
 use crate::cluster::scenario::Phase;
 use crate::context::Context;
-use crate::database_query::{DatabaseQuery, WrittenOrder};
+use crate::database_query::{DatabaseQuery, OrderInDatabase};
 use crate::failure::Failure;
 use crate::harness::database::Database;
-use crate::harness::fault::{Fault, Killed};
+use crate::harness::fault::{Fault, KillRecord};
 use crate::harness::pace::StopSignal;
 use crate::harness::plan::Plan;
 use crate::harness::report::{Run, Stopwatch};
 use crate::payments::{
-    ActionCounts, AtOncePlan, AtOnceReport, BehaviourShares, Buyers, Order, PaymentRecords,
-    Provider, Reconciliation, await_settled, orders,
+    ActionCounts, BehaviourShares, Buyers, Order, PaymentBurstPlan, PaymentBurstReport,
+    PaymentRecords, Provider, Reconciliation, await_settled, orders,
 };
 use crate::seat_map::SeatMap;
 use crate::ticketing::onsale::{EventOnSale, PaymentMode, RunningSales, SalePace};
@@ -148,7 +148,7 @@ impl PaymentsRun<'_> {
         bar.finish_and_clear();
         let timely = self.sandbox_settings(Duration::ZERO, 0);
         self.provider.configure(&timely).await?;
-        let duration = positive(self.args.common.duration, "--duration")?;
+        let duration = positive_duration(self.args.common.duration, "--duration")?;
         let mut plan = self.plan(
             StopSignal::default(),
             duration + Duration::from_secs(LATE_S),
@@ -171,7 +171,7 @@ impl PaymentsRun<'_> {
     pub(super) async fn sell(
         &self,
         on_sale: EventOnSale,
-    ) -> anyhow::Result<(Run, Vec<Killed>, ActionCounts)> {
+    ) -> anyhow::Result<(Run, Vec<KillRecord>, ActionCounts)> {
         let (buyers, serving) = Buyers::serve(self.api, on_sale.event_id, self.behaviours());
         let selling = self.sell_to(on_sale, buyers);
         let ((sale, killed), served) = tokio::try_join!(selling, serving)?;
@@ -182,8 +182,8 @@ impl PaymentsRun<'_> {
         &self,
         on_sale: EventOnSale,
         buyers: Buyers,
-    ) -> anyhow::Result<(Run, Vec<Killed>)> {
-        let duration = positive(self.args.common.duration, "--duration")?;
+    ) -> anyhow::Result<(Run, Vec<KillRecord>)> {
+        let duration = positive_duration(self.args.common.duration, "--duration")?;
         let plan = self.plan(StopSignal::default(), duration)?;
         let pacing = SalePace {
             over: duration,
@@ -254,7 +254,7 @@ impl PaymentsRun<'_> {
             true => None,
             false => self.context.database_url(check.database_url())?,
         };
-        let sql_orders: Option<Vec<WrittenOrder>> = match url {
+        let sql_orders: Option<Vec<OrderInDatabase>> = match url {
             None => None,
             Some(url) => {
                 let mut database = Database::open(self.context, &url)?;
@@ -274,7 +274,7 @@ impl PaymentsRun<'_> {
 
     /// Cancels the event while another one sells.
     pub(super) async fn cancel(&self, event_id: Uuid) -> anyhow::Result<CancelledSale> {
-        let calm = positive(self.args.common.duration, "--duration")?;
+        let calm = positive_duration(self.args.common.duration, "--duration")?;
         let stop = StopSignal::default();
         let plan = self.plan(stop.clone(), calm + REFUNDS_TIMEOUT)?;
         let pacing = SalePace {
@@ -320,16 +320,16 @@ impl PaymentsRun<'_> {
             let text = format!("--buyers: the sale has {free} seats");
             return Err(Failure::Usage(text).into());
         }
-        let crowd = AtOncePlan {
+        let crowd = PaymentBurstPlan {
             gateways: self.api.gateways().to_vec(),
             event_id: on_sale.event_id,
             people: people as usize,
             seats: seats as u32,
-            within: positive(within, "--at-once")?,
+            within: positive_duration(within, "--at-once")?,
             seed: random_uuid()?.as_u128() as u64,
         };
         let provider = Arc::clone(&self.provider);
-        let at_once = AtOnceReport::run(self.context.output, provider, crowd).await?;
+        let at_once = PaymentBurstReport::run(self.context.output, provider, crowd).await?;
         let settled = self.settle(on_sale.event_id, Instant::now()).await?;
         Ok(PaymentsReport {
             ok: settled.ok && at_once.without_tickets == 0,

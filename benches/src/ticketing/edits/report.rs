@@ -10,7 +10,7 @@ use super::hall::EventVersion;
 use super::prices::SalesRecords;
 use super::visitors::VisitorStats;
 use crate::harness::machine::Machine;
-use crate::output::{Output, grouped};
+use crate::output::{Output, with_commas};
 
 /// The most violations that are listed.
 const EXAMPLES_MAX: usize = 10;
@@ -55,7 +55,7 @@ impl EditLatency {
 
 impl fmt::Display for EditLatency {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (pages, p50, p99) = (grouped(self.pages as u64), self.p50_ms, self.p99_ms);
+        let (pages, p50, p99) = (with_commas(self.pages as u64), self.p50_ms, self.p99_ms);
         write!(
             f,
             "{pages}, p50 {p50} ms, p99 {p99} ms, max {} ms",
@@ -190,11 +190,11 @@ impl EditsReport {
                  {} tickets ({} moved), {} orders, {} payments: {} differences from the prices shown\n{}{}",
                 self.machine.text(),
                 self.event_id,
-                grouped(self.buyers.into()),
+                with_commas(self.buyers.into()),
                 self.arrived_s,
                 edits.collect::<String>(),
-                grouped(self.once_in_order),
-                grouped(self.seat_messages),
+                with_commas(self.once_in_order),
+                with_commas(self.seat_messages),
                 listed(&self.cuts),
                 listed(&self.shoppers),
                 self.price_changed,

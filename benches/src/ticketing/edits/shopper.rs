@@ -11,7 +11,7 @@ use uuid::Uuid;
 use super::hall::{BALCONY, PARTY_MAX, label, picked};
 use super::page::Page;
 use crate::auctions::lots::euros;
-use crate::harness::sequence::Sequence;
+use crate::harness::seeded_rng::SeededRng;
 use crate::harness::wire::HoldReply;
 use crate::payments::submit_payment_page;
 
@@ -82,7 +82,7 @@ pub(super) struct Shopper {
     timing: ShopperTiming,
     /// A row of the stalls and seats in it; `None` for the best available seats in the balcony.
     pub(super) picked: Option<(String, Vec<String>)>,
-    random: Sequence,
+    random: SeededRng,
     pub(super) purchase: Purchase,
 }
 
@@ -93,7 +93,7 @@ fn shown_price(page: &Page) -> anyhow::Result<u64> {
 
 impl Shopper {
     pub(super) fn new(number: u32, buyer: Uuid, paying_percent: u8) -> Self {
-        let mut random = Sequence::new(buyer.as_u128() as u64);
+        let mut random = SeededRng::new(buyer.as_u128() as u64);
         let quantity = 1 + random.below(PARTY_MAX.into()) as u32;
         Self {
             timing: match number % TIMING_CYCLE / 2 {

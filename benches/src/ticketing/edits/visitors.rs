@@ -21,7 +21,7 @@ use uuid::Uuid;
 use super::hall::EventVersion;
 use super::page::{Page, Site};
 use super::shopper::{Purchase, SandboxClient, Shopper};
-use crate::harness::sequence::Sequence;
+use crate::harness::seeded_rng::SeededRng;
 use crate::output::Output;
 
 /// How long the visitors may take to load the page, and to finish after the last edit.
@@ -174,7 +174,7 @@ type Visits = JoinSet<anyhow::Result<(Page, Option<Purchase>)>>;
 
 fn spawn_visitors(args: &VisitorsArgs, coordinator: &Arc<Coordinator>) -> anyhow::Result<Visits> {
     let site = Arc::new(Site::new(&args.gateways, args.event, args.updates_per_s)?);
-    let mut random = Sequence::new(args.event.as_u128() as u64 ^ u64::from(args.first));
+    let mut random = SeededRng::new(args.event.as_u128() as u64 ^ u64::from(args.first));
     let mut visits = JoinSet::new();
     // Each process assigns gateways round-robin.
     for (turn, number) in (args.first..args.buyers).step_by(args.every).enumerate() {

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use spacegrid_client::{Incoming, Request, Socket, Topic};
 
 use crate::api::random_uuid;
-use crate::ticketing::ledger::Sold;
+use crate::ticketing::ledger::SoldTicket;
 use crate::ticketing::onsale::EventOnSale;
 use crate::ticketing::venue::seat_indexes;
 
@@ -39,8 +39,8 @@ pub(super) struct MapAge {
 
 impl MapAge {
     /// A seat that appeared before its ticket has the age zero.
-    fn of(tickets: &[Sold], shown_at: &FixedHashMap<u32, Instant>) -> Self {
-        let age = |ticket: &Sold| {
+    fn of(tickets: &[SoldTicket], shown_at: &FixedHashMap<u32, Instant>) -> Self {
+        let age = |ticket: &SoldTicket| {
             let shown_at = shown_at.get(&ticket.seat)?;
             Some(shown_at.saturating_duration_since(ticket.acknowledged_at))
         };
@@ -104,7 +104,7 @@ impl Subscriber {
     }
 
     /// Waits for the tickets that the map does not show yet.
-    pub(super) async fn finish(mut self, tickets: &[Sold]) -> anyhow::Result<MapAge> {
+    pub(super) async fn finish(mut self, tickets: &[SoldTicket]) -> anyhow::Result<MapAge> {
         loop {
             let age = MapAge::of(tickets, &self.shown_at);
             if age.missed == 0 {
@@ -128,7 +128,7 @@ mod tests {
     fn an_early_seat_has_no_age_and_an_absent_one_is_missed() {
         let start = Instant::now();
         let at = |seconds| start + Duration::from_secs(seconds);
-        let tickets = [0, 1, 2, 3].map(|seat| Sold {
+        let tickets = [0, 1, 2, 3].map(|seat| SoldTicket {
             seat,
             ticket_id: Uuid::nil(),
             buyer: Uuid::nil(),

@@ -17,7 +17,7 @@ use uuid::Uuid;
 use crate::api::Api;
 use crate::harness::check::Check;
 use crate::harness::plan::Plan;
-use crate::harness::recorder::{Figures, Window};
+use crate::harness::recorder::{RunStats, Window};
 use crate::harness::session::GatewayAddresses;
 use crate::output::Output;
 use crate::pump::await_events_written;
@@ -49,7 +49,7 @@ pub(crate) struct SalesPlan {
 
 #[derive(Debug, Serialize)]
 pub(crate) struct SalesReport {
-    figures: Figures,
+    figures: RunStats,
     windows: Vec<Window>,
     seat_map_age: Option<MapAge>,
     pub(crate) check: Option<Check>,

@@ -217,7 +217,7 @@ mod tests {
                     .to_vec()
                 })
                 .collect(),
-            is_cut: false,
+            is_truncated: false,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cli_shared::output::grouped;
+use cli_shared::output::with_commas;
 use cli_shared::svg::{Anchor, COLOURS, FAINT_INK, GRID, INK, Svg};
 use grid_core::Timestamp;
 
@@ -40,7 +40,7 @@ fn width_of(text: &str) -> f64 {
 
 /// Formats a count or amount with thousands separators, and with cents only if they are not zero.
 fn figure(value: f64) -> String {
-    let whole = grouped(value.abs() as u64);
+    let whole = with_commas(value.abs() as u64);
     let cents = ((value.abs() - value.abs().trunc()) * 100.0).round() as u64;
     if cents == 0 {
         whole

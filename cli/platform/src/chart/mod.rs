@@ -63,7 +63,7 @@ fn checked(
         } => "--auction",
         _ => "--since",
     };
-    if table.is_cut {
+    if table.is_truncated {
         return Err(ChartError::TooMany {
             what: "rows",
             found: format!("more than {}", table.rows.len()),

@@ -2,7 +2,7 @@
 
 use clap::Subcommand;
 use cli_shared::context::Context;
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{table, with_commas};
 use data_pump::export::ExportStatus;
 use serde::Serialize;
 
@@ -70,7 +70,7 @@ fn text(document: &Document) -> String {
         "last gap",
         "error",
     ]);
-    let number = |number: Option<u64>| number.map_or("-".to_owned(), grouped);
+    let number = |number: Option<u64>| number.map_or("-".to_owned(), with_commas);
     for Entry { node_id, status } in &document.partitions {
         rows.add_row([
             status.partition.to_string(),

@@ -30,7 +30,7 @@ pub fn database(error: &DatabaseError) -> Failure {
 }
 
 /// Postpones the deadline by the time that `work` takes. A timeout limits waiting and retries, not the first pass over a large state.
-pub async fn untimed<T>(deadline: &mut Instant, work: impl Future<Output = T>) -> T {
+pub async fn with_deadline_paused<T>(deadline: &mut Instant, work: impl Future<Output = T>) -> T {
     let started = Instant::now();
     let result = work.await;
     *deadline += started.elapsed();
@@ -38,7 +38,7 @@ pub async fn untimed<T>(deadline: &mut Instant, work: impl Future<Output = T>) -
 }
 
 /// Waits until the database has everything that the grid had when it was called.
-pub async fn await_written(
+pub async fn await_database_caught_up(
     output: Output,
     api: &Api,
     verifier: &mut Verifier,
@@ -85,7 +85,7 @@ pub const NONE: &str = "none";
 /// The fields that differ, with each side's value.
 pub type Differences = BTreeMap<String, (String, String)>;
 
-pub fn different(one: &Fields, other: &Fields) -> Differences {
+pub fn diff_fields(one: &Fields, other: &Fields) -> Differences {
     let names: BTreeSet<&String> = one.keys().chain(other.keys()).collect();
     let value = |value: Option<&String>| value.map_or(NONE.to_owned(), String::clone);
     let pairs = names

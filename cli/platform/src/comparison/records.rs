@@ -8,12 +8,12 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 use std::time::Instant;
 
 use cli_shared::api::Api;
-use data_pump::verify::{UNIT_RECORD_KINDS, Verifier, WrittenRecord, stored_json};
+use data_pump::verify::{SqlRecord, UNIT_RECORD_KINDS, Verifier, stored_json};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use uuid::Uuid;
 
-use super::{EXAMPLES_MAX, Fields, RETRY_PAUSE, Verification, database, untimed};
+use super::{EXAMPLES_MAX, Fields, RETRY_PAUSE, Verification, database, with_deadline_paused};
 use crate::application::Application;
 use crate::status::cluster::ClusterStatus;
 
@@ -57,7 +57,7 @@ async fn scan_sql(
     visit: Visitor<'_>,
 ) -> anyhow::Result<()> {
     let mut visit_row =
-        |row: WrittenRecord| visit_canonical(visit, (row.kind, row.entity, row.part), &row.data);
+        |row: SqlRecord| visit_canonical(visit, (row.kind, row.entity, row.part), &row.data);
     let scanned = apps
         .scan_records(verifier, partition, requests, &mut visit_row)
         .await;
@@ -121,7 +121,7 @@ pub(crate) async fn compare_records(
         .bar(partitions.len() as u64, "records, by partition");
     for partition in partitions {
         let mut unequal =
-            untimed(deadline, unequal_buckets(apps, api, verifier, partition)).await?;
+            with_deadline_paused(deadline, unequal_buckets(apps, api, verifier, partition)).await?;
         while !unequal.is_empty() && Instant::now() < *deadline {
             verifier.pause().await;
             tokio::time::sleep(RETRY_PAUSE).await;

@@ -107,7 +107,7 @@ pub(crate) async fn gather(
     for removed in members.flatten().filter(|node| node["state"] == "removed") {
         nodes.retain(|id, _| removed["node_id"] != *id);
     }
-    if let Some(data_dir) = context.data_dir_of_grid() {
+    if let Some(data_dir) = context.local_data_dir() {
         let file = data_dir.read()?;
         for (id, observed) in &mut nodes {
             observed.start_failure = start_failure_in(&data_dir.node(*id), "node");

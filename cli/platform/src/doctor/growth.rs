@@ -1,6 +1,6 @@
 //! Findings about growth: nodes short of memory, entities near their byte budgets, and snapshots that fail, so that the log grows.
 
-use cli_shared::output::grouped;
+use cli_shared::output::with_commas;
 use grid::{MemoryLevel, NodeStatus};
 
 use super::finding::{Finding, Severity};
@@ -30,7 +30,7 @@ fn short_of_memory(status: &NodeStatus) -> Option<Finding> {
             Severity::Warning,
             "its memory will soon be full",
         ),
-        MemoryLevel::Full if status.rules_followed < processing_unit::LEVEL_CONTAINMENT => (
+        MemoryLevel::Full if status.rules_followed < processing_unit::LEVEL_FAULT_ISOLATION => (
             "memory_full",
             Severity::Critical,
             "its memory is full, and nothing stops further growth before `grid upgrade finish`",
@@ -42,7 +42,7 @@ fn short_of_memory(status: &NodeStatus) -> Option<Finding> {
         ),
     };
     let [used, limit, full] = [memory.used_bytes, memory.limit_bytes, memory.full_bytes()]
-        .map(|bytes| grouped(bytes >> 20));
+        .map(|bytes| with_commas(bytes >> 20));
     let mut evidence = vec![format!(
         "{used} of {limit} MiB ({}) are allocated; the node is full at {full} MiB at the latest",
         memory.limit_source
@@ -51,7 +51,7 @@ fn short_of_memory(status: &NodeStatus) -> Option<Finding> {
     evidence.extend(largest.map(|(partition, bytes)| {
         format!(
             "partition {partition} is the largest, with about {} MiB",
-            grouped(bytes >> 20)
+            with_commas(bytes >> 20)
         )
     }));
     Some(Finding {
@@ -86,8 +86,8 @@ fn near_budget(PartitionEntity { partition, size }: &PartitionEntity) -> Finding
         cause,
         evidence: vec![format!(
             "{} of {} bytes, in partition {partition}",
-            grouped(size.bytes),
-            grouped(size.budget_bytes)
+            with_commas(size.bytes),
+            with_commas(size.budget_bytes)
         )],
         action:
             "finish and archive it, or have a manager raise its budget with `grid call set_budget`"

@@ -74,15 +74,15 @@ fn finding(name: &str, host: String, seen: &[(u64, Outage)]) -> Option<Finding> 
 
 #[cfg(test)]
 mod tests {
-    use outbox::OutsideService;
+    use outbox::ExternalService;
 
     use super::super::examine;
     use super::super::fixtures::{by_code, healthy, node};
     use super::*;
-    use crate::status::cluster::ATTACHED_OUTSIDE;
+    use crate::status::cluster::ATTACHED_EXTERNAL_SERVICES;
 
     fn attach(observed: &mut Observations, id: u64, name: &str, lasts_s: Option<u64>) {
-        let service = OutsideService {
+        let service = ExternalService {
             name: name.to_owned(),
             host: format!("{name}.example"),
             trouble: lasts_s.map(|lasts_s| Outage {
@@ -95,7 +95,7 @@ mod tests {
         let status = node(observed, id);
         status
             .attached
-            .insert(ATTACHED_OUTSIDE.to_owned(), attached);
+            .insert(ATTACHED_EXTERNAL_SERVICES.to_owned(), attached);
     }
 
     #[test]

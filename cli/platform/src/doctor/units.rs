@@ -1,6 +1,6 @@
 //! Findings about deployed units: failed tasks, blocked receivers, changes and migrations that make no progress, and size.
 
-use cli_shared::output::grouped;
+use cli_shared::output::with_commas;
 use processing_unit::units::limits::UNIT_BYTES_MAX;
 
 use super::finding::{Finding, Severity};
@@ -37,7 +37,7 @@ fn failed_tasks(ListedUnit { status, .. }: &ListedUnit) -> Option<Finding> {
         subject: format!("unit {name}"),
         cause: format!(
             "{} of its timers, messages and webhooks have failed, and wait for a deployment or an operator",
-            grouped(status.failed)
+            with_commas(status.failed)
         ),
         evidence: Vec::new(),
         action: format!(
@@ -85,8 +85,8 @@ fn near_limit(unit: &ListedUnit) -> Option<Finding> {
         cause,
         evidence: vec![format!(
             "{} of {} bytes in its fullest partition",
-            grouped(bytes),
-            grouped(UNIT_BYTES_MAX)
+            with_commas(bytes),
+            with_commas(UNIT_BYTES_MAX)
         )],
         action: "have the unit delete rows that it no longer needs, for example with a timer, or use `grid unit delete`"
             .to_owned(),
@@ -133,7 +133,7 @@ fn stuck_migration(unit: &ListedUnit, before: &ListedUnit) -> Option<Finding> {
         subject: format!("unit {name}"),
         cause: format!(
             "{} of its entities stay unmigrated; if their migration fails, so do their calls",
-            grouped(unmigrated)
+            with_commas(unmigrated)
         ),
         evidence: Vec::new(),
         action: format!(

@@ -129,7 +129,7 @@ pub(super) async fn report(
     Ok(Json(json!({
         "columns": columns.collect::<Vec<_>>(),
         "rows": shown,
-        "has_more": table.is_cut || shown.len() < table.rows.len(),
+        "has_more": table.is_truncated || shown.len() < table.rows.len(),
         "chart": chart.as_ref().and_then(|chart| chart.as_ref().ok()),
         "chart_error": chart.as_ref().and_then(|chart| Some(chart.as_ref().err()?.to_string())),
     })))

@@ -16,7 +16,7 @@ use crate::security::audit_log;
 
 /// Installs the logger. Nodes and gateways default to level `info`, and other commands to `warn`.
 pub(crate) fn init(command: &Command) {
-    let default = if command.serves() {
+    let default = if command.is_server() {
         "info,openraft=error,audit=off"
     } else {
         "warn"

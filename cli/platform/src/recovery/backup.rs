@@ -365,11 +365,11 @@ pub(crate) fn restore(
         .bar(manifest.partitions.into(), "partitions restored");
     for file in bar.wrap_iter(manifest.files.iter()) {
         let source = options.directory.join(&file.file);
-        new.plant_snapshot(PartitionId(file.partition), manifest.grid_id, &source)?;
+        new.install_snapshot(PartitionId(file.partition), manifest.grid_id, &source)?;
     }
     let (mut policy, mut dropped_never_lead) = (None, Vec::new());
     if let Some(old) = &manifest.policy {
-        let planted = policy.insert(new.plant_policy(old)?);
+        let planted = policy.insert(new.install_policy(old)?);
         dropped_never_lead.extend(old.leaders.never.difference(&planted.leaders.never));
     }
     let keys = restore_keys::read_all(&options.directory)?;

@@ -94,7 +94,7 @@ impl NewGrid {
     }
 
     /// Installs another grid's snapshot on every node that will hold the partition. Blocking.
-    pub(crate) fn plant_snapshot(
+    pub(crate) fn install_snapshot(
         &self,
         partition: PartitionId,
         from_grid: Uuid,
@@ -110,7 +110,7 @@ impl NewGrid {
     }
 
     /// Installs a state on every node that will hold its partition, and returns one of the files. Blocking.
-    pub(crate) fn plant_state(&self, state: &dyn Partition) -> anyhow::Result<PathBuf> {
+    pub(crate) fn install_state(&self, state: &dyn Partition) -> anyhow::Result<PathBuf> {
         let partition = state.partition();
         let holders = self.holders(partition);
         let planting = self.planting(partition, self.grid_id, &holders);
@@ -135,7 +135,7 @@ impl NewGrid {
     }
 
     /// Installs the part of another grid's policy that applies to these nodes, and returns that part. Blocking.
-    pub(crate) fn plant_policy(&self, old: &Policy) -> anyhow::Result<Policy> {
+    pub(crate) fn install_policy(&self, old: &Policy) -> anyhow::Result<Policy> {
         let mut policy = old.clone();
         let never = &mut policy.leaders.never;
         never.retain(|id| self.nodes.iter().any(|node| node.id == *id));

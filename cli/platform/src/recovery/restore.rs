@@ -24,7 +24,7 @@ use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::rolling::millis;
 use data_pump::archive::{
-    ArchiveError, ArchiveKey, ArchiveReach, ArchiveReader, Cut, MessageHistory, PartitionReach,
+    ArchiveError, ArchiveExtent, ArchiveKey, ArchiveReader, Cut, MessageHistory, PartitionExtent,
     PartitionReadiness, RestoreRecord, TakeOver, Target,
 };
 use grid_core::{PartitionId, Timestamp};
@@ -32,7 +32,7 @@ use serde::Serialize;
 use uuid::Uuid;
 
 use crate::application::Build;
-use crate::common::cause::Cause;
+use crate::common::to_failure::ToFailure;
 use crate::comparison;
 use crate::recovery::new_grid::NewGrid;
 use crate::recovery::restore_keys::{RestoreKeys, write_all};
@@ -109,7 +109,7 @@ struct MissingData {
     written_at_ms: Option<i64>,
 }
 
-impl Cause for ArchiveError {
+impl ToFailure for ArchiveError {
     fn failure(self) -> Failure {
         let hint = match &self {
             ArchiveError::NoArchive => {
@@ -145,11 +145,11 @@ fn time(ms: i64) -> String {
 }
 
 /// Checks that every partition can be rebuilt up to the tables' checkpoint, and reports the data that would still be missing.
-fn assess(reach: &ArchiveReach) -> Result<MissingData, Failure> {
+fn assess(extent: &ArchiveExtent) -> Result<MissingData, Failure> {
     let mut missing_data = MissingData::default();
-    for partition in (0..reach.partitions).map(PartitionId) {
-        let Some(found) = reach
-            .reach
+    for partition in (0..extent.partitions).map(PartitionId) {
+        let Some(found) = extent
+            .by_partition
             .iter()
             .find(|found| found.partition == partition)
         else {
@@ -217,18 +217,18 @@ impl MissingData {
 }
 
 /// Rejects a time before the start of the archive.
-fn check_until(reach: &ArchiveReach, until: jiff::Timestamp) -> Result<(), Failure> {
-    let latest = reach
-        .reach
+fn check_until(extent: &ArchiveExtent, until: jiff::Timestamp) -> Result<(), Failure> {
+    let latest = extent
+        .by_partition
         .iter()
         .max_by_key(|partition| partition.earliest_ms);
     match latest.and_then(|partition| partition.earliest_ms) {
         Some(earliest) if earliest > until.as_millisecond() => {
             let is_empty =
-                |partition: &PartitionReach| partition.first_index.is_none_or(|first| first <= 1);
+                |partition: &PartitionExtent| partition.first_index.is_none_or(|first| first <= 1);
             // If the archive starts with the log's first entry, the partition was empty before that.
-            if reach
-                .reach
+            if extent
+                .by_partition
                 .iter()
                 .filter(|partition| partition.earliest_ms > Some(until.as_millisecond()))
                 .all(is_empty)
@@ -259,20 +259,20 @@ pub(crate) async fn restore(
     let keys = key_files.read()?;
     let archive_keys = key_files.archive_keys()?;
     let connecting = ArchiveReader::connect(build.apps.sql(), database_url, archive_keys.clone());
-    let mut reader = connecting.await.map_err(Cause::failure)?;
+    let mut reader = connecting.await.map_err(ToFailure::failure)?;
     if options.until.is_none() {
-        reader.wait_for_pumps().await.map_err(Cause::failure)?;
+        reader.wait_for_pumps().await.map_err(ToFailure::failure)?;
     }
-    let reach = reader.reach().await.map_err(Cause::failure)?;
+    let extent = reader.extent().await.map_err(ToFailure::failure)?;
     let missing_data = match options.until {
         Some(until) => {
-            check_until(&reach, until)?;
+            check_until(&extent, until)?;
             MissingData::default()
         }
-        None => assess(&reach)?,
+        None => assess(&extent)?,
     };
     missing_data.check(options.accept_data_loss)?;
-    for found in &reach.reach {
+    for found in &extent.by_partition {
         let checked = reader.check_keys(found.partition, target(options, found));
         checked.await.map_err(|error| match error {
             ArchiveError::NoKey { .. } => no_key(&error, &archive_keys),
@@ -285,7 +285,7 @@ pub(crate) async fn restore(
     let has_apps = has_apps.map_err(|error| comparison::database(&error))?;
     let apps = build.select(has_apps.unwrap_or(build.has_apps()))?;
     let config = options.config.as_deref();
-    let new = NewGrid::begin(context, reach.partitions, options.nodes, config)?;
+    let new = NewGrid::begin(context, extent.partitions, options.nodes, config)?;
     let restorer = Restorer {
         sql: apps.sql(),
         database_url: database_url.to_owned(),
@@ -293,7 +293,7 @@ pub(crate) async fn restore(
         new: Arc::new(new),
         output: context.output,
     };
-    let (partitions, cut) = restore_partitions(options, &reach, &restorer).await?;
+    let (partitions, cut) = restore_partitions(options, &extent, &restorer).await?;
     let torn = TornMessages::list(&restorer, &cut).await?;
     let take_over = match options.until {
         Some(_) => TakeOver::Leave,
@@ -301,7 +301,7 @@ pub(crate) async fn restore(
     };
     let record = RestoreRecord {
         by: context.user.to_string(),
-        from_grid: reach.grid_id,
+        from_grid: extent.grid_id,
         to_grid: restorer.new.grid_id,
         until: options.until.map(timestamp),
         accepted_data_loss: !missing_data.is_empty(),
@@ -319,7 +319,7 @@ pub(crate) async fn restore(
     reader
         .record_restore(&record, take_over)
         .await
-        .map_err(Cause::failure)?;
+        .map_err(ToFailure::failure)?;
     reader.close().await;
     write_all(context.data_dir.path(), &keys)?;
     let new = Arc::into_inner(restorer.new).context("a partition is still being restored")?;
@@ -327,7 +327,7 @@ pub(crate) async fn restore(
     new.finish(apps.sql().has_apps())?;
     Ok(RestoredGrid {
         grid_id,
-        from_grid: reach.grid_id,
+        from_grid: extent.grid_id,
         nodes: options.nodes,
         data_dir,
         until: options.until,
@@ -346,7 +346,7 @@ fn timestamp(at: jiff::Timestamp) -> Timestamp {
 }
 
 /// How far a partition is to be restored.
-fn target(options: &RestoreArgs, found: &PartitionReach) -> Target {
+fn target(options: &RestoreArgs, found: &PartitionExtent) -> Target {
     Target {
         upto_index: found.applied_index,
         until: options.until.map(timestamp),
@@ -356,15 +356,15 @@ fn target(options: &RestoreArgs, found: &PartitionReach) -> Target {
 /// Restores all partitions up to their targets. Unless all entries are kept, then redoes those that exceed the consistent cut.
 async fn restore_partitions(
     options: &RestoreArgs,
-    reach: &ArchiveReach,
+    extent: &ArchiveExtent,
     restorer: &Restorer,
 ) -> anyhow::Result<(Vec<RestoredPartition>, Cut)> {
-    let jobs = reach.reach.iter().map(|found| Job {
+    let jobs = extent.by_partition.iter().map(|found| Job {
         partition: found.partition,
         target: target(options, found),
         first_pass: None,
     });
-    let mut histories = vec![MessageHistory::empty(reach.partitions); reach.partitions as usize];
+    let mut histories = vec![MessageHistory::empty(extent.partitions); extent.partitions as usize];
     let mut restored = BTreeMap::new();
     for (one, history) in restorer.run(jobs.collect(), "bytes replayed").await? {
         let slot = histories.get_mut(one.partition as usize);
@@ -403,8 +403,8 @@ async fn restore_partitions(
 mod tests {
     use super::*;
 
-    fn partition(partition: u32, applied_index: u64, is_drained: bool) -> PartitionReach {
-        PartitionReach {
+    fn partition(partition: u32, applied_index: u64, is_drained: bool) -> PartitionExtent {
+        PartitionExtent {
             partition: PartitionId(partition),
             applied_index,
             first_index: Some(0),
@@ -420,17 +420,17 @@ mod tests {
         }
     }
 
-    fn reach(partitions: u32, reach: Vec<PartitionReach>) -> ArchiveReach {
-        ArchiveReach {
+    fn extent(partitions: u32, by_partition: Vec<PartitionExtent>) -> ArchiveExtent {
+        ArchiveExtent {
             grid_id: Uuid::nil(),
             partitions,
-            reach,
+            by_partition,
         }
     }
 
     #[test]
     fn a_clean_shutdown_loses_no_data() {
-        let all = reach(2, vec![partition(0, 9, true), partition(1, 30, true)]);
+        let all = extent(2, vec![partition(0, 9, true), partition(1, 30, true)]);
         let missing_data = assess(&all).expect("whole");
         assert!(missing_data.is_empty());
         missing_data.check(false).expect("nothing to accept");
@@ -438,7 +438,7 @@ mod tests {
 
     #[test]
     fn possible_data_loss_must_be_accepted() {
-        let behind = reach(3, vec![partition(0, 9, true), partition(1, 30, false)]);
+        let behind = extent(3, vec![partition(0, 9, true), partition(1, 30, false)]);
         let missing_data = assess(&behind).expect("usable");
         assert_eq!(
             (missing_data.partitions, missing_data.known_entries),
@@ -458,30 +458,30 @@ mod tests {
 
     #[test]
     fn an_archive_gap_is_an_error_unless_a_later_snapshot_exists() {
-        let gap = PartitionReach {
+        let gap = PartitionExtent {
             first_index: Some(20),
             ..partition(0, 30, true)
         };
-        let refused = assess(&reach(1, vec![gap.clone()])).expect_err("refused");
+        let refused = assess(&extent(1, vec![gap.clone()])).expect_err("refused");
         assert!(matches!(refused, Failure::Database(_)), "{refused}");
-        let bridged = PartitionReach {
+        let bridged = PartitionExtent {
             newest_base_index: Some(22),
             ..gap
         };
-        assess(&reach(1, vec![bridged])).expect("a state after the gap");
+        assess(&extent(1, vec![bridged])).expect("a state after the gap");
     }
 
     #[test]
     fn a_time_before_the_archive_is_rejected_unless_the_partition_was_empty() {
         let early = jiff::Timestamp::from_millisecond(1_749_999_999_999).expect("a time");
         let late = jiff::Timestamp::from_millisecond(1_750_000_000_000).expect("a time");
-        let whole = reach(1, vec![partition(0, 30, true)]);
+        let whole = extent(1, vec![partition(0, 30, true)]);
         check_until(&whole, early).expect("nothing had happened");
-        let pruned = PartitionReach {
+        let pruned = PartitionExtent {
             first_index: Some(20),
             ..partition(0, 30, true)
         };
-        let pruned = reach(1, vec![pruned]);
+        let pruned = extent(1, vec![pruned]);
         check_until(&pruned, late).expect("just there");
         let refused = check_until(&pruned, early).expect_err("too early");
         assert!(

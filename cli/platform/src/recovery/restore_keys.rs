@@ -10,7 +10,7 @@ use anyhow::Context as _;
 use cli_shared::failure::Failure;
 use data_pump::archive::ArchiveKey;
 
-use crate::security::keys::ticket_key_of;
+use crate::security::keys::read_ticket_key;
 
 /// The key that signs ticket codes. Every grid has one.
 pub(crate) const TICKET_KEY: &str = "ticket.key";
@@ -63,7 +63,7 @@ impl RestoreKeys {
         of_folder
             .filter(|path| path.exists())
             .chain(self.ticket_key.clone())
-            .map(|path| Ok(ArchiveKey::of(&ticket_key_of(&path)?)))
+            .map(|path| Ok(ArchiveKey::of(&read_ticket_key(&path)?)))
             .collect()
     }
 }

@@ -7,15 +7,15 @@ use std::time::Instant;
 use cli_shared::failure::Failure;
 use cli_shared::output::Output;
 use cli_shared::rolling::millis;
-use data_pump::archive::{ArchiveKey, ArchiveReader, LeftOut, MessageHistory, Target};
+use data_pump::archive::{ArchiveKey, ArchiveReader, DiscardedTail, MessageHistory, Target};
 use grid_core::PartitionId;
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 
-use crate::common::cause::Cause;
 use crate::common::time_format::to_jiff;
+use crate::common::to_failure::ToFailure;
 use crate::recovery::new_grid::NewGrid;
 
 /// The lower bound of partitions restored concurrently, regardless of the number of cores.
@@ -63,8 +63,8 @@ impl RestoredPartition {
     }
 
     /// The part of the log that a takeover must remove from the database.
-    pub(super) fn removal(&self) -> Option<LeftOut> {
-        self.left_out.map(|_| LeftOut {
+    pub(super) fn removal(&self) -> Option<DiscardedTail> {
+        self.left_out.map(|_| DiscardedTail {
             partition: PartitionId(self.partition),
             kept_index: self.index,
             snapshot: self.snapshot.clone(),
@@ -95,7 +95,7 @@ impl Restorer {
     async fn connect(&self) -> Result<ArchiveReader, Failure> {
         let connecting =
             ArchiveReader::connect(self.sql, &self.database_url, self.archive_keys.clone());
-        connecting.await.map_err(Cause::failure)
+        connecting.await.map_err(ToFailure::failure)
     }
 
     /// Connects for a step of unknown length, whose name is shown until the bar is dropped.
@@ -119,7 +119,7 @@ impl Restorer {
         let (mut reader, bar) = (self.connect().await?, self.output.bar(0, what));
         for job in &jobs {
             let bytes = reader.stored_bytes(job.partition, Some(job.target)).await;
-            bar.inc_length(bytes.map_err(Cause::failure)?);
+            bar.inc_length(bytes.map_err(ToFailure::failure)?);
         }
         reader.close().await;
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
@@ -164,7 +164,7 @@ impl Restorer {
             .with_progress(move |bytes| bar.inc(bytes));
         let rebuilding =
             reader.rebuild_with_history(job.partition, self.new.partitions, job.target);
-        let (rebuilt, history) = rebuilding.await.map_err(Cause::failure)?;
+        let (rebuilt, history) = rebuilding.await.map_err(ToFailure::failure)?;
         reader.close().await;
         let (mut state, new) = (rebuilt.state, self.new);
         let (index, at, state_hash) = (
@@ -189,7 +189,7 @@ impl Restorer {
             return Ok(None);
         }
         let planting = tokio::task::spawn_blocking(move || {
-            let planted = new.plant_state(&*state);
+            let planted = new.install_state(&*state);
             drop((state, new, permit));
             planted
         });

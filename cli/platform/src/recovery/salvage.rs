@@ -24,7 +24,7 @@ use crate::recovery::backup_download::file_name;
 use crate::recovery::new_grid::clean_up;
 use crate::recovery::restore_keys::{RestoreKey, TICKET_KEY, private_file};
 pub(crate) use losses::Losses;
-use losses::{Exchanges, Origin, Source};
+use losses::{MessageCounters, Origin, Source};
 
 /// The inputs of a salvage.
 #[derive(Debug)]
@@ -89,7 +89,7 @@ impl Draft {
             .transpose()?;
         draft.note_inputs(&survivors);
         draft.find_policy(&survivors, fallback.as_ref());
-        let mut exchanges = Exchanges::new(record.map.partitions);
+        let mut exchanges = MessageCounters::new(record.map.partitions);
         let bar = output.bar(record.map.partitions.into(), "partitions");
         for partition in bar.wrap_iter(0..record.map.partitions).map(PartitionId) {
             let (state, source) = draft.best_state(partition, &survivors, fallback.as_ref())?;

@@ -3,12 +3,12 @@
 use std::io::{BufWriter, Write};
 use std::path::PathBuf;
 
-use cli_shared::output::grouped;
+use cli_shared::output::with_commas;
 use data_pump::archive::{Cut, Tear, TearKind, TornMessage};
 use serde::Serialize;
 use tokio::sync::mpsc;
 
-use crate::common::cause::Cause;
+use crate::common::to_failure::ToFailure;
 use crate::recovery::restore_keys::private_file;
 use crate::recovery::restore_partitions::Restorer;
 
@@ -59,7 +59,7 @@ impl TornMessages {
         let is_complete = reader
             .list_torn(cut, sender)
             .await
-            .map_err(Cause::failure)?;
+            .map_err(ToFailure::failure)?;
         reader.close().await;
         let (count, messages) = writing.await??;
         Ok(Some(Self {
@@ -103,7 +103,7 @@ impl TornMessages {
         format!(
             "{text}\nThe state is NOT consistent: {} torn messages are listed in {}. Correct their effects by hand, and run \
              `grid partition settle` whenever `grid doctor` reports letters_disagree\n",
-            grouped(self.count),
+            with_commas(self.count),
             self.file.display()
         )
     }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use clap::ValueEnum;
 use cli_shared::api::Api;
 use cli_shared::failure::Failure;
-use data_pump::history::{HistoryError, HistoryReach, StoredHistory};
+use data_pump::history::{HistoryError, HistoryExtent, StoredHistory};
 use gateway::{HistoryEnd, HistoryLine};
 use grid_core::{PartitionId, Timestamp};
 use indicatif::ProgressBar;
@@ -72,12 +72,12 @@ impl HistorySources {
     ) -> anyhow::Result<ReadSummary> {
         let mut summary = ReadSummary::default();
         let mut entries = Entries::new(take);
-        let reach = self
+        let extent = self
             .read_database(id, bar, &mut entries, &mut summary)
             .await?;
-        summary.database_upto = reach.map(|reach| reach.upto_index);
+        summary.database_upto = extent.map(|extent| extent.upto_index);
         if !entries.has_ended() {
-            self.read_grid(id, reach, bar, &mut entries, &mut summary)
+            self.read_grid(id, extent, bar, &mut entries, &mut summary)
                 .await?;
         }
         // Every address of a unit's entity is valid, so only an empty history reveals a typo.
@@ -102,12 +102,12 @@ impl HistorySources {
         bar: &ProgressBar,
         entries: &mut Entries<'_>,
         summary: &mut ReadSummary,
-    ) -> anyhow::Result<Option<HistoryReach>> {
+    ) -> anyhow::Result<Option<HistoryExtent>> {
         let Some(url) = &self.database_url else {
             return Ok(None);
         };
         match read_stored(self.apps, url, (id, self.is_of_unit), bar, entries).await {
-            Ok(Some(reach)) => Ok(Some(reach)),
+            Ok(Some(extent)) => Ok(Some(extent)),
             Ok(None) => {
                 summary
                     .notes
@@ -130,7 +130,7 @@ impl HistorySources {
     async fn read_grid(
         &self,
         id: Uuid,
-        reach: Option<HistoryReach>,
+        extent: Option<HistoryExtent>,
         bar: &ProgressBar,
         entries: &mut Entries<'_>,
         summary: &mut ReadSummary,
@@ -140,8 +140,8 @@ impl HistorySources {
         };
         let mut reading = LogReader {
             sql: self.apps.sql(),
-            grid_id: reach.map(|reach| reach.grid_id),
-            after_index: reach.map_or(0, |reach| reach.upto_index),
+            grid_id: extent.map(|extent| extent.grid_id),
+            after_index: extent.map_or(0, |extent| extent.upto_index),
             upto_index: None,
             selection: if self.is_of_unit {
                 "of=unit"
@@ -152,7 +152,7 @@ impl HistorySources {
         match reading.read(api, id, bar, entries).await {
             Ok(()) => summary.grid_upto = reading.upto_index,
             // A partial history from the database is better than none.
-            Err(error) if reach.is_some() => {
+            Err(error) if extent.is_some() => {
                 let text =
                     format!("changes that have not reached the database are missing: {error:#}");
                 summary.notes.push(text);
@@ -184,7 +184,7 @@ async fn read_stored(
     (id, is_of_unit): (Uuid, bool),
     bar: &ProgressBar,
     entries: &mut Entries<'_>,
-) -> Result<Option<HistoryReach>, HistoryError> {
+) -> Result<Option<HistoryExtent>, HistoryError> {
     let history = match is_of_unit {
         true => StoredHistory::open_of_unit(url, id).await?,
         false => apps.history(url, id).await?,
@@ -192,17 +192,17 @@ async fn read_stored(
     let Some(history) = history else {
         return Ok(None);
     };
-    let reach = history.reach();
-    bar.set_length(reach.upto_index);
+    let extent = history.extent();
+    bar.set_length(extent.upto_index);
     let decode = |json: &str| apps.sql().decode_change(json);
     history
         .read(decode, |stored| {
             bar.set_position(stored.index);
-            let place = (reach.partition, stored.index, stored.seq);
+            let place = (extent.partition, stored.index, stored.seq);
             entries.push(place, stored.at, stored.change)
         })
         .await?;
-    Ok(Some(reach))
+    Ok(Some(extent))
 }
 
 /// Why reading a response from the grid's log stopped.
@@ -437,7 +437,7 @@ mod tests {
 
     async fn read(
         api: Api,
-        reach: Option<HistoryReach>,
+        extent: Option<HistoryExtent>,
     ) -> (anyhow::Result<ReadSummary>, Vec<(u64, usize)>) {
         let mut seen = Vec::new();
         let mut take = |entry: Entry| {
@@ -455,7 +455,7 @@ mod tests {
         let mut summary = ReadSummary::default();
         let mut entries = Entries::new(&mut take);
         let outcome = sources
-            .read_grid(ID, reach, &bar, &mut entries, &mut summary)
+            .read_grid(ID, extent, &bar, &mut entries, &mut summary)
             .await;
         entries.finish().expect("taken");
         (outcome.map(|()| summary), seen)
@@ -506,12 +506,12 @@ mod tests {
     #[tokio::test]
     async fn another_grids_log_is_not_appended_to_the_database_history() {
         let (api, _requests) = gateway(vec![vec![begin(9), change(8, 0)]]).await;
-        let reach = HistoryReach {
+        let extent = HistoryExtent {
             grid_id: Uuid::from_u128(78),
             partition: PartitionId(0),
             upto_index: 5,
         };
-        let (summary, seen) = read(api, Some(reach)).await;
+        let (summary, seen) = read(api, Some(extent)).await;
         let summary = summary.expect("the database's part is there");
         assert_eq!((summary.grid_upto, seen), (None, Vec::new()));
         assert!(summary.notes[0].contains("another grid"), "{summary:?}");

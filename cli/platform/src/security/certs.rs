@@ -172,7 +172,7 @@ impl Certificates {
     }
 
     /// Creates the CA if it is missing, and issues the node's certificate if it is missing or expires soon.
-    pub(crate) fn provide(&self, node: u64, addresses: &[String]) -> anyhow::Result<()> {
+    pub(crate) fn ensure_node(&self, node: u64, addresses: &[String]) -> anyhow::Result<()> {
         if !self.has_ca() {
             self.create_ca(CA_DAYS)?;
         }
@@ -183,7 +183,7 @@ impl Certificates {
     }
 
     /// Issues a gateway's certificate if it is missing or expires soon. The CA must exist.
-    pub(crate) fn provide_gateway(&self, gateway: u64) -> anyhow::Result<()> {
+    pub(crate) fn ensure_gateway(&self, gateway: u64) -> anyhow::Result<()> {
         if !is_current(&self.gateway(gateway)) {
             self.create_gateway(gateway, NODE_DAYS)?;
         }
@@ -334,15 +334,15 @@ mod tests {
     #[test]
     fn missing_and_expiring_certificates_are_issued() {
         let (_folder, certificates) = directory();
-        certificates.provide(1, &[]).expect("made");
+        certificates.ensure_node(1, &[]).expect("made");
         let serial =
             |certificates: &Certificates| read(&certificates.node(1).0).expect("there").serial;
         let first = serial(&certificates);
-        certificates.provide(1, &[]).expect("there already");
+        certificates.ensure_node(1, &[]).expect("there already");
         assert_eq!(serial(&certificates), first);
         certificates.create_node(1, &[], 5).expect("made");
         let short = serial(&certificates);
-        certificates.provide(1, &[]).expect("made again");
+        certificates.ensure_node(1, &[]).expect("made again");
         assert_ne!(serial(&certificates), short);
     }
 

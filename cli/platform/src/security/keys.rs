@@ -11,7 +11,7 @@ use cli_shared::failure::Failure;
 use cli_shared::private_file;
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::{AuditKey, AuditPublicKey};
-use gateway::{IdentityKey, IdentityPublicKey, TokenOrder};
+use gateway::{IdentityKey, IdentityPublicKey, TokenSpec};
 use jiff::Timestamp;
 
 use crate::security::certs::Certificates;
@@ -55,7 +55,7 @@ impl Keys for DataDir {
 
     fn archive_key(&self) -> Result<Option<ArchiveKey>, Failure> {
         let path = self.ticket_key_path();
-        let key = path.exists().then(|| ticket_key_of(&path)).transpose()?;
+        let key = path.exists().then(|| read_ticket_key(&path)).transpose()?;
         Ok(key.map(|key| ArchiveKey::of(&key)))
     }
 
@@ -123,7 +123,7 @@ pub(crate) fn signer(directory: &DataDir) -> anyhow::Result<Option<Signer>> {
 pub fn signer_of(key: IdentityKey) -> Signer {
     let roles = ["manager", "host", "bidder", "cashier"].map(str::to_owned);
     Box::new(move |user| {
-        let order = TokenOrder {
+        let order = TokenSpec {
             user,
             roles: &roles,
             issued_at_s: now_s(),
@@ -139,8 +139,8 @@ pub(crate) fn now_s() -> u64 {
 }
 
 /// Reads the key that signs the grid's own tokens from a file.
-pub fn identity_key_of(path: &Path) -> anyhow::Result<IdentityKey> {
-    private_file::warn_if_open(path);
+pub fn read_identity_key(path: &Path) -> anyhow::Result<IdentityKey> {
+    private_file::warn_if_world_accessible(path);
     let unusable = |why: &str| Failure::Usage(format!("{}: {why}", path.display()));
     let text = fs::read_to_string(path).map_err(|error| unusable(&error.to_string()))?;
     let seed = parse_secret(text.trim())
@@ -149,7 +149,7 @@ pub fn identity_key_of(path: &Path) -> anyhow::Result<IdentityKey> {
 }
 
 /// Reads the public key that verifies the grid's own tokens from a file.
-pub(crate) fn identity_public_key_of(path: &Path) -> anyhow::Result<IdentityPublicKey> {
+pub(crate) fn read_identity_public_key(path: &Path) -> anyhow::Result<IdentityPublicKey> {
     let unusable = |why: String| Failure::Usage(format!("{}: {why}", path.display()));
     let text = fs::read_to_string(path).map_err(|error| unusable(error.to_string()))?;
     text.parse()
@@ -157,8 +157,8 @@ pub(crate) fn identity_public_key_of(path: &Path) -> anyhow::Result<IdentityPubl
 }
 
 /// Reads the secret for ticket codes from a file.
-pub(crate) fn ticket_key_of(path: &Path) -> Result<[u8; SECRET_BYTES], Failure> {
-    private_file::warn_if_open(path);
+pub(crate) fn read_ticket_key(path: &Path) -> Result<[u8; SECRET_BYTES], Failure> {
+    private_file::warn_if_world_accessible(path);
     let text = fs::read_to_string(path).ok();
     text.and_then(|text| parse_secret(text.trim()))
         .ok_or_else(|| {

@@ -6,7 +6,7 @@ use cli_shared::api::Api;
 use data_pump::pump::WriterStatus;
 use grid::health::GridHealth;
 use grid::{GatewayEntry, NodeReport, NodeStatus, ReplicaRole, ReplicaStatus};
-use outbox::OutsideService;
+use outbox::ExternalService;
 use serde::{Deserialize, Serialize};
 
 use crate::status::ignored_settings::IgnoredSetting;
@@ -22,7 +22,7 @@ pub(crate) const ATTACHED_PUMP: &str = "pump";
 pub(crate) const ATTACHED_SETUP: &str = "setup";
 
 /// The key under which a node's status has the health of payment providers and the mail server.
-pub(crate) const ATTACHED_OUTSIDE: &str = "outside";
+pub(crate) const ATTACHED_EXTERNAL_SERVICES: &str = "outside";
 
 /// The key under which a node's status lists its settings without effect.
 pub(crate) const ATTACHED_IGNORED_SETTINGS: &str = "ignored_settings";
@@ -112,8 +112,8 @@ pub(crate) fn active_writers<'a>(
 }
 
 /// The external services that a node calls; empty if it reports none.
-pub(crate) fn outside(status: &NodeStatus) -> Vec<OutsideService> {
-    attached(status, ATTACHED_OUTSIDE).unwrap_or_default()
+pub(crate) fn outside(status: &NodeStatus) -> Vec<ExternalService> {
+    attached(status, ATTACHED_EXTERNAL_SERVICES).unwrap_or_default()
 }
 
 impl ClusterStatus {
@@ -238,7 +238,7 @@ mod tests {
             let shared: WriterView = serde_json::from_value(shared).expect("readable");
             let state = writer.state();
             let writes = matches!(state, WriterState::Running | WriterState::Resting);
-            assert_eq!(shared.writes(), writes, "{state}");
+            assert_eq!(shared.is_healthy(), writes, "{state}");
             assert_eq!(shared.is_paused(), state == WriterState::Paused, "{state}");
         }
     }

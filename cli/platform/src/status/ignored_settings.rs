@@ -47,7 +47,7 @@ impl IgnoredSetting {
 
 /// A node's settings, and the rest of its setup that decides whether they take effect.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Circumstances<'a> {
+pub(crate) struct SettingsContext<'a> {
     /// The configuration file.
     pub(crate) file: Option<&'a Path>,
     /// The settings from that file and the environment.
@@ -69,9 +69,9 @@ pub(crate) struct IgnoredSettings {
 }
 
 impl IgnoredSettings {
-    pub(crate) fn new(circumstances: Circumstances<'_>) -> Self {
+    pub(crate) fn new(circumstances: SettingsContext<'_>) -> Self {
         let is_set = |key| grid_config::is_set(circumstances.file, key);
-        let Circumstances { configured, .. } = circumstances;
+        let SettingsContext { configured, .. } = circumstances;
         let mut fixed: Vec<_> = partitions(circumstances).into_iter().collect();
         fixed.extend(unused(circumstances));
         fixed.extend(connections(configured));
@@ -131,7 +131,7 @@ fn replicas(wanted: u32, map: &ClusterMap) -> Option<IgnoredSetting> {
     Some(IgnoredSetting::new("cluster.replicas", reason, remedy))
 }
 
-fn partitions(circumstances: Circumstances<'_>) -> Option<IgnoredSetting> {
+fn partitions(circumstances: SettingsContext<'_>) -> Option<IgnoredSetting> {
     const KEY: &str = "cluster.partitions";
     let actual = circumstances.effective.cluster.partitions;
     let configured = circumstances.configured.cluster.partitions;
@@ -154,8 +154,8 @@ fn partitions(circumstances: Circumstances<'_>) -> Option<IgnoredSetting> {
 }
 
 /// Settings that differ from their default, in a setup that never reads them.
-fn unused(circumstances: Circumstances<'_>) -> Vec<IgnoredSetting> {
-    let Circumstances {
+fn unused(circumstances: SettingsContext<'_>) -> Vec<IgnoredSetting> {
+    let SettingsContext {
         configured,
         effective,
         ..
@@ -284,7 +284,7 @@ mod tests {
         let mut effective = configured.clone();
         effective.cluster.partitions = 4;
         effective.node.data_dir = "node-1".into();
-        let ignored = IgnoredSettings::new(Circumstances {
+        let ignored = IgnoredSettings::new(SettingsContext {
             file: Some(file.path()),
             configured: &configured,
             effective: &effective,

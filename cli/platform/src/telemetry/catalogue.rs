@@ -37,6 +37,8 @@ pub(super) struct Metric {
     pub(super) unit: Unit,
     pub(super) labels: Labels,
     pub(super) help: &'static str,
+    /// Marked `+apps` in the list: a grid without the applications does not export it.
+    pub(super) needs_apps: bool,
 }
 
 /// A group of related metrics.
@@ -46,7 +48,7 @@ pub(super) struct Section {
     #[cfg_attr(not(test), expect(dead_code, reason = "a test writes the manual"))]
     pub(super) title: &'static str,
     /// Whether standalone gateways export these metrics too.
-    pub(super) of_gateways: bool,
+    pub(super) on_standalone_gateways: bool,
     pub(super) metrics: &'static [Metric],
 }
 
@@ -60,14 +62,24 @@ macro_rules! labels {
     (each $($label:ident)*) => { Labels::Counted(&[$(stringify!($label)),*]) };
 }
 
+macro_rules! needs_apps {
+    () => {
+        false
+    };
+    (apps) => {
+        true
+    };
+}
+
 macro_rules! metrics {
-    ($($kind:ident $unit:ident $name:ident [$($labels:tt)*] $help:literal)*) => {
+    ($($kind:ident $unit:ident $name:ident [$($labels:tt)*] $(+$apps:ident)? $help:literal)*) => {
         &[$(Metric {
             name: stringify!($name),
             kind: Kind::$kind,
             unit: Unit::$unit,
             labels: labels!($($labels)*),
             help: $help,
+            needs_apps: needs_apps!($($apps)?),
         }),*]
     };
 }
@@ -75,32 +87,32 @@ macro_rules! metrics {
 pub(super) const SECTIONS: &[Section] = &[
     Section {
         title: "Sales",
-        of_gateways: false,
+        on_standalone_gateways: false,
         metrics: metrics! {
-            Gauge Count grid_seats_held [] "held seats in partitions that the node leads"
-            Gauge Count grid_seats_sold [] "sold seats in partitions that the node leads"
-            Gauge Count grid_seats_sold_price [each currency] "total price of sold seats, before wallets, returns and fees"
-            Counter Count gateway_doors_total [outcome: let_in refused] "tickets scanned at check-in"
+            Gauge Count grid_seats_held [] +apps "held seats in partitions that the node leads"
+            Gauge Count grid_seats_sold [] +apps "sold seats in partitions that the node leads"
+            Gauge Count grid_seats_sold_price [each currency] +apps "total price of sold seats, before wallets, returns and fees"
+            Counter Count gateway_doors_total [outcome: let_in refused] +apps "tickets scanned at check-in"
         },
     },
     Section {
         title: "Outbox and external services",
-        of_gateways: false,
+        on_standalone_gateways: false,
         metrics: metrics! {
             Gauge Seconds grid_outside_trouble_seconds [service: stripe yookassa provider mail signal] "duration of an external service's current outage, or 0; for webhook receivers (`signal`), the longest"
             Gauge Count grid_errands_open [partition] "open outbox jobs, such as payments in progress; on the leader and its followers"
             Gauge Count grid_errands_stuck [kind: payment refund receipt payout mail phone signal unknown] "outbox jobs that have been failing on the node for over a minute"
             Gauge Count grid_errands_given_up [partition] "failed outbox jobs, no longer retried"
-            Counter Count grid_mails_total [outcome: sent refused] "emails that the mail server accepted or rejected"
-            Gauge Count grid_mails_waiting [] "emails queued on the node"
-            Gauge Count grid_notifications_waiting [] "emails and pushes that wait for room in the outboxes that the node leads"
+            Counter Count grid_mails_total [outcome: sent refused] +apps "emails that the mail server accepted or rejected"
+            Gauge Count grid_mails_waiting [] +apps "emails queued on the node"
+            Gauge Count grid_notifications_waiting [] +apps "emails and pushes that wait for room in the outboxes that the node leads"
             Counter Count grid_signals_total [outcome: taken refused] "outgoing webhooks that were accepted, or dropped after three days"
             Gauge Count grid_signals_waiting [] "outgoing webhooks queued on the node, at most one per receiver"
         },
     },
     Section {
         title: "Deployed units",
-        of_gateways: false,
+        on_standalone_gateways: false,
         metrics: metrics! {
             Gauge Count grid_unit_version [each partition unit] "the unit's active version; 0 before its first activation and during its removal"
             Gauge Count grid_unit_entities [each partition unit] "entities that have a value or a timer"
@@ -114,7 +126,7 @@ pub(super) const SECTIONS: &[Section] = &[
     },
     Section {
         title: "Writes",
-        of_gateways: false,
+        on_standalone_gateways: false,
         metrics: metrics! {
             Histogram Seconds grid_queue_seconds [] "time that each log entry's oldest command waited to be proposed"
             Histogram Seconds grid_queue_delay_seconds [] "time in the proposal queue alone; drives load shedding"
@@ -140,7 +152,7 @@ pub(super) const SECTIONS: &[Section] = &[
     },
     Section {
         title: "Replicas",
-        of_gateways: false,
+        on_standalone_gateways: false,
         metrics: metrics! {
             Gauge Count grid_replica_leader [partition] "1 if the node leads and has a quorum"
             Gauge Count grid_replica_has_leader [partition] "1 while the replica has a working leader; 0 a few seconds after the quorum is lost"
@@ -177,7 +189,7 @@ pub(super) const SECTIONS: &[Section] = &[
     },
     Section {
         title: "Log, disk and network",
-        of_gateways: false,
+        on_standalone_gateways: false,
         metrics: metrics! {
             Histogram Seconds grid_wal_fsync_seconds [] "fsync latency of the write-ahead log"
             Gauge Seconds grid_wal_slowest_fsync_seconds [] "slowest fsync of the last few seconds"
@@ -207,7 +219,7 @@ pub(super) const SECTIONS: &[Section] = &[
     },
     Section {
         title: "Database",
-        of_gateways: false,
+        on_standalone_gateways: false,
         metrics: metrics! {
             Gauge Count pump_lag_entries [partition] "on the leader, entries not yet written to SQL"
             Gauge Bytes pump_lag_bytes [partition] "size of the unwritten entries"
@@ -236,7 +248,7 @@ pub(super) const SECTIONS: &[Section] = &[
     },
     Section {
         title: "Gateways",
-        of_gateways: true,
+        on_standalone_gateways: true,
         metrics: metrics! {
             Counter Count gateway_requests_total [each type code] "requests; the type `http_operator` covers admin routes, probes and scrapes"
             Histogram Seconds gateway_request_seconds [each type] "request latency"
@@ -260,18 +272,18 @@ pub(super) const SECTIONS: &[Section] = &[
             Counter Count gateway_tls_handshakes_failed_total [] "failed TLS handshakes"
             Counter Count gateway_tls_reloads_total [] "certificates reloaded without a restart"
             Counter Count gateway_tls_reloads_failed_total [] "failed certificate reloads; the old certificate stays active"
-            Counter Count gateway_ticket_characters_missing_total [] "characters on tickets that no available font covers"
-            Counter Count gateway_purchase_notes_lost_total [] "purchase log records dropped for lack of space"
+            Counter Count gateway_ticket_characters_missing_total [] +apps "characters on tickets that no available font covers"
+            Counter Count gateway_purchase_notes_lost_total [] +apps "purchase log records dropped for lack of space"
         },
     },
     Section {
         title: "Processes",
-        of_gateways: true,
+        on_standalone_gateways: true,
         metrics: metrics! {
             Gauge Count grid_build_info [each version] "always 1; the label has the version"
             Gauge Seconds grid_certificate_seconds [each certificate] "time until each configured certificate expires: `node` (for peers), `ca`, `gateway` (for clients)"
-            Gauge Bytes grid_purchase_log_bytes [] "size of the purchase log not yet written to SQL"
-            Gauge Count grid_purchase_log_files [] "purchase log files not yet written to SQL"
+            Gauge Bytes grid_purchase_log_bytes [] +apps "size of the purchase log not yet written to SQL"
+            Gauge Count grid_purchase_log_files [] +apps "purchase log files not yet written to SQL"
             Gauge Count process_open_fds [] "open file descriptors"
             Gauge Count process_max_fds [] "the file descriptor limit"
             Gauge Bytes process_resident_memory_bytes [] "resident memory"

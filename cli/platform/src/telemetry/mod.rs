@@ -74,10 +74,10 @@ impl Telemetry {
     pub(crate) fn serve(self, gateway: &Gateway, process: ProcessGauges, node: Option<NodeGauges>) {
         let sections = SECTIONS
             .iter()
-            .filter(|section| section.of_gateways || node.is_some());
+            .filter(|section| section.on_standalone_gateways || node.is_some());
         let metrics = sections.flat_map(|section| section.metrics);
         metrics
-            .filter(|metric| process.has_apps || !metric.is_of_apps())
+            .filter(|metric| process.has_apps || !metric.needs_apps)
             .for_each(Metric::register);
         gateway.serve_metrics(move || {
             process.publish();
@@ -100,18 +100,6 @@ impl Telemetry {
 }
 
 impl Metric {
-    fn is_of_apps(&self) -> bool {
-        let subjects = [
-            "seats",
-            "doors",
-            "mails",
-            "notifications",
-            "purchase",
-            "ticket",
-        ];
-        self.name.split('_').any(|word| subjects.contains(&word))
-    }
-
     fn describe(&self) {
         let unit = match self.unit {
             Unit::Count => metrics::Unit::Count,

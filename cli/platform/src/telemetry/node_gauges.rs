@@ -2,7 +2,7 @@
 
 use grid::{GridClient, META, ReplicaRole};
 use metrics::gauge;
-use outbox::{OutsideService, OutsideServices, Progress};
+use outbox::{ExternalService, ExternalServices, Progress};
 use processing_unit::{Platform, UnitKind};
 
 use super::stale::LocalReplicas;
@@ -11,7 +11,7 @@ use super::{catalogue, unit_gauges};
 pub(crate) struct NodeGauges {
     pub(crate) kind: &'static dyn UnitKind,
     pub(crate) client: GridClient<Platform>,
-    pub(crate) services: OutsideServices,
+    pub(crate) services: ExternalServices,
     pub(crate) progress: Progress,
     pub(crate) publish_apps: Box<dyn Fn() + Send + Sync>,
 }
@@ -45,7 +45,7 @@ impl NodeGauges {
 
     fn publish_outbox(&self) {
         let services = self.services.read();
-        for name in OutsideService::NAMES {
+        for name in ExternalService::NAMES {
             let services = services.iter().filter(|service| service.name == name);
             let outages = services.filter_map(|service| service.trouble.as_ref());
             let lasts_s = outages.map(|outage| outage.lasts_s).max();

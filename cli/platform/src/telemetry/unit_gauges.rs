@@ -19,7 +19,8 @@ pub(super) fn publish(kind: &dyn UnitKind, client: &GridClient<Platform>) -> Led
     let query = Query::Status { home: Uuid::nil() };
     let mut led = LedUnits::new();
     for partition in client.local_partitions() {
-        let answer = client.inspect_led(partition, |state| Some(kind.units(state)?.query(&query)));
+        let answer =
+            client.inspect_if_leader(partition, |state| Some(kind.units(state)?.query(&query)));
         let Some(Answer::Status(statuses)) = answer.flatten() else {
             continue;
         };

@@ -16,7 +16,7 @@ use futures_util::stream::FuturesUnordered;
 use grid::{GridClient, OpenJobs};
 use grid_core::relay::outbox::{JobUpdate, OutboxJob};
 use grid_core::{PartitionId, Timestamp};
-use processing_unit::messages::{Task, read_task};
+use processing_unit::messages::{Task, decode_task};
 use processing_unit::{Platform, UnitKind};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -26,7 +26,7 @@ use crate::job_runner::{JobRunner, RunningJob};
 use crate::webhooks::WebhookSender;
 use batched_results::{BatchedResults, RECHECK_AFTER};
 use ownership::RestoreHold;
-use progress::{OutsideServices, Progress};
+use progress::{ExternalServices, Progress};
 use queues::Queues;
 use schedule::{ErrorUpdate, JobId, JobProfile, JobState, NextAttempt};
 
@@ -62,9 +62,9 @@ impl Outbox {
         }
     }
 
-    pub fn services(&self) -> OutsideServices {
+    pub fn services(&self) -> ExternalServices {
         let receivers = self.webhooks.as_ref().map(|sender| sender.failing.clone());
-        OutsideServices {
+        ExternalServices {
             monitored: self.runner.services(),
             failing: receivers.unwrap_or_default(),
         }
@@ -80,7 +80,7 @@ impl Outbox {
     }
 
     fn classify(&self, body: &[u8]) -> (QueueSpec, JobProfile) {
-        let receiver = read_task(body).map(|Task::UnitWebhook(job)| job.webhook.receiver);
+        let receiver = decode_task(body).map(|Task::UnitWebhook(job)| job.webhook.receiver);
         let (queue, priority) = match receiver {
             Some(_) => (WEBHOOK_QUEUE, Priority::Normal),
             None => self.runner.queue_of(body),
@@ -214,7 +214,7 @@ async fn attempt(
         attempt: job_attempt,
         webhooks: outbox.webhooks.as_ref(),
     };
-    let step = match read_task(&job.body) {
+    let step = match decode_task(&job.body) {
         Some(Task::UnitWebhook(job)) => match running.with_current_url(outbox.kind, &job) {
             Some(webhook) => running.deliver_webhook(&webhook).await,
             None => Step::Busy,

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use processing_unit::messages::JobKind;
 
 use crate::job::QueueSpec;
-use crate::outages::{MonitoredService, OutsideService};
+use crate::outages::{ExternalService, MonitoredService};
 use crate::runner::schedule::{JobAttempts, Schedule};
 use crate::webhooks::FailingReceivers;
 
@@ -63,16 +63,16 @@ impl Progress {
 
 /// The configured external services, for status queries.
 #[derive(Clone, Debug)]
-pub struct OutsideServices {
+pub struct ExternalServices {
     pub(crate) monitored: Vec<MonitoredService>,
     /// Webhook receivers are listed only while they fail.
     pub(crate) failing: FailingReceivers,
 }
 
-impl OutsideServices {
+impl ExternalServices {
     /// The current status of each service.
     #[must_use]
-    pub fn read(&self) -> Vec<OutsideService> {
+    pub fn read(&self) -> Vec<ExternalService> {
         let monitored = self.monitored.iter().map(MonitoredService::read);
         monitored.chain(self.failing.read()).collect()
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use futures_util::future::BoxFuture;
 use grid::GridClient;
 use grid_core::PartitionId;
-use processing_unit::jobs::write_result;
+use processing_unit::jobs::encode_result;
 use processing_unit::units::{UnitWebhook, UnitsSpace, webhook_receiver};
 use processing_unit::webhook::{Webhook, WebhookOutcome};
 use processing_unit::{Platform, UnitKind};
@@ -29,7 +29,7 @@ impl AssignedUrls {
     ) -> Vec<(PartitionId, Uuid)> {
         let before = std::mem::take(&mut self.0);
         for partition in client.local_partitions() {
-            client.inspect_led(partition, |state| {
+            client.inspect_if_leader(partition, |state| {
                 for (_, release) in kind.units(state).into_iter().flat_map(UnitsSpace::releases) {
                     for (name, url) in &release.webhooks {
                         let receiver = webhook_receiver(&release.interface.name, name);
@@ -52,7 +52,7 @@ impl<'a> RunningJob<'a> {
         kind: &dyn UnitKind,
         job: &'a UnitWebhook,
     ) -> Option<Cow<'a, Webhook>> {
-        self.client.inspect_led(self.partition, |state| {
+        self.client.inspect_if_leader(self.partition, |state| {
             let release_of_job = kind
                 .units(state)?
                 .releases()
@@ -86,7 +86,7 @@ impl<'a> RunningJob<'a> {
                 Some(sender) => sender.attempt(self.attempt, self.job.at, webhook).await,
             };
             match outcome {
-                DeliveryOutcome::Finished(outcome) => Step::Done(write_result(&outcome)),
+                DeliveryOutcome::Finished(outcome) => Step::Done(encode_result(&outcome)),
                 DeliveryOutcome::Again(pause, reason) => Step::Unreachable(Some(pause), reason),
             }
         })

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use uuid::Uuid;
 
 use super::PAUSE_MAX;
-use crate::outages::{MonitoredService, OutsideService, RequestOutcome, WEBHOOK_RECEIVER};
+use crate::outages::{ExternalService, MonitoredService, RequestOutcome, WEBHOOK_RECEIVER};
 
 /// The most receivers that are reported.
 const REPORTED_MAX: usize = 100;
@@ -45,7 +45,7 @@ impl FailingReceivers {
     }
 
     /// The failing receivers and their errors.
-    pub(crate) fn read(&self) -> Vec<OutsideService> {
+    pub(crate) fn read(&self) -> Vec<ExternalService> {
         let mut receivers = self.0.lock();
         receivers.retain(|_, receiver| !receiver.outages.is_over(FORGOTTEN_AFTER));
         receivers.values().map(MonitoredService::read).collect()

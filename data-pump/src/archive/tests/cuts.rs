@@ -4,7 +4,7 @@ use grid_core::relay::messages::{Mark, MessageBatch, SentMessage};
 use grid_core::{Delivery, PartitionMessage, SlotLayout};
 
 use super::*;
-use crate::archive::{Cut, LeftOut, MessageHistory};
+use crate::archive::{Cut, DiscardedTail, MessageHistory};
 
 /// An archive up to entry 60, with `bytes` as the entries 24 and 25.
 async fn archive_with(bytes: Vec<u8>) -> Option<Archive> {
@@ -74,7 +74,7 @@ async fn a_tear_before_the_newest_snapshots_is_listed_once_and_left_out() {
         accepted_data_loss: true,
         missing_entries: 0,
         indexes: [(PARTITION, 60)].into(),
-        left_out: vec![LeftOut {
+        left_out: vec![DiscardedTail {
             partition: PARTITION,
             kept_index: 23,
             snapshot,

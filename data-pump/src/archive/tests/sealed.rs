@@ -14,11 +14,11 @@ async fn the_integrity_check_reports_every_altered_or_missing_part() {
         reader.check_integrity(PARTITION).await.expect("read")
     };
     let whole = check(&archive, &[7]).await;
-    assert_eq!((whole.unopened, &*whole.damage), (0, [].as_slice()));
+    assert_eq!((whole.undecrypted, &*whole.damage), (0, [].as_slice()));
     assert!(whole.parts > 8, "blocks and a state: {whole:?}");
     let closed = check(&archive, &[8]).await;
     assert_eq!(
-        (closed.unopened, &*closed.damage),
+        (closed.undecrypted, &*closed.damage),
         (whole.parts, [].as_slice())
     );
     for change in [

@@ -79,19 +79,19 @@ pub struct Finding {
 #[derive(Debug, Default)]
 pub(super) struct Findings {
     listed: Vec<Finding>,
-    pub(super) in_all: u64,
+    pub(super) total: u64,
 }
 
 impl Findings {
     pub(super) fn push(&mut self, finding: Finding) {
-        self.in_all += 1;
+        self.total += 1;
         if self.listed.len() < FINDINGS_MAX {
             self.listed.push(finding);
         }
     }
 
     /// Adds a finding that is not about a single change, but about a block, a root or the checkpoint, for example.
-    pub(super) fn general(&mut self, fault: Fault, order: i64, detail: String) {
+    pub(super) fn add(&mut self, fault: Fault, order: i64, detail: String) {
         self.push(Finding {
             fault,
             place: None,

@@ -85,9 +85,8 @@ pub struct Report {
     pub partitions: Vec<PartitionReport>,
 }
 
-/// Identifies a signed root.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct RootName {
+pub struct RootRef {
     pub number: i64,
     pub hash: String,
     pub signed_at_ms: i64,
@@ -103,7 +102,7 @@ pub struct Gap {
 
 /// The point in the trail at which a restored grid took over the database.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Seam {
+pub struct RestoreBoundary {
     /// The grid that wrote before the restore.
     pub from_grid: Uuid,
     /// The restored grid.
@@ -138,7 +137,7 @@ pub struct PartitionReport {
     /// The ranges that the trail itself records as missing from the database.
     pub gaps: Vec<Gap>,
     /// Takeovers by restored grids, oldest first.
-    pub seams: Vec<Seam>,
+    pub seams: Vec<RestoreBoundary>,
     /// Number of changes after the newest signed root.
     pub unsigned_facts: u64,
     /// Number of blocks read.
@@ -146,7 +145,7 @@ pub struct PartitionReport {
     /// Number of signed roots read.
     pub roots: u64,
     /// The newest root that passed verification.
-    pub newest_root: Option<RootName>,
+    pub newest_root: Option<RootRef>,
     /// Number of blocks and snapshot chunks in the log archive.
     pub archived_parts: u64,
     /// How many of `archived_parts` were not checked because their key is unavailable.
@@ -255,13 +254,13 @@ async fn check_archive(
     for report in reports {
         let partition = PartitionId(report.partition.unsigned_abs());
         let integrity = reader.check_integrity(partition).await?;
-        (report.archived_parts, report.unopened_parts) = (integrity.parts, integrity.unopened);
+        (report.archived_parts, report.unopened_parts) = (integrity.parts, integrity.undecrypted);
         let mut findings = Findings::default();
         for (index, detail) in integrity.damage {
             let order = i64::try_from(index).unwrap_or(i64::MAX);
-            findings.general(Fault::ArchiveDamaged, order, detail);
+            findings.add(Fault::ArchiveDamaged, order, detail);
         }
-        report.findings_in_all += findings.in_all;
+        report.findings_in_all += findings.total;
         report.findings.extend(findings.sorted());
     }
     reader.close().await;

@@ -9,8 +9,8 @@ use uuid::Uuid;
 use super::finding::{Fault, Findings};
 use super::missing_names::name_missing;
 use super::roots::Roots;
-use super::rows::{ChangePosition, Comparison};
-use super::{Gap, PartitionReport, Progress, RootName, Verification};
+use super::rows::{Comparison, IndexAndSeq};
+use super::{Gap, PartitionReport, Progress, RootRef, Verification};
 use crate::application::Application;
 use crate::audit::block::Head;
 use crate::audit::cut::{Cut, read_cut};
@@ -79,7 +79,7 @@ async fn trusted_cut(
     if !is_trusted {
         let detail =
             "the record of the changes that retention dropped is not signed by a trusted key";
-        findings.general(Fault::CutAltered, i64::MIN, detail.to_owned());
+        findings.add(Fault::CutAltered, i64::MIN, detail.to_owned());
         return Ok(None);
     }
     if cut.root_number == 0 {
@@ -92,7 +92,7 @@ async fn trusted_cut(
             "root {}, from which on there are blocks, is gone or edited",
             cut.root_number
         );
-        findings.general(Fault::RootMissing, i64::MIN, detail);
+        findings.add(Fault::RootMissing, i64::MIN, detail);
     }
     Ok(Some((cut, root)))
 }
@@ -109,7 +109,7 @@ struct Walk<'a> {
     /// Rows up to this log index have been compared.
     compared_index: i64,
     /// Positions and hashes of the next rows to compare.
-    expected: Vec<(ChangePosition, Hash)>,
+    expected: Vec<(IndexAndSeq, Hash)>,
     dropped_index: i64,
     earlier_facts: i64,
     gaps: Vec<Gap>,
@@ -136,7 +136,7 @@ impl<'a> Walk<'a> {
         .await?;
         if checkpoint.is_none() {
             let detail = "the partition's row in pump_checkpoint is gone".to_owned();
-            findings.general(Fault::Truncated, i64::MIN, detail);
+            findings.add(Fault::Truncated, i64::MIN, detail);
         }
         let grid_id = checkpoint.as_ref().map(|row| row.grid_id);
         let base_index = checkpoint.as_ref().map_or(0, |row| row.audit_base);
@@ -218,12 +218,12 @@ impl<'a> Walk<'a> {
             self.gap(number, block.first_index);
             self.compared_index = self.last_index.max(block.first_index.saturating_sub(1));
         }
-        let places = block.places();
+        let places = block.positions();
         if places.is_none() || !is_later {
             let detail = format!(
                 "block {number} does not say which rows it lists, or lists rows of a block before"
             );
-            self.findings.general(Fault::BlockAltered, order, detail);
+            self.findings.add(Fault::BlockAltered, order, detail);
         }
         if block.is_gap() {
             self.gaps.push(Gap {
@@ -238,7 +238,7 @@ impl<'a> Walk<'a> {
         let link = block.link(&self.head.chain);
         if self.is_chained && (link != stored.chain.as_slice() || !is_next) {
             let detail = format!("block {number} is not as it was written: the chain breaks there");
-            self.findings.general(Fault::BlockAltered, order, detail);
+            self.findings.add(Fault::BlockAltered, order, detail);
         }
         // Continue from the block's stored values, so that one edit causes only one finding.
         let known = stored.chain.as_slice().try_into().ok();
@@ -273,7 +273,7 @@ impl<'a> Walk<'a> {
             "blocks {first} to {last} are gone, of log indexes above {} and below {first_index}",
             self.last_index
         );
-        self.findings.general(
+        self.findings.add(
             Fault::BlockMissing,
             self.last_index.saturating_add(1),
             detail,
@@ -315,14 +315,14 @@ impl<'a> Walk<'a> {
                 None
             };
             if let Some(detail) = detail {
-                self.findings.general(Fault::Truncated, i64::MAX, detail);
+                self.findings.add(Fault::Truncated, i64::MAX, detail);
             }
         }
         self.roots
             .finish(connection, self.head.blocks, &mut self.findings)
             .await?;
         let compared = self.comparison.finish(&mut self.findings);
-        let findings_in_all = self.findings.in_all;
+        let findings_in_all = self.findings.total;
         let mut findings = self.findings.sorted();
         if let Some(query) = self.application.schema().missing_change_query {
             name_missing(query, connection, self.partition, &mut findings).await?;
@@ -354,7 +354,7 @@ impl<'a> Walk<'a> {
             roots: self.roots.checked,
             archived_parts: 0,
             unopened_parts: 0,
-            newest_root: self.roots.newest.as_ref().map(|root| RootName {
+            newest_root: self.roots.newest.as_ref().map(|root| RootRef {
                 number: root.number,
                 hash: hex::encode(root.hash()),
                 signed_at_ms: root.signed_at_ms,

@@ -7,7 +7,7 @@ use sqlx::PgConnection;
 use uuid::Uuid;
 
 use super::finding::{Fault, Findings};
-use super::{Seam, VerifyOptions};
+use super::{RestoreBoundary, VerifyOptions};
 use crate::audit::block::Head;
 use crate::audit::hash::Hash;
 use crate::audit::key::AuditPublicKey;
@@ -22,7 +22,7 @@ pub(super) struct Roots<'a> {
     grid_id: Option<Uuid>,
     /// The grid that signed the last valid root, or else the grid that began the chain.
     writer: Option<Uuid>,
-    pub(super) seams: Vec<Seam>,
+    pub(super) seams: Vec<RestoreBoundary>,
     partition: i32,
     keys: &'a [AuditPublicKey],
     /// Externally saved roots that must be in the database and have not been seen yet.
@@ -145,7 +145,7 @@ impl<'a> Roots<'a> {
                 let detail = format!(
                     "root {number} is signed up to block {last_block}, and the blocks end with {blocks}"
                 );
-                findings.general(Fault::Truncated, i64::MAX, detail);
+                findings.add(Fault::Truncated, i64::MAX, detail);
             }
         }
         self.follow_restore(connection, findings).await?;
@@ -154,7 +154,7 @@ impl<'a> Roots<'a> {
                 "root {} of partition {}, which was kept elsewhere, is not here: the changes that it covers were cut off or replaced",
                 root.statement.number, self.partition
             );
-            findings.general(Fault::Truncated, i64::MAX, detail);
+            findings.add(Fault::Truncated, i64::MAX, detail);
         }
         Ok(())
     }
@@ -183,7 +183,7 @@ impl<'a> Roots<'a> {
                 let detail = format!(
                     "the chain is of grid {writer}, the database of grid {owner}, and no restore is written down"
                 );
-                findings.general(Fault::RootAltered, i64::MAX, detail);
+                findings.add(Fault::RootAltered, i64::MAX, detail);
             }
         }
         Ok(())
@@ -194,7 +194,7 @@ impl<'a> Roots<'a> {
         if let Some(from_grid) = self.writer.replace(to_grid)
             && from_grid != to_grid
         {
-            self.seams.push(Seam {
+            self.seams.push(RestoreBoundary {
                 from_grid,
                 to_grid,
                 after_root: self.newest.as_ref().map_or(0, |root| root.number),
@@ -217,13 +217,13 @@ impl<'a> Roots<'a> {
         self.number = number;
         if number != expected {
             let detail = format!("roots {expected} to {} are gone", number - 1);
-            findings.general(Fault::RootMissing, order, detail);
+            findings.add(Fault::RootMissing, order, detail);
             // Without the previous root, this root's first change and expected predecessor are unknown.
             (computed, previous) = (None, None);
         }
         let Some(root) = root else {
             let detail = format!("root {number} holds no root");
-            findings.general(Fault::RootAltered, order, detail);
+            findings.add(Fault::RootAltered, order, detail);
             return;
         };
         let hash = root.statement.hash();
@@ -233,7 +233,7 @@ impl<'a> Roots<'a> {
         }
         self.saved.retain(|saved| saved.statement.hash() != hash);
         if let Some((fault, detail)) = self.first_fault(&root, previous, computed) {
-            findings.general(fault, order, format!("root {number}: {detail}"));
+            findings.add(fault, order, format!("root {number}: {detail}"));
             return;
         }
         let statement = root.statement;

@@ -22,7 +22,7 @@ const UNMATCHED_MAX: usize = 64;
 const US_PER_MS: i64 = 1_000;
 
 /// A change's log index, and its sequence number within the entry.
-pub(super) type ChangePosition = (i64, i32);
+pub(super) type IndexAndSeq = (i64, i32);
 
 read_by_name! {
     /// A row of `changes`, or a change that is dead-lettered.
@@ -38,13 +38,13 @@ read_by_name! {
 }
 
 impl Row {
-    fn place(&self) -> ChangePosition {
+    fn place(&self) -> IndexAndSeq {
         (self.log_index, self.seq)
     }
 
     /// Hashes the row as if it were at `place`, with the canonical JSON `payload`. Returns `None` if the timestamp has fractions
     /// of a millisecond, which the pump never writes.
-    fn leaf_at(&self, partition: i32, place: ChangePosition, payload: &str) -> Option<Hash> {
+    fn leaf_at(&self, partition: i32, place: IndexAndSeq, payload: &str) -> Option<Hash> {
         let at_ms = (self.at.0 % US_PER_MS == 0).then_some(self.at.0 / US_PER_MS)?;
         let audited = AuditedChange {
             partition,
@@ -66,7 +66,7 @@ impl Row {
 /// A change that a block lists, but whose row is missing or altered.
 #[derive(Debug)]
 struct Hole {
-    place: ChangePosition,
+    place: IndexAndSeq,
     leaf: Hash,
     /// The row found at this position, if any.
     found: Option<Row>,
@@ -120,7 +120,7 @@ impl Comparison {
         &mut self,
         connection: &mut PgConnection,
         (after, upto): (i64, i64),
-        expected: &[(ChangePosition, Hash)],
+        expected: &[(IndexAndSeq, Hash)],
         findings: &mut Findings,
     ) -> Result<(), sqlx::Error> {
         let dead_lettered = match self.has_dead_letters {
@@ -162,9 +162,9 @@ impl Comparison {
 
     fn check_absent(
         &mut self,
-        place: ChangePosition,
+        place: IndexAndSeq,
         leaf: Hash,
-        dead_lettered: &BTreeMap<ChangePosition, Row>,
+        dead_lettered: &BTreeMap<IndexAndSeq, Row>,
     ) {
         match dead_lettered.get(&place) {
             Some(row) if row.leaf(self.partition) == Some(leaf) => {
@@ -260,7 +260,7 @@ impl Comparison {
     fn finding(
         &self,
         fault: Fault,
-        place: ChangePosition,
+        place: IndexAndSeq,
         row: Option<&Row>,
         detail: String,
     ) -> Finding {
@@ -336,7 +336,7 @@ async fn dead_lettered(
     connection: &mut PgConnection,
     partition: i32,
     (after, upto): (i64, i64),
-) -> Result<BTreeMap<ChangePosition, Row>, sqlx::Error> {
+) -> Result<BTreeMap<IndexAndSeq, Row>, sqlx::Error> {
     let rows: Vec<Row> = sqlx::query_as(
         "SELECT log_index, seq, at, kind, entity, payload FROM dead_letter
          WHERE partition = $1 AND log_index > $2 AND log_index <= $3

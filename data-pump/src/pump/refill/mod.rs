@@ -27,11 +27,11 @@ use grid_core::{Cursor, Partition, PartitionId};
 use tokio::sync::watch;
 
 use super::connections::WRITE_WAIT;
-use super::error::{End, WriterFailure};
+use super::error::{SessionEnd, WriterFailure};
 use super::partition_writer::PartitionWriter;
 use super::pending::Pending;
 use super::reader::Reader;
-use super::shared::{PumpContext, acquire, settle};
+use super::shared::{PumpContext, acquire, end_lease};
 use super::transaction::WritePosition;
 
 /// The timeout for taking the snapshot.
@@ -45,7 +45,7 @@ impl PartitionWriter {
         term: u64,
         leadership: &watch::Receiver<Leadership>,
         stop: &mut watch::Receiver<bool>,
-    ) -> Result<End, WriterFailure> {
+    ) -> Result<SessionEnd, WriterFailure> {
         let partition = self.partition;
         tracing::info!(%partition, "the tables are filled from the grid's memory");
         self.status.send_modify(|status| {
@@ -53,7 +53,7 @@ impl PartitionWriter {
             status.clear_error();
         });
         let state = tokio::select! {
-            _ = stop.wait_for(|stop| *stop) => return Ok(End::Stopped),
+            _ = stop.wait_for(|stop| *stop) => return Ok(SessionEnd::Stopped),
             state = snapshot(&self.shared, partition) => state?,
         };
         let index = state.applied_index();
@@ -70,7 +70,7 @@ impl PartitionWriter {
         let mut lease = acquire(&shared).await?;
         let begun =
             tokio::time::timeout(WRITE_WAIT, position.begin_refill(&mut lease, total)).await;
-        settle(lease, begun).await?;
+        end_lease(lease, begun).await?;
         while let Some(batch) = state_rows.next_batch(shared.settings.batch_changes_max) {
             if let Some(end) = interrupted(term, leadership, stop) {
                 return Ok(end);
@@ -79,7 +79,7 @@ impl PartitionWriter {
             let mut lease = acquire(&shared).await?;
             let filling = position.fill(&mut lease, &batch, total);
             let filled = tokio::time::timeout(WRITE_WAIT, filling).await;
-            settle(lease, filled).await?;
+            end_lease(lease, filled).await?;
             if shared.shares_machine {
                 tokio::time::sleep(started.elapsed()).await;
             }
@@ -90,10 +90,10 @@ impl PartitionWriter {
         let mut lease = acquire(&shared).await?;
         let ending = position.end_refill(&mut lease, total);
         let ended = tokio::time::timeout(WRITE_WAIT, ending).await;
-        settle(lease, ended).await?;
+        end_lease(lease, ended).await?;
         self.reporter.reportable_index = position.applied_index;
         self.status.send_modify(|status| status.filling = false);
-        Ok(End::Filled)
+        Ok(SessionEnd::Filled)
     }
 
     /// Advances the database to a log index. Replays the log if it still has the entries, and otherwise records a gap.
@@ -132,7 +132,7 @@ impl PartitionWriter {
         let archiver = shared.log_archiver(None);
         let skipping = position.skip_to(&mut lease, index, &archiver);
         let skipped = tokio::time::timeout(WRITE_WAIT, skipping).await;
-        settle(lease, skipped).await?;
+        end_lease(lease, skipped).await?;
         self.confirmed_index = Some(index);
         self.status
             .send_modify(|status| status.checkpoint_index = Some(index));
@@ -145,12 +145,12 @@ fn interrupted(
     term: u64,
     leadership: &watch::Receiver<Leadership>,
     stop: &watch::Receiver<bool>,
-) -> Option<End> {
+) -> Option<SessionEnd> {
     if *stop.borrow() {
-        return Some(End::Stopped);
+        return Some(SessionEnd::Stopped);
     }
     let now = leadership.borrow();
-    (!now.is_local || now.term != term).then_some(End::NotLeader)
+    (!now.is_local || now.term != term).then_some(SessionEnd::NotLeader)
 }
 
 /// Takes a snapshot of the partition on this node and loads its state.

@@ -7,7 +7,7 @@ use super::super::error::WriteError;
 use super::super::transaction::{WritePosition, fence_error};
 use crate::archive::LogArchiver;
 use crate::columns::{log_index, partition_number};
-use crate::database::{Verdict, judge, sqlstate};
+use crate::database::{ErrorAction, classify, sqlstate};
 use crate::projections::records::UNIT_RECORD_KINDS;
 use crate::projections::rows::RefillBatch;
 use crate::projections::statement_builder::InsertMode;
@@ -156,11 +156,11 @@ impl WritePosition {
 
 /// Classifies a refill error. A refill has no change to dead-letter, so rejected rows stop it.
 fn refill_error(error: sqlx::Error) -> WriteError {
-    match judge(&error) {
-        Verdict::DeadLetter => WriteError::FillRefused {
+    match classify(&error) {
+        ErrorAction::DeadLetter => WriteError::FillRefused {
             sqlstate: sqlstate(&error).unwrap_or_default(),
             source: error,
         },
-        Verdict::Stop | Verdict::Retry => WriteError::of(error),
+        ErrorAction::Stop | ErrorAction::Retry => WriteError::of(error),
     }
 }

@@ -27,7 +27,7 @@ use uuid::Uuid;
 use super::claim::check_owner;
 use super::connections::WRITE_WAIT;
 use super::error::{WriteError, WriterFailure};
-use super::shared::{PumpContext, settle, wall_clock_ms};
+use super::shared::{PumpContext, end_lease, wall_clock_ms};
 use deposits::deposit;
 use hours::{HourlyStats, RequestStats};
 
@@ -132,7 +132,7 @@ pub(super) async fn write_rows(
     let mut lease = shared.migrated_connection().await?;
     let writing = write(&mut lease, shared.grid_id, gateway, objectives, rows);
     let written = tokio::time::timeout(WRITE_WAIT, writing).await;
-    settle(lease, written).await
+    end_lease(lease, written).await
 }
 
 /// Upserts one gateway's hourly rows. An existing row is replaced only by one with more requests.

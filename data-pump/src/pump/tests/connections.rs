@@ -43,7 +43,7 @@ async fn queries_that_the_network_drops_block_no_writer() {
         connections.acquire().await.expect("answers"),
         connections.acquire().await.expect("answers"),
     ];
-    network.swallow();
+    network.drop_traffic();
     for mut lease in probes {
         let probe = sqlx::query("SELECT 1").execute(&mut *lease);
         let result = within(Duration::from_millis(50), probe).await;

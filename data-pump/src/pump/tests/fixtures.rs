@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
-use data_pump::database::{Database, DatabaseChoice, DatabaseError, DatabaseOptions, provide};
+use data_pump::database::{
+    Database, DatabaseChoice, DatabaseError, DatabaseOptions, find_or_start,
+};
 use data_pump::internals::{LogArchiver, WriteOutcome, WritePosition};
-use data_pump::projections::values::{self, PlacedChange};
+use data_pump::projections::values::{self, LoggedChange};
 use data_pump::pump::{RequestStats, WriteError};
 use data_pump::schema::migrate;
 use grid_core::{ChangeBatch, StateHash, Timestamp};
@@ -88,7 +90,7 @@ impl TestDatabase {
     async fn start_in(folder: tempfile::TempDir, choice: DatabaseChoice) -> Option<Self> {
         let mut options = DatabaseOptions::new(folder.path());
         options.choice = choice;
-        match provide(options).await {
+        match find_or_start(options).await {
             Ok(database) => Some(Self { database, folder }),
             Err(DatabaseError::NotInstalled) => None,
             Err(error) => panic!("{error}"),
@@ -151,7 +153,7 @@ pub(crate) async fn write(
         .await
 }
 
-pub(crate) fn placed(batch: &ChangeBatch<Change>) -> impl Iterator<Item = PlacedChange<'_>> {
+pub(crate) fn placed(batch: &ChangeBatch<Change>) -> impl Iterator<Item = LoggedChange<'_>> {
     values::placed(APPLICATION.kind(), batch)
 }
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use data_pump::database::{
-    DatabaseChoice, DatabaseError, DatabaseOptions, installed_version, provide,
+    DatabaseChoice, DatabaseError, DatabaseOptions, find_or_start, installed_version,
 };
 use data_pump::schema::{migrate, migrator};
 use sqlx::{Connection, PgConnection};
@@ -15,7 +15,7 @@ use tokio::sync::OnceCell;
 
 use super::APPLICATION;
 
-/// Copies the template into `data_dir`, for [`provide`] to start.
+/// Copies the template into `data_dir`, for [`find_or_start`] to start.
 pub(crate) async fn prepare(data_dir: &Path) -> Result<(), DatabaseError> {
     static PREPARED: OnceCell<PathBuf> = OnceCell::const_new();
     let prepared = PREPARED.get_or_try_init(make).await?;
@@ -52,7 +52,7 @@ async fn make() -> Result<PathBuf, DatabaseError> {
     let folder = tempfile::tempdir().expect("folder");
     let mut options = DatabaseOptions::new(folder.path());
     options.choice = DatabaseChoice::Supervised;
-    let database = provide(options).await?;
+    let database = find_or_start(options).await?;
     let connection = PgConnection::connect(&database.url).await;
     let mut connection = connection.expect("answers");
     migrate(APPLICATION, &mut connection)

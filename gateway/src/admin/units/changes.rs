@@ -38,7 +38,7 @@ pub(super) fn check_operator(
     shared: &Shared,
     operator: &AuthenticatedCaller,
 ) -> Result<(), Failure> {
-    operator.must_manage("only a manager can change units")?;
+    operator.require_manager("only a manager can change units")?;
     match shared.grid.client.feature_level() >= LEVEL_UNITS {
         true => Ok(()),
         false => Err(refused(

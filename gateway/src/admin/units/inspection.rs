@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::extract::Path;
 use axum::http::Uri;
-use processing_unit::LEVEL_CONTAINMENT;
+use processing_unit::LEVEL_FAULT_ISOLATION;
 use processing_unit::units::limits::PAGE_ITEMS_MAX;
 use processing_unit::units::{Address, Answer, EntityDetails, FailedTask, Page, Query, TaskId};
 use uuid::Uuid;
@@ -18,7 +18,7 @@ use crate::units::{DEPLOYMENT_REFUSED, query_latest};
 /// The nodes of an older build cannot decode these queries and commands.
 pub(super) fn check_level(shared: &Shared) -> Result<(), Failure> {
     let advice = "single entities and tasks need a newer feature level: upgrade every node, then run `grid upgrade finish`";
-    match shared.grid.client.feature_level() >= LEVEL_CONTAINMENT {
+    match shared.grid.client.feature_level() >= LEVEL_FAULT_ISOLATION {
         true => Ok(()),
         false => Err(Failure::refused(DEPLOYMENT_REFUSED, advice.to_owned())),
     }

@@ -15,7 +15,7 @@ use super::problem::Problem;
 use crate::admin::routes::PREFIX;
 use crate::failure::Failure;
 use crate::protocol::misplaced::{
-    Effective, KnownFields, Place, body_as_json, each_field, query_as_json,
+    EffectiveRequest, KnownFields, Place, body_as_json, each_field, query_as_json,
 };
 use crate::protocol::shape::BODY_BYTES_MAX;
 use crate::shared::Shared;
@@ -104,11 +104,11 @@ pub(super) async fn check(
     let path = path.map_err(|_| Failure::bad_request("the path is not UTF-8"))?;
     let (query, body) = (query_as_json(parts.uri.query()), body_as_json(&bytes));
     let key = idempotency_key(&parts.headers)?;
-    let effective = Effective {
+    let effective = EffectiveRequest {
         path: &path.iter().collect::<Vec<_>>(),
         is_command: !parts.method.is_safe(),
         key: key.as_deref(),
-        ..Effective::new(
+        ..EffectiveRequest::new(
             known,
             *place,
             if *place == Place::Body { &body } else { &query },

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::problem::Problem;
 use crate::failure::Failure;
-use crate::grid::Reflected;
+use crate::grid::ReadPosition;
 use crate::protocol::code::ErrorCode;
 
 /// The log position that a response reflects, as a cursor.
@@ -28,11 +28,11 @@ pub fn ok<T: Serialize>(value: &T) -> Result<Response, Problem> {
 }
 
 /// Like [`ok`], with headers for the log position and age of the data.
-pub fn ok_at<T: Serialize>(value: &T, reflected: Reflected) -> Result<Response, Problem> {
+pub fn ok_at<T: Serialize>(value: &T, read_position: ReadPosition) -> Result<Response, Problem> {
     Ok(json_response(
         StatusCode::OK,
         serialise(value)?,
-        Some(reflected),
+        Some(read_position),
     ))
 }
 
@@ -44,17 +44,17 @@ pub fn created<T: Serialize>(value: &T) -> Result<Response, Problem> {
 pub(super) fn json_response(
     status: StatusCode,
     body: Vec<u8>,
-    reflected: Option<Reflected>,
+    read_position: Option<ReadPosition>,
 ) -> Response {
     let json = HeaderValue::from_static("application/json");
     let mut response = (status, [(header::CONTENT_TYPE, json)], body).into_response();
-    let Some(reflected) = reflected else {
+    let Some(read_position) = read_position else {
         return response;
     };
-    if let Ok(text) = HeaderValue::from_str(&reflected.position.to_string()) {
+    if let Ok(text) = HeaderValue::from_str(&read_position.position.to_string()) {
         response.headers_mut().insert(POSITION_HEADER, text);
     }
-    if let Some(age) = reflected.age {
+    if let Some(age) = read_position.age {
         let age_ms = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
         response.headers_mut().insert(AGE_HEADER, age_ms.into());
     }

@@ -15,7 +15,7 @@ use super::answer::json_response;
 use super::extract::{Body, idempotency_key, identified, read_consistency};
 use super::problem::{Problem, no_method};
 use crate::calls::large::LargeRequest;
-use crate::calls::{Call, CallTable, Parts, Price, RawRequest, Requester};
+use crate::calls::{Call, CallTable, Cost, PathValues, RawRequest, Requester};
 use crate::connection::strays;
 use crate::failure::Failure;
 use crate::people::{Caller, PeerAddress};
@@ -60,9 +60,9 @@ pub(super) fn call_of(table: &'static CallTable, request: &Request) -> Option<&'
 }
 
 /// A request's cost against the rate limits of its IP address and its user.
-pub fn price(call: Option<&Call>, uri: &Uri, of_route: &dyn Fn(&str) -> Price) -> u64 {
-    let price = call.map_or_else(|| of_route(uri.path()), |call| call.price);
-    price.of(RawRequest::Query(uri))
+pub fn cost(call: Option<&Call>, uri: &Uri, of_route: &dyn Fn(&str) -> Cost) -> u64 {
+    let cost = call.map_or_else(|| of_route(uri.path()), |call| call.cost);
+    cost.of(RawRequest::Query(uri))
 }
 
 fn caller_and_key(
@@ -97,7 +97,7 @@ async fn serve_unit(
     let path: Vec<_> = path.iter().map(|(_, part)| part.to_owned()).collect();
     let uri = parts.uri.clone();
     let Ok(body) = Body::from_request(Request::from_parts(parts, body), &shared).await;
-    let unread = body.unread();
+    let ignored_fields = body.ignored_fields();
     let (body, stray) = match call.is_command() {
         true => (
             Some(checked_text(body.bytes(PAYLOAD_BYTES_MAX).await?)?),
@@ -118,9 +118,9 @@ async fn serve_unit(
         ))
         .await?;
     }
-    let raw = (&Parts::default(), RawRequest::Data(&json));
+    let raw = (&PathValues::default(), RawRequest::Data(&json));
     let done = call.begin((&shared, by), raw, Read::Linearizable)?.await?;
-    unread.note(done.unread);
+    ignored_fields.note(done.ignored_fields);
     Ok(json_response(call.status, done.json, None))
 }
 
@@ -138,10 +138,10 @@ async fn serve(
     let address = RawPathParams::from_request_parts(&mut parts, &()).await;
     let address = address.map_err(|_| Failure::bad_request("the path is not UTF-8"))?;
     let mut address = address.iter().map(|(_, part)| Text(part.into()));
-    let address: Parts<'_> = [address.next(), address.next()];
+    let address: PathValues<'_> = [address.next(), address.next()];
     let uri = parts.uri.clone();
     let Ok(body) = Body::from_request(Request::from_parts(parts, body), &shared).await;
-    let unread = body.unread();
+    let ignored_fields = body.ignored_fields();
     let by = Requester {
         caller,
         key: key.as_deref(),
@@ -178,6 +178,6 @@ async fn serve(
         }
         begin(raw)?.await?
     };
-    unread.note(done.unread);
-    Ok(json_response(call.status, done.json, done.reflected))
+    ignored_fields.note(done.ignored_fields);
+    Ok(json_response(call.status, done.json, done.read_position))
 }

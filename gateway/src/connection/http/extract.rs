@@ -14,9 +14,9 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
+use super::ignored_fields::IgnoredFields;
 use super::problem::Problem;
 use super::reader::BodyReader;
-use super::unread::IgnoredFields;
 use crate::body_budget::{Lane, SMALL_BYTES_MAX, parsing_bytes};
 use crate::calls::{RawRequest, Requester};
 use crate::failure::Failure;
@@ -46,7 +46,7 @@ impl AuthenticatedCaller {
     }
 
     /// Returns `forbidden` with `text` unless the caller is a manager.
-    pub fn must_manage(&self, text: &'static str) -> Result<(), Failure> {
+    pub fn require_manager(&self, text: &'static str) -> Result<(), Failure> {
         match self.caller.is_manager {
             true => Ok(()),
             false => Err(Failure::new(ErrorCode::Forbidden, text)),
@@ -138,7 +138,7 @@ pub fn partition(text: &str) -> Result<PartitionId, Failure> {
 #[derive(Debug)]
 pub struct Body {
     body: axum::body::Body,
-    unread: IgnoredFields,
+    ignored_fields: IgnoredFields,
     shared: Arc<Shared>,
 }
 
@@ -146,18 +146,18 @@ impl FromRequest<Arc<Shared>> for Body {
     type Rejection = Infallible;
 
     async fn from_request(request: Request, shared: &Arc<Shared>) -> Result<Self, Infallible> {
-        let unread = request.extensions().get::<IgnoredFields>().cloned();
+        let ignored_fields = request.extensions().get::<IgnoredFields>().cloned();
         Ok(Self {
             body: request.into_body(),
-            unread: unread.unwrap_or_default(),
+            ignored_fields: ignored_fields.unwrap_or_default(),
             shared: Arc::clone(shared),
         })
     }
 }
 
 impl Body {
-    pub(super) fn unread(&self) -> IgnoredFields {
-        self.unread.clone()
+    pub(super) fn ignored_fields(&self) -> IgnoredFields {
+        self.ignored_fields.clone()
     }
 
     /// Starts to read a body of at most `limit` bytes, or the configured maximum if that is lower.
@@ -178,9 +178,11 @@ impl Body {
             return parse(checked_text(reader.finish().await?)?);
         };
         let budget = &shared.body_budget;
-        let received = budget.to_receive(Lane::Public, length).await?;
+        let received = budget.reserve_receive(Lane::Public, length).await?;
         let json = checked_text(reader.finish().await?)?;
-        let parsed = budget.to_parse(Lane::Public, parsing_bytes(&json)).await?;
+        let parsed = budget
+            .reserve_parse(Lane::Public, parsing_bytes(&json))
+            .await?;
         let parsing = tokio::task::spawn_blocking(move || {
             let _reserved = (received, parsed);
             parse(json)
@@ -211,12 +213,12 @@ impl Body {
     where
         T: DeserializeOwned + JsonSchema + Send + 'static,
     {
-        let unread = self.unread();
+        let ignored_fields = self.ignored_fields();
         let read = |json: String| {
             unknown_fields::read(&json, Purpose::Act, &|_| false).map_err(Failure::bad_request)
         };
         let (value, fields) = self.parse(read).await?;
-        unread.note(fields);
+        ignored_fields.note(fields);
         Ok(value)
     }
 }

@@ -6,7 +6,7 @@ use axum::extract::{MatchedPath, Request};
 use axum::http::request::Parts;
 use axum::middleware::Next;
 
-use super::calls::{call_of, price};
+use super::calls::{call_of, cost};
 use super::problem::{HttpResult, Problem, no_method};
 use crate::admin::routes::PREFIX;
 use crate::calls::{Call, RawRequest};
@@ -67,7 +67,7 @@ async fn identified(
     };
     let caller = shared
         .identity
-        .of_request(&request.headers, address)
+        .authenticate(&request.headers, address)
         .await?;
     let allowed = shared.identity.authorise(caller.as_ref(), address, action);
     if let Err(failure) = &allowed {
@@ -76,8 +76,8 @@ async fn identified(
     }
     allowed?;
     if let Some(caller) = &caller {
-        let price = price(call, &request.uri, &|path| shared.app.route_price(path));
-        shared.edge.user_request(caller, price)?;
+        let cost = cost(call, &request.uri, &|path| shared.app.route_cost(path));
+        shared.edge.user_request(caller, cost)?;
     }
     Ok(Identified(caller))
 }

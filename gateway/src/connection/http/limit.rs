@@ -6,7 +6,7 @@ use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
-use super::calls::{call_of, price};
+use super::calls::{call_of, cost};
 use super::discard;
 use super::problem::Problem;
 use crate::edge::Peer;
@@ -64,6 +64,6 @@ fn admit(shared: &Shared, request: &Request) -> Result<(), Failure> {
     let address = PeerAddress(peer.address);
     let client = shared.identity.address_of(Some(address), request.headers());
     let call = call_of(shared.calls, request);
-    let price = price(call, request.uri(), &|path| shared.app.route_price(path));
-    shared.edge.request(peer, client, price)
+    let cost = cost(call, request.uri(), &|path| shared.app.route_cost(path));
+    shared.edge.request(peer, client, cost)
 }

@@ -7,6 +7,7 @@ pub mod calls;
 mod discard;
 mod extract;
 mod identify;
+mod ignored_fields;
 mod limit;
 mod observe;
 mod probes;
@@ -14,7 +15,6 @@ pub mod problem;
 mod reader;
 mod route;
 pub(crate) mod router;
-mod unread;
 
 pub use answer::{created, ok, ok_at};
 pub use extract::{AuthenticatedCaller, Body, Listing, id, partition};

@@ -10,8 +10,8 @@ use grid::{CommandClass, REQUEST_LOG};
 use tracing::Instrument;
 
 use super::calls::call_of;
+use super::ignored_fields::IgnoredFields;
 use super::problem::Problem;
-use super::unread::IgnoredFields;
 use crate::body_budget::SMALL_BYTES_MAX;
 use crate::connection::admission::WorkPermit;
 use crate::failure::Failure;
@@ -44,9 +44,9 @@ pub(super) async fn observe(shared: SharedState, mut request: Request, next: Nex
     );
     let peer = request.extensions().get::<PeerAddress>().copied();
     let traced = start_span(&shared, kind, &request);
-    let unread = IgnoredFields::default();
+    let ignored_fields = IgnoredFields::default();
     if matches!(*request.method(), Method::POST | Method::PUT) {
-        request.extensions_mut().insert(unread.clone());
+        request.extensions_mut().insert(ignored_fields.clone());
     }
     let mut response = if shared.identity.admits_origin(peer, request.headers()) {
         match admit(&shared, &request) {
@@ -57,7 +57,7 @@ pub(super) async fn observe(shared: SharedState, mut request: Request, next: Nex
                     None => serving.await,
                 };
                 drop(permit);
-                unread.add_to(response).await
+                ignored_fields.add_to(response).await
             }
             Err(failure) => Problem::from(failure).into_response(),
         }

@@ -59,8 +59,8 @@ async fn ready(shared: SharedState) -> HttpResult {
         shared.readiness.leaving.load(Ordering::Relaxed) || shared.tasks.stopping.is_cancelled();
     let knows_time = node.is_none_or(|node| node.knows_time());
     let clock = node.and_then(|node| node.clock_jump());
-    let is_held = shared.readiness.held_back.load(Ordering::Relaxed);
-    let ready = is_served && knows_time && !draining && !is_held;
+    let is_starting = shared.readiness.starting.load(Ordering::Relaxed);
+    let ready = is_served && knows_time && !draining && !is_starting;
     let status = if ready {
         StatusCode::OK
     } else {

@@ -93,7 +93,7 @@ pub(super) async fn route(
     }
     let mut gateways = shared.grid.client.gateways();
     let peer = peer.map(|Extension(peer)| peer);
-    if !shared.identity.is_of_this_machine(peer, &headers) {
+    if !shared.identity.is_local_request(peer, &headers) {
         gateways.retain(|url| is_remotely_reachable(url));
     }
     // Nodes behind one balancer share its address.

@@ -113,7 +113,7 @@ impl ConfidentialClient {
     /// # Errors
     /// `unauthenticated` if the user must log in again; `overloaded` or `unavailable` if a retry may succeed.
     pub(crate) async fn redeem(&self, grant: &Grant) -> Result<ProviderTokens, Failure> {
-        let again = |code, text| Failure::later(code, text, RETRY_AFTER_MS);
+        let again = |code, text| Failure::retry_after(code, text, RETRY_AFTER_MS);
         let Ok(_permit) = self.permits.try_acquire() else {
             let text = "too many logins are in progress; try again";
             return Err(again(ErrorCode::Overloaded, text));

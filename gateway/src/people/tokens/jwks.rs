@@ -104,7 +104,7 @@ impl KeySource {
     }
 
     /// Refetches the keys periodically. Never returns, so spawn it.
-    pub(crate) async fn keep_fresh(&self) {
+    pub(crate) async fn refresh_periodically(&self) {
         loop {
             self.fetch_unless_younger(self.refresh_min).await;
             tokio::time::sleep(self.refresh).await;

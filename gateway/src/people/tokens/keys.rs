@@ -50,10 +50,9 @@ pub(crate) enum NoKey {
     NotFetched,
 }
 
-/// The text is not a JWKS document.
 #[derive(Debug, thiserror::Error)]
 #[error("invalid JSON Web Key Set: {0}")]
-pub(crate) struct NotKeys(#[from] serde_json::Error);
+pub(crate) struct InvalidJwks(#[from] serde_json::Error);
 
 /// All keys of a provider.
 #[derive(Clone, Debug, Default)]
@@ -61,7 +60,7 @@ pub(crate) struct KeySet(Vec<Key>);
 
 impl KeySet {
     /// Parses a JWKS document, and skips unusable keys.
-    pub(crate) fn read(text: &[u8]) -> Result<Self, NotKeys> {
+    pub(crate) fn read(text: &[u8]) -> Result<Self, InvalidJwks> {
         #[derive(Deserialize)]
         struct Document {
             keys: Vec<Value>,

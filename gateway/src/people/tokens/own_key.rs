@@ -63,7 +63,7 @@ impl IdentityPublicKey {
 
 /// The claims of a token to issue.
 #[derive(Clone, Debug)]
-pub struct TokenOrder<'a> {
+pub struct TokenSpec<'a> {
     /// The token's subject.
     pub user: Uuid,
     /// Names of roles: `bidder`, `host`, `manager`, `admin`.
@@ -113,7 +113,7 @@ impl IdentityKey {
     ///
     /// # Errors
     /// If the header or the claims cannot be serialised as JSON, which is a bug.
-    pub fn issue(&self, order: &TokenOrder<'_>) -> Result<String, serde_json::Error> {
+    pub fn issue(&self, order: &TokenSpec<'_>) -> Result<String, serde_json::Error> {
         let id = self.public().id();
         let header = Header {
             alg: "EdDSA",

@@ -19,7 +19,7 @@ use super::keys::NoKey;
 use super::own_key::{IdentityPublicKey, OWN_AUDIENCE, OWN_ISSUER};
 use crate::failure::{Detail, Failure};
 use crate::people::caller::Caller;
-use crate::people::introductions::Introductions;
+use crate::people::profile_claims::ProfileClaimsCache;
 use crate::people::roles::{Role, Roles};
 use crate::protocol::code::ErrorCode;
 
@@ -73,7 +73,7 @@ impl TokenError {
         let text = match self {
             Self::KeysAway => {
                 let text = "tokens cannot be verified now; try again";
-                return Failure::later(ErrorCode::Unavailable, text, KEYS_RETRY_AFTER_MS);
+                return Failure::retry_after(ErrorCode::Unavailable, text, KEYS_RETRY_AFTER_MS);
             }
             Self::Malformed => "the token is malformed",
             Self::Algorithm => "the token's signature algorithm is not allowed",
@@ -153,7 +153,7 @@ pub(crate) struct Verifier {
     algorithms: Vec<Algorithm>,
     leeway_s: u64,
     life_max_s: u64,
-    pub(crate) introductions: Introductions,
+    pub(crate) profile_claims: ProfileClaimsCache,
 }
 
 impl ClaimRules {
@@ -239,14 +239,14 @@ impl Verifier {
                 .collect(),
             leeway_s: settings.leeway_s,
             life_max_s: settings.token_life_max_s,
-            introductions: Introductions::default(),
+            profile_claims: ProfileClaimsCache::default(),
         })
     }
 
     /// Refreshes the provider's keys periodically. Returns at once if there is no provider.
     pub(crate) async fn keep_refreshing_keys(&self) {
         if let Some(provider) = &self.provider {
-            provider.keys.keep_fresh().await;
+            provider.keys.refresh_periodically().await;
         }
     }
 
@@ -300,7 +300,7 @@ impl Verifier {
         }
         let mut caller = caller(&claims, rules);
         caller.has_second_factor = claims.has_method(&provider.second_factor_amr);
-        self.introductions.remember(caller.user, claims.others());
+        self.profile_claims.remember(caller.user, claims.others());
         Ok(caller)
     }
 

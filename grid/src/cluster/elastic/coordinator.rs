@@ -42,7 +42,7 @@ pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
 /// The committed map and policy; `None` unless this node leads the meta group.
 pub(super) async fn read_as_leader(components: &Components) -> Option<(ClusterMap, Arc<Policy>)> {
     let meta = components
-        .held
+        .replicas
         .meta()
         .filter(|meta| meta.leadership.borrow().is_local)?;
     meta.group.await_linearizable().await.ok()?;
@@ -87,7 +87,7 @@ async fn run_once(components: &Components, controller: &mut Controller) -> Optio
         return None;
     }
     let (map, policy) = read_as_leader(components).await?;
-    let now = components.opener.clock.now()?;
+    let now = components.resources.clock.now()?;
     let load = components
         .local_state
         .loads

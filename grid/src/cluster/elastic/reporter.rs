@@ -46,9 +46,9 @@ pub(crate) fn report_of(grid_view: &GridView) -> LoadReport {
 
 fn measure(components: &Components, elapsed_ms: u64, report: &mut LoadReport) {
     let policy = components.current_policy();
-    let now = components.opener.clock.now();
-    report.memory = Some(components.opener.memory.status());
-    for (partition, member) in components.held.replicas() {
+    let now = components.resources.clock.now();
+    report.memory = Some(components.resources.memory.status());
+    for (partition, member) in components.replicas.partitions() {
         if matches!(member.replica.outage(), Some(Outage::Halted(_)))
             && components.leader(partition) == Some(components.node)
         {

@@ -113,7 +113,7 @@ async fn try_answer(
         .loads
         .lock()
         .summary(&map, monotonic_now());
-    let now = components.opener.clock.now();
+    let now = components.resources.clock.now();
     let mut policy = Policy::clone(&before);
     let mut is_dry_run = false;
     let decided = match (&request, now) {

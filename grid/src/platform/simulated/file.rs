@@ -254,7 +254,7 @@ pub(crate) mod fs {
 
     pub(crate) use super::File;
     use super::world;
-    use crate::platform::DiskRoom;
+    use crate::platform::DiskSpace;
 
     /// The reported size. A simulated disk has no real limit unless it is marked as full.
     const DISK_BYTES: u64 = 1 << 40;
@@ -263,9 +263,9 @@ pub(crate) mod fs {
     pub(crate) fn evict_page_cache(_file: &File) {}
 
     /// The space on a simulated disk, which is either entirely free or full.
-    pub(crate) fn room(path: &Path) -> Option<DiskRoom> {
+    pub(crate) fn disk_space(path: &Path) -> Option<DiskSpace> {
         let is_full = world::disk_of(path).ok()?.lock().faults.is_full;
-        Some(DiskRoom {
+        Some(DiskSpace {
             free_bytes: if is_full { 0 } else { DISK_BYTES },
             total_bytes: DISK_BYTES,
         })

@@ -16,7 +16,11 @@ use crate::platform;
 const PERIOD: Duration = Duration::from_millis(500);
 
 /// Measures until `stop` is cancelled. Must not run if no pump reads the changes.
-pub(crate) async fn run(backlog: Arc<Backlog>, held: Arc<ReplicaTable>, stop: CancellationToken) {
+pub(crate) async fn run(
+    backlog: Arc<Backlog>,
+    replica_table: Arc<ReplicaTable>,
+    stop: CancellationToken,
+) {
     let mut pumped_before: BTreeMap<PartitionId, u64> = BTreeMap::new();
     let mut checked_at = platform::monotonic_now();
     let mut before = BacklogState::Open;
@@ -25,7 +29,7 @@ pub(crate) async fn run(backlog: Arc<Backlog>, held: Arc<ReplicaTable>, stop: Ca
         let elapsed = now.saturating_duration_since(checked_at);
         checked_at = now;
         let (mut bytes, mut drained, mut led_count, mut replica_count) = (0, 0.0, 0, 0);
-        for (partition, member) in held.replicas() {
+        for (partition, member) in replica_table.partitions() {
             replica_count += 1;
             let (applied, pumped) = member
                 .replica

@@ -18,7 +18,7 @@ use crate::proposer::Submission;
 use crate::proposer::admission::Admission;
 use crate::proposer::backlog::Backlog;
 use crate::raft::Group;
-use crate::replica::recency::Recency;
+use crate::replica::staleness::Staleness;
 use crate::replica::state::{Outage, ReplicaState};
 use crate::snapshot::SnapshotStore;
 use crate::wal::Wal;
@@ -27,7 +27,7 @@ pub(crate) use queries::ReplicaAnswer;
 pub(crate) use submission::{CommitReceiver, OutcomeReceiver};
 
 /// One replica with its Raft group, state, snapshots and proposer queue.
-pub(crate) struct Member {
+pub(crate) struct RaftMember {
     pub(crate) group: Group,
     pub(crate) replica: Arc<ReplicaState>,
     pub(crate) snapshots: SnapshotStore,
@@ -40,15 +40,14 @@ pub(crate) struct Member {
     pub(crate) wal: Arc<Wal>,
     /// Whether the replica has been a voter. Until then its state may be arbitrarily stale, or empty.
     pub(crate) serving: Arc<AtomicBool>,
-    /// Bounds the staleness of the state.
-    pub(crate) recency: Recency,
+    pub(crate) staleness: Staleness,
     /// Counts the queries received.
     pub(crate) queries: metrics::Counter,
     /// Stops this replica's background tasks.
     pub(crate) stop: CancellationToken,
 }
 
-impl Member {
+impl RaftMember {
     /// Whether the replica has been a voter. Until then it may still be catching up.
     pub(crate) fn is_serving(&self) -> bool {
         self.serving.load(Ordering::Relaxed)

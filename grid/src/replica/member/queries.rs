@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use grid_core::SlowAnswer;
 use grid_core::erased::AnyValue;
 
-use super::Member;
+use super::RaftMember;
 use crate::platform::{self, remaining, whole_ms};
 use crate::raft::ReadRejection;
 use crate::service::wire::{Freshness, QueryReply};
@@ -20,7 +20,7 @@ pub(crate) struct ReplicaAnswer<A> {
     pub(crate) age_ms: Option<u64>,
 }
 
-impl Member {
+impl RaftMember {
     /// Answers one of the space's queries from this replica. The answer is computed in parts, so that entries can be applied in
     /// between. It reflects all entries up to its index, and later parts may reflect newer entries.
     ///
@@ -109,7 +109,7 @@ impl Member {
             Freshness::StaleWithin { age_max_ms } => {
                 // Boxed, so that this large future does not enlarge the future of every other read.
                 let age_max = Duration::from_millis(age_max_ms);
-                age = Box::pin(self.recency.age_within(age_max)).await;
+                age = Box::pin(self.staleness.age_within(age_max)).await;
                 if age.is_none() {
                     return Err(QueryReply::NotYet);
                 }

@@ -7,7 +7,7 @@ use grid_core::Delivery;
 use grid_core::relay::messages::MessageBatch;
 use tokio::sync::{mpsc, oneshot};
 
-use super::Member;
+use super::RaftMember;
 use crate::clock::GridClock;
 use crate::platform::monotonic_now;
 use crate::proposer::admission::{Admission, CommandClass};
@@ -29,7 +29,7 @@ pub(crate) type CommitReceiver = oneshot::Receiver<Result<(), ProposalError>>;
 /// Receives a command's outcome or error.
 pub(crate) type OutcomeReceiver = oneshot::Receiver<Result<ErasedOutcome, ProposalError>>;
 
-impl Member {
+impl RaftMember {
     /// Puts a command into the proposer's queue. `on_result` is called once, immediately if the command is rejected on arrival. It
     /// is never called if the group stops first.
     fn submit(

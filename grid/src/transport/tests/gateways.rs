@@ -56,7 +56,7 @@ async fn connected(transport: &Transport) {
 }
 
 fn forbidden(node: &Node) -> u64 {
-    let counts = node.transport.refused_counts();
+    let counts = node.transport.rejection_counts();
     counts
         .get("forbidden_to_gateways")
         .copied()
@@ -145,5 +145,5 @@ async fn a_certificate_makes_a_gateway_or_a_node_and_never_both() {
         .await;
         assert!(!refused.is_reachable(1));
     }
-    assert!(one.transport.refused_counts().contains_key("certificate"));
+    assert!(one.transport.rejection_counts().contains_key("certificate"));
 }

@@ -141,7 +141,7 @@ async fn both_refuse(one: &Node, two: &Node, reason: RejectionReason) {
         })
         .await;
         assert!(!node.transport.is_reachable(peer));
-        let counts = node.transport.refused_counts();
+        let counts = node.transport.rejection_counts();
         assert!(counts.contains_key(reason.name()), "{counts:?}");
     }
 }
@@ -241,7 +241,7 @@ async fn a_client_without_a_certificate_receives_a_tls_alert() {
     let error = introduced.expect_err("refused");
     assert!(error.contains("none was shown"), "{error}");
     until("it is counted", || {
-        one.transport.refused_counts().contains_key("certificate")
+        one.transport.rejection_counts().contains_key("certificate")
     })
     .await;
 }
@@ -265,7 +265,7 @@ async fn garbage_is_dropped_and_counted_with_and_without_tls() {
             closed_by_peer(socket).await;
         }
         until("both are counted", || {
-            node.transport.refused_counts().get("garbage") == Some(&2)
+            node.transport.rejection_counts().get("garbage") == Some(&2)
         })
         .await;
     }

@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use super::super::{RoomLevel, SegmentCheck};
+use super::super::{FreeSpaceLevel, SegmentCheck};
 use super::*;
 
 /// The timeout for every wait in these tests.
@@ -142,7 +142,7 @@ fn short_of_room(directory: &Path) -> (Wal, PathBuf) {
 /// Appends until the last available segment has at most an eighth of its space left.
 fn fill(wal: &Wal) -> u64 {
     let mut index = 1;
-    while wal.room() < RoomLevel::Scarce {
+    while wal.free_space_level() < FreeSpaceLevel::Scarce {
         append(wal, 1, entries(index..index + 1, 60));
         index += 1;
         if wal.stats().segments < 2 {

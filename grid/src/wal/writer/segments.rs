@@ -13,7 +13,6 @@ use crate::wal::segment::{HEADER_BYTES, Segment};
 use crate::wal::shared::Shared;
 
 impl Writer {
-    /// Rotates the active segment if a rotation was requested.
     pub(super) fn rotate_if_requested(&mut self) -> io::Result<()> {
         if self
             .shared
@@ -38,7 +37,7 @@ impl Writer {
         // rotation, and would reject writes.
         if self.shared.spares.is_ready() {
             let room = self.options.segment_bytes;
-            self.shared.room.set_left_in_segment(room);
+            self.shared.free_space.set_left_in_segment(room);
         }
         let spare = self.spares.take()?;
         self.active = open_next(&self.options, &self.shared, &spare, next, self.number + 1)?;

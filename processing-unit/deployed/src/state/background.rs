@@ -121,7 +121,7 @@ impl Units {
     }
 
     /// The entity on which [`Self::fire_next`] works next, or the partition's home key for a step that runs no handler. Below
-    /// `LEVEL_CONTAINMENT` the choice also depends on the entry's time, so another due entity may come first.
+    /// `LEVEL_FAULT_ISOLATION` the choice also depends on the entry's time, so another due entity may come first.
     #[must_use]
     pub fn next_deadline_entity(&self) -> Option<Uuid> {
         self.next_step(self.due?).map(|(_, step)| step.entity)

@@ -24,7 +24,7 @@ use crate::runtime::{Effects, Frame, Inputs, Run};
 
 /// The cost of a change event that the host emits by itself, for a migrated or removed value.
 pub(super) const ROW_FUEL: u64 = 1_000;
-/// Below `LEVEL_CONTAINMENT`, a handler that has found a queue full runs again after this long.
+/// Below `LEVEL_FAULT_ISOLATION`, a handler that has found a queue full runs again after this long.
 pub(super) const PAUSE_MS: u64 = 200;
 const WEBHOOKS_FULL: &str = "too many of the unit's webhooks are not delivered yet";
 pub(super) const SHARE_USED: &str = "the unit has used up its share of the partition's time";
@@ -496,7 +496,7 @@ impl UnitContext<'_> {
         Ok(())
     }
 
-    /// Below `LEVEL_CONTAINMENT`, all receivers share one quota.
+    /// Below `LEVEL_FAULT_ISOLATION`, all receivers share one quota.
     fn check_shared_quotas(&self, kind: Kind, effects: &Effects) -> Result<(), String> {
         let (messages, webhooks) = (effects.messages.len() as u32, effects.webhooks.len() as u32);
         let quota = in_flight_max(kind, messages);

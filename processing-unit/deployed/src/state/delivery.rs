@@ -11,7 +11,7 @@ use crate::interface::Kind;
 use crate::messages::{Notice, NoticeBody, Outcome, UnitMessage, Webhook, WebhookResult};
 use crate::runtime::Inputs;
 
-/// Below `LEVEL_CONTAINMENT`: after this many pauses in which the message quota has stayed full, messages that need it count as failed.
+/// Below `LEVEL_FAULT_ISOLATION`: after this many pauses in which the message quota has stayed full, messages that need it count as failed.
 const PAUSES_MAX: u32 = 150;
 
 impl Received {
@@ -69,7 +69,7 @@ impl UnitContext<'_> {
         self.unit.backlog.wait(channel, task, self.entry.now());
     }
 
-    /// Moves the messages that failed below `LEVEL_CONTAINMENT` to the backlog, which numbers them from 1.
+    /// Moves the messages that failed below `LEVEL_FAULT_ISOLATION` to the backlog, which numbers them from 1.
     pub(super) fn adopt_failed(&mut self) {
         for received in std::mem::take(&mut self.unit.failed) {
             let task = self.admit_to_backlog(&received);
@@ -166,7 +166,7 @@ impl UnitContext<'_> {
         Some(fuel)
     }
 
-    /// The behaviour below `LEVEL_CONTAINMENT`, for replaying old logs.
+    /// The behaviour below `LEVEL_FAULT_ISOLATION`, for replaying old logs.
     fn settle_without_backlog(&mut self, received: Received, outcome: Outcome) {
         match outcome {
             Outcome::Done(_) | Outcome::Rejected { .. } => self.acknowledge(&received),

@@ -45,7 +45,7 @@ impl TaskError {
         Arc::new(Self { at: Some(at), text })
     }
 
-    /// For a task that failed below `LEVEL_CONTAINMENT`, which stored no error.
+    /// For a task that failed below `LEVEL_FAULT_ISOLATION`, which stored no error.
     pub(super) fn unrecorded() -> Arc<Self> {
         let text = "it failed before the grid's upgrade: retry it to see the error".to_owned();
         Arc::new(Self { at: None, text })

@@ -41,7 +41,7 @@ pub use snapshot::View;
 pub trait Entry {
     /// The entry's time.
     fn now(&self) -> Timestamp;
-    /// Whether the entry's feature level is at least `LEVEL_CONTAINMENT`, which adds the backlog, quotas for each receiver, and the newer rules for timers.
+    /// Whether the entry's feature level is at least `LEVEL_FAULT_ISOLATION`, which adds the backlog, quotas for each receiver, and the newer rules for timers.
     fn has_containment(&self) -> bool;
     /// Whether work that adds data must be rejected or wait.
     fn is_memory_full(&self) -> bool;

@@ -53,11 +53,11 @@ pub(super) struct Unit {
     pub(super) background: Share,
     /// Received messages, oldest first.
     pub(super) inbox: VecDeque<Received>,
-    /// Below `LEVEL_CONTAINMENT`: the first message of the inbox waits for room in a queue until then.
+    /// Below `LEVEL_FAULT_ISOLATION`: the first message of the inbox waits for room in a queue until then.
     pub(super) inbox_paused_until: Timestamp,
     /// How often it has waited for the message quota since the quota last gained room.
     pub(super) inbox_pauses: u32,
-    /// Below `LEVEL_CONTAINMENT`: the messages whose handlers have failed.
+    /// Below `LEVEL_FAULT_ISOLATION`: the messages whose handlers have failed.
     pub(super) failed: Vec<Received>,
     /// Messages from this partition that are not handled yet.
     pub(super) open_messages: u32,
@@ -70,7 +70,7 @@ pub(super) struct Unit {
     pub(super) calls: u64,
     pub(super) failures: u64,
     pub(super) fuel: u64,
-    /// This field and the next are empty below `LEVEL_CONTAINMENT`, and stored apart; see [`super::snapshot`].
+    /// This field and the next are empty below `LEVEL_FAULT_ISOLATION`, and stored apart; see [`super::snapshot`].
     #[serde(skip)]
     pub(super) backlog: Backlog,
     #[serde(skip)]

@@ -1,6 +1,6 @@
 //! The units' part of a slot's snapshot: the format version, the registry if this is the home slot, and the slot's entities.
 //!
-//! Format 2 appends the state that `LEVEL_CONTAINMENT` has added. A slot without any keeps format 1, which older builds read.
+//! Format 2 appends the state that `LEVEL_FAULT_ISOLATION` has added. A slot without any keeps format 1, which older builds read.
 
 use std::sync::Arc;
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use deployed_units::{
     Action, Address, Answer, Call, Called, Cause, Change, ChangeRequest, Command, Description,
     Entry, FailedTask, Kind, LogLine, Notice, Outcome, Program, Query, Reply, Role, Roles, TaskId,
-    UnitStatus, Units, Webhook, WebhookResult, homes, module,
+    UnitStatus, Units, Webhook, WebhookResult, home_keys, module,
 };
 use grid_core::{SlotLayout, Timestamp};
 use serde_json::Value;
@@ -131,7 +131,7 @@ impl Grid {
         let layout = SlotLayout::new(3).unwrap();
         Self {
             layout,
-            homes: homes(layout),
+            homes: home_keys(layout),
             partitions: layout.iter().map(|_| Default::default()).collect(),
             relay: VecDeque::new(),
             drawn: 0,

@@ -110,12 +110,12 @@ async fn sale_of(grid: &Grid, seller: Uuid) -> Value {
 }
 
 /// Events and sales of a user that end within an hour.
-pub(super) struct Business {
+pub(super) struct UserActivity {
     archived_event_id: String,
     won_sale_id: Value,
 }
 
-impl Business {
+impl UserActivity {
     pub(super) async fn begin(grid: &Grid, user: Uuid) -> Self {
         let [
             mistyped,

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use app_rules::domains::{Notice, Task, read_task};
+use app_rules::domains::{Notice, Task, decode_task};
 use app_rules::payments::payment::{self, TaskResult};
 use app_rules::{Command, Named, Unit};
 use data_pump::archive::{ArchiveKey, ArchiveReader};
@@ -45,7 +45,7 @@ fn variant(value: &Value) -> (String, &Value) {
 }
 
 fn payment_task(job: &OutboxJob) -> Option<payment::Task> {
-    match read_task(&job.body)? {
+    match decode_task(&job.body)? {
         Task::Wallet(task) | Task::Saleroom(task) => Some(task),
         _ => None,
     }

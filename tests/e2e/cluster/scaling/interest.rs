@@ -105,13 +105,13 @@ async fn feeds_are_filtered(grid: &Grid, auctions: &[String]) {
     client
         .send(&json!({"type": "subscribe", "id": 1, "auction_id": watched}))
         .await;
-    client.next_of("snapshot").await;
+    client.next_of_type("snapshot").await;
     for number in 2..22 {
         bid(grid, other, number * 101).await;
     }
     bid(grid, watched, 10).await;
     assert_eq!(
-        client.next_of("bid_placed").await["data"]["amount"]["amount"],
+        client.next_of_type("bid_placed").await["data"]["amount"]["amount"],
         "10.00"
     );
     assert_eq!(received().await, 1.0, "only the watched auction's bid");

@@ -25,7 +25,7 @@ async fn set_replicas(fleet: &Fleet, crowd: &Crowd, replicas: usize) {
         (held.len() == replicas * PARTITIONS && held.iter().all(has_voters)).then_some(())
     })
     .await;
-    crowd.holds(&[1, 2], 5).await;
+    crowd.await_holds(&[1, 2], 5).await;
 }
 
 async fn series_are_those_of_local_replicas(fleet: &Fleet) {
@@ -70,7 +70,7 @@ async fn the_replica_count_goes_from_one_to_five_and_back_to_three_under_writes(
     assert_eq!(fleet.findings("setting_ignored"), [Value::Null; 0]);
     let urls = [1, 2].map(|id| (id, fleet.url(id))).into();
     let crowd = Crowd::start(&urls, &fleet.import_event());
-    crowd.holds(&[1, 2], 5).await;
+    crowd.await_holds(&[1, 2], 5).await;
 
     for (replicas, reason) in [("2", "1, 3, 5 or 7"), ("5", "add nodes first")] {
         let rejected = fleet.run(&["node", "replicas", replicas]);

@@ -73,15 +73,15 @@ async fn buy(phone: &mut Phone<'_>, count: usize, account: Option<&str>) {
     }
     phone.tap("#confirm").await;
     pay_at_provider(&mut phone.page).await;
-    phone.arrives_at("/orders").await;
+    phone.await_path("/orders").await;
 }
 
 async fn register_and_buy<'a>(site: &'a DemoSite, scenario: &Scenario) -> Phone<'a> {
     let mut phone = site.phone(scenario.language).await;
     phone.open("/orders").await;
     phone.tap("#visitor").await;
-    phone.arrives_at("/login").await;
-    phone.step("01-login").await;
+    phone.await_path("/login").await;
+    phone.check_screen("01-login").await;
     let from = phone.begin_to_register(scenario.name, scenario.mail).await;
     let code = site.code(scenario.mail, from).await;
     let pasted = format!(" {} {}", &code[..3], &code[3..]);
@@ -89,19 +89,19 @@ async fn register_and_buy<'a>(site: &'a DemoSite, scenario: &Scenario) -> Phone<
     // A rejected password neither uses up the code nor clears the form.
     phone.fill("first-password", "short").await;
     phone.tap("#prove").await;
-    phone.reads("#login-message", "10").await;
+    phone.await_text("#login-message", "10").await;
     phone.page.ignore_errors_for("/v1/accounts/login");
     phone.fill("first-password", PASSWORD).await;
     phone.tap("#first-password + button").await;
-    phone.sees("#first-password[type=text]").await;
-    phone.step("02-code").await;
+    phone.await_visible("#first-password[type=text]").await;
+    phone.check_screen("02-code").await;
     phone.tap("#prove").await;
-    phone.arrives_at("/orders").await;
-    phone.reads("#visitor", scenario.name).await;
+    phone.await_path("/orders").await;
+    phone.await_text("#visitor", scenario.name).await;
     buy(&mut phone, 2, Some(scenario.mail)).await;
     phone.page.until(&shows(TICKETS, 2)).await;
-    phone.reads(TICKETS, scenario.name).await;
-    phone.step("03-tickets").await;
+    phone.await_text(TICKETS, scenario.name).await;
+    phone.check_screen("03-tickets").await;
     phone
 }
 
@@ -116,13 +116,13 @@ async fn log_in_elsewhere<'a>(site: &'a DemoSite, scenario: &Scenario) -> Phone<
     let mail = site.mail(scenario.mail, from, "/login#link=").await;
     let mut scanner = site.phone("en").await;
     scanner.open(&mail.link).await;
-    scanner.sees("#prove").await;
+    scanner.await_visible("#prove").await;
     scanner.page.close().await;
     tablet.close_tab().await;
     tablet.open(&mail.link).await;
-    tablet.step("04-link").await;
+    tablet.check_screen("04-link").await;
     tablet.tap("#prove").await;
-    tablet.arrives_at("/orders").await;
+    tablet.await_path("/orders").await;
     tablet.page.until(&shows(TICKETS, 2)).await;
     tablet
 }
@@ -131,56 +131,58 @@ async fn transfer_to_a_stranger(site: &DemoSite, scenario: &Scenario, sender: &m
     let (name, address) = scenario.friend;
     let old_code = sender.text_of("ul.tickets code").await;
     sender.tap("button.transfer").await;
-    sender.step("05-transfer").await;
+    sender.check_screen("05-transfer").await;
     let recipient = address_transfer(&mut sender.page, address).await;
     assert!(recipient.contains(scenario.no_account_yet), "{recipient}");
-    sender.step("06-whom").await;
+    sender.check_screen("06-whom").await;
     sender.tap("#transfer-confirm").await;
-    sender.reads("#offers [data-state=offered]", address).await;
+    sender
+        .await_text("#offers [data-state=offered]", address)
+        .await;
     sender.page.eval("offers.scrollIntoView()").await;
-    sender.step("07-offered").await;
+    sender.check_screen("07-offered").await;
 
     let mut friend = site.phone(scenario.language).await;
     let mail = site.mail(address, 0, "/gift#").await;
     assert!(mail.text.contains(scenario.row), "{}", mail.text);
     friend.open(&mail.link).await;
-    friend.reads("h1", scenario.short_name).await;
-    friend.step("08-gift").await;
+    friend.await_text("h1", scenario.short_name).await;
+    friend.check_screen("08-gift").await;
     friend.tap("#gift-enter").await;
-    friend.arrives_at("/login").await;
+    friend.await_path("/login").await;
     friend.register(name, address, "").await;
-    friend.arrives_at("/gift").await;
+    friend.await_path("/gift").await;
     friend.tap("#gift-accept").await;
-    sender.reads("#bell-notes", scenario.accepted).await;
-    friend.sees("#gift-state.good").await;
-    friend.step("09-accepted").await;
+    sender.await_text("#bell-notes", scenario.accepted).await;
+    friend.await_visible("#gift-state.good").await;
+    friend.check_screen("09-accepted").await;
     friend.tap("#gift-next").await;
-    friend.reads(TICKETS, name).await;
+    friend.await_text(TICKETS, name).await;
     assert_ne!(friend.text_of("ul.tickets code").await, old_code);
     friend.page.assert_clean();
     friend.page.close().await;
 
-    sender.sees("#offers [data-state=accepted]").await;
+    sender.await_visible("#offers [data-state=accepted]").await;
     sender.page.until(&shows(TICKETS, 1)).await;
     sender.page.eval("scrollTo(0, 0)").await;
-    sender.step("10-told").await;
+    sender.check_screen("10-told").await;
 }
 
 async fn be_outbid(site: &DemoSite, grid: &Grid, scenario: &Scenario, phone: &mut Phone<'_>) {
     let keys = credentials::testing::Browser::new();
     phone.tap("#bell").await;
-    phone.reads("#news-list", scenario.accepted).await;
+    phone.await_text("#news-list", scenario.accepted).await;
     phone.turn_push_on(&keys).await;
-    phone.step("11-news").await;
+    phone.check_screen("11-news").await;
     phone.page.eval("choices.scrollIntoView()").await;
-    phone.step("12-choices").await;
+    phone.check_screen("12-choices").await;
     let id = text(&grid.ready["demo"]["auctions"][scenario.auction]);
     let path = format!("/auction/{id}");
     phone.open(&path).await;
     await_bidding_form(&mut phone.page).await;
     phone.tap("#place").await;
-    phone.sees("#standing.good").await;
-    phone.sees("#watch[aria-pressed=true]").await;
+    phone.await_visible("#standing.good").await;
+    phone.await_visible("#watch[aria-pressed=true]").await;
     phone.close_tab().await;
 
     let lot = grid.get(&format!("/v1/auctions/{id}"), person(7)).await;
@@ -194,9 +196,9 @@ async fn be_outbid(site: &DemoSite, grid: &Grid, scenario: &Scenario, phone: &mu
     page.allow_notifications().await;
     page.push(&site.origin, "/web/", &push.to_string()).await;
     phone.open(&mail.link).await;
-    phone.sees("#standing.bad").await;
-    phone.reads("#visitor", scenario.name).await;
-    phone.step("13-outbid").await;
+    phone.await_visible("#standing.bad").await;
+    phone.await_text("#visitor", scenario.name).await;
+    phone.check_screen("13-outbid").await;
 
     let shown =
         "navigator.serviceWorker.getRegistration('/web/').then(one => one.getNotifications())
@@ -208,7 +210,7 @@ async fn be_outbid(site: &DemoSite, grid: &Grid, scenario: &Scenario, phone: &mu
     let clicks = phone.page.eval_in_worker("notify.js", CLICK_BOTH).await;
     assert_eq!(clicks, format!("{}{path}", site.origin));
     phone.open("/news").await;
-    phone.sees("#news-list [data-kind=outbid]").await;
+    phone.await_visible("#news-list [data-kind=outbid]").await;
     let off = "[...document.querySelectorAll('#choices input:not(:checked)')].map(one => [one.name, one.value])";
     let off = phone.page.eval(off).await;
     assert_eq!(off, json!([["muted_push", "outbid"]]));
@@ -231,12 +233,12 @@ const CLICK_BOTH: &str = "(async () => {
 /// Logging out removes the user's data from the browser, except the token that identifies the device.
 async fn log_out(phone: &mut Phone<'_>) {
     phone.tap("#visitor").await;
-    phone.arrives_at("/account").await;
-    phone.step("14-account").await;
+    phone.await_path("/account").await;
+    phone.check_screen("14-account").await;
     let is_stored = "localStorage.getItem('spacegrid.pocket') !== null";
     assert_eq!(phone.page.eval(is_stored).await, true);
     phone.tap("#leave").await;
-    phone.arrives_at("/").await;
+    phone.await_path("/").await;
     let left = "[localStorage, sessionStorage].flatMap(Object.keys).filter(name => name !== 'spacegrid.visitor')";
     assert_eq!(phone.page.eval(left).await, json!(["spacegrid.device"]));
 }
@@ -268,11 +270,11 @@ async fn users_register_buy_transfer_get_outbid_notifications_and_see_tickets_of
     grid.stop().await;
     for (scenario, mut phone, code) in phones {
         phone.open("/orders").await;
-        phone.reads("#age", scenario.as_of).await;
+        phone.await_text("#age", scenario.as_of).await;
         phone.page.until(&shows("#kept li", 1)).await;
         assert_eq!(phone.text_of("#kept code").await, code);
         let is_drawn = "document.querySelector('#kept img').naturalWidth > 0";
         phone.page.until(is_drawn).await;
-        phone.step("15-no-network").await;
+        phone.check_screen("15-no-network").await;
     }
 }

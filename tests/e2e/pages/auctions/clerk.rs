@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::office::{manage, save};
+use super::office::{choose_row_action, save};
 use super::saleroom::{Sale, euros, picture};
-use crate::pages::deployed::admit;
-use crate::pages::languages::{in_project, open};
+use crate::pages::deployed::issue_token;
+use crate::pages::languages::{open, project_path};
 use crate::pages::ticketing::tickets::{click, fill};
 use crate::pages::{Browser, DESKTOP, Grid, PHONE, Page, assert_usable, chromium, has_text, shows};
 use crate::support::link::{Link, LinkState};
@@ -38,8 +38,8 @@ fn an_entry_reaches_its_own_lot_or_is_rejected_at_any_delay() {
     let modules = ["entryqueue", "lotlabels", "playlist"];
     let node = Command::new("node")
         .args(["--input-type=module", "--eval", WITH_MODULES])
-        .arg(in_project("tests/e2e/pages/auctions/entries.js"))
-        .args(modules.map(|name| in_project(&format!("apps/web/auctions/live/{name}.js"))))
+        .arg(project_path("tests/e2e/pages/auctions/entries.js"))
+        .args(modules.map(|name| project_path(&format!("apps/web/auctions/live/{name}.js"))))
         .output();
     let Ok(output) = node else {
         test_support::skip!("the order of the clerk's entries, because there is no Node.js");
@@ -129,7 +129,7 @@ async fn publish(grid: &Grid, routine: u32) -> Sale<'_> {
 
 async fn take_cash(desk: &mut Page, sale: &Sale<'_>) {
     open(desk, &format!("/selling/{}#paddles", sale.id)).await;
-    manage(desk, "office-paddles", CARDS[0].1, "Invoice now").await;
+    choose_row_action(desk, "office-paddles", CARDS[0].1, "Invoice now").await;
     click(desk, "#question-yes").await;
     desk.until("document.getElementById('field-method')").await;
     save(desk, &[]).await;
@@ -229,8 +229,8 @@ async fn a_clerk_types_a_sale_without_waiting_for_a_slow_line() {
     }
     let browser = Browser::start(&program);
     let (routine, paid_at) = short_or_full((2, 1), (30, 10));
-    let staff = admit(&mut grid, HOST, "host");
-    let bidder = admit(&mut grid, ONLINE_BIDDER, "bidder");
+    let staff = issue_token(&mut grid, HOST, "host");
+    let bidder = issue_token(&mut grid, ONLINE_BIDDER, "bidder");
     let sale = publish(&grid, routine).await;
     let gateway = grid.gateway(0);
     let address = gateway.trim_start_matches("http://").parse();

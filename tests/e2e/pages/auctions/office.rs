@@ -27,7 +27,7 @@ async fn press(page: &mut Page, within: &str, text: &str) {
 }
 
 /// Chooses an action from the menu of the first row that has these words.
-pub(super) async fn manage(page: &mut Page, list: &str, words: &str, action: &str) {
+pub(super) async fn choose_row_action(page: &mut Page, list: &str, words: &str, action: &str) {
     let button = format!(
         "[...document.querySelectorAll('#{list} tr')].find(row => row.textContent.includes({words:?}))?.querySelector('button')"
     );
@@ -210,7 +210,7 @@ async fn bid_from_the_list_and_lower_the_reserve(buyer: &mut Page, host: &mut Pa
 
     host.until(&has_text("office-lots", "Reserve not met"))
         .await;
-    manage(host, "office-lots", "Reserve not met", "Edit").await;
+    choose_row_action(host, "office-lots", "Reserve not met", "Edit").await;
     submit(host, &[("field-reserve", "250")]).await;
     is_rejected(host, "Please confirm").await;
     host.ignore_errors_for("/edit-lots");
@@ -234,12 +234,12 @@ async fn record_the_transfer(host: &mut Page) {
         ("Record a payment", "€400.00"),
         ("Reverse a payment", "€650.00"),
     ] {
-        manage(host, "office-invoices", "Ann Lee", action).await;
+        choose_row_action(host, "office-invoices", "Ann Lee", action).await;
         save(host, &[]).await;
         host.until(&has_text("account-unpaid", unpaid)).await;
         host.until(&has_text("office-said", "Done")).await;
     }
-    manage(host, "office-invoices", "Cy Weber", "Record a payment").await;
+    choose_row_action(host, "office-invoices", "Cy Weber", "Record a payment").await;
     save(host, &[("field-reference", "BK-7731")]).await;
     host.until(&has_text("account-unpaid", "€350.00")).await;
 }
@@ -333,7 +333,7 @@ async fn print_the_statements(host: &mut Page) {
 async fn record_a_dispute(host: &mut Page) {
     click(host, "#tab-invoices").await;
     host.until(&shows("#office-invoices .badge.good", 3)).await;
-    manage(host, "office-invoices", "Ben Okri", "Record a dispute").await;
+    choose_row_action(host, "office-invoices", "Ben Okri", "Record a dispute").await;
     save(host, &[]).await;
 }
 

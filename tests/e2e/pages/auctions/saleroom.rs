@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::pages::deployed::{SITE, admit, deploy, logged_in};
+use crate::pages::deployed::{SITE, deploy, issue_token, logged_in};
 use crate::pages::languages::open;
 use crate::pages::ticketing::tickets::{click, fill, pay_at_provider};
 use crate::pages::{DESKTOP, Grid, PHONE, Page, assert_usable, has_text, in_hours, shows};
@@ -237,10 +237,10 @@ async fn a_lot_is_found_won_and_paid_and_its_seller_sees_the_money() {
     let Some((_deployment, mut grid, browser)) = deploy(&["--demo"], &[]).await else {
         return;
     };
-    admit(&mut grid, 99, "host");
-    let mut ann = logged_in(&browser, &admit(&mut grid, 1, "bidder"), "/", PHONE).await;
-    let mut ben = logged_in(&browser, &admit(&mut grid, 2, "bidder"), "/", PHONE).await;
-    let mut seller = logged_in(&browser, &admit(&mut grid, 3, "bidder"), "/", PHONE).await;
+    issue_token(&mut grid, 99, "host");
+    let mut ann = logged_in(&browser, &issue_token(&mut grid, 1, "bidder"), "/", PHONE).await;
+    let mut ben = logged_in(&browser, &issue_token(&mut grid, 2, "bidder"), "/", PHONE).await;
+    let mut seller = logged_in(&browser, &issue_token(&mut grid, 3, "bidder"), "/", PHONE).await;
     let pictures = [
         picture(&grid, [181, 137, 45, 255]).await,
         picture(&grid, [46, 111, 149, 255]).await,

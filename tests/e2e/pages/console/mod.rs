@@ -7,7 +7,7 @@ mod units;
 
 use serde_json::json;
 
-use super::languages::{AXE, in_project, read};
+use super::languages::{AXE, project_path, read};
 use super::{Browser, DESKTOP, Grid, PHONE, Page, chromium};
 
 /// The condition that an element's text contains these words.
@@ -65,7 +65,7 @@ async fn confirm(page: &mut Page, explanation: &str, outcome: &str) {
 
 /// Runs axe on the open view, wide and narrow, light and dark. Screenshots are taken of all four combinations.
 async fn assert_accessible(page: &mut Page, name: &str) {
-    if !in_project(AXE).exists() {
+    if !project_path(AXE).exists() {
         test_support::skip!("barriers in the console, because there is no axe: run ./test --all");
         return;
     }

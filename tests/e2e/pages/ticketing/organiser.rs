@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::tickets::{click, fill, go_to_pay, pay_at_provider};
-use crate::pages::deployed::{admit, deploy, logged_in};
+use crate::pages::deployed::{deploy, issue_token, logged_in};
 use crate::pages::{
     DESKTOP, Grid, PHONE, Page, assert_usable, await_event_page, has_text, in_hours, shows,
 };
@@ -204,7 +204,7 @@ async fn an_event_is_made_from_a_chart_sold_cleared_of_a_row_and_closed() {
     else {
         return;
     };
-    let token = admit(&mut grid, 99, "host");
+    let token = issue_token(&mut grid, 99, "host");
     let mut host = logged_in(&browser, &token, "/organiser/new", DESKTOP).await;
     let event = the_event_is_made(&mut host).await;
     two_edit_at_once(&grid, &mut host, (person(99), &event)).await;
@@ -220,9 +220,9 @@ async fn an_event_is_made_from_a_chart_sold_cleared_of_a_row_and_closed() {
     click(&mut host, "#seats-hold-back").await;
     sees(&mut host, "office-said", "Blocked places: 8").await;
     let shop = format!("/event/{event}");
-    let mut ann = logged_in(&browser, &admit(&mut grid, 1, "bidder"), &shop, PHONE).await;
+    let mut ann = logged_in(&browser, &issue_token(&mut grid, 1, "bidder"), &shop, PHONE).await;
     let sandbox = buy(&mut ann, 2, "ann@example.com").await;
-    let mut ben = logged_in(&browser, &admit(&mut grid, 2, "bidder"), &shop, PHONE).await;
+    let mut ben = logged_in(&browser, &issue_token(&mut grid, 2, "bidder"), &shop, PHONE).await;
     buy(&mut ben, 3, "ben@example.com").await;
 
     the_front_row_is_taken_out(&mut host).await;

@@ -46,7 +46,7 @@ async fn await_repair(nodes: &Nodes, node: u64, path: &Path) {
     };
     wait_for("the damage is found", found).await;
     let finding = nodes
-        .finding(&ALL, "damaged_files", &format!("node {node}"), &[])
+        .await_finding(&ALL, "damaged_files", &format!("node {node}"), &[])
         .await;
     assert!(finding["evidence"].to_string().contains(&file), "{finding}");
     wait_for("the damage is repaired", async || {

@@ -82,7 +82,7 @@ async fn full_disks_reject_writes_lose_nothing_and_recover_automatically() {
     );
     let subject = format!("node {full}");
     let finding = nodes
-        .finding(&ALL, "disk_full", &subject, &["dead_node", "log_failed"])
+        .await_finding(&ALL, "disk_full", &subject, &["dead_node", "log_failed"])
         .await;
     assert_eq!(finding["severity"], "critical", "{finding}");
     buyer.holds(50).await;

@@ -87,7 +87,7 @@ async fn leaders_leave_a_slow_disk_without_an_election_storm_and_may_come_back()
         led.len()
     );
     let finding = nodes
-        .finding(&ALL, "slow_disk", &format!("node {slow}"), &["dead_node"])
+        .await_finding(&ALL, "slow_disk", &format!("node {slow}"), &["dead_node"])
         .await;
     assert!(
         text(&finding["cause"]).contains("leads nothing"),

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::cases::{Case, Step};
 use super::template::{Values, beyond_limits};
-use crate::support::{Grid, TIMEOUT, is_full, short_or_full, text};
+use crate::support::{Grid, TIMEOUT, is_full_run, short_or_full, text};
 
 /// An entity has stopped growing when this many rounds in a row leave it no larger than it has been.
 const STEADY_ROUNDS: usize = 3;
@@ -57,7 +57,7 @@ impl<'a> Driver<'a> {
             self.limits_hold(&case.cycle).await?;
             let size = self.size_of(&entity).await;
             let room = size.saturating_sub(before).max(1_000) * short_or_full(2, 10);
-            let rejection = match case.is_long && !is_full() {
+            let rejection = match case.is_long && !is_full_run() {
                 true => self.accepted(&case.cycle).await.map(|()| None)?,
                 false => self.repeat(&case.cycle, &entity, size + room).await?,
             };

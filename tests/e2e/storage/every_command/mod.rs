@@ -14,7 +14,7 @@ use app_api::CALLS;
 use reqwest::StatusCode;
 use tokio::net::TcpListener;
 
-use crate::support::{Grid, grid_command, is_full};
+use crate::support::{Grid, grid_command, is_full_run};
 use cases::Case;
 use driver::Driver;
 
@@ -43,7 +43,7 @@ fn is_selected(case: &Case) -> bool {
     if let Ok(part) = std::env::var("TEST_CASE") {
         return case.name.contains(&part);
     }
-    if case.is_slow && !is_full() {
+    if case.is_slow && !is_full_run() {
         println!("only the full form runs {}", case.name);
         return false;
     }

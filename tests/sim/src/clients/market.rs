@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use app_rules::accounts::handle::{self, Act, Code, Shown};
+use app_rules::accounts::handle::{self, Code, CodeProof, HandleOp};
 use app_rules::accounts::person::{AccountCommand, Enter, Identifier, Proof, Session};
-use app_rules::archive::ended::{self, Away, Digest};
+use app_rules::archive::ended::{self, ArchiveRef, Digest};
 use app_rules::archive::pack_id;
 use app_rules::auctions::auction::{self, Actor};
 use app_rules::auctions::saleroom::{self, LiveBidOutcome, LotState};
@@ -266,7 +266,7 @@ impl Market {
     ) -> Option<Command> {
         let away = self
             .domains_of(entity, history)
-            .and_then(|domains| domains.ended.away(entity));
+            .and_then(|domains| domains.ended.archived(entity));
         if let Some((pack, bytes)) =
             away.and_then(|pack| Some((pack, self.packs.get(&pack.digest.0)?)))
         {
@@ -300,7 +300,7 @@ impl Market {
             self.packs.insert(digest.0, bytes.into_vec());
             return Some(command_by(
                 HOST,
-                ended::Command::Leave(Away { entity, digest }).into(),
+                ended::Command::Leave(ArchiveRef { entity, digest }).into(),
             ));
         }
         None
@@ -394,15 +394,15 @@ fn account_command(random: &mut Random, user: UserId) -> (Uuid, Command) {
     };
     let of_account = |command: AccountCommand| (user.0, command_by(user, command.into()));
     match random.between(0, 9) {
-        0..3 => of_handle(Act::SendCode(Code {
+        0..3 => of_handle(HandleOp::SendCode(Code {
             to: mail,
             is_for_phone: false,
             language: None,
             digits,
             link: session_id,
         })),
-        3..6 => of_handle(Act::ShowCode {
-            shown: Shown::Digits(digits),
+        3..6 => of_handle(HandleOp::ShowCode {
+            shown: CodeProof::Digits(digits),
             newcomer: user,
         }),
         6..9 => of_account(AccountCommand::Enter(Box::new(Enter {

@@ -126,7 +126,7 @@ impl Parking {
         Self {
             random,
             layout,
-            homes: units::homes(layout),
+            homes: units::home_keys(layout),
             changes,
             requested: None,
             garages: garages(layout),

@@ -47,7 +47,10 @@ pub(super) struct OwedRefund {
 }
 
 pub(super) fn domain_command(by: Actor, command: domains::Command) -> Command {
-    Command::of_domain(domains::Issued { by, command }, app_rules::LEVEL_COMPACT)
+    Command::of_domain(
+        domains::Issued { by, command },
+        app_rules::LEVEL_COMPACT_BIDS,
+    )
 }
 
 /// Tops up the user's wallet, transfers money to another user, or sets the email address.

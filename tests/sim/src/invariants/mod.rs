@@ -49,7 +49,7 @@ impl Invariants {
             Box::new(replicas_agree::ReplicasAgree::default()),
             Box::new(durability::Durability),
             Box::new(rejected_commands::RejectedCommands::default()),
-            Box::new(once::Once),
+            Box::new(once::ExactlyOnce),
             Box::new(seats_and_bids::SeatsAndBids::default()),
             Box::new(live_lots::LiveLots::default()),
             Box::new(prices::Prices::default()),

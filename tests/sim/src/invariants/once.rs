@@ -8,9 +8,9 @@ use grid_core::Outcome;
 use super::check::{Invariant, RunEvent};
 use crate::history::{History, is_transient};
 
-pub(super) struct Once;
+pub(super) struct ExactlyOnce;
 
-impl Invariant for Once {
+impl Invariant for ExactlyOnce {
     fn name(&self) -> &'static str {
         "once"
     }

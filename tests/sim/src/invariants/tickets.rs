@@ -83,8 +83,13 @@ impl Invariant for Tickets {
             for order in slots.flat_map(|slot| orders.in_slot(slot)) {
                 check(&order, &provider)?;
                 let buyer_log = history.get(self.layout.partition_of(order.buyer.0));
-                let own =
-                    buyer_log.map(|log| log.state().space().domains().orders.own(order.buyer));
+                let own = buyer_log.map(|log| {
+                    log.state()
+                        .space()
+                        .domains()
+                        .orders
+                        .user_orders(order.buyer)
+                });
                 // The buyer's partition drops its copies of old orders.
                 let copy = own.and_then(|own| {
                     let mut copies = own.orders.into_iter();

@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use crate::calls::builders::submit;
 use crate::calls::context::ContextExt;
-use crate::calls::{DomainResult, command, command_with, fingerprint_of, plain};
+use crate::calls::{DomainResult, client_json, command, command_with, fingerprint_of};
 use crate::convert;
 use crate::protocol::amount::{AmountText, MoneyView};
 use crate::protocol::body::BidBody;
@@ -32,7 +32,7 @@ pub fn bid_calls() -> Vec<Call> {
         )
         .quota(Quota::Commands)
         .described_as("Place a bid.")
-        .adds()
+        .responds_201()
         .or_put(),
         Call::lenient(
             "withdraw_bid",
@@ -126,5 +126,5 @@ async fn bid_live(context: CallContext<'_>, (): (), sent: BidLive) -> DomainResu
     let fingerprint = fingerprint_of(&received(grid_core::Timestamp::from_millis(0)));
     let (by, command) = (context.by.caller.actor(), received(now()));
     let done = submit(&context, Some(&fingerprint), by, command)?.await?;
-    Ok(plain(&done).into())
+    Ok(client_json(&done).into())
 }

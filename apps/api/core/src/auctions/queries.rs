@@ -7,8 +7,8 @@ use app_rules::{Answer as UnitAnswer, AuctionId, ItemId, Query as UnitQuery};
 use axum::http::Method;
 use gateway::Failure;
 use gateway::calls::Permission::{Owner, Watcher};
-use gateway::calls::{Call, CallContext, Positioned, Price};
-use gateway::grid::Reflected;
+use gateway::calls::{Call, CallContext, Cost, Positioned};
+use gateway::grid::ReadPosition;
 use gateway::grid::scatter::{Partial, first};
 use gateway::protocol::page::{After, FirstOnes, Limit, Page, Paging};
 use grid::Read;
@@ -28,18 +28,18 @@ pub fn calls() -> Vec<Call> {
     vec![
         Call::query("item", get("/v1/items/{id}"), Watcher, item)
             .described_as("Get an item."),
-        Call::query("auctions", get("/v1/auctions"), Watcher, list).priced(Price::AllPartitions),
+        Call::query("auctions", get("/v1/auctions"), Watcher, list).rate_cost(Cost::AllPartitions),
         Call::query("auction", get("/v1/auctions/{id}"), Watcher, show)
             .described_as("Get an auction."),
         Call::query("bids", get("/v1/auctions/{id}/bids"), Watcher, bids)
             .described_as(
                 "List an auction's bids, newest first. `after` is the number of the previous page's last bid.",
             )
-            .priced(Price::Entries),
+            .rate_cost(Cost::Entries),
         Call::query("own_bids", get("/v1/me/bids"), Owner, own_bids)
             .described_as("List the caller's bids, newest first.")
             .logged_as("own_holdings")
-            .priced(Price::AllPartitions),
+            .rate_cost(Cost::AllPartitions),
     ]
 }
 
@@ -103,10 +103,10 @@ async fn show(
     id: Uuid,
     (): (),
 ) -> Result<Positioned<AuctionView>, Failure> {
-    let read = context.read_of(id)?;
-    let (auction, reflected) = context.grid().auction(AuctionId(id), read).await?;
+    let read = context.read_mode_for(id)?;
+    let (auction, read_position) = context.grid().auction(AuctionId(id), read).await?;
     let view = views::auction(auction, context.by.hosting_viewer());
-    Ok(Positioned(view, reflected))
+    Ok(Positioned(view, read_position))
 }
 
 async fn bids(
@@ -116,14 +116,14 @@ async fn bids(
 ) -> Result<Positioned<Page<BidView>>, Failure> {
     let (before, limit) = (list.after.get()?, list.limit.get());
     let currency = context.grid().auction_currency(AuctionId(id)).await?;
-    let (grid, read) = (context.grid(), context.read_of(id)?);
-    let (bids, reflected) = query_bids(grid, AuctionId(id), (before, limit), read).await?;
+    let (grid, read) = (context.grid(), context.read_mode_for(id)?);
+    let (bids, read_position) = query_bids(grid, AuctionId(id), (before, limit), read).await?;
     let views = bids
         .iter()
         .map(|bid| views::bid(bid, currency, context.by.viewer()));
     Ok(Positioned(
         Page::of(views.collect(), limit, |bid| bid.number),
-        reflected,
+        read_position,
     ))
 }
 
@@ -133,7 +133,7 @@ pub async fn query_bids(
     auction_id: AuctionId,
     (before, limit): (Option<u64>, usize),
     read: Read,
-) -> Result<(Vec<auction::BidView>, Reflected), Failure> {
+) -> Result<(Vec<auction::BidView>, ReadPosition), Failure> {
     let query = Query::Bids {
         auction_id,
         before,
@@ -141,7 +141,7 @@ pub async fn query_bids(
     };
     let partition = grid.layout.partition_of(auction_id.0);
     match grid.query_auctions(partition, query, read).await? {
-        (Answer::Bids(Some(bids)), reflected) => Ok((bids, reflected)),
+        (Answer::Bids(Some(bids)), read_position) => Ok((bids, read_position)),
         (Answer::Bids(None), _) => Err(Failure::not_found("there is no such auction")),
         _ => Err(Failure::unexpected("expected bids")),
     }

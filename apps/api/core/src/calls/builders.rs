@@ -11,8 +11,8 @@ use app_rules::ticketing::order::OrderCommand;
 use axum::http::Method;
 use futures_util::FutureExt as _;
 use gateway::calls::{
-    Begin, Call, CallContext, CallResponse, CallResult, Decoded, Input, Permission, RawRequest,
-    Serve, Signature, Untagged,
+    Call, CallContext, CallResponse, CallResult, Decoded, Input, Permission, RawRequest, Serve,
+    Signature, StartFn, Untagged,
 };
 use gateway::quotas::Quota;
 use gateway::{Failure, Pending};
@@ -23,7 +23,7 @@ use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::context::ContextExt;
-use super::domains::{answer, answer_json, check_allowed, outcome_of, plain};
+use super::domains::{answer, answer_json, check_allowed, client_json, outcome_of};
 use crate::payments::features;
 use crate::state::CoreExt;
 
@@ -58,10 +58,10 @@ pub fn command<S: Input + Into<Command>, A: JsonSchema + 'static>(
         Ok((request.into(), ignored))
     });
     let signature = Signature::of::<S, DomainResponse<A>>();
-    Call::erased(name, (Method::POST, path), who, signature, begin).at_most(COMMAND_BYTES_MAX)
+    Call::erased(name, (Method::POST, path), who, signature, begin).body_limit(COMMAND_BYTES_MAX)
 }
 
-fn begin_command(decode: fn(&Call, RawRequest<'_>) -> Decoded<Command>) -> Box<Begin> {
+fn begin_command(decode: fn(&Call, RawRequest<'_>) -> Decoded<Command>) -> Box<StartFn> {
     Box::new(move |call, context, address, sent| {
         let decoded = decode(call, sent);
         let ignored = decoded.as_ref().ok().map(|(_, ignored)| ignored);
@@ -81,7 +81,7 @@ pub fn command_with<S: Input, A: CallResponse>(
     who: Permission,
     serve: impl for<'a> Serve<'a, (), S, A>,
 ) -> Call {
-    Call::command(name, (Method::POST, path), who, serve).at_most(COMMAND_BYTES_MAX)
+    Call::command(name, (Method::POST, path), who, serve).body_limit(COMMAND_BYTES_MAX)
 }
 
 /// A [`command`] for any known user that needs only the basic quota. [`Quota::Commands`] says when that is enough.
@@ -130,7 +130,7 @@ pub fn query<S: Input + Into<DomainQuery>, A: JsonSchema + 'static>(
 
 type QueryDecoder = dyn Fn(&Call, RawRequest<'_>, UserId) -> Decoded<DomainQuery> + Send + Sync;
 
-fn begin_query(decode: Box<QueryDecoder>) -> Box<Begin> {
+fn begin_query(decode: Box<QueryDecoder>) -> Box<StartFn> {
     Box::new(move |call, context, address, sent| {
         let decoded = decode(call, sent, context.by.user());
         let ignored = decoded.as_ref().ok().map(|(_, ignored)| ignored);
@@ -183,7 +183,7 @@ pub fn execute<'a>(
 ) -> Pending<'a, Box<RawValue>> {
     Box::pin(async move {
         let done = submit(&context, Some(fingerprint), by, command)?.await?;
-        Ok(plain(&done))
+        Ok(client_json(&done))
     })
 }
 
@@ -216,7 +216,7 @@ pub(crate) fn submit<'a>(
         .execute(operation, command)
         .map(move |replied| {
             let done = replied
-                .map_err(|failure| failure.too_new(&format!("`{}`", context.name)))
+                .map_err(|failure| failure.with_upgrade_hint(&format!("`{}`", context.name)))
                 .and_then(outcome_of);
             log_purchase(done.as_ref().err());
             done
@@ -250,7 +250,7 @@ fn run_query(context: CallContext<'_>, query: DomainQuery) -> Pending<'_, Box<Ra
         check_allowed(&answer)?;
         let answer = match answer {
             Answer::Person(person::Answer::Person(returned)) if entity == by.user.0 => {
-                let login = context.shared.identity.introduction(by.user);
+                let login = context.shared.identity.profile_claims(by.user);
                 let login = login.map(|known| person::LoginSays {
                     name: known.name,
                     mail: known.mail,

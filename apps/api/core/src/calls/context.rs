@@ -1,7 +1,7 @@
 //! The applications' additions to a call's context.
 
-use app_rules::{EventId, LEVEL_TERMS};
-use gateway::calls::operation::minted_id;
+use app_rules::{EventId, LEVEL_ORDER_TERMS};
+use gateway::calls::operation::derived_id;
 use gateway::calls::{CallContext, Operation};
 use gateway::grid::CommandKey;
 use gateway::grid::scatter::Coverage;
@@ -50,7 +50,7 @@ impl<'a> ContextExt<'a> for CallContext<'a> {
 /// makes no duplicate. Without one it avoids partitions that are down.
 pub async fn new_id(context: CallContext<'_>, purpose: &[u8]) -> Result<Uuid, Failure> {
     // Without a client's key, each call of `key` returns a fresh one.
-    let mint = || Ok(minted_id(context.by.key(context.grid())?, purpose));
+    let mint = || Ok(derived_id(context.by.key(context.grid())?, purpose));
     match context.by.key {
         Some(_) => mint(),
         None => Box::pin(context.grid().place(mint)).await,
@@ -65,7 +65,7 @@ pub async fn new_sale_id(
     is_dedicated: bool,
 ) -> Result<Uuid, Failure> {
     let grid = context.grid();
-    let mint = |purpose: &[u8]| Ok(minted_id(context.by.key(grid)?, purpose));
+    let mint = |purpose: &[u8]| Ok(derived_id(context.by.key(grid)?, purpose));
     match (is_dedicated, context.by.key) {
         (true, _) if !context.by.caller.is_manager => Err(Failure::new(
             ErrorCode::Forbidden,
@@ -85,7 +85,7 @@ pub async fn check_visible(
 ) -> Result<(), Failure> {
     let viewer = (EventId(event_id), context.by.caller.actor());
     // These reads may have bypassed a nearby replica that is cut off, and will not reach `position`.
-    let read = match context.read_of(event_id)? {
+    let read = match context.read_mode_for(event_id)? {
         read @ (Read::Linearizable | Read::StaleWithin(_)) => read,
         Read::Stale | Read::AtLeast(_) => Read::AtLeast(position),
     };
@@ -96,5 +96,5 @@ pub async fn check_visible(
 
 /// Whether all nodes know drafts, the states of an on-sale, and deadlines that follow a date.
 pub fn supports_schedules(context: CallContext<'_>) -> bool {
-    context.grid().client.feature_level() >= LEVEL_TERMS
+    context.grid().client.feature_level() >= LEVEL_ORDER_TERMS
 }

@@ -33,8 +33,8 @@ pub async fn answer(
 ) -> Result<(Answer, Cursor), Failure> {
     let partition = grid.layout.partition_of(entity);
     let response = grid.query_domain(partition, query, read, grid.deadline());
-    let (answer, reflected) = response.await?;
-    Ok((answer, reflected.position))
+    let (answer, read_position) = response.await?;
+    Ok((answer, read_position.position))
 }
 
 /// A linearizable [`answer`].
@@ -95,14 +95,14 @@ pub fn check_allowed(answer: &Answer) -> Result<(), Failure> {
 }
 
 /// A domain's message as JSON text for a client.
-pub fn plain(value: &impl Serialize) -> Box<RawValue> {
+pub fn client_json(value: &impl Serialize) -> Box<RawValue> {
     to_raw_value(&Untagged(value)).unwrap_or_default()
 }
 
-/// [`plain`] for any answer. Not generic, so that only this crate compiles the serialisers of all answers.
+/// [`client_json`] for any answer. Not generic, so that only this crate compiles the serialisers of all answers.
 #[inline(never)]
 pub fn answer_json(answer: &Answer) -> Box<RawValue> {
-    plain(answer)
+    client_json(answer)
 }
 
 /// Converts a domain's rejection into the client's error.
@@ -148,6 +148,6 @@ mod tests {
         let detail = serde_json::to_value(failure.detail).expect("JSON");
         let expected = json!({"balance": {"amount": "1.50", "currency": "EUR"}});
         assert_eq!(detail, expected);
-        assert_eq!(plain(&Answer::Rates(None)).get(), "null");
+        assert_eq!(client_json(&Answer::Rates(None)).get(), "null");
     }
 }

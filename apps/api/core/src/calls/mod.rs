@@ -10,6 +10,6 @@ pub use builders::{
     command_with, fingerprint_of, forward, own_query, query, query_with,
 };
 pub use domains::{
-    answer, check_allowed, execute, execute_for, on_own_behalf, plain, read, refused,
+    answer, check_allowed, client_json, execute, execute_for, on_own_behalf, read, refused,
 };
 pub use queries::{query_all, query_entity, query_partition};

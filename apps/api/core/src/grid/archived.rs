@@ -2,8 +2,8 @@
 
 use std::time::Instant;
 
-use app_rules::archive::ended::Away;
-use app_rules::archive::inquiry::{Finding, Inquiry};
+use app_rules::archive::ended::ArchiveRef;
+use app_rules::archive::pump_api::{PumpRequest, PumpResponse};
 use app_rules::auctions::auction;
 use app_rules::{Answer, AuctionId, Query, Reply};
 use async_recursion::async_recursion;
@@ -21,7 +21,7 @@ const ARCHIVINGS_MAX: usize = 16;
 
 fn database_unavailable() -> Failure {
     let text = "this entity is archived, and the database is unreachable: try again later";
-    Failure::later(ErrorCode::Unavailable, text, RETRY_AFTER_MS)
+    Failure::retry_after(ErrorCode::Unavailable, text, RETRY_AFTER_MS)
 }
 
 impl AppGrid {
@@ -30,12 +30,16 @@ impl AppGrid {
     /// # Errors
     /// `unavailable` while no pump reaches the database; `internal` if the database has lost the archived pack.
     #[async_recursion]
-    pub async fn inquire(&self, inquiry: &Inquiry, deadline: Instant) -> Result<Finding, Failure> {
+    pub async fn inquire(
+        &self,
+        inquiry: &PumpRequest,
+        deadline: Instant,
+    ) -> Result<PumpResponse, Failure> {
         let payload = inquiry.encode().map_err(|_| database_unavailable())?;
         let response = self.client.inquire(payload.into(), deadline).await;
-        match response.and_then(|response| Finding::decode(&response).ok()) {
-            None | Some(Finding::Later) => Err(database_unavailable()),
-            Some(Finding::Lost) => {
+        match response.and_then(|response| PumpResponse::decode(&response).ok()) {
+            None | Some(PumpResponse::Unavailable) => Err(database_unavailable()),
+            Some(PumpResponse::Lost) => {
                 let text =
                     "this entity is archived, and the database has lost it: contact the operator";
                 Err(Failure::new(ErrorCode::Internal, text))
@@ -46,13 +50,13 @@ impl AppGrid {
 
     pub(super) async fn query_archive(
         &self,
-        pack: Away,
+        pack: ArchiveRef,
         query: Query,
         deadline: Instant,
     ) -> Result<Answer, Failure> {
-        let inquiry = Inquiry::Ask(pack, Box::new(query));
+        let inquiry = PumpRequest::Query(pack, Box::new(query));
         match self.inquire(&inquiry, deadline).await? {
-            Finding::Answer(answer) => Ok(*answer),
+            PumpResponse::Answer(answer) => Ok(*answer),
             _ => Err(Failure::unexpected("expected an archived answer")),
         }
     }
@@ -64,17 +68,17 @@ impl AppGrid {
     /// reply, however often the entity was archived since.
     pub(super) async fn execute_archived(
         &self,
-        mut pack: Away,
+        mut pack: ArchiveRef,
         mut command: EncodedCommand,
     ) -> Result<Reply, Failure> {
         let deadline = self.deadline();
         for _ in 0..ARCHIVINGS_MAX {
             // A stored reply may name an outdated pack, which can neither be loaded nor decide a rejection.
             if self.is_current(pack, deadline).await? {
-                let inquiry = Inquiry::Try(pack, command.body.to_vec().into());
+                let inquiry = PumpRequest::TryCommand(pack, command.body.to_vec().into());
                 match self.inquire(&inquiry, deadline).await? {
-                    Finding::Refusal(reply) => return Ok(*reply),
-                    Finding::Back => {}
+                    PumpResponse::Rejection(reply) => return Ok(*reply),
+                    PumpResponse::Reloaded => {}
                     _ => {
                         return Err(Failure::unexpected(
                             "expected the reply to restoring an archived entity",
@@ -93,7 +97,7 @@ impl AppGrid {
     }
 
     /// Whether the entity is archived in exactly this pack now.
-    async fn is_current(&self, pack: Away, deadline: Instant) -> Result<bool, Failure> {
+    async fn is_current(&self, pack: ArchiveRef, deadline: Instant) -> Result<bool, Failure> {
         // The grid answers this query with the pack for an archived ID of any kind.
         let auction_id = AuctionId(pack.entity);
         let query = Query::Auction(auction::Query::Auction { auction_id });

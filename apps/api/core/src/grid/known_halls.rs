@@ -19,7 +19,7 @@ const LOCKS: usize = 256;
 pub(crate) struct Document {
     pub(crate) json: Bytes,
     /// The gzipped JSON, if that is shorter.
-    pub(crate) packed: Option<Bytes>,
+    pub(crate) gzipped: Option<Bytes>,
 }
 
 #[derive(Clone, Debug)]
@@ -40,8 +40,8 @@ impl Halls {
     pub(super) fn new() -> Self {
         Self {
             known: Cache::within_bytes(HALLS_CACHED_MAX, HALLS_CACHED_BYTES_MAX, |hall| {
-                let Document { json, packed } = &hall.document;
-                json.len() + packed.as_ref().map_or(0, Bytes::len)
+                let Document { json, gzipped } = &hall.document;
+                json.len() + gzipped.as_ref().map_or(0, Bytes::len)
             }),
             locks: (0..LOCKS).map(|_| Mutex::new(())).collect(),
         }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use app_rules::auctions::auction::Actor;
 use app_rules::domains::{self, DomainQuery};
 use app_rules::ticketing::show::{self, ShowQuery};
-use app_rules::{EventId, LEVEL_TERMS};
+use app_rules::{EventId, LEVEL_ORDER_TERMS};
 use gateway::Failure;
 use grid::Read;
 
@@ -35,7 +35,7 @@ impl AppGrid {
         deadline: Instant,
     ) -> Result<Visibility, Failure> {
         // Drafts begin at this level.
-        if self.client.feature_level() < LEVEL_TERMS {
+        if self.client.feature_level() < LEVEL_ORDER_TERMS {
             return Ok(Visibility::Public);
         }
         let query = DomainQuery::from(ShowQuery { event_id }).with_caller(by);

@@ -5,8 +5,8 @@ use std::time::Instant;
 
 use app_rules::domains;
 use app_rules::ticketing::box_office;
-use app_rules::ticketing::order::{self, EventAbout};
-use app_rules::{EventId, LEVEL_TICKETS};
+use app_rules::ticketing::order::{self, EventMetadata};
+use app_rules::{EventId, LEVEL_TICKET_DELIVERY};
 use futures_util::future::join_all;
 use gateway::Shared;
 use grid::Read;
@@ -31,7 +31,7 @@ pub(super) async fn add_details(
     let queries = by_partition
         .into_iter()
         .map(|(partition, among)| async move {
-            let query = match shared.grid.client.feature_level() >= LEVEL_TICKETS {
+            let query = match shared.grid.client.feature_level() >= LEVEL_TICKET_DELIVERY {
                 true => order::Query::About { among },
                 false => order::Query::Cancelled { among },
             };
@@ -43,28 +43,32 @@ pub(super) async fn add_details(
             }
         });
     let about = join_all(queries).await.into_iter().flatten();
-    let about: BTreeMap<EventId, EventAbout> = about.map(|one| (one.event_id, one)).collect();
+    let about: BTreeMap<EventId, EventMetadata> = about.map(|one| (one.event_id, one)).collect();
     for event in events {
         set_details(shared, event, about.get(&EventId(event.event_id)));
     }
 }
 
 /// An event's view, from details that were already read.
-pub fn event_with(shared: &Shared, event: box_office::EventView, about: &EventAbout) -> EventView {
+pub fn event_with(
+    shared: &Shared,
+    event: box_office::EventView,
+    about: &EventMetadata,
+) -> EventView {
     let mut view = views::event(event);
     set_details(shared, &mut view, Some(about));
     view
 }
 
-fn set_details(shared: &Shared, event: &mut EventView, about: Option<&EventAbout>) {
+fn set_details(shared: &Shared, event: &mut EventView, about: Option<&EventMetadata>) {
     event.cancelled = about.is_some_and(|about| about.is_cancelled);
     let own = about.and_then(|about| about.time_zone.clone());
     event.time_zone = own.or_else(|| shared.core().time_zone_name());
     event.show = about.and_then(|about| about.show.as_deref().cloned());
 }
 
-fn details_in(answer: order::Answer) -> Vec<EventAbout> {
-    let cancelled = |event_id| EventAbout {
+fn details_in(answer: order::Answer) -> Vec<EventMetadata> {
+    let cancelled = |event_id| EventMetadata {
         event_id,
         is_cancelled: true,
         time_zone: None,

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use app_rules::Currency;
 use app_rules::ticketing::box_office::{
-    HYPHEN, NewEvent, Point, Row, RowKind, RowPlan, RowSeats, SEATS_MAX, SECTIONS_MAX, SeatUse,
-    Section,
+    ESCAPED_HYPHEN, NewEvent, Point, Row, RowKind, RowPlan, RowSeats, SEATS_MAX, SECTIONS_MAX,
+    SeatUse, Section,
 };
 use gateway::Failure;
 use serde::Serialize;
@@ -88,7 +88,7 @@ fn section(body: SectionBody, currency: Currency) -> Result<Section, Failure> {
 }
 
 fn escape_hyphens(name: &str) -> String {
-    name.replace('-', HYPHEN)
+    name.replace('-', ESCAPED_HYPHEN)
 }
 
 /// The start of a name, for error messages.

@@ -1,7 +1,7 @@
 //! Holding, buying and releasing seats.
 
 use app_rules::ticketing::box_office::{self, SEATS_PER_REQUEST_MAX, SeatRequest};
-use app_rules::{EventId, HoldId, LEVEL_2026, LEVEL_HALLS};
+use app_rules::{EventId, HoldId, LEVEL_HALLS, LEVEL_IDEMPOTENT_CONFIRM};
 use axum::http::Method;
 use gateway::calls::{Call, CallContext, Permission};
 use gateway::convert::time;
@@ -38,7 +38,7 @@ pub fn hold_calls() -> Vec<Call> {
             "Hold seats for a limited time, all or none: by label, or the best available.",
         )
         .logged_as("buy_seats")
-        .adds()
+        .responds_201()
         .flat(),
         Call::lenient(
             "confirm_hold",
@@ -87,7 +87,7 @@ async fn hold_seats(
     let mut held = match submit_hold(&context, event_id, choice) {
         Ok(submitted) => submitted
             .await
-            .map_err(|failure| failure.too_new("these options for seat requests"))
+            .map_err(|failure| failure.with_upgrade_hint("these options for seat requests"))
             .and_then(held),
         Err(failure) => Err(failure),
     };
@@ -225,7 +225,7 @@ async fn confirm_hold(
     let (event, hold) = (EventId(event_id), HoldId(hold_id));
     let roles = requester.caller.roles;
     // Older nodes do not know the cashiers' command, so buyers confirm their own holds until the upgrade is finished.
-    let is_upgraded = shared.grid.client.feature_level() >= LEVEL_2026;
+    let is_upgraded = shared.grid.client.feature_level() >= LEVEL_IDEMPOTENT_CONFIRM;
     let is_cashier = roles.has(Role::Cashier) && (is_upgraded || !roles.has(Role::Bidder));
     let buyers_may_confirm =
         shared.identity.is_trusted() || shared.settings.identity.buyers_may_confirm || !is_upgraded;
@@ -277,7 +277,7 @@ async fn confirm_as_cashier(
         seats,
     };
     let reply = context.grid().execute_box_office(operation, command).await;
-    let reply = reply.map_err(|failure| failure.too_new("payments that shops report"));
+    let reply = reply.map_err(|failure| failure.with_upgrade_hint("payments that shops report"));
     tickets(context.shared, event_id, reply?, payment_reference)
 }
 

@@ -13,7 +13,7 @@ use axum::response::IntoResponse;
 use axum::routing::get;
 use gateway::calls::RawRequest;
 use gateway::connection::http::{self, HttpResult};
-use gateway::pages::file::{pack, takes_gzip};
+use gateway::pages::file::{gzip, takes_gzip};
 use gateway::people::{Caller, Identified};
 use gateway::{Failure, Shared};
 use serde::{Deserialize, Serialize};
@@ -44,7 +44,7 @@ fn document(event: &NewEvent, version: u32) -> Option<Document> {
     };
     let json = serde_json::to_vec(&view).ok()?;
     Some(Document {
-        packed: pack(&json),
+        gzipped: gzip(&json),
         json: json.into(),
     })
 }
@@ -64,13 +64,13 @@ pub(crate) async fn show(
     let grid = shared.app_grid();
     grid.check_cached_visible((event_id, by)).await?;
     let document = grid.hall(event_id, wanted.version, document).await?;
-    let packed = document.packed.as_ref().filter(|_| takes_gzip(&request));
-    let mut response = packed.unwrap_or(&document.json).clone().into_response();
+    let gzipped = document.gzipped.as_ref().filter(|_| takes_gzip(&request));
+    let mut response = gzipped.unwrap_or(&document.json).clone().into_response();
     let headers = response.headers_mut();
     let json = HeaderValue::from_static("application/json");
     headers.insert(header::CONTENT_TYPE, json);
     headers.insert(header::VARY, HeaderValue::from_static("accept-encoding"));
-    if packed.is_some() {
+    if gzipped.is_some() {
         headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     }
     Ok(response)

@@ -8,8 +8,8 @@ use axum::http::Method;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use gateway::calls::Permission::{Owner, Staff, Watcher};
-use gateway::calls::{Call, CallContext, Positioned, Price};
-use gateway::grid::Reflected;
+use gateway::calls::{Call, CallContext, Cost, Positioned};
+use gateway::grid::ReadPosition;
 use gateway::grid::scatter::{Partial, first};
 use gateway::protocol::page::{After, FirstOnes, Limit, PAGE_LIMIT_MAX, Page, Paging};
 use gateway::{Failure, Shared};
@@ -32,7 +32,7 @@ const CANCELLED_AGE_MAX: Duration = Duration::from_secs(1);
 pub fn calls() -> Vec<Call> {
     let get = |path| (Method::GET, path);
     vec![
-        Call::query("events", get("/v1/events"), Watcher, list).priced(Price::AllPartitions),
+        Call::query("events", get("/v1/events"), Watcher, list).rate_cost(Cost::AllPartitions),
         Call::query("event", get("/v1/events/{id}"), Watcher, show)
             .described_as("Get an event."),
         Call::query(
@@ -59,11 +59,11 @@ pub fn calls() -> Vec<Call> {
             "List an event's tickets, ordered by seat. `after` is the index of the previous page's last seat.",
         )
         .logged_as("see_buyers")
-        .priced(Price::Entries),
+        .rate_cost(Cost::Entries),
         Call::query("own_holds", get("/v1/me/holds"), Owner, own_holds)
             .described_as("List the caller's open holds, earliest expiry first.")
             .logged_as("own_holdings")
-            .priced(Price::AllPartitions),
+            .rate_cost(Cost::AllPartitions),
         Call::query(
             "own_tickets",
             get("/v1/me/tickets"),
@@ -72,7 +72,7 @@ pub fn calls() -> Vec<Call> {
         )
         .described_as("List the caller's tickets.")
         .logged_as("own_holdings")
-        .priced(Price::AllPartitions),
+        .rate_cost(Cost::AllPartitions),
     ]
 }
 
@@ -126,13 +126,13 @@ async fn query_event(
     context: CallContext<'_>,
     id: Uuid,
     query: Query,
-) -> Result<(Answer, Reflected), Failure> {
-    let (grid, read) = (context.grid(), context.read_of(id)?);
-    let (answer, reflected) = grid
+) -> Result<(Answer, ReadPosition), Failure> {
+    let (grid, read) = (context.grid(), context.read_mode_for(id)?);
+    let (answer, read_position) = grid
         .query_box_office(grid.layout.partition_of(id), query, read)
         .await?;
-    check_visible(context, id, reflected.position).await?;
-    Ok((answer, reflected))
+    check_visible(context, id, read_position.position).await?;
+    Ok((answer, read_position))
 }
 
 async fn show(
@@ -141,17 +141,20 @@ async fn show(
     (): (),
 ) -> Result<Positioned<EventView>, Failure> {
     let event_id = EventId(id);
-    let (Answer::Event(event), reflected) =
+    let (Answer::Event(event), read_position) =
         query_event(context, id, Query::Event { event_id }).await?
     else {
         return Err(Failure::unexpected("expected an event"));
     };
     let mut view = views::event(event.ok_or_else(no_event)?);
     view.waiting_room =
-        Some(waiting_room::has_room(context.shared, event_id, reflected.position).await?);
-    let read = (Read::AtLeast(reflected.position), context.grid().deadline());
+        Some(waiting_room::has_room(context.shared, event_id, read_position.position).await?);
+    let read = (
+        Read::AtLeast(read_position.position),
+        context.grid().deadline(),
+    );
     event_details::add_details(context.shared, std::slice::from_mut(&mut view), read).await;
-    Ok(Positioned(view, reflected))
+    Ok(Positioned(view, read_position))
 }
 
 async fn overview(
@@ -161,7 +164,7 @@ async fn overview(
 ) -> Result<Positioned<OverviewView>, Failure> {
     let event_id = EventId(id);
     let currency = context.grid().event_currency(event_id).await?;
-    let (Answer::Overview(counts), reflected) =
+    let (Answer::Overview(counts), read_position) =
         query_event(context, id, Query::Overview { event_id }).await?
     else {
         return Err(Failure::unexpected("expected an overview"));
@@ -170,7 +173,7 @@ async fn overview(
         event_id: id,
         sections: views::sections(counts.ok_or_else(no_event)?, currency),
     };
-    Ok(Positioned(view, reflected))
+    Ok(Positioned(view, read_position))
 }
 
 async fn seats(
@@ -182,7 +185,7 @@ async fn seats(
         event_id: EventId(id),
         section: Some(section.clone()),
     };
-    let (Answer::Seats(seats), reflected) = query_event(context, id, query).await? else {
+    let (Answer::Seats(seats), read_position) = query_event(context, id, query).await? else {
         return Err(Failure::unexpected("expected seats"));
     };
     let Some(seats) = seats else {
@@ -195,7 +198,7 @@ async fn seats(
         states: String::from_utf8_lossy(&seats.states).into_owned(),
         labels: seats.labels,
     };
-    Ok(Positioned(view, reflected))
+    Ok(Positioned(view, read_position))
 }
 
 async fn tickets(
@@ -210,7 +213,7 @@ async fn tickets(
         after: list.after.get()?,
         limit,
     };
-    let (Answer::Tickets(rows), reflected) = query_event(context, id, query).await? else {
+    let (Answer::Tickets(rows), read_position) = query_event(context, id, query).await? else {
         return Err(Failure::unexpected("expected tickets"));
     };
     let rows = rows.ok_or_else(no_event)?.into_iter();
@@ -218,7 +221,7 @@ async fn tickets(
         rows.map(|row| views::ticket_row(row, event_id, currency, &context.shared.core().signer));
     Ok(Positioned(
         Page::of(views.collect(), limit, |row| row.seat_index),
-        reflected,
+        read_position,
     ))
 }
 

@@ -44,7 +44,7 @@ pub(crate) struct Board {
 
 /// The changes that a subscriber has missed since its last update.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Unseen {
+pub(crate) enum MissedChanges {
     Seats(BTreeSet<SeatIndex>),
     Everything,
 }
@@ -103,12 +103,12 @@ impl Board {
     }
 
     /// The changes after `index`, if any.
-    pub(super) fn unseen_since(&self, index: u64) -> Option<Unseen> {
+    pub(super) fn unseen_since(&self, index: u64) -> Option<MissedChanges> {
         if self.is_redrawn_after(index) {
-            return Some(Unseen::Everything);
+            return Some(MissedChanges::Everything);
         }
         let seats = self.changed_since(index);
-        (!seats.is_empty()).then_some(Unseen::Seats(seats))
+        (!seats.is_empty()).then_some(MissedChanges::Seats(seats))
     }
 
     /// Records `index` as a seat's last change, without changing its state.
@@ -249,11 +249,14 @@ mod tests {
         assert_eq!(board.unseen_since(4), None);
         event.sections[1].price += 1;
         board.edit(6, &event);
-        assert_eq!(board.unseen_since(5), Some(Unseen::Everything));
+        assert_eq!(board.unseen_since(5), Some(MissedChanges::Everything));
         board.edit(7, &larger_hall());
         board.set(8, 6, b's');
-        assert_eq!(board.unseen_since(6), Some(Unseen::Everything));
-        assert_eq!(board.unseen_since(7), Some(Unseen::Seats([6].into())));
+        assert_eq!(board.unseen_since(6), Some(MissedChanges::Everything));
+        assert_eq!(
+            board.unseen_since(7),
+            Some(MissedChanges::Seats([6].into()))
+        );
         let snapshot = json(&board.snapshot());
         let first = r#""total":5,"available":3,"held":1,"sold":1,"states":"aahas""#;
         assert!(snapshot.contains(first), "{snapshot}");

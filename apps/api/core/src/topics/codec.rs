@@ -16,7 +16,7 @@ use gateway::topics::subscription::{Delivery, IfSlow};
 use processing_unit::{AnyChange, UnitKind};
 
 use super::messages::auction_message;
-use super::price::Price;
+use super::price::PriceUpdate;
 use crate::auctions::events;
 
 #[derive(Debug)]
@@ -85,7 +85,7 @@ pub(super) fn ring_event(change: &Change, at: EventContext) -> Option<RingEvent>
             Some(RingEvent {
                 shared: delivery(false)?,
                 own: events::owner(change).map(|owner| (owner, delivery(true))),
-                update: Price::of(change, currency, at_ms).map(|price| Arc::new(price) as _),
+                update: PriceUpdate::of(change, currency, at_ms).map(|price| Arc::new(price) as _),
             })
         }
         Change::Domain(Named(domain_change)) => {

@@ -28,7 +28,7 @@ const fn topics_of(event: Uuid) -> [Topic; 3] {
     [
         Topic::Event(event),
         Topic::Declared(show::TOPIC, event),
-        Topic::Declared(order::LEVEL_TOPIC, event),
+        Topic::Declared(order::RULES_TOPIC, event),
     ]
 }
 

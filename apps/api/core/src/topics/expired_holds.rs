@@ -59,7 +59,7 @@ impl ExpiredHolds {
     }
 
     /// Prepends earlier holds from `older`, which must be complete up to the index `upto`.
-    pub(super) fn extend_back(&mut self, older: Self, upto: u64) {
+    pub(super) fn backfill(&mut self, older: Self, upto: u64) {
         if upto < self.from || older.from >= self.from {
             return;
         }
@@ -100,14 +100,14 @@ mod tests {
     #[test]
     fn expired_holds_extend_backwards_without_gaps_or_duplicates() {
         let mut known = holds(10, 11..=14);
-        known.extend_back(holds(2, 3..=8), 8);
+        known.backfill(holds(2, 3..=8), 8);
         assert_eq!(known.from(), 10, "there may be some between 8 and 10");
-        known.extend_back(holds(2, 3..=12), 12);
+        known.backfill(holds(2, 3..=12), 12);
         assert_eq!(known.from(), 2);
         assert_eq!(known.of(ANNA, at(4)), ["6", "8", "10", "12", "14"]);
         let last = EXPIRED_HOLDS_MAX as u64 + 20;
         let mut known = holds(20, 21..=last);
-        known.extend_back(holds(0, 1..=20), 20);
+        known.backfill(holds(0, 1..=20), 20);
         assert_eq!(known.from(), 20, "there is no room for more");
     }
 }

@@ -18,7 +18,7 @@ use smallvec::smallvec;
 use uuid::Uuid;
 
 use super::layout::tests::two_sections;
-use super::seats::Loaded;
+use super::seats::LoadedHall;
 
 pub(super) const ID: Uuid = Uuid::from_u128(1);
 pub(super) const ANNA: UserId = UserId(Uuid::from_u128(10));
@@ -88,7 +88,7 @@ pub(super) fn taken(outlet: &Outlet) -> Vec<Value> {
 
 /// An outlet that is subscribed to both topics from the start of the log.
 pub(super) fn outlet() -> Arc<Outlet> {
-    let outlet = Arc::new(Outlet::apart((16, 16), metrics::Gauge::noop()));
+    let outlet = Arc::new(Outlet::queue_only((16, 16), metrics::Gauge::noop()));
     for topic in [Topic::Auction(ID), Topic::Event(ID)] {
         assert!(outlet.begin(topic));
         let start = Cursor::after_entry(PartitionId(0), 0);
@@ -107,8 +107,8 @@ pub(super) fn deliver(registry: &mut Registry) {
 }
 
 /// A hall of two sections, with these seat states at a cursor.
-pub(super) fn loaded(letters: &str, at: Cursor) -> Loaded {
-    Loaded {
+pub(super) fn loaded(letters: &str, at: Cursor) -> LoadedHall {
+    LoadedHall {
         seats: SeatStates {
             first: 0,
             states: letters.as_bytes().to_vec(),

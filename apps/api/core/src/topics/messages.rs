@@ -12,7 +12,7 @@ use gateway::protocol::topic::Topic;
 use grid_core::Cursor;
 use uuid::Uuid;
 
-use super::board::{Board, Unseen};
+use super::board::{Board, MissedChanges};
 use super::layout::EventLayout;
 use crate::auctions::events::auction_event;
 use crate::protocol::view::HoldExpiredData;
@@ -74,12 +74,12 @@ pub(crate) fn seats_message(
 pub(crate) fn unseen_message(
     event_id: Uuid,
     board: &Board,
-    unseen: &Unseen,
+    unseen: &MissedChanges,
     (cursor, epoch): (Cursor, &str),
 ) -> Bytes {
     match unseen {
-        Unseen::Seats(seats) => seats_message(event_id, board, seats, cursor, None),
-        Unseen::Everything => {
+        MissedChanges::Seats(seats) => seats_message(event_id, board, seats, cursor, None),
+        MissedChanges::Everything => {
             let head = SubscribedHead {
                 id: None,
                 topic: Topic::Event(event_id),

@@ -27,7 +27,7 @@ struct Bids {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Price {
+pub(super) struct PriceUpdate {
     currency: Currency,
     bids: Option<Bids>,
     /// The end time, and the number of extensions.
@@ -35,7 +35,7 @@ pub(super) struct Price {
     at_ms: u64,
 }
 
-impl Price {
+impl PriceUpdate {
     /// The price update for a change; `None` for changes that are sent individually at every pace.
     pub(super) fn of(change: &Change, currency: Currency, at_ms: u64) -> Option<Self> {
         let (bids, end) = match change {
@@ -88,7 +88,7 @@ impl Price {
     }
 }
 
-impl Mergeable for Price {
+impl Mergeable for PriceUpdate {
     fn merge(&self, earlier: Option<Box<dyn Mergeable>>) -> Box<dyn Mergeable> {
         let Some(Ok(mut merged)) = earlier.map(|it| (it as Box<dyn Any>).downcast::<Self>()) else {
             return Box::new(*self);

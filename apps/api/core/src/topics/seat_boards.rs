@@ -16,9 +16,9 @@ use grid_core::Cursor;
 use processing_unit::AnyChange;
 use uuid::Uuid;
 
-use super::board::{Board, Unseen};
+use super::board::{Board, MissedChanges};
 use super::messages::unseen_message;
-use super::seats::{EventPast, EventTopic, Expiry, Loaded, NoBoard};
+use super::seats::{EventTopic, Expiry, LoadedHall, NoBoard, ReplayedChanges};
 
 /// Returns the cursor after which the subscriber gets every event, and whether the board is loaded.
 pub(super) fn register_event(
@@ -61,14 +61,14 @@ pub(super) fn event_since(
 }
 
 /// Caches a replay of an event from the grid, which is complete up to `upto`.
-pub(super) fn extend_event_back(
+pub(super) fn backfill_event(
     registry: &mut Registry,
     event_id: Uuid,
-    past: EventPast,
+    past: ReplayedChanges,
     upto: Cursor,
 ) {
     if let Some(topic) = registry.state_mut::<EventTopic>(Topic::Event(event_id)) {
-        topic.extend_back(past, upto.index);
+        topic.backfill(past, upto.index);
     }
 }
 
@@ -81,7 +81,7 @@ fn board_cursor(registry: &Registry, topic: &EventTopic) -> Cursor {
 pub(super) fn load_board(
     registry: &mut Registry,
     event_id: Uuid,
-    loaded: Loaded,
+    loaded: LoadedHall,
 ) -> Result<(), NoBoard> {
     let position = registry.cursor().index;
     let topic: &mut EventTopic = registry.state_mut(Topic::Event(event_id)).ok_or(NoBoard)?;
@@ -136,7 +136,7 @@ impl StateTopic for EventTopic {
     fn catch_up(&self, topic: Topic, outlet: &Outlet, at: (Cursor, &str)) -> Option<Bytes> {
         let board = self.board.as_ref()?;
         let unseen = board.unseen_since(outlet.catch_up(topic, at.0)?);
-        let unseen = unseen.unwrap_or_else(|| Unseen::Seats([].into()));
+        let unseen = unseen.unwrap_or_else(|| MissedChanges::Seats([].into()));
         Some(unseen_message(topic.id(), board, &unseen, at))
     }
 }
@@ -230,7 +230,7 @@ mod tests {
         let mut registry = Registry::new(PartitionId(0), "epoch", &AppCodec);
         let anna = outlet();
         register_event(&mut registry, ID, at_once(ANNA, 1), Arc::clone(&anna));
-        let ahead = Loaded {
+        let ahead = LoadedHall {
             layout: EventLayout::new(&larger_hall()),
             ..loaded("aaaaash", at(2))
         };
@@ -324,14 +324,14 @@ mod tests {
         let past = || {
             let mut expired = ExpiredHolds::after(5);
             expired.push(at(9), ANNA, Bytes::from_static(b"{}"));
-            EventPast {
+            ReplayedChanges {
                 from: 5,
                 seats: BTreeMap::from([(0, 7)]),
                 edited_at: None,
                 expired,
             }
         };
-        extend_event_back(&mut registry, ID, past(), at(20));
+        backfill_event(&mut registry, ID, past(), at(20));
         assert_eq!(event_since(&registry, ID, at(5), ANNA), None, "21 and 22");
         registry.dispatch(&batch(21, vec![held(4)]));
         registry.dispatch(&batch(22, vec![]));

@@ -9,7 +9,7 @@ use gateway::protocol::pace::Pace;
 use gateway::topics::subscribers::Subscribers;
 use grid_core::Cursor;
 
-use super::board::{Board, Unseen};
+use super::board::{Board, MissedChanges};
 use super::expired_holds::ExpiredHolds;
 use super::layout::EventLayout;
 use super::messages::hold_expired_message;
@@ -48,7 +48,7 @@ struct Backlog {
 
 /// An event's seats and layout, as read from the grid.
 #[derive(Debug)]
-pub(crate) struct Loaded {
+pub(crate) struct LoadedHall {
     pub(super) seats: SeatStates,
     pub(super) seats_at: u64,
     /// Matches `seats`, and was read at the same or a later position.
@@ -61,7 +61,7 @@ pub(super) type Expiry = (Cursor, UserId, Bytes);
 
 /// A summary of an event's changes after the index `from`, replayed from the grid.
 #[derive(Debug)]
-pub(super) struct EventPast {
+pub(super) struct ReplayedChanges {
     pub(super) from: u64,
     /// The log index of each seat's last change.
     pub(super) seats: BTreeMap<SeatIndex, u64>,
@@ -70,13 +70,13 @@ pub(super) struct EventPast {
     pub(super) expired: ExpiredHolds,
 }
 
-impl EventPast {
+impl ReplayedChanges {
     /// The changes that a subscriber at `from` has missed.
-    pub(super) fn unseen(&self) -> Option<Unseen> {
+    pub(super) fn unseen(&self) -> Option<MissedChanges> {
         match self.edited_at {
-            Some(_) => Some(Unseen::Everything),
+            Some(_) => Some(MissedChanges::Everything),
             None if self.seats.is_empty() => None,
-            None => Some(Unseen::Seats(self.seats.keys().copied().collect())),
+            None => Some(MissedChanges::Seats(self.seats.keys().copied().collect())),
         }
     }
 }
@@ -102,7 +102,11 @@ impl EventTopic {
 
     /// Installs the board and applies the backlog. `position` is the dispatch position. Returns the holds that expired during the
     /// load.
-    pub(super) fn load(&mut self, loaded: Loaded, position: u64) -> Result<Vec<Expiry>, NoBoard> {
+    pub(super) fn load(
+        &mut self,
+        loaded: LoadedHall,
+        position: u64,
+    ) -> Result<Vec<Expiry>, NoBoard> {
         if self.board.is_some() {
             return Ok(Vec::new());
         }
@@ -192,7 +196,7 @@ impl EventTopic {
         from: Cursor,
         user: UserId,
         position: u64,
-    ) -> Option<(Option<Unseen>, Vec<Bytes>)> {
+    ) -> Option<(Option<MissedChanges>, Vec<Bytes>)> {
         let board = self.board.as_ref()?;
         // For a cursor within an entry, all changes of that entry are sent again, which is harmless.
         let after = match from.seq {
@@ -211,8 +215,8 @@ impl EventTopic {
     }
 
     /// Merges a replay from the grid, which is complete up to the index `upto`.
-    pub(super) fn extend_back(&mut self, past: EventPast, upto: u64) {
-        self.expired.extend_back(past.expired, upto);
+    pub(super) fn backfill(&mut self, past: ReplayedChanges, upto: u64) {
+        self.expired.backfill(past.expired, upto);
         let Some(board) = &mut self.board else {
             return;
         };

@@ -17,7 +17,7 @@ use gateway::protocol::message;
 use gateway::protocol::pace::Pace;
 use gateway::protocol::topic::Topic;
 use gateway::topics::codec::EventCodec;
-use gateway::topics::past::{ClientCursor, Missed, NoReplay, Past, replay};
+use gateway::topics::past::{ClientCursor, Missed, NoReplay, SubscriptionStart, replay};
 use gateway::topics::source::TopicSource;
 use gateway::topics::subscribe::{REPLAY_EVENTS_MAX, Resumed};
 use gateway::topics::{Hub, Opening, Subscriber};
@@ -32,8 +32,8 @@ use super::codec::{AppCodec, edited_draft};
 use super::expired_holds::ExpiredHolds;
 use super::layout::EventLayout;
 use super::messages::{hold_expired_message, unseen_message};
-use super::seat_boards::{event_since, extend_event_back, load_board, register_event, with_board};
-use super::seats::{EventPast, Loaded, NoBoard};
+use super::seat_boards::{backfill_event, event_since, load_board, register_event, with_board};
+use super::seats::{LoadedHall, NoBoard, ReplayedChanges};
 use super::table::{self, current_state};
 use crate::auctions::views::auction;
 use crate::grid::{AppGrid, no_event};
@@ -60,7 +60,7 @@ impl TopicSource for AppTopics {
         hub: &'a Hub,
         subscriber: &'a Subscriber,
         topic: Topic,
-        past: Past,
+        past: SubscriptionStart,
     ) -> Pending<'a, Opening> {
         Box::pin(async move {
             let opening = match topic {
@@ -106,7 +106,7 @@ impl AppTopics {
         hub: &Hub,
         subscriber: &Subscriber,
         (topic, kind): (Topic, &str),
-        past: Past,
+        past: SubscriptionStart,
     ) -> Result<Opening, Failure> {
         let declared = table::find(kind).ok_or_else(|| Failure::not_found("no such topic"))?;
         let by = subscriber.outlet.viewer();
@@ -119,7 +119,9 @@ impl AppTopics {
         // This also authorises a resuming client, which may have lost access while it was disconnected.
         let read_state = current_state(&self.grid, by, (declared, topic.id()), registered);
         let (data, position) = match declared.kind.who {
-            Permission::Anybody | Permission::Watcher => hub.present(topic, read_state).await?,
+            Permission::Anybody | Permission::Watcher => {
+                hub.current_state(topic, read_state).await?
+            }
             _ => read_state
                 .await
                 .map(|(data, position)| (Arc::new(data), position))?,
@@ -127,7 +129,7 @@ impl AppTopics {
         let head = hub.head(subscriber, topic, Pace::Immediate);
         // The snapshot of a user's own topic covers all missed events.
         let past = if topic.is_own() {
-            Past::NotRequested
+            SubscriptionStart::NotRequested
         } else {
             past
         };
@@ -148,7 +150,7 @@ impl AppTopics {
         hub: &Hub,
         subscriber: &Subscriber,
         id: Uuid,
-        past: Past,
+        past: SubscriptionStart,
     ) -> Result<Opening, Failure> {
         // The lock coalesces concurrent subscribers into one query.
         let currency = match self.grid.known_currency(AuctionId(id)) {
@@ -172,13 +174,13 @@ impl AppTopics {
             Resumed::NeedsSnapshot(messages) => messages,
         };
         let read_state = async {
-            let (view, reflected) = self
+            let (view, read_position) = self
                 .grid
                 .auction(AuctionId(id), Read::AtLeast(registered))
                 .await?;
-            Ok((view, reflected.position))
+            Ok((view, read_position.position))
         };
-        let (view, position) = hub.present(topic, read_state).await?;
+        let (view, position) = hub.current_state(topic, read_state).await?;
         let view = AuctionView::clone(&view);
         let mut view = auction(view, Some(subscriber.user()));
         // Snapshots never include the reserve price; the host reads it over HTTP.
@@ -195,7 +197,7 @@ impl AppTopics {
         hub: &Hub,
         subscriber: &Subscriber,
         id: Uuid,
-        past: Past,
+        past: SubscriptionStart,
     ) -> Result<Opening, Failure> {
         // Check that the event exists before allocating state for it.
         if self.grid.known_event_currency(EventId(id)).is_none() {
@@ -256,7 +258,7 @@ impl AppTopics {
             let layout = |board: &Board, _| Arc::clone(board.layout());
             let layout = with_board(&hub.registry_of(id), id, layout);
             let layout = layout.map_err(|missing| NoReplay::Later(no_board(missing)))?;
-            let mut past = EventPast {
+            let mut past = ReplayedChanges {
                 from: from.index,
                 seats: BTreeMap::new(),
                 edited_at: None,
@@ -292,7 +294,7 @@ impl AppTopics {
             let mut registry = hub.registry_of(id);
             let update = with_board(&registry, id, show);
             let update = update.map_err(|missing| NoReplay::Later(no_board(missing)))?;
-            extend_event_back(&mut registry, id, past, replayed_to);
+            backfill_event(&mut registry, id, past, replayed_to);
             Ok((update.into_iter().chain(own).collect(), replayed_to))
         };
         let requester = (Topic::Event(id), subscriber.address);
@@ -318,7 +320,7 @@ impl AppTopics {
             };
             let (seats, event) = seats.zip(event).ok_or_else(no_event)?;
             if seats.states.len() == event.seat_count() {
-                let loaded = Loaded {
+                let loaded = LoadedHall {
                     seats,
                     seats_at: seats_at.position.index,
                     layout: EventLayout::new(&event),
@@ -335,5 +337,5 @@ impl AppTopics {
 
 fn no_board(_: NoBoard) -> Failure {
     let text = "the event changes faster than it can be read just now";
-    Failure::later(ErrorCode::Overloaded, text, BOARD_RETRY_AFTER_MS)
+    Failure::retry_after(ErrorCode::Overloaded, text, BOARD_RETRY_AFTER_MS)
 }

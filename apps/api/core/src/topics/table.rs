@@ -9,7 +9,7 @@ use app_rules::{UserId, desk};
 use gateway::Failure;
 use gateway::calls::Permission::{Anybody, Known, Watcher};
 use gateway::calls::TopicKind;
-use gateway::protocol::schema::{Describe, output};
+use gateway::protocol::schema::{SchemaFn, output};
 use gateway::protocol::topic::OWN;
 use grid::Read;
 use grid_core::Cursor;
@@ -27,9 +27,9 @@ pub struct DomainTopic {
     /// The query for the initial snapshot. A caller who may not see its answer may not subscribe.
     snapshot_query: fn(Uuid) -> DomainQuery,
     /// The snapshot's schema.
-    pub snapshot: Describe,
+    pub snapshot: SchemaFn,
     /// The names and schemas of the topic's change events.
-    pub events: &'static [(&'static str, Describe)],
+    pub events: &'static [(&'static str, SchemaFn)],
 }
 
 pub static TOPIC_KINDS: &[DomainTopic] = &[
@@ -74,7 +74,7 @@ pub static TOPIC_KINDS: &[DomainTopic] = &[
         ],
     },
     DomainTopic {
-        kind: TopicKind::new(order::LEVEL_TOPIC, Watcher, Uuid::nil()),
+        kind: TopicKind::new(order::RULES_TOPIC, Watcher, Uuid::nil()),
         snapshot_query: |event| {
             let event_id = app_rules::EventId(event);
             order::RulesQuery { event_id }.into()

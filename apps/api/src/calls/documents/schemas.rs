@@ -10,12 +10,12 @@ use app_api_core::protocol::view::{
 use app_api_core::protocol::waiting::{PassView, PositionData};
 use app_api_core::topics::table::TOPIC_KINDS;
 use gateway::calls::{cached, partial};
-use gateway::protocol::schema::{Describe, describe};
+use gateway::protocol::schema::{SchemaFn, describe};
 use schemars::SchemaGenerator;
 use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
 
-use crate::calls::{CALLS, own_codes};
+use crate::calls::{CALLS, domain_codes};
 
 /// Marks the generated parts of a document.
 pub(super) const MARK: &str = "x-declared";
@@ -62,10 +62,10 @@ impl ApiSchemas {
         let mut reading = generator(SchemaSettings::draft2020_12());
         let mut writing = generator(SchemaSettings::draft2020_12().for_serialize());
         let mut output_schema =
-            |describe: Describe| without_nulls(describe(&mut writing).to_value());
+            |describe: SchemaFn| without_nulls(describe(&mut writing).to_value());
         let calls = CALLS.iter().map(|call| {
-            let sent = call.sent.map(|sent| sent(&mut reading).to_value());
-            (call.name, (sent, output_schema(call.answer)))
+            let sent = call.request.map(|sent| sent(&mut reading).to_value());
+            (call.name, (sent, output_schema(call.response)))
         });
         let mut calls: BTreeMap<_, _> = calls.collect();
         let mut events = of_auctions_and_events(&mut output_schema);
@@ -139,8 +139,8 @@ impl ApiSchemas {
             }
         }
         let codes = schemas["Code"]["enum"].as_array_mut().expect("codes");
-        codes.retain(|code| !own_codes().iter().any(|own| code == own));
-        codes.extend(own_codes().into_iter().map(Value::from));
+        codes.retain(|code| !domain_codes().iter().any(|own| code == own));
+        codes.extend(domain_codes().into_iter().map(Value::from));
     }
 }
 
@@ -153,7 +153,7 @@ fn resolve<'a>(schema: &'a mut Value, named: &'a mut Map<String, Value>) -> &'a 
     }
 }
 
-fn of_auctions_and_events(output_schema: &mut impl FnMut(Describe) -> Value) -> Vec<Event> {
+fn of_auctions_and_events(output_schema: &mut impl FnMut(SchemaFn) -> Value) -> Vec<Event> {
     let event = |name: &str, field, has, summary: &str, data| Event {
         name: name.to_owned(),
         topic: Topic::By(field),

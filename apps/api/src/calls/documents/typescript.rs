@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use serde_json::{Value, json};
 
 use super::schemas::ApiSchemas;
-use crate::calls::{CALLS, own_codes};
+use crate::calls::{CALLS, domain_codes};
 
 /// The type that a schema describes.
 fn typescript(schema: &Value) -> String {
@@ -80,7 +80,7 @@ pub(super) fn types(described: &ApiSchemas) -> String {
         let kind = typescript(schema);
         write!(text, "\nexport type {name} = {kind};\n").expect("in memory");
     }
-    let codes = format!("\"{}\"", own_codes().join("\" | \""));
+    let codes = format!("\"{}\"", domain_codes().join("\" | \""));
     write!(
         text,
         "\n/** The code of a rejection. */\nexport type RefusalCode = {codes};\n"
@@ -90,8 +90,8 @@ pub(super) fn types(described: &ApiSchemas) -> String {
         "\n/** The request and the response of each call, by its released name. */\nexport interface Calls {\n",
     );
     for (name, (sent, answer)) in &described.calls {
-        let with_address = CALLS.named(name).filter(|call| !call.address.is_empty());
-        let sent = with_address.map_or_else(|| sent.clone(), |call| call.request_schema());
+        let with_path_params = CALLS.named(name).filter(|call| !call.address.is_empty());
+        let sent = with_path_params.map_or_else(|| sent.clone(), |call| call.request_schema());
         let mut sent = sent.as_ref().map_or("undefined".to_owned(), typescript);
         if CALLS
             .named(name)

@@ -8,14 +8,14 @@ use app_api_core::ticketing::views::place_name;
 use app_api_core::{AppGrid, CoreExt, calls, convert};
 use app_rules::accounts::person;
 use app_rules::domains::{Answer, DomainQuery};
-use app_rules::ticketing::box_office::{self, HYPHEN, RowKind};
+use app_rules::ticketing::box_office::{self, ESCAPED_HYPHEN, RowKind};
 use app_rules::ticketing::order;
 use app_rules::{EventId, LEVEL_HALLS, TicketId};
 use axum::http::{HeaderMap, header};
 use gateway::{ErrorCode, Failure, Shared};
 use jiff::tz::TimeZone;
 use tickets::{
-    Issuer, Language, Place, PrintedEvent, PrintedTicket, TicketFormat, TicketSigner, Unwritable,
+    Issuer, Language, Place, PrintedEvent, PrintedTicket, RenderError, TicketFormat, TicketSigner,
 };
 use unicode_normalization::UnicodeNormalization;
 
@@ -73,7 +73,7 @@ impl KnownEvent {
             place: place_name(&self.view),
             starts_ms: self.view.starts_at.as_millis(),
             zone: self.zone(),
-            moved_ms: moved.unwrap_or_default(),
+            rescheduled_ms: moved.unwrap_or_default(),
             is_cancelled: self.rules.cancelled.is_some(),
         }
     }
@@ -130,7 +130,7 @@ async fn event(grid: &AppGrid, event_id: EventId) -> Result<box_office::EventVie
     }
 }
 
-/// The name of the seat with this label. Only the section's name can contain a `-`; the other parts store it as [`HYPHEN`], which
+/// The name of the seat with this label. Only the section's name can contain a `-`; the other parts store it as [`ESCAPED_HYPHEN`], which
 /// fonts lack.
 pub(crate) fn seat_name(language: &Language, label: &str, kind: RowKind) -> String {
     let mut parts = label.rsplitn(3, '-');
@@ -146,7 +146,7 @@ pub(crate) fn seat_name(language: &Language, label: &str, kind: RowKind) -> Stri
             seat,
         },
     };
-    language.place(place).replace(HYPHEN, "-")
+    language.place(place).replace(ESCAPED_HYPHEN, "-")
 }
 
 /// The content of one of a user's tickets.
@@ -190,7 +190,7 @@ pub(crate) async fn print_pages(
 
 /// Renders on a blocking thread, because a PDF takes some milliseconds.
 async fn render_blocking(
-    write: impl FnOnce() -> Result<Vec<u8>, Unwritable> + Send + 'static,
+    write: impl FnOnce() -> Result<Vec<u8>, RenderError> + Send + 'static,
 ) -> Result<Vec<u8>, Failure> {
     let rendered = tokio::task::spawn_blocking(write).await;
     let rendered = rendered.map_err(|error| error.to_string());

@@ -54,7 +54,7 @@ impl GoogleWallet {
     pub(crate) async fn register(&self, issuer: &Issuer, ticket: &mut PrintedTicket) {
         let event = &ticket.event;
         let event_id = EventId(event.event_id);
-        if self.registered.get(event_id) == Some(event.moved_ms) {
+        if self.registered.get(event_id) == Some(event.rescheduled_ms) {
             ticket.is_known_to_google = true;
             return;
         }
@@ -62,7 +62,7 @@ impl GoogleWallet {
         if let (Some(class), Some(EventPublisher(register))) = (class, self.publisher.get()) {
             let registering = tokio::time::timeout(REGISTER_TIMEOUT, register(class));
             if registering.await == Ok(true) {
-                self.registered.insert(event_id, event.moved_ms);
+                self.registered.insert(event_id, event.rescheduled_ms);
                 ticket.is_known_to_google = true;
             }
         }

@@ -10,7 +10,7 @@ use app_api_core::{CoreExt, calls};
 use app_rules::accounts::person::{self, AccountPart, Mail, MailKind, Mute, Subject};
 use app_rules::domains::{self, Command};
 use app_rules::ticketing::{box_office, order};
-use app_rules::{LEVEL_TERMS, Moment, Named, UserId};
+use app_rules::{LEVEL_ORDER_TERMS, Moment, Named, UserId};
 use axum::Router;
 use axum::extract::{Query as QueryString, State};
 use axum::routing::post;
@@ -37,10 +37,10 @@ const TICKETS_MAX: usize = 1_000;
 const HOUR_MS: u64 = 3_600_000;
 
 /// An attachment: its file name, media type and content.
-pub type Attached = (String, &'static str, Vec<u8>);
+pub type MailAttachment = (String, &'static str, Vec<u8>);
 
 /// An email's template variables and attachments. Errors are retryable.
-pub type MailContent = Result<(Value, Vec<Attached>), String>;
+pub type MailContent = Result<(Value, Vec<MailAttachment>), String>;
 
 /// The unsubscribe route, for the page and for mail clients.
 pub(crate) fn routes() -> Router<Arc<Shared>> {
@@ -53,7 +53,7 @@ pub(crate) async fn content(
     user: UserId,
     mail: &Mail,
     language: Option<&str>,
-) -> Result<(Value, Vec<Attached>), Failure> {
+) -> Result<(Value, Vec<MailAttachment>), Failure> {
     let language = Language::of(language);
     let mut fields = match mail.kind {
         MailKind::LoginCode => return Ok((login_link(shared, user.0).await?, Vec::new())),
@@ -109,7 +109,7 @@ async fn seat_names(
     // Below this level, a node may not know the query.
     if let Some(event_id) = mail.event_id
         && !mail.seats.is_empty()
-        && shared.grid.client.feature_level() >= LEVEL_TERMS
+        && shared.grid.client.feature_level() >= LEVEL_ORDER_TERMS
     {
         let seats = mail.seats.iter().take(TICKETS_MAX).cloned().collect();
         let query = domains::DomainQuery::Tickets(order::Query::SeatKinds { event_id, seats });
@@ -211,7 +211,7 @@ fn return_policy(issuer: &Issuer, event: &KnownEvent) -> Vec<Value> {
 }
 
 /// The calendar entry. A later entry for the same event replaces it.
-async fn calendar(issuer: &Arc<Issuer>, event: &KnownEvent) -> Result<Attached, Failure> {
+async fn calendar(issuer: &Arc<Issuer>, event: &KnownEvent) -> Result<MailAttachment, Failure> {
     let entry = PrintedTicket {
         ticket_id: Uuid::nil(),
         language: Language::of([]),
@@ -232,7 +232,7 @@ async fn calendar(issuer: &Arc<Issuer>, event: &KnownEvent) -> Result<Attached, 
 fn file_name(seat: &str) -> String {
     let plain = |one: char| match one {
         '/' | '\\' | ':' | '*' | '?' | '"' | '<' | '>' | '|' => '-',
-        one if one.is_control() || box_office::HYPHEN.contains(one) => '-',
+        one if one.is_control() || box_office::ESCAPED_HYPHEN.contains(one) => '-',
         one => one,
     };
     let name: String = seat.chars().map(plain).collect();
@@ -245,7 +245,7 @@ async fn tickets(
     (buyer, language): (UserId, &'static Language),
     event: &KnownEvent,
     seats: &[String],
-) -> Result<Vec<Attached>, Failure> {
+) -> Result<Vec<MailAttachment>, Failure> {
     let event_id = event.view.event_id;
     let limit = TICKETS_MAX;
     let query = box_office::Query::TicketsOf { buyer, limit };

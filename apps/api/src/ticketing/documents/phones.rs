@@ -13,7 +13,7 @@ use std::sync::Arc;
 use app_api_core::{AppGrid, CoreExt, calls};
 use app_rules::domains::{Answer, Command, DomainQuery, Done};
 use app_rules::ticketing::passes::{self, PUSH_BYTES_MAX, PassesSaved, SavedPass};
-use app_rules::{EventId, LEVEL_TICKETS, TicketId, UserId};
+use app_rules::{EventId, LEVEL_TICKET_DELIVERY, TicketId, UserId};
 use axum::Router;
 use axum::extract::{Path, Query as QueryString, State};
 use axum::http::{HeaderMap, StatusCode, header};
@@ -132,9 +132,9 @@ fn authenticate(
     let login = headers.get(header::AUTHORIZATION);
     let login = login.and_then(|login| login.to_str().ok());
     let token = login.and_then(|login| login.strip_prefix("ApplePass "));
-    let is_known = |token: &str| shared.core().issuer.is_pass_known(pass_type, serial, token);
+    let is_known = |token: &str| shared.core().issuer.is_pass_token(pass_type, serial, token);
     let is_known =
-        token.is_some_and(is_known) && shared.grid.client.feature_level() >= LEVEL_TICKETS;
+        token.is_some_and(is_known) && shared.grid.client.feature_level() >= LEVEL_TICKET_DELIVERY;
     Serial::read(serial)
         .filter(|_| is_known)
         .ok_or_else(|| Failure::new(ErrorCode::Unauthenticated, "this is another pass's token"))
@@ -202,7 +202,7 @@ async fn changed(
     Path((device, _)): Path<(String, String)>,
     QueryString(since): QueryString<Since>,
 ) -> HttpResult {
-    if shared.grid.client.feature_level() < LEVEL_TICKETS {
+    if shared.grid.client.feature_level() < LEVEL_TICKET_DELIVERY {
         return Ok(StatusCode::NO_CONTENT.into_response());
     }
     let device = device_id(&device);

@@ -83,7 +83,7 @@ async fn a_large_body_is_rejected_by_its_start_unless_the_caller_may_edit_that_e
     // These bodies are invalid, which only parsing would show.
     let invalid = json!({"add": [padding], "event_id": event});
     assert_eq!(
-        rival.code_of("edit_hall", invalid.clone()).await,
+        rival.error_code("edit_hall", invalid.clone()).await,
         "forbidden"
     );
     let headers = [("authorization", &*bearer(&guest.token))];
@@ -143,7 +143,7 @@ async fn strangers_who_stall_large_bodies_block_neither_staff_nor_small_requests
     .await;
     let too_many_objects = json!({"event_id": event, "add": section("D", 40_000)});
     assert_eq!(
-        host.code_of("edit_hall", too_many_objects).await,
+        host.error_code("edit_hall", too_many_objects).await,
         "message_too_large"
     );
     drop(stalled);

@@ -1,6 +1,6 @@
 //! Access control for WebSocket handshakes.
 
-use gateway::{Mode, TokenOrder};
+use gateway::{Mode, TokenSpec};
 use reqwest::StatusCode;
 use serde_json::json;
 
@@ -67,7 +67,7 @@ async fn a04_a_token_in_the_url_is_ignored() {
         own_key: Some(own_key().public()),
     };
     let grid = Grid::in_mode(mode, |settings| settings.identity.guests_may_watch = false).await;
-    let order = TokenOrder {
+    let order = TokenSpec {
         user: person(7),
         roles: &["bidder".to_owned()],
         issued_at_s: now_s().unsigned_abs(),

@@ -1,7 +1,7 @@
 //! A grid in mode `token` behind a proxy, with callers from any network address.
 
 use app_api::CALLS;
-use gateway::{Mode, TokenOrder};
+use gateway::{Mode, TokenSpec};
 use grid_config::GatewaySettings;
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -54,7 +54,7 @@ impl<'a> Visitor<'a> {
         (user, role): (Uuid, &str),
         address: &'static str,
     ) -> Self {
-        let order = TokenOrder {
+        let order = TokenSpec {
             user,
             roles: &[role.to_owned()],
             issued_at_s: now_s().unsigned_abs(),
@@ -92,7 +92,7 @@ impl<'a> Visitor<'a> {
     }
 
     /// The error code of a command; empty if it succeeded.
-    pub(super) async fn code_of(&self, name: &str, body: Value) -> String {
+    pub(super) async fn error_code(&self, name: &str, body: Value) -> String {
         code(
             &self
                 .post(CALLS.named(name).expect("a call").path, &body)

@@ -46,7 +46,7 @@ async fn wrong_price_codes_are_limited_and_right_ones_cost_nothing() {
     assert!(rejected["data"]["retry_after_ms"].as_u64() > Some(60_000));
     let held = guesser.post(&holds, &json!({"quantity": 1})).await;
     let choice = json!({"event_id": event, "hold_id": text(&held["hold_id"]), "code": "1999"});
-    assert_eq!(guesser.code_of("choose_prices", choice).await, EXCEEDED);
+    assert_eq!(guesser.error_code("choose_prices", choice).await, EXCEEDED);
     for disguised in [
         r#"{"quantity":1,"\u0063ode":"1999"}"#,
         r#"[null,null,1,null,null,null,null,"1999",null,null]"#,
@@ -91,7 +91,7 @@ async fn guests_who_flood_the_desk_leave_room_for_accounts_customers_and_staff()
         let guest = Visitor::guest(&grid, address).await;
         for number in 0..3 {
             let request = json!({"subject": "Hello", "text": format!("No. {number}")});
-            outcomes.push(guest.code_of("file_request", request).await);
+            outcomes.push(guest.error_code("file_request", request).await);
         }
     }
     // Stopped by the account, then by the address, then by the gateway's total.
@@ -109,7 +109,10 @@ async fn guests_who_flood_the_desk_leave_room_for_accounts_customers_and_staff()
     let long =
         |number: u32| json!({"request_id": id, "text": format!("{number:04}").repeat(1_000)});
     customer.call_ok("write_message", long(0)).await;
-    assert_eq!(customer.code_of("write_message", long(1)).await, EXCEEDED);
+    assert_eq!(
+        customer.error_code("write_message", long(1)).await,
+        EXCEEDED
+    );
     let agent = Visitor::with_role(&grid, (person(2), "bidder"), CAFE_IP);
     for number in 0..3 {
         agent.call_ok("write_message", long(number)).await;
@@ -137,7 +140,7 @@ async fn a_desk_that_is_nearly_full_takes_only_customers_until_staff_close_reque
         Visitor::guest(&grid, CAFE_IP)
     );
     assert_eq!(
-        stranger.code_of("file_request", request.clone()).await,
+        stranger.error_code("file_request", request.clone()).await,
         EXCEEDED
     );
     customer.buy(&create_event(&manager).await).await;
@@ -185,14 +188,14 @@ async fn texts_and_mails_are_limited_by_account_recipient_address_and_country() 
         (&nobody, "ann@example.com", EXCEEDED),
     ] {
         assert_eq!(
-            by.code_of("ask_code", json!({ "who": who })).await,
+            by.error_code("ask_code", json!({ "who": who })).await,
             expected,
             "{who}"
         );
     }
     let guest = Visitor::guest(&grid, CAFE_IP).await;
     let mail = json!({"mail": "eve@example.com"});
-    assert_eq!(guest.code_of("set_person", mail).await, EXCEEDED);
+    assert_eq!(guest.error_code("set_person", mail).await, EXCEEDED);
     let own_device = json!({"who": "ann@example.com", "device": login["device"]});
     nobody.call_ok("ask_code", own_device).await;
 }
@@ -208,12 +211,13 @@ async fn commands_drafts_and_pictures_are_limited_and_an_events_staff_keeps_work
     .await;
     let host = Visitor::with_role(&grid, (person(1), "host"), CAFE_IP);
     assert_eq!(
-        host.code_of("create_item", json!({"name": ""})).await,
+        host.error_code("create_item", json!({"name": ""})).await,
         "bad_request"
     );
     let event = create_event(&host).await;
     assert_eq!(
-        host.code_of("create_item", json!({"name": "Vase"})).await,
+        host.error_code("create_item", json!({"name": "Vase"}))
+            .await,
         EXCEEDED
     );
     let upload = async |file: &'static [u8]| host.post_text("/v1/pictures", file).await;
@@ -230,15 +234,15 @@ async fn commands_drafts_and_pictures_are_limited_and_an_events_staff_keeps_work
     let [door, stranger, writer] =
         [2, 3, 4].map(|n| Visitor::with_role(&grid, (person(n), "bidder"), CAFE_IP));
     for expected in ["forbidden", "forbidden", EXCEEDED] {
-        assert_eq!(stranger.code_of("let_in", scan.clone()).await, expected);
-        assert_ne!(door.code_of("let_in", scan.clone()).await, EXCEEDED);
+        assert_eq!(stranger.error_code("let_in", scan.clone()).await, expected);
+        assert_ne!(door.error_code("let_in", scan.clone()).await, EXCEEDED);
     }
     let note = json!({"request_id": person(7), "text": "x".repeat(4_000)});
     assert_eq!(
-        writer.code_of("write_note", note.clone()).await,
+        writer.error_code("write_note", note.clone()).await,
         "not_found"
     );
-    assert_eq!(writer.code_of("write_note", note).await, EXCEEDED);
+    assert_eq!(writer.error_code("write_note", note).await, EXCEEDED);
     grid.stop().await;
 }
 

@@ -3,7 +3,7 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::mock_services::{By, MockServices, PASSWORD, code_in, link_in, poll_until};
+use super::mock_services::{Auth, MockServices, PASSWORD, code_in, link_in, poll_until};
 use crate::accounts::identity_provider::{Provider, RSA, bearer, claims};
 use crate::harness::{Grid, person, text};
 
@@ -14,7 +14,7 @@ async fn a_stolen_phone_is_logged_out_and_the_other_devices_stay() {
     let grid = Grid::start().await;
     let services = MockServices::start(&grid, &[]).await;
     let phone = services
-        .log_in_with(By::Anonymous, ANN, json!({"label": "Phone"}))
+        .log_in_with(Auth::Anonymous, ANN, json!({"label": "Phone"}))
         .await;
     let tablet = services.log_in(ANN).await;
     let laptop = services.log_in(ANN).await;
@@ -27,7 +27,7 @@ async fn a_stolen_phone_is_logged_out_and_the_other_devices_stay() {
     let mut socket = grid.try_connect(&query, &[]).await.expect("a connection");
 
     let account = services
-        .call_ok(By::Login(&laptop), "account", json!({}))
+        .call_ok(Auth::Login(&laptop), "account", json!({}))
         .await;
     let sessions = account["sessions"].as_array().expect("a list");
     assert_eq!(
@@ -44,28 +44,28 @@ async fn a_stolen_phone_is_logged_out_and_the_other_devices_stay() {
     let end = json!({"session_id": stolen["session_id"]});
     let eve = services.log_in("eve@example.com").await;
     services
-        .call_ok(By::Login(&eve), "end_session", end.clone())
+        .call_ok(Auth::Login(&eve), "end_session", end.clone())
         .await;
     assert_eq!(
-        services.renewed(&phone).await["user"],
+        services.renew_session(&phone).await["user"],
         phone["user"],
         "a user cannot end another user's session"
     );
     services
-        .call_ok(By::Login(&laptop), "end_session", end)
+        .call_ok(Auth::Login(&laptop), "end_session", end)
         .await;
     assert_eq!(
         socket.expect_type("goodbye").await["data"]["reason"],
         "session_revoked"
     );
     services.await_session_end(&phone).await;
-    assert_eq!(services.renewed(&tablet).await["user"], phone["user"]);
+    assert_eq!(services.renew_session(&tablet).await["user"], phone["user"]);
 
     let again = services
-        .log_in_with(By::Login(&laptop), ANN, json!({}))
+        .log_in_with(Auth::Login(&laptop), ANN, json!({}))
         .await;
     assert_eq!(
-        services.renewed(&laptop).await["code"],
+        services.renew_session(&laptop).await["code"],
         "unauthenticated",
         "each login has tokens of its own"
     );
@@ -83,7 +83,7 @@ async fn a_stolen_phone_is_logged_out_and_the_other_devices_stay() {
     }
     let back = services.log_in(ANN).await;
     services
-        .call_ok(By::Login(&back), "account", json!({}))
+        .call_ok(Auth::Login(&back), "account", json!({}))
         .await;
 }
 
@@ -92,22 +92,22 @@ async fn a_new_password_needs_the_old_one_or_a_code_and_ends_the_other_sessions(
     let grid = Grid::start().await;
     let services = MockServices::start(&grid, &[]).await;
     let first = services
-        .log_in_with(By::Anonymous, ANN, json!({"new_password": PASSWORD}))
+        .log_in_with(Auth::Anonymous, ANN, json!({"new_password": PASSWORD}))
         .await;
     let by = |password: &str| json!({"who": ANN, "password": password});
     let second = services
-        .call_ok(By::Anonymous, "log_in", by(PASSWORD))
+        .call_ok(Auth::Anonymous, "log_in", by(PASSWORD))
         .await;
     let long = "ночью все кошки серы, ".repeat(4);
     let change = |old: &str| json!({"password": long, "old_password": old});
     assert_eq!(
         services
-            .rejection_code(By::Login(&second), "change_account", change(""))
+            .rejection_code(Auth::Login(&second), "change_account", change(""))
             .await,
         "wrong_login"
     );
     services
-        .call_ok(By::Login(&second), "change_account", change(PASSWORD))
+        .call_ok(Auth::Login(&second), "change_account", change(PASSWORD))
         .await;
     services.await_session_end(&first).await;
     services
@@ -115,21 +115,21 @@ async fn a_new_password_needs_the_old_one_or_a_code_and_ends_the_other_sessions(
         .await;
     assert_eq!(
         services
-            .rejection_code(By::Anonymous, "log_in", by(PASSWORD))
+            .rejection_code(Auth::Anonymous, "log_in", by(PASSWORD))
             .await,
         "wrong_login"
     );
     assert_eq!(
         services
-            .rejection_code(By::Anonymous, "log_in", by(long.trim()))
+            .rejection_code(Auth::Anonymous, "log_in", by(long.trim()))
             .await,
         "wrong_login"
     );
-    services.call_ok(By::Anonymous, "log_in", by(&long)).await;
+    services.call_ok(Auth::Anonymous, "log_in", by(&long)).await;
 
     services
         .log_in_with(
-            By::Anonymous,
+            Auth::Anonymous,
             ANN,
             json!({"new_password": "it was forgotten again"}),
         )
@@ -139,7 +139,7 @@ async fn a_new_password_needs_the_old_one_or_a_code_and_ends_the_other_sessions(
         .mail(ANN, "The password of your account was changed")
         .await;
     services
-        .call_ok(By::Anonymous, "log_in", by("it was forgotten again"))
+        .call_ok(Auth::Anonymous, "log_in", by("it was forgotten again"))
         .await;
 }
 
@@ -155,16 +155,16 @@ async fn phone_and_login_are_unique_and_a_new_phone_or_email_notifies_the_owner(
     );
     let change = async |of: &Value, what| {
         services
-            .rejection_code(By::Login(of), "change_account", what)
+            .rejection_code(Auth::Login(of), "change_account", what)
             .await
     };
 
     assert_eq!(change(&ann, json!({"login": "Annie"})).await, "");
     assert_eq!(change(&ben, json!({"login": "ANNIE"})).await, "taken");
-    let code = code_in(&services.code_mail(By::Anonymous, "annie", ANN).await);
+    let code = code_in(&services.code_mail(Auth::Anonymous, "annie", ANN).await);
     let by_login = services
         .call_ok(
-            By::Anonymous,
+            Auth::Anonymous,
             "log_in",
             json!({"who": "annie", "code": code}),
         )
@@ -177,7 +177,7 @@ async fn phone_and_login_are_unique_and_a_new_phone_or_email_notifies_the_owner(
         "code_expired"
     );
     for (who, outcome) in [(&ann, ""), (&ben, "taken")] {
-        let code = code_in(&services.code_mail(By::Login(who), phone, sms).await);
+        let code = code_in(&services.code_mail(Auth::Login(who), phone, sms).await);
         assert_eq!(
             change(who, json!({"phone": "00491701234567", "code": code})).await,
             outcome
@@ -188,9 +188,9 @@ async fn phone_and_login_are_unique_and_a_new_phone_or_email_notifies_the_owner(
         .await;
 
     let new = "ann@new.example";
-    let bypass = services.rejection_code(By::Login(&ann), "set_person", json!({ "mail": new }));
+    let bypass = services.rejection_code(Auth::Login(&ann), "set_person", json!({ "mail": new }));
     assert_eq!(bypass.await, "bad_request");
-    let mail = services.code_mail(By::Login(&ann), new, new).await;
+    let mail = services.code_mail(Auth::Login(&ann), new, new).await;
     assert_eq!(link_in(&mail, "#link="), None);
     assert_eq!(
         change(&ann, json!({"mail": new, "code": code_in(&mail)})).await,
@@ -221,41 +221,41 @@ async fn managers_grant_roles_and_revocation_is_immediate() {
     let roles = |roles: &[&str]| json!({"who": "ANN@example.com", "roles": roles});
     assert_eq!(
         services
-            .rejection_code(By::Login(&ann), "set_roles", roles(&["manager"]))
+            .rejection_code(Auth::Login(&ann), "set_roles", roles(&["manager"]))
             .await,
         "forbidden"
     );
     services
-        .call_ok(By::Token(&manager), "set_roles", roles(&["manager"]))
+        .call_ok(Auth::Token(&manager), "set_roles", roles(&["manager"]))
         .await;
     services
         .await_token_rejected(&text(&ann["access_token"]))
         .await;
-    let promoted = services.renewed(&ann).await;
+    let promoted = services.renew_session(&ann).await;
     let listed = json!({"staff": [{"user": ann["user"], "mail": ANN, "roles": ["manager"]}]});
     assert_eq!(
         services
-            .call_ok(By::Login(&promoted), "staff", json!({}))
+            .call_ok(Auth::Login(&promoted), "staff", json!({}))
             .await,
         listed
     );
 
     services
-        .call_ok(By::Token(&manager), "set_roles", roles(&[]))
+        .call_ok(Auth::Token(&manager), "set_roles", roles(&[]))
         .await;
     services
         .await_token_rejected(&text(&promoted["access_token"]))
         .await;
-    let demoted = services.renewed(&ann).await;
+    let demoted = services.renew_session(&ann).await;
     assert_eq!(
         services
-            .rejection_code(By::Login(&demoted), "staff", json!({}))
+            .rejection_code(Auth::Login(&demoted), "staff", json!({}))
             .await,
         "forbidden"
     );
     assert_eq!(
         services
-            .call_ok(By::Token(&manager), "staff", json!({}))
+            .call_ok(Auth::Token(&manager), "staff", json!({}))
             .await,
         json!({"staff": []})
     );
@@ -271,21 +271,21 @@ async fn an_erased_user_is_logged_out_and_their_handles_are_released() {
     );
     let login = json!({"login": "annie"});
     services
-        .call_ok(By::Login(&ann), "change_account", login.clone())
+        .call_ok(Auth::Login(&ann), "change_account", login.clone())
         .await;
     services
-        .call_ok(By::Login(&ann), "forget_person", json!({}))
+        .call_ok(Auth::Login(&ann), "forget_person", json!({}))
         .await;
     services.await_session_end(&ann).await;
     poll_until("her login is free", async || {
         let rejection = services
-            .rejection_code(By::Login(&ben), "change_account", login.clone())
+            .rejection_code(Auth::Login(&ben), "change_account", login.clone())
             .await;
         rejection.is_empty().then_some(())
     })
     .await;
     let whom = services
-        .call_ok(By::Login(&ben), "whom", json!({ "mail": ANN }))
+        .call_ok(Auth::Login(&ben), "whom", json!({ "mail": ANN }))
         .await;
     assert_eq!(whom, json!({"is_known": false}));
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::mock_services::{By, MockServices, code_in, link_in};
+use super::mock_services::{Auth, MockServices, code_in, link_in};
 use crate::harness::{Grid, person};
 
 const ANN: &str = "ann@example.com";
@@ -20,7 +20,7 @@ async fn with_terms(is_required: bool) -> Grid {
 
 async fn consent_of(services: &MockServices<'_>, login: &Value) -> Value {
     services
-        .call_ok(By::Login(login), "person", json!({}))
+        .call_ok(Auth::Login(login), "person", json!({}))
         .await["consents"][0]
         .clone()
 }
@@ -34,7 +34,7 @@ async fn an_old_client_registers_without_consent_and_the_user_accepts_later() {
     let ann = services.log_in(ANN).await;
     assert_eq!(consent_of(&services, &ann).await, Value::Null);
 
-    let by = By::Login(&ann);
+    let by = Auth::Login(&ann);
     let outdated = services.call(by, "accept_terms", json!({"consent": "2025"}));
     assert_eq!(outdated.await["data"], terms);
     let accept = json!({ "consent": VERSION });
@@ -53,20 +53,20 @@ async fn an_old_client_registers_without_consent_and_the_user_accepts_later() {
 async fn required_consent_rejects_only_registrations_and_leaves_their_code_valid() {
     let grid = with_terms(true).await;
     let services = MockServices::start(&grid, &[]).await;
-    let anns = services.code_mail(By::Anonymous, ANN, ANN).await;
+    let anns = services.code_mail(Auth::Anonymous, ANN, ANN).await;
     let guess = json!({"who": ANN, "code": "none"});
     let guessed = services
-        .rejection_code(By::Anonymous, "log_in", guess)
+        .rejection_code(Auth::Anonymous, "log_in", guess)
         .await;
     assert_eq!(guessed, "wrong_code", "it reveals nothing about accounts");
     let ben = "ben@example.com";
-    let bens = services.code_mail(By::Anonymous, ben, ben).await;
+    let bens = services.code_mail(Auth::Anonymous, ben, ben).await;
     for (by, mut login) in [
         (
-            By::UserId(person(1)),
+            Auth::UserId(person(1)),
             json!({"who": ANN, "code": code_in(&anns)}),
         ),
-        (By::Anonymous, json!({"link": link_in(&bens, "#link=")})),
+        (Auth::Anonymous, json!({"link": link_in(&bens, "#link=")})),
     ] {
         for version in [Value::Null, "2025".into()] {
             login["consent"] = version;

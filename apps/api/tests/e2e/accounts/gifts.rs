@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::mock_services::{By, MockServices, link_in, poll_until, user_id};
+use super::mock_services::{Auth, MockServices, link_in, poll_until, user_id};
 use crate::harness::{Grid, person, text};
 use crate::payments::wallets::{await_wallets, euros, fund_wallet};
 use crate::ticketing::orders::buy;
@@ -14,12 +14,12 @@ async fn a_ticket_goes_to_a_friend_without_an_account_and_its_sender_is_notified
     let event = grid.event(60).await;
     let (anns, bens) = ("ann@example.com", "ben@example.com");
     let ann = services
-        .log_in_with(By::Anonymous, anns, json!({"name": "Ann Lee"}))
+        .log_in_with(Auth::Anonymous, anns, json!({"name": "Ann Lee"}))
         .await;
     buy(&grid, &event, user_id(&ann), &["A-1-1"]).await;
     let tickets = async |of| {
         services
-            .call_ok(By::Login(of), "own_tickets", json!({}))
+            .call_ok(Auth::Login(of), "own_tickets", json!({}))
             .await["items"]
             .clone()
     };
@@ -27,16 +27,16 @@ async fn a_ticket_goes_to_a_friend_without_an_account_and_its_sender_is_notified
     let offer = json!({"ticket": ticket, "mail": bens, "language": "de"});
     assert_eq!(
         services
-            .rejection_code(By::UserId(person(5)), "offer_gift", offer.clone())
+            .rejection_code(Auth::UserId(person(5)), "offer_gift", offer.clone())
             .await,
         "not_found"
     );
     let gift = services
-        .call_ok(By::Login(&ann), "offer_gift", offer.clone())
+        .call_ok(Auth::Login(&ann), "offer_gift", offer.clone())
         .await;
     assert_eq!(
         services
-            .rejection_code(By::Login(&ann), "offer_gift", offer)
+            .rejection_code(Auth::Login(&ann), "offer_gift", offer)
             .await,
         "bad_request"
     );
@@ -54,7 +54,7 @@ async fn a_ticket_goes_to_a_friend_without_an_account_and_its_sender_is_notified
     let link = link_in(&mail, "http://pages.test/gift#").expect("a link");
     assert_eq!(gift["link"], link);
     let seen = services
-        .call_ok(By::Anonymous, "gift", json!({ "link": link }))
+        .call_ok(Auth::Anonymous, "gift", json!({ "link": link }))
         .await;
     assert_eq!(
         (&seen["from_name"], seen.get("to_mail")),
@@ -65,21 +65,27 @@ async fn a_ticket_goes_to_a_friend_without_an_account_and_its_sender_is_notified
     let guessed = json!({"link": format!("{signed}.{}", person(1).simple())});
     assert_eq!(
         services
-            .rejection_code(By::Login(&ben), "take_gift", guessed)
+            .rejection_code(Auth::Login(&ben), "take_gift", guessed)
             .await,
         "not_found"
     );
     services
-        .call_ok(By::Login(&ben), "take_gift", json!({ "link": link }))
+        .call_ok(Auth::Login(&ben), "take_gift", json!({ "link": link }))
         .await;
     services.mail(anns, "was accepted").await;
     assert_eq!(
         (tickets(&ann).await, &tickets(&ben).await[0]["seat"]),
         (json!([]), &json!("A-1-1"))
     );
-    let late = services.rejection_code(By::UserId(person(5)), "take_gift", json!({ "link": link }));
+    let late = services.rejection_code(
+        Auth::UserId(person(5)),
+        "take_gift",
+        json!({ "link": link }),
+    );
     assert_eq!(late.await, "gift_ended");
-    let gifts = services.call_ok(By::Login(&ann), "gifts", json!({})).await;
+    let gifts = services
+        .call_ok(Auth::Login(&ann), "gifts", json!({}))
+        .await;
     assert_eq!(
         (
             &gifts["gifts"][0]["taken_by"],
@@ -100,7 +106,7 @@ async fn a_ticket_goes_to_a_friend_without_an_account_and_its_sender_is_notified
         (json!({"user": person(77)}), json!({"is_known": false})),
     ] {
         assert_eq!(
-            services.call_ok(By::Login(&ben), "whom", request).await,
+            services.call_ok(Auth::Login(&ben), "whom", request).await,
             whom
         );
     }
@@ -114,19 +120,19 @@ async fn a_money_gift_by_link_goes_to_exactly_one_taker_unless_transfers_are_dis
     fund_wallet(&grid, ann, "20.00").await;
     let offer = |amount| json!({"money": euros(amount)});
     let gift = services
-        .call_ok(By::UserId(ann), "offer_gift", offer("15.00"))
+        .call_ok(Auth::UserId(ann), "offer_gift", offer("15.00"))
         .await;
     assert_eq!(
         services
-            .rejection_code(By::UserId(ann), "offer_gift", offer("15.00"))
+            .rejection_code(Auth::UserId(ann), "offer_gift", offer("15.00"))
             .await,
         "insufficient_funds"
     );
     let request = json!({"link": gift["link"], "page": "https://tickets.example/gift"});
-    assert!(text(&services.call_ok(By::Anonymous, "gift", request).await["qr"]).contains("<svg"));
+    assert!(text(&services.call_ok(Auth::Anonymous, "gift", request).await["qr"]).contains("<svg"));
     let take = (2..10).map(|one| {
         services.call(
-            By::UserId(person(one)),
+            Auth::UserId(person(one)),
             "take_gift",
             json!({"link": gift["link"]}),
         )
@@ -141,7 +147,7 @@ async fn a_money_gift_by_link_goes_to_exactly_one_taker_unless_transfers_are_dis
     .await;
     poll_until("five are left", async || {
         let has = services
-            .call_ok(By::UserId(ann), "wallets", json!({}))
+            .call_ok(Auth::UserId(ann), "wallets", json!({}))
             .await;
         (has["wallets"][0]["balance"]["available"] == euros("5.00")
             && has["wallets"][0]["balance"]["held"] == euros("0.00"))

@@ -6,7 +6,7 @@ use credentials::testing::Authenticator;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 
-use super::mock_services::{By, MockServices, PASSWORD, code_in, link_in, user_id};
+use super::mock_services::{Auth, MockServices, PASSWORD, code_in, link_in, user_id};
 use crate::accounts::identity_provider::{Provider, RSA, claims};
 use crate::accounts::profiles::link_in_mail;
 use crate::accounts::tokens::{redeem_link, user_of};
@@ -30,11 +30,15 @@ async fn an_address_gets_one_account_across_spellings_and_concurrent_logins() {
             ["ANN@ПОЧТА.РФ", "ann@xn--80a1acny.xn--p1ai"],
         ),
     ] {
-        let code = code_in(&services.code_mail(By::Anonymous, address, mailed_to).await);
+        let code = code_in(
+            &services
+                .code_mail(Auth::Anonymous, address, mailed_to)
+                .await,
+        );
         let attempt = json!({"who": address, "code": code});
         let at_once = (1..=8).map(|one| {
             services.call(
-                By::UserId(person(one + address.len() as u128 * 100)),
+                Auth::UserId(person(one + address.len() as u128 * 100)),
                 "log_in",
                 attempt.clone(),
             )
@@ -48,11 +52,11 @@ async fn an_address_gets_one_account_across_spellings_and_concurrent_logins() {
         assert_eq!(accepted[0]["is_new"], true);
         for other in others {
             // The code is not sent to the typed spelling, which may be another person's address.
-            let code = code_in(&services.code_mail(By::Anonymous, other, mailed_to).await);
+            let code = code_in(&services.code_mail(Auth::Anonymous, other, mailed_to).await);
             let spaced = format!(" {} {}", &code[..3], &code[3..]);
             let again = services
                 .call_ok(
-                    By::Anonymous,
+                    Auth::Anonymous,
                     "log_in",
                     json!({"who": other, "code": spaced}),
                 )
@@ -71,15 +75,15 @@ async fn wrong_guesses_void_a_code_but_not_its_link_and_reveal_no_accounts() {
     let grid = Grid::start().await;
     let services = MockServices::start(&grid, &[]).await;
     let who = "ann@example.com";
-    let mail = services.code_mail(By::Anonymous, who, who).await;
+    let mail = services.code_mail(Auth::Anonymous, who, who).await;
     let try_login = async |code: &str| {
         services
-            .rejection_code(By::Anonymous, "log_in", json!({"who": who, "code": code}))
+            .rejection_code(Auth::Anonymous, "log_in", json!({"who": who, "code": code}))
             .await
     };
     let bens = code_in(
         &services
-            .code_mail(By::Anonymous, "ben@example.com", "ben@example.com")
+            .code_mail(Auth::Anonymous, "ben@example.com", "ben@example.com")
             .await,
     );
     let wrong = if bens == code_in(&mail) {
@@ -97,22 +101,24 @@ async fn wrong_guesses_void_a_code_but_not_its_link_and_reveal_no_accounts() {
     );
     let link = json!({"link": link_in(&mail, "http://pages.test/login#link=")});
     services
-        .call_ok(By::Anonymous, "log_in", link.clone())
+        .call_ok(Auth::Anonymous, "log_in", link.clone())
         .await;
     assert_eq!(
-        services.rejection_code(By::Anonymous, "log_in", link).await,
+        services
+            .rejection_code(Auth::Anonymous, "log_in", link)
+            .await,
         "code_expired"
     );
 
     let ask = async |who: &str| {
         services
-            .call(By::Anonymous, "ask_code", json!({ "who": who }))
+            .call(Auth::Anonymous, "ask_code", json!({ "who": who }))
             .await
     };
     let guess = async |who: &str| {
         services
             .call(
-                By::Anonymous,
+                Auth::Anonymous,
                 "log_in",
                 json!({"who": who, "password": PASSWORD}),
             )
@@ -129,7 +135,7 @@ async fn strangers_who_guess_are_slowed_and_the_owner_is_not_locked_out() {
     let grid = Grid::start().await;
     let services = MockServices::start(&grid, &[]).await;
     let who = "quandt@example.com";
-    let code = code_in(&services.code_mail(By::Anonymous, who, who).await);
+    let code = code_in(&services.code_mail(Auth::Anonymous, who, who).await);
     for (weak, why) in [
         ("otters", "short"),
         ("1234567890", "common"),
@@ -137,18 +143,18 @@ async fn strangers_who_guess_are_slowed_and_the_owner_is_not_locked_out() {
         (&"otter ".repeat(50), "long"),
     ] {
         let attempt = json!({"who": who, "code": code, "new_password": weak});
-        let refused = services.call(By::Anonymous, "log_in", attempt).await;
+        let refused = services.call(Auth::Anonymous, "log_in", attempt).await;
         assert_eq!(
             (&refused["code"], &refused["data"]["why"]),
             (&json!("weak_password"), &json!(why))
         );
     }
     let attempt = json!({"who": who, "code": code, "new_password": PASSWORD});
-    let first = services.call_ok(By::Anonymous, "log_in", attempt).await;
+    let first = services.call_ok(Auth::Anonymous, "log_in", attempt).await;
     let try_login = async |password: &str, device: &Value| {
         let attempt = json!({"who": who, "password": password, "device": device});
         services
-            .rejection_code(By::Anonymous, "log_in", attempt)
+            .rejection_code(Auth::Anonymous, "log_in", attempt)
             .await
     };
     assert_eq!(
@@ -168,13 +174,13 @@ async fn strangers_who_guess_are_slowed_and_the_owner_is_not_locked_out() {
     assert_eq!(try_login(PASSWORD, &first["device"]).await, "");
 
     while services
-        .rejection_code(By::Anonymous, "ask_code", json!({ "who": who }))
+        .rejection_code(Auth::Anonymous, "ask_code", json!({ "who": who }))
         .await
         != "too_many_codes"
     {}
     services
         .call_ok(
-            By::Anonymous,
+            Auth::Anonymous,
             "ask_code",
             json!({"who": who, "device": first["device"]}),
         )
@@ -190,7 +196,7 @@ async fn password_spraying_is_limited_by_source_address() {
         // The attempt is counted before it is checked, and a code needs no password hashing.
         let attempt = json!({"who": format!("person{tried}@example.com"), "code": "123456"});
         if services
-            .rejection_code(By::Anonymous, "log_in", attempt)
+            .rejection_code(Auth::Anonymous, "log_in", attempt)
             .await
             == "rate_limited"
         {
@@ -208,7 +214,7 @@ async fn a_passkey_logs_in_once_per_challenge_and_only_from_the_sites_origin() {
     let ann = services.log_in("ann@example.com").await;
     let challenge = async || {
         let response = services
-            .call_ok(By::Anonymous, "passkey_challenge", json!({}))
+            .call_ok(Auth::Anonymous, "passkey_challenge", json!({}))
             .await;
         URL_SAFE_NO_PAD
             .decode(text(&response["challenge"]))
@@ -222,14 +228,14 @@ async fn a_passkey_logs_in_once_per_challenge_and_only_from_the_sites_origin() {
     let add =
         |challenge: &[u8], origin| json!({"add_passkey": key.create(challenge, origin).to_json()});
     let rejection = services.rejection_code(
-        By::Login(&ann),
+        Auth::Login(&ann),
         "change_account",
         add(&challenge().await, foreign),
     );
     assert_eq!(rejection.await, "bad_request");
     let account = services
         .call_ok(
-            By::Login(&ann),
+            Auth::Login(&ann),
             "change_account",
             add(&challenge().await, own),
         )
@@ -243,7 +249,7 @@ async fn a_passkey_logs_in_once_per_challenge_and_only_from_the_sites_origin() {
     let right = attempt(&key, &challenge().await, own);
     assert_eq!(
         services
-            .call_ok(By::Anonymous, "log_in", right.clone())
+            .call_ok(Auth::Anonymous, "log_in", right.clone())
             .await["user"],
         ann["user"]
     );
@@ -255,19 +261,19 @@ async fn a_passkey_logs_in_once_per_challenge_and_only_from_the_sites_origin() {
     ] {
         assert_eq!(
             services
-                .rejection_code(By::Anonymous, "log_in", wrong)
+                .rejection_code(Auth::Anonymous, "log_in", wrong)
                 .await,
             "wrong_login"
         );
     }
     let remove = json!({"remove_passkey": account["passkeys"][0]["id"]});
     services
-        .call_ok(By::Login(&ann), "change_account", remove)
+        .call_ok(Auth::Login(&ann), "change_account", remove)
         .await;
     let removed = attempt(&key, &challenge().await, own);
     assert_eq!(
         services
-            .rejection_code(By::Anonymous, "log_in", removed)
+            .rejection_code(Auth::Anonymous, "log_in", removed)
             .await,
         "wrong_login"
     );
@@ -284,22 +290,22 @@ async fn a_guests_purchases_merge_into_the_account_with_their_codes() {
     buy(&grid, &event, second, &["A-1-2"]).await;
     fund_wallet(&grid, second, "20.00").await;
     let (firsts, seconds) = (
-        tickets(By::UserId(first)).await,
-        tickets(By::UserId(second)).await,
+        tickets(Auth::UserId(first)).await,
+        tickets(Auth::UserId(second)).await,
     );
 
     let phone = services
-        .log_in_with(By::UserId(first), mail, json!({}))
+        .log_in_with(Auth::UserId(first), mail, json!({}))
         .await;
-    assert_eq!(tickets(By::Login(&phone)).await, firsts);
+    assert_eq!(tickets(Auth::Login(&phone)).await, firsts);
     let laptop = services
-        .log_in_with(By::UserId(second), mail, json!({}))
+        .log_in_with(Auth::UserId(second), mail, json!({}))
         .await;
     services
-        .log_in_with(By::UserId(person(3)), mail, json!({}))
+        .log_in_with(Auth::UserId(person(3)), mail, json!({}))
         .await;
     let account = services
-        .call_ok(By::Login(&laptop), "account", json!({}))
+        .call_ok(Auth::Login(&laptop), "account", json!({}))
         .await;
     assert_eq!(
         account["moved_in"],
@@ -308,12 +314,12 @@ async fn a_guests_purchases_merge_into_the_account_with_their_codes() {
     );
     let acting = |user| json!({"refresh_token": phone["refresh_token"], "user": user});
     let as_second = services
-        .call_ok(By::Anonymous, "renew_login", acting(second))
+        .call_ok(Auth::Anonymous, "renew_login", acting(second))
         .await;
-    assert_eq!(tickets(By::Login(&as_second)).await, seconds);
+    assert_eq!(tickets(Auth::Login(&as_second)).await, seconds);
     assert_eq!(
         services
-            .rejection_code(By::Anonymous, "renew_login", acting(person(3)))
+            .rejection_code(Auth::Anonymous, "renew_login", acting(person(3)))
             .await,
         "forbidden"
     );
@@ -329,7 +335,7 @@ async fn guests_join_the_account_of_their_confirmed_address(services: &MockServi
     let [early, unconfirmed, moved_away, erased, late] = [11, 12, 13, 14, 15].map(person);
     let enter_address = async |guest, address: &str| {
         services
-            .call_ok(By::UserId(guest), "set_person", json!({"mail": address}))
+            .call_ok(Auth::UserId(guest), "set_person", json!({"mail": address}))
             .await;
         code_in(&services.mail(address, "").await)
     };
@@ -342,7 +348,7 @@ async fn guests_join_the_account_of_their_confirmed_address(services: &MockServi
             .filter_map(wide)
             .collect();
         services
-            .call_ok(By::UserId(guest), "confirm_mail", json!({"code": code}))
+            .call_ok(Auth::UserId(guest), "confirm_mail", json!({"code": code}))
             .await;
     };
     confirm(early, "Bea@example.com").await;
@@ -351,13 +357,13 @@ async fn guests_join_the_account_of_their_confirmed_address(services: &MockServi
     confirm(moved_away, "cat@example.com").await;
     confirm(erased, mail).await;
     services
-        .call_ok(By::UserId(erased), "forget_person", json!({}))
+        .call_ok(Auth::UserId(erased), "forget_person", json!({}))
         .await;
 
     let bea = services.log_in(mail).await;
     let moved_in = async || {
         services
-            .call_ok(By::Login(&bea), "account", json!({}))
+            .call_ok(Auth::Login(&bea), "account", json!({}))
             .await["moved_in"]
             .clone()
     };
@@ -385,7 +391,7 @@ async fn a_guests_token_and_links_end_with_the_account_and_a_forwarded_link_take
     let link = link_in_mail(&grid, user_of(&token), "orders").await;
     let (_, forwarded) = redeem_link(&grid, &link).await;
     let eve = services
-        .log_in_with(By::Login(&forwarded), "eve@example.com", json!({}))
+        .log_in_with(Auth::Login(&forwarded), "eve@example.com", json!({}))
         .await;
     assert_ne!(user_id(&eve), user_of(&token));
 
@@ -393,11 +399,11 @@ async fn a_guests_token_and_links_end_with_the_account_and_a_forwarded_link_take
         .call(reqwest::Method::POST, "/v1/guests", None, &[], None)
         .await;
     let mallorys = services
-        .code_mail(By::Anonymous, "mal@example.com", "mal@example.com")
+        .code_mail(Auth::Anonymous, "mal@example.com", "mal@example.com")
         .await;
     let lured = services
         .call_ok(
-            By::Login(&other),
+            Auth::Login(&other),
             "log_in",
             json!({"link": link_in(&mallorys, "#link=")}),
         )
@@ -405,12 +411,12 @@ async fn a_guests_token_and_links_end_with_the_account_and_a_forwarded_link_take
     assert_ne!(user_id(&lured), user_of(&text(&other["access_token"])));
 
     let ann = services
-        .log_in_with(By::Token(&token), "ann@example.com", json!({}))
+        .log_in_with(Auth::Token(&token), "ann@example.com", json!({}))
         .await;
     assert_eq!(user_id(&ann), user_of(&token));
     services.await_token_rejected(&token).await;
     services
-        .call_ok(By::Login(&ann), "account", json!({}))
+        .call_ok(Auth::Login(&ann), "account", json!({}))
         .await;
     assert_eq!(redeem_link(&grid, &link).await.1["code"], "forbidden");
     assert_eq!(
@@ -453,7 +459,7 @@ async fn a_providers_login_links_to_the_account_of_the_address_that_it_vouches_f
         let token = RSA.sign(&token_claims);
         let by_provider = async || {
             services
-                .call(By::Token(&token), "log_in", json!({"provider": true}))
+                .call(Auth::Token(&token), "log_in", json!({"provider": true}))
                 .await
         };
         assert_eq!(
@@ -462,7 +468,7 @@ async fn a_providers_login_links_to_the_account_of_the_address_that_it_vouches_f
             "a provider's token alone creates no account"
         );
         services
-            .log_in_with(By::Token(&token), mail, json!({}))
+            .log_in_with(Auth::Token(&token), mail, json!({}))
             .await;
         assert_eq!(by_provider().await["user"], linked);
     }

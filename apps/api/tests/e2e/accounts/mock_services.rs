@@ -28,7 +28,7 @@ pub(crate) struct MockServices<'a> {
 
 /// A request's credentials.
 #[derive(Clone, Copy)]
-pub(crate) enum By<'a> {
+pub(crate) enum Auth<'a> {
     Anonymous,
     /// In mode `trusted`.
     UserId(Uuid),
@@ -130,19 +130,19 @@ impl<'a> MockServices<'a> {
     }
 
     /// Returns a call's response, which may be a rejection.
-    pub(crate) async fn call(&self, by: By<'_>, name: &str, data: Value) -> Value {
+    pub(crate) async fn call(&self, by: Auth<'_>, name: &str, data: Value) -> Value {
         let call = CALLS.named(name).expect("in the table");
         let mut request = self
             .grid
             .http
             .request(call.method.clone(), self.grid.url(call.path));
         request = match by {
-            By::Anonymous => request,
-            By::UserId(user) => request.header("x-user-id", user.to_string()),
-            By::Login(login) => {
+            Auth::Anonymous => request,
+            Auth::UserId(user) => request.header("x-user-id", user.to_string()),
+            Auth::Login(login) => {
                 request.header("authorization", bearer(&text(&login["access_token"])))
             }
-            By::Token(token) => request.header("authorization", bearer(token)),
+            Auth::Token(token) => request.header("authorization", bearer(token)),
         };
         request = match call.is_command() {
             true => request.json(&data),
@@ -152,43 +152,43 @@ impl<'a> MockServices<'a> {
         answered.json().await.expect("JSON")
     }
 
-    pub(crate) async fn call_ok(&self, by: By<'_>, name: &str, data: Value) -> Value {
+    pub(crate) async fn call_ok(&self, by: Auth<'_>, name: &str, data: Value) -> Value {
         let answer = self.call(by, name, data).await;
         assert!(answer["code"].is_null(), "{name}: {answer}");
         answer
     }
 
     /// The code of a rejection; empty if the call succeeded.
-    pub(crate) async fn rejection_code(&self, by: By<'_>, name: &str, data: Value) -> String {
+    pub(crate) async fn rejection_code(&self, by: Auth<'_>, name: &str, data: Value) -> String {
         let answer = self.call(by, name, data).await;
         answer["code"].as_str().unwrap_or_default().to_owned()
     }
 
     /// Requests a code, and returns its email.
-    pub(crate) async fn code_mail(&self, by: By<'_>, who: &str, to: &str) -> Value {
+    pub(crate) async fn code_mail(&self, by: Auth<'_>, who: &str, to: &str) -> Value {
         self.call_ok(by, "ask_code", json!({ "who": who })).await;
         self.mail(to, "10 minutes").await
     }
 
     /// Logs in with an emailed code. `more` adds fields to the request.
-    pub(crate) async fn log_in_with(&self, by: By<'_>, mail: &str, mut more: Value) -> Value {
-        more["code"] = code_in(&self.code_mail(By::Anonymous, mail, mail).await).into();
+    pub(crate) async fn log_in_with(&self, by: Auth<'_>, mail: &str, mut more: Value) -> Value {
+        more["code"] = code_in(&self.code_mail(Auth::Anonymous, mail, mail).await).into();
         more["who"] = mail.into();
         self.call_ok(by, "log_in", more).await
     }
 
     pub(crate) async fn log_in(&self, mail: &str) -> Value {
-        self.log_in_with(By::Anonymous, mail, json!({})).await
+        self.log_in_with(Auth::Anonymous, mail, json!({})).await
     }
 
-    pub(crate) async fn renewed(&self, login: &Value) -> Value {
+    pub(crate) async fn renew_session(&self, login: &Value) -> Value {
         let renew = json!({"refresh_token": login["refresh_token"]});
-        self.call(By::Anonymous, "renew_login", renew).await
+        self.call(Auth::Anonymous, "renew_login", renew).await
     }
 
     /// Waits until both tokens of a session are rejected.
     pub(crate) async fn await_session_end(&self, login: &Value) {
-        assert_eq!(self.renewed(login).await["code"], "unauthenticated");
+        assert_eq!(self.renew_session(login).await["code"], "unauthenticated");
         self.await_token_rejected(&text(&login["access_token"]))
             .await;
     }
@@ -196,7 +196,7 @@ impl<'a> MockServices<'a> {
     pub(crate) async fn await_token_rejected(&self, token: &str) {
         poll_until("the token's end", async || {
             let rejection = self
-                .rejection_code(By::Token(token), "person", json!({}))
+                .rejection_code(Auth::Token(token), "person", json!({}))
                 .await;
             (rejection == "unauthenticated").then_some(())
         })

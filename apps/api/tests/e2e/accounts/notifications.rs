@@ -9,7 +9,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
-use super::mock_services::{By, MockServices, link_in, user_id};
+use super::mock_services::{Auth, MockServices, link_in, user_id};
 use crate::harness::{Grid, person, text, with_timeout};
 
 /// A mock push service. It rejects the first push as overloaded, and accepts the others.
@@ -44,7 +44,7 @@ async fn an_outbid_user_is_notified_on_the_page_by_email_and_by_push_and_can_sto
     let services = MockServices::start(&grid, &push_origins).await;
     let mail = "ann@example.com";
     let ann = services
-        .log_in_with(By::Anonymous, mail, json!({"language": "ru"}))
+        .log_in_with(Auth::Anonymous, mail, json!({"language": "ru"}))
         .await;
     let browser = Browser::new();
     let subscription = |endpoint: String| {
@@ -52,12 +52,15 @@ async fn an_outbid_user_is_notified_on_the_page_by_email_and_by_push_and_can_sto
             [browser.p256dh(), browser.auth()].map(|key| URL_SAFE_NO_PAD.encode(key));
         json!({"endpoint": endpoint, "p256dh": p256dh, "auth": auth})
     };
-    let elsewhere =
-        services.rejection_code(By::Login(&ann), "set_push", subscription(grid.url("/ann")));
+    let elsewhere = services.rejection_code(
+        Auth::Login(&ann),
+        "set_push",
+        subscription(grid.url("/ann")),
+    );
     assert_eq!(elsewhere.await, "bad_request");
     services
         .call_ok(
-            By::Login(&ann),
+            Auth::Login(&ann),
             "set_push",
             subscription(format!("{origin}/ann")),
         )
@@ -68,7 +71,11 @@ async fn an_outbid_user_is_notified_on_the_page_by_email_and_by_push_and_can_sto
 
     let auction = grid.open_auction(person(9)).await;
     services
-        .call_ok(By::Login(&ann), "follow", json!({ "auction_id": auction }))
+        .call_ok(
+            Auth::Login(&ann),
+            "follow",
+            json!({ "auction_id": auction }),
+        )
         .await;
     for (bidder, amount) in [(user_id(&ann), "100.00"), (person(2), "1200.00")] {
         let bids = format!("/v1/auctions/{auction}/bids");
@@ -85,7 +92,7 @@ async fn an_outbid_user_is_notified_on_the_page_by_email_and_by_push_and_can_sto
         (&json!("outbid"), &json!(auction))
     );
     assert_eq!(
-        services.call_ok(By::Login(&ann), "news", json!({})).await,
+        services.call_ok(Auth::Login(&ann), "news", json!({})).await,
         json!({"news": [notification]})
     );
     let mailed = services
@@ -115,7 +122,9 @@ async fn an_outbid_user_is_notified_on_the_page_by_email_and_by_push_and_can_sto
 
     let unsubscribe = async |stop: String| {
         grid.call(Method::POST, &stop, None, &[], None).await;
-        let person = services.call_ok(By::Login(&ann), "person", json!({})).await;
+        let person = services
+            .call_ok(Auth::Login(&ann), "person", json!({}))
+            .await;
         (person["muted_push"].clone(), person["muted"].clone())
     };
     assert_eq!(

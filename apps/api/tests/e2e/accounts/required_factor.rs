@@ -3,11 +3,11 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use credentials::testing::Authenticator;
-use gateway::TokenOrder;
+use gateway::TokenSpec;
 use grid_config::ProtectedRole;
 use serde_json::{Value, json};
 
-use super::mock_services::{By, MockServices, user_id};
+use super::mock_services::{Auth, MockServices, user_id};
 use super::second_factor::{ANN, TotpApp, by_password, register, with_factor};
 use crate::accounts::identity_provider::{Provider, RSA, bearer, claims, now_s, own_key};
 use crate::harness::{Client, Grid, event_body, in_hours, person, text};
@@ -23,7 +23,7 @@ async fn requiring(provider: &Provider, roles: &[ProtectedRole]) -> Grid {
 }
 
 fn operators_token() -> String {
-    let order = TokenOrder {
+    let order = TokenSpec {
         user: person(9),
         roles: &["manager".to_owned()],
         issued_at_s: now_s().unsigned_abs(),
@@ -39,7 +39,7 @@ fn providers_token(user: u128, role: &str, amr: &[&str]) -> String {
 }
 
 /// The `reason` of a rejection, or else its code; empty if the call succeeds.
-async fn reason(services: &MockServices<'_>, by: By<'_>, name: &str, data: Value) -> String {
+async fn reason(services: &MockServices<'_>, by: Auth<'_>, name: &str, data: Value) -> String {
     let answer = services.call(by, name, data).await;
     let reason = answer["data"]["reason"].as_str();
     reason.or(answer["code"].as_str()).unwrap_or("").to_owned()
@@ -56,12 +56,12 @@ async fn appoint(services: &MockServices<'_>, operator: &str) -> Value {
     let ann = register(services).await;
     let roles = json!({"who": ANN, "roles": ["manager", "host"]});
     services
-        .call_ok(By::Token(operator), "set_roles", roles)
+        .call_ok(Auth::Token(operator), "set_roles", roles)
         .await;
     services
         .await_token_rejected(&text(&ann["access_token"]))
         .await;
-    services.renewed(&ann).await
+    services.renew_session(&ann).await
 }
 
 #[tokio::test]
@@ -70,8 +70,8 @@ async fn listed_roles_count_only_with_a_second_factor_until_a_manager_resets_it(
     let grid = requiring(&provider, &[ProtectedRole::Manager, ProtectedRole::Host]).await;
     let (services, operator) = (MockServices::start(&grid, &[]).await, operators_token());
     let ann = appoint(&services, &operator).await;
-    let by = By::Login(&ann);
-    let event = services.call_ok(By::Token(&operator), "create_event", event_body(60));
+    let by = Auth::Login(&ann);
+    let event = services.call_ok(Auth::Token(&operator), "create_event", event_body(60));
     let event_id = event.await["event_id"].clone();
     for (name, data) in [
         ("staff", json!({})),
@@ -91,27 +91,27 @@ async fn listed_roles_count_only_with_a_second_factor_until_a_manager_resets_it(
     socket.data(hold).await;
 
     let app = TotpApp::enrol(&services, &ann).await;
-    let verified = services.renewed(&ann).await;
+    let verified = services.renew_session(&ann).await;
     let renew = json!({"type": "authenticate", "token": verified["access_token"]});
     socket.data(renew).await;
     let staff = socket.data(json!({"type": "staff"})).await;
     assert_eq!(staff["staff"][0]["has_second_factor"], true);
     let login = with_factor(&by_password(), &app.recovery_codes[0]);
-    let second = services.call_ok(By::Anonymous, "log_in", login).await;
-    let (by, reset) = (By::Login(&second), json!({ "who": ANN }));
+    let second = services.call_ok(Auth::Anonymous, "log_in", login).await;
+    let (by, reset) = (Auth::Login(&second), json!({ "who": ANN }));
     services.call_ok(by, "create_event", event_body(60)).await;
 
     let own = reason(&services, by, "reset_second_factor", reset.clone()).await;
     assert_eq!(own, "forbidden");
     services
-        .call_ok(By::Token(&operator), "reset_second_factor", reset)
+        .call_ok(Auth::Token(&operator), "reset_second_factor", reset)
         .await;
     services.await_session_end(&second).await;
     services.mail(ANN, "A manager has reset").await;
     let again = services
-        .call_ok(By::Anonymous, "log_in", by_password())
+        .call_ok(Auth::Anonymous, "log_in", by_password())
         .await;
-    let listed = reason(&services, By::Login(&again), "staff", json!({})).await;
+    let listed = reason(&services, Auth::Login(&again), "staff", json!({})).await;
     assert_eq!(listed, NEEDED);
 }
 
@@ -123,14 +123,14 @@ async fn a_passkey_is_two_factors_and_a_password_alone_cannot_add_another() {
     let ann = appoint(&services, &operators_token()).await;
     let challenge = async || {
         let reply = services
-            .call_ok(By::Anonymous, "passkey_challenge", json!({}))
+            .call_ok(Auth::Anonymous, "passkey_challenge", json!({}))
             .await;
         let bytes = URL_SAFE_NO_PAD.decode(text(&reply["challenge"]));
         bytes.expect("base64url")
     };
     let (key, origin) = (Authenticator::new(), "http://localhost:7700");
     let add = async |key: &Authenticator| json!({"add_passkey": key.create(&challenge().await, origin).to_json()});
-    let by = By::Login(&ann);
+    let by = Auth::Login(&ann);
     let account = services
         .call_ok(by, "change_account", add(&key).await)
         .await;
@@ -142,8 +142,8 @@ async fn a_passkey_is_two_factors_and_a_password_alone_cannot_add_another() {
     ] {
         assert_eq!(reason(&services, by, name, data).await, NEEDED, "{name}");
     }
-    let renewed = services.renewed(&ann).await;
-    let listed = reason(&services, By::Login(&renewed), "staff", json!({})).await;
+    let renewed = services.renew_session(&ann).await;
+    let listed = reason(&services, Auth::Login(&renewed), "staff", json!({})).await;
     assert_eq!(listed, NEEDED);
 
     let by_passkey = async || {
@@ -151,12 +151,12 @@ async fn a_passkey_is_two_factors_and_a_password_alone_cannot_add_another() {
         passkey["id"] = id.clone();
         passkey["user_handle"] = URL_SAFE_NO_PAD.encode(user_id(&ann)).into();
         let login = json!({ "passkey": passkey });
-        services.call_ok(By::Anonymous, "log_in", login).await
+        services.call_ok(Auth::Anonymous, "log_in", login).await
     };
     TotpApp::enrol(&services, &by_passkey().await).await;
     let without_code = by_passkey().await;
     services
-        .call_ok(By::Login(&without_code), "staff", json!({}))
+        .call_ok(Auth::Login(&without_code), "staff", json!({}))
         .await;
 }
 
@@ -172,13 +172,13 @@ async fn a_providers_roles_and_named_staff_need_the_claim_amr() {
         ("manager", &["pwd", "mfa"][..], ""),
     ] {
         let token = providers_token(1, role, amr);
-        let listed = reason(&services, By::Token(&token), "staff", json!({})).await;
+        let listed = reason(&services, Auth::Token(&token), "staff", json!({})).await;
         assert_eq!(listed, expected, "{role} {amr:?}");
     }
 
     // The role `host` is not listed, so the host needs no second factor.
     let (host, operator) = (providers_token(2, "host", &[]), operators_token());
-    let host = By::Token(&host);
+    let host = Auth::Token(&host);
     let event_id = services.call_ok(host, "create_event", event_body(60)).await["event_id"].clone();
     let edit = json!({"event_id": event_id, "staff": [{"user": person(3), "may": ["orders"]}]});
     services.call_ok(host, "edit_event", edit).await;
@@ -191,7 +191,7 @@ async fn a_providers_roles_and_named_staff_need_the_claim_amr() {
         .await;
     let agents = json!({"staff": [{"user": person(3), "role": "agent"}]});
     services
-        .call_ok(By::Token(&operator), "set_desk", agents)
+        .call_ok(Auth::Token(&operator), "set_desk", agents)
         .await;
     for (amr, is_staff) in [("pwd", false), ("mfa", true)] {
         let token = providers_token(3, "bidder", &[amr]);
@@ -201,7 +201,7 @@ async fn a_providers_roles_and_named_staff_need_the_claim_amr() {
             ("desk", json!({})),
             ("be_present", json!({})),
         ] {
-            let rejection = reason(&services, By::Token(&token), name, data).await;
+            let rejection = reason(&services, Auth::Token(&token), name, data).await;
             assert_eq!(rejection.is_empty(), is_staff, "{name}: {rejection}");
         }
         let mut socket = connect(&grid, &token).await;

@@ -4,7 +4,7 @@ use credentials::testing::totp_code;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 
-use super::mock_services::{By, MockServices, PASSWORD, code_in, link_in};
+use super::mock_services::{Auth, MockServices, PASSWORD, code_in, link_in};
 use crate::accounts::identity_provider::{Provider, RSA, claims, now_s};
 use crate::harness::{Grid, person, text};
 
@@ -25,9 +25,10 @@ pub(crate) fn confirmation(started: &Value) -> Value {
 impl TotpApp {
     pub(super) async fn enrol(services: &MockServices<'_>, login: &Value) -> Self {
         let started = services
-            .call_ok(By::Login(login), "start_totp", json!({}))
+            .call_ok(Auth::Login(login), "start_totp", json!({}))
             .await;
-        let confirmed = services.call_ok(By::Login(login), "confirm_totp", confirmation(&started));
+        let confirmed =
+            services.call_ok(Auth::Login(login), "confirm_totp", confirmation(&started));
         let codes = confirmed.await["recovery_codes"].clone();
         Self {
             key: text(&started["key"]),
@@ -53,7 +54,7 @@ pub(super) fn by_password() -> Value {
 
 pub(super) async fn register(services: &MockServices<'_>) -> Value {
     let password = json!({ "new_password": PASSWORD });
-    services.log_in_with(By::Anonymous, ANN, password).await
+    services.log_in_with(Auth::Anonymous, ANN, password).await
 }
 
 #[tokio::test]
@@ -64,7 +65,7 @@ async fn an_app_counts_once_confirmed_and_its_secret_is_never_shown_again() {
         register(&services).await,
         services.log_in("ben@example.com").await,
     );
-    let by = By::Login(&ann);
+    let by = Auth::Login(&ann);
     let started = services.call_ok(by, "start_totp", json!({})).await;
     let key = text(&started["key"]);
     assert!(text(&started["uri"]).contains(&format!("?secret={key}&")));
@@ -72,10 +73,11 @@ async fn an_app_counts_once_confirmed_and_its_secret_is_never_shown_again() {
     let wrong = json!({"enrolment": started["enrolment"], "code": "12345"});
     let rejected = services.rejection_code(by, "confirm_totp", wrong).await;
     assert_eq!(rejected, "wrong_second_factor");
-    let foreign = services.rejection_code(By::Login(&ben), "confirm_totp", confirmation(&started));
+    let foreign =
+        services.rejection_code(Auth::Login(&ben), "confirm_totp", confirmation(&started));
     assert_eq!(foreign.await, "bad_request");
     let other_device = services
-        .call_ok(By::Anonymous, "log_in", by_password())
+        .call_ok(Auth::Anonymous, "log_in", by_password())
         .await;
 
     let confirm = confirmation(&started);
@@ -84,12 +86,12 @@ async fn an_app_counts_once_confirmed_and_its_secret_is_never_shown_again() {
     services.mail(ANN, "An authenticator app was set up").await;
     let replay = with_factor(&by_password(), &text(&confirm["code"]));
     let rejected = services
-        .rejection_code(By::Anonymous, "log_in", replay)
+        .rejection_code(Auth::Anonymous, "log_in", replay)
         .await;
     assert_eq!(rejected, "wrong_second_factor");
     let code = totp_code(&key, now_s(), 1);
     let spaced = with_factor(&by_password(), &format!(" {} {}", &code[..3], &code[3..]));
-    services.call_ok(By::Anonymous, "log_in", spaced).await;
+    services.call_ok(Auth::Anonymous, "log_in", spaced).await;
 
     let recovery_code = text(&confirmed["recovery_codes"][0]);
     for name in ["account", "person", "news"] {
@@ -109,7 +111,7 @@ async fn an_app_counts_once_confirmed_and_its_secret_is_never_shown_again() {
     for (login, rejection) in [(old, wrong), (new.clone(), ""), (new, wrong)] {
         assert_eq!(
             services
-                .rejection_code(By::Anonymous, "log_in", login)
+                .rejection_code(Auth::Anonymous, "log_in", login)
                 .await,
             rejection
         );
@@ -123,7 +125,7 @@ async fn an_app_counts_once_confirmed_and_its_secret_is_never_shown_again() {
         .mail(ANN, "The authenticator app was removed")
         .await;
     services
-        .call_ok(By::Anonymous, "log_in", by_password())
+        .call_ok(Auth::Anonymous, "log_in", by_password())
         .await;
 }
 
@@ -142,17 +144,17 @@ async fn every_way_to_log_in_needs_the_second_factor_and_can_be_repeated_with_it
     let linked = RSA.sign(&linked);
     let ann = register(&services).await;
     services
-        .log_in_with(By::Token(&linked), ANN, json!({}))
+        .log_in_with(Auth::Token(&linked), ANN, json!({}))
         .await;
     let (phone, sms) = ("+491701234567", "491701234567@sms.test");
-    let code = code_in(&services.code_mail(By::Login(&ann), phone, sms).await);
+    let code = code_in(&services.code_mail(Auth::Login(&ann), phone, sms).await);
     let change = json!({"phone": phone, "code": code});
     services
-        .call_ok(By::Login(&ann), "change_account", change)
+        .call_ok(Auth::Login(&ann), "change_account", change)
         .await;
     let mut codes = TotpApp::enrol(&services, &ann).await.recovery_codes;
 
-    let mut assert_needs_factor = async |by: By<'_>, login: Value| {
+    let mut assert_needs_factor = async |by: Auth<'_>, login: Value| {
         let before = services.call(by, "log_in", login.clone()).await;
         assert_eq!(before["code"], "second_factor_needed", "{login}: {before}");
         let wrong = services
@@ -165,44 +167,50 @@ async fn every_way_to_log_in_needs_the_second_factor_and_can_be_repeated_with_it
             ann["user"]
         );
     };
-    let mail = async || services.code_mail(By::Anonymous, ANN, ANN).await;
-    assert_needs_factor(By::Anonymous, by_password()).await;
-    assert_needs_factor(By::Token(&linked), json!({"provider": true})).await;
+    let mail = async || services.code_mail(Auth::Anonymous, ANN, ANN).await;
+    assert_needs_factor(Auth::Anonymous, by_password()).await;
+    assert_needs_factor(Auth::Token(&linked), json!({"provider": true})).await;
     let link = json!({"link": link_in(&mail().await, "#link=")});
-    assert_needs_factor(By::Anonymous, link.clone()).await;
-    let used = services.rejection_code(By::Anonymous, "log_in", link).await;
+    assert_needs_factor(Auth::Anonymous, link.clone()).await;
+    let used = services
+        .rejection_code(Auth::Anonymous, "log_in", link)
+        .await;
     assert_eq!(used, "code_expired");
-    let code = code_in(&services.code_mail(By::Anonymous, phone, sms).await);
-    assert_needs_factor(By::Anonymous, json!({"who": phone, "code": code})).await;
+    let code = code_in(&services.code_mail(Auth::Anonymous, phone, sms).await);
+    assert_needs_factor(Auth::Anonymous, json!({"who": phone, "code": code})).await;
     let guest = grid.call(reqwest::Method::POST, "/v1/guests", None, &[], None);
     let (guest, code) = (guest.await.1, code_in(&mail().await));
-    assert_needs_factor(By::Login(&guest), json!({"who": ANN, "code": code})).await;
+    assert_needs_factor(Auth::Login(&guest), json!({"who": ANN, "code": code})).await;
 
     let (code, new_password) = (code_in(&mail().await), "a lantern under snow");
     let guess = json!({"who": ANN, "code": "none"});
     let guessed = services
-        .rejection_code(By::Anonymous, "log_in", guess)
+        .rejection_code(Auth::Anonymous, "log_in", guess)
         .await;
     assert_eq!(guessed, "wrong_code", "the first factor is checked first");
     let reset = json!({"who": ANN, "code": code, "new_password": new_password});
     let rejected = services
-        .rejection_code(By::Anonymous, "log_in", reset.clone())
+        .rejection_code(Auth::Anonymous, "log_in", reset.clone())
         .await;
     assert_eq!(rejected, "second_factor_needed");
-    let still_open = services.renewed(&ann).await;
+    let still_open = services.renew_session(&ann).await;
     assert_eq!(still_open["user"], ann["user"], "the reset changed nothing");
-    assert_needs_factor(By::Anonymous, reset).await;
-    assert_needs_factor(By::Anonymous, json!({"who": ANN, "password": new_password})).await;
+    assert_needs_factor(Auth::Anonymous, reset).await;
+    assert_needs_factor(
+        Auth::Anonymous,
+        json!({"who": ANN, "password": new_password}),
+    )
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn more_gateways_and_logins_give_no_second_use_of_a_code_and_no_more_guesses() {
-    let nodes = Grid::three().await;
+    let nodes = Grid::three_nodes().await;
     let node_services = join_all(nodes.iter().map(|node| MockServices::start(node, &[]))).await;
     // Any node may send the email, each to its own mail server.
     let request = json!({ "who": ANN });
     node_services[0]
-        .call_ok(By::Anonymous, "ask_code", request)
+        .call_ok(Auth::Anonymous, "ask_code", request)
         .await;
     let mails = node_services
         .iter()
@@ -210,13 +218,13 @@ async fn more_gateways_and_logins_give_no_second_use_of_a_code_and_no_more_guess
     let code = code_in(&futures_util::future::select_all(mails).await.0);
     let first = json!({"who": ANN, "code": code, "new_password": PASSWORD});
     let ann = node_services[0]
-        .call_ok(By::Anonymous, "log_in", first)
+        .call_ok(Auth::Anonymous, "log_in", first)
         .await;
     let app = TotpApp::enrol(&node_services[0], &ann).await;
     let everywhere = async |code: &str| {
         let login = with_factor(&by_password(), code);
         let logins = (node_services.iter())
-            .map(|services| services.rejection_code(By::Anonymous, "log_in", login.clone()));
+            .map(|services| services.rejection_code(Auth::Anonymous, "log_in", login.clone()));
         let mut rejections = join_all(logins).await;
         rejections.sort();
         rejections
@@ -231,6 +239,6 @@ async fn more_gateways_and_logins_give_no_second_use_of_a_code_and_no_more_guess
     assert_eq!(everywhere(&app.next_code()).await, [paused; 3]);
     let recovery = with_factor(&by_password(), &app.recovery_codes[1]);
     node_services[1]
-        .call_ok(By::Anonymous, "log_in", recovery)
+        .call_ok(Auth::Anonymous, "log_in", recovery)
         .await;
 }

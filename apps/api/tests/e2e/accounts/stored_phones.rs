@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use app_rules::accounts::handle::{self, Act, NAMING_ID};
+use app_rules::accounts::handle::{self, HASH_KEY_ID, HandleOp};
 use app_rules::accounts::person::{self, AccountChange, AccountCommand, Identifier};
 use app_rules::auctions::auction::Actor;
 use app_rules::domains::{self, Issued};
@@ -13,7 +13,7 @@ use ring::hmac;
 use serde_json::json;
 use uuid::Uuid;
 
-use super::mock_services::{By, MockServices, code_in};
+use super::mock_services::{Auth, MockServices, code_in};
 use crate::harness::{Grid, text};
 
 /// Sends a command directly to the grid, bypassing the gateway.
@@ -43,14 +43,14 @@ async fn a_number_stored_with_its_trunk_prefix_still_logs_in() {
     let seed = Uuid::from_u128(7);
     store(
         &grid,
-        (1, UserId(NAMING_ID)),
-        act(NAMING_ID, Act::Seed(seed)),
+        (1, UserId(HASH_KEY_ID)),
+        act(HASH_KEY_ID, HandleOp::Seed(seed)),
     )
     .await;
 
     let ann = services.log_in("ann@example.com").await;
     let account = services
-        .call_ok(By::Login(&ann), "account", json!({}))
+        .call_ok(Auth::Login(&ann), "account", json!({}))
         .await;
     let id = |value| text(value).parse::<Uuid>().expect("an ID");
     let (user, session_id) = (
@@ -61,7 +61,7 @@ async fn a_number_stored_with_its_trunk_prefix_still_logs_in() {
     let key = hmac::Key::new(hmac::HMAC_SHA256, seed.as_bytes());
     let tag = hmac::sign(&key, format!("phone {number}").as_bytes());
     let handle = Uuid::from_slice(&tag.as_ref()[..16]).expect("16 bytes");
-    store(&grid, (2, user), act(handle, Act::Claim(user))).await;
+    store(&grid, (2, user), act(handle, HandleOp::Claim(user))).await;
     let change = AccountChange::Phone(Some(Identifier {
         text: number.to_owned(),
         handle,
@@ -70,9 +70,9 @@ async fn a_number_stored_with_its_trunk_prefix_still_logs_in() {
     store(&grid, (3, user), command.into()).await;
 
     let typed = "+44 07400 123456";
-    let sent = services.code_mail(By::Anonymous, typed, "4407400123456@sms.test");
+    let sent = services.code_mail(Auth::Anonymous, typed, "4407400123456@sms.test");
     let login = json!({"who": typed, "code": code_in(&sent.await)});
-    let entered = services.call_ok(By::Anonymous, "log_in", login).await;
+    let entered = services.call_ok(Auth::Anonymous, "log_in", login).await;
     assert_eq!(entered["user"], ann["user"]);
     grid.stop().await;
 }

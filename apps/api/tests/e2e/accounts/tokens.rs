@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use gateway::{IdentityKey, TokenOrder};
+use gateway::{IdentityKey, TokenSpec};
 use jsonwebtoken::{Algorithm, EncodingKey, Header, encode};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -36,7 +36,7 @@ async fn assert_accepted(grid: &Grid, token: &str, what: &str) {
 
 pub(crate) fn own_token(key: &IdentityKey, roles: &[&str]) -> String {
     let roles: Vec<String> = roles.iter().map(|role| (*role).to_owned()).collect();
-    key.issue(&TokenOrder {
+    key.issue(&TokenSpec {
         user: person(7),
         roles: &roles,
         issued_at_s: now_s().unsigned_abs(),

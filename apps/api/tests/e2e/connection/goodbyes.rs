@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{SinkExt, StreamExt};
-use gateway::{AdminToken, Gateway, GatewayError, GatewayOptions, Home, Mode};
+use gateway::{AdminToken, Gateway, GatewayError, GatewayOptions, Mode, Topology};
 use grid_config::GatewaySettings;
 use serde_json::json;
 use tokio::io::AsyncReadExt;
@@ -42,7 +42,7 @@ async fn draining_disconnects_clients_gradually_and_accepts_no_new_ones() {
         clients.push(grid.connect(person(number)).await);
     }
     let gateway = grid.gateway.take().expect("running");
-    with_timeout("disconnecting the clients", gateway.send_away()).await;
+    with_timeout("disconnecting the clients", gateway.disconnect_clients()).await;
     assert!(TcpStream::connect(grid.address()).await.is_err());
     for client in &mut clients {
         let goodbye = client.expect_type("goodbye").await;
@@ -178,7 +178,7 @@ async fn trusted_mode_refuses_other_addresses() {
         web_files: crate::harness::web_files().clone(),
         listener,
         tls: None,
-        home: Home::Node {
+        topology: Topology::Node {
             client: grid.node.as_ref().expect("running").client().for_space(),
             admin_token: AdminToken::random().expect("random bytes"),
         },

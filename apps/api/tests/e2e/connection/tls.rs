@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
-use gateway::{Gateway, GatewayError, GatewayOptions, Home, Mode, TlsOptions};
+use gateway::{Gateway, GatewayError, GatewayOptions, Mode, TlsOptions, Topology};
 use grid_config::GatewaySettings;
 use reqwest::StatusCode;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -170,7 +170,7 @@ async fn trusted_mode_listens_to_this_machine_only() {
         web_files: crate::harness::web_files().clone(),
         listener: std::net::TcpListener::bind("127.0.0.1:0").expect("a free port"),
         tls: Some(options(directory.path(), "0.0.0.0:0")),
-        home: Home::Node {
+        topology: Topology::Node {
             client: grid.node.as_ref().expect("running").client().for_space(),
             admin_token: gateway::AdminToken::random().expect("random bytes"),
         },

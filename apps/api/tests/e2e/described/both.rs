@@ -5,12 +5,12 @@ use app_api::CALLS;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use super::api_tester::{ApiTester, TestRequest, anonymous};
 use super::socket::SchemaChecker;
-use super::walk::{TestRequest, Walk, anonymous};
 
 /// Makes a call that must succeed and be applied once. Returns the HTTP response and the WebSocket reply.
 pub(super) async fn call_on_both_transports(
-    (walk, checker): (&mut Walk<'_>, &mut SchemaChecker),
+    (api, checker): (&mut ApiTester<'_>, &mut SchemaChecker),
     (user, roles): (Uuid, &str),
     name: &str,
     data: Value,
@@ -27,7 +27,7 @@ pub(super) async fn call_on_both_transports(
         key: &key,
         ..anonymous()
     };
-    let answer = walk.call(request, name, data.clone()).await;
+    let answer = api.call(request, name, data.clone()).await;
     let mut message = json!({ "type": name });
     if !data.is_null() {
         message["data"] = data;
@@ -36,7 +36,7 @@ pub(super) async fn call_on_both_transports(
         message["key"] = key.into();
     }
     let (query, roles) = (format!("user_id={user}"), [("x-roles", roles)]);
-    let connected = walk.grid.try_connect(&query, &roles).await;
+    let connected = api.grid.try_connect(&query, &roles).await;
     let reply = checker
         .send(&mut connected.expect("a connection"), message)
         .await;

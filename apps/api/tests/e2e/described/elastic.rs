@@ -4,7 +4,7 @@ use grid_core::SlotLayout;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::walk::{TestRequest, Walk, with};
+use super::api_tester::{ApiTester, TestRequest, with};
 use crate::harness::{event_body, text};
 
 fn manager(body: Value) -> TestRequest<'static> {
@@ -19,7 +19,7 @@ fn partition_of(event: &Value) -> u32 {
     SlotLayout::new(4).expect("valid").partition_of(id).0
 }
 
-impl Walk<'_> {
+impl ApiTester<'_> {
     pub(super) async fn elastic(&mut self) {
         let (scale, placement) = ("/admin/v1/scale", "/admin/v1/placement");
         let changed = self
@@ -101,8 +101,8 @@ impl Walk<'_> {
         body.as_object_mut()
             .expect("an object")
             .remove("on_sale_at");
-        let create = async |walk: &mut Self, request, status| {
-            walk.request(Method::POST, "/v1/events", &[], request, status)
+        let create = async |api: &mut Self, request, status| {
+            api.request(Method::POST, "/v1/events", &[], request, status)
                 .await
         };
         create(self, with(1, body.clone()), 403).await;

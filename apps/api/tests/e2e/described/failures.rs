@@ -6,14 +6,14 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
+use super::api_tester::{ApiTester, TestRequest, by};
 use super::desk;
-use super::walk::{TestRequest, Walk, by};
 use crate::accounts::mock_services::poll_until;
 use crate::harness::person;
 use crate::payments::wallets::provider;
 use crate::ticketing::orders::buy;
 
-impl Walk<'_> {
+impl ApiTester<'_> {
     /// Polls a user's query until the object at `pointer` has this stage.
     async fn at_stage(&self, user: u128, (path, pointer): (&str, &str), stage: &str) -> Value {
         poll_until(stage, async || {

@@ -5,8 +5,8 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use super::api_tester::{ApiTester, TestRequest, anonymous, by, fill_path, served_document, with};
 use super::routes::pages;
-use super::walk::{TestRequest, Walk, anonymous, by, fill_path, served_document, with};
 use super::{desk, saleroom, shows};
 use crate::accounts::mock_services::{MockServices, code_in, poll_until};
 use crate::accounts::profiles::{mail_code, unsubscribe_link};
@@ -55,7 +55,7 @@ const METHODS: [Method; 5] = [
     Method::DELETE,
 ];
 
-impl Walk<'_> {
+impl ApiTester<'_> {
     async fn person(&mut self) {
         let set = json!({"name": "Ann", "mail": "ann@example.com", "language": "de", "muted": []});
         self.post("/v1/person/set", &[], with(1, set)).await;
@@ -636,34 +636,34 @@ async fn every_described_address_answers_as_described() {
         settings.identity.consent_url = Some("https://house.example/privacy".to_owned());
     })
     .await;
-    let mut walk = Walk::through(&grid).await;
-    let auction = walk.auctions().await;
-    let event = walk.seats().await;
-    walk.waiting_room().await;
-    walk.wallets().await;
-    walk.tickets().await;
-    walk.failed_refund().await;
-    walk.desk().await;
-    walk.failed_webhook().await;
-    walk.accounts().await;
-    walk.units().await;
-    walk.probes_and_pages().await;
-    walk.operators(&auction, &event).await;
-    walk.elastic().await;
-    let described = walk.document.map("/paths").iter();
+    let mut api = ApiTester::new(&grid).await;
+    let auction = api.auctions().await;
+    let event = api.seats().await;
+    api.waiting_room().await;
+    api.wallets().await;
+    api.tickets().await;
+    api.failed_refund().await;
+    api.desk().await;
+    api.failed_webhook().await;
+    api.accounts().await;
+    api.units().await;
+    api.probes_and_pages().await;
+    api.operators(&auction, &event).await;
+    api.elastic().await;
+    let described = api.document.map("/paths").iter();
     let missed: Vec<String> = described
         .filter(|(route, _)| !saleroom::covers_path(route) && !shows::covers_path(route))
         .flat_map(|(_, route)| route.as_object().expect("methods").values())
         // `aliases` compares these with their released paths.
         .filter(|operation| operation.get("x-alias-of").is_none())
         .map(|operation| text(&operation["operationId"]))
-        .filter(|name| !walk.covered.contains(name) && !ALWAYS_REJECTED.contains(&name.as_str()))
+        .filter(|name| !api.covered.contains(name) && !ALWAYS_REJECTED.contains(&name.as_str()))
         .collect();
     assert!(missed.is_empty(), "not covered by this test: {missed:?}");
     for call in CALLS.iter().filter(|call| call.is_command()) {
         let is_elsewhere = saleroom::covers_path(call.path) || shows::covers_path(call.path);
         assert!(
-            is_elsewhere || walk.varied.contains(call.name),
+            is_elsewhere || api.varied.contains(call.name),
             "{call:?} never succeeded"
         );
     }

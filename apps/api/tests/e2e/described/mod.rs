@@ -1,6 +1,7 @@
 //! Checks the API documents against a running gateway: every described route and message is used, every response matches
 //! its schema, and nothing undescribed is returned.
 
+mod api_tester;
 mod both;
 mod desk;
 mod document;
@@ -14,4 +15,3 @@ mod socket;
 mod submitted;
 pub(crate) mod units;
 mod variants;
-mod walk;

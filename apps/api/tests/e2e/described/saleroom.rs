@@ -8,10 +8,10 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use super::api_tester::{ApiTester, TestRequest, anonymous};
 use super::both::call_on_both_transports;
 use super::socket::SchemaChecker;
-use super::walk::{TestRequest, Walk, anonymous};
-use crate::accounts::mock_services::{By, MockServices, poll_until, user_id};
+use crate::accounts::mock_services::{Auth, MockServices, poll_until, user_id};
 use crate::harness::{Client, Grid, in_hours, person, text};
 use crate::payments::wallets::{choose, euros, fund_wallet};
 
@@ -49,7 +49,7 @@ fn party(name: &str) -> Value {
 
 struct Scenario<'a> {
     services: &'a MockServices<'a>,
-    walk: Walk<'a>,
+    api: ApiTester<'a>,
     checker: SchemaChecker,
     ann: Uuid,
     ben: Uuid,
@@ -62,7 +62,7 @@ impl Scenario<'_> {
     /// Makes a call over HTTP and WebSocket. It must succeed.
     async fn call(&mut self, user: Uuid, name: &str, data: Value) -> Value {
         let roles = if user == MANAGER { "manager" } else { "bidder" };
-        let ways = (&mut self.walk, &mut self.checker);
+        let ways = (&mut self.api, &mut self.checker);
         let (answer, reply) = call_on_both_transports(ways, (user, roles), name, data).await;
         let reveals_maximum = format!("{answer}{reply}").contains(MAXIMUM);
         assert!(
@@ -92,7 +92,7 @@ impl Scenario<'_> {
         poll_until(name, async || {
             let request =
                 self.services
-                    .call(By::UserId(user), name, self.with_sale_id(data.clone()));
+                    .call(Auth::UserId(user), name, self.with_sale_id(data.clone()));
             Some(request.await).filter(&has_state)
         })
         .await
@@ -189,7 +189,7 @@ impl Scenario<'_> {
         ] {
             let rejection =
                 self.services
-                    .rejection_code(By::UserId(self.ben), name, self.with_sale_id(data));
+                    .rejection_code(Auth::UserId(self.ben), name, self.with_sale_id(data));
             assert_eq!(rejection.await, "not_found", "{name} of a draft");
         }
         let (_, refused) = self.connect_and_send(self.ben, self.topic()).await;
@@ -254,7 +254,7 @@ impl Scenario<'_> {
         }
         let run = async |data| {
             self.services
-                .call(By::UserId(HOST), "run_lot", self.with_sale_id(data))
+                .call(Auth::UserId(HOST), "run_lot", self.with_sale_id(data))
                 .await
         };
         poll_until("the lot's end", async || {
@@ -325,7 +325,7 @@ impl Scenario<'_> {
             body: Some(declined.clone()),
             ..anonymous()
         };
-        self.walk
+        self.api
             .request(Method::POST, "/v1/saleroom/second-offer", &[], request, 404)
             .await;
         let declined = json!({"type": "answer_second_offer", "data": declined});
@@ -449,7 +449,7 @@ async fn a_sale_goes_from_its_draft_to_its_paid_invoice_as_described() {
     let (ann, ben) = (user_id(&ann), user_id(&ben));
     let mut scenario = Scenario {
         services: &services,
-        walk: Walk::through(&grid).await,
+        api: ApiTester::new(&grid).await,
         checker: SchemaChecker::with(&grid).await,
         ann,
         ben,

@@ -5,9 +5,9 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use super::api_tester::{ApiTester, TestRequest, anonymous, by, with};
 use super::both::call_on_both_transports;
 use super::socket::SchemaChecker;
-use super::walk::{TestRequest, Walk, anonymous, by, with};
 use crate::accounts::mock_services::{MockServices, user_id};
 use crate::harness::{Grid, event_body, in_hours, person, text};
 use crate::payments::wallets::euros;
@@ -44,7 +44,7 @@ pub(super) fn messages() -> impl Iterator<Item = &'static str> {
 }
 
 struct Scenario<'a> {
-    walk: Walk<'a>,
+    api: ApiTester<'a>,
     checker: SchemaChecker,
     /// The ID of the current event.
     event: String,
@@ -52,7 +52,7 @@ struct Scenario<'a> {
 
 impl Scenario<'_> {
     async fn call(&mut self, who: u128, name: &str, data: Value) -> Value {
-        let ways = (&mut self.walk, &mut self.checker);
+        let ways = (&mut self.api, &mut self.checker);
         call_on_both_transports(ways, (person(who), "host"), name, data)
             .await
             .0
@@ -77,11 +77,11 @@ impl Scenario<'_> {
         body["phases"] = json!([{"name": "Early", "until": in_hours(1), "off": {"percent": 10}}]);
         body["billing"] = json!({"issuer": {"name": "Hall Ltd", "address": "Leeds"}, "tax": "19"});
         let made = self
-            .walk
+            .api
             .request(Method::POST, "/v1/events", &[], with(HOST, body), 201);
         self.event = text(&made.await["event_id"]);
 
-        let mut watcher = self.walk.grid.connect(person(2)).await;
+        let mut watcher = self.api.grid.connect(person(2)).await;
         let watch = json!({"type": "subscribe", "topic": "show", "topic_id": self.event});
         self.checker.send(&mut watcher, watch).await;
         let watch = json!({"type": "subscribe", "event_id": self.event});
@@ -103,7 +103,7 @@ impl Scenario<'_> {
             query,
             ..anonymous()
         };
-        self.walk
+        self.api
             .request(Method::GET, address, &ids, request, 200)
             .await;
 
@@ -125,11 +125,11 @@ impl Scenario<'_> {
         let event = self.event.clone();
         let (holds, ids) = ("/v1/events/{id}/holds", [event.as_str()]);
         let shown = |total| with(BUYER, json!({"seats": ["A-1-1"], "total": euros(total)}));
-        self.walk
+        self.api
             .request(Method::POST, holds, &ids, shown("1.00"), 409)
             .await;
         let held = self
-            .walk
+            .api
             .request(Method::POST, holds, &ids, shown("45.00"), 201);
         let mut hold = json!({"hold_id": held.await["hold_id"]});
         self.request(BUYER, "hold_prices", hold.clone()).await;
@@ -168,12 +168,12 @@ impl Scenario<'_> {
         let order_id = text(order_id);
         for (who, status) in [(HOST, 200), (3, 403)] {
             let ids = [event.as_str(), &order_id];
-            self.walk
+            self.api
                 .request(Method::GET, ORDERS_PAGE, &ids, by(who), status)
                 .await;
         }
         let transfer = json!({"kind": "event", "id": event, "who": person(3)});
-        let ways = (&mut self.walk, &mut self.checker);
+        let ways = (&mut self.api, &mut self.checker);
         call_on_both_transports(ways, (person(9), "manager"), "set_host", transfer).await;
     }
 }
@@ -184,7 +184,7 @@ async fn an_event_is_run_as_described() {
     let services = MockServices::start(&grid, &[]).await;
     let clerk = user_id(&services.log_in("clerk@example.com").await);
     let mut scenario = Scenario {
-        walk: Walk::through(&grid).await,
+        api: ApiTester::new(&grid).await,
         checker: SchemaChecker::with(&grid).await,
         event: String::new(),
     };

@@ -4,8 +4,8 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use test_support::modules::{COUNTER, PARKING_1, PARKING_2};
 
+use super::api_tester::{ApiTester, TestRequest, by, with};
 use super::socket::SchemaChecker;
-use super::walk::{TestRequest, Walk, by, with};
 use crate::harness::{ADMIN_TOKEN, Grid, person, with_timeout};
 
 const ENTITY: &str = "counter/counter/a";
@@ -49,7 +49,7 @@ pub(crate) async fn deploy(grid: &Grid, module: &'static [u8], options: &str) ->
     started
 }
 
-impl Walk<'_> {
+impl ApiTester<'_> {
     async fn unit_repairs(&mut self) {
         let listed = self
             .get("/admin/v1/units/{unit}/entities", &["counter"])
@@ -247,8 +247,8 @@ impl SchemaChecker {
             roles: "manager",
             ..with(1, json!({}))
         };
-        let mut walk = Walk::through(grid).await;
-        walk.post(
+        let mut api = ApiTester::new(grid).await;
+        api.post(
             "/admin/v1/units/{unit}/{action}",
             &["counter", "remove"],
             manager,

@@ -1,13 +1,13 @@
 //! Generates variants of a valid command from its entry in the call table: with each field in each wrong place or of a wrong
-//! type, and repeated under its key over every transport. The [walk](super::walk) does so for each command that succeeds in it.
+//! type, and repeated under its key over every transport. The [tester](super::api_tester) does so for each command that succeeds in it.
 
 use gateway::calls::Call;
 use reqwest::header::HeaderMap;
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
+use super::api_tester::fill_path;
 use super::submitted;
-use super::walk::fill_path;
 use crate::harness::{Client, Grid, person, with_timeout};
 
 /// The commands that store nothing, and return a new secret each time.
@@ -45,7 +45,7 @@ enum Placement {
     DataOfBatch,
 }
 
-pub(super) struct Variants<'a> {
+pub(super) struct RequestVariants<'a> {
     grid: &'a Grid,
     call: &'static Call,
     credentials: HeaderMap,
@@ -73,7 +73,7 @@ fn merged(mut object: Value, fields: &Fields) -> Value {
     object
 }
 
-impl<'a> Variants<'a> {
+impl<'a> RequestVariants<'a> {
     pub(super) async fn of(
         grid: &'a Grid,
         (call, ids): (&'static Call, &[&str]),

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::accounts::identity_provider::{Provider, RSA, bearer, claims};
-use crate::accounts::mock_services::{By, MockServices, poll_until, user_id};
+use crate::accounts::mock_services::{Auth, MockServices, poll_until, user_id};
 use crate::harness::{Grid, auction_body, event_body, in_hours, person, text};
 use crate::payments::wallets::euros;
 use crate::ticketing::orders::{buy, host};
@@ -31,7 +31,7 @@ async fn a_former_host_has_no_rights_and_a_manager_transfers_what_they_hosted() 
     let services = MockServices::start(&grid, &[]).await;
     let tokens = [(1, "host"), (1, "bidder"), (2, "host"), (9, "manager")];
     let tokens = tokens.map(|(user, role)| token(user, role));
-    let [first, former, second, manager] = [0, 1, 2, 3].map(|at| By::Token(&tokens[at]));
+    let [first, former, second, manager] = [0, 1, 2, 3].map(|at| Auth::Token(&tokens[at]));
 
     let event = services
         .call_ok(first, "create_event", event_body(60))
@@ -126,7 +126,7 @@ async fn a_former_host_has_no_rights_and_a_manager_transfers_what_they_hosted() 
 async fn an_event_cannot_refer_to_another_hosts_artist_or_series() {
     let grid = Grid::start().await;
     let services = MockServices::start(&grid, &[]).await;
-    let [owner, rival, editor] = [1, 2, 3].map(|user| By::UserId(person(user)));
+    let [owner, rival, editor] = [1, 2, 3].map(|user| Auth::UserId(person(user)));
     let band = json!({"about": {"name": "Band"}});
     let artist_id = services.call_ok(owner, "set_artist", band).await["artist_id"].clone();
     let with = |about: &Value| {
@@ -183,25 +183,25 @@ async fn an_event_cannot_refer_to_another_hosts_artist_or_series() {
 async fn staff_see_the_email_addresses_only_of_users_who_bought_or_accepted_a_ticket() {
     let grid = Grid::start().await;
     let services = MockServices::start(&grid, &[]).await;
-    let (event, staff) = (grid.event(60).await, By::UserId(host()));
+    let (event, staff) = (grid.event(60).await, Auth::UserId(host()));
     let mut logins = Vec::new();
     for name in ["ann", "ben", "cy", "di"] {
         let (mail, more) = (
             format!("{name}@secret.example"),
             json!({"name": format!("{name} Lee")}),
         );
-        logins.push(services.log_in_with(By::Anonymous, &mail, more).await);
+        logins.push(services.log_in_with(Auth::Anonymous, &mail, more).await);
     }
     let [buyer, accepter, recipient, at_counter] = [0, 1, 2, 3].map(|at| &logins[at]);
     let order = buy(&grid, &event, user_id(buyer), &["A-1-1", "A-1-2"]).await;
     let ticket_id = |at: usize| &order["tickets"][at]["ticket_id"];
     let offer = json!({"ticket": {"event_id": event, "ticket_id": ticket_id(0)}});
     let link = services
-        .call_ok(By::Login(buyer), "offer_gift", offer)
+        .call_ok(Auth::Login(buyer), "offer_gift", offer)
         .await["link"]
         .clone();
     services
-        .call_ok(By::Login(accepter), "take_gift", json!({ "link": link }))
+        .call_ok(Auth::Login(accepter), "take_gift", json!({ "link": link }))
         .await;
     services.mail("ann@secret.example", "was accepted").await;
     let transfer = json!({"event_id": event, "ticket_id": ticket_id(1), "seat": "A-1-2", "to": recipient["user"]});
@@ -248,7 +248,7 @@ async fn a_desk_refunds_an_order_that_its_client_bought_as_a_guest() {
     let order = buy(&grid, &event, guest, &["A-1-1"]).await;
     let others = buy(&grid, &event, person(2), &["A-1-2"]).await;
     services
-        .log_in_with(By::UserId(guest), mail, json!({}))
+        .log_in_with(Auth::UserId(guest), mail, json!({}))
         .await;
     let manager = [("x-roles", "manager")];
     let staff = json!({"staff": [{"user": person(50), "role": "lead"}]});
@@ -262,11 +262,11 @@ async fn a_desk_refunds_an_order_that_its_client_bought_as_a_guest() {
     .await;
     let query = json!({"subject": "Ill", "text": "I cannot come"});
     let filed = services
-        .call_ok(By::Login(&client), "file_request", query)
+        .call_ok(Auth::Login(&client), "file_request", query)
         .await;
 
     let (agent, request) = (
-        By::UserId(person(50)),
+        Auth::UserId(person(50)),
         json!({"request_id": filed["request_id"]}),
     );
     for order in [&others, &order] {
@@ -308,7 +308,7 @@ async fn the_last_manager_keeps_the_role_and_a_host_sees_which_bidders_have_it()
         .await;
     let services = MockServices::start(&grid, &[]).await;
     let tokens = [token(9, "manager"), token(1, "host")];
-    let [operator, auctioneer] = [0, 1].map(|at| By::Token(&tokens[at]));
+    let [operator, auctioneer] = [0, 1].map(|at| Auth::Token(&tokens[at]));
     let (ann, ben) = (
         services.log_in("ann@example.com").await,
         services.log_in("ben@example.com").await,
@@ -328,7 +328,7 @@ async fn the_last_manager_keeps_the_role_and_a_host_sees_which_bidders_have_it()
         let billing =
             json!({"sale_id": sale_id, "billing": {"name": "A bidder", "address": "York"}});
         services
-            .call_ok(By::Login(login), "register_to_bid", billing)
+            .call_ok(Auth::Login(login), "register_to_bid", billing)
             .await;
     }
     let transfer = json!({"kind": "sale", "id": sale_id, "who": "ben@example.com"});
@@ -346,7 +346,7 @@ async fn the_last_manager_keeps_the_role_and_a_host_sees_which_bidders_have_it()
         services
             .await_token_rejected(&text(&login["access_token"]))
             .await;
-        services.renewed(login).await
+        services.renew_session(login).await
     };
     let ann = promote(&ann).await;
     let paddles = &services.call_ok(auctioneer, "sale_paddles", sale).await["paddles"];
@@ -362,15 +362,15 @@ async fn the_last_manager_keeps_the_role_and_a_host_sees_which_bidders_have_it()
         ("forget_person", erase_self),
     ] {
         assert_eq!(
-            services.rejection_code(By::Login(&ann), name, data).await,
+            services.rejection_code(Auth::Login(&ann), name, data).await,
             "last_manager",
             "{name}"
         );
     }
     let ben = promote(&ben).await;
     let (one, other) = tokio::join!(
-        services.rejection_code(By::Login(&ann), "set_roles", roles(&ben, &[])),
-        services.rejection_code(By::Login(&ben), "set_roles", roles(&ann, &[])),
+        services.rejection_code(Auth::Login(&ann), "set_roles", roles(&ben, &[])),
+        services.rejection_code(Auth::Login(&ben), "set_roles", roles(&ann, &[])),
     );
     let staff = services.call_ok(operator, "staff", json!({})).await;
     assert_eq!(

@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use clap::{ArgGroup, Args};
 use cli_platform::commands::sql::database::DatabaseArgs;
-use cli_platform::common::cause::Cause;
+use cli_platform::common::to_failure::ToFailure;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use data_pump::audit::{Proof, Prover, Subject};
@@ -76,7 +76,7 @@ impl DisputeArgs {
 pub(crate) async fn run(context: &Context, args: &DisputeArgs) -> anyhow::Result<()> {
     let (url, recordings) = (args.database.url(context)?, args.recordings(context)?);
     let lot = match &args.label {
-        Some(label) => selection::lot_labelled(&url, args.sale_id, label).await?,
+        Some(label) => selection::find_lot_by_label(&url, args.sale_id, label).await?,
         None => args.lot.context("name the lot with --label or --lot")?,
     };
     let selection = Selection::read(&url, (args.sale_id, lot), &args.paddle).await?;
@@ -117,15 +117,15 @@ async fn prove_all(
     selection: &Selection,
 ) -> anyhow::Result<Vec<Proof>> {
     let bar = context.output.bar(selection.places.len() as u64, "proving");
-    let mut prover = Prover::connect(url).await.map_err(Cause::failure)?;
+    let mut prover = Prover::connect(url).await.map_err(ToFailure::failure)?;
     let mut proofs = Vec::new();
     for place in &selection.places {
         let proof = prover.prove(Subject::Change(*place)).await;
-        proofs.push(proof.map_err(Cause::failure)?);
+        proofs.push(proof.map_err(ToFailure::failure)?);
         bar.inc(1);
     }
     bar.finish_and_clear();
-    prover.close().await.map_err(Cause::failure)?;
+    prover.close().await.map_err(ToFailure::failure)?;
     Ok(proofs)
 }
 

@@ -12,11 +12,10 @@ use app_rules::auctions::saleroom::{
 };
 use cli_shared::failure::Failure;
 use data_pump::history::HistoryError;
-use data_pump::pump::ChangePlace;
+use data_pump::pump::ChangePosition;
 use grid_core::Timestamp;
 use uuid::Uuid;
 
-use crate::client::rejection;
 use crate::replay::of_sale;
 
 /// The clip includes this much time before a lot is opened and after it is closed, in ms.
@@ -45,14 +44,14 @@ pub(super) struct Selection {
     /// The latest catalogue entry.
     pub(super) about: NewLot,
     /// The changes to prove, in log order.
-    pub(super) places: Vec<ChangePlace>,
+    pub(super) places: Vec<ChangePosition>,
     pub(super) spans: Vec<Span>,
     /// The logged segments of the clip, in log order.
     pub(super) segments: Vec<Recording>,
 }
 
 struct LoggedChange {
-    place: ChangePlace,
+    place: ChangePosition,
     at: Timestamp,
     change: Change,
 }
@@ -71,13 +70,13 @@ async fn read_sale(
             "the database has no sale {sale_id}; the pump may not have written it yet"
         ))
     })?;
-    let partition = history.reach().partition.0;
+    let partition = history.extent().partition.0;
     let (mut wanted, mut latest) = (Vec::new(), Timestamp::default());
     let reading = history.read(app_sql::decode_change, |stored| {
         latest = stored.at;
         if let Some(change) = of_sale(&stored.change).filter(|change| is_wanted(change)) {
             wanted.push(LoggedChange {
-                place: ChangePlace {
+                place: ChangePosition {
                     partition,
                     log_index: stored.index,
                     seq: stored.seq,
@@ -93,7 +92,7 @@ async fn read_sale(
 }
 
 fn not_found(message: &str) -> Failure {
-    rejection("not_found", message)
+    Failure::refused("not_found", message)
 }
 
 fn no_lot(name: &str) -> Failure {
@@ -103,7 +102,11 @@ fn no_lot(name: &str) -> Failure {
 }
 
 /// The number of the lot that was listed last under a label.
-pub(super) async fn lot_labelled(url: &str, sale_id: Uuid, label: &str) -> Result<u32, Failure> {
+pub(super) async fn find_lot_by_label(
+    url: &str,
+    sale_id: Uuid,
+    label: &str,
+) -> Result<u32, Failure> {
     let key = label_key(label);
     let lot_of = |change: &Change| match change {
         Change::Listed(listed) if label_key(&listed.about.label) == key => Some(listed.lot),

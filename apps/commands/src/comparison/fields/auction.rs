@@ -1,6 +1,6 @@
 //! The comparable fields of an auction, its bids and its bidders.
 
-use app_sql::verify::{self, WrittenAuction};
+use app_sql::verify::{self, SqlAuction};
 use cli_shared::api::{Api, Money};
 use data_pump::verify::{DatabaseError, Verifier};
 use jiff::Timestamp;
@@ -27,11 +27,11 @@ struct Bidder {
 
 impl Auction {
     /// Converts to the expected SQL row. Columns that this response lacks are left empty and are not compared.
-    fn into_row(self) -> anyhow::Result<WrittenAuction> {
+    fn into_row(self) -> anyhow::Result<SqlAuction> {
         let minor = |money: Option<&Money>| money.map(Money::minor).transpose();
         let outcome = self.outcome.map(OutcomeView::deserialize).transpose()?;
         let (estimate, outcome) = (self.estimate.as_ref(), outcome.as_ref());
-        Ok(WrittenAuction {
+        Ok(SqlAuction {
             item_id: self.item_id,
             host: self.host_id,
             title: self.title,
@@ -54,7 +54,7 @@ impl Auction {
             }),
             winning_bid: outcome.and_then(|outcome| outcome.bid_id),
             winning_amount: minor(outcome.and_then(|outcome| outcome.amount.as_ref()))?,
-            ..WrittenAuction::default()
+            ..SqlAuction::default()
         })
     }
 }
@@ -64,7 +64,7 @@ fn or_none(value: Option<impl ToString>) -> String {
 }
 
 /// The auction's own fields, without its bids.
-fn terms(row: WrittenAuction) -> Fields {
+fn terms(row: SqlAuction) -> Fields {
     let estimate = row.estimate_low.zip(row.estimate_high);
     let estimate = estimate.map(|(low, high)| format!("{low} to {high}"));
     named([

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use app_checks::seat_map::SeatMap;
-use app_sql::verify::{self, WrittenEvent, WrittenSeat};
+use app_sql::verify::{self, SqlEvent, SqlSeat};
 use cli_shared::api::{Api, Money};
 use data_pump::verify::{DatabaseError, Verifier, stored_text};
 use serde::Deserialize;
@@ -37,8 +37,8 @@ struct Show {
     not_for_sale: usize,
 }
 
-impl From<WrittenEvent> for Event {
-    fn from(row: WrittenEvent) -> Self {
+impl From<SqlEvent> for Event {
+    fn from(row: SqlEvent) -> Self {
         Self {
             host_id: row.host,
             name: row.name,
@@ -165,7 +165,7 @@ pub(super) async fn in_grid(api: &Api, event_id: Uuid) -> anyhow::Result<Fields>
     Ok(fields)
 }
 
-fn by_section(seats: &[WrittenSeat]) -> Vec<&WrittenSeat> {
+fn by_section(seats: &[SqlSeat]) -> Vec<&SqlSeat> {
     let mut first_indexes = BTreeMap::new();
     for (index, row) in seats.iter().enumerate() {
         first_indexes.entry(&row.section).or_insert(index);

@@ -1,6 +1,6 @@
 //! The comparable fields of an item.
 
-use app_sql::verify::{self, WrittenItem};
+use app_sql::verify::{self, SqlItem};
 use cli_shared::api::Api;
 use data_pump::verify::{DatabaseError, Verifier};
 use uuid::Uuid;
@@ -8,8 +8,8 @@ use uuid::Uuid;
 use super::{Fields, named};
 use crate::client::Item;
 
-impl From<WrittenItem> for Item {
-    fn from(row: WrittenItem) -> Self {
+impl From<SqlItem> for Item {
+    fn from(row: SqlItem) -> Self {
         Self {
             owner_id: row.owner,
             name: row.name,

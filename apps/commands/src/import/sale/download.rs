@@ -6,7 +6,7 @@ use anyhow::{Context as _, bail};
 use http_client::{BoundedClient, Limits, SendError, tls};
 use hyper::Request;
 use hyper::body::Bytes;
-use pictures::{FILE_BYTES_MAX, Unfit};
+use pictures::{FILE_BYTES_MAX, PictureError};
 use reqwest::Url;
 use reqwest::redirect::Policy;
 
@@ -36,7 +36,7 @@ impl Downloader {
         match self.0.send(request).await {
             Ok(response) if response.status().is_success() => Ok(response.into_body().into()),
             Ok(response) => bail!("its server answers {}", response.status()),
-            Err(SendError::TooLong(_)) => Err(Unfit::TooLong.into()),
+            Err(SendError::TooLong(_)) => Err(PictureError::TooLong.into()),
             Err(error) => Err(error.into()),
         }
     }

@@ -14,7 +14,6 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::terms;
-use crate::client::rejection;
 
 /// The number of concurrent requests.
 const REQUESTS_IN_FLIGHT_MAX: usize = 16;
@@ -58,7 +57,7 @@ pub(super) async fn has_lot_edits(api: &Api) -> anyhow::Result<bool> {
     let message = "sales with lots need a newer feature level: run `grid upgrade finish` first";
     match has("set-lots", json!([])).await? {
         true => Ok(false),
-        false => Err(rejection("unavailable", message).into()),
+        false => Err(Failure::refused("unavailable", message).into()),
     }
 }
 
@@ -96,7 +95,7 @@ impl ExistingSale {
         let mut sale = page(0).await?;
         if !sale.is_staff {
             let message = "only the sale's staff and managers may import its lots";
-            return Err(rejection("forbidden", message).into());
+            return Err(Failure::refused("forbidden", message).into());
         }
         for skip in (sale.lots.len()..sale.head.lots as usize).step_by(ROWS_MAX as usize) {
             sale.lots.extend(page(skip).await?.lots);

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use sheets::catalogue::pictures::{self, ENDINGS, folded};
+use sheets::catalogue::pictures::{self, EXTENSIONS, folded};
 
 /// The most components of a path that are matched, counted from its end.
 const FOLDERS_DEEP_MAX: usize = 8;
@@ -19,13 +19,12 @@ fn list(folder: &Path) -> Listing {
     named.filter(|(name, _)| !name.starts_with('.')).collect()
 }
 
-/// The folders in which pictures are looked for.
-pub(super) struct Folders {
+pub(super) struct PictureFolders {
     roots: Vec<PathBuf>,
     listed: BTreeMap<PathBuf, Listing>,
 }
 
-impl Folders {
+impl PictureFolders {
     pub(super) const fn new(roots: Vec<PathBuf>) -> Self {
         let listed = BTreeMap::new();
         Self { roots, listed }
@@ -38,7 +37,7 @@ impl Folders {
             let with_extension = |extension| listing.get(&format!("{part}.{extension}"));
             let found = listing.get(part);
             found
-                .or_else(|| ENDINGS.iter().find_map(with_extension))
+                .or_else(|| EXTENSIONS.iter().find_map(with_extension))
                 .cloned()
         });
         found.filter(|path| path.is_file())
@@ -77,7 +76,7 @@ mod tests {
     fn file_lookup_tolerates_spelling_variants_and_stays_inside_the_folders() {
         let folder = folder_with(&["sale/Fotos/Krug.JPG", "sale/Ko\u{308}ln.png", "private.jpg"]);
         let sale = folder.path().join("sale");
-        let mut folders = Folders::new(vec![sale.clone()]);
+        let mut folders = PictureFolders::new(vec![sale.clone()]);
         for name in [
             "fotos/krug.jpg",
             r"C:\Users\Eva\FOTOS\Krug.jpg",

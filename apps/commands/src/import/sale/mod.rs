@@ -5,10 +5,10 @@
 
 mod changes;
 mod download;
+mod dry_run;
 mod existing;
 mod files;
 mod plan;
-mod rehearsal;
 mod report;
 mod sources;
 mod terms;
@@ -31,7 +31,7 @@ use uuid::Uuid;
 
 use super::{invalid_file, unless_unreachable};
 use crate::auctions::sale_client;
-use crate::parsers::Mistake;
+use crate::parsers::InputError;
 use crate::parsers::lots::{Lot, Schedule};
 use crate::parsers::table::Table;
 use existing::ExistingSale;
@@ -197,7 +197,7 @@ fn check_columns(file: &mut ParsedFile<'_>, stays_unpublished: bool) -> Result<(
     let columns = money_columns(&file.table);
     let input_errors = columns
         .iter()
-        .map(|name| Mistake::at(file.table.line, name, reason(name)));
+        .map(|name| InputError::at(file.table.line, name, reason(name)));
     let input_errors: Vec<_> = input_errors.collect();
     if stays_unpublished {
         file.table

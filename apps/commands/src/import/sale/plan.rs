@@ -13,13 +13,13 @@ use sheets::catalogue::sale::{moment, new_lot};
 use uuid::Uuid;
 
 use super::changes::{self, Changes};
+use super::dry_run::{DryRunUnit, check_level, needs_upgrade};
 use super::existing::ExistingSale;
-use super::rehearsal::{Rehearsal, check_level, needs_upgrade};
 use super::whole_lots;
 use crate::auctions::sale_client;
-use crate::client::{rejection, submit};
+use crate::client::submit;
 use crate::import::invalid_file;
-use crate::parsers::Mistake;
+use crate::parsers::InputError;
 use crate::parsers::lots::Lot;
 
 /// An import, apart from its lots.
@@ -35,8 +35,7 @@ pub(super) struct Plan<'a> {
     pub(super) publishes: bool,
 }
 
-/// The lots of an import that has passed all checks.
-pub(super) struct Checked {
+pub(super) struct CheckedLots {
     pub(super) changes: Changes,
     pub(super) edits: Vec<LotEdit>,
     /// The new and the changed lots, for a grid without `edit_lots`.
@@ -45,7 +44,7 @@ pub(super) struct Checked {
 
 fn rejected_terms(reason: &str) -> Failure {
     let message = format!("the sale cannot have these terms, and nothing was imported: {reason}");
-    rejection("bad_request", &message)
+    Failure::refused("bad_request", message)
 }
 
 impl Plan<'_> {
@@ -56,11 +55,11 @@ impl Plan<'_> {
     }
 
     /// Returns the failure that a step of the import would meet.
-    pub(super) async fn check(&self, edits: Vec<LotEdit>) -> anyhow::Result<Checked> {
+    pub(super) async fn check(&self, edits: Vec<LotEdit>) -> anyhow::Result<CheckedLots> {
         let now = moment(jiff::Timestamp::now());
         if let Some((sale, terms)) = self.changed_terms() {
             let both = (&sale.head.terms, terms);
-            Rehearsal::change_terms(both, sale.is_draft(), self.has_lot_edits)
+            DryRunUnit::change_terms(both, sale.is_draft(), self.has_lot_edits)
                 .map_err(|reason| rejected_terms(&reason))?;
         }
         let (changes, full_lots) = match self.existing {
@@ -81,17 +80,18 @@ impl Plan<'_> {
         };
         let (path, lots) = self.file;
         let errors = changes.0.iter().zip(lots);
-        let errors = errors
-            .filter_map(|(change, lot)| Some(Mistake::of_line(lot.line, change.error.as_ref()?)));
+        let errors = errors.filter_map(|(change, lot)| {
+            Some(InputError::of_line(lot.line, change.error.as_ref()?))
+        });
         let mut input_errors: Vec<_> = errors.collect();
         if !self.has_lot_edits && !self.consignors.is_empty() {
-            input_errors.push(Mistake::of_file(needs_upgrade("consignors' details")));
+            input_errors.push(InputError::of_file(needs_upgrade("consignors' details")));
         }
         if !input_errors.is_empty() {
             return Err(invalid_file(path, &input_errors).into());
         }
         self.check_ends(&edits, now)?;
-        Ok(Checked {
+        Ok(CheckedLots {
             changes,
             edits,
             full_lots,
@@ -103,7 +103,7 @@ impl Plan<'_> {
         edits: &[LotEdit],
         now: Moment,
     ) -> anyhow::Result<(Changes, Vec<NewLot>)> {
-        let mut rehearsal = Rehearsal::create(&self.terms, self.has_lot_edits, now.0)
+        let mut rehearsal = DryRunUnit::create(&self.terms, self.has_lot_edits, now.0)
             .map_err(|reason| rejected_terms(&reason))?;
         let lots: Vec<NewLot> = edits.iter().filter_map(new_lot).collect();
         let mut changes = Vec::with_capacity(lots.len());
@@ -161,7 +161,7 @@ impl Plan<'_> {
         &self,
         api: &Api,
         sale_id: Uuid,
-        (checked, confirm): (Checked, bool),
+        (checked, confirm): (CheckedLots, bool),
     ) -> anyhow::Result<Changes> {
         if let Some((_, terms)) = self.changed_terms() {
             let body = json!({"sale_id": sale_id, "terms": terms});

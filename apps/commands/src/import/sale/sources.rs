@@ -9,13 +9,13 @@ use cli_shared::api::Api;
 use cli_shared::failure::Failure;
 use cli_shared::output::Output;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use pictures::{FILE_BYTES_MAX, Unfit};
+use pictures::{FILE_BYTES_MAX, PictureError};
 use serde::Serialize;
-use sheets::catalogue::pictures::{files_in, is_address};
+use sheets::catalogue::pictures::{files_in, is_url};
 
 use super::SaleArgs;
 use super::download::Downloader;
-use super::files::{Folders, by_number};
+use super::files::{PictureFolders, by_number};
 use crate::auctions::sale_client::{self, UploadOutcome};
 use crate::parsers::lots::Lot;
 
@@ -63,7 +63,7 @@ pub(super) enum Action<'a> {
 
 impl Action<'_> {
     async fn apply(self, file: Vec<u8>) -> anyhow::Result<UploadOutcome> {
-        let id = pictures::written(pictures::id_of(&file));
+        let id = pictures::format_id(pictures::id_of(&file));
         match self {
             Self::Upload(api) => return sale_client::send_picture(api, &file).await,
             Self::Inspect(Some(api)) if sale_client::has_picture(api, &id).await? => {
@@ -119,7 +119,8 @@ impl PictureSources {
         };
         let parent = table.parent().filter(|folder| *folder != Path::new(""));
         let roots = [args.pictures.as_deref(), parent.or(Some(Path::new(".")))];
-        let mut folders = Folders::new(roots.into_iter().flatten().map(Path::to_owned).collect());
+        let mut folders =
+            PictureFolders::new(roots.into_iter().flatten().map(Path::to_owned).collect());
         let (mut all, mut left_out, mut addresses) = (Vec::new(), Vec::new(), 0);
         for (index, (lot, numbered)) in lots.iter().zip(numbered).enumerate() {
             let mut leave_out = |picture: String, reason: String| {
@@ -132,7 +133,7 @@ impl PictureSources {
             };
             let mut of_lot = Vec::new();
             for cell in &lot.images {
-                match is_address(cell) {
+                match is_url(cell) {
                     true if args.fetch_pictures => {
                         of_lot.push(PictureSource::Address(cell.clone()))
                     }
@@ -157,7 +158,7 @@ impl PictureSources {
                 if count >= PICTURES_MAX {
                     leave_out(source.name(), format!("a lot has at most {PICTURES_MAX}"));
                 } else if source.is_too_large() {
-                    leave_out(source.name(), Unfit::TooLong.to_string());
+                    leave_out(source.name(), PictureError::TooLong.to_string());
                 } else {
                     all.push(Picture {
                         lot: (index, lot.number.clone()),

@@ -88,7 +88,7 @@ impl TermsArgs {
         schedule: Option<Schedule>,
         pace: Option<SignedDuration>,
     ) -> Result<Value, Failure> {
-        let money = |option: &str, text: &str| match amount::typed(text, currency) {
+        let money = |option: &str, text: &str| match amount::parse_minor(text, currency) {
             Ok(minor) => Ok(Money { minor, currency }),
             Err(error) => Err(Failure::Usage(format!("{option} {text}: {error}"))),
         };

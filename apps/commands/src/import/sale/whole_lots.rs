@@ -6,8 +6,8 @@ use app_rules::auctions::saleroom::{
 };
 use sheets::catalogue::sale::new_lot;
 
+use super::dry_run::{check_level, needs_upgrade};
 use super::existing::ExistingSale;
-use super::rehearsal::{check_level, needs_upgrade};
 
 /// The fields that such a grid keeps after a lot's first bid or its end.
 const FIXED_FIELDS: [LotField; 7] = [

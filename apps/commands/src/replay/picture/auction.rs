@@ -10,7 +10,7 @@ use cli_shared::svg::{Anchor, COLOURS, FAINT_INK, INK, Svg, px, shortened};
 use grid_core::Timestamp;
 
 use super::animation::Animation;
-use super::downsample::Sampled;
+use super::downsample::Downsampler;
 use super::draw_heading;
 use crate::replay::text::{alias_of, count};
 
@@ -63,11 +63,11 @@ pub(super) struct AuctionPicture {
     from: Timestamp,
     latest: Timestamp,
     end_time: Timestamp,
-    bids: Sampled<Dot>,
-    withdrawn: Sampled<Step>,
-    steps: Sampled<Step>,
+    bids: Downsampler<Dot>,
+    withdrawn: Downsampler<Step>,
+    steps: Downsampler<Step>,
     /// End times that an extension replaced.
-    former_ends: Sampled<Timestamp>,
+    former_ends: Downsampler<Timestamp>,
     extensions: u32,
     reserve_met_at: Option<Timestamp>,
     /// The bid count and user ID for each alias.
@@ -84,10 +84,10 @@ impl AuctionPicture {
             end_time: terms.end_time,
             terms: terms.clone(),
             is_private,
-            bids: Sampled::new(BIDS_MAX),
-            withdrawn: Sampled::new(BIDS_MAX),
-            steps: Sampled::new(BIDS_MAX),
-            former_ends: Sampled::new(EXTENSIONS_MAX),
+            bids: Downsampler::new(BIDS_MAX),
+            withdrawn: Downsampler::new(BIDS_MAX),
+            steps: Downsampler::new(BIDS_MAX),
+            former_ends: Downsampler::new(EXTENSIONS_MAX),
             extensions: 0,
             reserve_met_at: None,
             bidders: BTreeMap::new(),

@@ -2,7 +2,7 @@
 
 /// Keeps every nth value, doubling n whenever the buffer is full. The last value is always kept.
 #[derive(Clone, Debug)]
-pub(super) struct Sampled<T> {
+pub(super) struct Downsampler<T> {
     samples: Vec<T>,
     max: usize,
     stride: u64,
@@ -10,7 +10,7 @@ pub(super) struct Sampled<T> {
     last: Option<T>,
 }
 
-impl<T: Clone> Sampled<T> {
+impl<T: Clone> Downsampler<T> {
     /// Keeps at most `max` values, plus the last.
     pub(super) fn new(max: usize) -> Self {
         Self {
@@ -57,10 +57,10 @@ mod tests {
 
     #[test]
     fn sampling_is_even_and_includes_both_ends() {
-        let mut few = Sampled::new(4);
+        let mut few = Downsampler::new(4);
         (0..4).for_each(|value| few.push(value));
         assert_eq!(few.iter().copied().collect::<Vec<_>>(), [0, 1, 2, 3]);
-        let mut many = Sampled::new(4);
+        let mut many = Downsampler::new(4);
         (0..22).for_each(|value| many.push(value));
         assert_eq!(many.iter().copied().collect::<Vec<_>>(), [0, 8, 16, 21]);
     }

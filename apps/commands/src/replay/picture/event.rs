@@ -5,12 +5,12 @@ use std::fmt::Write as _;
 use app_rules::ticketing::box_office::{Change, NewEvent, RowKind, Section};
 use cli_platform::common::time_format;
 use cli_platform::drawing::axis::{TimeAxis, ValueAxis};
-use cli_shared::output::grouped;
+use cli_shared::output::with_commas;
 use cli_shared::svg::{Anchor, FAINT_INK, INK, Svg, px, shortened};
 use grid_core::Timestamp;
 
 use super::animation::Animation;
-use super::downsample::Sampled;
+use super::downsample::Downsampler;
 use super::draw_heading;
 use crate::replay::seats::{SeatBoard, SeatCounts, SeatState};
 
@@ -94,7 +94,7 @@ pub(super) struct EventPicture {
     on_sale_at: Timestamp,
     board: SeatBoard,
     sections: Vec<SectionShape>,
-    points: Sampled<Point>,
+    points: Downsampler<Point>,
     total: u32,
 }
 
@@ -106,7 +106,7 @@ impl EventPicture {
             on_sale_at: event.on_sale_at,
             sections: event.sections.iter().map(SectionShape::of).collect(),
             total: board.counts().free,
-            points: Sampled::new(POINTS_MAX),
+            points: Downsampler::new(POINTS_MAX),
             board,
         }
     }
@@ -152,7 +152,7 @@ impl EventPicture {
         draw_heading(&mut svg, &self.title, &self.summary());
         let seats = ValueAxis::new((0, i64::from(self.total)), (TOP, BOTTOM));
         seats.draw(&mut svg, LEFT, RIGHT, |count| {
-            grouped(u64::try_from(count).unwrap_or(0))
+            with_commas(u64::try_from(count).unwrap_or(0))
         });
         svg.text(
             (LEFT - 8.0, TOP - 14.0),
@@ -187,10 +187,10 @@ impl EventPicture {
         let share = f64::from(counts.sold) * 100.0 / f64::from(for_sale.max(1));
         format!(
             "{} of {} seats sold ({share:.1} %) \u{b7} {} held \u{b7} {} free",
-            grouped(counts.sold.into()),
-            grouped(for_sale.into()),
-            grouped(counts.held.into()),
-            grouped(counts.free.into())
+            with_commas(counts.sold.into()),
+            with_commas(for_sale.into()),
+            with_commas(counts.held.into()),
+            with_commas(counts.free.into())
         )
     }
 
@@ -238,9 +238,9 @@ impl EventPicture {
             let text = format!(
                 "{} \u{b7} {} free \u{b7} {} held \u{b7} {} sold",
                 time_format::formatted(point.at, "%H:%M:%S.%3f"),
-                grouped(counts.free.into()),
-                grouped(counts.held.into()),
-                grouped(counts.sold.into())
+                with_commas(counts.free.into()),
+                with_commas(counts.held.into()),
+                with_commas(counts.sold.into())
             );
             (time.x(point.at), text)
         };
@@ -263,7 +263,7 @@ impl EventPicture {
             let y = TOP + 6.0 + place as f64 * 22.0;
             let style = format!("fill=\"{colour}\"");
             svg.rect((LEGEND_LEFT, y - 10.0), (12.0, 12.0), &style);
-            let text = format!("{name} {}", grouped(count.into()));
+            let text = format!("{name} {}", with_commas(count.into()));
             svg.text((LEGEND_LEFT + 18.0, y), Anchor::Start, (INK, 13), &text);
         }
     }

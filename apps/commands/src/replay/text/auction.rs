@@ -6,7 +6,7 @@ use app_rules::UserId;
 use app_rules::auctions::auction::{Change, NewAuction, NotSoldReason, Outcome};
 use app_rules::auctions::saleroom::Invoice;
 use cli_platform::common::time_format;
-use cli_shared::output::grouped;
+use cli_shared::output::with_commas;
 use grid_core::Timestamp;
 
 use super::invoices::Invoices;
@@ -209,5 +209,5 @@ pub(crate) fn alias_of(number: u32) -> String {
 /// `1 bid`, `2 bids`.
 pub(in crate::replay) fn count(number: u32, what: &str) -> String {
     let plural = if number == 1 { "" } else { "s" };
-    format!("{} {what}{plural}", grouped(number.into()))
+    format!("{} {what}{plural}", with_commas(number.into()))
 }

@@ -7,7 +7,7 @@ use cli_platform::common::time_format;
 use super::auction::count;
 
 /// `seats` are the added or repriced seats.
-pub(super) fn of_terms(old: &NewEvent, new: &NewEvent, seats: &[SeatIndex]) -> String {
+pub(super) fn describe_terms_edit(old: &NewEvent, new: &NewEvent, seats: &[SeatIndex]) -> String {
     let known = old.seat_count();
     let repriced = seats.partition_point(|seat| (*seat as usize) < known);
     let added = seats.len() - repriced;
@@ -32,7 +32,7 @@ pub(super) fn of_terms(old: &NewEvent, new: &NewEvent, seats: &[SeatIndex]) -> S
 
 /// Names the parts that changed. Only the end of the on-sale is shown with its value: the rest is long, or confidential to the
 /// organiser.
-pub(super) fn of_show(old: Option<&ShowTerms>, new: &ShowTerms) -> String {
+pub(super) fn describe_show_edit(old: Option<&ShowTerms>, new: &ShowTerms) -> String {
     fn differs<T: Default + PartialEq>(
         (old, new): (Option<&ShowTerms>, &ShowTerms),
         part: fn(&ShowTerms) -> &T,

@@ -184,13 +184,13 @@ impl EventText {
     }
 
     fn edited(&mut self, at: Timestamp, event: &NewEvent, seats: &[SeatIndex]) -> String {
-        let what = edits::of_terms(&self.terms, event, seats);
+        let what = edits::describe_terms_edit(&self.terms, event, seats);
         self.terms.clone_from(event);
         self.columns(at, "", &what)
     }
 
     fn show_edited(&mut self, at: Timestamp, edited: &show::ShowEdited) -> String {
-        let mut what = edits::of_show(self.show.as_ref(), &edited.terms);
+        let mut what = edits::describe_show_edit(self.show.as_ref(), &edited.terms);
         self.show = Some(edited.terms.clone());
         if self.is_private {
             let _ = write!(what, "  ({})", edited.by);

@@ -10,7 +10,7 @@ use zune_jpeg::zune_core::options::DecoderOptions;
 use zune_jpeg::{JpegDecoder, JpegScale};
 
 use super::{Decoded, UNPACKED_BYTES_MAX, to_srgb};
-use crate::Unfit;
+use crate::PictureError;
 
 /// Limits the time to decode. The largest phone cameras make 16,320 × 12,240 pixels.
 const PIXELS_MAX: u64 = 200_000_000;
@@ -43,19 +43,19 @@ fn is_cut_off(jpeg: &[u8]) -> bool {
 }
 
 /// Decodes at the smallest scale that leaves the longer side at least `side_px` long.
-pub(super) fn decode(file: &[u8], side_px: u32) -> Result<Decoded, Unfit> {
+pub(super) fn decode(file: &[u8], side_px: u32) -> Result<Decoded, PictureError> {
     if is_cut_off(file) {
-        return Err(Unfit::Damaged("its end is missing".to_owned()));
+        return Err(PictureError::Damaged("its end is missing".to_owned()));
     }
-    let damaged = |error: DecodeErrors| Unfit::Damaged(error.to_string().trim().to_owned());
+    let damaged = |error: DecodeErrors| PictureError::Damaged(error.to_string().trim().to_owned());
     let options = DecoderOptions::default()
         .set_strict_mode(false)
         .set_max_width(usize::MAX)
         .set_max_height(usize::MAX);
     let mut decoder = JpegDecoder::new_with_options(ZCursor::new(file), options);
     decoder.decode_headers().map_err(damaged)?;
-    let (width, height) = decoder.dimensions().ok_or(Unfit::NoPicture)?;
-    let source = decoder.input_colorspace().ok_or(Unfit::NoPicture)?;
+    let (width, height) = decoder.dimensions().ok_or(PictureError::NoPicture)?;
+    let source = decoder.input_colorspace().ok_or(PictureError::NoPicture)?;
     let is_cmyk = matches!(source, ColorSpace::CMYK | ColorSpace::YCCK);
     let target = if is_cmyk {
         ColorSpace::CMYK
@@ -78,7 +78,9 @@ pub(super) fn decode(file: &[u8], side_px: u32) -> Result<Decoded, Unfit> {
         Some(false) => 0,
         _ => 2 * pixels * source.num_components() as u64,
     };
-    let bytes = decoder.output_buffer_size().ok_or(Unfit::NoPicture)?;
+    let bytes = decoder
+        .output_buffer_size()
+        .ok_or(PictureError::NoPicture)?;
     // A lossless JPEG has no coefficients to scale, and is held at full size with wider samples.
     let is_scalable = decoder.scaled_dimensions(JpegScale::Half).is_some();
     let bytes_max = if is_scalable {
@@ -88,12 +90,12 @@ pub(super) fn decode(file: &[u8], side_px: u32) -> Result<Decoded, Unfit> {
     };
     if pixels > PIXELS_MAX || coefficient_bytes > COEFFICIENT_BYTES_MAX || bytes as u64 > bytes_max
     {
-        return Err(Unfit::TooManyPixels(width as u32, height as u32));
+        return Err(PictureError::TooManyPixels(width as u32, height as u32));
     }
     let (width, height) = decoder
         .output_dimensions()
         .filter(|_| bytes > 0)
-        .ok_or(Unfit::NoPicture)?;
+        .ok_or(PictureError::NoPicture)?;
     let orientation = decoder
         .exif()
         .and_then(|exif| Orientation::from_exif_chunk(exif));
@@ -105,7 +107,8 @@ pub(super) fn decode(file: &[u8], side_px: u32) -> Result<Decoded, Unfit> {
         samples = from_cmyk(samples, profile.take().as_deref());
     }
     Ok(Decoded {
-        pixels: RgbImage::from_raw(width as u32, height as u32, samples).ok_or(Unfit::NoPicture)?,
+        pixels: RgbImage::from_raw(width as u32, height as u32, samples)
+            .ok_or(PictureError::NoPicture)?,
         orientation: orientation.unwrap_or(Orientation::NoTransforms),
         profile,
     })

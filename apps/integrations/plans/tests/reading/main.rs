@@ -9,7 +9,7 @@ mod words;
 use app_rules::Currency;
 use plans::{ImportOptions, Source};
 use serde_json::{Value, json};
-use sheets::Mistake;
+use sheets::InputError;
 use sheets::columns::Columns;
 use sheets::table::Format;
 
@@ -23,7 +23,7 @@ fn priced(prices: &[(&str, &str)]) -> ImportOptions {
     }
 }
 
-fn read(file: impl AsRef<[u8]>, options: &ImportOptions) -> Result<Value, Vec<Mistake>> {
+fn read(file: impl AsRef<[u8]>, options: &ImportOptions) -> Result<Value, Vec<InputError>> {
     let columns = Columns::new(plans::FIELDS, &[], &[], &[]).expect("no options");
     let plan = Source::of(file.as_ref(), Format::default())?.read(columns, options)?;
     Ok(json!(plan))

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use app_rules::accounts::person::{self, Addressee, Mail, MailOutcome, Push};
-use app_rules::archive::inquiry::{Finding, Inquiry};
+use app_rules::archive::pump_api::{PumpRequest, PumpResponse};
 use app_rules::auctions::auction::Actor;
 use app_rules::auctions::saleroom::{self, QueryKind};
 use app_rules::domains::{self, DomainQuery};
@@ -33,11 +33,13 @@ async fn query_domain(
     let mut answer = querying.await.map_err(|error| error.to_string())?.answer;
     // A sale can be archived while an email to its consignor is still being retried.
     if let Answer::Away(pack) = answer {
-        let inquiry = Inquiry::Ask(pack, Box::new(query))
+        let inquiry = PumpRequest::Query(pack, Box::new(query))
             .encode()
             .map_err(|error| error.to_string())?;
         let found = client.inquire(inquiry.into(), deadline).await;
-        let Some(Ok(Finding::Answer(archived))) = found.map(|bytes| Finding::decode(&bytes)) else {
+        let Some(Ok(PumpResponse::Answer(archived))) =
+            found.map(|bytes| PumpResponse::decode(&bytes))
+        else {
             return Err("the sale is archived, and the database cannot supply it".to_owned());
         };
         answer = *archived;
@@ -136,7 +138,7 @@ pub(super) fn step(running: &RunningJob<'_>, attempt: Attempt<MailOutcome>) -> S
     let (partition, number) = (running.partition, running.job.number);
     let age_ms = running.attempt.now.millis_since(running.job.at);
     match attempt {
-        Attempt::Done(result) => Step::Done(domains::write_result(&result)),
+        Attempt::Done(result) => Step::Done(domains::encode_result(&result)),
         Attempt::NotYet | Attempt::Busy => Step::Busy,
         Attempt::Failed(reason) | Attempt::Rejected(reason) => Step::Refused(reason),
         Attempt::QuotaExceeded(reason) if age_ms < QUOTA_RETRY_MS_MAX => {

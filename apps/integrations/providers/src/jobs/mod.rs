@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use app_rules::accounts::person::{self, MailKind};
-use app_rules::domains::{Task, read_task};
+use app_rules::domains::{Task, decode_task};
 use app_rules::payments::payment;
 use app_rules::{Unit, UserId};
 use futures_util::future::BoxFuture;
@@ -17,7 +17,7 @@ use outbox::{JobRunner, Priority, QueueSpec, RunningJob, Step, WEBHOOK_QUEUE};
 use processing_unit::Platform;
 use tokio::task::JoinSet;
 
-use crate::mail::{CONNECTIONS_MAX, Mailer, unless_stale};
+use crate::mail::{CONNECTIONS_MAX, Mailer, drop_if_stale};
 use crate::net::service::Retry;
 use crate::passes::PassUpdater;
 use crate::payments::providers::{PaymentDomain, Providers};
@@ -54,7 +54,7 @@ impl AppJobRunner {
         let sender = (client, self.mailer.as_ref());
         let recipient = (UserId(job.entity), attempt.key);
         let pay = |task| payments::attempt(client, &self.providers, (attempt, job.at), task);
-        let task = read_task(&job.body);
+        let task = decode_task(&job.body);
         match &task {
             // The platform delivers a unit's webhook itself.
             None | Some(Task::UnitWebhook(_)) => Step::unknown_job(),
@@ -72,7 +72,7 @@ impl AppJobRunner {
             Some(Task::Push(push)) => {
                 let outcome = mail::push(sender, recipient, push).await;
                 let age = Duration::from_millis(attempt.now.millis_since(job.at));
-                let outcome = unless_stale(outcome, push.says.kind.is_passing(), age);
+                let outcome = drop_if_stale(outcome, push.says.kind.is_transient(), age);
                 mail::step(&running, outcome)
             }
             Some(Task::Signal(webhook)) => running.deliver_webhook(webhook).await,
@@ -108,7 +108,7 @@ fn priority(kind: MailKind) -> Priority {
 
 impl JobRunner for AppJobRunner {
     fn queue_of(&self, body: &[u8]) -> (QueueSpec, Priority) {
-        let queue = match read_task(body) {
+        let queue = match decode_task(body) {
             Some(Task::Mail(mail)) => return (MAIL_QUEUE, priority(mail.kind)),
             Some(Task::Push(push)) => return (PUSH_QUEUE, priority(push.says.kind)),
             Some(Task::Signal(_) | Task::UnitWebhook(_)) => WEBHOOK_QUEUE,
@@ -156,7 +156,7 @@ impl JobRunner for AppJobRunner {
 #[cfg(test)]
 mod tests {
     use processing_unit::Moment;
-    use processing_unit::jobs::body_of;
+    use processing_unit::jobs::encode_body;
     use processing_unit::webhook::Webhook;
     use uuid::Uuid;
 
@@ -172,7 +172,7 @@ mod tests {
             at: Moment::default(),
             body: "{}".to_owned(),
         });
-        let queue = AppJobRunner::default().queue_of(&body_of(&webhook));
+        let queue = AppJobRunner::default().queue_of(&encode_body(&webhook));
         assert_eq!(queue, (WEBHOOK_QUEUE, Priority::Normal));
     }
 }

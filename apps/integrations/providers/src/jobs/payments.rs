@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use app_rules::accounts::person;
 use app_rules::payments::payment::{self, TaskResult};
-use app_rules::{LEVEL_MONEY, Unit, UserId};
+use app_rules::{LEVEL_PAYMENT_TRACKING, Unit, UserId};
 use grid::GridClient;
 use grid_core::Timestamp;
 use outbox::{JobAttempt, Step};
-use processing_unit::jobs::write_result;
+use processing_unit::jobs::encode_result;
 
 use super::mail;
 use crate::payments::providers::{Attempt, PaymentDomain, Providers};
@@ -53,7 +53,7 @@ pub(super) async fn attempt(
     (job_attempt, since): (JobAttempt, Timestamp),
     (domain, task): (PaymentDomain, &payment::Task),
 ) -> Step {
-    let knows_pending_states = client.feature_level() >= LEVEL_MONEY;
+    let knows_pending_states = client.feature_level() >= LEVEL_PAYMENT_TRACKING;
     let elapsed_ms = job_attempt.now.millis_since(since);
     let mut interval = PAYER_POLLING;
     let mut until = None;
@@ -85,7 +85,7 @@ pub(super) async fn attempt(
         } => {
             until = *deadline;
             match providers.wait(task, (since, job_attempt.now)).await {
-                WaitOutcome::Done(result) => return Step::Done(write_result(&result)),
+                WaitOutcome::Done(result) => return Step::Done(encode_result(&result)),
                 WaitOutcome::Open => return Step::Again(Duration::ZERO),
                 WaitOutcome::PollSingly => {}
             }
@@ -108,7 +108,7 @@ pub(super) async fn attempt(
         attempted => attempted,
     };
     match attempted {
-        Attempt::Done(result) => Step::Done(write_result(&result)),
+        Attempt::Done(result) => Step::Done(encode_result(&result)),
         Attempt::NotYet => {
             let pause = interval.pause(elapsed_ms);
             let left_ms = until.map(|until| until.millis_since(job_attempt.now));

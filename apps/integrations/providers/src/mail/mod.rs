@@ -36,7 +36,7 @@ use crate::payments::providers::Attempt;
 use crate::sandbox::paragraphs;
 use push::PushPayload;
 pub use push::PushSender;
-pub(crate) use push::unless_stale;
+pub(crate) use push::drop_if_stale;
 use smtp_errors::{RetryAdvice, is_server_error, reason};
 pub use texts::{BUILT_IN, TextError};
 use texts::{RenderedMail, Texts};
@@ -179,7 +179,7 @@ impl Mailer {
         match rendered {
             Ok(payload) => {
                 pushes
-                    .send((&to, &contact), &payload, mail.kind.is_passing())
+                    .send((&to, &contact), &payload, mail.kind.is_transient())
                     .await
             }
             Err(why) => Attempt::Failed(why),

@@ -46,7 +46,7 @@ const fn ttl(is_short_lived: bool) -> Duration {
 }
 
 /// Drops a push of this age if the delay that its service requested would outlast its time to live.
-pub(crate) fn unless_stale(
+pub(crate) fn drop_if_stale(
     attempt: Attempt<MailOutcome>,
     is_short_lived: bool,
     age: Duration,

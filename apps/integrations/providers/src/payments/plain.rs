@@ -1,6 +1,8 @@
 //! The plain provider protocol, which the sandbox and compatible providers implement. `docs/guides/payments.md` specifies it.
 
-use app_rules::payments::payment::{DisputeState, Disputed, Gone, SentBack, SentBackState};
+use app_rules::payments::payment::{
+    DisputeState, ProviderDispute, ProviderRefund, ProviderRefundState, Reversals,
+};
 use app_rules::{Currency, Money};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
@@ -64,7 +66,7 @@ pub(crate) struct RefundResponse {
     #[serde(default)]
     pub(crate) refund_id: Option<Uuid>,
     pub(crate) amount: String,
-    pub(crate) state: SentBackState,
+    pub(crate) state: ProviderRefundState,
 }
 
 /// A chargeback, pending or decided.
@@ -235,14 +237,20 @@ impl Plain {
         Ok(response.state.into())
     }
 
-    pub(crate) async fn refunds(&self, reference: &str) -> Result<Vec<SentBack>, RequestError> {
+    pub(crate) async fn refunds(
+        &self,
+        reference: &str,
+    ) -> Result<Vec<ProviderRefund>, RequestError> {
         Ok(self.refunds_and_disputes(reference).await?.refunds)
     }
 
-    pub(crate) async fn refunds_and_disputes(&self, reference: &str) -> Result<Gone, RequestError> {
+    pub(crate) async fn refunds_and_disputes(
+        &self,
+        reference: &str,
+    ) -> Result<Reversals, RequestError> {
         let response = self.fetch_payment(reference).await?;
         let refunds = response.refunds.into_iter().map(|refund| {
-            Ok(SentBack {
+            Ok(ProviderRefund {
                 reference: refund.reference,
                 refund_id: refund.refund_id,
                 money: money(&refund.amount, &response.currency)?,
@@ -250,13 +258,13 @@ impl Plain {
             })
         });
         let disputes = response.disputes.into_iter().map(|dispute| {
-            Ok(Disputed {
+            Ok(ProviderDispute {
                 reference: dispute.reference,
                 money: money(&dispute.amount, &response.currency)?,
                 state: dispute.state,
             })
         });
-        Ok(Gone {
+        Ok(Reversals {
             refunds: refunds.collect::<Result<_, RequestError>>()?,
             disputes: disputes.collect::<Result<_, RequestError>>()?,
         })

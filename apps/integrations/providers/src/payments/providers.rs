@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use app_rules::payments::payment::{Item, SentBackState, TaskResult};
+use app_rules::payments::payment::{Item, ProviderRefundState, TaskResult};
 use app_rules::{Currency, Money};
 use grid_config::PaymentSettings;
 use grid_core::Timestamp;
@@ -73,12 +73,12 @@ pub(crate) enum RefundStatus {
     Rejected,
 }
 
-impl From<SentBackState> for RefundStatus {
-    fn from(state: SentBackState) -> Self {
+impl From<ProviderRefundState> for RefundStatus {
+    fn from(state: ProviderRefundState) -> Self {
         match state {
-            SentBackState::Sent => Self::Sent,
-            SentBackState::WithBank => Self::WithBank,
-            SentBackState::Failed => Self::Rejected,
+            ProviderRefundState::Sent => Self::Sent,
+            ProviderRefundState::WithBank => Self::WithBank,
+            ProviderRefundState::Failed => Self::Rejected,
         }
     }
 }
@@ -197,7 +197,7 @@ impl Provider {
     }
 
     /// Whether the rate limit allows querying one payment without waiting.
-    pub(crate) fn has_room(&self) -> bool {
+    pub(crate) fn has_rate_budget(&self) -> bool {
         let endpoint = match self {
             Self::Stripe(_) => "session",
             _ => "payment",

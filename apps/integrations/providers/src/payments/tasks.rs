@@ -2,7 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use app_rules::payments::payment::{Gone, SentBack, SentBackState, Task, TaskResult};
+use app_rules::payments::payment::{
+    ProviderRefund, ProviderRefundState, Reversals, Task, TaskResult,
+};
 use app_rules::{Money, UserId};
 use grid_core::Timestamp;
 use outbox::JobAttempt;
@@ -57,15 +59,17 @@ impl RefundStatus {
 }
 
 /// Keeps one attempt of each retried refund: a successful one, or else the last. The input is newest first.
-fn latest_attempts(tries: Vec<SentBack>) -> Vec<SentBack> {
-    let mut refunds: Vec<SentBack> = Vec::new();
+fn latest_attempts(tries: Vec<ProviderRefund>) -> Vec<ProviderRefund> {
+    let mut refunds: Vec<ProviderRefund> = Vec::new();
     for refund in tries {
-        let is_same_refund = |earlier: &&mut SentBack| {
+        let is_same_refund = |earlier: &&mut ProviderRefund| {
             refund.refund_id.is_some() && earlier.refund_id == refund.refund_id
         };
         match refunds.iter_mut().find(is_same_refund) {
             Some(earlier) => {
-                if earlier.state == SentBackState::Failed && refund.state != SentBackState::Failed {
+                if earlier.state == ProviderRefundState::Failed
+                    && refund.state != ProviderRefundState::Failed
+                {
                     *earlier = refund;
                 }
             }
@@ -134,7 +138,7 @@ impl ConfiguredProvider {
         let provider = &self.provider.with_urgency(Urgency::BuyerReturned);
         // When many buyers return at once, one list serves them all.
         let listed = match &self.open_payments {
-            Some(open_payments) if !provider.has_room() => {
+            Some(open_payments) if !provider.has_rate_budget() => {
                 open_payments.next_status(reference).await
             }
             _ => None,
@@ -157,7 +161,7 @@ impl ConfiguredProvider {
         let mut refunds = latest_attempts(refunds).into_iter();
         let refund = refunds.find(|refund| refund.refund_id == Some(refund_id));
         match refund.map(|refund| refund.state) {
-            Some(SentBackState::WithBank) => Ok(None),
+            Some(ProviderRefundState::WithBank) => Ok(None),
             Some(state) => Ok(RefundStatus::from(state).result()),
             None => Err(RequestError::Retryable(format!(
                 "refund {refund_id} is not there"
@@ -165,16 +169,16 @@ impl ConfiguredProvider {
         }
     }
 
-    async fn review(&self, reference: &str) -> Result<Gone, RequestError> {
+    async fn review(&self, reference: &str) -> Result<Reversals, RequestError> {
         let gone = match &self.provider.with_urgency(Urgency::Review) {
             Provider::Plain(provider) => provider.refunds_and_disputes(reference).await?,
             Provider::Stripe(provider) => provider.refunds_and_disputes(reference).await?,
-            Provider::YooKassa(provider) => Gone {
+            Provider::YooKassa(provider) => Reversals {
                 refunds: provider.refunds(reference).await?,
                 disputes: Vec::new(),
             },
         };
-        Ok(Gone {
+        Ok(Reversals {
             refunds: latest_attempts(gone.refunds),
             ..gone
         })
@@ -478,20 +482,20 @@ mod tests {
     #[test]
     fn a_refund_keeps_its_successful_attempt_or_else_the_last() {
         let currency = Currency::from_code("EUR").expect("known");
-        let refund = |reference: &str, refund_id: Option<u128>, state| SentBack {
+        let refund = |reference: &str, refund_id: Option<u128>, state| ProviderRefund {
             reference: reference.to_owned(),
             refund_id: refund_id.map(Uuid::from_u128),
             money: Money { minor: 1, currency },
             state,
         };
         let tries = vec![
-            refund("re_6", None, SentBackState::Failed),
-            refund("re_5", Some(2), SentBackState::Failed),
-            refund("re_4", Some(1), SentBackState::WithBank),
-            refund("re_3", Some(1), SentBackState::Failed),
-            refund("re_2", Some(2), SentBackState::Sent),
-            refund("re_1", None, SentBackState::Sent),
-            refund("re_0", Some(2), SentBackState::Failed),
+            refund("re_6", None, ProviderRefundState::Failed),
+            refund("re_5", Some(2), ProviderRefundState::Failed),
+            refund("re_4", Some(1), ProviderRefundState::WithBank),
+            refund("re_3", Some(1), ProviderRefundState::Failed),
+            refund("re_2", Some(2), ProviderRefundState::Sent),
+            refund("re_1", None, ProviderRefundState::Sent),
+            refund("re_0", Some(2), ProviderRefundState::Failed),
         ];
         let refunds = latest_attempts(tries);
         let names: Vec<_> = refunds

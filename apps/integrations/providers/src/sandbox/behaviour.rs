@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use app_rules::payments::payment::SentBackState;
+use app_rules::payments::payment::ProviderRefundState;
 use parking_lot::Mutex;
 use ring::digest;
 use serde::{Deserialize, Serialize};
 
-use super::book::ScheduledState;
+use super::ledger::ScheduledState;
 use super::webhooks::WebhookEndpoint;
 use crate::payments::plain::State;
 
@@ -243,8 +243,11 @@ impl Behaviour {
         &self,
         reference: &str,
         now_ms: i64,
-    ) -> (SentBackState, Vec<ScheduledState<SentBackState>>) {
-        use SentBackState::{Failed, Sent, WithBank};
+    ) -> (
+        ProviderRefundState,
+        Vec<ScheduledState<ProviderRefundState>>,
+    ) {
+        use ProviderRefundState::{Failed, Sent, WithBank};
         let refunds = &self.refunds;
         let is_slow = is_selected(reference, "with bank", refunds.with_bank_percent);
         let comes_back = is_selected(reference, "comes back", refunds.come_back_percent);

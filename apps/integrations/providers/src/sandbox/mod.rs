@@ -14,7 +14,7 @@
 //! A payment's reference determines whether a fault affects it, so that a test run can be verified.
 
 mod behaviour;
-mod book;
+mod ledger;
 mod mailbox;
 mod page;
 mod refunds;
@@ -40,7 +40,7 @@ use tokio::net::TcpListener;
 use crate::payments::plain::{DisputeResponse, PaymentRequest, RefundResponse, State};
 pub use behaviour::{Banks, Behaviour, DashboardRefunds, Disputes, Refunds, ResponseFaults};
 use behaviour::{Choice, PlannedOutcome};
-use book::{Ledger, ScheduledState, StoredPayment, now_ms};
+use ledger::{Ledger, ScheduledState, StoredPayment, now_ms};
 pub use mailbox::smtp::serve as serve_smtp;
 pub(crate) use page::paragraphs;
 use refunds::DashboardAction;

@@ -5,7 +5,7 @@ use axum::http::header;
 use axum::response::{Html, IntoResponse, Response};
 use serde::Serialize;
 
-use super::book::StoredPayment;
+use super::ledger::StoredPayment;
 use crate::payments::plain::State;
 
 /// The most payments that the ledger's page lists.

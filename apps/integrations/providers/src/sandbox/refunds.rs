@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use app_rules::payments::payment::{DisputeState, SentBackState};
+use app_rules::payments::payment::{DisputeState, ProviderRefundState};
 use axum::Json;
 use axum::extract::{Path as UrlPath, Query, State as AppState};
 use axum::http::StatusCode;
@@ -15,7 +15,7 @@ use serde::Deserialize;
 use uuid::Uuid;
 
 use super::Provider;
-use super::book::{ScheduledState, StoredDispute, StoredPayment, StoredRefund, now_ms};
+use super::ledger::{ScheduledState, StoredDispute, StoredPayment, StoredRefund, now_ms};
 use crate::payments::plain::{Changes, RefundRequest, State};
 use crate::payments::providers::PaymentOwner;
 
@@ -38,11 +38,11 @@ impl DashboardAction {
 }
 
 /// A refund's status in the plain protocol.
-const fn refund_state(state: SentBackState) -> State {
+const fn refund_state(state: ProviderRefundState) -> State {
     match state {
-        SentBackState::WithBank => State::WithBank,
-        SentBackState::Sent => State::Paid,
-        SentBackState::Failed => State::Declined,
+        ProviderRefundState::WithBank => State::WithBank,
+        ProviderRefundState::Sent => State::Paid,
+        ProviderRefundState::Failed => State::Declined,
     }
 }
 
@@ -69,7 +69,7 @@ pub(super) async fn send_refund(
         let tries = stored.refunds.iter();
         let known = tries
             .filter(|sent| sent.refund_id == Some(params.refund_id))
-            .find(|sent| sent.state != SentBackState::Failed || sent.reference == refund);
+            .find(|sent| sent.state != ProviderRefundState::Failed || sent.reference == refund);
         if let Some(known) = known {
             return (refund_state(known.state), false);
         }
@@ -158,7 +158,7 @@ impl Provider {
                 reference: refund.clone(),
                 refund_id: None,
                 amount,
-                state: SentBackState::Sent,
+                state: ProviderRefundState::Sent,
                 next: Vec::new(),
             });
             Some(())

@@ -6,13 +6,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use app_rules::payments::payment::{DisputeState, SentBackState};
+use app_rules::payments::payment::{DisputeState, ProviderRefundState};
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::Provider;
-use super::book::{ScheduledState, StoredDispute, StoredPayment, StoredRefund};
+use super::ledger::{ScheduledState, StoredDispute, StoredPayment, StoredRefund};
 use crate::net::service::Service;
 use crate::payments::plain::State;
 
@@ -81,11 +81,11 @@ fn of_payment(reference: &str, stored: &StoredPayment) -> (&'static str, Value) 
 /// The event type and object for a refund that has changed.
 fn of_refund(reference: &str, sent: &StoredRefund, is_new: bool) -> (&'static str, Value) {
     let (kind, status) = match sent.state {
-        SentBackState::Failed => ("refund.failed", "failed"),
-        SentBackState::WithBank if is_new => ("refund.created", "pending"),
-        SentBackState::WithBank => ("refund.updated", "pending"),
-        SentBackState::Sent if is_new => ("refund.created", "succeeded"),
-        SentBackState::Sent => ("refund.updated", "succeeded"),
+        ProviderRefundState::Failed => ("refund.failed", "failed"),
+        ProviderRefundState::WithBank if is_new => ("refund.created", "pending"),
+        ProviderRefundState::WithBank => ("refund.updated", "pending"),
+        ProviderRefundState::Sent if is_new => ("refund.created", "succeeded"),
+        ProviderRefundState::Sent => ("refund.updated", "succeeded"),
     };
     let object = json!({
         "id": sent.reference, "object": "refund", "payment_intent": reference, "status": status,

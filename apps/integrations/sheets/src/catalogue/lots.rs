@@ -15,7 +15,7 @@ use crate::columns::Field;
 use crate::columns::Kind::{Amount, Exact, Time};
 use crate::plain_text::{one_line, plain_text, strip_zero_fraction, title_from};
 use crate::table::{Row, Table};
-use crate::{Mistake, date, unless};
+use crate::{InputError, date, ok_or_errors};
 
 /// The fields of a table of lots, with the headings of LiveAuctioneers, HiBid and Auction Flex.
 pub const FIELDS: &[Field] = &[
@@ -152,9 +152,9 @@ pub(super) fn is_placeholder(cell: &str) -> bool {
     PLACEHOLDERS.contains(&cell.to_lowercase().as_str())
 }
 
-pub(super) fn missing_column(table: &Table, name: &str) -> Mistake {
+pub(super) fn missing_column(table: &Table, name: &str) -> InputError {
     let reason = format!("this column is missing: say which it is with --map {name}=COLUMN");
-    Mistake::at(table.line, name, reason)
+    InputError::at(table.line, name, reason)
 }
 
 /// The field that gives lots their names: the title, or the description in a catalogue that has no other candidate.
@@ -170,16 +170,16 @@ pub fn read(
     table: &Table,
     defaults: &Defaults,
     notes: &mut Vec<String>,
-) -> Result<Vec<Lot>, Vec<Mistake>> {
+) -> Result<Vec<Lot>, Vec<InputError>> {
     let name_field = name_field(table);
     if name_field != "title" && !defaults.is_for_sale {
         notes.push("there are no titles: lots are called by their descriptions".to_owned());
     }
-    let mut errors: Vec<Mistake> = Vec::new();
+    let mut errors: Vec<InputError> = Vec::new();
     for name in ["lot", name_field, "starting_price"] {
         let has_default = name == "starting_price" && defaults.starting_price.is_some();
         let is_optional = defaults.is_for_sale && name != "lot";
-        if table.layout.places(name).is_empty() && !has_default && !is_optional {
+        if table.layout.columns_of(name).is_empty() && !has_default && !is_optional {
             errors.push(missing_column(table, name));
         }
     }
@@ -199,10 +199,10 @@ pub fn read(
         lots.extend(reader.lot(entry, &mut errors));
     }
     if lots.is_empty() && errors.is_empty() {
-        errors.push(Mistake::at(table.line, "", "there are no lots below it"));
+        errors.push(InputError::at(table.line, "", "there are no lots below it"));
     }
-    errors.sort_by_key(|mistake| mistake.line);
-    unless(lots, table.with_addresses(errors))
+    errors.sort_by_key(|error| error.line);
+    ok_or_errors(lots, table.with_cell_refs(errors))
 }
 
 /// A lot's cells, from one row or more.
@@ -217,7 +217,7 @@ impl Entry {
     /// The row's cells, except for those at the places in `skipped`.
     fn new(row: &Row, table: &Table, skipped: &[usize]) -> Self {
         let cells = |name| {
-            let places = table.layout.places(name).iter();
+            let places = table.layout.columns_of(name).iter();
             let places = places.filter(|place| !skipped.contains(place));
             places.filter_map(|place| row.cells.get(*place).filter(|cell| !cell.is_empty()))
         };
@@ -281,7 +281,7 @@ impl Entry {
 }
 
 /// The lots of a table, each with all its rows.
-fn entries(table: &Table, errors: &mut Vec<Mistake>) -> Vec<Entry> {
+fn entries(table: &Table, errors: &mut Vec<InputError>) -> Vec<Entry> {
     let mut entries: Vec<Entry> = Vec::new();
     let mut places: BTreeMap<String, usize> = BTreeMap::new();
     for row in &table.rows {
@@ -314,7 +314,7 @@ fn entries(table: &Table, errors: &mut Vec<Mistake>) -> Vec<Entry> {
                     let first_line = first.line;
                     let reason =
                         format!("lot {number} is on line {first_line} too, with another {name}");
-                    errors.push(Mistake::at(entry.line, "lot", reason));
+                    errors.push(InputError::at(entry.line, "lot", reason));
                     // Its other errors are reported too.
                     entries.push(entry);
                 }
@@ -358,7 +358,7 @@ struct Reader<'a> {
 impl<'a> Reader<'a> {
     fn new(table: &'a Table, defaults: &'a Defaults, name_field: &'static str) -> Self {
         let headings = AMOUNTS.iter().filter_map(|name| table.layout.heading(name));
-        let signs: Vec<&str> = headings.flat_map(amount::signs_in).collect();
+        let signs: Vec<&str> = headings.flat_map(amount::currency_signs).collect();
         let from_heading = signs.iter().find_map(|sign| amount::currency(sign));
         Self {
             defaults,
@@ -402,17 +402,17 @@ impl<'a> Reader<'a> {
             NotAnAmount::Ambiguous(..) => {
                 format!("{text} {error}, or say --decimal point or --decimal comma")
             }
-            NotAnAmount::Sign { ref sign, .. } if !amount::signs_in(sign).is_empty() => {
+            NotAnAmount::Sign { ref sign, .. } if !amount::currency_signs(sign).is_empty() => {
                 format!("{text}: {error}; see --currency")
             }
             _ => format!("{text}: {error}"),
         })
     }
 
-    fn lot(&self, entry: &Entry, errors: &mut Vec<Mistake>) -> Option<Lot> {
+    fn lot(&self, entry: &Entry, errors: &mut Vec<InputError>) -> Option<Lot> {
         let before = errors.len();
         let mut report =
-            |place: &str, reason: String| errors.push(Mistake::at(entry.line, place, reason));
+            |place: &str, reason: String| errors.push(InputError::at(entry.line, place, reason));
         for name in ["lot", self.name_field] {
             if entry.get(name).is_none() && (name == "lot" || !self.defaults.is_for_sale) {
                 report(name, "must not be empty".to_owned());

@@ -6,7 +6,7 @@ use app_rules::auctions::saleroom::label_key;
 use unicode_normalization::UnicodeNormalization;
 
 /// The endings of picture files. Formats that the grid rejects are among them, so that the user learns the reason.
-pub const ENDINGS: [&str; 11] = [
+pub const EXTENSIONS: [&str; 11] = [
     "jpg", "jpeg", "png", "webp", "heic", "heif", "avif", "gif", "tif", "tiff", "bmp",
 ];
 
@@ -16,9 +16,8 @@ pub fn folded(name: &str) -> String {
     name.trim().nfc().flat_map(char::to_lowercase).collect()
 }
 
-/// Whether a cell is the address of a picture on the web.
 #[must_use]
-pub fn is_address(cell: &str) -> bool {
+pub fn is_url(cell: &str) -> bool {
     let scheme = cell
         .split_once("://")
         .map(|(scheme, _)| scheme.to_lowercase());
@@ -65,7 +64,7 @@ pub fn by_number<File: Ord>(
     let (mut found, mut others) = (Vec::new(), Vec::new());
     for (name, file) in files {
         let parts = name.rsplit_once('.');
-        let Some((stem, _)) = parts.filter(|(_, ending)| ENDINGS.contains(ending)) else {
+        let Some((stem, _)) = parts.filter(|(_, ending)| EXTENSIONS.contains(ending)) else {
             continue;
         };
         let counted = || {

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use app_rules::accounts::person::read_address;
+use app_rules::accounts::person::parse_email;
 use app_rules::auctions::saleroom::{
     BankAccount, Closing, ConsignorDetails, ConsignorEdit, FinePercent, LOTS_MAX, LotEdit,
     LotField, NewLot, PremiumTier, RINGS_MAX, TaxRate, TaxRule, check_consignor, check_lot,
@@ -20,7 +20,7 @@ use crate::columns::Field;
 use crate::columns::Kind::{Amount, Exact};
 use crate::plain_text::{one_line, plain_text};
 use crate::table::Table;
-use crate::{Mistake, amount, unless};
+use crate::{InputError, amount, ok_or_errors};
 
 const MORE_FIELDS: &[Field] = &[
     Field::new("section", &["session", "chapter"]),
@@ -141,7 +141,7 @@ pub fn money_columns(table: &Table) -> Vec<String> {
             cell.is_empty() || is_placeholder(cell) || cell == if is_quantity { "1" } else { "0" }
         };
         let is_amount = |cell: &str| {
-            let has_unit = cell.ends_with('%') || !amount::signs_in(cell).is_empty();
+            let has_unit = cell.ends_with('%') || !amount::currency_signs(cell).is_empty();
             has_unit && cell.len() <= 20 && cell.contains(|it: char| it.is_ascii_digit())
         };
         let has_money_heading = table.layout.misspelt.contains(heading)
@@ -255,9 +255,9 @@ impl Lot {
         &self,
         name: &str,
         read: fn(&str) -> Result<T, String>,
-        errors: &mut Vec<Mistake>,
+        errors: &mut Vec<InputError>,
     ) -> Option<T> {
-        let report = |reason| errors.push(Mistake::at(self.line, name, reason));
+        let report = |reason| errors.push(InputError::at(self.line, name, reason));
         read(self.value(name)?).map_err(report).ok()
     }
 
@@ -268,7 +268,7 @@ impl Lot {
         }
     }
 
-    fn flat_rate(&self, name: &str, errors: &mut Vec<Mistake>) -> Option<Vec<PremiumTier>> {
+    fn flat_rate(&self, name: &str, errors: &mut Vec<InputError>) -> Option<Vec<PremiumTier>> {
         let (from, percent) = (self.money(0), self.parsed(name, percent_cell, errors)?);
         Some(vec![PremiumTier { from, percent }])
     }
@@ -287,7 +287,7 @@ impl Lot {
         code.or(name).map(one_line)
     }
 
-    fn edit(&self, is_new: bool, errors: &mut Vec<Mistake>) -> LotEdit {
+    fn edit(&self, is_new: bool, errors: &mut Vec<InputError>) -> LotEdit {
         let money = |minor: Option<i64>| minor.map(|minor| self.money(minor));
         let text = |name| {
             self.value(name)
@@ -328,7 +328,7 @@ impl Lot {
         if edit.ring.take_if(|_| is_not_live).is_some() {
             let reason =
                 "only a live lot has a ring: write live in the column closing, or empty this cell";
-            errors.push(Mistake::at(self.line, "ring", reason));
+            errors.push(InputError::at(self.line, "ring", reason));
         }
         let is_removed = |field: &&LotField| {
             let cell = self.cells.get(field.as_str());
@@ -341,7 +341,7 @@ impl Lot {
         edit
     }
 
-    fn consignor_details(&self, errors: &mut Vec<Mistake>) -> ConsignorDetails {
+    fn consignor_details(&self, errors: &mut Vec<InputError>) -> ConsignorDetails {
         let name = self.value("consignor_name").map(one_line);
         let holder = name
             .clone()
@@ -356,7 +356,7 @@ impl Lot {
         let details = ConsignorDetails {
             name,
             address: self.value("consignor_address").map(plain_text),
-            mail: mail.map(|mail| read_address(&mail).unwrap_or(mail)),
+            mail: mail.map(|mail| parse_email(&mail).unwrap_or(mail)),
             bank: self.value("consignor_iban").map(one_line).map(bank),
             commission: self.flat_rate("commission", errors),
             ..ConsignorDetails::default()
@@ -366,7 +366,7 @@ impl Lot {
     }
 
     /// Checks each detail by itself, so that all errors are found, each with its column.
-    fn check_details(&self, details: &ConsignorDetails, errors: &mut Vec<Mistake>) {
+    fn check_details(&self, details: &ConsignorDetails, errors: &mut Vec<InputError>) {
         type Select = fn(&mut ConsignorDetails, &ConsignorDetails);
         let parts: [(&str, Select); 5] = [
             ("consignor_name", |one, all| one.name.clone_from(&all.name)),
@@ -386,7 +386,7 @@ impl Lot {
             let mut one = ConsignorDetails::default();
             select(&mut one, details);
             if let Err(rejection) = check_consignor(&one, self.currency) {
-                errors.push(Mistake::at(self.line, name, rejection.to_string()));
+                errors.push(InputError::at(self.line, name, rejection.to_string()));
             }
         }
     }
@@ -436,7 +436,7 @@ fn merge(known: &mut ConsignorDetails, more: ConsignorDetails) -> Result<(), &'s
     )
 }
 
-fn consignors(lots: &[Lot], errors: &mut Vec<Mistake>) -> Vec<ConsignorEdit> {
+fn consignors(lots: &[Lot], errors: &mut Vec<InputError>) -> Vec<ConsignorEdit> {
     let (mut all, mut places) = (Vec::<ConsignorEdit>::new(), BTreeMap::new());
     for lot in lots {
         let details = lot.consignor_details(errors);
@@ -448,7 +448,7 @@ fn consignors(lots: &[Lot], errors: &mut Vec<Mistake>) -> Vec<ConsignorEdit> {
             .or_else(|| lot.user().map(|user| user.to_string()))
         else {
             let reason = "the row has a consignor's details or commission, but no consignor";
-            errors.push(Mistake::at(lot.line, "consignor", reason));
+            errors.push(InputError::at(lot.line, "consignor", reason));
             continue;
         };
         let place = *places.entry(fold_code(&code)).or_insert(all.len());
@@ -464,7 +464,7 @@ fn consignors(lots: &[Lot], errors: &mut Vec<Mistake>) -> Vec<ConsignorEdit> {
             Some(Ok(())) => {}
             Some(Err(name)) => {
                 let reason = format!("an earlier row has another one for the consignor {code}");
-                errors.push(Mistake::at(lot.line, name, reason));
+                errors.push(InputError::at(lot.line, name, reason));
             }
         }
     }
@@ -472,7 +472,7 @@ fn consignors(lots: &[Lot], errors: &mut Vec<Mistake>) -> Vec<ConsignorEdit> {
 }
 
 /// The errors of a lot that the sale does not have yet.
-fn check_new(table: &Table, lot: &Lot, edit: &LotEdit, errors: &mut Vec<Mistake>) {
+fn check_new(table: &Table, lot: &Lot, edit: &LotEdit, errors: &mut Vec<InputError>) {
     for (name, is_missing) in [
         ("title", edit.title.is_none()),
         ("starting_price", edit.start.is_none()),
@@ -481,22 +481,22 @@ fn check_new(table: &Table, lot: &Lot, edit: &LotEdit, errors: &mut Vec<Mistake>
         match (is_missing, table.layout.heading(name)) {
             (true, None) if !errors.contains(&column) => errors.push(column),
             (true, Some(_)) if name == "title" => {
-                errors.push(Mistake::at(lot.line, name, "must not be empty"))
+                errors.push(InputError::at(lot.line, name, "must not be empty"))
             }
             (true, Some(_)) => {
                 let reason = "must not be empty; --starting-price gives one to lots without";
-                errors.push(Mistake::at(lot.line, name, reason));
+                errors.push(InputError::at(lot.line, name, reason));
             }
             _ => {}
         }
     }
     if let Some(Err(rejection)) = new_lot(edit).map(|new| check_lot(&new, lot.currency)) {
-        errors.push(Mistake::of_line(lot.line, rejection.to_string()));
+        errors.push(InputError::of_line(lot.line, rejection.to_string()));
     }
 }
 
 /// The edits that bring a table into a sale, or all its errors. `known` has the labels of the sale's lots, in catalogue order.
-pub fn edits(table: &Table, lots: &[Lot], known: &[String]) -> Result<SaleEdits, Vec<Mistake>> {
+pub fn edits(table: &Table, lots: &[Lot], known: &[String]) -> Result<SaleEdits, Vec<InputError>> {
     let mut errors = Vec::new();
     let places: BTreeMap<String, usize> = known
         .iter()
@@ -508,14 +508,14 @@ pub fn edits(table: &Table, lots: &[Lot], known: &[String]) -> Result<SaleEdits,
         .filter(|lot| !places.contains_key(&label_key(&lot.number)));
     if let Some(lot) = new.nth(LOTS_MAX.saturating_sub(known.len())) {
         let reason = format!("a sale has at most {LOTS_MAX} lots: make another from here on");
-        return Err(vec![Mistake::of_line(lot.line, reason)]);
+        return Err(vec![InputError::of_line(lot.line, reason)]);
     }
     let (mut edits, mut above) = (Vec::with_capacity(lots.len()), None);
     for lot in lots {
         let (first, own) = (lots[0].currency, lot.currency);
         if own != first {
             let reason = format!("{own}, and the first lot is in {first}: a sale has one currency");
-            errors.push(Mistake::at(lot.line, "currency", reason));
+            errors.push(InputError::at(lot.line, "currency", reason));
         }
         let place = places.get(&label_key(&lot.number));
         let mut edit = lot.edit(place.is_none(), &mut errors);
@@ -529,13 +529,13 @@ pub fn edits(table: &Table, lots: &[Lot], known: &[String]) -> Result<SaleEdits,
         edits.push(edit);
     }
     let consignors = consignors(lots, &mut errors);
-    errors.sort_by_key(|mistake| mistake.line);
-    unless(
+    errors.sort_by_key(|error| error.line);
+    ok_or_errors(
         SaleEdits {
             lots: edits,
             consignors,
         },
-        table.with_addresses(errors),
+        table.with_cell_refs(errors),
     )
 }
 

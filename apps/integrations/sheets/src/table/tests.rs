@@ -9,7 +9,7 @@ const FIELDS: &[Field] = &[
     Field::new("starting_price", &["price"]).of(Kind::Amount),
 ];
 
-fn table(bytes: &[u8]) -> Result<Table, Vec<Mistake>> {
+fn table(bytes: &[u8]) -> Result<Table, Vec<InputError>> {
     let columns = Columns::new(FIELDS, &[], &[], &[]).expect("known fields");
     read(bytes, Format::default(), &columns)
 }

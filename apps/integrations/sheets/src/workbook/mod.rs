@@ -11,7 +11,7 @@ mod xml;
 use std::io::{self, Cursor, Read as _};
 
 use sheet::{Budget, Workbook, unreadable};
-pub(crate) use sheet::{Sheet, Visible};
+pub(crate) use sheet::{Sheet, VisibleRows};
 use xml::Archive;
 
 /// The largest unpacked workbook, and the most memory for its cells, in bytes.

@@ -200,9 +200,8 @@ pub(crate) struct Sheet {
     hidden_columns: Vec<bool>,
 }
 
-/// The rows that a sheet shows.
 #[derive(Debug)]
-pub(crate) struct Visible {
+pub(crate) struct VisibleRows {
     /// All of one width, without the empty columns to their left.
     pub(crate) rows: Vec<Row>,
     /// The sheet's column of the rows' first cell.
@@ -304,7 +303,7 @@ impl Sheet {
         mut self,
         heading_line: u64,
         mut budget: Budget,
-    ) -> Result<Visible, String> {
+    ) -> Result<VisibleRows, String> {
         let copied = self.spread_merges(heading_line, &mut budget)?;
         let mut hidden_lines = Vec::new();
         self.rows.retain(|row, _| {
@@ -336,7 +335,7 @@ impl Sheet {
             rows.push(row);
         }
         let is_hidden = |place: &usize| self.hidden_columns[first_column + place];
-        Ok(Visible {
+        Ok(VisibleRows {
             rows,
             first_column,
             hidden_indexes: (0..width - first_column).filter(is_hidden).collect(),

@@ -6,13 +6,13 @@ use uuid::Uuid;
 
 use crate::common::named::is_default;
 use crate::domain::message::{self, rejections};
-use crate::feature_level::LEVEL_PEOPLE;
+use crate::feature_level::LEVEL_ACCOUNTS;
 use crate::ids::{AuctionId, EventId, HoldId, UserId};
 
 /// How long before a lot's end its followers are notified, in ms.
-pub const LOT_SOON_MS: u64 = 900_000;
+pub const LOT_REMINDER_MS: u64 = 900_000;
 /// How long before a hold expires its buyer is notified, in ms.
-pub const HOLD_ENDING_MS: u64 = 120_000;
+pub const HOLD_REMINDER_MS: u64 = 120_000;
 /// The minimum interval between two outbid notifications to a user about one lot, in ms.
 pub const OUTBID_PAUSE_MS: u64 = 600_000;
 
@@ -41,10 +41,10 @@ impl message::Command for Follow {
     }
 
     fn since(&self) -> u16 {
-        LEVEL_PEOPLE
+        LEVEL_ACCOUNTS
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         !self.stop
     }
 }

@@ -4,15 +4,17 @@ use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::messages::{Follow, Followed, HOLD_ENDING_MS, LOT_SOON_MS, OUTBID_PAUSE_MS, Rejection};
+use super::messages::{
+    Follow, Followed, HOLD_REMINDER_MS, LOT_REMINDER_MS, OUTBID_PAUSE_MS, Rejection,
+};
 use crate::accounts::person::messages::{Mail, MailKind, Notice};
 use crate::auctions::auction::{self, AuctionSpace, BidderStatus, Status};
 use crate::common::named::is_default;
-use crate::common::timed::{Due, Key, Timed, timed_domain};
+use crate::common::timed::{DeadlineMap, Due, Key, timed_domain};
 use crate::feature_level::LEVEL_BUDGETS;
 use crate::ids::{Actor, AuctionId, EventId, HoldId, UserId};
 use crate::messages::{Context, write};
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::order::OrderSpace;
 
 /// The period over which the notifications of one lot's followers are spread, in ms.
@@ -70,16 +72,16 @@ impl Follower {
         now: Timestamp,
     ) -> Option<MailKind> {
         let end = lot.end_time + jitter_ms(user);
-        self.is_outbid &= lot.is_behind;
+        self.is_outbid &= lot.is_outbid;
         let mut notification = None;
         if self.is_outbid && self.quiet_until <= now {
             (self.is_outbid, self.quiet_until) = (false, now + OUTBID_PAUSE_MS);
             notification = Some(MailKind::Outbid);
-        } else if !self.knows_end_is_near && end - LOT_SOON_MS <= now {
+        } else if !self.knows_end_is_near && end - LOT_REMINDER_MS <= now {
             self.knows_end_is_near = true;
             notification = Some(MailKind::LotSoon);
         }
-        let soon = (!self.knows_end_is_near).then(|| end - LOT_SOON_MS);
+        let soon = (!self.knows_end_is_near).then(|| end - LOT_REMINDER_MS);
         let outbid = self.is_outbid.then_some(self.quiet_until);
         let first = soon.into_iter().chain(outbid).fold(end, Timestamp::min);
         self.due = first.max(now + 1);
@@ -98,7 +100,7 @@ fn is_over(lot: &BidderStatus) -> bool {
 /// All followers of a partition.
 #[derive(Debug, Default)]
 pub struct FollowSpace {
-    followers: Timed<Follower>,
+    followers: DeadlineMap<Follower>,
 }
 
 timed_domain!(FollowSpace.followers);
@@ -114,7 +116,7 @@ impl FollowSpace {
         Actor { user, .. }: Actor,
         request: Follow,
         auctions: &mut AuctionSpace,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         orders: &mut OrderSpace,
     ) -> Result<Followed, Rejection> {
         let now = context.now();
@@ -133,7 +135,7 @@ impl FollowSpace {
                 let end = end.ok_or(Rejection::NotFound {})?;
                 let follower = Follower {
                     buyer: Some(user),
-                    ..Follower::at(end - HOLD_ENDING_MS)
+                    ..Follower::at(end - HOLD_REMINDER_MS)
                 };
                 ((event_id.0, hold_id.0), follower)
             }
@@ -210,7 +212,7 @@ impl FollowSpace {
         &mut self,
         context: Context,
         auctions: &mut AuctionSpace,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         orders: &mut OrderSpace,
     ) {
         let Some((key, mut follower)) = self.followers.first_due() else {
@@ -264,7 +266,7 @@ impl FollowSpace {
 
     fn hold_mail(
         &mut self,
-        (sales, orders): (&Sales, &OrderSpace),
+        (sales, orders): (&OnSales, &OrderSpace),
         (key, mut follower): (Key, Follower),
         buyer: UserId,
         now: Timestamp,
@@ -272,7 +274,7 @@ impl FollowSpace {
         let (event_id, hold_id) = (EventId(key.0), HoldId(key.1));
         let end = orders.payment_deadline(sales, (event_id, hold_id), buyer, now)?;
         // A check-out has extended the hold.
-        follower.due = end - HOLD_ENDING_MS;
+        follower.due = end - HOLD_REMINDER_MS;
         if now < follower.due {
             self.followers.put(key, follower);
             return None;

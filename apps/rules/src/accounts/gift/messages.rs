@@ -6,14 +6,14 @@ use uuid::Uuid;
 
 use crate::common::requests::commands;
 use crate::domain::message::{self, ChangeKind, rejections};
-use crate::feature_level::LEVEL_PEOPLE;
+use crate::feature_level::LEVEL_ACCOUNTS;
 use crate::ids::{EventId, TicketId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
 use crate::payments::wallet::messages as wallet;
 
 /// How long a gift waits to be accepted, in ms.
-pub const GIFT_MS: u64 = 7 * 86_400_000;
+pub const GIFT_TTL_MS: u64 = 7 * 86_400_000;
 /// The most open gifts of one sender.
 pub const GIFTS_OPEN_MAX: usize = 50;
 
@@ -99,10 +99,10 @@ impl message::Command for Command {
     }
 
     fn since(&self) -> u16 {
-        LEVEL_PEOPLE
+        LEVEL_ACCOUNTS
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         match self {
             Self::Offer(_) => true,
             Self::Withdraw(_) | Self::Take(_) => false,
@@ -239,12 +239,12 @@ pub struct HandedOver {
 
 impl message::Notice for HandOver {
     fn since(&self) -> u16 {
-        LEVEL_PEOPLE
+        LEVEL_ACCOUNTS
     }
 }
 
 impl message::Notice for HandedOver {
     fn since(&self) -> u16 {
-        LEVEL_PEOPLE
+        LEVEL_ACCOUNTS
     }
 }

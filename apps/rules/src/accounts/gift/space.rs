@@ -5,12 +5,12 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::messages::{
-    Answer, Command, GIFT_MS, GIFTS_OPEN_MAX, Gift, GiftChanged, GiftState, Given, GivenTicket,
+    Answer, Command, GIFT_TTL_MS, GIFTS_OPEN_MAX, Gift, GiftChanged, GiftState, Given, GivenTicket,
     HandOver, HandedOver, Offer, Query, Rejection, Take, TicketUpdate,
 };
 use crate::accounts::person::messages::{Addressee, Mail, MailKind, Notice};
-use crate::common::timed::{Due, Key, Timed, timed_domain};
-use crate::feature_level::LEVEL_TERMS;
+use crate::common::timed::{DeadlineMap, Due, Key, timed_domain};
+use crate::feature_level::LEVEL_ORDER_TERMS;
 use crate::ids::{Actor, EventId, UserId};
 use crate::messages::{Context, JobClass, Task, enqueue_job, may_notify, write};
 use crate::payments::wallet::WalletSpace;
@@ -55,7 +55,7 @@ fn mail_about(gift: &Gift, kind: MailKind) -> Mail {
 /// All gifts of a partition.
 #[derive(Debug, Default)]
 pub struct GiftSpace {
-    gifts: Timed<StoredGift>,
+    gifts: DeadlineMap<StoredGift>,
 }
 
 timed_domain!(GiftSpace.gifts);
@@ -110,7 +110,7 @@ impl GiftSpace {
             state: GiftState::Offered,
             ticket,
             money,
-            until: (context.now() + GIFT_MS).into(),
+            until: (context.now() + GIFT_TTL_MS).into(),
             taken_by: None,
         };
         if let Some(money) = money {
@@ -196,7 +196,7 @@ impl GiftSpace {
             stored.gift.taken_by = None;
         }
         let gift = self.store(context, (key, stored), handover.state);
-        if gift.state == GiftState::Failed && context.feature_level() >= LEVEL_TERMS {
+        if gift.state == GiftState::Failed && context.feature_level() >= LEVEL_ORDER_TERMS {
             let notice = Notice::Tell(mail_about(&gift, MailKind::GiftFailed));
             write(context, (key.0, key.0), notice);
         }
@@ -234,8 +234,12 @@ impl GiftSpace {
         }
     }
 
-    /// Fails a holder's gifts of tickets for a cancelled event.
-    pub(crate) fn end_offers_for(&mut self, context: Context, holder: UserId, event_id: EventId) {
+    pub(crate) fn fail_gifts_for_event(
+        &mut self,
+        context: Context,
+        holder: UserId,
+        event_id: EventId,
+    ) {
         for offer in self.offers_of(holder, |ticket| ticket.event_id == event_id) {
             self.fail_offer(context, offer);
         }
@@ -325,7 +329,6 @@ impl GiftSpace {
         gifts
     }
 
-    /// The recipient of a gift's email.
     pub(crate) fn addressee(&self, from: UserId, gift_id: Uuid) -> Option<Addressee> {
         self.gifts.get((from.0, gift_id))?.to.clone()
     }

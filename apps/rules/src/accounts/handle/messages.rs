@@ -4,7 +4,9 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::domain::message::{self, rejections};
-use crate::feature_level::{LEVEL_ACCESS, LEVEL_LEAN, LEVEL_PEOPLE, LEVEL_TERMS};
+use crate::feature_level::{
+    LEVEL_ACCESS_CONTROL, LEVEL_ACCOUNTS, LEVEL_ORDER_TERMS, LEVEL_SALE_ARCHIVING,
+};
 use crate::ids::UserId;
 
 /// Lifetime of a login code and its link, in ms.
@@ -22,7 +24,7 @@ pub const STAFF_ID: Uuid = Uuid::from_u128(0x57af_f000_0000_8000_8000_0000_0000_
 
 /// The handle that stores the hash key from which other handles are derived. The key is in the grid's state, not among the operator's
 /// keys, so that accounts are still found after those are rotated.
-pub const NAMING_ID: Uuid = Uuid::from_u128(0x57af_f000_0000_8000_8000_0000_0000_0002);
+pub const HASH_KEY_ID: Uuid = Uuid::from_u128(0x57af_f000_0000_8000_8000_0000_0000_0002);
 
 /// A command on one handle.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,18 +33,18 @@ pub struct Command {
     /// The target handle.
     pub handle: Uuid,
     /// The operation to apply.
-    pub act: Act,
+    pub act: HandleOp,
 }
 
 /// An operation on a handle, which is a hashed login identifier.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Act {
+pub enum HandleOp {
     /// Sends a code, which replaces the previous one.
     SendCode(Code),
     /// Checks and consumes the code.
     ShowCode {
         /// The typed code or the clicked link.
-        shown: Shown,
+        shown: CodeProof,
         /// Becomes the owner if the handle has none.
         newcomer: UserId,
     },
@@ -58,10 +60,10 @@ pub enum Act {
     List(UserId),
     /// Removes a user from the staff list.
     Unlist(UserId),
-    /// Sets the key of [`NAMING_ID`], unless it has one.
+    /// Sets the key of [`HASH_KEY_ID`], unless it has one.
     Seed(Uuid),
     /// Checks the code like `ShowCode`, and leaves a right one valid: the login may still be rejected for its second factor or consent.
-    CheckCode(Shown),
+    CheckCode(CodeProof),
     /// Records a guest who has confirmed this email address, until the guest joins the account of the address.
     AddGuest(UserId),
     /// Removes that record.
@@ -87,7 +89,7 @@ pub struct Code {
 
 /// Proof that a user can read the messages sent to an address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Shown {
+pub enum CodeProof {
     /// The typed code.
     Digits(String),
     /// The link's secret. It cannot be guessed, so it stays valid when a stranger uses up the code's attempts.
@@ -101,17 +103,20 @@ impl message::Command for Command {
 
     fn since(&self) -> u16 {
         match self.act {
-            Act::CheckCode(_) => LEVEL_ACCESS,
-            Act::AddGuest(_) | Act::RemoveGuest(_) => LEVEL_TERMS,
-            Act::CountAndSendCode(_) => LEVEL_LEAN,
-            _ => LEVEL_PEOPLE,
+            HandleOp::CheckCode(_) => LEVEL_ACCESS_CONTROL,
+            HandleOp::AddGuest(_) | HandleOp::RemoveGuest(_) => LEVEL_ORDER_TERMS,
+            HandleOp::CountAndSendCode(_) => LEVEL_SALE_ARCHIVING,
+            _ => LEVEL_ACCOUNTS,
         }
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         matches!(
             self.act,
-            Act::SendCode(_) | Act::CountAndSendCode(_) | Act::List(_) | Act::AddGuest(_)
+            HandleOp::SendCode(_)
+                | HandleOp::CountAndSendCode(_)
+                | HandleOp::List(_)
+                | HandleOp::AddGuest(_)
         )
     }
 }
@@ -169,7 +174,7 @@ pub struct Answer {
     pub code: Option<Code>,
     /// For [`STAFF_ID`]: the users with roles.
     pub listed: Vec<UserId>,
-    /// For [`NAMING_ID`]: the hash key.
+    /// For [`HASH_KEY_ID`]: the hash key.
     pub seed: Option<Uuid>,
     /// The guests who have confirmed this email address and have not joined its account, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -182,6 +187,6 @@ pub struct Release {}
 
 impl message::Notice for Release {
     fn since(&self) -> u16 {
-        LEVEL_PEOPLE
+        LEVEL_ACCOUNTS
     }
 }

@@ -7,12 +7,12 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::messages::{
-    Act, Answer, Code, Command, GUESTS_MAX, LOGIN_CODE_MS, Owned, PASSWORD_PAUSE_MS_MAX,
-    PASSWORD_TRIES_FREE, Query, Rejection, Release, STAFF_MAX, Shown,
+    Answer, Code, CodeProof, Command, GUESTS_MAX, HandleOp, LOGIN_CODE_MS, Owned,
+    PASSWORD_PAUSE_MS_MAX, PASSWORD_TRIES_FREE, Query, Rejection, Release, STAFF_MAX,
 };
 use crate::accounts::mailbox::{CountCode, MailboxSpace};
 use crate::accounts::person::messages::{Addressee, CODE_TRIES, Mail, MailKind};
-use crate::common::timed::{Due, Key, Timed, timed_domain};
+use crate::common::timed::{DeadlineMap, Due, Key, timed_domain};
 use crate::ids::{Actor, UserId};
 use crate::messages::{Context, JobClass, Task, enqueue_job};
 
@@ -101,21 +101,23 @@ impl Handle {
         Ok(())
     }
 
-    fn check_code(&mut self, shown: &Shown) -> Result<(), Rejection> {
+    fn check_code(&mut self, shown: &CodeProof) -> Result<(), Rejection> {
         let sent = self.sent.as_mut().ok_or(Rejection::CodeExpired {})?;
         match shown {
-            Shown::Link(link) if *link != sent.code.link => return Err(Rejection::CodeExpired {}),
-            Shown::Digits(_) if sent.tries_left == 0 => return Err(Rejection::WrongCode {}),
-            Shown::Digits(digits) if *digits != sent.code.digits => {
+            CodeProof::Link(link) if *link != sent.code.link => {
+                return Err(Rejection::CodeExpired {});
+            }
+            CodeProof::Digits(_) if sent.tries_left == 0 => return Err(Rejection::WrongCode {}),
+            CodeProof::Digits(digits) if *digits != sent.code.digits => {
                 sent.tries_left -= 1;
                 return Err(Rejection::WrongCode {});
             }
-            Shown::Link(_) | Shown::Digits(_) => {}
+            CodeProof::Link(_) | CodeProof::Digits(_) => {}
         }
         Ok(())
     }
 
-    fn redeem_code(&mut self, shown: &Shown, newcomer: UserId) -> Result<(), Rejection> {
+    fn redeem_code(&mut self, shown: &CodeProof, newcomer: UserId) -> Result<(), Rejection> {
         self.check_code(shown)?;
         self.sent = None;
         self.owner.get_or_insert(newcomer);
@@ -141,23 +143,25 @@ impl Handle {
         Command { handle, act }: Command,
     ) -> Result<(), Rejection> {
         match act {
-            Act::SendCode(code) | Act::CountAndSendCode(code) => {
+            HandleOp::SendCode(code) | HandleOp::CountAndSendCode(code) => {
                 return self.send_code(context, handle, code);
             }
-            Act::ShowCode { shown, newcomer } => return self.redeem_code(&shown, newcomer),
-            Act::CheckCode(shown) => return self.check_code(&shown),
-            Act::TryPassword {} => return self.try_password(context.now()),
-            Act::PasswordWasRight {} => self.tries = None,
-            Act::Claim(user) => self.owner = self.owner.or(Some(user)),
-            Act::Seed(seed) => self.seed = self.seed.or(Some(seed)),
-            Act::Release(user) => self.release(user),
-            Act::List(user) if self.listed.len() >= STAFF_MAX && !self.listed.contains(&user) => {
+            HandleOp::ShowCode { shown, newcomer } => return self.redeem_code(&shown, newcomer),
+            HandleOp::CheckCode(shown) => return self.check_code(&shown),
+            HandleOp::TryPassword {} => return self.try_password(context.now()),
+            HandleOp::PasswordWasRight {} => self.tries = None,
+            HandleOp::Claim(user) => self.owner = self.owner.or(Some(user)),
+            HandleOp::Seed(seed) => self.seed = self.seed.or(Some(seed)),
+            HandleOp::Release(user) => self.release(user),
+            HandleOp::List(user)
+                if self.listed.len() >= STAFF_MAX && !self.listed.contains(&user) =>
+            {
                 return Err(Rejection::StaffFull {});
             }
-            Act::List(user) => _ = self.listed.insert(user),
-            Act::Unlist(user) => _ = self.listed.remove(&user),
-            Act::AddGuest(guest) => self.add_guest(guest),
-            Act::RemoveGuest(guest) => self.guests.retain(|known| *known != guest),
+            HandleOp::List(user) => _ = self.listed.insert(user),
+            HandleOp::Unlist(user) => _ = self.listed.remove(&user),
+            HandleOp::AddGuest(guest) => self.add_guest(guest),
+            HandleOp::RemoveGuest(guest) => self.guests.retain(|known| *known != guest),
         }
         Ok(())
     }
@@ -185,7 +189,7 @@ fn key(handle: Uuid) -> Key {
 /// All handles of a partition.
 #[derive(Debug, Default)]
 pub struct HandleSpace {
-    handles: Timed<Handle>,
+    handles: DeadlineMap<Handle>,
 }
 
 timed_domain!(HandleSpace.handles);
@@ -204,7 +208,9 @@ impl HandleSpace {
     ) -> Result<Owned, Rejection> {
         let (id, now) = (command.handle, context.now());
         // A code that the full outbox rejects is not counted.
-        if matches!(command.act, Act::CountAndSendCode(_)) && JobClass::Optional.has_room(context) {
+        if matches!(command.act, HandleOp::CountAndSendCode(_))
+            && JobClass::Optional.has_room(context)
+        {
             let counted = mailboxes.count(context, by, CountCode { mailbox: id });
             counted.map_err(|_| Rejection::TooManyCodes {})?;
         }

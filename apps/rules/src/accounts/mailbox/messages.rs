@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::domain::message;
-use crate::feature_level::LEVEL_TICKETS;
+use crate::feature_level::LEVEL_TICKET_DELIVERY;
 use crate::ids::UserId;
 
 /// Counts a code that is about to be sent to an address.
@@ -25,10 +25,10 @@ impl message::Command for CountCode {
     }
 
     fn since(&self) -> u16 {
-        LEVEL_TICKETS
+        LEVEL_TICKET_DELIVERY
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         true
     }
 }

@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::totp::{FactorAttempt, Totp};
 use crate::common::named::is_default;
-use crate::feature_level::{LEVEL_ACCESS, LEVEL_PEOPLE, LEVEL_TERMS};
+use crate::feature_level::{LEVEL_ACCESS_CONTROL, LEVEL_ACCOUNTS, LEVEL_ORDER_TERMS};
 use crate::ids::UserId;
 
 const DAY_MS: u64 = 86_400_000;
@@ -27,7 +27,7 @@ pub const SESSIONS_MAX: usize = 20;
 /// Maximum passkeys per account.
 pub const PASSKEYS_MAX: usize = 10;
 /// Maximum user IDs merged into one account. Further IDs stay separate.
-pub const MOVED_IN_MAX: usize = 20;
+pub const MERGED_IDS_MAX: usize = 20;
 /// The `purpose` of the consent that registration records.
 pub const PERSONAL_DATA: &str = "personal_data";
 
@@ -219,7 +219,7 @@ impl AccountCommand {
 
         match self {
             Self::Enter(enter) if enter.session.has_second_factor || enter.consent.is_some() => {
-                LEVEL_ACCESS
+                LEVEL_ACCESS_CONTROL
             }
             Self::Change {
                 change: EnableTotp(_) | DisableTotp | RecoveryCodes(_),
@@ -227,9 +227,9 @@ impl AccountCommand {
             }
             | Self::CheckFactor(_)
             | Self::ResetSecondFactor { .. }
-            | Self::AcceptTerms(_) => LEVEL_ACCESS,
-            Self::MoveIn(_) => LEVEL_TERMS,
-            _ => LEVEL_PEOPLE,
+            | Self::AcceptTerms(_) => LEVEL_ACCESS_CONTROL,
+            Self::MoveIn(_) => LEVEL_ORDER_TERMS,
+            _ => LEVEL_ACCOUNTS,
         }
     }
 }

@@ -21,7 +21,7 @@ pub fn without_invisible(text: &str) -> String {
 /// Extracts the email address from a text, including `Ann Lee <ann@example.com>` and `mailto:ann@example.com`. Returns
 /// `None` unless there is exactly one. Checks only the syntax, not that the mailbox exists.
 #[must_use]
-pub fn read_address(text: &str) -> Option<String> {
+pub fn parse_email(text: &str) -> Option<String> {
     let text = text.trim();
     let text = match text.split_once('<') {
         Some((_, rest)) => rest.strip_suffix('>')?,
@@ -64,7 +64,7 @@ mod tests {
             "<ann@example.com>",
         ] {
             assert_eq!(
-                read_address(text).as_deref(),
+                parse_email(text).as_deref(),
                 Some("ann@example.com"),
                 "{text}"
             );
@@ -74,7 +74,7 @@ mod tests {
             ("анна@почта.рф", "анна@почта.рф"),
             ("o'neill@example.ie", "o'neill@example.ie"),
         ] {
-            assert_eq!(read_address(text).as_deref(), Some(expected));
+            assert_eq!(parse_email(text).as_deref(), Some(expected));
         }
     }
 
@@ -85,7 +85,7 @@ mod tests {
             "ann@\u{2060}example.com",
             "\u{202a}ann@example.com\u{202c}",
         ] {
-            let address = read_address(&without_invisible(text));
+            let address = parse_email(&without_invisible(text));
             assert_eq!(address.as_deref(), Some("ann@example.com"), "{text:?}");
         }
     }
@@ -107,7 +107,7 @@ mod tests {
             "Ann <ann@example.com",
             &long,
         ] {
-            assert_eq!(read_address(text), None, "{text:?}");
+            assert_eq!(parse_email(text), None, "{text:?}");
         }
     }
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use uuid::Uuid;
 
 use super::messages::{
-    Account, AccountChange, AccountCommand, AccountPart, Change, Enter, Identifier, MOVED_IN_MAX,
+    Account, AccountChange, AccountCommand, AccountPart, Change, Enter, Identifier, MERGED_IDS_MAX,
     Mail, MailKind, NAME_BYTES_MAX, Notice, PASSKEYS_MAX, Passkey, PersonSaved, Proof, Rejection,
     RolesSet, SESSIONS_MAX, Session, StaffRole,
 };
@@ -347,7 +347,7 @@ impl PersonSpace {
 }
 
 fn add_once<T: PartialEq>(all: &mut Vec<T>, one: Option<T>) {
-    if let Some(one) = one.filter(|one| !all.contains(one) && all.len() < MOVED_IN_MAX) {
+    if let Some(one) = one.filter(|one| !all.contains(one) && all.len() < MERGED_IDS_MAX) {
         all.push(one);
     }
 }

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_PEOPLE, LEVEL_REPAIRS, LEVEL_TERMS};
+use crate::feature_level::{LEVEL_ACCOUNTS, LEVEL_CONSIGNMENT, LEVEL_ORDER_TERMS, LEVEL_REPAIRS};
 
 /// A notification topic. Users can mute each topic separately.
 #[derive(
@@ -276,7 +276,7 @@ impl MailKind {
             | Self::TicketsCancelled
             | Self::TicketTransferred
             | Self::GiftFailed
-            | Self::TicketInvoiceCorrected => LEVEL_TERMS,
+            | Self::TicketInvoiceCorrected => LEVEL_ORDER_TERMS,
             Self::LotChanged
             | Self::LotEndMoved
             | Self::SalePostponed
@@ -297,7 +297,7 @@ impl MailKind {
             | Self::LotResultChanged
             | Self::PaymentReversed
             | Self::PayoutCorrected => LEVEL_REPAIRS,
-            _ => LEVEL_PEOPLE,
+            _ => LEVEL_ACCOUNTS,
         }
     }
 
@@ -333,7 +333,7 @@ impl MailKind {
     /// Whether the email notifies a bidder of an obligation, or of a change to one. Since feature level 20, such an email is never
     /// rate-limited, and also goes to an unconfirmed address.
     #[must_use]
-    pub const fn binds(self) -> bool {
+    pub const fn states_obligation(self) -> bool {
         matches!(
             self,
             Self::LeadingAgain
@@ -384,7 +384,7 @@ impl MailKind {
 
     /// Whether the notification is transient: useful for only a few minutes, and likely to be followed by similar ones.
     #[must_use]
-    pub const fn is_passing(self) -> bool {
+    pub const fn is_transient(self) -> bool {
         matches!(
             self,
             Self::Outbid

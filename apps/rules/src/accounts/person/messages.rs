@@ -13,7 +13,7 @@ use crate::common::named::is_default;
 use crate::common::requests::ClientMessage;
 use crate::common::requests::commands;
 use crate::domain::message::{self, ChangeKind, rejections};
-use crate::feature_level::{LEVEL_ORDERS, LEVEL_PEOPLE, LEVEL_TICKETS};
+use crate::feature_level::{LEVEL_ACCOUNTS, LEVEL_ORDERS, LEVEL_TICKET_DELIVERY};
 use crate::ids::{Actor, EventId, HoldId, UserId};
 use crate::moment::Moment;
 
@@ -26,13 +26,13 @@ pub const CONSENTS_MAX: usize = 20;
 /// Maximum length of a consent purpose, in bytes.
 pub const PURPOSE_BYTES_MAX: usize = 60;
 /// Lifetime of the confirmation code for a new email address, in ms.
-pub const CODE_MS: u64 = 3_600_000;
+pub const CODE_TTL_MS: u64 = 3_600_000;
 /// Attempts allowed per code.
 pub const CODE_TRIES: u8 = 5;
-/// Maximum number of codes sent to a user within [`CODE_MS`].
+/// Maximum number of codes sent to a user within [`CODE_TTL_MS`].
 pub const CODES_MAX: u8 = 5;
 /// Maximum number of purchase emails sent to an unconfirmed address. Further emails wait until it is confirmed.
-pub const UNPROVEN_MAILS_MAX: usize = 16;
+pub const UNCONFIRMED_MAILS_MAX: usize = 16;
 
 /// Updates the caller's profile. An omitted field is unchanged, and an empty string clears it. Clients must not set `is_proven`, so
 /// this type has no schema and cannot be an API call.
@@ -178,19 +178,21 @@ impl message::Command for Command {
         let is_new = |subject: &Subject| *subject > Subject::Events;
         match self {
             Self::Account(command) => command.since(),
-            Self::ReadNews(_) | Self::SetPush(_) => LEVEL_PEOPLE,
-            Self::Mute(mute) if mute.is_of_push || is_new(&mute.subject) => LEVEL_PEOPLE,
+            Self::ReadNews(_) | Self::SetPush(_) => LEVEL_ACCOUNTS,
+            Self::Mute(mute) if mute.is_of_push || is_new(&mute.subject) => LEVEL_ACCOUNTS,
             Self::Set(set)
                 if set.muted_push.is_some() || set.muted.iter().flatten().any(is_new) =>
             {
-                LEVEL_PEOPLE
+                LEVEL_ACCOUNTS
             }
-            Self::EndLinks(_) | Self::AskAccessCode {} | Self::ShowAccessCode(_) => LEVEL_TICKETS,
+            Self::EndLinks(_) | Self::AskAccessCode {} | Self::ShowAccessCode(_) => {
+                LEVEL_TICKET_DELIVERY
+            }
             _ => LEVEL_ORDERS,
         }
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         // The other commands are bounded by counts, and logging in or withdrawing consent must always work.
         matches!(self, Self::Set(_))
     }
@@ -373,7 +375,7 @@ impl message::Notice for Notice {
     fn since(&self) -> u16 {
         match self {
             Self::Tell(mail) => mail.kind.since(),
-            Self::Forget {} => LEVEL_PEOPLE,
+            Self::Forget {} => LEVEL_ACCOUNTS,
         }
     }
 }
@@ -549,7 +551,7 @@ pub struct BuyerName {
 impl BuyerName {
     /// Whether each word of a [folded](crate::fold) text is in the name or the email address.
     #[must_use]
-    pub fn has_words(&self, text: &str) -> bool {
+    pub fn matches_search(&self, text: &str) -> bool {
         let [name, mail] = [&self.name, &self.mail].map(|part| part.as_deref().unwrap_or_default());
         let all = crate::fold(&format!("{name} {mail}"));
         text.split_whitespace().all(|word| all.contains(word))

@@ -33,7 +33,7 @@ mod space;
 mod state;
 mod totp;
 
-pub use address::{read_address, without_invisible};
+pub use address::{parse_email, without_invisible};
 pub use backlog::{BACKLOG_BYTES_MAX, USER_BACKLOG_MAX};
 pub use messages::*;
 pub use space::{PersonSpace, check};

@@ -5,13 +5,15 @@ use uuid::Uuid;
 
 use super::messages::{
     Addressee, BuyerName, Change, Mail, MailKind, MailOutcome, Mailed, Notification,
-    NotificationAdded, PersonSaved, Push, SetPush, Subscription, TicketName, UNPROVEN_MAILS_MAX,
+    NotificationAdded, PersonSaved, Push, SetPush, Subscription, TicketName, UNCONFIRMED_MAILS_MAX,
 };
 use super::space::{PersonSpace, has_guest_mail};
 use super::state::{Browser, StoredUser};
-use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_LEAN, LEVEL_PEOPLE, LEVEL_REPAIRS};
+use crate::feature_level::{
+    LEVEL_ACCOUNTS, LEVEL_CONSIGNMENT, LEVEL_REPAIRS, LEVEL_SALE_ARCHIVING,
+};
 use crate::ids::{EventId, UserId};
-use crate::messages::{Context, Task, body_of, enqueue_job};
+use crate::messages::{Context, Task, encode_body, enqueue_job};
 use crate::moment::Moment;
 
 /// Event changes remembered per user, so that a buyer with two orders is notified once.
@@ -31,7 +33,7 @@ const BROWSERS_MAX: usize = 8;
 const TICKET_NAMES_MAX: usize = 100;
 
 fn is_binding(context: Context, mail: &Mail) -> bool {
-    mail.kind.binds() && context.feature_level() >= LEVEL_CONSIGNMENT
+    mail.kind.states_obligation() && context.feature_level() >= LEVEL_CONSIGNMENT
 }
 
 /// Below feature level 26, a notification that finds no room in the outbox is dropped without a record.
@@ -52,7 +54,7 @@ fn record_outcome(context: Context, user: UserId, mail: &Mail, outcome: MailOutc
 impl PersonSpace {
     /// Drops the names on a user's tickets for an event that was archived. Those tickets can no longer be printed.
     pub(crate) fn drop_ticket_names(&mut self, context: Context, user: UserId, event_id: EventId) {
-        if context.feature_level() >= LEVEL_LEAN && self.person(user).is_some() {
+        if context.feature_level() >= LEVEL_SALE_ARCHIVING && self.person(user).is_some() {
             let names = &mut self.person_mut(user).ticket_names;
             names.retain(|name| name.event_id != event_id);
             names.shrink_to_fit();
@@ -64,7 +66,7 @@ impl PersonSpace {
         if self.person(user).is_none() {
             return;
         }
-        if context.feature_level() >= LEVEL_PEOPLE {
+        if context.feature_level() >= LEVEL_ACCOUNTS {
             let stored = self.person_mut(user);
             stored.record_ticket_name(&mail);
             if let Some(notification) = stored.add_notification(context.now().into(), &mail) {
@@ -73,7 +75,7 @@ impl PersonSpace {
                     news: notification,
                 }));
             }
-            if mail.kind.is_passing()
+            if mail.kind.is_transient()
                 && !is_binding(context, &mail)
                 && !stored.admit_transient(context, &mail)
             {
@@ -101,7 +103,7 @@ impl PersonSpace {
             return true;
         }
         self.backlog
-            .send(context, user, kind.priority(), body_of(task))
+            .send(context, user, kind.priority(), encode_body(task))
     }
 
     fn enqueue_mail(&mut self, context: Context, user: UserId, mail: &Mail) {
@@ -140,14 +142,14 @@ impl PersonSpace {
         let Some(new) = stored
             .new_mail
             .as_ref()
-            .filter(|_| is_binding || !mail.kind.is_passing())
+            .filter(|_| is_binding || !mail.kind.is_transient())
         else {
             return;
         };
         let sends_now = may_mail_guest
             && may_send
             && (is_binding || mail.kind.follows_purchase())
-            && new.sent.len() < UNPROVEN_MAILS_MAX;
+            && new.sent.len() < UNCONFIRMED_MAILS_MAX;
         if !sends_now && new.waiting.len() >= WAITING_MAX {
             if has_backlog(context) {
                 record_outcome(context, user, &mail, MailOutcome::Dropped);
@@ -201,12 +203,11 @@ impl PersonSpace {
                 name: stored.name.clone(),
                 mail: stored.address().cloned(),
             };
-            person.has_words(&text).then_some(person)
+            person.matches_search(&text).then_some(person)
         };
         among.iter().filter_map(matching).collect()
     }
 
-    /// Records the delivery result of an email.
     pub(crate) fn finish_mail(
         &mut self,
         context: Context,
@@ -262,7 +263,7 @@ impl PersonSpace {
                 let (_, former) = stored.former.iter().find(|(id, _)| Some(*id) == about)?;
                 (former, None)
             }
-            _ if kind.follows_purchase() || kind.binds() => (stored.address()?, None),
+            _ if kind.follows_purchase() || kind.states_obligation() => (stored.address()?, None),
             _ => (stored.mail.as_ref()?, None),
         };
         Some(Addressee {

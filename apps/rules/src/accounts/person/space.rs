@@ -5,10 +5,10 @@ use std::sync::Arc;
 use grid_core::{ApplyContext, CodecError, PartitionMessage, Slot, SlotMap};
 use uuid::Uuid;
 
-use super::address::read_address;
+use super::address::parse_email;
 use super::backlog::{Backlog, BacklogSlot};
 use super::messages::{
-    AccountPart, Addressee, Answer, BacklogStatus, CODE_MS, CODE_TRIES, CONSENTS_MAX, Change,
+    AccountPart, Addressee, Answer, BacklogStatus, CODE_TRIES, CODE_TTL_MS, CONSENTS_MAX, Change,
     Command, Consent, Consented, EndLinks, GiveConsent, LANGUAGE_BYTES_MAX, Mail, MailKind,
     NAME_BYTES_MAX, Notice, OwnNotifications, PURPOSE_BYTES_MAX, Person, PersonChanged,
     PersonForgotten, PersonSaved, Query, Rejection, SetPerson,
@@ -20,7 +20,7 @@ use crate::common::named::Named;
 use crate::common::slots::{Entities, SlotsView, bytes_in, restore_slot};
 use crate::desk::DeskSpace;
 use crate::domain::Domain;
-use crate::feature_level::LEVEL_TICKETS;
+use crate::feature_level::LEVEL_TICKET_DELIVERY;
 use crate::ids::{Actor, UserId};
 use crate::messages::{Context, Task, enqueue_job};
 
@@ -59,7 +59,7 @@ impl SlotsView for PeopleView {
 
 /// Whether the feature level supports purchase emails to unconfirmed addresses, and link revocation.
 pub(super) fn has_guest_mail(context: &ApplyContext<'_, crate::Change>) -> bool {
-    context.feature_level() >= LEVEL_TICKETS
+    context.feature_level() >= LEVEL_TICKET_DELIVERY
 }
 
 pub(super) fn invalid(rule: impl Into<String>) -> Rejection {
@@ -108,7 +108,7 @@ pub(super) fn parse_language(text: &str) -> Result<Option<String>, Rejection> {
 }
 
 fn parse_mail(text: &str) -> Result<String, Rejection> {
-    read_address(text).ok_or_else(|| invalid("mail: one address, such as ann@example.com"))
+    parse_email(text).ok_or_else(|| invalid("mail: one address, such as ann@example.com"))
 }
 
 fn is_language(text: &str) -> bool {
@@ -156,7 +156,6 @@ impl PersonSpace {
         Ok(done)
     }
 
-    /// Handles a cross-partition message.
     pub(crate) fn deliver(
         &mut self,
         context: Context,
@@ -247,7 +246,7 @@ impl PersonSpace {
             None => {}
             Some(text) if stored.account.is_some() => {
                 let lower = |mail: &String| mail.to_lowercase();
-                if read_address(text).as_ref().map(lower) != stored.mail.as_ref().map(lower) {
+                if parse_email(text).as_ref().map(lower) != stored.mail.as_ref().map(lower) {
                     return Err(invalid(
                         "mail: that of an account is changed by change_account",
                     ));
@@ -333,7 +332,7 @@ impl PersonSpace {
         stored.new_mail = Some(NewMail {
             mail,
             code: random_code(context),
-            until: now + CODE_MS,
+            until: now + CODE_TTL_MS,
             tries_left: CODE_TRIES,
             waiting,
             sent,
@@ -361,7 +360,7 @@ impl PersonSpace {
         }
         stored.access = Some(AccessCode {
             code: random_code(context),
-            until: context.now() + CODE_MS,
+            until: context.now() + CODE_TTL_MS,
             tries_left: CODE_TRIES,
         });
         self.store(user, stored);

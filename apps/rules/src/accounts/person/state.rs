@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::messages::{
-    Account, CODE_MS, CODES_MAX, Consent, Mail, Notification, Person, Subject, Subscription,
+    Account, CODE_TTL_MS, CODES_MAX, Consent, Mail, Notification, Person, Subject, Subscription,
     TicketName,
 };
 use crate::common::named::is_default;
@@ -159,7 +159,7 @@ impl StoredUser {
     pub(super) fn try_count_code(&mut self, now: Timestamp) -> bool {
         let recent = self
             .codes
-            .filter(|codes| now.millis_since(codes.since) < CODE_MS);
+            .filter(|codes| now.millis_since(codes.since) < CODE_TTL_MS);
         let codes = recent.unwrap_or(Codes {
             since: now,
             sent: 0,

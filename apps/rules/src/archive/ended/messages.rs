@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 use crate::common::hex::Hex;
 use crate::domain::message::{self, ChangeKind, RecordKey};
-use crate::feature_level::{LEVEL_BUDGETS, LEVEL_ENDED, LEVEL_LEAN};
+use crate::feature_level::{LEVEL_ARCHIVING, LEVEL_BUDGETS, LEVEL_SALE_ARCHIVING};
 use crate::ids::UserId;
 use crate::moment::Moment;
 
@@ -47,8 +47,8 @@ impl Kind {
     #[must_use]
     pub const fn since(self) -> u16 {
         match self {
-            Self::Event | Self::Auction => LEVEL_ENDED,
-            Self::Sale | Self::Requests => LEVEL_LEAN,
+            Self::Event | Self::Auction => LEVEL_ARCHIVING,
+            Self::Sale | Self::Requests => LEVEL_SALE_ARCHIVING,
         }
     }
 
@@ -84,7 +84,7 @@ impl fmt::Display for Digest {
 
 /// Identifies a pack. As an answer or a reply, it means that the entity is archived and the request had no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Away {
+pub struct ArchiveRef {
     /// The pack's ID. A request for an item gets the ID of the item's auction.
     pub entity: Uuid,
     /// Selects the version of the pack, and verifies its bytes.
@@ -96,11 +96,11 @@ pub struct Away {
 #[expect(missing_docs, reason = "plain names")]
 pub enum Command {
     /// Evicts an entity, unless it has changed since it was packed.
-    Leave(Away),
+    Leave(ArchiveRef),
     /// Uploads a piece of a pack. The last piece reloads the entity.
     Bring {
         /// The pack that the piece belongs to.
-        pack: Away,
+        pack: ArchiveRef,
         /// The length of the whole pack, in bytes.
         length: u64,
         /// The offset of the piece, in bytes.
@@ -122,12 +122,12 @@ impl message::Command for Command {
 
     fn since(&self) -> u16 {
         match self {
-            Self::Leave(_) | Self::Bring { .. } => LEVEL_ENDED,
+            Self::Leave(_) | Self::Bring { .. } => LEVEL_ARCHIVING,
             Self::Prepare { .. } => LEVEL_BUDGETS,
         }
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         false
     }
 }
@@ -268,7 +268,7 @@ pub enum Answer {
     /// An empty piece now reloads the entity without delay.
     Decoded,
     /// More requests of an archived block have been closed: reload this pack, and ask again.
-    Outdated(Away),
+    Outdated(ArchiveRef),
     /// The digest of the pack, if the entity is archived.
     Current(Option<Digest>),
 }

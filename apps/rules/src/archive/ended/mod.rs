@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Invariants: an entity leaves only as it was packed, and only the same bytes bring it back. Meanwhile its cross-partition
-//! messages and job results wait, and its commands and queries are answered with [`Away`]. Its deadlines do not fire: when one
+//! messages and job results wait, and its commands and queries are answered with [`ArchiveRef`]. Its deadlines do not fire: when one
 //! that deletes personal data is due, the pump reloads the entity.
 //!
 //! This domain does not know whether SQL has the bytes; the sender of `Leave` has made sure of that. Large packs are
@@ -22,5 +22,5 @@ mod tombstones;
 
 pub use messages::*;
 pub(crate) use pack::{Pack, Spaces, SpacesRef};
-pub use space::EndedSpace;
+pub use space::ArchiveSpace;
 pub(crate) use state::Waiting;

@@ -7,13 +7,13 @@ use grid_core::{CodecError, Slot, Timestamp};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::messages::{Away, Kind, Rejection};
+use super::messages::{ArchiveRef, Kind, Rejection};
 use crate::auctions::auction::{self, AuctionSpace};
 use crate::auctions::saleroom::{self, SaleroomSpace};
 use crate::desk::{self, DeskSpace};
 use crate::domain::Domain;
 use crate::ids::{AuctionId, EventId, ItemId, UserId};
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::order::{self, OrderSpace};
 use crate::ticketing::{box_office, waiting_room};
 
@@ -51,7 +51,7 @@ pub(crate) enum IndexedPack {
 /// The domains that contribute to packs.
 pub(crate) struct Spaces<'a> {
     pub(crate) auctions: &'a mut AuctionSpace,
-    pub(crate) sales: &'a mut Sales,
+    pub(crate) sales: &'a mut OnSales,
     pub(crate) orders: &'a mut OrderSpace,
     pub(crate) saleroom: &'a mut SaleroomSpace,
     pub(crate) desks: &'a mut DeskSpace,
@@ -61,7 +61,7 @@ pub(crate) struct Spaces<'a> {
 #[derive(Clone, Copy)]
 pub(crate) struct SpacesRef<'a> {
     pub(crate) auctions: &'a AuctionSpace,
-    pub(crate) sales: &'a Sales,
+    pub(crate) sales: &'a OnSales,
     pub(crate) orders: &'a OrderSpace,
     pub(crate) saleroom: &'a SaleroomSpace,
     pub(crate) desks: &'a DeskSpace,
@@ -266,7 +266,7 @@ impl Pack {
     }
 
     /// Removes the content from the domains. Returns the item that was removed with an auction.
-    pub(super) fn take_out(self, spaces: &mut Spaces<'_>, pack: Away) -> Option<ItemId> {
+    pub(super) fn take_out(self, spaces: &mut Spaces<'_>, pack: ArchiveRef) -> Option<ItemId> {
         match self {
             Self::Auction(_) => return spaces.auctions.take_out(AuctionId(pack.entity)),
             Self::Event { .. } => {

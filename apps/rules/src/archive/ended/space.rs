@@ -8,13 +8,13 @@ use grid_core::{CodecError, Slot, SlotMap, SlowAnswer, Timestamp};
 use uuid::Uuid;
 
 use super::messages::{
-    Answer, Away, Command, Done, Kind, LARGE_PACK_BYTES_MAX, PACK_BYTES_MAX, PIECE_BYTES_MAX,
+    Answer, ArchiveRef, Command, Done, Kind, LARGE_PACK_BYTES_MAX, PACK_BYTES_MAX, PIECE_BYTES_MAX,
     Query, Rejection,
 };
 use super::pack::{self, IndexedPack, Pack, Spaces, SpacesRef};
 use super::preparation::{Eviction, Reload};
-use super::state::{EndedSlot, Round, Tombstone, Unfinished, Waiting};
-use super::tombstones::{EndedView, Tombstones};
+use super::state::{ArchiveSlot, Round, Tombstone, Unfinished, Waiting};
+use super::tombstones::{ArchiveView, Tombstones};
 use crate::archive::pack_id;
 use crate::auctions::auction::AuctionSpace;
 use crate::auctions::saleroom::SaleroomSpace;
@@ -25,11 +25,11 @@ use crate::common::weight::weigh;
 use crate::desk::DeskSpace;
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
-use crate::feature_level::{LEVEL_BUDGETS, LEVEL_LEAN};
+use crate::feature_level::{LEVEL_BUDGETS, LEVEL_SALE_ARCHIVING};
 use crate::ids::{Actor, EventId, ItemId};
 use crate::messages::{Context, Record};
 use crate::moment::Moment;
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::order::OrderSpace;
 use crate::ticketing::show::model::KEEP_YEARS_DEFAULT;
 
@@ -54,7 +54,7 @@ const fn pack_bytes_max(level: u16) -> usize {
 fn pack_at_level(context: Context, spaces: &Spaces<'_>, entity: Uuid) -> Result<Pack, Rejection> {
     let (saleroom, desks);
     let mut view = spaces.read();
-    if context.feature_level() < LEVEL_LEAN {
+    if context.feature_level() < LEVEL_SALE_ARCHIVING {
         (saleroom, desks) = Default::default();
         (view.saleroom, view.desks) = (&saleroom, &desks);
     }
@@ -71,8 +71,8 @@ fn check_room(context: Context, kind: Kind) -> Result<(), Rejection> {
 ///
 /// Invariants: `due` has every round, `wanted` every entity with queued input, and `expiries` the expiries of all slots.
 #[derive(Debug, Default)]
-pub struct EndedSpace {
-    slots: SlotMap<Named<EndedSlot>>,
+pub struct ArchiveSpace {
+    slots: SlotMap<Named<ArchiveSlot>>,
     tombstones: Tombstones,
     due: Deadlines<Uuid>,
     wanted: BTreeSet<Uuid>,
@@ -84,12 +84,12 @@ pub struct EndedSpace {
     reload: Option<Arc<Reload>>,
 }
 
-scheduled_by!(EndedSpace.due);
+scheduled_by!(ArchiveSpace.due);
 
-impl EndedSpace {
+impl ArchiveSpace {
     /// Frees a slot that holds nothing beside its tombstones.
     fn free_if_idle(&mut self, slot: Slot) {
-        let is_idle = |Named(state): &Named<EndedSlot>| {
+        let is_idle = |Named(state): &Named<ArchiveSlot>| {
             state.unfinished.is_empty() && state.expiries.is_empty()
         };
         if self.slots.get(slot).is_some_and(is_idle) && self.tombstones.has_any(slot) {
@@ -97,37 +97,36 @@ impl EndedSpace {
         }
     }
 
-    fn slot_mut(&mut self, entity: Uuid) -> &mut EndedSlot {
+    fn slot_mut(&mut self, entity: Uuid) -> &mut ArchiveSlot {
         &mut self.slots.get_mut(Slot::of(entity)).0
     }
 
     /// The pack with this ID, if its entity is archived.
     #[must_use]
-    pub fn away(&self, entity: Uuid) -> Option<Away> {
+    pub fn archived(&self, entity: Uuid) -> Option<ArchiveRef> {
         let tombstone = self.tombstones.get(entity)?;
-        tombstone.is_away.then(|| tombstone.away())
+        tombstone.is_away.then(|| tombstone.archive_ref())
     }
 
-    /// The pack that holds an archived item.
-    pub(crate) fn away_item(&self, item_id: ItemId) -> Option<Away> {
+    pub(crate) fn archived_item(&self, item_id: ItemId) -> Option<ArchiveRef> {
         let mut all = self.tombstones.in_slot(Slot::of(item_id.0));
         let found = all.find(|tombstone| tombstone.item == Some(item_id));
-        found.map(Tombstone::away)
+        found.map(Tombstone::archive_ref)
     }
 
     /// The pack of an archived sale, or of the archived invoice of the single auction with this ID.
-    pub(crate) fn away_sale(&self, sale_id: Uuid) -> Option<Away> {
+    pub(crate) fn archived_sale(&self, sale_id: Uuid) -> Option<ArchiveRef> {
         let all = self.tombstones.in_slot(Slot::of(sale_id));
         let mut sales = all.filter(|tombstone| tombstone.is_away && tombstone.kind == Kind::Sale);
         let found = sales
             .find(|sale| sale.entity == sale_id || pack_id::is_of_invoice(sale.entity, sale_id));
-        found.map(Tombstone::away)
+        found.map(Tombstone::archive_ref)
     }
 
     /// The packs that must be reloaded so that a due deadline can delete personal data, the longest overdue first.
-    pub fn expired(&self, now: Timestamp) -> impl Iterator<Item = Away> {
+    pub fn expired(&self, now: Timestamp) -> impl Iterator<Item = ArchiveRef> {
         let due = self.expiries.range(..=(now, Uuid::max()));
-        due.filter_map(|(_, entity)| self.away(*entity))
+        due.filter_map(|(_, entity)| self.archived(*entity))
     }
 
     fn add_expiry(&mut self, at: Timestamp, entity: Uuid) {
@@ -147,19 +146,19 @@ impl EndedSpace {
     }
 
     /// The packs that must be reloaded because input is queued for them.
-    pub fn wanted(&self) -> impl Iterator<Item = Away> {
-        self.wanted.iter().filter_map(|entity| self.away(*entity))
+    pub fn wanted(&self) -> impl Iterator<Item = ArchiveRef> {
+        self.wanted
+            .iter()
+            .filter_map(|entity| self.archived(*entity))
     }
 
-    /// The events of a slot that were archived and then reloaded.
-    pub(crate) fn returned_in(&self, slot: Slot) -> impl Iterator<Item = EventId> {
+    pub(crate) fn reloaded_events_in(&self, slot: Slot) -> impl Iterator<Item = EventId> {
         self.tombstones
             .in_slot(slot)
             .filter(|tombstone| tombstone.kind == Kind::Event && !tombstone.is_away)
             .map(|tombstone| EventId(tombstone.entity))
     }
 
-    /// Queues input for an archived entity.
     pub(crate) fn queue_input(&mut self, entity: Uuid, waiting: Waiting) {
         self.update_pending(entity, |unfinished| unfinished.waiting.push(waiting));
     }
@@ -209,7 +208,7 @@ impl EndedSpace {
         by: Actor,
         command: Command,
         auctions: &mut AuctionSpace,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         orders: &mut OrderSpace,
         saleroom: &mut SaleroomSpace,
         desks: &mut DeskSpace,
@@ -254,10 +253,10 @@ impl EndedSpace {
         &mut self,
         context: Context,
         spaces: &mut Spaces<'_>,
-        expected: Away,
+        expected: ArchiveRef,
     ) -> Result<Done, Rejection> {
-        let Away { entity, digest } = expected;
-        if self.away(entity).is_some() {
+        let ArchiveRef { entity, digest } = expected;
+        if self.archived(entity).is_some() {
             return Ok(Done::Left);
         }
         let now = context.now();
@@ -304,7 +303,7 @@ impl EndedSpace {
         &mut self,
         context: Context,
         spaces: &mut Spaces<'_>,
-        (pack, length): (Away, u64),
+        (pack, length): (ArchiveRef, u64),
         (offset, piece): (u64, &[u8]),
     ) -> Result<Done, Rejection> {
         let entity = pack.entity;
@@ -372,7 +371,7 @@ impl EndedSpace {
         }
         let is_event = tombstone.kind == Kind::Event;
         if is_event {
-            spaces.orders.note_returned(EventId(entity));
+            spaces.orders.mark_restored(EventId(entity));
             let events = &mut spaces.sales.box_office;
             events.plan_invoice_erasure(context, EventId(entity));
         }
@@ -412,7 +411,7 @@ impl EndedSpace {
         &self,
         query: &Query,
         auctions: &AuctionSpace,
-        sales: &Sales,
+        sales: &OnSales,
         orders: &OrderSpace,
         saleroom: &SaleroomSpace,
         desks: &DeskSpace,
@@ -435,7 +434,9 @@ impl EndedSpace {
                 let next = last_slot.map(|slot| slot.number() + 1);
                 Answer::Ended { entities, next }
             }
-            Query::Current { entity } => Answer::Current(self.away(entity).map(|pack| pack.digest)),
+            Query::Current { entity } => {
+                Answer::Current(self.archived(entity).map(|pack| pack.digest))
+            }
             Query::Pack { .. } | Query::PackPart { .. } | Query::Decoded { .. } => self
                 .slow_answer(query, view)
                 .map_or(Answer::Decoded, |answer| answer()),
@@ -464,7 +465,7 @@ impl EndedSpace {
                 }));
             }
         };
-        let pack = match (Pack::of(view, entity, now.0), self.away(entity)) {
+        let pack = match (Pack::of(view, entity, now.0), self.archived(entity)) {
             (Ok(Pack::Requests(_)), Some(away)) => {
                 return Some(Box::new(move || Answer::Outdated(away)));
             }
@@ -494,7 +495,7 @@ impl EndedSpace {
     pub(crate) fn check_invariants_with(&self, view: SpacesRef<'_>) -> Result<(), String> {
         for (_, tombstone) in self.tombstones.iter() {
             let is_evicted = match tombstone.kind {
-                Kind::Requests => view.desks.has_archived(tombstone.away()),
+                Kind::Requests => view.desks.has_archived(tombstone.archive_ref()),
                 _ => matches!(
                     Pack::of(view, tombstone.entity, Timestamp::ZERO),
                     Err(Rejection::NotFound)
@@ -517,9 +518,9 @@ impl EndedSpace {
     }
 }
 
-impl Domain for EndedSpace {
+impl Domain for ArchiveSpace {
     fn view(&self) -> Box<dyn SlotsView> {
-        Box::new(EndedView {
+        Box::new(ArchiveView {
             slots: self.slots.clone(),
             tombstones: self.tombstones.clone(),
         })

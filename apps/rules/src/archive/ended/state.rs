@@ -9,12 +9,12 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use uuid::Uuid;
 
-use super::messages::{Archived, Away, Digest, Kind};
+use super::messages::{ArchiveRef, Archived, Digest, Kind};
 use crate::ids::{ItemId, UserId};
 
 /// In memory, `remains` is empty: see [`super::tombstones`].
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct EndedSlot {
+pub(crate) struct ArchiveSlot {
     /// The tombstones, sorted by entity.
     pub(super) remains: Vec<Tombstone>,
     /// Only the entities that have pending work.
@@ -37,8 +37,8 @@ pub(super) struct Tombstone {
 }
 
 impl Tombstone {
-    pub(super) const fn away(&self) -> Away {
-        Away {
+    pub(super) const fn archive_ref(&self) -> ArchiveRef {
+        ArchiveRef {
             entity: self.entity,
             digest: self.digest,
         }

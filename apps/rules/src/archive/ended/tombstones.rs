@@ -8,7 +8,7 @@ use std::sync::Arc;
 use grid_core::{CodecError, Slot, SlotMap};
 use uuid::Uuid;
 
-use super::state::{EndedSlot, Tombstone};
+use super::state::{ArchiveSlot, Tombstone};
 use crate::common::named::Named;
 use crate::common::slots::{SlotState as _, SlotsView};
 
@@ -52,7 +52,6 @@ impl Tombstones {
         self.0.iter().flat_map(|array| array.iter())
     }
 
-    /// Adds an entity's tombstone, or replaces it.
     pub(super) fn put(&mut self, tombstone: Tombstone) {
         let slot = Slot::of(tombstone.entity);
         if self.0.len() <= array_of(slot) {
@@ -73,12 +72,12 @@ impl Tombstones {
 
 /// Puts the tombstones back into their slots for a snapshot.
 #[derive(Debug)]
-pub(super) struct EndedView {
-    pub(super) slots: SlotMap<Named<EndedSlot>>,
+pub(super) struct ArchiveView {
+    pub(super) slots: SlotMap<Named<ArchiveSlot>>,
     pub(super) tombstones: Tombstones,
 }
 
-impl SlotsView for EndedView {
+impl SlotsView for ArchiveView {
     fn slots(&self) -> Vec<Slot> {
         let mut slots: Vec<Slot> = self.tombstones.iter().map(|(slot, _)| *slot).collect();
         slots.extend(self.slots.slots());

@@ -14,8 +14,7 @@ pub(crate) struct BidderStatus {
     pub(crate) status: Status,
     pub(crate) end_time: Timestamp,
     pub(crate) has_bid: bool,
-    /// Whether another user has the highest bid.
-    pub(crate) is_behind: bool,
+    pub(crate) is_outbid: bool,
     pub(crate) has_won: bool,
 }
 
@@ -40,7 +39,7 @@ impl AuctionSpace {
             status: auction.status,
             end_time: auction.end_time,
             has_bid: self.index.aliases.get(&(auction_id, user)).is_some(),
-            is_behind: self.leader(auction_id).is_some_and(|leader| leader != user),
+            is_outbid: self.leader(auction_id).is_some_and(|leader| leader != user),
             has_won: matches!(auction.outcome, Some(Outcome::Sold { winner, .. }) if winner == user),
         })
     }

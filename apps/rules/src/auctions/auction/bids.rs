@@ -78,7 +78,7 @@ impl AuctionSpace {
             at: now,
             withdrawn: false,
         });
-        auction.standing += 1;
+        auction.active_bids += 1;
         auction.leader = Some(position);
         self.index
             .add_bid(auction_id, position, bid_id, bidder, now);
@@ -91,7 +91,7 @@ impl AuctionSpace {
             alias,
             amount,
             minimum_next,
-            bids: auction.standing,
+            bids: auction.active_bids,
             reserve_met: auction.reserve_met(),
         });
         if let Some(end_time) = auction.extended_end(now) {
@@ -151,7 +151,7 @@ impl AuctionSpace {
         if let Some(bid) = auction.bids.get_mut(position as usize) {
             bid.withdrawn = true;
         }
-        auction.standing -= 1;
+        auction.active_bids -= 1;
         auction.leader = leader;
         context.emit(Change::BidWithdrawn {
             auction_id,
@@ -160,7 +160,7 @@ impl AuctionSpace {
             alias,
             current_price: auction.current_price(),
             minimum_next: auction.minimum_next(),
-            bids: auction.standing,
+            bids: auction.active_bids,
         });
         Ok(Reply::BidWithdrawn)
     }

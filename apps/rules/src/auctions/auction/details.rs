@@ -7,7 +7,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::feature_level::LEVEL_DETAILS;
+use crate::feature_level::LEVEL_LOT_DETAILS;
 
 /// The maximum length of each text, in bytes.
 pub(super) const TEXT_BYTES_MAX: usize = 1_000;
@@ -25,7 +25,7 @@ impl Details {
     /// The lowest feature level that supports the fields that are set.
     #[must_use]
     pub const fn since(&self) -> u16 {
-        LEVEL_DETAILS
+        LEVEL_LOT_DETAILS
     }
 
     /// The name and text of each field that is set.

@@ -9,7 +9,7 @@ use super::bidder_index::{BidderIndex, LaterBids};
 use super::messages::{Status, WithdrawalPolicy};
 use super::state::Auction;
 use crate::common::deadlines::Deadlines;
-use crate::common::signatures::{Mark, SignatureFile};
+use crate::common::signatures::{SearchTerm, SignatureFile};
 use crate::ids::{AuctionId, BidId, ItemId, UserId};
 
 #[derive(Debug, Default)]
@@ -48,8 +48,11 @@ impl AuctionIndex {
         later: LaterBids,
     ) {
         let terms = &auction.terms;
-        let marks = [Self::mark_of(auction.status), Mark::word(&terms.category)];
-        let title = Mark::of_text(&terms.title);
+        let marks = [
+            Self::mark_of(auction.status),
+            SearchTerm::word(&terms.category),
+        ];
+        let title = SearchTerm::of_text(&terms.title);
         self.listed.add(auction_id, marks.into_iter().chain(title));
         for (alias, bidder) in (1..).zip(auction.bidders.iter()) {
             self.aliases.insert((auction_id, *bidder), alias);
@@ -85,8 +88,8 @@ impl AuctionIndex {
     }
 
     /// The search mark of a status.
-    pub(super) fn mark_of(status: Status) -> Mark {
-        Mark::State(status as u8)
+    pub(super) fn mark_of(status: Status) -> SearchTerm {
+        SearchTerm::State(status as u8)
     }
 
     pub(super) fn add_bid(

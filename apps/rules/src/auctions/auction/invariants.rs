@@ -128,10 +128,10 @@ impl Auction {
             }
             highest = Some((position, bid.amount));
         }
-        if valid_bids != self.standing {
+        if valid_bids != self.active_bids {
             return Err(format!(
                 "the count of valid bids is {}, but a recount gives {valid_bids}",
-                self.standing
+                self.active_bids
             ));
         }
         if aliases as usize != self.bidders.len() {

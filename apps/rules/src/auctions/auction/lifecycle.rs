@@ -8,7 +8,7 @@ use super::messages::{Change, NewAuction, NewItem, Outcome, Rejection, Reply, St
 use super::space::AuctionSpace;
 use super::state::{Auction, Item, auction_mut};
 use super::terms;
-use crate::feature_level::LEVEL_ACCESS;
+use crate::feature_level::LEVEL_ACCESS_CONTROL;
 use crate::ids::{Actor, AuctionId, UserId};
 use crate::messages::Context;
 
@@ -83,7 +83,7 @@ impl AuctionSpace {
             extensions: 0,
             bidders: CowVec::default(),
             bids: CowVec::default(),
-            standing: 0,
+            active_bids: 0,
             leader: None,
             outcome: None,
             terms: Arc::new(auction),
@@ -227,7 +227,7 @@ impl AuctionSpace {
         let auction = self.auction(auction_id).ok_or(Rejection::AuctionNotFound)?;
         let has_bid = || auction.bidders.iter().any(|bidder| *bidder == by.user);
         if auction.host == by.user
-            || by.is_manager && !(context.feature_level() >= LEVEL_ACCESS && has_bid())
+            || by.is_manager && !(context.feature_level() >= LEVEL_ACCESS_CONTROL && has_bid())
         {
             Ok(auction)
         } else {

@@ -1,4 +1,5 @@
 //! Commands, replies, change events and queries of the auction space.
+#![expect(missing_docs, reason = "plain names")]
 
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -77,7 +78,7 @@ pub struct Estimate {
 
 /// The item of a new auction, with its estimate and details.
 ///
-/// Estimates need [`crate::LEVEL_ESTIMATE`], and details need [`crate::LEVEL_DETAILS`]. They are separate variants rather than
+/// Estimates need [`crate::LEVEL_ESTIMATE`], and details need [`crate::LEVEL_LOT_DETAILS`]. They are separate variants rather than
 /// fields of the terms, so that an auction without them keeps its encoding in logs, in snapshots and between builds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ItemChoice {
@@ -198,10 +199,6 @@ pub struct NewAuction {
 
 /// A command to the auction space.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(
-    missing_docs,
-    reason = "the variants are named after their actions; fields as in NewAuction"
-)]
 pub enum Command {
     CreateItem {
         owner: UserId,
@@ -255,7 +252,6 @@ impl Command {
 
 /// The result of an accepted command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the variants mirror the commands")]
 pub enum Reply {
     ItemCreated {
         item_id: ItemId,
@@ -282,7 +278,6 @@ pub enum Reply {
 
 /// Why a command was rejected. Each variant maps to one stable error code of the client protocol.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the messages document the variants")]
 pub enum Rejection {
     #[error("there is no such auction")]
     AuctionNotFound,
@@ -324,7 +319,6 @@ pub enum Rejection {
 
 /// How an auction ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub enum Outcome {
     Sold {
         bid_id: BidId,
@@ -350,7 +344,6 @@ pub enum NotSoldReason {
 
 /// An auction's lifecycle state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub enum Status {
     Scheduled,
     Open,
@@ -360,7 +353,6 @@ pub enum Status {
 
 /// A change event of the auction space, emitted in log order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the variants are named after their events")]
 pub enum Change {
     ItemCreated {
         owner: UserId,
@@ -430,7 +422,6 @@ impl Change {
 
 /// A query to the auction space. Lists are sorted by ID, start after `after`, and have at most `limit` entries.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub enum Query {
     Item {
         item_id: ItemId,
@@ -468,7 +459,6 @@ pub enum Query {
 
 /// An answer to a [`Query`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub enum Answer {
     Item(Option<ItemView>),
     Auction(Option<Box<AuctionView>>),
@@ -481,7 +471,6 @@ pub enum Answer {
 
 /// An item with its owner and its unfinished auction, if any.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "as in NewItem")]
 pub struct ItemView {
     pub owner: UserId,
     pub item: NewItem,
@@ -490,7 +479,6 @@ pub struct ItemView {
 
 /// An auction's terms and current state. The gateway hides the reserve from all users but the host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "as in NewAuction")]
 pub struct AuctionView {
     pub host: UserId,
     pub item_id: ItemId,
@@ -513,7 +501,6 @@ pub struct AuctionView {
 
 /// A bid of an auction's public history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub struct BidView {
     /// From 1, in the order of acceptance.
     pub number: u64,
@@ -527,7 +514,6 @@ pub struct BidView {
 
 /// A bidder's own bid.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub struct OwnBidView {
     pub auction_id: AuctionId,
     pub currency: Currency,

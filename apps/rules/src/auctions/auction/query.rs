@@ -10,7 +10,7 @@ use super::messages::{
 use super::space::AuctionSpace;
 use super::state::{Auction, Bid, Item};
 use crate::common::part::read_part;
-use crate::common::signatures::Mark;
+use crate::common::signatures::SearchTerm;
 use crate::ids::{AuctionId, ItemId, UserId};
 
 #[derive(Clone, Copy)]
@@ -101,9 +101,9 @@ impl AuctionSpace {
             _ => (Vec::new(), after),
         };
         let status = filter.status.map(AuctionIndex::mark_of);
-        let mut marks: Vec<Mark> = status.into_iter().collect();
-        marks.extend(filter.category.map(Mark::word));
-        marks.extend(filter.text.into_iter().flat_map(Mark::of_part));
+        let mut marks: Vec<SearchTerm> = status.into_iter().collect();
+        marks.extend(filter.category.map(SearchTerm::word));
+        marks.extend(filter.text.into_iter().flat_map(SearchTerm::of_part));
         let text = filter.text.map(str::to_lowercase);
         let matches = |auction: &&Auction| {
             let terms = &auction.terms;
@@ -171,7 +171,7 @@ impl Auction {
             extensions: self.extensions,
             current_price: self.current_price(),
             minimum_next: self.minimum_next(),
-            bids: self.standing,
+            bids: self.active_bids,
             leader_alias: leader.map(|bid| bid.alias),
             leader: leader.and_then(|bid| self.bidder(bid.alias)),
             reserve_met: terms.reserve_price.map(|_| self.reserve_met()),

@@ -51,8 +51,8 @@ pub(super) struct Auction {
     pub(super) bidders: CowVec<UserId>,
     /// In the order of acceptance.
     pub(super) bids: CowVec<Bid>,
-    /// How many bids are not withdrawn.
-    pub(super) standing: u32,
+    #[serde(rename = "standing")]
+    pub(super) active_bids: u32,
     /// The index of the leading bid in `bids`.
     pub(super) leader: Option<u32>,
     pub(super) outcome: Option<Outcome>,

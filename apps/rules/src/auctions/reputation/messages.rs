@@ -12,9 +12,9 @@ use crate::ids::UserId;
 use crate::moment::Moment;
 
 /// For how long a mark counts, in ms: two years.
-pub const MARK_MS: u64 = 730 * 86_400_000;
+pub const MARK_LIFETIME_MS: u64 = 730 * 86_400_000;
 /// An objection that is undecided after this time strikes its mark, in ms: thirty days.
-pub const OBJECTION_MS: u64 = 30 * 86_400_000;
+pub const OBJECTION_TIMEOUT_MS: u64 = 30 * 86_400_000;
 /// The maximum number of marks in a response.
 pub const MARKS_LISTED_MAX: usize = 200;
 
@@ -241,7 +241,7 @@ impl message::Command for Command {
         }
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         false
     }
 }

@@ -7,12 +7,13 @@ use grid_core::{CodecError, PartitionMessage, Slot, Timestamp};
 use uuid::Uuid;
 
 use super::messages::{
-    BidderActivity, CarriedMark, CarryMarks, Command, MARK_MS, MARKS_LISTED_MAX, Mark, MarkKind,
-    OBJECTION_MS, Objection, ObjectionState, Query, Rejection, Reputation, ReputationCounts,
+    BidderActivity, CarriedMark, CarryMarks, Command, MARK_LIFETIME_MS, MARKS_LISTED_MAX, Mark,
+    MarkKind, OBJECTION_TIMEOUT_MS, Objection, ObjectionState, Query, Rejection, Reputation,
+    ReputationCounts,
 };
 use crate::common::deadlines::scheduled_by;
 use crate::common::slots::SlotsView;
-use crate::common::timed::{Due, Key, Timed};
+use crate::common::timed::{DeadlineMap, Due, Key};
 use crate::domain::Domain;
 use crate::ids::{Actor, UserId};
 use crate::messages::{Context, write};
@@ -35,7 +36,9 @@ impl Mark {
 
 impl Due for Mark {
     fn due(&self) -> Option<Timestamp> {
-        let strike_at = self.objection_key().map(|(at, _)| at.0 + OBJECTION_MS);
+        let strike_at = self
+            .objection_key()
+            .map(|(at, _)| at.0 + OBJECTION_TIMEOUT_MS);
         strike_at.into_iter().chain([self.until.0]).min()
     }
 }
@@ -43,7 +46,7 @@ impl Due for Mark {
 /// All marks of a partition.
 #[derive(Debug, Default)]
 pub struct ReputationSpace {
-    marks: Timed<Mark>,
+    marks: DeadlineMap<Mark>,
     /// Derived: see [`Mark::objection_key`].
     open_objections: BTreeSet<(Moment, Key)>,
 }
@@ -166,7 +169,7 @@ impl ReputationSpace {
             mark_id: context.mint_id(),
             deed: activity,
             at: context.now().into(),
-            until: (context.now() + MARK_MS).into(),
+            until: (context.now() + MARK_LIFETIME_MS).into(),
             objection: None,
         };
         self.store(context, mark);

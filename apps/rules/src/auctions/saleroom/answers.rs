@@ -131,7 +131,7 @@ impl Sale {
             unfinished: self.unfinished,
             last_end: self.last_end.into(),
             step: self.step,
-            picture: first.and_then(|lot| lot.about.pictures.first().cloned()),
+            picture: first.and_then(|lot| lot.entry.pictures.first().cloned()),
             promotion: self.promotion(),
         }
     }
@@ -152,13 +152,13 @@ impl Sale {
                 .then(|| self.money(self.minimum_bid(lot))),
             bids: lot.bids,
             ends_at: lot.ends_at.into(),
-            reserve_met: lot.about.reserve.map(is_met),
+            reserve_met: lot.entry.reserve.map(is_met),
             live: lot.live_status(),
         }
     }
 
     fn lot_line(&self, number: u32) -> LotLine {
-        let about = &self.lot(number).about;
+        let about = &self.lot(number).entry;
         LotLine {
             label: about.label.clone(),
             title: about.title.clone(),
@@ -180,7 +180,7 @@ impl Sale {
             if request.unfinished && !lot.is_unfinished() {
                 continue;
             }
-            if let Some(name) = &lot.about.section {
+            if let Some(name) = &lot.entry.section {
                 let index = *indexes.entry(name).or_insert_with(|| {
                     sections.push(LotGroup {
                         name: name.clone(),
@@ -190,7 +190,7 @@ impl Sale {
                 });
                 sections[index].lots += 1;
             }
-            if request.section.is_none() || request.section == lot.about.section {
+            if request.section.is_none() || request.section == lot.entry.section {
                 matching.push(*number);
             }
         }
@@ -210,7 +210,7 @@ impl Sale {
 
     fn lot_page(&self, by: Actor, number: u32) -> Result<LotPage, Rejection> {
         let lot = self.find_lot(number)?;
-        let mut about = NewLot::clone(&lot.about);
+        let mut about = NewLot::clone(&lot.entry);
         if !self.is_staff(by) && self.seller(lot) != by.user {
             (about.reserve, about.seller, about.consignor) = (None, None, None);
         }
@@ -234,8 +234,8 @@ impl Sale {
             silent_bids: silent
                 .map(|(paddle, offer)| SilentBid {
                     paddle: *paddle,
-                    amount: self.money(offer.most + offer.gift),
-                    promoter: (offer.gift > 0).then(|| self.money(offer.gift)),
+                    amount: self.money(offer.maximum + offer.promotion),
+                    promoter: (offer.promotion > 0).then(|| self.money(offer.promotion)),
                 })
                 .collect(),
             previous: index.checked_sub(1).map(|before| self.order[before]),
@@ -254,7 +254,7 @@ impl Sale {
             .or(own.map(|own| own.handover))
             .unwrap_or_default();
         let mut pricing = Pricing::new(&self.terms, handover, own.and_then(|own| own.exemption));
-        Ok(pricing.line_by_rules(&lot.about, hammer, self.has_consignment_rules))
+        Ok(pricing.line_by_rules(&lot.entry, hammer, self.has_consignment_rules))
     }
 
     pub(super) fn watched_by(&self, user: UserId) -> impl Iterator<Item = u32> {
@@ -294,10 +294,10 @@ impl Sale {
             OwnLot {
                 lot: self.lot_line(number),
                 is_watched: lot.watchers.contains(&user),
-                maximum: offer.map(|offer| self.money(offer.most)),
+                maximum: offer.map(|offer| self.money(offer.maximum)),
                 promoter: offer
-                    .filter(|offer| offer.gift > 0)
-                    .map(|offer| self.money(offer.gift)),
+                    .filter(|offer| offer.promotion > 0)
+                    .map(|offer| self.money(offer.promotion)),
                 offered_until: offered.map(|(_, until)| until.into()),
                 offered_price: offered
                     .and(lot.offered_price)
@@ -450,9 +450,9 @@ impl Sale {
             SoldLot {
                 lot: self.lot_line(*number),
                 seller: self.reported_seller(lot),
-                reserve: lot.about.reserve,
+                reserve: lot.entry.reserve,
                 settlement: lot.settlement,
-                consignor: lot.about.consignor.clone(),
+                consignor: lot.entry.consignor.clone(),
             }
         };
         Ok(SaleAccount {

@@ -120,7 +120,7 @@ impl Packed {
             Err(Rejection::NotEnded)
         } else if invoices.any(|stored| stored.invoice.state == InvoiceState::Open) {
             Err(Rejection::InvoiceOpen)
-        } else if sale.turns.iter().any(|(_, timer)| sale.is_pending(*timer)) {
+        } else if sale.timers.iter().any(|(_, timer)| sale.is_pending(*timer)) {
             Err(Rejection::WorkPending)
         } else if sale.has_money_in_flight() {
             Err(Rejection::PaymentOpen)
@@ -132,8 +132,8 @@ impl Packed {
     }
 
     pub(crate) fn expires_at(&self) -> Option<Timestamp> {
-        let mut turns = self.sale().turns.iter();
-        turns.find_map(|(at, timer)| deletes_personal_data(*timer).then_some(*at))
+        let mut timers = self.sale().timers.iter();
+        timers.find_map(|(at, timer)| deletes_personal_data(*timer).then_some(*at))
     }
 
     pub(crate) fn listed(&self) -> ListedSale {
@@ -150,7 +150,7 @@ impl Packed {
         let sale = Some(self.sale()).filter(|sale| !sale.is_single && !sale.is_discarded())?;
         let mut texts = vec![folded(sale.terms.place.as_deref().unwrap_or_default())];
         for lot in &sale.lots {
-            texts.extend([lot.words.to_string(), extra_words_of_lot(&lot.about)]);
+            texts.extend([lot.words.to_string(), extra_words_of_lot(&lot.entry)]);
         }
         let words: BTreeSet<&str> = texts.iter().flat_map(|text| text.split(' ')).collect();
         Some(Vec::from_iter(words).join(" "))

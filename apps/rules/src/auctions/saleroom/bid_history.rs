@@ -38,7 +38,7 @@ impl Lot {
             why: past.why?,
         };
         let is_covered = |(paddle, offer): (&u32, &Offer)| {
-            offer.step < step && (*paddle == current.paddle || offer.most <= earlier.price)
+            offer.step < step && (*paddle == current.paddle || offer.maximum <= earlier.price)
         };
         (earlier.paddle == current.paddle
             && earlier.price < current.price
@@ -79,17 +79,17 @@ impl Sale {
         }
     }
 
-    /// Removes and returns a paddle's latest replaced bid, capped at `most`.
-    fn take_earlier_bid(&mut self, number: u32, paddle: u32, most: i64) -> Option<(u32, Offer)> {
+    /// Removes and returns a paddle's latest replaced bid, capped at `maximum`.
+    fn take_earlier_bid(&mut self, number: u32, paddle: u32, maximum: i64) -> Option<(u32, Offer)> {
         self.change_earlier_bids(number, |bids| {
-            bids.retain(|bid| bid.paddle != paddle || bid.offer.least <= most);
+            bids.retain(|bid| bid.paddle != paddle || bid.offer.minimum <= maximum);
             let offer = bids
                 .remove(bids.iter().rposition(|bid| bid.paddle == paddle)?)?
                 .offer;
             Some((
                 paddle,
                 Offer {
-                    most: offer.most.min(most),
+                    maximum: offer.maximum.min(maximum),
                     ..offer
                 },
             ))
@@ -109,7 +109,7 @@ impl Sale {
         if withdraws_all {
             self.change_earlier_bids(number, |bids| bids.retain(|bid| bid.paddle != paddle));
         }
-        let own = self.take_earlier_bid(number, paddle, withdrawn.most);
+        let own = self.take_earlier_bid(number, paddle, withdrawn.maximum);
         let floor_bid = floor.and_then(|floor| self.take_earlier_bid(number, floor, lead.price));
         self.withdraw_timed(number, paddle, own.into_iter().chain(floor_bid));
         self.change_lot(number, |lot| {

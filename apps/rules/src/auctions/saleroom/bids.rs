@@ -88,7 +88,7 @@ impl Sale {
         is_open.then_some(()).ok_or(Rejection::LotNotOpen {})
     }
 
-    pub(super) fn sells(&self, user: UserId, number: u32) -> bool {
+    pub(super) fn is_seller_or_staff(&self, user: UserId, number: u32) -> bool {
         let lot = self.lot(number);
         let consignor = lot.consignor.and_then(|number| self.consignor(number).user);
         self.is_run_by(user) || self.seller(lot) == user || consignor == Some(user)
@@ -96,7 +96,7 @@ impl Sale {
 
     /// The paddle with which a user may bid on a lot.
     pub(super) fn paddle_for(&self, user: UserId, number: u32) -> Result<u32, Rejection> {
-        if self.sells(user, number) {
+        if self.is_seller_or_staff(user, number) {
             return Err(Rejection::OwnLot {});
         }
         let paddle = self.paddles.get(&user).copied();
@@ -176,7 +176,7 @@ impl Sale {
         self.check_typed_paddle(number, paddle)?;
         let bidder = self.bidder(paddle);
         // A mistyped paddle must not overwrite a user's secret maximum.
-        let is_free = bidder.kind == PaddleKind::Desk || lot.share(paddle) == 0;
+        let is_free = bidder.kind == PaddleKind::Desk || lot.exposure(paddle) == 0;
         require(
             is_free,
             "paddle",
@@ -198,7 +198,7 @@ impl Sale {
     pub(super) fn extend(&mut self, context: Context, number: u32) {
         let (lot, extension_ms) = (self.lot(number), u64::from(self.terms.extension_s) * 1_000);
         let ends_at = context.now() + extension_ms;
-        if lot.about.closing == Closing::Timed && lot.ends_at < ends_at {
+        if lot.entry.closing == Closing::Timed && lot.ends_at < ends_at {
             self.change_end(number, context.now(), |lot| lot.ends_at = ends_at);
         }
     }

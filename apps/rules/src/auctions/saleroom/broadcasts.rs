@@ -9,7 +9,7 @@ const BATCH_SIZE: usize = 64;
 
 impl Sale {
     pub(super) fn broadcast(&mut self, context: Context, kind: MailKind, to: Recipients) {
-        self.turns
+        self.timers
             .insert((context.now(), Timer::Notify(kind, to, 0)));
     }
 
@@ -85,7 +85,7 @@ impl Sale {
         let next = positions
             .get(BATCH_SIZE)
             .map(|at| (context.now() + 1, Timer::Notify(kind, to, *at)));
-        self.turns.extend(next);
+        self.timers.extend(next);
     }
 
     /// Notifies a consignor's account, or else emails their address, which the job looks up when it runs.

@@ -14,7 +14,7 @@ use super::messages::{
 use super::notifications::check_queues;
 use super::sizes::lot_bytes;
 use super::state::{Lot, PROMOTER, Sale, Timer};
-use super::words::{extra_words_of_lot, of_lot};
+use super::words::{extra_words_of_lot, words_of_lot};
 use crate::feature_level::LEVEL_CONSIGNMENT;
 use crate::ids::UserId;
 use crate::messages::Context;
@@ -72,7 +72,7 @@ impl Sale {
         let mut next = self.terms.first_end.0;
         self.last_end = next;
         for number in self.order.clone() {
-            let own = self.lot(number).about.ends_at;
+            let own = self.lot(number).entry.ends_at;
             let ends_at = own.map_or(next, |at| at.0);
             if own.is_none() {
                 next = next + self.pace_ms();
@@ -195,7 +195,7 @@ impl Sale {
         let rule =
             "start, reserve, seller, closing, shipping and tax stay after its first bid or its end";
         require(
-            may_change || rules(lot) == rules(&existing.about),
+            may_change || rules(lot) == rules(&existing.entry),
             "label",
             rule,
         )
@@ -207,35 +207,38 @@ impl Sale {
         context: Context,
         by: UserId,
         number: u32,
-        mut about: NewLot,
+        mut entry: NewLot,
     ) -> bool {
         let existing = self.lot(number);
         let has_corrections = context.feature_level() >= LEVEL_CONSIGNMENT;
-        about.after = None;
-        about.ends_at = about
+        entry.after = None;
+        entry.ends_at = entry
             .ends_at
             .filter(|_| has_corrections)
-            .or(existing.about.ends_at);
-        about.consignor = about.consignor.map(|code| self.canonical_code(code));
-        if about == *existing.about {
+            .or(existing.entry.ends_at);
+        entry.consignor = entry.consignor.map(|code| self.canonical_code(code));
+        if entry == *existing.entry {
             return false;
         }
-        let (before, consignor_before) = (Arc::clone(&existing.about), existing.consignor);
-        let (seller, bytes_before) = (self.seller(existing), lot_bytes(&existing.about));
-        let new_seller = about
+        let (before, consignor_before) = (Arc::clone(&existing.entry), existing.consignor);
+        let (seller, bytes_before) = (self.seller(existing), lot_bytes(&existing.entry));
+        let new_seller = entry
             .seller
             .or(existing.default_seller)
             .unwrap_or(self.host);
-        self.content_bytes = self.content_bytes - bytes_before + lot_bytes(&about);
+        self.content_bytes = self.content_bytes - bytes_before + lot_bytes(&entry);
         match self.sellers.get_mut(&seller) {
             Some(lots) if *lots > 1 => *lots -= 1,
             _ => drop(self.sellers.remove(&seller)),
         }
         *self.sellers.entry(new_seller).or_default() += 1;
-        let consignor = self.reassign_lot(about.consignor.as_deref(), consignor_before);
+        let consignor = self.reassign_lot(entry.consignor.as_deref(), consignor_before);
         let lot = self.lot_mut(number);
-        (lot.words, lot.extra_words) = (of_lot(&about).into(), extra_words_of_lot(&about).into());
-        (lot.about, lot.consignor) = (Arc::new(about), consignor);
+        (lot.words, lot.extra_words) = (
+            words_of_lot(&entry).into(),
+            extra_words_of_lot(&entry).into(),
+        );
+        (lot.entry, lot.consignor) = (Arc::new(entry), consignor);
         if has_corrections && self.stage != SaleStage::Draft {
             let fields =
                 self.apply_correction(context, number, &before, (seller, consignor_before));
@@ -246,9 +249,9 @@ impl Sale {
         true
     }
 
-    pub(super) fn add_lot(&mut self, context: Context, mut about: NewLot) -> u32 {
+    pub(super) fn add_lot(&mut self, context: Context, mut entry: NewLot) -> u32 {
         let (now, number) = (context.now(), self.lots.len() as u32 + 1);
-        let after = about
+        let after = entry
             .after
             .take()
             .and_then(|label| self.labels.get(&label).copied());
@@ -261,25 +264,25 @@ impl Sale {
         let neighbour_end = after
             .map(|existing| self.lot(existing).ends_at)
             .filter(|at| *at > now);
-        let ends_at = about.ends_at.map(|at| at.0).or(neighbour_end);
+        let ends_at = entry.ends_at.map(|at| at.0).or(neighbour_end);
         let ends_at = ends_at.unwrap_or_else(|| self.appended_lot_end(now));
-        self.labels.insert(about.label.clone(), number);
+        self.labels.insert(entry.label.clone(), number);
         *self
             .sellers
-            .entry(about.seller.unwrap_or(self.host))
+            .entry(entry.seller.unwrap_or(self.host))
             .or_default() += 1;
         self.unfinished += 1;
-        about.consignor = about.consignor.map(|code| self.canonical_code(code));
-        let consignor = self.reassign_lot(about.consignor.as_deref(), None);
-        self.content_bytes += lot_bytes(&about);
+        entry.consignor = entry.consignor.map(|code| self.canonical_code(code));
+        let consignor = self.reassign_lot(entry.consignor.as_deref(), None);
+        self.content_bytes += lot_bytes(&entry);
         self.lots.push(Arc::new(Lot {
-            words: of_lot(&about).into(),
-            extra_words: extra_words_of_lot(&about).into(),
-            about: Arc::new(about),
+            words: words_of_lot(&entry).into(),
+            extra_words: extra_words_of_lot(&entry).into(),
+            entry: Arc::new(entry),
             state: LotState::Open,
             step: 0,
             ends_at,
-            look_at: None,
+            end_timer_at: None,
             lead: None,
             offers: BTreeMap::new(),
             bids: 0,
@@ -305,7 +308,7 @@ impl Sale {
 
     fn emit_lot(&mut self, context: Context, number: u32, event: LotEvent) {
         context.emit(Change::Listed(Box::new(self.lot_record(number))));
-        self.step_if_open(context, number, event);
+        self.add_step_if_open(context, number, event);
     }
 
     pub(super) fn publish(&mut self, context: Context) -> Result<(), Rejection> {
@@ -354,8 +357,8 @@ impl Sale {
             self.erase_consignors(context);
             return Ok(());
         }
-        self.turns
-            .retain(|(_, timer)| !matches!(timer, Timer::Soon(..) | Timer::Draw));
+        self.timers
+            .retain(|(_, timer)| !matches!(timer, Timer::EndingSoon(..) | Timer::Draw));
         for number in 1..=self.lots.len() as u32 {
             if self.lot(number).is_unfinished() {
                 self.schedule_end_check(number, Some(context.now()));
@@ -382,7 +385,7 @@ impl Sale {
             }
             (LotAct::HoldBack, LotState::Open) => {
                 self.change_end(number, now, |lot| lot.state = LotState::HeldBack);
-                self.step_if_open(context, number, LotEvent::HeldBack);
+                self.add_step_if_open(context, number, LotEvent::HeldBack);
                 // A short pause of the last lot must not split its buyer's invoice.
                 self.plan_early_invoices(self.lot(number).ends_at);
             }
@@ -395,7 +398,7 @@ impl Sale {
                 if self.stage == SaleStage::Open {
                     self.plan_end(number, ends_at, now);
                 }
-                self.step_if_open(context, number, LotEvent::Released);
+                self.add_step_if_open(context, number, LotEvent::Released);
             }
             (LotAct::Release, LotState::Open) => return invalid("act", "the lot is not held back"),
             _ => return Err(Rejection::LotNotOpen {}),
@@ -403,7 +406,7 @@ impl Sale {
         Ok(())
     }
 
-    pub(super) fn step_if_open(&mut self, context: Context, number: u32, event: LotEvent) {
+    pub(super) fn add_step_if_open(&mut self, context: Context, number: u32, event: LotEvent) {
         if self.stage == SaleStage::Open {
             self.add_step(context, number, event, None);
         }

@@ -10,14 +10,14 @@ use grid_core::Timestamp;
 use uuid::Uuid;
 
 use super::accounts::{Charge, ChargeStage, OnlinePayment, Review};
-use super::deposits::NOTE;
-use super::invoices::sum;
+use super::deposits::DEPOSIT_NOTE;
+use super::invoices::total_of;
 use super::messages::{DepositState, InvoicePayment, InvoiceState, PaidWith, Rejection};
 use super::state::Sale;
 use crate::messages::{self, Context};
 use crate::payments::payment::{Item, Task, TaskResult};
 use crate::payments::wallet::Account;
-use crate::payments::wallet::messages::{PAYING_IN_MS, PAYMENTS_OPEN_MAX};
+use crate::payments::wallet::messages::{PAYMENTS_OPEN_MAX, TOP_UP_TTL_MS};
 
 /// The most line items sent to a provider; a longer invoice is sent as one item.
 const ITEMS_MAX: usize = 50;
@@ -36,9 +36,9 @@ impl Sale {
         has_room.then_some(()).ok_or(Rejection::TooManyPayments {})
     }
 
-    pub(super) fn note_of(&self, invoice: Option<u32>) -> String {
+    pub(super) fn posting_note(&self, invoice: Option<u32>) -> String {
         invoice
-            .map_or(NOTE, |number| {
+            .map_or(DEPOSIT_NOTE, |number| {
                 &self.stored_invoice(number).invoice.reference
             })
             .to_owned()
@@ -61,7 +61,7 @@ impl Sale {
     }
 
     pub(super) fn summary_item(&self, invoice: Option<u32>, minor: i64) -> Item {
-        let what = format!("{}: {}", self.terms.title, self.note_of(invoice));
+        let what = format!("{}: {}", self.terms.title, self.posting_note(invoice));
         Item {
             what,
             money: self.money(minor),
@@ -97,7 +97,7 @@ impl Sale {
             payment_id,
             money: self.money(minor),
             what: Some(self.summary_item(invoice, minor).what),
-            until: Some(context.now() + PAYING_IN_MS),
+            until: Some(context.now() + TOP_UP_TTL_MS),
             buyer: Some(self.bidder(paddle).user),
             items: self.items(invoice, minor),
             may_take_days: invoice.is_some(),
@@ -171,7 +171,7 @@ impl Sale {
     pub(super) fn request_receipt(&self, context: Context, number: u32) {
         let stored = self.stored_invoice(number);
         let last = OnlinePayment {
-            minor: sum(&self.uncredited_lines(number)) - stored.prepayments.sum(),
+            minor: total_of(&self.uncredited_lines(number)) - stored.prepayments.sum(),
             charge: stored.charge,
         };
         for &OnlinePayment { minor, charge } in stored.prepayments.online.iter().chain([&last]) {
@@ -324,7 +324,7 @@ impl Sale {
         self.book(
             context,
             (Account::Cash, charge.minor),
-            &self.note_of(charge.invoice),
+            &self.posting_note(charge.invoice),
         );
         match charge.invoice {
             // This includes an abandoned page, because the buyer has paid the amount due.

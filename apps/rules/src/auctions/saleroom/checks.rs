@@ -6,7 +6,7 @@ use super::messages::{
     BID_MINOR_MAX, BankAccount, Closing, ConsignorDetails, Contact, FinePercent, LIMIT_MINOR_MAX,
     LOTS_AT_A_TIME_MAX, NewLot, PremiumTier, RINGS_MAX, Rejection, SaleTerms,
 };
-use crate::accounts::person::read_address;
+use crate::accounts::person::parse_email;
 use crate::common::validation::{self, InvalidField, NOTE_BYTES_MAX, TEXT_BYTES_MAX, pictures};
 pub(super) use crate::common::validation::{LINE_BYTES_MAX, party, text};
 use crate::money::{Currency, Money};
@@ -161,7 +161,7 @@ fn bank(account: Option<&BankAccount>) -> Result<(), Rejection> {
 }
 
 fn mail(address: Option<&String>) -> Result<(), Rejection> {
-    let is_address = address.is_none_or(|it| read_address(it).as_ref() == Some(it));
+    let is_address = address.is_none_or(|it| parse_email(it).as_ref() == Some(it));
     require(is_address, "mail", "one address, such as ann@example.com")
 }
 

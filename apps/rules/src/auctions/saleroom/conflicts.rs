@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::messages::{Command, Done, Rejection};
 use super::space::SaleroomSpace;
 use super::state::Sale;
-use crate::feature_level::LEVEL_ACCESS;
+use crate::feature_level::LEVEL_ACCESS_CONTROL;
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 
@@ -31,7 +31,7 @@ impl Sale {
         by: Actor,
         command: Command,
     ) -> Result<Done, Rejection> {
-        if context.feature_level() < LEVEL_ACCESS {
+        if context.feature_level() < LEVEL_ACCESS_CONTROL {
             return self.apply(context, by, command);
         }
         let acting = self.without_conflict(by);

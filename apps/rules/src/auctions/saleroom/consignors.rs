@@ -116,7 +116,7 @@ impl Sale {
     /// The seller as reports name them. A consignor without an account has an ID that is derived from the sale's, so that a
     /// client which groups lots by `seller` does not count their lots as the host's.
     pub(super) fn reported_seller(&self, lot: &Lot) -> UserId {
-        match (lot.about.seller, lot.consignor) {
+        match (lot.entry.seller, lot.consignor) {
             (None, Some(number)) => self
                 .consignor(number)
                 .user
@@ -283,7 +283,7 @@ impl Sale {
         let (proceeds, payable): (i64, _) =
             (settlements.iter().map(signed).sum(), payable(&settlements));
         let line = |settlement: Settlement| {
-            let about = &self.lot(settlement.lot).about;
+            let about = &self.lot(settlement.lot).entry;
             let (label, title) = (about.label.clone(), about.title.clone());
             StatementLine {
                 label,
@@ -295,7 +295,7 @@ impl Sale {
         let statement = Statement {
             sale_id: self.sale_id,
             number,
-            reference: format!("{}-S{number:04}", self.series()),
+            reference: format!("{}-S{number:04}", self.document_prefix()),
             consignor,
             issued_at: context.now().into(),
             lines: settlements.into_iter().map(line).collect(),
@@ -425,7 +425,7 @@ impl Sale {
 
     pub(super) fn schedule_erasure(&mut self, now: Timestamp) {
         let until = Moment(now).end_of_year(self.terms.keep_years);
-        self.turns.insert((until.0, Timer::ForgetConsignors));
+        self.timers.insert((until.0, Timer::ForgetConsignors));
     }
 
     /// Erases the consignors' details, unless an account is still open or a statement is too recent.
@@ -440,7 +440,7 @@ impl Sale {
         let is_open =
             |account: &Arc<Consignor>| account.balance != 0 || payable(&account.unstated) != 0;
         if is_recent || self.consignors.iter().any(is_open) {
-            self.turns
+            self.timers
                 .insert((Moment(now).end_of_year(0).0, Timer::ForgetConsignors));
         } else {
             self.erase_consignors(context);
@@ -459,7 +459,7 @@ impl Sale {
         for number in 1..=self.lots.len() as u32 {
             if let Some(consignor) = self.lot(number).consignor {
                 let code = self.consignor(consignor).code.clone();
-                Arc::make_mut(&mut self.lot_mut(number).about).consignor = Some(code);
+                Arc::make_mut(&mut self.lot_mut(number).entry).consignor = Some(code);
             }
         }
         self.content_bytes = self.count_content_bytes();

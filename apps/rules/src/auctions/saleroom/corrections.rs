@@ -94,7 +94,7 @@ impl Sale {
         };
 
         let is_locked = lot.bids > 0 || !lot.is_unfinished() || lot.is_called();
-        for field in LotField::differences(&lot.about, new) {
+        for field in LotField::differences(&lot.entry, new) {
             let name = field.as_str();
             match field {
                 Seller | Consignor => self.check_new_seller(name, lot, new)?,
@@ -198,7 +198,7 @@ impl Sale {
         before: &NewLot,
         owner_before: Owner,
     ) -> Vec<LotField> {
-        let (now, about) = (context.now(), Arc::clone(&self.lot(number).about));
+        let (now, about) = (context.now(), Arc::clone(&self.lot(number).entry));
         let fields = LotField::differences(before, &about);
         let changed = |any: &[LotField]| any.iter().any(|field| fields.contains(field));
         let has_bids = self.lot(number).leader().is_some();
@@ -353,8 +353,8 @@ impl Sale {
         check_queues(context)?;
         context.spend(ends.len() as u64 * MOVED_LOT_STEPS);
         let shift_ms = to.millis_since(next);
-        self.turns
-            .retain(|(_, timer)| !matches!(timer, Timer::Soon(..) | Timer::InvoiceEarly(_)));
+        self.timers
+            .retain(|(_, timer)| !matches!(timer, Timer::EndingSoon(..) | Timer::InvoiceEarly(_)));
         let terms = Arc::make_mut(&mut self.terms);
         if terms.first_end.0 > now {
             terms.first_end = (terms.first_end.0 + shift_ms).into();
@@ -362,12 +362,12 @@ impl Sale {
         if let Some(opens_at) = terms.opens_at.as_mut().filter(|at| at.0 > now) {
             *opens_at = (opens_at.0 + shift_ms).into();
             let opens_at = opens_at.0;
-            self.turns.retain(|(_, timer)| *timer != Timer::Draw);
+            self.timers.retain(|(_, timer)| *timer != Timer::Draw);
             self.plan_draw(opens_at);
         }
         for (number, ends_at) in ends {
             self.plan_end(number, ends_at + shift_ms, now);
-            if let Some(own) = self.lot(number).about.ends_at {
+            if let Some(own) = self.lot(number).entry.ends_at {
                 self.set_own_end(number, own.0 + shift_ms);
                 context.emit(Change::Listed(Box::new(self.lot_record(number))));
             }
@@ -388,6 +388,6 @@ impl Sale {
 
     /// Replaces an end that the catalogue entry already has, so the entry's size stays.
     fn set_own_end(&mut self, number: u32, ends_at: Timestamp) {
-        Arc::make_mut(&mut self.lot_mut(number).about).ends_at = Some(ends_at.into());
+        Arc::make_mut(&mut self.lot_mut(number).entry).ends_at = Some(ends_at.into());
     }
 }

@@ -12,7 +12,7 @@ use super::messages::{
 use crate::payments::billing::rounded;
 
 /// The sum of each tier's share of a hammer price.
-pub(super) fn tiered(tiers: &[PremiumTier], hammer: i64) -> i64 {
+pub(super) fn tiered_fee(tiers: &[PremiumTier], hammer: i64) -> i64 {
     let ends = tiers.iter().skip(1).map(|next| next.from.minor);
     let parts = tiers.iter().zip(ends.chain([hammer])).map(|(tier, end)| {
         i128::from((end.min(hammer) - tier.from.minor).max(0)) * i128::from(tier.percent.0)
@@ -159,7 +159,10 @@ impl<'a> Pricing<'a> {
         let is_margin = rates.rule == TaxRule::Margin;
         let tiers = lot.premium.as_ref().unwrap_or(&self.terms.premium);
         let fee = lot.fee.or(self.terms.fee).map_or(0, |fee| fee.minor);
-        let mut fees = [tiered(tiers, hammer) + fee, shipping(lot, self.handover)];
+        let mut fees = [
+            tiered_fee(tiers, hammer) + fee,
+            shipping(lot, self.handover),
+        ];
         let is_exempt = |exemption| !is_margin || exemption != Exemption::IntraCommunity;
         if self.exemption.is_some_and(is_exempt) {
             if rates.premium.is_included {
@@ -269,7 +272,7 @@ pub(super) fn legacy_cost(
         percent: lot.tax.unwrap_or(terms.tax),
         is_included: tax_rule == TaxRule::Included,
     };
-    let mut fees = [tiered(&terms.premium, hammer), shipping(lot, handover)];
+    let mut fees = [tiered_fee(&terms.premium, hammer), shipping(lot, handover)];
     let taxes = fees.map(|minor| rate.on(minor));
     let fees_tax = taxes[0] + taxes[1];
     let (sellers_tax, shown) = match tax_rule {

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::checks::{self, require};
-use super::deposits::NOTE;
-use super::invoices::{InvoiceRecipient, sum};
+use super::deposits::DEPOSIT_NOTE;
+use super::invoices::{InvoiceRecipient, total_of};
 use super::messages::{
     CorrectInvoice, CorrectionKind, CreditInvoice, CreditReason, Exemption, InvoiceLine,
     InvoiceState, LotEvent, LotState, PaidWith, Rejection, SetExemption,
@@ -25,15 +25,15 @@ const OWN_DOCUMENTS_MAX: usize = 20;
 const OWN_CORRECTION_LINES_MAX: usize = 200;
 
 impl Sale {
-    pub(super) fn lapse(&mut self, context: Context, number: u32) {
+    pub(super) fn lapse_invoice(&mut self, context: Context, number: u32) {
         let lines = self.uncredited_lines(number);
         let paddle = self.stored_invoice(number).invoice.paddle;
         let stored = self.stored_invoice_mut(number);
         let forfeited = std::mem::take(&mut stored.prepayments.deposit);
         stored.invoice.prepaid = None;
         self.forfeited += forfeited;
-        self.book(context, (Account::Fees, -forfeited), NOTE);
-        self.bidder_mut(paddle).defaulted += sum(&lines);
+        self.book(context, (Account::Fees, -forfeited), DEPOSIT_NOTE);
+        self.bidder_mut(paddle).defaulted += total_of(&lines);
         self.add_mark(context, paddle, MarkKind::Unpaid, number);
         self.issue_credit_note(context, number, &lines, CreditReason::Unpaid);
         for line in &lines {
@@ -70,7 +70,7 @@ impl Sale {
             invoice.state = InvoiceState::Credited;
         }
         if was_open {
-            invoice.due.minor = (invoice.due.minor - sum(lines)).max(0);
+            invoice.due.minor = (invoice.due.minor - total_of(lines)).max(0);
             stored.payment = None;
             let page = stored.charge.take();
             self.close_checkout(context, page);
@@ -107,7 +107,7 @@ impl Sale {
         self.notify_seller_of_result(context, line.lot);
     }
 
-    pub(super) fn correct(
+    pub(super) fn correct_invoice(
         &mut self,
         context: Context,
         by: Actor,
@@ -268,7 +268,7 @@ impl Sale {
         open.iter()
             .try_for_each(|number| self.stored_invoice(*number).check_open())?;
         let rule = "the bidder has no open invoice, and a paid invoice keeps its amounts";
-        require(!bidder.is_reckoned || !open.is_empty(), "paddle", rule)?;
+        require(!bidder.is_closed || !open.is_empty(), "paddle", rule)?;
         if request.exemption == Some(Exemption::IntraCommunity) {
             let mut billings = open
                 .iter()
@@ -303,7 +303,7 @@ impl Sale {
         Ok(())
     }
 
-    pub(super) fn credit(
+    pub(super) fn credit_invoice(
         &mut self,
         context: Context,
         by: Actor,
@@ -345,7 +345,7 @@ impl Sale {
         }
         let number = self.issue_credit_note(context, invoice, &lines, CreditReason::TakenBack);
         match is_paid {
-            true => self.reverse(context, (invoice, number), &lines),
+            true => self.refund_paid_lines(context, (invoice, number), &lines),
             false => self.apply_lower_total(context, invoice),
         }
         Ok(number)

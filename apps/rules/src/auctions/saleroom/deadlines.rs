@@ -6,7 +6,7 @@ use uuid::Uuid;
 use super::messages::{Contact, LotEvent, LotState, SaleStage};
 use super::notifications::check_queues;
 use super::state::{Lot, PROMOTER, Recipients, Sale, Timer};
-use crate::accounts::follow::messages::LOT_SOON_MS;
+use crate::accounts::follow::messages::LOT_REMINDER_MS;
 use crate::accounts::person::messages::MailKind;
 use crate::ids::UserId;
 use crate::messages::Context;
@@ -52,25 +52,25 @@ impl Sale {
     }
 
     pub(super) fn schedule_end_check(&mut self, number: u32, at: Option<Timestamp>) {
-        if let Some(before) = std::mem::replace(&mut self.lot_mut(number).look_at, at) {
-            self.turns.remove(&(before, Timer::End(number)));
+        if let Some(before) = std::mem::replace(&mut self.lot_mut(number).end_timer_at, at) {
+            self.timers.remove(&(before, Timer::End(number)));
         }
-        self.turns.extend(at.map(|at| (at, Timer::End(number))));
+        self.timers.extend(at.map(|at| (at, Timer::End(number))));
     }
 
     /// Sets the end of a lot in an open sale, and schedules the reminder for its watchers.
     pub(super) fn plan_end(&mut self, number: u32, ends_at: Timestamp, now: Timestamp) {
         self.change_end(number, now, |lot| lot.ends_at = ends_at);
         self.last_end = self.last_end.max(ends_at);
-        if ends_at > now + LOT_SOON_MS {
-            let soon = Timer::Soon(number, UserId(Uuid::nil()));
-            self.turns.insert((ends_at - LOT_SOON_MS, soon));
+        if ends_at > now + LOT_REMINDER_MS {
+            let soon = Timer::EndingSoon(number, UserId(Uuid::nil()));
+            self.timers.insert((ends_at - LOT_REMINDER_MS, soon));
         }
     }
 
     /// Fires the earliest timer.
     pub(super) fn fire_timer(&mut self, context: Context) {
-        let Some((at, timer)) = self.turns.pop_first() else {
+        let Some((at, timer)) = self.timers.pop_first() else {
             return;
         };
         match timer {
@@ -87,11 +87,11 @@ impl Sale {
             Timer::ForgetBidder(paddle) => self.erase_bidder(paddle),
             Timer::ForgetConsignors => self.expire_consignors(context),
             _ if check_queues(context).is_err() => {
-                self.turns.insert((context.now() + RETRY_DELAY_MS, timer));
+                self.timers.insert((context.now() + RETRY_DELAY_MS, timer));
             }
-            Timer::Soon(number, first) => self.notify_watchers(context, number, first),
+            Timer::EndingSoon(number, first) => self.notify_watchers(context, number, first),
             Timer::Outbid(number, paddle) => self.send_deferred_outbid(context, number, paddle),
-            Timer::Reckon(paddle) => self.close_paddle(context, paddle),
+            Timer::ClosePaddle(paddle) => self.close_paddle(context, paddle),
             Timer::Invoice(number) => self.remind_or_lapse(context, number),
             Timer::Capture(payment_id) => self.capture(context, payment_id),
             Timer::Review(payment_id) => self.review(context, payment_id),
@@ -161,7 +161,7 @@ impl Sale {
             lot.state = state;
             lot.ends_at = lot.ends_at.min(context.now());
         });
-        self.step_if_open(context, number, event);
+        self.add_step_if_open(context, number, event);
         self.end_if_finished(context);
         self.plan_early_invoices(context.now());
     }
@@ -174,7 +174,7 @@ impl Sale {
             .invoices_from
             .filter(|at| *at > context.now() && !self.is_cancelled)
         {
-            Some(at) => drop(self.turns.insert((at, Timer::EndSale))),
+            Some(at) => drop(self.timers.insert((at, Timer::EndSale))),
             None => self.end(context),
         }
     }
@@ -185,18 +185,19 @@ impl Sale {
             true => SaleStage::Cancelled,
             false => SaleStage::Ended,
         };
-        self.turns.retain(|(_, timer)| {
+        self.timers.retain(|(_, timer)| {
             !matches!(
                 timer,
                 Timer::Draw
-                    | Timer::Soon(..)
+                    | Timer::EndingSoon(..)
                     | Timer::InvoiceEarly(_)
                     | Timer::EndSale
                     | Timer::Outbid(..)
             )
         });
         self.drop_live_maximums();
-        self.turns.insert((context.now(), Timer::Reckon(PROMOTER)));
+        self.timers
+            .insert((context.now(), Timer::ClosePaddle(PROMOTER)));
         if self.has_consignment_rules {
             self.broadcast(context, MailKind::SaleResults, Recipients::Sellers);
         }
@@ -209,7 +210,7 @@ impl Sale {
 
     fn notify_watchers(&mut self, context: Context, number: u32, first: UserId) {
         let (now, lot) = (context.now(), self.lot(number));
-        if lot.state != LotState::Open || lot.ends_at > now + LOT_SOON_MS {
+        if lot.state != LotState::Open || lot.ends_at > now + LOT_REMINDER_MS {
             return;
         }
         let notification = self.lot_notification(MailKind::LotSoon, number);
@@ -220,7 +221,7 @@ impl Sale {
         // A millisecond later, so that notifications delay no lot's end.
         let next = watchers
             .next()
-            .map(|user| (now + 1, Timer::Soon(number, user)));
-        self.turns.extend(next);
+            .map(|user| (now + 1, Timer::EndingSoon(number, user)));
+        self.timers.extend(next);
     }
 }

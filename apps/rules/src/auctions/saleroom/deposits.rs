@@ -18,8 +18,7 @@ use crate::payments::wallet::messages::SaleMoney;
 
 /// For how long a card's hold is relied on, in ms: four days. Some cards hold for five, most for seven.
 pub(super) const CARD_HOLD_MS: u64 = 4 * 86_400_000;
-/// The note of a deposit's postings.
-pub(super) const NOTE: &str = "deposit";
+pub(super) const DEPOSIT_NOTE: &str = "deposit";
 
 impl Sale {
     pub(super) fn hold_in_wallet(&mut self, context: Context, paddle: u32, money: Money) {
@@ -53,7 +52,7 @@ impl Sale {
 
     pub(super) fn on_card_hold(&mut self, context: Context, paddle: u32, payment_id: Uuid) {
         if let Some(charge) = self.charges.get(&payment_id) {
-            self.turns
+            self.timers
                 .insert((charge.opened_at + CARD_HOLD_MS, Timer::Capture(payment_id)));
         }
         self.set_deposit(context, paddle, DepositState::OnCard);
@@ -143,7 +142,7 @@ impl Sale {
     /// Returns a deposit, less the amount that its owner left unpaid, once they were invoiced and have no open invoice.
     pub(super) fn end_deposit(&mut self, context: Context, paddle: u32) {
         let bidder = self.bidder(paddle);
-        if !bidder.is_reckoned || self.open_invoices(paddle) > 0 {
+        if !bidder.is_closed || self.open_invoices(paddle) > 0 {
             return;
         }
         let deposit = self.terms.deposit.map_or(0, |deposit| deposit.minor);
@@ -176,7 +175,7 @@ impl Sale {
             _ => return,
         }
         self.forfeited += forfeit;
-        self.book(context, (Account::Fees, -forfeit), NOTE);
+        self.book(context, (Account::Fees, -forfeit), DEPOSIT_NOTE);
         let bidder = self.bidder_mut(paddle);
         bidder.charge = None;
         bidder.deposit = match bidder.deposit {

@@ -108,7 +108,7 @@ impl Sale {
             (self.invoices_from, self.is_kept_open) = (until, false);
         }
         if context.feature_level() >= LEVEL_REPAIRS
-            && let Some(ring) = self.ring_at(number)
+            && let Some(ring) = self.ring_of_latest_lot(number)
         {
             ring.last_closed = Some(number);
         }
@@ -119,7 +119,7 @@ impl Sale {
     /// A scheduled end finds the new time when it fires, and schedules itself again.
     pub(super) fn keep_open(&mut self, now: Timestamp) {
         (self.invoices_from, self.is_kept_open) = (Some(now + KEEP_OPEN_MS), true);
-        self.turns
+        self.timers
             .retain(|(_, timer)| *timer != Timer::InvoiceEarly(PROMOTER));
         self.plan_early_invoices(now);
     }
@@ -152,7 +152,7 @@ impl Sale {
     /// Checks that a bid which will bind again still fits its paddle's limit.
     fn check_revived(&self, number: u32, lead: Option<Lead>) -> Result<(), Rejection> {
         let lot = self.lot(number);
-        let raised = lead.filter(|lead| lead.price > lot.share(lead.paddle));
+        let raised = lead.filter(|lead| lead.price > lot.exposure(lead.paddle));
         raised.map_or(Ok(()), |lead| {
             self.check_limit(number, lead.paddle, lead.price)
         })

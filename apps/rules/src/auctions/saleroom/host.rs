@@ -53,7 +53,7 @@ impl Sale {
         let previous = std::mem::replace(&mut self.host, host);
         context.spend(self.lots.len() as u64 * LOT_STEPS);
         for lot in &mut self.lots {
-            if lot.about.seller.or(lot.default_seller).is_none() {
+            if lot.entry.seller.or(lot.default_seller).is_none() {
                 Arc::make_mut(lot).default_seller = Some(previous);
             }
         }

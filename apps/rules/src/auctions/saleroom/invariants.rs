@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::accounts::RefundStage;
 use super::consignors::payable;
-use super::invoices::sum;
+use super::invoices::total_of;
 use super::messages::{DepositState, InvoiceState, LotState, SaleStage};
 use super::state::{Lot, PROMOTER, Sale, Timer};
 
@@ -23,7 +23,7 @@ impl Sale {
             "lots are miscounted".to_owned()
         })?;
         let ends = self
-            .turns
+            .timers
             .iter()
             .filter(|(_, timer)| matches!(timer, Timer::End(_)))
             .count();
@@ -47,7 +47,7 @@ impl Sale {
             })?;
             let is_unnamed = lot.state == LotState::Sold && lot.leader() == self.room_paddle;
             ensure(!is_unnamed, || format!("lot {number} is sold to no bidder"))?;
-            lot.each_share(|paddle, share| *used.entry(paddle).or_default() += share);
+            lot.visit_exposures(|paddle, share| *used.entry(paddle).or_default() += share);
         }
         let counted = self.all_bidders().map(|bidder| bidder.used);
         ensure(self.is_over() || counted.eq(used.into_values()), || {
@@ -57,12 +57,12 @@ impl Sale {
             let invoice = &stored.invoice;
             let is_open = invoice.state == InvoiceState::Open;
             let due = if is_open {
-                sum(&self.uncredited_lines(number)) - stored.prepayments.sum()
+                total_of(&self.uncredited_lines(number)) - stored.prepayments.sum()
             } else {
                 0
             };
             let adds_up = invoice.number == number
-                && invoice.total.minor == sum(&invoice.lines)
+                && invoice.total.minor == total_of(&invoice.lines)
                 && invoice.due.minor == due;
             ensure(adds_up, || format!("invoice {number} does not add up"))?;
         }
@@ -113,7 +113,7 @@ impl Sale {
             .filter(|lot| lot.state == LotState::Sold && lot.valid_settlement().is_none());
         let promotions = unpaid
             .map(|lot| lot.promotion_minor())
-            .filter(|_| self.bidder(PROMOTER).is_reckoned);
+            .filter(|_| self.bidder(PROMOTER).is_closed);
         let prepaid = self.invoices.iter().map(|stored| {
             let is_open = stored.invoice.state == InvoiceState::Open;
             stored.prepayments.refund_due + if is_open { stored.prepayments.sum() } else { 0 }
@@ -134,6 +134,7 @@ fn highest_bid_leads(lot: &Lot) -> bool {
     };
     let own = lot.offers.get(&lead.paddle);
     let next = lot.best(|paddle, _| paddle != lead.paddle);
-    own.is_some_and(|own| (own.least.max(lot.start())..=own.most + own.gift).contains(&lead.price))
-        && next.is_none_or(|(_, next)| next.most + next.gift <= lead.price)
+    own.is_some_and(|own| {
+        (own.minimum.max(lot.start())..=own.maximum + own.promotion).contains(&lead.price)
+    }) && next.is_none_or(|(_, next)| next.maximum + next.promotion <= lead.price)
 }

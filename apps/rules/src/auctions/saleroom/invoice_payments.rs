@@ -39,7 +39,7 @@ impl Sale {
                 let bidder = self.bidder(paddle);
                 let may_use_deposit = bidder.deposit == DepositState::InWallet
                     && bidder.defaulted == 0
-                    && bidder.is_reckoned
+                    && bidder.is_closed
                     && self.open_invoices(paddle) == 1;
                 let note = stored.invoice.reference.clone();
                 self.send_to_wallet(

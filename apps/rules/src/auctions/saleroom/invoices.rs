@@ -52,8 +52,8 @@ impl Sale {
     /// Invoices a paddle or releases its deposit, after the sale's end.
     pub(super) fn close_paddle(&mut self, context: Context, paddle: u32) {
         let next = self.paddles_from(paddle + 1).next();
-        self.turns
-            .extend(next.map(|next| (context.now(), Timer::Reckon(next))));
+        self.timers
+            .extend(next.map(|next| (context.now(), Timer::ClosePaddle(next))));
         let to = self.recipient(paddle);
         // Any paddle may turn out to be the buyer of a floor bid.
         let was_in_room = !self.rings.is_empty()
@@ -64,7 +64,7 @@ impl Sale {
         } else {
             self.erase_bidder(paddle);
         }
-        self.bidder_mut(paddle).is_reckoned = true;
+        self.bidder_mut(paddle).is_closed = true;
         let (won, bidder) = (self.uninvoiced_lots(paddle), self.bidder(paddle));
         if !won.is_empty() {
             self.issue_invoice(context, to, &won, None);
@@ -81,7 +81,7 @@ impl Sale {
     }
 
     pub(super) fn erase_bidder_later(&mut self, now: Timestamp, paddle: u32) {
-        self.turns
+        self.timers
             .insert((now + AFTER_SALE_MS, Timer::ForgetBidder(paddle)));
     }
 
@@ -101,7 +101,7 @@ impl Sale {
         }
     }
 
-    /// The lots that a paddle has won, before its [`Timer::Reckon`].
+    /// The lots that a paddle has won, before its [`Timer::ClosePaddle`].
     pub(super) fn uninvoiced_lots(&self, paddle: u32) -> Vec<u32> {
         let is_won = |number: &u32| {
             let lot = self.lot(*number);
@@ -126,7 +126,7 @@ impl Sale {
     pub(super) fn plan_early_invoices(&mut self, at: Timestamp) {
         if self.has_consignment_rules && !self.is_cancelled && self.has_only_held_lots() {
             let at = self.invoices_from.map_or(at, |from| from.max(at));
-            self.turns.insert((at, Timer::InvoiceEarly(PROMOTER)));
+            self.timers.insert((at, Timer::InvoiceEarly(PROMOTER)));
         }
     }
 
@@ -136,13 +136,13 @@ impl Sale {
             return;
         }
         let next = self.paddles_from(paddle + 1).next();
-        self.turns
+        self.timers
             .extend(next.map(|next| (context.now(), Timer::InvoiceEarly(next))));
         self.issue_early_invoice(context, paddle);
     }
 
     pub(super) fn lots_to_invoice_early(&self, paddle: u32) -> Vec<u32> {
-        if self.bidder(paddle).is_reckoned {
+        if self.bidder(paddle).is_closed {
             return Vec::new();
         }
         // The promoter pays its part when the sale ends, so a doubled bid waits for that.
@@ -200,7 +200,7 @@ impl Sale {
     /// Sets an open invoice's due date, and schedules its first reminder.
     pub(super) fn set_due(&mut self, number: u32, due_at: Timestamp, now: Timestamp) {
         let first = (due_at - self.half_period_ms()).max(now + RETRY_DELAY_MS);
-        self.turns.insert((first, Timer::Invoice(number)));
+        self.timers.insert((first, Timer::Invoice(number)));
         self.stored_invoice_mut(number).invoice.due_at = Some(due_at.into());
     }
 
@@ -211,9 +211,9 @@ impl Sale {
             let own = lot.lead.map_or(0, |lead| lead.price) - lot.promotion_minor();
             InvoiceLine {
                 lot: *number,
-                label: lot.about.label.clone(),
-                title: lot.about.title.clone(),
-                cost: pricing.line_by_rules(&lot.about, own, self.has_consignment_rules),
+                label: lot.entry.label.clone(),
+                title: lot.entry.title.clone(),
+                cost: pricing.line_by_rules(&lot.entry, own, self.has_consignment_rules),
                 promoter: Some(self.money(lot.promotion_minor()))
                     .filter(|promotion| promotion.minor > 0),
             }
@@ -255,7 +255,7 @@ impl Sale {
     }
 
     /// The start of the printed numbers of the sale's documents.
-    pub(super) fn series(&self) -> String {
+    pub(super) fn document_prefix(&self) -> String {
         format!("{:012X}", self.sale_id.as_u128() >> 80)
     }
 
@@ -271,14 +271,14 @@ impl Sale {
         let invoice = Invoice {
             sale_id: self.sale_id,
             number,
-            reference: format!("{}-{number:04}", self.series()),
+            reference: format!("{}-{number:04}", self.document_prefix()),
             paddle: to.paddle,
             buyer: self.bidder(to.paddle).user,
             issued_at: context.now().into(),
             due_at: None,
             kept_until,
             handover: to.handover,
-            total: self.money(sum(&lines)),
+            total: self.money(total_of(&lines)),
             lines,
             state: InvoiceState::Open,
             due: self.money(0),
@@ -308,7 +308,7 @@ impl Sale {
         }));
         self.content_bytes += self.stored_invoice(number).bytes();
         self.bidder_mut(to.paddle).invoices.push(number);
-        self.turns.insert((kept_until.0, Timer::Forget(number)));
+        self.timers.insert((kept_until.0, Timer::Forget(number)));
         number
     }
 
@@ -316,7 +316,7 @@ impl Sale {
         let invoice = &self.stored_invoice(number).invoice;
         let minor = match invoice.state {
             InvoiceState::Open => invoice.due.minor,
-            _ => sum(&self.uncredited_lines(number)),
+            _ => total_of(&self.uncredited_lines(number)),
         };
         let mail = Mail {
             invoice: Some(number),
@@ -366,9 +366,9 @@ impl Sale {
             // The buyer has paid a part, or has the lots, so the staff decides.
             return;
         } else {
-            return self.lapse(context, number);
+            return self.lapse_invoice(context, number);
         };
-        self.turns.insert((next, Timer::Invoice(number)));
+        self.timers.insert((next, Timer::Invoice(number)));
     }
 
     /// Looks up an invoice, if the caller is its buyer or staff of the sale.
@@ -442,6 +442,6 @@ impl StoredInvoice {
     }
 }
 
-pub(super) fn sum(lines: &[InvoiceLine]) -> i64 {
+pub(super) fn total_of(lines: &[InvoiceLine]) -> i64 {
     lines.iter().map(|line| line.cost.total.minor).sum()
 }

@@ -18,7 +18,7 @@ impl Sale {
     ) -> Result<LiveBidResult, Rejection> {
         let (number, lot) = (sent.lot, self.find_lot(sent.lot)?);
         require(lot.is_live(), "lot", "it is no live lot: use bid_on_lot")?;
-        let most = amount(
+        let maximum = amount(
             "amount",
             (sent.amount, self.terms.currency),
             1..=BID_MINOR_MAX,
@@ -34,7 +34,7 @@ impl Sale {
             _ if self.is_cancelled => LiveBidOutcome::NotOpen,
             LivePhase::Waiting | LivePhase::Closed => LiveBidOutcome::NotOpen,
             LivePhase::Paused => LiveBidOutcome::Paused,
-            _ if most < ask => LiveBidOutcome::BelowAsk,
+            _ if maximum < ask => LiveBidOutcome::BelowAsk,
             _ => match self.check_live_bid(number, paddle, ask) {
                 Ok(()) => LiveBidOutcome::Accepted,
                 Err(Rejection::LeadingAlready {}) => LiveBidOutcome::LeadingAlready,
@@ -55,7 +55,7 @@ impl Sale {
         if outcome == LiveBidOutcome::Accepted {
             self.place_live_bid(context, number, (paddle, Channel::Online), ask);
         } else if let Some(ring) = self.ring_that_just_closed(number)
-            && most >= ask
+            && maximum >= ask
             && self.check_live_bid(number, paddle, ask).is_ok()
         {
             let late = LateBid {
@@ -189,8 +189,8 @@ impl Sale {
             leading(*paddle).is_some_and(|offer| offer.channel == Channel::Absentee)
         });
         let offer = Offer {
-            least: minor,
-            most: leading(paddle).map_or(minor, |own| own.most.max(minor)),
+            minimum: minor,
+            maximum: leading(paddle).map_or(minor, |own| own.maximum.max(minor)),
             step: self.step + 1,
             channel,
             ..Offer::default()
@@ -200,7 +200,7 @@ impl Sale {
             lot.live.prices.start = Some(minor);
         }
         lot.bids += 1;
-        self.challenge(number, paddle, offer);
+        self.bid_against_leader(number, paddle, offer);
         self.count_offer(number, paddle);
         self.add_step(context, number, LotEvent::Bid, Some(paddle));
         self.notify_outbid(context, number, absentee);

@@ -98,11 +98,11 @@ impl LiveState {
 
 impl Lot {
     pub(super) fn is_live(&self) -> bool {
-        self.about.closing == Closing::Live
+        self.entry.closing == Closing::Live
     }
 
     pub(super) fn ring(&self) -> Option<u32> {
-        self.is_live().then(|| self.about.ring.unwrap_or(1))
+        self.is_live().then(|| self.entry.ring.unwrap_or(1))
     }
 
     /// Whether it is the current lot of its ring.
@@ -116,7 +116,7 @@ impl Lot {
 
     /// The lowest price of a bid.
     pub(super) fn start(&self) -> i64 {
-        self.live.prices.start.unwrap_or(self.about.start.minor)
+        self.live.prices.start.unwrap_or(self.entry.start.minor)
     }
 
     /// The end of a grace time that is running.

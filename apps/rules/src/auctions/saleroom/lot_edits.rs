@@ -53,7 +53,7 @@ impl Sale {
             "only optional fields, and not ends_at",
         )?;
         let mut lot = match (existing, &edit.title, edit.start) {
-            (Some(number), ..) => NewLot::clone(&self.lot(number).about),
+            (Some(number), ..) => NewLot::clone(&self.lot(number).entry),
             (None, Some(title), Some(start)) => {
                 NewLot::new(edit.label.clone(), title.clone(), start)
             }
@@ -64,7 +64,7 @@ impl Sale {
             let found = self.find_label(keys, after)?;
             lot.after = Some(
                 found
-                    .map_or(after, |number| &self.lot(number).about.label)
+                    .map_or(after, |number| &self.lot(number).entry.label)
                     .clone(),
             );
         }
@@ -76,17 +76,17 @@ impl Sale {
     fn preview(&self, edit: &LotEdit, existing: Option<u32>, lot: Option<&NewLot>) -> LotChange {
         let before = existing.map(|number| self.lot(number));
         let both = before.zip(lot);
-        let fields = both.map(|(before, lot)| LotField::differences(&before.about, lot));
-        let renamed = both.filter(|(before, lot)| before.about.title != lot.title);
+        let fields = both.map(|(before, lot)| LotField::differences(&before.entry, lot));
+        let renamed = both.filter(|(before, lot)| before.entry.title != lot.title);
         LotChange {
             label: before
-                .map_or(&edit.label, |before| &before.about.label)
+                .map_or(&edit.label, |before| &before.entry.label)
                 .clone(),
             lot: existing,
             is_new: existing.is_none(),
             fields: fields.unwrap_or_default(),
             has_bids: before.is_some_and(|before| before.leader().is_some()),
-            previous_title: renamed.map(|(before, _)| before.about.title.clone()),
+            previous_title: renamed.map(|(before, _)| before.entry.title.clone()),
             error: None,
         }
     }

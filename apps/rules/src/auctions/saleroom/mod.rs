@@ -60,7 +60,7 @@ mod search;
 mod second_offers;
 mod settlements;
 mod silent;
-mod singles;
+mod single_auctions;
 mod sizes;
 mod space;
 mod state;

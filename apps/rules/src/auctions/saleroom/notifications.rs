@@ -64,7 +64,7 @@ impl Sale {
         let offer = paddle
             .filter(|_| lot.is_silent())
             .and_then(|paddle| lot.offers.get(&paddle));
-        let amount = offer.map(|offer| lot.about.start.with(offer.most + offer.gift));
+        let amount = offer.map(|offer| lot.entry.start.with(offer.maximum + offer.promotion));
         self.content_bytes += u64::from(grows) * STEP_BYTES;
         let sale_id = self.sale_id;
         context.emit(Change::Step(LotStep {
@@ -117,7 +117,7 @@ impl Sale {
                 reserve: None,
                 consignor: None,
                 seller: Some(self.seller(lot)),
-                ..NewLot::clone(&lot.about)
+                ..NewLot::clone(&lot.entry)
             },
         }
     }
@@ -176,7 +176,7 @@ impl Sale {
         let lot = self.lot(number);
         Mail {
             lot: Some(number),
-            title: Some(lot.about.title.clone()),
+            title: Some(lot.entry.title.clone()),
             ..self.notification(kind, lot.lead.map(|lead| lead.price))
         }
     }

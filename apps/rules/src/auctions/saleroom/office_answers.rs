@@ -103,11 +103,11 @@ impl Sale {
         let is_bound = |paddle: &u32| {
             let bidder = self.bidder(*paddle);
             let is_live = |number: &u32| {
-                self.lot(*number).is_unfinished() && self.lot(*number).share(*paddle) > 0
+                self.lot(*number).is_unfinished() && self.lot(*number).exposure(*paddle) > 0
             };
             let has_bids =
                 || bidder.bid_on.iter().any(is_live) || !self.uninvoiced_lots(*paddle).is_empty();
-            self.open_invoices(*paddle) > 0 || (!bidder.is_reckoned && has_bids())
+            self.open_invoices(*paddle) > 0 || (!bidder.is_closed && has_bids())
         };
         has_debt || self.paddles.get(&user).is_some_and(is_bound)
     }

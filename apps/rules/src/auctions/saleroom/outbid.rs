@@ -4,7 +4,7 @@
 use super::deadlines::RETRY_DELAY_MS;
 use super::state::{OutbidNotice, Sale, Timer};
 use crate::accounts::person::messages::MailKind;
-use crate::feature_level::{LEVEL_COMPACT, LEVEL_REPAIRS};
+use crate::feature_level::{LEVEL_COMPACT_BIDS, LEVEL_REPAIRS};
 use crate::messages::Context;
 
 /// A bidder who has bid again this quickly is at the lot's page, which shows each step at once.
@@ -16,7 +16,9 @@ impl Sale {
         let Some(paddle) = before.filter(|_| self.lot(number).leader() != before) else {
             return;
         };
-        if context.feature_level() >= LEVEL_COMPACT && self.defer_outbid(context, number, paddle) {
+        if context.feature_level() >= LEVEL_COMPACT_BIDS
+            && self.defer_outbid(context, number, paddle)
+        {
             return;
         }
         let notification = self.lot_notification(MailKind::Outbid, number);
@@ -37,7 +39,7 @@ impl Sale {
             Some(OutbidNotice::Deferred) if is_full || !is_urgent => true,
             _ if is_full => {
                 offer.outbid = Some(OutbidNotice::Deferred);
-                self.turns.insert((
+                self.timers.insert((
                     context.now() + RETRY_DELAY_MS,
                     Timer::Outbid(number, paddle),
                 ));
@@ -45,7 +47,7 @@ impl Sale {
             }
             Some(OutbidNotice::Sent(at)) if !is_urgent && context.now() < at + QUIET_MS => {
                 offer.outbid = Some(OutbidNotice::Deferred);
-                self.turns
+                self.timers
                     .insert((at + QUIET_MS, Timer::Outbid(number, paddle)));
                 true
             }

@@ -140,7 +140,7 @@ impl Sale {
         self.bidder_mut(paddle).handover = request.handover;
         self.emit_paddle(context, paddle);
         if is_after_sale {
-            self.bidder_mut(paddle).is_reckoned = true;
+            self.bidder_mut(paddle).is_closed = true;
             self.erase_bidder_later(context.now(), paddle);
         }
         if request.paddle.is_some() {

@@ -46,7 +46,7 @@ impl Sale {
     pub(super) fn plan_draw(&mut self, after: Timestamp) {
         let promoter = self.terms.promoter.filter(|_| self.draws.len() < DRAWS_MAX);
         let at = promoter.map(|promoter| after + u64::from(promoter.every_s) * 1_000);
-        self.turns.extend(at.map(|at| (at, Timer::Draw)));
+        self.timers.extend(at.map(|at| (at, Timer::Draw)));
     }
 
     /// The lot and paddle of each bid that is currently eligible for doubling.
@@ -61,7 +61,9 @@ impl Sale {
         let mut among = Vec::new();
         for (number, lot) in lots {
             let offers = lot.offers.iter().filter(|(paddle, offer)| {
-                offer.gift == 0 && offer.most <= most && self.bidder(**paddle).agrees_to_promoter
+                offer.promotion == 0
+                    && offer.maximum <= most
+                    && self.bidder(**paddle).agrees_to_promoter
             });
             among.extend(offers.map(|(paddle, _)| [number, *paddle]));
         }
@@ -69,7 +71,7 @@ impl Sale {
     }
 
     fn weight_of(&self, [number, paddle]: [u32; 2]) -> u8 {
-        let bid = self.lot(number).share(paddle);
+        let bid = self.lot(number).exposure(paddle);
         let reputation = self.bidder(paddle).reputation.unwrap_or(0);
         let applies = |rule: &&DrawWeight| {
             rule.reputation_from.is_none_or(|least| reputation >= least)
@@ -118,7 +120,7 @@ impl Sale {
     }
 
     fn double(&mut self, context: Context, number: u32, paddle: u32) {
-        let (leader, own) = (self.lot(number).leader(), self.lot(number).share(paddle));
+        let (leader, own) = (self.lot(number).leader(), self.lot(number).exposure(paddle));
         self.raise_silent(number, paddle, (own, own));
         self.add_step(context, number, LotEvent::Doubled, Some(paddle));
         self.notify_outbid(context, number, leader);

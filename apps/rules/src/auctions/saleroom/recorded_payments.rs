@@ -6,7 +6,7 @@
 use super::accounts::{OnlinePayment, StoredInvoice, paid_back};
 use super::checks::{self, CODE_BYTES_MAX, amount, require};
 use super::corrections::MOVE_MS_MAX;
-use super::invoices::sum;
+use super::invoices::total_of;
 use super::messages::{
     CorrectionKind, InvoiceState, PaidWith, RecordPayment, RecordedPayment, Rejection, SetDueDate,
 };
@@ -134,7 +134,7 @@ impl Sale {
     /// Recomputes the amount due after the prepayments changed, and settles the invoice if they cover it.
     pub(super) fn update_due(&mut self, context: Context, number: u32, paid_with: PaidWith) {
         self.sync_prepayments(number);
-        let total = sum(&self.uncredited_lines(number));
+        let total = total_of(&self.uncredited_lines(number));
         let stored = self.stored_invoice_mut(number);
         if stored.invoice.state == InvoiceState::Open {
             (stored.invoice.due.minor, stored.payment) = (total - stored.prepayments.sum(), None);
@@ -150,7 +150,7 @@ impl Sale {
 
     /// Returns the prepayments that exceed an invoice's remaining lines: online payments first, then the deposit. Returns their sum.
     pub(super) fn return_excess(&mut self, context: Context, number: u32) -> i64 {
-        let total = sum(&self.uncredited_lines(number));
+        let total = total_of(&self.uncredited_lines(number));
         let stored = self.stored_invoice_mut(number);
         let paid = &mut stored.prepayments;
         let excess = (paid.sum() - total).max(0);
@@ -177,7 +177,7 @@ impl Sale {
         OnlinePayment { minor, charge }: OnlinePayment,
     ) {
         let buyer = self.stored_invoice(number).invoice.buyer;
-        let note = self.note_of(Some(number));
+        let note = self.posting_note(Some(number));
         match charge {
             Some(payment_id) => self.refund_charge(context, payment_id, minor),
             None => self.pay_out(context, buyer, (Movement::SaleRefunded, minor), &note),
@@ -205,8 +205,8 @@ impl Sale {
     }
 
     pub(super) fn restart_reminders(&mut self, context: Context, number: u32) {
-        context.spend(self.turns.len() as u64);
-        self.turns
+        context.spend(self.timers.len() as u64);
+        self.timers
             .retain(|(_, timer)| *timer != Timer::Invoice(number));
         let (now, invoice) = (context.now(), &mut self.stored_invoice_mut(number).invoice);
         invoice.reminders = 0;

@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::accounts::{ChargeStage, Refund, RefundStage, Review};
 use super::state::{Sale, Timer};
 use crate::messages::Context;
-use crate::payments::payment::{DisputeState, Gone, SentBackState, Task, TaskResult};
+use crate::payments::payment::{DisputeState, ProviderRefundState, Reversals, Task, TaskResult};
 use crate::payments::wallet::Account;
 use crate::payments::wallet::messages::Movement;
 
@@ -20,9 +20,10 @@ const NO_FUNDS_PAUSE_MS: u64 = 3_600_000;
 const DISPUTE_PAUSE_MS: u64 = 86_400_000;
 
 /// The amount of a payment lost to chargebacks, and to refunds that the sale did not request.
-fn lost_amount(report: &Gone) -> i64 {
+fn lost_amount(report: &Reversals) -> i64 {
     let refunds = report.refunds.iter();
-    let external = refunds.filter(|it| it.refund_id.is_none() && it.state != SentBackState::Failed);
+    let external =
+        refunds.filter(|it| it.refund_id.is_none() && it.state != ProviderRefundState::Failed);
     let chargebacks = report
         .disputes
         .iter()
@@ -98,7 +99,11 @@ impl Sale {
                 if charge.review == Review::Asked {
                     charge.review = Review::AskedAgain;
                 }
-                self.book(context, (Account::Cash, -minor), &self.note_of(invoice));
+                self.book(
+                    context,
+                    (Account::Cash, -minor),
+                    &self.posting_note(invoice),
+                );
             }
             _ => {
                 refund.stage = RefundStage::Declined;
@@ -143,7 +148,7 @@ impl Sale {
         if std::mem::replace(&mut charge.review, Review::None) == Review::AskedAgain {
             return self.review(context, payment_id);
         }
-        let empty = Gone::default();
+        let empty = Reversals::default();
         let (report, now_lost) = match result {
             Some(TaskResult::Reviewed(report)) => {
                 (report, lost_amount(report).clamp(0, charge.minor))
@@ -155,7 +160,7 @@ impl Sale {
         let failed = report
             .refunds
             .iter()
-            .filter(|it| it.state == SentBackState::Failed);
+            .filter(|it| it.state == ProviderRefundState::Failed);
         for refund_id in failed.filter_map(|it| it.refund_id) {
             let refund = charge.refunds.get_mut(&refund_id);
             if let Some(refund) = refund.filter(|it| it.stage == RefundStage::Sent) {
@@ -179,7 +184,7 @@ impl Sale {
         charge.set_off += set_off;
         let (paddle, invoice) = (charge.paddle, charge.invoice);
 
-        let note = self.note_of(invoice);
+        let note = self.posting_note(invoice);
         self.book(context, (Account::Cash, bounced - newly_lost), &note);
         self.book(context, (Account::Owed, newly_lost - set_off), &note);
         let payer = self.bidder(paddle).user;
@@ -190,7 +195,7 @@ impl Sale {
             &note,
         );
         if declined > due {
-            self.turns
+            self.timers
                 .insert((context.now() + DISPUTE_PAUSE_MS, Timer::Review(payment_id)));
         }
         let is_paid_by_charge = |number: &u32| {

@@ -138,7 +138,7 @@ impl Sale {
                 "the number of a bidder",
             )?;
             require(
-                !self.sells(bidder.user, number),
+                !self.is_seller_or_staff(bidder.user, number),
                 "paddle",
                 "its holder sells this lot",
             )?;
@@ -147,7 +147,7 @@ impl Sale {
             checks::party("billing", billing)?;
         }
         let mut to = self.recipient(lead.paddle);
-        if let Some(latest) = bidder.invoices.last().filter(|_| bidder.is_reckoned) {
+        if let Some(latest) = bidder.invoices.last().filter(|_| bidder.is_closed) {
             to = InvoiceRecipient {
                 exemption: to.exemption,
                 ..self.recipient_of(*latest)
@@ -178,8 +178,8 @@ impl Sale {
 
     fn award(&mut self, context: Context, number: u32, lead: Lead, event: LotEvent) {
         let offer = Offer {
-            least: lead.price,
-            most: lead.price,
+            minimum: lead.price,
+            maximum: lead.price,
             step: self.step + 1,
             channel: Channel::Floor,
             ..Offer::default()

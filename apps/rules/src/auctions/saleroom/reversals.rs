@@ -2,7 +2,7 @@
 
 use super::accounts::OnlinePayment;
 use super::checks::require;
-use super::invoices::sum;
+use super::invoices::total_of;
 use super::messages::{
     CorrectionKind, DepositState, InvoiceState, NoteInvoice, PaidWith, Rejection,
 };
@@ -17,9 +17,12 @@ impl Sale {
     /// Takes a paid invoice's money back into escrow, as prepayments. The caller removes one of them, and updates the amount due.
     pub(super) fn reopen_invoice(&mut self, context: Context, number: u32) {
         let lines = self.uncredited_lines(number);
-        self.recover_proceeds(context, &lines, &self.note_of(Some(number)));
+        self.recover_proceeds(context, &lines, &self.posting_note(Some(number)));
         self.change_invoice(number, |stored| {
-            let (minor, charge) = (sum(&lines) - stored.prepayments.sum(), stored.charge.take());
+            let (minor, charge) = (
+                total_of(&lines) - stored.prepayments.sum(),
+                stored.charge.take(),
+            );
             if minor > 0 {
                 stored
                     .prepayments

@@ -303,13 +303,12 @@ impl Sale {
 
     pub(super) fn save_checkpoint(&mut self, number: u32, paddle: Option<u32>) {
         let checkpoint = self.lot(number).checkpoint(paddle, self.step + 1);
-        if let Some(ring) = self.ring_at(number) {
+        if let Some(ring) = self.ring_of_latest_lot(number) {
             ring.push(checkpoint);
         }
     }
 
-    /// The ring whose latest lot this is.
-    pub(super) fn ring_at(&mut self, number: u32) -> Option<&mut Ring> {
+    pub(super) fn ring_of_latest_lot(&mut self, number: u32) -> Option<&mut Ring> {
         let ring = self.lot(number).ring()?;
         self.rings.get_mut(&ring).filter(|ring| ring.lot == number)
     }
@@ -337,7 +336,7 @@ impl Sale {
         if matches!(
             event,
             BidWithdrawn | Changed | HeldBack | Skipped | Withdrawn | BuyerChanged | SoldAfterwards
-        ) && let Some(ring) = self.ring_at(number)
+        ) && let Some(ring) = self.ring_of_latest_lot(number)
         {
             // An undo must not bring back a state from before a change that it does not know.
             ring.checkpoints.clear();

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use super::checks::{LINE_BYTES_MAX, require};
 use super::messages::{
-    FOUND_MAX, FindLots, FoundLot, FoundLots, LookFrom, LotGroup, LotOrder, LotState, ROWS_DEFAULT,
-    ROWS_MAX, Rejection, SaleStage, label_key,
+    FindLots, FoundLot, FoundLots, LotGroup, LotOrder, LotState, ROWS_DEFAULT, ROWS_MAX, Rejection,
+    SEARCH_RESULTS_MAX, SaleStage, SearchCursor, label_key,
 };
 use super::state::Sale;
 use super::words::{SearchWord, folded, label_in};
@@ -45,13 +45,13 @@ impl<'a> Search<'a> {
             let text = text.as_deref().unwrap_or_default();
             let rule = format!("at most {WORDS_MAX} words and {LINE_BYTES_MAX} bytes");
             require(text.len() <= LINE_BYTES_MAX, field, &rule)?;
-            let words = SearchWord::all_of(text);
+            let words = SearchWord::parse_all(text);
             require(words.len() <= WORDS_MAX, field, &rule).map(|()| words)
         };
         require(
-            request.skip < FOUND_MAX,
+            request.skip < SEARCH_RESULTS_MAX,
             "skip",
-            &format!("below {FOUND_MAX}: narrow the search"),
+            &format!("below {SEARCH_RESULTS_MAX}: narrow the search"),
         )?;
         Ok(Self {
             request,
@@ -105,7 +105,7 @@ impl<'a> Search<'a> {
             return Some(0);
         }
         let typos = |word: &SearchWord| {
-            word.is_among(extra)
+            word.matches_exactly(extra)
                 .then_some(0)
                 .or_else(|| word.typos(words))
         };
@@ -133,7 +133,7 @@ impl<'a> Search<'a> {
     }
 
     /// Adds a single auction to the results if it matches.
-    pub fn look_at(&mut self, auction: &AuctionView) {
+    pub fn consider_auction(&mut self, auction: &AuctionView) {
         let terms = &auction.terms;
         let minor = auction.current_price.unwrap_or(terms.starting_price);
         let (price, ends_at) = (
@@ -195,19 +195,19 @@ impl<'a> Search<'a> {
         }
         let price = lot
             .lead
-            .map_or(lot.about.start, |lead| sale.money(lead.price));
+            .map_or(lot.entry.start, |lead| sale.money(lead.price));
         if let Some(typos) = self.match_typos(
-            (&lot.about.label, &lot.words, &lot.extra_words),
+            (&lot.entry.label, &lot.words, &lot.extra_words),
             price,
             lot.ends_at.into(),
         ) {
             self.add(FoundLot {
                 id: sale.sale_id,
                 lot: Some(number),
-                label: Some(lot.about.label.clone()),
-                title: lot.about.title.clone(),
-                category: lot.about.category.clone(),
-                picture: lot.about.pictures.first().cloned(),
+                label: Some(lot.entry.label.clone()),
+                title: lot.entry.title.clone(),
+                category: lot.entry.category.clone(),
+                picture: lot.entry.pictures.first().cloned(),
                 place: sale.terms.place.clone(),
                 price,
                 bids: lot.bids,
@@ -224,7 +224,7 @@ impl<'a> Search<'a> {
         &mut self,
         sales: impl Iterator<Item = &'s Sale>,
         mut skip: u32,
-    ) -> Option<LookFrom> {
+    ) -> Option<SearchCursor> {
         let (mut reads, only) = (0, self.request.sale_id);
         for sale in sales.take_while(|sale| only.is_none_or(|id| id == sale.sale_id)) {
             let lots = if self.may_match(sale) {
@@ -235,7 +235,7 @@ impl<'a> Search<'a> {
             // A sale that is skipped counts as one read.
             for number in std::mem::take(&mut skip)..lots.max(1) {
                 if reads >= READS_MAX {
-                    return Some(LookFrom::Sale(sale.sale_id, number));
+                    return Some(SearchCursor::Sale(sale.sale_id, number));
                 }
                 reads += 1;
                 if number < lots {
@@ -246,7 +246,7 @@ impl<'a> Search<'a> {
         self.request
             .sale_id
             .is_none()
-            .then_some(LookFrom::Auctions(None))
+            .then_some(SearchCursor::Auctions(None))
     }
 
     /// Searches a batch of single auctions. Returns where to continue.
@@ -254,7 +254,7 @@ impl<'a> Search<'a> {
         &mut self,
         auctions: &AuctionSpace,
         after: Option<AuctionId>,
-    ) -> Option<LookFrom> {
+    ) -> Option<SearchCursor> {
         let status = Some(if self.request.ended {
             Status::Ended
         } else {
@@ -271,13 +271,14 @@ impl<'a> Search<'a> {
         let auction::Answer::Auctions(rows) = part.answer else {
             return None;
         };
-        rows.iter().for_each(|auction| self.look_at(auction));
+        rows.iter()
+            .for_each(|auction| self.consider_auction(auction));
         let scanned_to = part
             .looked_upto
             .map(|id| AuctionId(uuid::Uuid::from_u128(id)));
         let last = rows.last().filter(|_| rows.len() >= READS_MAX);
         let after = scanned_to.or(last.map(|auction| auction.terms.auction_id))?;
-        Some(LookFrom::Auctions(Some(after)))
+        Some(SearchCursor::Auctions(Some(after)))
     }
 
     /// Adds another step's results.
@@ -307,12 +308,12 @@ impl<'a> Search<'a> {
             (lot.mistakes, place, lot.id, lot.lot)
         });
         let end = request.skip + request.limit.unwrap_or(ROWS_DEFAULT).min(ROWS_MAX);
-        self.lots.truncate(end.min(FOUND_MAX) as usize);
+        self.lots.truncate(end.min(SEARCH_RESULTS_MAX) as usize);
     }
 
     /// The results to merge with those of other steps.
     #[must_use]
-    pub fn part(mut self) -> FoundLots {
+    pub fn into_partial(mut self) -> FoundLots {
         self.sort_and_truncate();
         FoundLots {
             total: self.total,
@@ -326,7 +327,7 @@ impl<'a> Search<'a> {
     #[must_use]
     pub fn page(self) -> FoundLots {
         let skip = self.request.skip as usize;
-        let mut found = self.part();
+        let mut found = self.into_partial();
         found.lots.drain(..skip.min(found.lots.len()));
         found.categories.sort_by_key(|group| Reverse(group.lots));
         found.categories.truncate(CATEGORIES_MAX);

@@ -36,16 +36,16 @@ impl Sale {
         }
         let lot = self.lot(number);
         let reserve = lot.reserve();
-        let eligible = |paddle, most| {
+        let eligible = |paddle, maximum| {
             let bidder = self.bidder(paddle);
-            most >= reserve && bidder.defaulted == 0 && bidder.kind == PaddleKind::User
+            maximum >= reserve && bidder.defaulted == 0 && bidder.kind == PaddleKind::User
         };
-        let rank = |offer: &Offer| (-offer.most, offer.step);
+        let rank = |offer: &Offer| (-offer.maximum, offer.step);
         let mut next: Option<(&u32, &Offer)> = None;
         // Later paddles tend to have bid more, and a paddle is looked up only if it beats the best so far.
         for (paddle, offer) in lot.offers.iter().rev() {
             if next.is_none_or(|(_, best)| rank(offer) <= rank(best))
-                && eligible(*paddle, offer.most)
+                && eligible(*paddle, offer.maximum)
             {
                 next = Some((paddle, offer));
             }
@@ -53,7 +53,12 @@ impl Sale {
         let Some((&paddle, &offer)) = next.filter(|_| lot.second_offers < SECOND_OFFERS_MAX) else {
             return;
         };
-        self.make_offer(context, (number, paddle), MailKind::SecondOffer, offer.most);
+        self.make_offer(
+            context,
+            (number, paddle),
+            MailKind::SecondOffer,
+            offer.maximum,
+        );
     }
 
     pub(super) fn offer_passed_lot(
@@ -102,7 +107,7 @@ impl Sale {
         price: i64,
     ) {
         let until = context.now() + u64::from(self.terms.pay_s.min(ANSWER_PERIOD_S)) * 1_000;
-        self.turns.insert((until, Timer::SecondOffer(number)));
+        self.timers.insert((until, Timer::SecondOffer(number)));
         let lot = self.lot_mut(number);
         (lot.offered, lot.second_offers) = (Some((paddle, until)), lot.second_offers + 1);
         let notification = Mail {
@@ -140,13 +145,14 @@ impl Sale {
         };
         checks::party("billing", &billing)?;
         let is_early =
-            !self.bidder(paddle).is_reckoned && context.feature_level() >= LEVEL_CONSIGNMENT;
+            !self.bidder(paddle).is_closed && context.feature_level() >= LEVEL_CONSIGNMENT;
         self.change_ended_lot(number, |lot| {
             (lot.state, lot.offered) = (LotState::Sold, None);
             lot.is_invoiced_early |= is_early;
             if let Some(offer) = lot.offers.get_mut(&paddle) {
-                (offer.most, offer.gift) = (lot.offered_price.take().unwrap_or(offer.most), 0);
-                let (price, why) = (offer.most, PriceReason::SecondOffer);
+                (offer.maximum, offer.promotion) =
+                    (lot.offered_price.take().unwrap_or(offer.maximum), 0);
+                let (price, why) = (offer.maximum, PriceReason::SecondOffer);
                 lot.lead = Some(Lead { paddle, price, why });
             }
         });

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::cost::{LotRates, Split, add_taxed, legacy_cost, tiered};
-use super::invoices::sum;
+use super::cost::{LotRates, Split, add_taxed, legacy_cost, tiered_fee};
+use super::invoices::total_of;
 use super::messages::{Change, InvoiceLine, InvoiceState, PaidWith, Settlement, TaxRate};
 use super::state::{Lot, Sale};
 use crate::accounts::person::messages::MailKind;
@@ -51,7 +51,7 @@ fn taxed_commission(
         return (published, tax);
     }
     // The auction house owes tax on the amount that it keeps, so the commission is reduced together with its tax.
-    let tax = rate.percent.within(available);
+    let tax = rate.percent.included_tax(available);
     *totals = (before.0 + available - tax, before.1 + tax);
     (available - tax, tax)
 }
@@ -61,8 +61,10 @@ impl Sale {
     fn commission(&self, consignor: Option<u32>, hammer: i64) -> i64 {
         let own = consignor.map(|number| &self.consignor(number).details);
         let amount = match own.and_then(|own| own.commission.as_ref()) {
-            Some(tiers) => tiered(tiers, hammer),
-            None => self.terms.commission.of(hammer) + tiered(&self.terms.commission_tiers, hammer),
+            Some(tiers) => tiered_fee(tiers, hammer),
+            None => {
+                self.terms.commission.of(hammer) + tiered_fee(&self.terms.commission_tiers, hammer)
+            }
         };
         let minimum = own.and_then(|own| own.commission_minimum);
         amount.max(
@@ -74,7 +76,7 @@ impl Sale {
 
     fn commission_rate(&self, lot: &Lot) -> Option<TaxRate> {
         self.has_consignment_rules
-            .then(|| LotRates::of(&self.terms, &lot.about).commission)
+            .then(|| LotRates::of(&self.terms, &lot.entry).commission)
     }
 
     /// Splits the money for a line, and adds it to its seller's account.
@@ -91,7 +93,7 @@ impl Sale {
             || {
                 legacy_cost(
                     &self.terms,
-                    &lot.about,
+                    &lot.entry,
                     own,
                     self.stored_invoice(number).invoice.handover,
                 )
@@ -241,7 +243,7 @@ impl Sale {
     }
 
     /// Reverses the settlements of credited lines of a paid invoice, and refunds the buyer the way they paid.
-    pub(super) fn reverse(
+    pub(super) fn refund_paid_lines(
         &mut self,
         context: Context,
         (number, credit_note): (u32, u32),
@@ -254,7 +256,7 @@ impl Sale {
             self.sync_prepayments(number);
             self.emit_invoice(context, number);
         }
-        let (stored, minor) = (self.stored_invoice(number), sum(lines) - prepaid);
+        let (stored, minor) = (self.stored_invoice(number), total_of(lines) - prepaid);
         match stored.charge {
             Some(payment_id) => self.refund_charge(context, payment_id, minor),
             None => self.pay_out(

@@ -6,13 +6,13 @@ use super::messages::{Channel, PriceReason, Rejection};
 use super::state::{Lead, Offer, PROMOTER, Sale};
 
 fn lead_by(paddle: u32, offer: Offer) -> Lead {
-    let why = match offer.gift {
+    let why = match offer.promotion {
         0 => PriceReason::Bid,
         _ => PriceReason::Doubled,
     };
     Lead {
         paddle,
-        price: offer.most + offer.gift,
+        price: offer.maximum + offer.promotion,
         why,
     }
 }
@@ -22,43 +22,52 @@ impl Sale {
         &mut self,
         number: u32,
         paddle: u32,
-        most: i64,
+        maximum: i64,
     ) -> Result<(), Rejection> {
         let lot = self.lot(number);
         let own = lot.offers.get(&paddle);
-        let ask = own.map_or(self.minimum_bid(lot), |own| own.most + 1);
+        let ask = own.map_or(self.minimum_bid(lot), |own| own.maximum + 1);
         let room = self.available_limit(paddle, lot);
-        if most < ask {
+        if maximum < ask {
             return Err(Rejection::BelowAsk {
                 ask: self.money(ask),
             });
         }
-        if most > room {
+        if maximum > room {
             return Err(Rejection::OverLimit {
                 room: self.money(room),
             });
         }
-        self.raise_silent(number, paddle, (most, own.map_or(0, |own| own.gift)));
+        self.raise_silent(
+            number,
+            paddle,
+            (maximum, own.map_or(0, |own| own.promotion)),
+        );
         Ok(())
     }
 
-    /// Replaces a paddle's bid with a higher one. `most` is the bidder's amount, and `gift` is the promotion.
-    pub(super) fn raise_silent(&mut self, number: u32, paddle: u32, (most, gift): (i64, i64)) {
+    /// Replaces a paddle's bid with a higher one.
+    pub(super) fn raise_silent(
+        &mut self,
+        number: u32,
+        paddle: u32,
+        (maximum, promotion): (i64, i64),
+    ) {
         let offer = Offer {
-            least: most,
-            most,
+            minimum: maximum,
+            maximum,
             step: self.step + 1,
-            gift,
+            promotion,
             channel: Channel::Absentee,
             ..Offer::default()
         };
         let lot = self.lot_mut(number);
-        if lot.lead.is_none_or(|lead| lead.price < most + gift) {
+        if lot.lead.is_none_or(|lead| lead.price < maximum + promotion) {
             lot.lead = Some(lead_by(paddle, offer));
         }
         let before = lot.replace_offer(paddle, offer);
-        self.bidder_mut(paddle).used += most - before.map_or(0, |before| before.most);
-        self.bidder_mut(PROMOTER).used += gift - before.map_or(0, |before| before.gift);
+        self.bidder_mut(paddle).used += maximum - before.map_or(0, |before| before.maximum);
+        self.bidder_mut(PROMOTER).used += promotion - before.map_or(0, |before| before.promotion);
     }
 
     pub(super) fn delete_silent(&mut self, number: u32, paddle: u32) {
@@ -71,7 +80,7 @@ impl Sale {
                 .best(|_, _| true)
                 .map(|(paddle, offer)| lead_by(paddle, offer));
         }
-        self.bidder_mut(paddle).used -= removed.most;
-        self.bidder_mut(PROMOTER).used -= removed.gift;
+        self.bidder_mut(paddle).used -= removed.maximum;
+        self.bidder_mut(PROMOTER).used -= removed.promotion;
     }
 }

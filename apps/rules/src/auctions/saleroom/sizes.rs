@@ -33,8 +33,8 @@ const SETTLEMENT_BYTES: u64 = 160;
 /// A recorded payment or payout, with its reference.
 const PAYMENT_BYTES: u64 = 192;
 
-pub(super) fn lot_bytes(about: &NewLot) -> u64 {
-    LOT_BYTES + weigh(about)
+pub(super) fn lot_bytes(entry: &NewLot) -> u64 {
+    LOT_BYTES + weigh(entry)
 }
 
 fn billing_bytes(billing: Option<&Party>) -> u64 {
@@ -91,7 +91,7 @@ impl Sale {
     /// Recounts `content_bytes`, after a restore and for the invariants.
     pub(super) fn count_content_bytes(&self) -> u64 {
         let lots = self.lots.iter().map(|lot| {
-            lot_bytes(&lot.about)
+            lot_bytes(&lot.entry)
                 + times(lot.earlier_bids.len(), OFFER_BYTES)
                 + times(lot.steps.len().saturating_sub(STEPS_KEPT_MAX), STEP_BYTES)
         });

@@ -11,13 +11,13 @@ use uuid::Uuid;
 use super::answers::PageBudget;
 use super::checks::{self, invalid};
 use super::messages::{
-    Answer, BidOnLot, Change, Command, Done, InvoiceStatus, LookFrom, LotBidTaken, LotStatus,
-    Notice, OwnSaleChanged, OwnSales, Query, QueryKind, Rejection, SALES_LISTED_MAX, SaleList,
-    SaleStage, SalesQuery,
+    Answer, BidOnLot, Change, Command, Done, InvoiceStatus, LotBidTaken, LotStatus, Notice,
+    OwnSaleChanged, OwnSales, Query, QueryKind, Rejection, SALES_LISTED_MAX, SaleList, SaleStage,
+    SalesQuery, SearchCursor,
 };
 use super::notifications::check_queues;
 use super::search::Search;
-use super::singles;
+use super::single_auctions;
 use super::state::Sale;
 use super::words::extra_words_of_lot;
 use crate::auctions::auction::AuctionSpace;
@@ -142,9 +142,9 @@ impl SaleroomSpace {
                 sale.emit_sale(context);
                 Ok(self.add(sale))
             }
-            Command::InvoiceAuction(request) => {
-                Ok(self.add(singles::sale_of(context, by, request, auctions)?))
-            }
+            Command::InvoiceAuction(request) => Ok(self.add(single_auctions::sale_from_auction(
+                context, by, request, auctions,
+            )?)),
             command => {
                 self.visible_to(by, sale_id)?;
                 let done = self.change(sale_id, |sale| {
@@ -268,12 +268,12 @@ impl SaleroomSpace {
             } => {
                 let mut search = Search::new(request)?;
                 let next = match *from {
-                    LookFrom::Sale(first, skip) => {
+                    SearchCursor::Sale(first, skip) => {
                         search.search_sales(self.sales_from(first), skip)
                     }
-                    LookFrom::Auctions(after) => search.search_auctions(auctions, after),
+                    SearchCursor::Auctions(after) => search.search_auctions(auctions, after),
                 };
-                Ok(Answer::Found(search.part(), next))
+                Ok(Answer::Found(search.into_partial(), next))
             }
             _ => self
                 .visible_to(*by, wanted.sale_id().ok_or_else(no_sale)?)?
@@ -290,10 +290,10 @@ impl SaleroomSpace {
                 }
         };
         let mut sales: Vec<_> = self.sales_from(Uuid::nil()).filter(matches).collect();
-        sales.sort_by_key(|sale| request.place_of(sale.last_end.into()));
+        sales.sort_by_key(|sale| request.sort_key(sale.last_end.into()));
         let sales = sales
             .into_iter()
-            .take(request.most())
+            .take(request.page_size())
             .map(|sale| sale.head(request.own));
         SaleList {
             sales: sales.collect(),
@@ -312,7 +312,7 @@ impl Sale {
     pub(super) fn rebuild_derived(&mut self) {
         self.content_bytes = self.count_content_bytes();
         for lot in self.lots.iter_mut().map(Arc::make_mut) {
-            lot.extra_words = extra_words_of_lot(&lot.about).into();
+            lot.extra_words = extra_words_of_lot(&lot.entry).into();
         }
     }
 
@@ -360,10 +360,10 @@ impl Sale {
                 .pay(context, by.user, request)
                 .map(|it| invoice(self, it)),
             Command::Correct(request) => self
-                .correct(context, by, request)
+                .correct_invoice(context, by, request)
                 .map(|it| invoice(self, it)),
             Credit(request) => self
-                .credit(context, by, &request)
+                .credit_invoice(context, by, &request)
                 .map(|it| invoice(self, it)),
             Command::Review(request) => {
                 check_queues(context)?;

@@ -63,7 +63,8 @@ pub(super) struct Sale {
     pub(super) escrow: i64,
     pub(super) forfeited: i64,
     /// The timers, by deadline. Any of them but a lot's end may turn out to have nothing to do.
-    pub(super) turns: BTreeSet<(Timestamp, Timer)>,
+    #[serde(rename = "turns")]
+    pub(super) timers: BTreeSet<(Timestamp, Timer)>,
     /// Former hosts and the senders of accepted staff commands, who get no paddle. Since feature level 17.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) staff_history: BTreeSet<UserId>,
@@ -135,9 +136,11 @@ pub(super) enum Timer {
     End(u32),
     Draw,
     /// Notifies a lot's watchers of its approaching end, starting with this user.
-    Soon(u32, UserId),
+    #[serde(rename = "Soon")]
+    EndingSoon(u32, UserId),
     /// Invoices a paddle or releases its deposit, then schedules the next paddle.
-    Reckon(u32),
+    #[serde(rename = "Reckon")]
+    ClosePaddle(u32),
     Invoice(u32),
     /// Captures a card hold that is about to lapse.
     Capture(Uuid),
@@ -163,7 +166,8 @@ pub(super) enum Timer {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Lot {
     /// The catalogue entry.
-    pub(super) about: Arc<NewLot>,
+    #[serde(rename = "about")]
+    pub(super) entry: Arc<NewLot>,
     /// See [`words::folded`](super::words::folded).
     pub(super) words: Arc<str>,
     /// Derived: see [`words::extra_words_of_lot`](super::words::extra_words_of_lot).
@@ -174,9 +178,9 @@ pub(super) struct Lot {
     pub(super) ends_at: Timestamp,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) lead: Option<Lead>,
-    /// The time of its [`Timer::End`].
+    #[serde(rename = "look_at")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) look_at: Option<Timestamp>,
+    pub(super) end_timer_at: Option<Timestamp>,
     /// By paddle. On a timed lot, all but the leader's are outbid, and none of those is above the price.
     pub(super) offers: BTreeMap<u32, Offer>,
     pub(super) bids: u32,
@@ -196,13 +200,13 @@ pub(super) struct Lot {
     /// The former host who listed it without naming a seller, and who still gets its proceeds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) default_seller: Option<UserId>,
-    /// The number of the consignor whose code is in `about`.
+    /// The number of the consignor whose code is in `entry`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) consignor: Option<u32>,
     /// The price at which a passed lot is offered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) offered_price: Option<i64>,
-    /// Whether it was invoiced outside its buyer's [`Timer::Reckon`].
+    /// Whether it was invoiced outside its buyer's [`Timer::ClosePaddle`].
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_invoiced_early: bool,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -224,14 +228,16 @@ pub(super) struct Lead {
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Offer {
     /// The lowest price while this bid leads: the amount of a plain bid, or 0 for a maximum.
-    pub(super) least: i64,
+    #[serde(rename = "least")]
+    pub(super) minimum: i64,
     /// The bidder's maximum. Once outbid, it is capped at the amount that their limit covered.
-    pub(super) most: i64,
+    #[serde(rename = "most")]
+    pub(super) maximum: i64,
     /// The step at which it was placed or doubled.
     pub(super) step: u64,
-    /// The amount that the promoter adds.
+    #[serde(rename = "gift")]
     #[serde(default, skip_serializing_if = "is_default")]
-    pub(super) gift: i64,
+    pub(super) promotion: i64,
     /// Whether its bidder may withdraw it at any time and without a mark.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_revocable: bool,
@@ -270,8 +276,9 @@ pub(super) struct Bidder {
     pub(super) agrees_to_promoter: bool,
     pub(super) bid_on: BTreeSet<u32>,
     pub(super) invoices: Vec<u32>,
-    /// Whether the paddle was closed after the sale's end: see [`Timer::Reckon`].
-    pub(super) is_reckoned: bool,
+    /// Whether the paddle was closed after the sale's end: see [`Timer::ClosePaddle`].
+    #[serde(rename = "is_reckoned")]
+    pub(super) is_closed: bool,
     /// The total of its lapsed invoices.
     pub(super) defaulted: i64,
     /// Whether the bidder has sent a command here with the role manager. Since feature level 17.
@@ -294,14 +301,14 @@ pub(super) struct Bidder {
 impl Offer {
     /// The sort key of bids, best first: by amount including the promoter's part, then by age.
     pub(super) const fn rank(&self) -> (i64, u64) {
-        (-self.most - self.gift, self.step)
+        (-self.maximum - self.promotion, self.step)
     }
 }
 
 impl Lot {
     /// The reserve in minor units, or 0 if the lot has none.
     pub(super) fn reserve(&self) -> i64 {
-        self.about.reserve.map_or(0, |reserve| reserve.minor)
+        self.entry.reserve.map_or(0, |reserve| reserve.minor)
     }
 
     pub(super) const fn is_unfinished(&self) -> bool {
@@ -309,7 +316,7 @@ impl Lot {
     }
 
     pub(super) fn is_silent(&self) -> bool {
-        self.about.closing == Closing::Silent
+        self.entry.closing == Closing::Silent
     }
 
     /// The settlement, while the lot is paid.
@@ -330,10 +337,9 @@ impl Lot {
         Some(std::mem::replace(known, Offer { outbid, ..offer }))
     }
 
-    /// The amount that the promoter adds to the leader's bid.
     pub(super) fn promotion_minor(&self) -> i64 {
         let offer = self.leader().and_then(|paddle| self.offers.get(&paddle));
-        offer.map_or(0, |offer| offer.gift)
+        offer.map_or(0, |offer| offer.promotion)
     }
 
     /// Erases the unused part of the leader's maximum, which is secret.
@@ -341,7 +347,7 @@ impl Lot {
         if let Some(lead) = self.lead
             && let Some(offer) = self.offers.get_mut(&lead.paddle)
         {
-            offer.most = lead.price - offer.gift;
+            offer.maximum = lead.price - offer.promotion;
         }
     }
 
@@ -353,24 +359,24 @@ impl Lot {
     }
 
     /// How much of a paddle's `used` is for this lot.
-    pub(super) fn share(&self, paddle: u32) -> i64 {
+    pub(super) fn exposure(&self, paddle: u32) -> i64 {
         if self.is_silent() && self.is_unfinished() {
-            return self.offers.get(&paddle).map_or(0, |offer| offer.most);
+            return self.offers.get(&paddle).map_or(0, |offer| offer.maximum);
         }
         let binds = self.is_unfinished() || self.state == LotState::Sold;
         let lead = self.lead.filter(|lead| binds && lead.paddle == paddle);
         lead.map_or(0, |lead| lead.price - self.promotion_minor())
     }
 
-    /// Visits each paddle's share in this lot, including the promoter's.
-    pub(super) fn each_share(&self, mut visit: impl FnMut(u32, i64)) {
+    /// Visits each paddle's exposure on this lot, including the promoter's.
+    pub(super) fn visit_exposures(&self, mut visit: impl FnMut(u32, i64)) {
         if self.is_silent() && self.is_unfinished() {
             for (paddle, offer) in &self.offers {
-                visit(*paddle, offer.most);
-                visit(PROMOTER, offer.gift);
+                visit(*paddle, offer.maximum);
+                visit(PROMOTER, offer.promotion);
             }
         } else if let Some(paddle) = self.leader()
-            && let share @ 1.. = self.share(paddle)
+            && let share @ 1.. = self.exposure(paddle)
         {
             visit(paddle, share);
             visit(PROMOTER, self.promotion_minor());
@@ -392,7 +398,7 @@ impl Bidder {
             agrees_to_promoter: false,
             bid_on: BTreeSet::new(),
             invoices: Vec::new(),
-            is_reckoned: false,
+            is_closed: false,
             defaulted: 0,
             is_manager: false,
             contact: Contact::default(),
@@ -441,7 +447,7 @@ impl Sale {
             charges: BTreeMap::new(),
             escrow: 0,
             forfeited: 0,
-            turns: BTreeSet::new(),
+            timers: BTreeSet::new(),
             staff_history: BTreeSet::new(),
             has_consignment_rules: false,
             consignors: Vec::new(),
@@ -484,11 +490,11 @@ impl Sale {
     }
 
     pub(super) fn next_deadline(&self) -> Option<Timestamp> {
-        self.turns.first().map(|(at, _)| *at)
+        self.timers.first().map(|(at, _)| *at)
     }
 
     pub(super) fn seller(&self, lot: &Lot) -> UserId {
-        lot.about.seller.or(lot.default_seller).unwrap_or(self.host)
+        lot.entry.seller.or(lot.default_seller).unwrap_or(self.host)
     }
 
     /// Looks up a lot by an unvalidated number.
@@ -558,25 +564,25 @@ impl Sale {
         Arc::make_mut(&mut self.invoices[number as usize - 1])
     }
 
-    /// The part of a paddle's limit that is available for a lot, including its current share in that lot.
+    /// The part of a paddle's limit that is available for a lot, including its current exposure on that lot.
     pub(super) fn available_limit(&self, paddle: u32, lot: &Lot) -> i64 {
         let bidder = self.bidder(paddle);
         let limit = bidder.limit.unwrap_or(LIMIT_MINOR_MAX);
         match bidder.may_bid() {
-            true => (limit - bidder.used + lot.share(paddle)).max(0),
+            true => (limit - bidder.used + lot.exposure(paddle)).max(0),
             false => 0,
         }
     }
 
     /// Changes a lot and updates the used limits. This scans all silent bids, so silent bidding updates the limits itself.
     pub(super) fn change_lot(&mut self, number: u32, change: impl FnOnce(&mut Lot)) {
-        self.add_shares(number, -1);
+        self.add_exposures(number, -1);
         change(self.lot_mut(number));
-        self.add_shares(number, 1);
+        self.add_exposures(number, 1);
     }
 
-    fn add_shares(&mut self, number: u32, sign: i64) {
-        self.lots[number as usize - 1].each_share(|paddle, share| {
+    fn add_exposures(&mut self, number: u32, sign: i64) {
+        self.lots[number as usize - 1].visit_exposures(|paddle, share| {
             if share != 0 {
                 bidder_in(&mut self.bidders, &mut self.sparse_bidders, paddle).used += sign * share;
             }

@@ -7,8 +7,8 @@ use super::state::{Lead, Lot, Offer, Sale};
 #[derive(Clone, Copy)]
 struct Contender {
     paddle: u32,
-    /// See [`Offer::least`].
-    least: i64,
+    /// See [`Offer::minimum`].
+    minimum: i64,
     /// Its maximum, capped by the available part of its limit.
     reach: i64,
 }
@@ -18,10 +18,13 @@ impl Sale {
     fn incumbent(&self, lot: &Lot) -> Option<Contender> {
         let Lead { paddle, price, .. } = lot.lead?;
         let offer = lot.offers.get(&paddle)?;
-        let reach = offer.most.min(self.available_limit(paddle, lot)).max(price);
+        let reach = offer
+            .maximum
+            .min(self.available_limit(paddle, lot))
+            .max(price);
         Some(Contender {
             paddle,
-            least: offer.least,
+            minimum: offer.minimum,
             reach,
         })
     }
@@ -36,8 +39,8 @@ impl Sale {
                 (above.min(leader.reach), PriceReason::AboveNext)
             }
         };
-        if leader.least >= price && why != PriceReason::Earlier {
-            (price, why) = (leader.least, PriceReason::Bid);
+        if leader.minimum >= price && why != PriceReason::Earlier {
+            (price, why) = (leader.minimum, PriceReason::Bid);
         }
         let reserve = lot.reserve();
         if price < reserve && reserve <= leader.reach {
@@ -55,46 +58,46 @@ impl Sale {
         &mut self,
         number: u32,
         paddle: u32,
-        most: i64,
+        maximum: i64,
         is_plain: bool,
     ) -> Result<bool, Rejection> {
         let lot = self.lot(number);
         if let Some(lead) = lot.lead.filter(|lead| lead.paddle == paddle) {
             return match is_plain {
                 true => Err(Rejection::LeadingAlready {}),
-                false => self.change_maximum(number, lead, most),
+                false => self.change_maximum(number, lead, maximum),
             };
         }
         let (ask, room) = (self.minimum_bid(lot), self.available_limit(paddle, lot));
-        if most < ask {
+        if maximum < ask {
             return Err(Rejection::BelowAsk {
                 ask: self.money(ask),
             });
         }
-        let least = if is_plain { most } else { 0 };
-        if room < ask.max(least) {
+        let minimum = if is_plain { maximum } else { 0 };
+        if room < ask.max(minimum) {
             return Err(Rejection::OverLimit {
                 room: self.money(room),
             });
         }
         let offer = Offer {
-            least,
-            most,
+            minimum,
+            maximum,
             step: self.step + 1,
             channel: Channel::Absentee,
             ..Offer::default()
         };
-        self.challenge(number, paddle, offer);
+        self.bid_against_leader(number, paddle, offer);
         Ok(true)
     }
 
     /// Places a checked bid against the leader's. On a live lot, it may replace the leader's own bid.
-    pub(super) fn challenge(&mut self, number: u32, paddle: u32, offer: Offer) {
+    pub(super) fn bid_against_leader(&mut self, number: u32, paddle: u32, offer: Offer) {
         let lot = self.lot(number);
         let new = Contender {
             paddle,
-            least: offer.least,
-            reach: offer.most.min(self.available_limit(paddle, lot)),
+            minimum: offer.minimum,
+            reach: offer.maximum.min(self.available_limit(paddle, lot)),
         };
         let (leader, beaten) = match self
             .incumbent(lot)
@@ -111,14 +114,14 @@ impl Sale {
             if let Some(beaten) = beaten
                 && let Some(outbid) = lot.offers.get_mut(&beaten.paddle)
             {
-                outbid.most = beaten.reach;
+                outbid.maximum = beaten.reach;
             }
         });
     }
 
     /// Changes the leader's maximum. The price moves only if the maximum now reaches the reserve.
-    fn change_maximum(&mut self, number: u32, lead: Lead, most: i64) -> Result<bool, Rejection> {
-        if most < lead.price {
+    fn change_maximum(&mut self, number: u32, lead: Lead, maximum: i64) -> Result<bool, Rejection> {
+        if maximum < lead.price {
             return Err(Rejection::BelowAsk {
                 ask: self.money(lead.price),
             });
@@ -126,12 +129,12 @@ impl Sale {
         let lot = self.lot(number);
         let reserve = lot.reserve();
         let reaches =
-            lead.price < reserve && reserve <= most.min(self.available_limit(lead.paddle, lot));
+            lead.price < reserve && reserve <= maximum.min(self.available_limit(lead.paddle, lot));
         self.change_lot(number, |lot| {
             lot.offers.entry(lead.paddle).and_modify(|offer| {
                 // A higher maximum confirms the bid.
-                offer.is_revocable &= most <= offer.most;
-                offer.most = most;
+                offer.is_revocable &= maximum <= offer.maximum;
+                offer.maximum = maximum;
             });
             if reaches {
                 lot.lead = Some(Lead {
@@ -175,19 +178,19 @@ impl Sale {
         let leader = incumbent.or_else(|| {
             // Outbid paddles may have used their limits on other lots since.
             updated.offers.retain(|paddle, offer| {
-                offer.most = offer.most.min(self.available_limit(*paddle, lot));
-                offer.most >= offer.least.max(lot.start())
+                offer.maximum = offer.maximum.min(self.available_limit(*paddle, lot));
+                offer.maximum >= offer.minimum.max(lot.start())
             });
             let (paddle, offer) = updated.best(|_, _| true)?;
             Some(Contender {
                 paddle,
-                least: offer.least,
-                reach: offer.most,
+                minimum: offer.minimum,
+                reach: offer.maximum,
             })
         });
         let lead = leader.map(|leader| {
             let next = updated.best(|paddle, _| paddle != leader.paddle);
-            self.lead_of(lot, leader, next.map(|(_, offer)| offer.most))
+            self.lead_of(lot, leader, next.map(|(_, offer)| offer.maximum))
         });
         let is_cheaper = lead
             .zip(lot.lead)

@@ -64,7 +64,7 @@ pub(super) fn folded(text: &str) -> String {
 }
 
 /// The words of a lot that are searched with tolerance for typos.
-pub(super) fn of_lot(lot: &NewLot) -> String {
+pub(super) fn words_of_lot(lot: &NewLot) -> String {
     let description = lot.description.as_deref().unwrap_or_default();
     let description = &description[..description.floor_char_boundary(DESCRIPTION_BYTES)];
     let [category, section] =
@@ -96,7 +96,7 @@ pub(super) fn extra_words_of_lot(lot: &NewLot) -> String {
             words.insert(format!("{token}{next}"));
         }
     }
-    for word in of_lot(lot).split(' ') {
+    for word in words_of_lot(lot).split(' ') {
         words.remove(word);
     }
     Vec::from_iter(words).join(" ")
@@ -119,7 +119,7 @@ pub(super) struct SearchWord {
 }
 
 impl SearchWord {
-    pub(super) fn all_of(text: &str) -> Vec<Self> {
+    pub(super) fn parse_all(text: &str) -> Vec<Self> {
         let typed = |word: &str| {
             let letters: Vec<char> = word.chars().take(WORD_LETTERS_MAX).collect();
             Self {
@@ -134,8 +134,7 @@ impl SearchWord {
         self.letters.iter().any(char::is_ascii_digit)
     }
 
-    /// Whether it is among folded words, without a typo.
-    pub(super) fn is_among(&self, words: &str) -> bool {
+    pub(super) fn matches_exactly(&self, words: &str) -> bool {
         let is_number = self.is_number();
         // Compounds, and scripts without spaces, have words within words.
         let may_be_within = self.text.len() >= 4 && !is_number;
@@ -146,7 +145,7 @@ impl SearchWord {
 
     /// The fewest typos with which it is among folded words, if that many are tolerated.
     pub(super) fn typos(&self, words: &str) -> Option<u32> {
-        if self.is_among(words) {
+        if self.matches_exactly(words) {
             return Some(0);
         }
         let tolerated = (self.letters.len() / 4).min(2) * usize::from(!self.is_number());
@@ -214,7 +213,7 @@ mod tests {
             ("192", None),
         ];
         for (typed, typos) in cases {
-            let found = SearchWord::all_of(typed)
+            let found = SearchWord::parse_all(typed)
                 .iter()
                 .map(|word| word.typos(&words))
                 .sum();

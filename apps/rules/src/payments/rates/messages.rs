@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use crate::common::named::{is_default, text_in_json};
 use crate::domain::message::{self, ChangeKind, RecordKey, rejections};
-use crate::feature_level::{LEVEL_DOMAINS, LEVEL_MONEY};
+use crate::feature_level::{LEVEL_DOMAINS, LEVEL_PAYMENT_TRACKING};
 use crate::ids::UserId;
 use crate::moment::Moment;
 use crate::money::{Currency, code};
@@ -23,12 +23,12 @@ const DIGITS: usize = 8;
 
 /// The value of one unit of the base currency in another currency, with at most eight decimals.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Worth(u64);
+pub struct BaseRate(u64);
 
-impl Worth {
+impl BaseRate {
     /// Parses a decimal number. Returns `None` if it is invalid, zero, too large or too precise.
     #[must_use]
-    pub fn read(text: &str) -> Option<Self> {
+    pub fn parse(text: &str) -> Option<Self> {
         let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
         let is_number = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
         if whole.is_empty() || !is_number(whole) || !is_number(fraction) || fraction.len() > DIGITS
@@ -37,12 +37,12 @@ impl Worth {
         }
         let digits = format!("{whole}{fraction:0<DIGITS$}");
         let scaled = digits.parse().ok()?;
-        Self::of_scaled(scaled)
+        Self::from_scaled(scaled)
     }
 
     /// Converts a value multiplied by [`RATE_SCALE`]. Returns `None` if it is zero or too large.
     #[must_use]
-    pub fn of_scaled(scaled: u64) -> Option<Self> {
+    pub fn from_scaled(scaled: u64) -> Option<Self> {
         (1..=RATE_MAX).contains(&scaled).then_some(Self(scaled))
     }
 
@@ -53,7 +53,7 @@ impl Worth {
     }
 }
 
-impl fmt::Display for Worth {
+impl fmt::Display for BaseRate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = format!("{}.{:0DIGITS$}", self.0 / RATE_SCALE, self.0 % RATE_SCALE);
         f.write_str(text.trim_end_matches('0').trim_end_matches('.'))
@@ -61,8 +61,8 @@ impl fmt::Display for Worth {
 }
 
 text_in_json! {
-    Worth(u64),
-    Self::read,
+    BaseRate(u64),
+    Self::parse,
     "a decimal number as text, such as \"1.0843\"",
     {"type": "string", "pattern": "^[0-9]+([.][0-9]{1,8})?$"}
 }
@@ -84,7 +84,7 @@ pub struct SetRates {
     #[serde(default)]
     pub margin: u32,
     /// By currency code: the value of one unit of the base currency in that currency.
-    pub rates: BTreeMap<String, Worth>,
+    pub rates: BTreeMap<String, BaseRate>,
 }
 
 impl message::Command for SetRates {
@@ -94,12 +94,12 @@ impl message::Command for SetRates {
 
     fn since(&self) -> u16 {
         match self.anyway {
-            true => LEVEL_MONEY,
+            true => LEVEL_PAYMENT_TRACKING,
             false => LEVEL_DOMAINS,
         }
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         false
     }
 }
@@ -116,7 +116,7 @@ pub struct Rates {
     /// The operator's margin on an exchange, in hundredths of a percent.
     pub margin: u32,
     /// By currency code: the value of one unit of the base currency in that currency.
-    pub rates: BTreeMap<String, Worth>,
+    pub rates: BTreeMap<String, BaseRate>,
     /// When the rates took effect.
     pub set_at: Moment,
 }
@@ -184,10 +184,10 @@ mod tests {
     #[test]
     fn a_rate_round_trips_as_exact_decimal_text() {
         for text in ["1.0843", "1", "17234.5", "0.00000001", "100000000"] {
-            let worth = Worth::read(text).expect("a number");
+            let worth = BaseRate::parse(text).expect("a number");
             assert_eq!(worth.to_string(), text);
         }
-        assert_eq!(Worth::read("1.50"), Worth::read("1.5"));
+        assert_eq!(BaseRate::parse("1.50"), BaseRate::parse("1.5"));
         for invalid in [
             "",
             ".5",
@@ -199,7 +199,7 @@ mod tests {
             "100000001",
             "N/A",
         ] {
-            assert_eq!(Worth::read(invalid), None, "{invalid}");
+            assert_eq!(BaseRate::parse(invalid), None, "{invalid}");
         }
     }
 }

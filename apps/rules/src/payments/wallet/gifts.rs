@@ -27,7 +27,6 @@ impl WalletSpace {
         Ok(())
     }
 
-    /// Releases the money held for a gift, if any.
     pub(crate) fn release_gift(&mut self, context: Context, from: UserId, gift_id: Uuid) {
         if let Some(money) = self.take_offered(from, gift_id) {
             let accounts = (Account::Held, Account::Available);
@@ -36,7 +35,6 @@ impl WalletSpace {
         }
     }
 
-    /// Transfers the money held for a gift.
     pub(crate) fn send_gift(&mut self, context: Context, (from, to): (UserId, UserId), id: Uuid) {
         let Some(money) = self.take_offered(from, id) else {
             return;

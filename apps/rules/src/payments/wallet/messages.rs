@@ -8,7 +8,7 @@ use super::books::Account;
 use super::exchange::Rate;
 use crate::common::requests::commands;
 use crate::domain::message::{self, ChangeKind, RecordKey, rejections};
-use crate::feature_level::{LEVEL_DOMAINS, LEVEL_MONEY, LEVEL_SALEROOM};
+use crate::feature_level::{LEVEL_DOMAINS, LEVEL_PAYMENT_TRACKING, LEVEL_SALEROOM};
 use crate::ids::{HoldId, UserId};
 use crate::moment::Moment;
 use crate::money::{Currency, Money, code};
@@ -18,7 +18,7 @@ pub const NOTE_BYTES_MAX: usize = 140;
 /// The number of recent movements that a wallet lists. SQL has all of them.
 pub const ENTRIES_LISTED_MAX: usize = 10;
 /// How long a quote is valid, in ms.
-pub const QUOTE_MS: u64 = 300_000;
+pub const QUOTE_TTL_MS: u64 = 300_000;
 /// The most quotes per user. A new one evicts the oldest that no open payment relies on.
 pub const QUOTES_MAX: usize = 8;
 /// The most open payments per user.
@@ -26,7 +26,7 @@ pub const PAYMENTS_OPEN_MAX: usize = 8;
 /// The limit including ended payments that the provider has not yet reported as final.
 pub const PAYMENTS_KEPT_MAX: usize = 64;
 /// The lifetime of a top-up's payment page, in ms.
-pub const PAYING_IN_MS: u64 = 3_600_000;
+pub const TOP_UP_TTL_MS: u64 = 3_600_000;
 /// The most orders for which money of one person is set aside at a time.
 pub const ORDERS_RESERVED_MAX: usize = 256;
 /// The most sales for which deposits of one person are set aside at a time.
@@ -119,12 +119,12 @@ impl message::Command for Command {
 
     fn since(&self) -> u16 {
         match self {
-            Self::EndPayment(_) => LEVEL_MONEY,
+            Self::EndPayment(_) => LEVEL_PAYMENT_TRACKING,
             _ => LEVEL_DOMAINS,
         }
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         match self {
             Self::TopUp(_) | Self::Quote(_) | Self::Exchange(_) => true,
             Self::Transfer(_) | Self::Withdraw(_) | Self::EndPayment(_) => false,
@@ -362,9 +362,9 @@ impl message::ChangeEvent for Change {
 
 /// The balance of a user's wallet in one currency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Holding(pub UserId, pub Balance);
+pub struct BalanceRecord(pub UserId, pub Balance);
 
-impl message::Record for Holding {
+impl message::Record for BalanceRecord {
     type Change = Change;
 
     fn after(change: &Change) -> Option<Self> {
@@ -489,7 +489,7 @@ impl message::Notice for Notice {
             Self::Reserve { .. }
             | Self::Take { .. }
             | Self::Release { .. }
-            | Self::PayBack { .. } => LEVEL_MONEY,
+            | Self::PayBack { .. } => LEVEL_PAYMENT_TRACKING,
         }
     }
 }

@@ -15,12 +15,12 @@ use uuid::Uuid;
 
 use super::books::Account;
 use super::messages::{
-    Change, Done, Movement, PAYING_IN_MS, PAYMENTS_KEPT_MAX, PAYMENTS_OPEN_MAX, Payment,
-    PaymentChanged, PaymentDetail, PaymentStage, Rejection, TopUp, Withdraw,
+    Change, Done, Movement, PAYMENTS_KEPT_MAX, PAYMENTS_OPEN_MAX, Payment, PaymentChanged,
+    PaymentDetail, PaymentStage, Rejection, TOP_UP_TTL_MS, TopUp, Withdraw,
 };
 use super::space::{Booking, WalletSpace, check_amount, invalid};
 use super::state::StoredPayment;
-use crate::feature_level::{LEVEL_MONEY, LEVEL_TERMS};
+use crate::feature_level::{LEVEL_ORDER_TERMS, LEVEL_PAYMENT_TRACKING};
 use crate::ids::UserId;
 use crate::messages::{self, Context};
 use crate::money::Money;
@@ -36,16 +36,16 @@ impl WalletSpace {
         let TopUp { money, quote_id } = command;
         check_amount("money", money)?;
         // Otherwise the user would pay, and never get the exchange that they ordered.
-        if let Some(quote_id) = quote_id.filter(|_| context.feature_level() >= LEVEL_TERMS) {
+        if let Some(quote_id) = quote_id.filter(|_| context.feature_level() >= LEVEL_ORDER_TERMS) {
             self.valid_quote(context, by, quote_id)?;
         }
         let payment = self.new_payment(context, by, money, PaymentStage::Opening)?;
-        let tracks_payments = context.feature_level() >= LEVEL_MONEY;
+        let tracks_payments = context.feature_level() >= LEVEL_PAYMENT_TRACKING;
         let task = Task::Open {
             payment_id: payment.payment_id,
             money,
             what: None,
-            until: tracks_payments.then(|| context.now() + PAYING_IN_MS),
+            until: tracks_payments.then(|| context.now() + TOP_UP_TTL_MS),
             buyer: None,
             items: Vec::new(),
             // No seats depend on a top-up, so slow payment methods are fine.
@@ -182,7 +182,7 @@ impl WalletSpace {
             let page = (reference.clone(), url.clone());
             return self.on_page_opened(context, (user, index), page, *until);
         }
-        if context.feature_level() >= LEVEL_MONEY {
+        if context.feature_level() >= LEVEL_PAYMENT_TRACKING {
             match (task, result) {
                 (Task::Close { .. }, Some(TaskResult::Paid | TaskResult::Lapsed)) => {}
                 // The `Watch` job reports the payment's result.
@@ -213,7 +213,7 @@ impl WalletSpace {
         let is_active = stored.is_active();
         stored.payment.stage = PaymentStage::Open;
         stored.payment.url = Some(url).filter(|_| is_active);
-        if context.feature_level() >= LEVEL_MONEY {
+        if context.feature_level() >= LEVEL_PAYMENT_TRACKING {
             stored.reference = Some(reference.clone());
         }
         let payment = stored.payment.clone();

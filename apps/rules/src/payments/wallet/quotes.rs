@@ -3,10 +3,10 @@
 use uuid::Uuid;
 
 use super::books::Account;
-use super::messages::{Done, Moved, Movement, QUOTE_MS, QUOTES_MAX, Quote, Quoted, Rejection};
+use super::messages::{Done, Moved, Movement, QUOTE_TTL_MS, QUOTES_MAX, Quote, Quoted, Rejection};
 use super::space::{Booking, WalletSpace, check_amount, invalid};
 use super::state::{StoredPayment, StoredQuote};
-use crate::feature_level::LEVEL_MONEY;
+use crate::feature_level::LEVEL_PAYMENT_TRACKING;
 use crate::ids::UserId;
 use crate::messages::Context;
 
@@ -33,7 +33,7 @@ impl WalletSpace {
             quote_id: context.mint_id(),
             sell,
             buy,
-            expires_at: (context.now() + QUOTE_MS).into(),
+            expires_at: (context.now() + QUOTE_TTL_MS).into(),
         };
         let now = context.now().into();
         let quotes = &mut self.person_mut(by).quotes;
@@ -64,7 +64,7 @@ impl WalletSpace {
         let is_unused = |quote_id: &Uuid| {
             let relies =
                 |stored: &StoredPayment| stored.is_active() && stored.quote_id == Some(*quote_id);
-            context.feature_level() < LEVEL_MONEY || !person.payments.iter().any(relies)
+            context.feature_level() < LEVEL_PAYMENT_TRACKING || !person.payments.iter().any(relies)
         };
         let unused = unexpired()
             .map(|stored| stored.quoted.quote_id)

@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::books::{Account, Books};
 use super::exchange::Rate;
 use super::messages::{
-    Answer, Balance, Change, Command, Done, Holding, Moved, Movement, NOTE_BYTES_MAX, Notice,
+    Answer, Balance, BalanceRecord, Change, Command, Done, Moved, Movement, NOTE_BYTES_MAX, Notice,
     Posted, Query, Rejection, Transfer, WalletView, Wallets,
 };
 use super::state::{Person, StoredEntry, Wallet, WalletSlot};
@@ -145,7 +145,6 @@ impl WalletSpace {
         }))
     }
 
-    /// Handles a cross-partition message to a wallet.
     pub(crate) fn deliver(&mut self, context: Context, message: &PartitionMessage, notice: Notice) {
         let (user, from) = (UserId(message.to), UserId(message.from));
         let accounts = (Account::Clearing, Account::Available);
@@ -316,7 +315,7 @@ impl WalletSpace {
             .flat_map(|slot| &slot.people)
         {
             for (currency, wallet) in &person.0.wallets {
-                page.add(|| Record::Wallet(Holding(*user, wallet.balance(*currency))));
+                page.add(|| Record::Wallet(BalanceRecord(*user, wallet.balance(*currency))));
             }
         }
     }

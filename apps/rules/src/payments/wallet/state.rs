@@ -152,7 +152,6 @@ impl Wallet {
 }
 
 impl WalletSlot {
-    /// The balances of all accounts in this slot.
     pub(super) fn books(&self) -> Books {
         let mut books = Books(self.house.clone());
         for Named(person) in self.people.values().map(|person| &**person) {

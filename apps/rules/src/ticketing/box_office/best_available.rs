@@ -17,15 +17,15 @@ use std::ops::{Range, RangeInclusive};
 use grid_core::CowVec;
 use smallvec::SmallVec;
 
-use super::free_runs::LENGTHS;
+use super::free_runs::RUN_LENGTH_CAP;
 use super::index::EventIndex;
 use super::layout::{ACCESSIBLE, Block, COMPANION, POOR_VIEW, RowLayout, SeatSummary};
 use super::messages::{RowKind, SeatIndex};
 use super::seat::Seat;
-use crate::feature_level::{LEVEL_BUDGETS, LEVEL_TERMS};
+use crate::feature_level::{LEVEL_BUDGETS, LEVEL_ORDER_TERMS};
 
 /// After this many steps the search takes the first row that has a placement, and splits a party into pieces of at most
-/// [`LENGTHS`], for which the counters are exact.
+/// [`RUN_LENGTH_CAP`], for which the counters are exact.
 const THOROUGH_STEPS_MAX: u64 = 100_000;
 /// After this many steps it gives up. That is enough to look at every seat of the largest hall once.
 const STEPS_MAX: u64 = 300_000;
@@ -140,7 +140,7 @@ pub(super) fn choose(
                     return None;
                 }
                 if budget.is_low() {
-                    size = size.min(LENGTHS.max(wheelchairs));
+                    size = size.min(RUN_LENGTH_CAP.max(wheelchairs));
                 }
             }
             None => return None,
@@ -191,7 +191,7 @@ struct Placement {
 /// better. A table or a standing area has the default, which is the best value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Gaps {
-    /// Gaps of one seat. Below [`LEVEL_TERMS`], only this field counts.
+    /// Gaps of one seat. Below [`LEVEL_ORDER_TERMS`], only this field counts.
     lone: u8,
     /// Whether parties of this size could have filled the run exactly, and now cannot.
     breaks_multiple: bool,
@@ -417,7 +417,7 @@ impl<'a> Search<'a> {
         }
         let (size, last) = (self.size, run.end - self.size);
         let middle = row.seats.start + row.seats.end;
-        let is_packed = self.budget.level >= LEVEL_TERMS;
+        let is_packed = self.budget.level >= LEVEL_ORDER_TERMS;
         let mut consider = |first: SeatIndex| {
             let placement = Placement {
                 gaps: Gaps::left_by(size, (first - run.start, last - first), is_packed),

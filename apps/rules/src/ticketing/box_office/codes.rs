@@ -9,7 +9,7 @@ use super::messages::Rejection;
 use super::sizes::settings_bytes;
 use super::space::{BoxOfficeSpace, EventWriter};
 use super::state::Event;
-use crate::feature_level::LEVEL_TERMS;
+use crate::feature_level::LEVEL_ORDER_TERMS;
 use crate::fold_code;
 use crate::ids::EventId;
 use crate::messages::Context;
@@ -30,10 +30,10 @@ fn matching<'a, T>(
     mut candidates: impl Iterator<Item = (&'a str, T)> + Clone,
     level: u16,
 ) -> Option<T> {
-    let canonical = PriceCode::spelt(typed);
+    let canonical = PriceCode::normalize(typed);
     let exact = candidates.clone().find(|(code, _)| *code == canonical);
     let folded = || {
-        let may_fold = level >= LEVEL_TERMS && typed.len() <= TYPED_BYTES_MAX;
+        let may_fold = level >= LEVEL_ORDER_TERMS && typed.len() <= TYPED_BYTES_MAX;
         let folded = may_fold.then(|| fold_code(&canonical))?;
         candidates.find(|(code, _)| fold_code(code) == folded)
     };
@@ -49,7 +49,7 @@ impl ShowSettings {
             .keys()
             .filter_map(|number| self.name(*number));
         let names = current.chain(shared).map(|name| (name, name));
-        matching(typed, names, LEVEL_TERMS).map(|name| self.number_of(name))
+        matching(typed, names, LEVEL_ORDER_TERMS).map(|name| self.number_of(name))
     }
 
     /// How many more seats a code allows on this date, given its `seats_max` and the seats `used` here.
@@ -86,7 +86,9 @@ impl Event {
     /// The work of matching a typed code, in steps. Without an exact match, every code is folded.
     pub(super) fn code_steps(&self, typed: Option<&str>, level: u16) -> u64 {
         let codes = &self.settings().codes;
-        let canonical = typed.filter(|_| level >= LEVEL_TERMS).map(PriceCode::spelt);
+        let canonical = typed
+            .filter(|_| level >= LEVEL_ORDER_TERMS)
+            .map(PriceCode::normalize);
         match canonical.is_some_and(|typed| codes.iter().all(|code| code.code != typed)) {
             true => codes.iter().map(|code| code.code.len() as u64).sum(),
             false => 0,

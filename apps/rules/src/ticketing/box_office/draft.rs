@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::layout::Layout;
 use super::messages::{
-    HYPHEN, NewEvent, Rejection, RowSeats, SEATS_MAX, SeatIndex, SeatUse, Section,
+    ESCAPED_HYPHEN, NewEvent, Rejection, RowSeats, SEATS_MAX, SeatIndex, SeatUse, Section,
 };
 use super::names::{Position, SeatName};
 use super::plan::SeatMark;
@@ -191,7 +191,10 @@ impl Draft {
         let section = layout
             .section(&change.section)
             .ok_or(Rejection::SectionNotFound)?;
-        let row_name = change.row.as_ref().map(|row| row.replace('-', HYPHEN));
+        let row_name = change
+            .row
+            .as_ref()
+            .map(|row| row.replace('-', ESCAPED_HYPHEN));
         let unknown = |rest: &str| Rejection::SeatNotFound {
             seats: vec![format!("{}-{rest}", change.section)],
         };
@@ -203,7 +206,7 @@ impl Draft {
                 .rows_named(sections, (section, &row_name))
                 .next();
             let find = |seat: &String| {
-                let name = seat.replace('-', HYPHEN);
+                let name = seat.replace('-', ESCAPED_HYPHEN);
                 row.and_then(|row| layout.names.seat(sections, row, SeatName::parse(&name)))
                     .ok_or_else(|| unknown(&format!("{row_name}-{seat}")))
             };

@@ -83,10 +83,10 @@ impl BoxOfficeSpace {
         event_id: EventId,
         edit: &HallEdit,
     ) -> Result<HallDraft, Rejection> {
-        let work_done = self.work_done.take();
+        let precomputed_hall = self.precomputed_hall.take();
         let (event, index) = self.event(event_id).ok_or(Rejection::EventNotFound)?;
         context.spend(u64::from(index.layout.seats()) * SEAT_STEPS);
-        let work = match work_done.map(|work| *work) {
+        let work = match precomputed_hall.map(|work| *work) {
             Some(HallWork::Edit(work)) if work.is_current(event) => work,
             _ => HallEditWork::of(event, &index.layout, edit),
         };

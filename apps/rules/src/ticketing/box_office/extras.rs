@@ -19,7 +19,7 @@ use crate::ticketing::show::settings::{IssuedInvoice, ShowSettings};
 /// An event's first field, stored as bytes: the 16 bytes of the host's ID, which is all that older events have, followed by
 /// the extras, encoded by field name.
 #[derive(Clone, Debug)]
-pub(super) struct Head {
+pub(super) struct HostAndExtras {
     pub(super) host: UserId,
     /// Present for events created or edited since [`crate::LEVEL_HALLS`].
     pub(super) extras: Option<Box<Extras>>,
@@ -28,9 +28,9 @@ pub(super) struct Head {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Extras {
-    /// The event's settings, under their stored name.
+    #[serde(rename = "file")]
     #[serde(default, skip_serializing_if = "is_default")]
-    pub(super) file: Arc<ShowSettings>,
+    pub(super) settings: Arc<ShowSettings>,
     /// The price of each seat's latest hold. Empty as long as only the list prices have ever applied.
     #[serde(default, skip_serializing_if = "CowVec::is_empty")]
     pub(super) agreed: CowVec<AgreedPrice>,
@@ -43,7 +43,7 @@ pub(super) struct Extras {
     /// When the next recipients are erased. Since [`crate::LEVEL_REPAIRS`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) erase_at: Option<Moment>,
-    /// The buyers of the tickets that were transferred since [`crate::LEVEL_TERMS`], by seat. At most one entry per sold seat.
+    /// The buyers of the tickets that were transferred since [`crate::LEVEL_ORDER_TERMS`], by seat. At most one entry per sold seat.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) original_buyers: Arc<BTreeMap<SeatIndex, UserId>>,
 }
@@ -56,7 +56,7 @@ pub(super) struct AgreedPrice {
     pub(super) full: i64,
     /// The price after group and code discounts.
     pub(super) price: i64,
-    /// See [`ShowFile::number_of`]; 0 for none.
+    /// See [`ShowSettings::number_of`]; 0 for none.
     pub(super) group: u16,
     pub(super) code: u16,
 }
@@ -89,7 +89,7 @@ impl From<AgreedPrice> for (i64, i64, u16, u16) {
     }
 }
 
-impl Serialize for Head {
+impl Serialize for HostAndExtras {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut bytes = self.host.0.as_bytes().to_vec();
         if let Some(extras) = &self.extras {
@@ -99,7 +99,7 @@ impl Serialize for Head {
     }
 }
 
-impl<'de> Deserialize<'de> for Head {
+impl<'de> Deserialize<'de> for HostAndExtras {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let bytes = ByteBuf::deserialize(deserializer)?;
         let (host, rest) = bytes

@@ -1,17 +1,17 @@
 //! Counts the runs of free seats in a row or section by length, so that the search for the best
 //! available seats can skip those that cannot seat a party without reading their seats.
 //!
-//! Taking or freeing a seat changes at most three runs. The index reads at most [`LENGTHS`] seats on
+//! Taking or freeing a seat changes at most three runs. The index reads at most [`RUN_LENGTH_CAP`] seats on
 //! either side and recounts those runs. A nearly sold-out hall of any size is then searched by its
 //! counters alone.
 //!
-//! Runs of [`LENGTHS`] or more seats are not distinguished. For parties that large, the counters only
+//! Runs of [`RUN_LENGTH_CAP`] or more seats are not distinguished. For parties that large, the counters only
 //! show that a row may have room, and its seats must be read.
 
 use super::messages::SeatIndex;
 
 /// Runs of this many seats and more are counted as one length.
-pub(super) const LENGTHS: u32 = 16;
+pub(super) const RUN_LENGTH_CAP: u32 = 16;
 
 /// The runs of free seats of a row or a section, counted by length.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -19,10 +19,10 @@ pub(super) struct FreeRuns {
     /// Bit `length - 1` is set when `by_length[length - 1]` is not 0.
     length_bits: u16,
     /// Indexed by length minus one.
-    by_length: [u32; LENGTHS as usize],
+    by_length: [u32; RUN_LENGTH_CAP as usize],
 }
 
-const _: () = assert!(LENGTHS == u16::BITS);
+const _: () = assert!(RUN_LENGTH_CAP == u16::BITS);
 
 impl FreeRuns {
     /// Counts a run. A length of 0 is ignored.
@@ -43,39 +43,39 @@ impl FreeRuns {
         }
     }
 
-    /// An upper bound of the longest run: exact below [`LENGTHS`].
+    /// An upper bound of the longest run: exact below [`RUN_LENGTH_CAP`].
     pub(super) const fn longest(&self) -> u32 {
-        match LENGTHS - self.length_bits.leading_zeros() {
-            LENGTHS => u32::MAX,
+        match RUN_LENGTH_CAP - self.length_bits.leading_zeros() {
+            RUN_LENGTH_CAP => u32::MAX,
             length => length,
         }
     }
 
     /// Whether a run may be long enough for a party, judging by the counters.
     pub(super) fn may_seat(&self, quantity: u32) -> bool {
-        self.length_bits >> (quantity.clamp(1, LENGTHS) - 1) != 0
+        self.length_bits >> (quantity.clamp(1, RUN_LENGTH_CAP) - 1) != 0
     }
 
     /// Whether a run may take a party without leaving a single seat beside it: one that it fills, or one
     /// that is longer by two or more.
     pub(super) fn may_seat_without_orphan(&self, quantity: u32) -> bool {
-        let fills = quantity.clamp(1, LENGTHS) - 1;
+        let fills = quantity.clamp(1, RUN_LENGTH_CAP) - 1;
         let is_filled = self.length_bits >> fills & 1 == 1;
         is_filled || self.may_seat(quantity.saturating_add(2))
     }
 }
 
 fn bucket(length: u32) -> Option<usize> {
-    Some(length.min(LENGTHS).checked_sub(1)? as usize)
+    Some(length.min(RUN_LENGTH_CAP).checked_sub(1)? as usize)
 }
 
-/// How many free seats lie directly before and after a seat in its row, [`LENGTHS`] at most each.
+/// How many free seats lie directly before and after a seat in its row, [`RUN_LENGTH_CAP`] at most each.
 pub(super) fn free_neighbours(
     is_free: impl Fn(SeatIndex) -> bool,
     row: &std::ops::Range<SeatIndex>,
     seat: SeatIndex,
 ) -> (u32, u32) {
-    let limit = LENGTHS as usize;
+    let limit = RUN_LENGTH_CAP as usize;
     let before = (row.start..seat).rev().take(limit);
     let after = (seat + 1..row.end).take(limit);
     (
@@ -116,10 +116,12 @@ mod tests {
     #[test]
     fn the_longest_lengths_may_seat_any_party() {
         let mut runs = FreeRuns::default();
-        runs.add(LENGTHS + 5);
-        assert!(runs.may_seat(LENGTHS) && runs.may_seat(100));
-        assert!(runs.may_seat_without_orphan(LENGTHS - 2) && runs.may_seat_without_orphan(100));
-        runs.remove(LENGTHS);
+        runs.add(RUN_LENGTH_CAP + 5);
+        assert!(runs.may_seat(RUN_LENGTH_CAP) && runs.may_seat(100));
+        assert!(
+            runs.may_seat_without_orphan(RUN_LENGTH_CAP - 2) && runs.may_seat_without_orphan(100)
+        );
+        runs.remove(RUN_LENGTH_CAP);
         assert_eq!(runs, FreeRuns::default());
     }
 
@@ -127,9 +129,9 @@ mod tests {
     fn neighbours_are_counted_up_to_a_taken_seat_the_rows_end_and_the_bound() {
         let row = 10..60;
         let free_but = |taken: SeatIndex| move |seat| seat != taken;
-        assert_eq!(free_neighbours(free_but(10), &row, 13), (2, LENGTHS));
-        assert_eq!(free_neighbours(free_but(57), &row, 55), (LENGTHS, 1));
-        assert_eq!(free_neighbours(free_but(0), &row, 59), (LENGTHS, 0));
-        assert_eq!(free_neighbours(free_but(0), &row, 10), (0, LENGTHS));
+        assert_eq!(free_neighbours(free_but(10), &row, 13), (2, RUN_LENGTH_CAP));
+        assert_eq!(free_neighbours(free_but(57), &row, 55), (RUN_LENGTH_CAP, 1));
+        assert_eq!(free_neighbours(free_but(0), &row, 59), (RUN_LENGTH_CAP, 0));
+        assert_eq!(free_neighbours(free_but(0), &row, 10), (0, RUN_LENGTH_CAP));
     }
 }

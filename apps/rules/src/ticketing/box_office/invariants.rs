@@ -7,7 +7,7 @@ use grid_core::Slot;
 use super::expiries::Expiries;
 use super::index::EventIndex;
 use super::messages::SeatUse;
-use super::pricing::AT_COUNTER;
+use super::pricing::COUNTER_REFERENCE;
 use super::seat::Seat;
 use super::space::BoxOfficeSpace;
 use super::state::{EXPIRED_HOLDS_KEPT, Event};
@@ -65,7 +65,7 @@ impl Event {
     fn has_counter_sales(&self) -> bool {
         self.sales
             .iter()
-            .any(|sale| *sale.payment_reference == *AT_COUNTER)
+            .any(|sale| *sale.payment_reference == *COUNTER_REFERENCE)
     }
 
     /// Checks that the seats in the state `OFF_SALE` are exactly the unoccupied seats that are not on sale.

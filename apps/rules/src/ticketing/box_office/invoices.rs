@@ -23,7 +23,7 @@ const ERASURE_STEPS: u64 = 100;
 
 impl Extras {
     fn retention_end(&self, invoice: &IssuedInvoice) -> Moment {
-        let years = self.file.billing.keep_years;
+        let years = self.settings.billing.keep_years;
         invoice
             .issued_at
             .end_of_year(years.unwrap_or(KEEP_YEARS_DEFAULT))

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use smallvec::SmallVec;
 
 use super::messages::{
-    HYPHEN, LABEL_BYTES_MAX, NewEvent, Row, RowKind, RowPlan, SeatIndex, SeatUse, Section,
+    ESCAPED_HYPHEN, LABEL_BYTES_MAX, NewEvent, Row, RowKind, RowPlan, SeatIndex, SeatUse, Section,
 };
 use super::names::{Names, Position, SeatName};
 
@@ -343,7 +343,7 @@ impl Layout {
     }
 
     /// The seat of a label, `SECTION-ROW-SEAT`. Only the section's name may hold a `-`, so the label
-    /// is read from its end; a number is written without leading zeros. A typed `-` also matches a [`HYPHEN`].
+    /// is read from its end; a number is written without leading zeros. A typed `-` also matches an [`ESCAPED_HYPHEN`].
     pub(super) fn seat(&self, event: &NewEvent, label: &str) -> Option<SeatIndex> {
         let (row_label, seat) = label.rsplit_once('-')?;
         let (section, row) = row_label.rsplit_once('-')?;
@@ -359,7 +359,7 @@ impl Layout {
             let (section, rest) = (self.section(&label[..at])?, &label[at + 1..]);
             rest.match_indices('-').find_map(|(at, _)| {
                 let [row, seat] =
-                    [&rest[..at], &rest[at + 1..]].map(|name| name.replace('-', HYPHEN));
+                    [&rest[..at], &rest[at + 1..]].map(|name| name.replace('-', ESCAPED_HYPHEN));
                 self.seat_in(event, Some(section), (&row, &seat))
             })
         })

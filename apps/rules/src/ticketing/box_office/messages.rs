@@ -118,7 +118,7 @@ pub enum Command {
         hold_id: HoldId,
         buyer: UserId,
     },
-    /// Confirms any buyer's hold, on behalf of a caller who is trusted to report payments; since [`crate::LEVEL_2026`].
+    /// Confirms any buyer's hold, on behalf of a caller who is trusted to report payments; since [`crate::LEVEL_IDEMPOTENT_CONFIRM`].
     ConfirmPaid {
         event_id: EventId,
         hold_id: HoldId,
@@ -133,7 +133,7 @@ pub enum Command {
         /// The seat request.
         wish: Box<SeatRequest>,
     },
-    /// Creates an event that is not listed and sells nothing until it is published; since [`crate::LEVEL_TERMS`].
+    /// Creates an event that is not listed and sells nothing until it is published; since [`crate::LEVEL_ORDER_TERMS`].
     CreateDraft {
         host: UserId,
         event: Box<NewEvent>,
@@ -177,7 +177,7 @@ impl Command {
     pub(crate) fn since(&self) -> u16 {
         let has_plan = |row: &Row| matches!(row.seats, RowSeats::Plan(_));
         match self {
-            Self::CreateDraft { .. } => crate::feature_level::LEVEL_TERMS,
+            Self::CreateDraft { .. } => crate::feature_level::LEVEL_ORDER_TERMS,
             Self::Hold { .. } => crate::feature_level::LEVEL_HALLS,
             Self::CreateEvent { event, .. }
                 if event
@@ -188,7 +188,7 @@ impl Command {
             {
                 crate::feature_level::LEVEL_HALLS
             }
-            Self::ConfirmPaid { .. } => crate::feature_level::LEVEL_2026,
+            Self::ConfirmPaid { .. } => crate::feature_level::LEVEL_IDEMPOTENT_CONFIRM,
             Self::CreateEvent { .. }
             | Self::HoldSeats { .. }
             | Self::HoldBestAvailable { .. }
@@ -222,7 +222,7 @@ pub enum Reply {
     Released {
         seats: u32,
     },
-    /// The hold was already confirmed, with this result; since [`crate::LEVEL_2026`].
+    /// The hold was already confirmed, with this result; since [`crate::LEVEL_IDEMPOTENT_CONFIRM`].
     AlreadyConfirmed(SaleView),
 }
 
@@ -292,7 +292,7 @@ pub enum Rejection {
     /// The event is cancelled. Returned by the unit, which knows the orders; since [`crate::LEVEL_ORDERS`].
     #[error("the event is cancelled")]
     EventCancelled,
-    /// The event is archived. Returned by the unit; since [`crate::LEVEL_ENDED`].
+    /// The event is archived. Returned by the unit; since [`crate::LEVEL_ARCHIVING`].
     #[error("the event is over")]
     EventOver,
     /// The on-sale has ended. This and the following variants exist since [`crate::LEVEL_HALLS`].
@@ -307,7 +307,7 @@ pub enum Rejection {
     CodeUnknown,
     #[error("the code has too few seats left: choose fewer seats, or buy without it")]
     CodeUsedUp { left: u32 },
-    /// This and the next variant exist since [`crate::LEVEL_TERMS`].
+    /// This and the next variant exist since [`crate::LEVEL_ORDER_TERMS`].
     #[error("the event is a draft: publish it before selling tickets")]
     NotPublished,
     #[error(

@@ -40,7 +40,7 @@ impl<'a> SeatName<'a> {
 
 /// The first name of each kind, in the hall's order, that repeats an earlier one.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Repeats {
+pub(super) struct DuplicateNames {
     pub(super) row_in_part: Option<u32>,
     pub(super) seat_in_row: Option<Position>,
     /// Among the rows that share a name, because seats were added to a row later.
@@ -56,7 +56,7 @@ pub(super) struct Names {
     rows: Vec<IndexedRow>,
     row_keys: Vec<(u32, u32)>,
     seat_keys: Vec<(u32, Position)>,
-    pub(super) repeats: Repeats,
+    pub(super) repeats: DuplicateNames,
 }
 
 #[derive(Debug)]

@@ -10,13 +10,13 @@ use super::messages::{
     HoldView, Rejection, ReleaseReason, Reply, RowKind, SeatIndex, SeatRequest, SeatUse, TicketEnd,
     TicketView,
 };
-use super::pricing::{AT_COUNTER, Pricing};
+use super::pricing::{COUNTER_REFERENCE, Pricing};
 use super::query::hold_view;
 use super::returns::ValidTicket;
 use super::sale::find_open;
 use super::seat::Occupancy;
 use super::space::{BoxOfficeSpace, EventWriter};
-use crate::feature_level::{LEVEL_HALLS, LEVEL_TERMS};
+use crate::feature_level::{LEVEL_HALLS, LEVEL_ORDER_TERMS};
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::Context;
 use crate::ticketing::show::model::{SeatGroup, SeatPrice};
@@ -78,7 +78,7 @@ impl BoxOfficeSpace {
             context,
             (event_id, buyer),
             (offer.seats, Pricing::Agreed(&offer.agreed)),
-            AT_COUNTER.to_owned(),
+            COUNTER_REFERENCE.to_owned(),
         )
     }
 
@@ -102,13 +102,12 @@ impl BoxOfficeSpace {
         let price = |label: &String| {
             let (event, index) = self.event(event_id)?;
             let seat = index.layout.seat(&event.terms, label)?;
-            Some(event.seat_price(&index.layout, seat, event.agreed(&index.layout, seat)))
+            Some(event.seat_price(&index.layout, seat, event.agreed_price(&index.layout, seat)))
         };
         labels.iter().filter_map(price).collect()
     }
 
-    /// The kind of row that a seat is in.
-    pub(crate) fn kind_of(&self, event_id: EventId, label: &str) -> Option<RowKind> {
+    pub(crate) fn row_kind(&self, event_id: EventId, label: &str) -> Option<RowKind> {
         let (event, index) = self.event(event_id)?;
         let seat = index.layout.seat(&event.terms, label)?;
         Some(index.layout.rows.get(index.layout.row_of(seat))?.kind)
@@ -122,7 +121,7 @@ impl BoxOfficeSpace {
         let seat = index.layout.seat(&event.terms, label)?;
         event
             .settings()
-            .name_of(event.agreed(&index.layout, seat).group)
+            .name_of(event.agreed_price(&index.layout, seat).group)
     }
 
     /// Quotes a buyer's hold with these discount groups and a code: the typed code, or else the hold's current one. `None` if the
@@ -138,7 +137,7 @@ impl BoxOfficeSpace {
         let before: Vec<_> = hold
             .seats
             .iter()
-            .map(|seat| event.agreed(&index.layout, *seat))
+            .map(|seat| event.agreed_price(&index.layout, *seat))
             .collect();
         let current_code = before
             .first()
@@ -151,7 +150,7 @@ impl BoxOfficeSpace {
                 .iter()
                 .find(|code| Some(&code.code) == current_code.as_ref()),
         };
-        if level >= LEVEL_TERMS
+        if level >= LEVEL_ORDER_TERMS
             && event.is_before_on_sale(now)
             && !code.is_some_and(|code| code.early)
         {
@@ -303,7 +302,7 @@ impl BoxOfficeSpace {
         let original_buyers = old_seats.clone().map(|seat| event.original_buyer(seat));
         let original_buyers: Vec<_> = seats.iter().copied().zip(original_buyers).collect();
         let agreed: Vec<_> = old_seats
-            .map(|seat| event.agreed(&index.layout, seat))
+            .map(|seat| event.agreed_price(&index.layout, seat))
             .collect();
         if let Some(EventWriter { event, index, .. }) = self.writer(event_id) {
             event.pin_prices(&index.layout);

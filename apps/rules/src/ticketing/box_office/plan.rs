@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::common::named::is_default;
 
 /// Replaces `-` in the name of a row or a seat. It looks the same, and a label is still read from its end.
-pub const HYPHEN: &str = "\u{2010}";
+pub const ESCAPED_HYPHEN: &str = "\u{2010}";
 /// The most corners of an outline.
 pub const CORNERS_MAX: usize = 200;
 

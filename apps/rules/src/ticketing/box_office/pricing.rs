@@ -15,8 +15,7 @@ use crate::ticketing::show::model::{PriceCode, SeatGroup, SeatPrice};
 use crate::ticketing::show::schedule::Opening;
 use crate::ticketing::show::settings::ShowSettings;
 
-/// The payment reference of tickets sold at the counter.
-pub(crate) const AT_COUNTER: &str = "at the counter";
+pub(crate) const COUNTER_REFERENCE: &str = "at the counter";
 
 static DEFAULT_SETTINGS: LazyLock<ShowSettings> = LazyLock::new(ShowSettings::default);
 
@@ -36,7 +35,7 @@ impl Event {
         self.head
             .extras
             .as_ref()
-            .map_or(&DEFAULT_SETTINGS, |extras| &extras.file)
+            .map_or(&DEFAULT_SETTINGS, |extras| &extras.settings)
     }
 
     pub(super) fn extras_mut(&mut self) -> &mut Extras {
@@ -44,12 +43,12 @@ impl Event {
     }
 
     pub(super) fn settings_mut(&mut self) -> &mut ShowSettings {
-        Arc::make_mut(&mut self.extras_mut().file)
+        Arc::make_mut(&mut self.extras_mut().settings)
     }
 
     /// When the on-sale ends. Events created before this setting existed have no end until they are edited.
     pub(super) fn off_sale_at(&self) -> Option<Timestamp> {
-        let settings = &self.head.extras.as_ref()?.file;
+        let settings = &self.head.extras.as_ref()?.settings;
         Some(settings.on_sale_end(self.terms.starts_at))
     }
 
@@ -69,7 +68,7 @@ impl Event {
         self.head.extras.as_ref()?.agreed.get(seat as usize)
     }
 
-    pub(super) fn agreed(&self, layout: &Layout, seat: SeatIndex) -> AgreedPrice {
+    pub(super) fn agreed_price(&self, layout: &Layout, seat: SeatIndex) -> AgreedPrice {
         self.recorded_price(seat)
             .copied()
             .unwrap_or_else(|| AgreedPrice::at(layout.price(seat)))
@@ -77,7 +76,7 @@ impl Event {
 
     /// The agreed price of a held or sold seat.
     pub(super) fn price(&self, layout: &Layout, seat: SeatIndex) -> i64 {
-        self.agreed(layout, seat).price
+        self.agreed_price(layout, seat).price
     }
 
     /// Like `price`, for a seat whose row is known.
@@ -216,7 +215,7 @@ impl Event {
     ) -> Vec<AgreedPrice> {
         let before: Vec<AgreedPrice> = seats
             .iter()
-            .map(|seat| self.agreed(layout, *seat))
+            .map(|seat| self.agreed_price(layout, *seat))
             .collect();
         let Some(mut left) =
             paid.filter(|paid| *paid != before.iter().map(|agreed| agreed.price).sum::<i64>())

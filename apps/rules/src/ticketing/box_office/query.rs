@@ -13,7 +13,7 @@ use super::seat::Occupancy;
 use super::space::BoxOfficeSpace;
 use super::state::{Event, Hold, Sale};
 use crate::common::part::read_part;
-use crate::common::signatures::Mark;
+use crate::common::signatures::SearchTerm;
 use crate::ids::{EventId, UserId};
 
 /// The rows found by earlier parts of a query, and the key after which to continue.
@@ -110,7 +110,7 @@ impl BoxOfficeSpace {
             Answer::Events(rows) => Some(rows),
             _ => None,
         });
-        let marks = text.map(Mark::of_part).unwrap_or_default();
+        let marks = text.map(SearchTerm::of_part).unwrap_or_default();
         let text = text.map(crate::fold);
         let fits = |terms: &NewEvent| {
             text.as_ref().is_none_or(|text| {

@@ -1,4 +1,5 @@
 //! The box office's queries and their responses.
+#![expect(missing_docs, reason = "plain names")]
 
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -10,7 +11,6 @@ use crate::money::Currency;
 
 /// A query to the box office. Lists ascend by ID, start after `after`, and have at most `limit` rows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub enum Query {
     Event {
         event_id: EventId,
@@ -65,7 +65,7 @@ pub enum Query {
         event_id: EventId,
         known: Option<u32>,
     },
-    /// Like `Events`, without drafts; since [`crate::LEVEL_TERMS`].
+    /// Like `Events`, without drafts; since [`crate::LEVEL_ORDER_TERMS`].
     PublishedEvents {
         text: Option<String>,
         after: Option<EventId>,
@@ -75,7 +75,6 @@ pub enum Query {
 
 /// An answer to a [`Query`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub enum Answer {
     Event(Option<EventView>),
     Events(Vec<EventView>),
@@ -92,7 +91,6 @@ pub enum Answer {
 
 /// An event without its seats.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "as in NewEvent")]
 pub struct EventView {
     pub event_id: EventId,
     pub host: UserId,
@@ -110,7 +108,6 @@ pub struct EventView {
 
 /// A section's price and seat counts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub struct SectionCount {
     pub name: String,
     pub price: i64,
@@ -135,7 +132,6 @@ pub struct SeatStates {
 
 /// A buyer's hold.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub struct HoldView {
     pub event_id: EventId,
     pub hold_id: HoldId,
@@ -147,7 +143,6 @@ pub struct HoldView {
 
 /// A buyer's ticket.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub struct OwnTicketView {
     pub event_id: EventId,
     pub currency: Currency,
@@ -157,7 +152,6 @@ pub struct OwnTicketView {
 
 /// A ticket for verification.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub struct TicketRow {
     pub seat_index: SeatIndex,
     pub seat: String,
@@ -169,7 +163,6 @@ pub struct TicketRow {
 
 /// A hold for verification.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub struct HoldRow {
     pub hold_id: HoldId,
     pub buyer: UserId,
@@ -180,7 +173,6 @@ pub struct HoldRow {
 
 /// The state of a hold that has seats.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub enum HoldState {
     Open {
         expires_at: Timestamp,

@@ -18,7 +18,7 @@ use super::sale::find_open;
 use super::seat::{Occupancy, Seat};
 use super::space::{BoxOfficeSpace, EventWriter};
 use super::state::{Hold, Sale};
-use crate::feature_level::{LEVEL_TERMS, LEVEL_TICKETS};
+use crate::feature_level::{LEVEL_ORDER_TERMS, LEVEL_TICKET_DELIVERY};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
 
@@ -322,13 +322,13 @@ impl BoxOfficeSpace {
         let (ticket_id, end) = (valid.ticket.ticket_id, TicketEnd::PassedOn);
         self.end_tickets(context, (event_id, valid.hold_id), &[ticket_id], end);
         // The payment reference belongs to the original buyer, so the recipient does not get it.
-        let reference = match context.feature_level() >= LEVEL_TICKETS {
+        let reference = match context.feature_level() >= LEVEL_TICKET_DELIVERY {
             true => TRANSFERRED.to_owned(),
             false => valid.payment_reference.clone(),
         };
         let seats = (SmallVec::from_slice(&[seat]), Pricing::Previous);
         let (held, mut tickets) = self.sell(context, (event_id, to), seats, reference)?;
-        if context.feature_level() >= LEVEL_TERMS
+        if context.feature_level() >= LEVEL_ORDER_TERMS
             && original_buyer != to
             && let Some(EventWriter { event, index, .. }) = self.writer(event_id)
         {

@@ -18,7 +18,7 @@ use super::query::sale_view;
 use super::seat::{Occupancy, Seat};
 use super::space::{BoxOfficeSpace, EventWriter};
 use super::state::{Event, Hold, Sale, SoldTicket};
-use crate::feature_level::{LEVEL_2026, LEVEL_TERMS};
+use crate::feature_level::{LEVEL_IDEMPOTENT_CONFIRM, LEVEL_ORDER_TERMS};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
 
@@ -92,7 +92,7 @@ impl BoxOfficeSpace {
             &seat_request,
         )?;
         let agreed = event.late_payment_prices(&index.layout, &seats, paid);
-        if context.feature_level() >= LEVEL_TERMS {
+        if context.feature_level() >= LEVEL_ORDER_TERMS {
             // The expired hold no longer counted towards its code's limit.
             event.check_code_seats(index, agreed.iter().map(|agreed| agreed.code))?;
         }
@@ -115,7 +115,7 @@ impl BoxOfficeSpace {
             let rule = format!("payment_reference: 1 to {PAYMENT_REFERENCE_BYTES_MAX} bytes");
             return Err(Rejection::Invalid(rule));
         }
-        if context.feature_level() >= LEVEL_2026
+        if context.feature_level() >= LEVEL_IDEMPOTENT_CONFIRM
             && let Some(sale) = event.sale_of(index, hold_id)
             && sale.buyer == buyer
         {

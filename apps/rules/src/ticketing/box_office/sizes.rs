@@ -86,7 +86,7 @@ impl Event {
                 self.original_buyers().map_or(0, |all| all.len()),
                 TRANSFER_BYTES,
             )
-            + times(self.settings().deeds.len(), ACTIVITY_BYTES)
+            + times(self.settings().activity.len(), ACTIVITY_BYTES)
     }
 }
 

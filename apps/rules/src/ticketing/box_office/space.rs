@@ -6,7 +6,7 @@ use grid_core::{CodecError, FixedHashMap, Slot, SlotMap, Timestamp};
 use uuid::Uuid;
 
 use super::expiries::Expiries;
-use super::extras::Head;
+use super::extras::HostAndExtras;
 use super::hall_work::{HallWork, NewHall};
 use super::index::{Counters, EventIndex};
 use super::messages::{Change, Command, NewEvent, Rejection, Reply, SeatRequest};
@@ -15,7 +15,7 @@ use super::sizes::SEAT_STEPS;
 use super::state::{BoxOfficeSlot, Event, ExpiredHolds, HoldSlab, event_mut};
 use super::terms;
 use crate::common::deadlines::{Deadlines, scheduled_by};
-use crate::common::signatures::{Mark, SignatureFile};
+use crate::common::signatures::{SearchTerm, SignatureFile};
 use crate::common::slots::{SlotState, SlotsView, ids_in};
 use crate::domain::Domain;
 use crate::feature_level::LEVEL_HALLS;
@@ -37,7 +37,7 @@ pub struct BoxOfficeSpace {
     /// When events next erase recipients of invoices.
     pub(crate) invoice_erasures: Deadlines<EventId>,
     /// Precomputed work for the command that is being applied. It is not part of the state.
-    pub(crate) work_done: Option<Box<HallWork>>,
+    pub(crate) precomputed_hall: Option<Box<HallWork>>,
 }
 
 /// The status of an on-sale, for its waiting room.
@@ -137,7 +137,7 @@ impl BoxOfficeSpace {
         host: UserId,
         terms: NewEvent,
     ) -> Result<Reply, Rejection> {
-        let NewHall { layout, bytes } = match self.work_done.take().map(|work| *work) {
+        let NewHall { layout, bytes } = match self.precomputed_hall.take().map(|work| *work) {
             Some(HallWork::Creation(hall)) => hall,
             _ => NewHall::of(&terms),
         }?;
@@ -155,7 +155,7 @@ impl BoxOfficeSpace {
         let extras = (context.feature_level() >= LEVEL_HALLS).then(Box::default);
         context.spend(seats as u64 * SEAT_STEPS);
         let event = Event {
-            head: Head { host, extras },
+            head: HostAndExtras { host, extras },
             terms,
             seats: std::iter::repeat_n(Seat::FREE, seats).collect(),
             holds: HoldSlab::default(),
@@ -272,8 +272,8 @@ impl NewEvent {
     }
 
     /// The event's keys in the search index.
-    pub(super) fn marks(&self) -> impl Iterator<Item = Mark> {
-        self.texts().into_iter().flat_map(Mark::of_text)
+    pub(super) fn marks(&self) -> impl Iterator<Item = SearchTerm> {
+        self.texts().into_iter().flat_map(SearchTerm::of_text)
     }
 }
 

@@ -6,7 +6,7 @@ use grid_core::{CowVec, Slot, SlotMap, Timestamp};
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
-use super::extras::Head;
+use super::extras::HostAndExtras;
 use super::messages::{NewEvent, SeatIndex};
 use super::seat::Seat;
 use crate::common::slots::Entities;
@@ -24,7 +24,7 @@ pub(super) type BoxOfficeSlot = Entities<EventId, Event>;
 /// seats of a hold or sale are in ascending order.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Event {
-    pub(super) head: Head,
+    pub(super) head: HostAndExtras,
     pub(super) terms: Arc<NewEvent>,
     /// In the layout's order.
     pub(super) seats: CowVec<Seat>,

@@ -7,7 +7,7 @@ use super::messages::{
     CORNERS_MAX, HOLD_MS_MAX, LABEL_BYTES_MAX, NAME_BYTES_MAX, NewEvent, Rejection, Row, RowKind,
     RowPlan, SEATS_MAX, SEATS_PER_REQUEST_MAX, SECTIONS_MAX, Section,
 };
-use super::names::{Names, Position, Repeats};
+use super::names::{DuplicateNames, Names, Position};
 use super::places::{HallSeat, seat_count};
 use super::sizes::HALL_BYTES_MAX;
 use crate::feature_level::LEVEL_BUDGETS;
@@ -129,7 +129,11 @@ pub(super) fn check_tables(
     }
 }
 
-fn check_section(section: &Section, first_row: u32, repeats: &Repeats) -> Result<(), Rejection> {
+fn check_section(
+    section: &Section,
+    first_row: u32,
+    repeats: &DuplicateNames,
+) -> Result<(), Rejection> {
     check_label("sections.name", &section.name)?;
     if !(0..=AMOUNT_MINOR_MAX).contains(&section.price) {
         return Err(invalid("sections.price", "not negative and not too large"));

@@ -159,7 +159,7 @@ impl BoxOfficeSpace {
                         held_back += u32::from(layout.use_of(seat) == SeatUse::HeldBack)
                     }
                     Some(Occupancy::Sold(_)) => {
-                        let agreed = event.agreed(layout, seat);
+                        let agreed = event.agreed_price(layout, seat);
                         let (tickets, takings) = groups.entry(agreed.group).or_default();
                         (*tickets, *takings) = (*tickets + 1, takings.saturating_add(agreed.price));
                     }

@@ -3,13 +3,13 @@
 use grid_core::Slot;
 
 use super::queries::{
-    Answer, EventAbout, EventOrders, OrdersQuery, OwnOrders, Query, TicketHolder,
+    Answer, EventMetadata, EventOrders, OrdersQuery, OwnOrders, Query, TicketHolder,
 };
 use super::space::OrderSpace;
 use crate::common::named::Named;
 use crate::ids::{EventId, UserId};
 use crate::ticketing::box_office::BoxOfficeSpace;
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::show::model::Right;
 
 /// The page size of a list of orders.
@@ -21,8 +21,12 @@ const SEAT_KINDS_MAX: usize = 1_000;
 
 impl OrderSpace {
     /// The event's details that the box office does not store.
-    pub(crate) fn about(&self, box_office: &BoxOfficeSpace, event_id: EventId) -> EventAbout {
-        EventAbout {
+    pub(crate) fn event_metadata(
+        &self,
+        box_office: &BoxOfficeSpace,
+        event_id: EventId,
+    ) -> EventMetadata {
+        EventMetadata {
             show: box_office.card(event_id).map(Box::new),
             event_id,
             is_cancelled: self.is_cancelled(event_id),
@@ -31,7 +35,7 @@ impl OrderSpace {
     }
 
     #[must_use]
-    pub(crate) fn query(&self, query: &Query, sales: &Sales) -> Answer {
+    pub(crate) fn query(&self, query: &Query, sales: &OnSales) -> Answer {
         let box_office = &sales.box_office;
         match query {
             Query::CounterPreview { order, now, by } => {
@@ -42,10 +46,10 @@ impl OrderSpace {
                 Answer::ReturnTerms(self.return_terms(box_office, ticket, *holder))
             }
             Query::SeatKinds { event_id, seats } => {
-                let kind = |seat: &String| box_office.kind_of(*event_id, seat).unwrap_or_default();
+                let kind = |seat: &String| box_office.row_kind(*event_id, seat).unwrap_or_default();
                 Answer::SeatKinds(seats.iter().take(SEAT_KINDS_MAX).map(kind).collect())
             }
-            Query::Own { user } => Answer::Own(self.own(*user)),
+            Query::Own { user } => Answer::Own(self.user_orders(*user)),
             Query::Rules { event_id } => Answer::Rules(self.rules(*event_id)),
             Query::Cancelled { among } => {
                 let ids = among.iter().copied();
@@ -58,14 +62,14 @@ impl OrderSpace {
                 }
                 let mut page = self.of_event(*request);
                 let orders = page.orders.into_iter();
-                let redacted = orders.map(|order| order.seen_by_host());
+                let redacted = orders.map(|order| order.staff_view());
                 page.orders = redacted.collect();
                 Answer::OfEvent(page)
             }
             Query::About { among } => Answer::About(
                 among
                     .iter()
-                    .map(|event_id| self.about(box_office, *event_id))
+                    .map(|event_id| self.event_metadata(box_office, *event_id))
                     .collect(),
             ),
             Query::Ticket {
@@ -78,7 +82,7 @@ impl OrderSpace {
                     holder: valid.buyer,
                     price: valid.ticket.price,
                     group: box_office.group_of(*event_id, seat),
-                    kind: box_office.kind_of(*event_id, seat).unwrap_or_default(),
+                    kind: box_office.row_kind(*event_id, seat).unwrap_or_default(),
                 }))
             }
         }
@@ -86,7 +90,7 @@ impl OrderSpace {
 
     /// A user's orders, newest first.
     #[must_use]
-    pub fn own(&self, user: UserId) -> OwnOrders {
+    pub fn user_orders(&self, user: UserId) -> OwnOrders {
         let slot = self.slots.get(Slot::of(user.0));
         let person = slot.and_then(|slot| slot.people.get(&user));
         let orders = person

@@ -59,7 +59,7 @@ impl OrderSpace {
         };
         self.event(event_id).is_none_or(|event| {
             event.round.is_none()
-                && event.looked_at.is_empty()
+                && event.refreshing.is_empty()
                 && event.orders.iter().all(is_settled)
         })
     }
@@ -86,7 +86,7 @@ impl OrderSpace {
     }
 
     /// Notes that buyers of an event may lack the copies of their orders.
-    pub(crate) fn note_returned(&mut self, event_id: EventId) {
+    pub(crate) fn mark_restored(&mut self, event_id: EventId) {
         self.returned.insert(event_id);
     }
 

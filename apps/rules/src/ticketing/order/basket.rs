@@ -7,7 +7,8 @@ use grid_core::Timestamp;
 
 use super::checkout::enqueue_job;
 use super::messages::{
-    Checkout, ChoosePrices, Done, HoldPrices, LeaveSeats, PAYING_MS, Rejection, SeatsLeft,
+    CHECKOUT_EXTENSION_MS, Checkout, ChoosePrices, Done, HoldPrices, LeaveSeats, Rejection,
+    SeatsLeft,
 };
 use super::model::{Order, Stage};
 use super::space::{OrderSpace, check_capacity, invalid, tracks_payments};
@@ -16,7 +17,7 @@ use crate::messages::Context;
 use crate::money::Money;
 use crate::payments::payment::Task;
 use crate::ticketing::box_office::HoldView;
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 
 /// The holds that a buyer pays for together.
 struct Basket {
@@ -33,7 +34,7 @@ impl OrderSpace {
     pub(super) fn check_out(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         buyer: UserId,
         command: &Checkout,
     ) -> Result<Done, Rejection> {
@@ -82,7 +83,7 @@ impl OrderSpace {
                 .merge_holds(context, event_id, &all, buyer, &[])?,
         };
         // A basket is extended once, however often it changes.
-        let extended = hold.expires_at + PAYING_MS;
+        let extended = hold.expires_at + CHECKOUT_EXTENSION_MS;
         let until = basket.until.map_or(extended, |until| until.min(extended));
         let order = self.new_order(context, buyer, &hold);
         for number in basket.replaced {
@@ -128,7 +129,7 @@ impl OrderSpace {
     fn basket(
         &self,
         context: Context,
-        sales: &Sales,
+        sales: &OnSales,
         (event_id, buyer): (EventId, UserId),
         holds: &[HoldId],
     ) -> Result<Basket, Rejection> {
@@ -158,7 +159,7 @@ impl OrderSpace {
     fn retry_payment(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         (number, order): (u32, Order),
         from_wallet: Option<Money>,
     ) -> Result<Done, Rejection> {
@@ -182,10 +183,10 @@ impl OrderSpace {
     }
 
     /// Releases some seats of a hold. The others keep their expiry.
-    pub(super) fn leave_seats(
+    pub(super) fn release_seats(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         buyer: UserId,
         LeaveSeats {
             event_id,
@@ -226,7 +227,7 @@ impl OrderSpace {
     fn move_to_new_hold(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         (buyer, hold): (UserId, &HoldView),
         without: &[String],
     ) -> Result<HoldView, Rejection> {
@@ -256,7 +257,7 @@ impl OrderSpace {
     pub(super) fn choose_prices(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         buyer: UserId,
         command: &ChoosePrices,
     ) -> Result<Done, Rejection> {
@@ -295,11 +296,11 @@ impl OrderSpace {
             replaced_by: by,
             ..order.clone()
         };
-        self.lapse(context, number, order);
+        self.expire_order(context, number, order);
     }
 
     /// Ends the unpaid order of a released hold.
-    pub(crate) fn hold_was_released(
+    pub(crate) fn on_hold_released(
         &mut self,
         context: Context,
         (event_id, hold_id): (EventId, HoldId),
@@ -312,12 +313,12 @@ impl OrderSpace {
         };
         if order.stage.is_open() || order.stage == Stage::Declined {
             let order = order.clone();
-            self.lapse(context, number, order);
+            self.expire_order(context, number, order);
         }
     }
 
     /// Ends an unpaid order, and closes its payment page.
-    pub(super) fn lapse(&mut self, context: Context, number: u32, mut order: Order) {
+    pub(super) fn expire_order(&mut self, context: Context, number: u32, mut order: Order) {
         if order.stage.is_open()
             && let Some(reference) = order.payment_reference.clone()
         {
@@ -333,7 +334,7 @@ impl OrderSpace {
     }
 }
 
-impl Sales {
+impl OnSales {
     /// A hold's current prices.
     pub(crate) fn hold_prices(&self, hold: HoldView) -> HoldPrices {
         let HoldView {

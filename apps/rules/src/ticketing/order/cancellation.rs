@@ -7,7 +7,7 @@ use super::space::{OrderSpace, check_text, tracks_payments};
 use crate::ids::{EventId, HoldId, TicketId};
 use crate::messages::Context;
 use crate::ticketing::box_office::TicketEnd;
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 
 impl OrderSpace {
     pub(super) fn cancel(
@@ -34,7 +34,7 @@ impl OrderSpace {
     pub(super) fn end_sale(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         (event_id, hold_id): (EventId, HoldId),
         (tickets, end): (&[TicketId], TicketEnd),
     ) {

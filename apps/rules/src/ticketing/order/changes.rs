@@ -11,7 +11,7 @@ use crate::accounts::gift::messages::TicketUpdate;
 use crate::accounts::person::messages::Mail;
 use crate::common::named::is_default;
 use crate::domain::message::{self, ChangeKind, RecordKey};
-use crate::feature_level::{LEVEL_ENDED, LEVEL_MONEY, LEVEL_TERMS};
+use crate::feature_level::{LEVEL_ARCHIVING, LEVEL_ORDER_TERMS, LEVEL_PAYMENT_TRACKING};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
 use crate::payments::billing::Percent;
@@ -65,7 +65,7 @@ impl message::ChangeEvent for Change {
             Self::LetInUndone(check_in) => ChangeKind::logged("let_in_undone", check_in.event_id.0),
             Self::TermsReplaced(terms) => ChangeKind::logged("terms_replaced", terms.event_id.0),
             Self::RulesSet(set) => {
-                ChangeKind::public("sale_rules_set", (LEVEL_TOPIC, set.event_id.0))
+                ChangeKind::public("sale_rules_set", (RULES_TOPIC, set.event_id.0))
             }
         }
     }
@@ -165,7 +165,7 @@ pub struct CheckedIn {
 }
 
 /// The topic on which subscribers learn that an event is moved or cancelled.
-pub const LEVEL_TOPIC: &str = "sale_rules";
+pub const RULES_TOPIC: &str = "sale_rules";
 
 /// The rules for all orders of an event have changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -223,8 +223,8 @@ pub enum WalletNotice {
 impl message::Notice for Notice {
     fn since(&self) -> u16 {
         match self {
-            Self::Holder(_) => LEVEL_TERMS,
-            Self::Archived(_) | Self::Returned(_) => LEVEL_ENDED,
+            Self::Holder(_) => LEVEL_ORDER_TERMS,
+            Self::Archived(_) | Self::Returned(_) => LEVEL_ARCHIVING,
             Self::Changed(_) | Self::TicketCame(_) | Self::EventChanged(_) => 0,
         }
     }
@@ -232,7 +232,7 @@ impl message::Notice for Notice {
 
 impl message::Notice for WalletNotice {
     fn since(&self) -> u16 {
-        LEVEL_MONEY
+        LEVEL_PAYMENT_TRACKING
     }
 }
 

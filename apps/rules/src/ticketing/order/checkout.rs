@@ -6,7 +6,7 @@
 use grid_core::relay::outbox::OutboxJob;
 use grid_core::{PartitionMessage, Timestamp};
 
-use super::messages::{ANSWER_MS, Done, RefreshOrder, Rejection, WalletNotice};
+use super::messages::{Done, PAYMENT_GRACE_MS, RefreshOrder, Rejection, WalletNotice};
 use super::model::{Order, OrderTicket, Stage};
 use super::space::{OrderSpace, keeps_terms, tracks_payments};
 use super::state::requery_marker;
@@ -16,7 +16,7 @@ use crate::money::Money;
 use crate::payments::payment::{Item, Task, TaskResult};
 use crate::payments::wallet;
 use crate::ticketing::box_office::{RowKind, TicketView};
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 
 const DAY_MS: u64 = 24 * 3_600_000;
 /// The payment reference of tickets that a wallet paid for in full.
@@ -45,20 +45,21 @@ impl OrderSpace {
     pub(super) fn start_payment(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         (number, mut order): (u32, Order),
     ) -> Result<Done, Rejection> {
         let (event_id, order_id) = (order.event_id, order.order_id);
         if order.total.minor == 0 {
             let reference = "free of charge";
-            let tickets = sales.take_payment(context, (event_id, order_id), reference, (&[], 0))?;
+            let tickets =
+                sales.sell_paid_hold(context, (event_id, order_id), reference, (&[], 0))?;
             order.tickets = sales.order_tickets(context, event_id, tickets, order.total);
             order.stage = Stage::Paid;
             order.pay_until = None;
         } else {
             let until = order.pay_until.map(|until| until.0).unwrap_or_default();
             let held_until = match tracks_payments(context) {
-                true => until + ANSWER_MS,
+                true => until + PAYMENT_GRACE_MS,
                 false => until,
             };
             sales
@@ -77,13 +78,13 @@ impl OrderSpace {
     }
 
     /// Requests a payment page for the part that the wallet does not pay.
-    fn open_page(&self, context: Context, sales: &Sales, order: &Order) {
+    fn open_page(&self, context: Context, sales: &OnSales, order: &Order) {
         let event_id = order.event_id;
         let until = order.pay_until.map(|until| until.0);
         let is_tracked = tracks_payments(context);
         let open = Task::Open {
             payment_id: order.order_id.0,
-            money: order.at_provider(),
+            money: order.provider_amount(),
             what: sales.box_office.name_of(event_id),
             until,
             buyer: is_tracked.then_some(order.buyer),
@@ -103,7 +104,7 @@ impl OrderSpace {
     fn slow_payment_deadline(
         &self,
         now: Timestamp,
-        sales: &Sales,
+        sales: &OnSales,
         event_id: EventId,
     ) -> Option<Timestamp> {
         let days = self.event(event_id)?.rules.0.bank_days?;
@@ -129,7 +130,7 @@ impl OrderSpace {
         if !context.may_open_job() {
             return Err(Rejection::Busy {});
         }
-        let queried = &mut self.event_mut(event_id).looked_at;
+        let queried = &mut self.event_mut(event_id).refreshing;
         if queried.insert(order_id) {
             enqueue_job(context, event_id, task);
         } else if tracks_payments(context) {
@@ -146,13 +147,13 @@ impl OrderSpace {
         job: &OutboxJob,
         task: &Task,
         result: Option<&TaskResult>,
-        sales: &mut Sales,
+        sales: &mut OnSales,
     ) {
         let event_id = EventId(job.entity);
         let order_id = HoldId(task.payment_id());
         let mut needs_requery = false;
         if let Task::Look { .. } | Task::Review { .. } = task {
-            let queried = &mut self.event_mut(event_id).looked_at;
+            let queried = &mut self.event_mut(event_id).refreshing;
             queried.remove(&order_id);
             needs_requery = queried.remove(&requery_marker(order_id));
         }
@@ -164,7 +165,7 @@ impl OrderSpace {
             && let Some((_, order)) = self.order(event_id, order_id)
             && let Some(query) = provider_query(context, order)
         {
-            self.event_mut(event_id).looked_at.insert(order_id);
+            self.event_mut(event_id).refreshing.insert(order_id);
             enqueue_job(context, event_id, query);
         }
     }
@@ -172,7 +173,7 @@ impl OrderSpace {
     fn apply_provider_result(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         (number, order): (u32, Order),
         (task, result): (&Task, Option<&TaskResult>),
     ) {
@@ -215,7 +216,7 @@ impl OrderSpace {
     fn on_payment_result(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         mut order: Order,
         (task, result): (&Task, Option<&TaskResult>),
     ) -> Order {
@@ -254,7 +255,7 @@ impl OrderSpace {
                     order.stage = Stage::Promised;
                     order.url = None;
                     order.pay_until = Some(until.into());
-                    let held_until = until + ANSWER_MS;
+                    let held_until = until + PAYMENT_GRACE_MS;
                     sales
                         .box_office
                         .extend_hold(context, event_id, order.order_id, held_until);
@@ -280,11 +281,11 @@ impl OrderSpace {
         order
     }
 
-    /// Handles a payment result at feature levels before [`LEVEL_MONEY`](crate::LEVEL_MONEY).
+    /// Handles a payment result at feature levels before [`LEVEL_PAYMENT_TRACKING`](crate::LEVEL_PAYMENT_TRACKING).
     fn on_payment_result_legacy(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         mut order: Order,
         (task, result): (&Task, Option<&TaskResult>),
     ) -> Order {
@@ -307,7 +308,7 @@ impl OrderSpace {
     fn on_page_result(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         order: &mut Order,
         result: Option<&TaskResult>,
     ) {
@@ -347,7 +348,7 @@ impl OrderSpace {
         context: Context,
         message: &PartitionMessage,
         notice: WalletNotice,
-        sales: &mut Sales,
+        sales: &mut OnSales,
     ) {
         let event_id = EventId(message.to);
         let (WalletNotice::Reserved { order_id, .. } | WalletNotice::PaidBack { order_id, .. }) =
@@ -381,7 +382,7 @@ impl OrderSpace {
                 order.from_wallet = None;
                 self.decline(context, sales, &mut order);
             }
-            WalletNotice::Reserved { .. } if order.at_provider().minor > 0 => {
+            WalletNotice::Reserved { .. } if order.provider_amount().minor > 0 => {
                 return self.open_page(context, sales, &order);
             }
             WalletNotice::Reserved { .. } => self.fulfil_or_refund(context, sales, &mut order),
@@ -390,7 +391,7 @@ impl OrderSpace {
     }
 
     /// Handles a declined payment. The seats stay on hold for another attempt until the payment deadline.
-    fn decline(&mut self, context: Context, sales: &mut Sales, order: &mut Order) {
+    fn decline(&mut self, context: Context, sales: &mut OnSales, order: &mut Order) {
         let (event_id, order_id) = (order.event_id, order.order_id);
         let now = context.now();
         let until = order.pay_until.filter(|until| now < until.0);
@@ -411,7 +412,7 @@ impl OrderSpace {
     pub(super) fn free_seats(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         order: &mut Order,
         stage: Stage,
     ) {
@@ -434,7 +435,7 @@ impl OrderSpace {
     }
 
     /// Issues the tickets of a paid order, or refunds the payment if the seats are gone.
-    fn fulfil_or_refund(&mut self, context: Context, sales: &mut Sales, order: &mut Order) {
+    fn fulfil_or_refund(&mut self, context: Context, sales: &mut OnSales, order: &mut Order) {
         let (event_id, order_id) = (order.event_id, order.order_id);
         let reference = order.payment_reference.clone();
         let reference = reference.unwrap_or_else(|| match order.from_wallet {
@@ -446,7 +447,7 @@ impl OrderSpace {
         let may_fulfil =
             !self.is_cancelled(event_id) && order.replaced_by.is_none() && is_fully_funded;
         let sold = may_fulfil.then(|| {
-            sales.take_payment(
+            sales.sell_paid_hold(
                 context,
                 (event_id, order_id),
                 &reference,
@@ -467,7 +468,7 @@ impl OrderSpace {
             }
             return;
         }
-        let paid = order.at_provider();
+        let paid = order.provider_amount();
         match paid.minor {
             0 => self.end_payment(context, order, Stage::Lapsed),
             _ => {
@@ -478,7 +479,7 @@ impl OrderSpace {
     }
 }
 
-impl Sales {
+impl OnSales {
     /// Converts the box office's tickets for an order.
     pub(super) fn order_tickets(
         &self,
@@ -487,7 +488,8 @@ impl Sales {
         tickets: Vec<TicketView>,
         total: Money,
     ) -> Vec<OrderTicket> {
-        let is_table = |seat: &str| self.box_office.kind_of(event_id, seat) == Some(RowKind::Table);
+        let is_table =
+            |seat: &str| self.box_office.row_kind(event_id, seat) == Some(RowKind::Table);
         let marks_tables = keeps_terms(context);
         let convert = |ticket: TicketView| OrderTicket {
             is_at_table: marks_tables && is_table(&ticket.seat),

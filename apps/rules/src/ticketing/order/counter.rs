@@ -6,12 +6,12 @@ use grid_core::Timestamp;
 use super::messages::{CounterOrder, CounterSale, Done, Rejection};
 use super::model::{AtCounter, Order, Stage};
 use super::space::{OrderSpace, invalid};
-use crate::feature_level::LEVEL_TERMS;
+use crate::feature_level::LEVEL_ORDER_TERMS;
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 use crate::money::Money;
 use crate::ticketing::box_office::{self, Offer, SearchBudget};
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::show::model::Right;
 use crate::ticketing::show::views::PaidBy;
 
@@ -19,7 +19,7 @@ impl OrderSpace {
     /// The seats that a counter sale would get, and their total.
     fn price_at_counter(
         &self,
-        sales: &Sales,
+        sales: &OnSales,
         when: (Timestamp, &mut SearchBudget),
         command: &CounterOrder,
     ) -> Result<(Offer, Money), Rejection> {
@@ -41,7 +41,7 @@ impl OrderSpace {
     /// Answers the dry run of a counter sale as a query.
     pub(super) fn preview_counter_sale(
         &self,
-        sales: &Sales,
+        sales: &OnSales,
         (by, now): (Actor, Timestamp),
         command: &CounterOrder,
     ) -> Result<CounterSale, Rejection> {
@@ -50,7 +50,7 @@ impl OrderSpace {
         if !rights.contains(&Right::Counter) {
             return Err(Rejection::Forbidden {});
         }
-        let mut budget = SearchBudget::at_level(LEVEL_TERMS);
+        let mut budget = SearchBudget::at_level(LEVEL_ORDER_TERMS);
         let (offer, total) = self.price_at_counter(sales, (now, &mut budget), command)?;
         Ok(CounterSale {
             seats: offer.prices,
@@ -62,7 +62,7 @@ impl OrderSpace {
     pub(super) fn sell_at_counter(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         by: UserId,
         command: &CounterOrder,
     ) -> Result<Done, Rejection> {

@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::messages::Rejection;
 use super::model::{ForRequest, RefundDetail, RefundStage};
 use crate::domain::message;
-use crate::feature_level::{LEVEL_ACCESS, LEVEL_DESK};
+use crate::feature_level::{LEVEL_ACCESS_CONTROL, LEVEL_DESK};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::money::Money;
 
@@ -70,7 +70,7 @@ pub struct RequestRefund {
 impl RequestRefund {
     /// Whether the refund is sent or at the buyer's bank, so that the staff have nothing left to do.
     #[must_use]
-    pub fn is_on_its_way(&self) -> bool {
+    pub fn is_dispatched(&self) -> bool {
         rank(self.stage, self.detail) <= SETTLED_RANK_MAX
     }
 }
@@ -92,7 +92,7 @@ impl message::Notice for DeskRefund {
     fn since(&self) -> u16 {
         match self.client_ids.is_empty() {
             true => LEVEL_DESK,
-            false => LEVEL_ACCESS,
+            false => LEVEL_ACCESS_CONTROL,
         }
     }
 }

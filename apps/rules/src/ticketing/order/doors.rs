@@ -8,11 +8,11 @@ use super::messages::{
 use super::space::{OrderSpace, check_text, invalid, keeps_terms, tracks_payments};
 use super::state::admission_bytes;
 use crate::common::named::Named;
-use crate::feature_level::LEVEL_TICKETS;
+use crate::feature_level::LEVEL_TICKET_DELIVERY;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
 use crate::moment::Moment;
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 
 impl OrderSpace {
     /// A ticket's valid check-in.
@@ -38,7 +38,7 @@ impl OrderSpace {
     pub(super) fn check_in(
         &mut self,
         context: Context,
-        sales: &Sales,
+        sales: &OnSales,
         by: UserId,
         scanned: CheckIn,
     ) -> Result<Done, Rejection> {
@@ -74,7 +74,7 @@ impl OrderSpace {
             seat,
             at,
             door,
-            by: (context.feature_level() >= LEVEL_TICKETS).then_some(by),
+            by: (context.feature_level() >= LEVEL_TICKET_DELIVERY).then_some(by),
             undone: has_lapsed,
         };
         // An offline scan for the old date, uploaded after the move, must not use up the ticket.

@@ -7,11 +7,11 @@ use super::model::EventMoved;
 use super::space::{OrderSpace, check_text, invalid, keeps_terms};
 use super::spelling::is_same_venue;
 use super::terms::TermsBefore;
-use crate::feature_level::{LEVEL_HALLS, LEVEL_REPAIRS, LEVEL_TICKETS};
+use crate::feature_level::{LEVEL_HALLS, LEVEL_REPAIRS, LEVEL_TICKET_DELIVERY};
 use crate::ids::{EventId, UserId};
 use crate::messages::{Context, Task, enqueue_job};
 use crate::moment::Moment;
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::show::model::{ActivityEntry, ActivityKind};
 use crate::ticketing::show::schedule::DateShift;
 
@@ -25,7 +25,7 @@ const DELAY_MS_MAX: u64 = 6 * 3_600_000;
 pub(super) fn update_passes(context: Context, event_id: EventId) {
     // A saved pass must never keep the old date, so this job may exceed the outbox's limit.
     let may_open = context.feature_level() >= LEVEL_REPAIRS || context.may_open_minor_job();
-    if context.feature_level() >= LEVEL_TICKETS && may_open {
+    if context.feature_level() >= LEVEL_TICKET_DELIVERY && may_open {
         enqueue_job(context, event_id.0, &Task::Passes(event_id));
     }
 }
@@ -34,7 +34,7 @@ impl OrderSpace {
     pub(super) fn move_event(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         (by, shift): (UserId, Option<&DateShift>),
         MoveEvent {
             event_id,

@@ -67,7 +67,7 @@ impl OrderSpace {
         takings: Money,
     ) -> HostSettlement {
         let total = |orders: &[&Order]| sum(orders.iter().map(|order| order.total.minor));
-        let refunded = |orders: &[&Order]| sum(orders.iter().map(|order| order.gone_back()));
+        let refunded = |orders: &[&Order]| sum(orders.iter().map(|order| order.refunded_minor()));
         let (mut tax, mut fees, mut commission) = (0, 0, 0);
         for orders in paid.chunk_by(|one, next| one.terms_version == next.terms_version) {
             let past = self.past_terms(event_id, orders[0].terms_version);
@@ -77,7 +77,7 @@ impl OrderSpace {
             let net = total(orders) - refunded(orders);
             let fee = share.fee.map_or(0, |fee| fee.minor);
             let tickets = orders.iter().flat_map(|order| &order.tickets);
-            let own_fees = sum(tickets.map(|ticket| ticket.worth().minor.min(fee))).min(net);
+            let own_fees = sum(tickets.map(|ticket| ticket.refundable().minor.min(fee))).min(net);
             tax = within(net, rate).saturating_add(tax);
             fees = own_fees.saturating_add(fees);
             commission = part(net - own_fees, share.commission).saturating_add(commission);
@@ -119,7 +119,7 @@ impl OrderSpace {
                 way,
                 orders: matching().count() as u32,
                 paid: money(sum(matching().map(|order| order.total.minor))),
-                gone_back: money(sum(matching().map(|order| order.gone_back()))),
+                gone_back: money(sum(matching().map(|order| order.refunded_minor()))),
             }
         };
         let sales: Vec<_> = paid

@@ -6,7 +6,7 @@ use super::messages::{HolderNotice, Notice};
 use super::model::{Order, OrderTicket};
 use crate::accounts::gift::messages::TicketUpdate;
 use crate::accounts::person::messages::{self as person, Mail, MailKind};
-use crate::feature_level::LEVEL_TERMS;
+use crate::feature_level::LEVEL_ORDER_TERMS;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::{Context, write};
 use crate::money::Money;
@@ -37,10 +37,10 @@ pub(super) fn notify_holder(
     mail: Mail,
     tickets: Vec<TicketUpdate>,
 ) {
-    if context.feature_level() >= LEVEL_TERMS {
+    if context.feature_level() >= LEVEL_ORDER_TERMS {
         let notice = Notice::Holder(Box::new(HolderNotice { mail, tickets }));
         write(context, (event_id.0, holder.0), notice);
-    } else if mail.kind.since() < LEVEL_TERMS {
+    } else if mail.kind.since() < LEVEL_ORDER_TERMS {
         notify(context, (event_id, holder), mail);
     }
 }
@@ -57,7 +57,7 @@ impl HolderNotices {
         mail: Mail,
         tickets: Vec<TicketUpdate>,
     ) {
-        if context.feature_level() < LEVEL_TERMS {
+        if context.feature_level() < LEVEL_ORDER_TERMS {
             return notify_holder(context, (event_id, holder), mail, tickets);
         }
         // The text for a payer differs from that for the recipient of a transfer.

@@ -1,4 +1,4 @@
-//! Repairs orders that were paid after their hold had expired, once, at the upgrade to [`LEVEL_MONEY`](crate::LEVEL_MONEY).
+//! Repairs orders that were paid after their hold had expired, once, at the upgrade to [`LEVEL_PAYMENT_TRACKING`](crate::LEVEL_PAYMENT_TRACKING).
 //!
 //! Older levels sold their seats under another hold and lost track of them: returned seats stayed sold, cancelled ones were not
 //! refunded, and transfers were not recorded.
@@ -10,10 +10,10 @@ use super::space::OrderSpace;
 use crate::ids::EventId;
 use crate::messages::Context;
 use crate::ticketing::box_office::{PaidSale, TicketEnd};
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 
 impl OrderSpace {
-    pub(crate) fn fix_late_payments(&mut self, context: Context, sales: &mut Sales) {
+    pub(crate) fn fix_late_payments(&mut self, context: Context, sales: &mut OnSales) {
         let events = self.slots.iter().flat_map(|(_, slot)| slot.events.keys());
         let events: Vec<EventId> = events.copied().collect();
         for event_id in events {
@@ -21,7 +21,7 @@ impl OrderSpace {
         }
     }
 
-    fn fix_event(&mut self, context: Context, sales: &mut Sales, event_id: EventId) {
+    fn fix_event(&mut self, context: Context, sales: &mut OnSales, event_id: EventId) {
         let mut paid: BTreeMap<String, (u32, Order)> = BTreeMap::new();
         let orders = self.event(event_id).into_iter();
         let orders = orders.flat_map(|event| event.orders.iter());

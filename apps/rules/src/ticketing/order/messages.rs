@@ -12,7 +12,8 @@ use crate::common::named::is_default;
 use crate::common::requests::commands;
 use crate::domain::message;
 use crate::feature_level::{
-    LEVEL_HALLS, LEVEL_MONEY, LEVEL_ORDERS, LEVEL_REPAIRS, LEVEL_TERMS, LEVEL_TICKETS,
+    LEVEL_HALLS, LEVEL_ORDER_TERMS, LEVEL_ORDERS, LEVEL_PAYMENT_TRACKING, LEVEL_REPAIRS,
+    LEVEL_TICKET_DELIVERY,
 };
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
@@ -23,10 +24,10 @@ use crate::ticketing::show::schedule::DateShift;
 use crate::ticketing::show::views::PaidBy;
 
 /// The one extension of a hold at checkout, in ms.
-pub const PAYING_MS: u64 = 300_000;
+pub const CHECKOUT_EXTENSION_MS: u64 = 300_000;
 /// How long seats stay on hold after the payment deadline, in ms. A provider that was unreachable may still report a timely
 /// payment.
-pub const ANSWER_MS: u64 = 600_000;
+pub const PAYMENT_GRACE_MS: u64 = 600_000;
 /// The most orders that are kept for a user, newest first. SQL has all of them.
 pub const ORDERS_LISTED_MAX: usize = 100;
 /// The most steps of a return policy.
@@ -429,18 +430,18 @@ impl message::Command for OrderCommand {
             | Self::MoveTicket(_)
             | Self::SendTickets(_) => LEVEL_HALLS,
             Self::Reschedule(request) if request.shift.doors_and_end.is_some() => LEVEL_REPAIRS,
-            Self::RefundOrder(_) | Self::Reschedule(_) => LEVEL_TERMS,
-            Self::UndoLetIn(_) | Self::SetTimeZone(_) => LEVEL_TICKETS,
-            Self::Move(request) if request.time_zone.is_some() => LEVEL_TICKETS,
+            Self::RefundOrder(_) | Self::Reschedule(_) => LEVEL_ORDER_TERMS,
+            Self::UndoLetIn(_) | Self::SetTimeZone(_) => LEVEL_TICKET_DELIVERY,
+            Self::Move(request) if request.time_zone.is_some() => LEVEL_TICKET_DELIVERY,
             Self::SettleRefund(request) if request.is_reversal => LEVEL_REPAIRS,
-            Self::Leave(_) | Self::SettleRefund(_) | Self::SetPayments(_) => LEVEL_MONEY,
-            Self::Checkout(request) if request.from_wallet.is_some() => LEVEL_MONEY,
-            Self::GiveBack(request) if request.to_wallet => LEVEL_MONEY,
+            Self::Leave(_) | Self::SettleRefund(_) | Self::SetPayments(_) => LEVEL_PAYMENT_TRACKING,
+            Self::Checkout(request) if request.from_wallet.is_some() => LEVEL_PAYMENT_TRACKING,
+            Self::GiveBack(request) if request.to_wallet => LEVEL_PAYMENT_TRACKING,
             _ => LEVEL_ORDERS,
         }
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         match self {
             // Undoing a check-in allows another, and each one is kept.
             Self::PassOn(_) | Self::UndoLetIn(_) | Self::SellAtCounter(_) | Self::MoveTicket(_) => {

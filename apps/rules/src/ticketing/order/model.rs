@@ -106,7 +106,7 @@ pub struct AtCounter {
 impl Order {
     /// The part of the total that is paid at the payment provider.
     #[must_use]
-    pub fn at_provider(&self) -> Money {
+    pub fn provider_amount(&self) -> Money {
         let from_wallet = self.from_wallet.map_or(0, |money| money.minor);
         let minor = self.total.minor - from_wallet;
         Money {
@@ -122,7 +122,7 @@ impl Order {
 
     /// The sum of the refunds, including pending and failed ones, in minor units. Refunds of duplicate payments do not count.
     #[must_use]
-    pub fn gone_back(&self) -> i64 {
+    pub fn refunded_minor(&self) -> i64 {
         let own = self.refunds.iter();
         let own = own.filter(|refund| refund.payment_reference.is_none());
         own.map(|refund| refund.money.minor).sum()
@@ -130,10 +130,10 @@ impl Order {
 
     /// The buyer's view of the order.
     #[must_use]
-    pub fn seen_by_buyer(&self) -> Self {
+    pub fn buyer_view(&self) -> Self {
         let tickets = self.tickets.iter().cloned();
         Self {
-            tickets: tickets.map(OrderTicket::seen_by_buyer).collect(),
+            tickets: tickets.map(OrderTicket::buyer_view).collect(),
             ..self.clone()
         }
     }
@@ -141,7 +141,7 @@ impl Order {
     /// The staff's view of the order, without the buyer's payment page and reference. Staff can find the payment at the provider by
     /// the order's ID.
     #[must_use]
-    pub fn seen_by_host(mut self) -> Self {
+    pub fn staff_view(mut self) -> Self {
         self.url = None;
         self.payment_reference = None;
         for ticket in &mut self.tickets {
@@ -150,15 +150,18 @@ impl Order {
         self
     }
 
-    /// The [worth](OrderTicket::worth) of the valid tickets, in minor units.
-    pub(super) fn worth(&self) -> i64 {
-        self.tickets.iter().map(|ticket| ticket.worth().minor).sum()
+    /// The [refundable amount](OrderTicket::refundable) of the valid tickets, in minor units.
+    pub(super) fn refundable(&self) -> i64 {
+        self.tickets
+            .iter()
+            .map(|ticket| ticket.refundable().minor)
+            .sum()
     }
 
     /// Whether the whole payment was refunded or charged back, although the order still has tickets that must be paid for.
     #[must_use]
     pub fn is_unpaid(&self) -> bool {
-        self.worth() > 0 && self.gone_back() >= self.total.minor
+        self.refundable() > 0 && self.refunded_minor() >= self.total.minor
     }
 
     /// Whether the buyer's bank wants the money back and has not decided.
@@ -228,7 +231,7 @@ pub struct GivenTicket {
 impl OrderTicket {
     /// The price less partial refunds, which is the most that a return refunds.
     #[must_use]
-    pub fn worth(&self) -> Money {
+    pub fn refundable(&self) -> Money {
         let refunded = self.refunded.map_or(0, |money| money.minor);
         self.price.with(self.price.minor - refunded)
     }
@@ -241,7 +244,7 @@ impl OrderTicket {
 
     /// The buyer's view of the ticket: it shows their own transfer, and no later one.
     #[must_use]
-    fn seen_by_buyer(mut self) -> Self {
+    fn buyer_view(mut self) -> Self {
         if let Some(given) = self.given.take()
             && self.passed_to != Some(given.to)
         {

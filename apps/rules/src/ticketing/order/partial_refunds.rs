@@ -7,14 +7,14 @@ use super::model::{Order, OrderTicket, Stage};
 use super::space::{OrderSpace, check_capacity, invalid};
 use crate::ids::{Actor, TicketId};
 use crate::messages::Context;
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::show::model::Right;
 
 impl OrderSpace {
     pub(super) fn refund_part(
         &mut self,
         context: Context,
-        sales: &Sales,
+        sales: &OnSales,
         by: Actor,
         command: &RefundOrder,
     ) -> Result<Done, Rejection> {
@@ -58,16 +58,16 @@ fn deduct(order: &mut Order, command: &RefundOrder) -> Result<(), Rejection> {
     if !named.unwrap_or_default().iter().all(is_known) {
         return Err(Rejection::TicketEnded {});
     }
-    let unrefunded = order.total.minor - order.gone_back();
+    let unrefunded = order.total.minor - order.refunded_minor();
     let retained = match named {
         Some(_) => 0,
-        None => (unrefunded - order.worth()).max(0),
+        None => (unrefunded - order.refundable()).max(0),
     };
     let currency = order.total.currency;
     let is_named =
         |ticket: &&mut OrderTicket| named.is_none_or(|ids| ids.contains(&ticket.ticket_id));
     let mut tickets: Vec<_> = order.tickets.iter_mut().filter(is_named).collect();
-    let worth: i64 = tickets.iter().map(|ticket| ticket.worth().minor).sum();
+    let worth: i64 = tickets.iter().map(|ticket| ticket.refundable().minor).sum();
     let refundable = unrefunded.min(retained + worth);
     if money.currency != currency || !(1..=refundable).contains(&money.minor) {
         let refundable = currency.format_amount(refundable);
@@ -78,7 +78,7 @@ fn deduct(order: &mut Order, command: &RefundOrder) -> Result<(), Rejection> {
     // In proportion to the tickets' worth. The last ticket takes the rounding.
     let (mut rest, mut rest_worth) = ((money.minor - retained).max(0), worth);
     for ticket in &mut tickets {
-        let ticket_worth = ticket.worth().minor;
+        let ticket_worth = ticket.refundable().minor;
         let share =
             (i128::from(rest) * i128::from(ticket_worth)).checked_div(i128::from(rest_worth));
         let share = share.map_or(0, |share| share as i64);

@@ -149,7 +149,7 @@ pub enum Answer {
     Cancelled(Vec<EventId>),
     OfEvent(EventOrders),
     Forbidden {},
-    About(Vec<EventAbout>),
+    About(Vec<EventMetadata>),
     /// `None` if the ticket is invalid.
     Ticket(Option<TicketHolder>),
     /// The seats and prices of a dry run, or its rejection.
@@ -161,7 +161,7 @@ pub enum Answer {
 
 /// An event's details that the box office does not store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct EventAbout {
+pub struct EventMetadata {
     /// The ID of the event.
     pub event_id: EventId,
     /// Whether the event is cancelled.

@@ -82,7 +82,7 @@ impl OrderSpace {
         let until = box_office.starts_at(event_id)?.into();
         let percent = 100;
         let in_full = [Deadline { until, percent }];
-        let unrefunded = (order.total.minor - order.gone_back()).max(0);
+        let unrefunded = (order.total.minor - order.refunded_minor()).max(0);
         let view = |ticket: &OrderTicket| {
             let admission = self.admission(event_id, ticket.ticket_id);
             let deadlines = match ticket.moved_from.is_some() || self.is_cancelled(event_id) {
@@ -91,7 +91,7 @@ impl OrderSpace {
                 false => &deadlines[..],
             };
             let offer = |&Deadline { until, percent }| {
-                let share = ticket.worth().share(percent);
+                let share = ticket.refundable().share(percent);
                 RefundOffer {
                     until,
                     percent,
@@ -102,7 +102,7 @@ impl OrderSpace {
                 ticket_id: ticket.ticket_id,
                 seat: ticket.seat.clone(),
                 kind: box_office
-                    .kind_of(event_id, &ticket.seat)
+                    .row_kind(event_id, &ticket.seat)
                     .unwrap_or_default(),
                 group: ticket.group.clone(),
                 let_in: admission.map(|admission| admission.at),

@@ -18,16 +18,17 @@ use super::holders::notify_of_end;
 use super::messages::{Done, Rejection, SettleRefund};
 use super::model::{Dispute, Order, Refund, RefundDetail, RefundStage};
 use super::space::{OrderSpace, check_capacity, invalid, tracks_payments};
-use crate::feature_level::LEVEL_ACCESS;
+use crate::feature_level::LEVEL_ACCESS_CONTROL;
 use crate::ids::{EventId, HoldId};
 use crate::messages::Context;
 use crate::money::Money;
 use crate::payments::payment::{
-    DisputeState, Disputed, Gone, Item, SentBack, SentBackState, Task, TaskResult,
+    DisputeState, Item, ProviderDispute, ProviderRefund, ProviderRefundState, Reversals, Task,
+    TaskResult,
 };
 use crate::payments::wallet;
 use crate::ticketing::box_office::TicketEnd;
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 
 /// Retry interval for a refund that the operator's balance at the provider does not cover, in ms.
 const NO_FUNDS_MS: u64 = 3_600_000;
@@ -105,7 +106,7 @@ impl OrderSpace {
         }
         let refund = Refund {
             payment_reference: Some(reference.to_owned()),
-            ..new_refund(context, (order.at_provider(), Vec::new()), None)
+            ..new_refund(context, (order.provider_amount(), Vec::new()), None)
         };
         self.send_refund(context, order, &refund, None);
         order.refunds.push(refund);
@@ -291,9 +292,9 @@ impl OrderSpace {
     pub(super) fn review(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         (number, order): (u32, Order),
-        reversals: &Gone,
+        reversals: &Reversals,
     ) {
         let mut after = order.clone();
         for sent in &reversals.refunds {
@@ -319,7 +320,12 @@ impl OrderSpace {
         self.store(context, number, &after);
     }
 
-    fn apply_reported_refund(&mut self, context: Context, order: &mut Order, sent: &SentBack) {
+    fn apply_reported_refund(
+        &mut self,
+        context: Context,
+        order: &mut Order,
+        sent: &ProviderRefund,
+    ) {
         let is_own = |refund: &&mut Refund| {
             refund.provider_reference.is_none() && sent.refund_id == Some(refund.refund_id)
         };
@@ -333,11 +339,11 @@ impl OrderSpace {
             rest -= refund.money.minor;
             update_status(refund, sent.state);
         }
-        if sent.state == SentBackState::Failed {
+        if sent.state == ProviderRefundState::Failed {
             return;
         }
         let stage = match sent.state {
-            SentBackState::Sent => RefundStage::Sent,
+            ProviderRefundState::Sent => RefundStage::Sent,
             _ => RefundStage::UnderWay,
         };
         // Match refunds that failed in the grid with the refund that staff issued at the provider.
@@ -356,7 +362,12 @@ impl OrderSpace {
         record_external_refund(context, order, external, &sent.reference);
     }
 
-    fn apply_reported_dispute(&mut self, context: Context, order: &mut Order, reported: &Disputed) {
+    fn apply_reported_dispute(
+        &mut self,
+        context: Context,
+        order: &mut Order,
+        reported: &ProviderDispute,
+    ) {
         let mut known = order.disputes.iter_mut();
         match known.find(|known| known.reference == reported.reference) {
             Some(known) if known.state == reported.state => return,
@@ -400,7 +411,7 @@ impl OrderSpace {
 ///
 /// A provider rejects refunds of a disputed payment, and the rejection can arrive before or after the bank's decision.
 fn settle_by_chargebacks(context: Context, order: &mut Order) -> i64 {
-    if context.feature_level() < LEVEL_ACCESS {
+    if context.feature_level() < LEVEL_ACCESS_CONTROL {
         return 0;
     }
     let disputes = order.disputes.iter();
@@ -425,18 +436,18 @@ fn settle_by_chargebacks(context: Context, order: &mut Order) -> i64 {
 }
 
 /// Updates a refund from its state at the provider.
-fn update_status(refund: &mut Refund, state: SentBackState) {
+fn update_status(refund: &mut Refund, state: ProviderRefundState) {
     let is_with_bank = refund.detail == Some(RefundDetail::WithBank);
     let is_external = refund.provider_reference.is_some();
     let detail = is_external.then_some(RefundDetail::Elsewhere);
     (refund.stage, refund.detail) = match (refund.stage, state) {
         _ if refund.detail == Some(RefundDetail::ByHand) => return,
-        (RefundStage::Failed, SentBackState::Failed) => return,
+        (RefundStage::Failed, ProviderRefundState::Failed) => return,
         // A refund that is being retried gets its own result.
-        (RefundStage::UnderWay, SentBackState::Failed) if !is_with_bank => return,
-        (_, SentBackState::Failed) => (RefundStage::Failed, Some(RefundDetail::CameBack)),
-        (_, SentBackState::Sent) => (RefundStage::Sent, detail),
-        (_, SentBackState::WithBank) => (RefundStage::UnderWay, Some(RefundDetail::WithBank)),
+        (RefundStage::UnderWay, ProviderRefundState::Failed) if !is_with_bank => return,
+        (_, ProviderRefundState::Failed) => (RefundStage::Failed, Some(RefundDetail::CameBack)),
+        (_, ProviderRefundState::Sent) => (RefundStage::Sent, detail),
+        (_, ProviderRefundState::WithBank) => (RefundStage::UnderWay, Some(RefundDetail::WithBank)),
     };
 }
 
@@ -447,7 +458,7 @@ fn record_external_refund(
     (minor, stage, detail): (i64, RefundStage, RefundDetail),
     reference: &str,
 ) {
-    let minor = minor.min(order.total.minor - order.gone_back());
+    let minor = minor.min(order.total.minor - order.refunded_minor());
     if minor <= 0 {
         return;
     }
@@ -476,7 +487,7 @@ pub(super) fn left_at_provider(order: &Order) -> i64 {
     let own = own.filter(|refund| refund.payment_reference.is_none());
     let own = own.filter(|refund| refund.detail != Some(RefundDetail::ToWallet));
     let refunded: i64 = own.map(|refund| refund.money.minor).sum();
-    (order.at_provider().minor - refunded).max(0)
+    (order.provider_amount().minor - refunded).max(0)
 }
 
 impl Order {
@@ -489,7 +500,7 @@ impl Order {
             (RefundStage::Sent, _) | (_, Some(RefundDetail::WithBank)) => false,
             (RefundStage::UnderWay, _) => newest.millis_since(refund.since.0) > LATE_MS,
         };
-        let is_underpaid = self.worth() > self.total.minor - self.gone_back();
+        let is_underpaid = self.refundable() > self.total.minor - self.refunded_minor();
         self.is_disputed() || self.refunds.iter().any(is_stuck) || is_underpaid
     }
 }

@@ -7,7 +7,7 @@ use super::space::{OrderSpace, check_capacity, invalid, keeps_terms, tracks_paym
 use crate::ids::{TicketId, UserId};
 use crate::messages::Context;
 use crate::ticketing::box_office::TicketEnd;
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -17,7 +17,7 @@ impl OrderSpace {
     pub(super) fn return_tickets(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         (by, is_staff): (UserId, bool),
         (command, request): (&ReturnTickets, Option<ForRequest>),
     ) -> Result<Done, Rejection> {
@@ -66,11 +66,11 @@ impl OrderSpace {
         Ok(Done::GivenBack(returned))
     }
 
-    /// The refunded percentage before [`LEVEL_TERMS`](crate::LEVEL_TERMS), by the event's current policy.
+    /// The refunded percentage before [`LEVEL_ORDER_TERMS`](crate::LEVEL_ORDER_TERMS), by the event's current policy.
     fn refund_percent_legacy(
         &self,
         context: Context,
-        sales: &Sales,
+        sales: &OnSales,
         (order, command): (&Order, &ReturnTickets),
     ) -> Result<u8, Rejection> {
         let event_id = order.event_id;
@@ -137,7 +137,7 @@ impl OrderSpace {
     pub(super) fn end_and_refund(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         order: (Order, u32),
         tickets: &[OrderTicket],
         refund: ((u8, TicketEnd), bool),
@@ -148,7 +148,7 @@ impl OrderSpace {
     fn end_for_request(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         (mut order, number): (Order, u32),
         tickets: &[OrderTicket],
         ((percent, end), to_wallet): ((u8, TicketEnd), bool),
@@ -170,13 +170,13 @@ impl OrderSpace {
         }
         order.tickets.retain(|ticket| !tickets.contains(ticket));
         let share = |ticket: &OrderTicket| match is_tracked {
-            true => ticket.worth().share(percent).minor,
+            true => ticket.refundable().share(percent).minor,
             false => ticket.price.minor * i64::from(percent) / 100,
         };
         let mut money = order.total.with(tickets.iter().map(share).sum());
         if is_tracked {
             // A part may have been refunded at the provider.
-            let left = order.total.minor - order.gone_back();
+            let left = order.total.minor - order.refunded_minor();
             money = money.with(money.minor.min(left).max(0));
         }
         let seats: Vec<String> = tickets.iter().map(|ticket| ticket.seat.clone()).collect();
@@ -212,7 +212,7 @@ fn includes_reseated(order: &Order, command: &ReturnTickets) -> bool {
 /// Ends tickets that an external shop sold. The shop makes the refund.
 fn end_external_tickets(
     context: Context,
-    sales: &mut Sales,
+    sales: &mut OnSales,
     by: UserId,
     command: &ReturnTickets,
 ) -> Result<Done, Rejection> {

@@ -15,13 +15,12 @@ use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::{Context, write};
 use crate::payments::payment::{Item, Task};
 use crate::ticketing::box_office::TicketEnd;
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 
 /// Confirmed holds per batch. With the pause, that is 160 a second: more than payment providers accept, and little load for the
 /// partition.
 pub(super) const SALES_PER_BATCH: usize = 16;
-/// The pause between batches, in ms.
-pub(crate) const PAUSE_MS: u64 = 100;
+pub(crate) const BATCH_PAUSE_MS: u64 = 100;
 /// A round pauses while this many refunds of the event are pending at the provider.
 const REFUNDS_UNDER_WAY_MAX: u32 = 1_000;
 
@@ -51,7 +50,7 @@ impl OrderSpace {
     }
 
     /// Runs the next batch that is due.
-    pub(crate) fn fire_next(&mut self, context: Context, sales: &mut Sales) {
+    pub(crate) fn fire_next(&mut self, context: Context, sales: &mut OnSales) {
         let Some((_, event_id)) = self.due.pop_first() else {
             return;
         };
@@ -66,7 +65,7 @@ impl OrderSpace {
         }
         if round.news == EventNotification::Cancelled && self.close_pages(context, sales, event_id)
         {
-            return self.schedule_round(event_id, context.now() + PAUSE_MS, round);
+            return self.schedule_round(event_id, context.now() + BATCH_PAUSE_MS, round);
         }
         let next = match self.has_room(context, event_id) {
             false => Some(round.next_sale),
@@ -85,7 +84,7 @@ impl OrderSpace {
         match next {
             Some(next_sale) => {
                 let round = Round { next_sale, ..round };
-                self.schedule_round(event_id, context.now() + PAUSE_MS, round);
+                self.schedule_round(event_id, context.now() + BATCH_PAUSE_MS, round);
             }
             None if round.news == EventNotification::Moved => {
                 self.schedule_receipts(sales, event_id)
@@ -108,7 +107,7 @@ impl OrderSpace {
     }
 
     /// Closes the payment pages of one batch of open orders. Returns whether there were any.
-    fn close_pages(&mut self, context: Context, sales: &mut Sales, event_id: EventId) -> bool {
+    fn close_pages(&mut self, context: Context, sales: &mut OnSales, event_id: EventId) -> bool {
         let open = self
             .indexes
             .get(&event_id)
@@ -123,18 +122,18 @@ impl OrderSpace {
             let _ = sales
                 .box_office
                 .release(context, event_id, order.order_id, order.buyer);
-            self.lapse(context, *number, order);
+            self.expire_order(context, *number, order);
         }
         !open.is_empty()
     }
 
-    fn is_before_start(&self, sales: &Sales, event_id: EventId, now: Timestamp) -> bool {
+    fn is_before_start(&self, sales: &OnSales, event_id: EventId, now: Timestamp) -> bool {
         let starts_at = sales.box_office.starts_at(event_id);
         starts_at.is_some_and(|starts_at| now < starts_at)
     }
 
     /// Schedules the fiscal receipts that are due when an event starts, unless another round is running.
-    pub(super) fn schedule_receipts(&mut self, sales: &Sales, event_id: EventId) {
+    pub(super) fn schedule_receipts(&mut self, sales: &OnSales, event_id: EventId) {
         let index = self.indexes.get(&event_id);
         let is_due = index.is_some_and(|index| index.receipts_due > 0);
         let is_idle = self
@@ -160,13 +159,15 @@ impl OrderSpace {
         {
             let item = |ticket: &OrderTicket| Item {
                 what: ticket.seat.clone(),
-                money: ticket.worth(),
+                money: ticket.refundable(),
             };
             let receipt = Task::Receipt {
                 payment_id: order.order_id.0,
                 reference,
                 buyer: order.buyer,
-                money: order.total.with(order.worth().min(left_at_provider(order))),
+                money: order
+                    .total
+                    .with(order.refundable().min(left_at_provider(order))),
                 items: order.tickets.iter().map(item).collect(),
             };
             enqueue_job(context, event_id, receipt);
@@ -193,7 +194,7 @@ impl OrderSpace {
     fn process_sale(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         (event_id, round): (EventId, Round),
         (hold_id, buyer): (HoldId, UserId),
         tickets: &[TicketId],

@@ -105,7 +105,7 @@ impl OrderSpace {
         visible
             .filter(fits)
             .take(ORDERS_FOUND_MAX)
-            .map(|order| order.clone().seen_by_host())
+            .map(|order| order.clone().staff_view())
             .collect()
     }
 

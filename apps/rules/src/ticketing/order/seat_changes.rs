@@ -9,7 +9,7 @@ use crate::accounts::person::messages::MailKind;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
 use crate::ticketing::box_office::{Occupant, SeatIndex, TicketEnd, TicketView, ValidTicket};
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::show::commands::Displaced;
 
 impl OrderSpace {
@@ -17,7 +17,7 @@ impl OrderSpace {
     pub(crate) fn clear_seats(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         (event_id, first): (EventId, SeatIndex),
         buyers: Displaced,
     ) -> Option<SeatIndex> {
@@ -30,7 +30,7 @@ impl OrderSpace {
     fn clear_batch(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         (event_id, mut next): (EventId, SeatIndex),
         (buyers, notices): (Displaced, &mut HolderNotices),
     ) -> Option<SeatIndex> {
@@ -46,7 +46,7 @@ impl OrderSpace {
             match occupant {
                 Occupant::Hold(buyer, hold) => {
                     sales.box_office.end_hold(context, event_id, hold.hold_id);
-                    self.hold_was_released(context, (event_id, hold.hold_id));
+                    self.on_hold_released(context, (event_id, hold.hold_id));
                     let mail = seats_mail(MailKind::HoldTakenOut, (event_id, None), hold.seats);
                     notify(context, (event_id, buyer), mail);
                 }
@@ -72,7 +72,7 @@ impl OrderSpace {
     fn refund_displaced(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         event_id: EventId,
         old: &[ValidTicket],
         notices: &mut HolderNotices,
@@ -102,7 +102,7 @@ impl OrderSpace {
     pub(super) fn move_ticket(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         command: &MoveTicket,
     ) -> Result<Done, Rejection> {
         let event_id = command.event_id;
@@ -139,7 +139,7 @@ impl OrderSpace {
     fn reseat(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         (event_id, is_forced): (EventId, bool),
         (old, to): (&[ValidTicket], &[String]),
         notices: &mut HolderNotices,
@@ -192,7 +192,7 @@ impl OrderSpace {
     fn move_check_in(
         &mut self,
         context: Context,
-        sales: &Sales,
+        sales: &OnSales,
         event_id: EventId,
         (ticket_id, new): (TicketId, &TicketView),
     ) {

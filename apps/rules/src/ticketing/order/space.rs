@@ -25,11 +25,13 @@ use crate::common::validation::InvalidField;
 use crate::common::weight::weigh;
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
-use crate::feature_level::{LEVEL_HALLS, LEVEL_MONEY, LEVEL_TERMS, LEVEL_TICKETS};
+use crate::feature_level::{
+    LEVEL_HALLS, LEVEL_ORDER_TERMS, LEVEL_PAYMENT_TRACKING, LEVEL_TICKET_DELIVERY,
+};
 use crate::ids::{Actor, EventId, HoldId, TicketId, UserId};
 use crate::messages::{Context, Record, write};
 use crate::ticketing::box_office::BoxOfficeSpace;
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::show::model::ActivityEntry;
 
 /// All orders of a partition. An order is stored in its event's slot, with a copy in its buyer's.
@@ -46,18 +48,18 @@ pub struct OrderSpace {
 
 /// Sends a buyer the copy of an order, without a notification.
 pub(super) fn return_copy(context: Context, order: &Order) {
-    let notice = Notice::Returned(Arc::new(order.seen_by_buyer()));
+    let notice = Notice::Returned(Arc::new(order.buyer_view()));
     write(context, (order.event_id.0, order.buyer.0), notice);
 }
 
 /// Whether late payments, refunds and disputes are tracked. Older feature levels behave as they did.
 pub(super) fn tracks_payments(context: &ApplyContext<'_, crate::Change>) -> bool {
-    context.feature_level() >= LEVEL_MONEY
+    context.feature_level() >= LEVEL_PAYMENT_TRACKING
 }
 
 /// Whether orders keep the terms of their checkout: see [`super::terms`].
 pub(super) fn keeps_terms(context: &ApplyContext<'_, crate::Change>) -> bool {
-    context.feature_level() >= LEVEL_TERMS
+    context.feature_level() >= LEVEL_ORDER_TERMS
 }
 
 /// Rejects a command while the outbox or the queue of cross-partition messages is full.
@@ -96,7 +98,7 @@ impl OrderSpace {
         context: Context,
         by: Actor,
         command: OrderCommand,
-        sales: &mut Sales,
+        sales: &mut OnSales,
     ) -> Result<Done, Rejection> {
         let event_id = command.event_id();
         let rights = sales.box_office.rights(event_id, by);
@@ -120,11 +122,13 @@ impl OrderSpace {
         }
         // A reply shows the staff no more than a query does.
         Ok(match done {
-            Done::Order(order) if context.feature_level() < LEVEL_TICKETS => Done::Order(order),
-            Done::Order(order) if order.buyer == by.user => {
-                Done::Order(Box::new(order.seen_by_buyer()))
+            Done::Order(order) if context.feature_level() < LEVEL_TICKET_DELIVERY => {
+                Done::Order(order)
             }
-            Done::Order(order) => Done::Order(Box::new(order.seen_by_host())),
+            Done::Order(order) if order.buyer == by.user => {
+                Done::Order(Box::new(order.buyer_view()))
+            }
+            Done::Order(order) => Done::Order(Box::new(order.staff_view())),
             done => done,
         })
     }
@@ -132,7 +136,7 @@ impl OrderSpace {
     fn execute(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         (actor, is_staff): (Actor, bool),
         command: OrderCommand,
     ) -> Result<Done, Rejection> {
@@ -157,7 +161,7 @@ impl OrderSpace {
                 self.retry_refunds(context, args.event_id, args.order_id)
             }
             OrderCommand::LookAgain(args) => self.refresh_order(context, (by, is_staff), args),
-            OrderCommand::Leave(args) => self.leave_seats(context, sales, by, args),
+            OrderCommand::Leave(args) => self.release_seats(context, sales, by, args),
             OrderCommand::SettleRefund(args) => self.settle_refund(context, args),
             OrderCommand::SetPayments(args) => self.set_payments(context, args),
             OrderCommand::ChoosePrices(args) => self.choose_prices(context, sales, by, &args),
@@ -209,7 +213,7 @@ impl OrderSpace {
             }
             Notice::EventChanged(changed) => {
                 if changed.news == EventNotification::Cancelled && keeps_terms(context) {
-                    gifts.end_offers_for(context, to, changed.event_id);
+                    gifts.fail_gifts_for_event(context, to, changed.event_id);
                 }
                 let kind = match changed.news {
                     EventNotification::Cancelled => MailKind::EventCancelled,
@@ -224,7 +228,7 @@ impl OrderSpace {
     fn set_returns(
         &mut self,
         context: Context,
-        sales: &Sales,
+        sales: &OnSales,
         SetReturns {
             event_id,
             mut steps,
@@ -301,7 +305,6 @@ impl OrderSpace {
             .unwrap_or_default()
     }
 
-    /// Emits an event's current rules.
     pub(super) fn emit_rules(&self, context: Context, event_id: EventId) -> Done {
         let rules = self.rules(event_id);
         let set = RulesSet {
@@ -318,11 +321,10 @@ impl OrderSpace {
             order: Arc::clone(order),
         };
         context.emit(Change::Changed(changed));
-        let buyers_view = if context.feature_level() >= LEVEL_TICKETS {
-            let buyers_view = order.seen_by_buyer();
+        let buyers_view = if context.feature_level() >= LEVEL_TICKET_DELIVERY {
+            let buyers_view = order.buyer_view();
             // The buyer may not see this change.
-            let is_same =
-                |before: &Order| *before != **order && before.seen_by_buyer() == buyers_view;
+            let is_same = |before: &Order| *before != **order && before.buyer_view() == buyers_view;
             if before.is_some_and(is_same) {
                 return;
             }
@@ -366,7 +368,7 @@ impl OrderSpace {
     /// response.
     pub(crate) fn payment_deadline(
         &self,
-        sales: &Sales,
+        sales: &OnSales,
         (event_id, hold_id): (EventId, HoldId),
         buyer: UserId,
         now: Timestamp,
@@ -502,11 +504,11 @@ fn check(box_office: &BoxOfficeSpace, order: &Order) -> Result<(), String> {
         if valid.is_none_or(|valid| valid.buyer != ticket.holder(order.buyer)) {
             return violation("has an invalid ticket");
         }
-        if ticket.worth().minor < 0 {
+        if ticket.refundable().minor < 0 {
             return violation("has a ticket with partial refunds above its price");
         }
     }
-    let refunded = order.gone_back();
+    let refunded = order.refunded_minor();
     if refunded > order.total.minor {
         return violation("has refunds above the amount paid");
     }

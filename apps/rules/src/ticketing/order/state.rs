@@ -33,7 +33,8 @@ pub(super) struct EventState {
     pub(super) refunds_under_way: u32,
     /// Orders with a running unscheduled query to the provider. Each has at most one, however many webhooks arrive. Its
     /// [`requery_marker`] means that another webhook arrived meanwhile.
-    pub(super) looked_at: BTreeSet<HoldId>,
+    #[serde(rename = "looked_at")]
+    pub(super) refreshing: BTreeSet<HoldId>,
 }
 
 /// An event's [`SaleRules`] and past terms. [`EventState`] is encoded by position, so its new fields go here.
@@ -83,7 +84,7 @@ impl EventState {
     }
 }
 
-/// The marker in [`EventState::looked_at`] for an order that needs another query.
+/// The marker in [`EventState::refreshing`] for an order that needs another query.
 pub(super) fn requery_marker(order_id: HoldId) -> HoldId {
     HoldId(uuid::Uuid::from_u128(!order_id.0.as_u128()))
 }

@@ -17,7 +17,7 @@ use super::space::OrderSpace;
 use crate::common::named::{Named, is_default};
 use crate::common::validation::{InvalidField, require};
 use crate::common::weight::weigh;
-use crate::feature_level::LEVEL_TERMS;
+use crate::feature_level::LEVEL_ORDER_TERMS;
 use crate::ids::EventId;
 use crate::messages::Context;
 use crate::moment::Moment;
@@ -44,7 +44,7 @@ pub(crate) struct Terms {
     /// They apply to the orders of this version and of all earlier ones.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     deadlines: Vec<Deadline>,
-    /// The upgrade to [`LEVEL_TERMS`] adds no rows to SQL. Its version equals the event's own settings, which reports use instead,
+    /// The upgrade to [`LEVEL_ORDER_TERMS`] adds no rows to SQL. Its version equals the event's own settings, which reports use instead,
     /// so it gets its record with the next edit.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) lacks_record: bool,
@@ -201,7 +201,9 @@ impl OrderSpace {
 
     /// Stores replaced terms. If no order was made under them, only their deadlines matter, and join those of the last version.
     fn retire_terms(&mut self, context: Context, event_id: EventId, mut terms: Terms) {
-        if context.feature_level() < LEVEL_TERMS || self.event_orders(event_id).next().is_none() {
+        if context.feature_level() < LEVEL_ORDER_TERMS
+            || self.event_orders(event_id).next().is_none()
+        {
             return;
         }
         let now = context.now();
@@ -235,7 +237,7 @@ impl OrderSpace {
         }
     }
 
-    /// Runs once, at the upgrade to [`LEVEL_TERMS`]. Until then, the refund right of a rescheduled event applied to all its orders;
+    /// Runs once, at the upgrade to [`LEVEL_ORDER_TERMS`]. Until then, the refund right of a rescheduled event applied to all its orders;
     /// the existing orders keep it.
     pub(crate) fn keep_refund_rights(&mut self, context: Context, events: &BoxOfficeSpace) {
         let all = self.slots.iter().flat_map(|(_, slot)| slot.events.iter());

@@ -5,17 +5,17 @@ use super::messages::{Done, Notice, Rejection, TicketCame, TicketTransferred, Tr
 use super::model::{GivenTicket, PassedTo};
 use super::space::{OrderSpace, invalid, tracks_payments};
 use crate::accounts::person::MailKind;
-use crate::feature_level::{LEVEL_ACCESS, LEVEL_TICKETS};
+use crate::feature_level::{LEVEL_ACCESS_CONTROL, LEVEL_TICKET_DELIVERY};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::{Context, write};
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 
 impl OrderSpace {
     /// Transfers a ticket. `is_accepted`: the recipient has accepted it as a gift.
     pub(super) fn transfer_ticket(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         (by, is_staff): (UserId, bool),
         (command, is_accepted): (&TransferTicket, bool),
     ) -> Result<Done, Rejection> {
@@ -48,7 +48,7 @@ impl OrderSpace {
         let passed_to = PassedTo {
             user: to,
             hold_id,
-            is_accepted: is_accepted && context.feature_level() >= LEVEL_ACCESS,
+            is_accepted: is_accepted && context.feature_level() >= LEVEL_ACCESS_CONTROL,
         };
         let new = (ticket.ticket_id, passed_to);
         self.record_transfer(context, (event_id, *ticket_id), valid.hold_id, new);
@@ -99,7 +99,7 @@ impl OrderSpace {
         // This is also set when the ticket returns to the buyer, because the box office has it under another hold.
         ticket.ticket_id = new;
         ticket.passed_to = Some(passed_to);
-        if context.feature_level() >= LEVEL_TICKETS {
+        if context.feature_level() >= LEVEL_TICKET_DELIVERY {
             let given = GivenTicket {
                 ticket_id: new,
                 to: passed_to,

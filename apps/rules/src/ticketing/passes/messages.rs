@@ -1,15 +1,15 @@
 //! The commands and queries of wallet passes.
+#![expect(missing_docs, reason = "plain names")]
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::domain::message;
-use crate::feature_level::LEVEL_TICKETS;
+use crate::feature_level::LEVEL_TICKET_DELIVERY;
 use crate::ids::{EventId, TicketId, UserId};
 
 /// A ticket saved in a phone's wallet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub struct SavedPass {
     pub event_id: EventId,
     pub ticket_id: TicketId,
@@ -18,7 +18,6 @@ pub struct SavedPass {
 
 /// A change to a device's registrations. `device` is the hash of its identifier.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub enum Command {
     /// Registers a device for updates of a pass.
     Keep {
@@ -51,10 +50,10 @@ impl message::Command for Command {
     }
 
     fn since(&self) -> u16 {
-        LEVEL_TICKETS
+        LEVEL_TICKET_DELIVERY
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         matches!(self, Self::Keep { .. })
     }
 }
@@ -68,7 +67,6 @@ pub struct PassesSaved {
 
 /// A query about registered passes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub enum Query {
     /// The passes of a device.
     OfDevice { device: Uuid },

@@ -47,7 +47,7 @@ pub(super) fn office(
             .unwrap_or_default(),
         deeds: settings
             .into_iter()
-            .flat_map(|settings| settings.deeds.iter().rev().cloned())
+            .flat_map(|settings| settings.activity.iter().rev().cloned())
             .collect(),
         may,
         is_clearing,
@@ -87,8 +87,8 @@ pub(super) fn lines(
             && (!settings.is_draft || lists_drafts && !may.is_empty())
     };
     let mut lines = events.lines(by, fits);
-    lines.sort_by_key(|line| (request.place_of(line.starts_at), line.event_id));
-    lines.truncate(request.most());
+    lines.sort_by_key(|line| (request.sort_key(line.starts_at), line.event_id));
+    lines.truncate(request.page_size());
     for line in &mut lines {
         let rules = orders.rules(line.event_id);
         (line.cancelled, line.time_zone) = (rules.cancelled.is_some(), rules.time_zone);

@@ -8,11 +8,11 @@ use super::shared_codes::{CodeOwner, CodeSeats, CopyCodes, TransferCodeSeats};
 use super::views::Show;
 use crate::ids::Actor;
 use crate::messages::Context;
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 
 pub(super) fn copy_codes(
     context: Context,
-    sales: &mut Sales,
+    sales: &mut OnSales,
     by: Actor,
     CopyCodes { event_id, codes }: CopyCodes,
 ) -> Result<Show, Rejection> {
@@ -22,7 +22,7 @@ pub(super) fn copy_codes(
     let limited = codes.iter().filter_map(|(code, event_id)| {
         let (event_id, seats_max) = (*event_id, code.seats_max?);
         Some((
-            PriceCode::spelt(&code.code),
+            PriceCode::normalize(&code.code),
             CodeOwner {
                 event_id,
                 seats_max,
@@ -44,7 +44,7 @@ pub(super) fn copy_codes(
 
 pub(super) fn transfer_code_seats(
     context: Context,
-    sales: &mut Sales,
+    sales: &mut OnSales,
     by: Actor,
     transfer: &TransferCodeSeats,
 ) -> Result<CodeSeats, Rejection> {

@@ -12,7 +12,7 @@ use super::shared_codes::{CopyCodes, TransferCodeSeats};
 use crate::common::named::is_default;
 use crate::common::requests::commands;
 use crate::domain::message;
-use crate::feature_level::{LEVEL_HALLS, LEVEL_REPAIRS, LEVEL_TERMS};
+use crate::feature_level::{LEVEL_HALLS, LEVEL_ORDER_TERMS, LEVEL_REPAIRS};
 use crate::ids::{EventId, HoldId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -256,16 +256,16 @@ impl message::Command for Command {
         match self {
             Self::Edit(edit) if edit.billing.as_ref().is_some_and(sets_retention) => LEVEL_REPAIRS,
             Self::Edit(edit) if edit.draft.is_some() || edit.sale == Some(SaleStep::ByHand) => {
-                LEVEL_TERMS
+                LEVEL_ORDER_TERMS
             }
-            Self::CopyCodes(_) | Self::TransferCodeSeats(_) => LEVEL_TERMS,
+            Self::CopyCodes(_) | Self::TransferCodeSeats(_) => LEVEL_ORDER_TERMS,
             Self::Edit(_) | Self::EditHall(_) | Self::KeepArtist(_) | Self::Invoice(_) => {
                 LEVEL_HALLS
             }
         }
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         match self {
             Self::EditHall(EditHall { edit, .. }) => edit.replace.is_some() || !edit.add.is_empty(),
             Self::KeepArtist(_) | Self::Invoice(_) => true,

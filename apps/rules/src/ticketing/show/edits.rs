@@ -12,12 +12,12 @@ use super::messages::{
 use super::schedule::Opening;
 use super::settings::ShowSettings;
 use crate::common::validation::{LINE_BYTES_MAX, at_most, require, text};
-use crate::feature_level::LEVEL_TERMS;
+use crate::feature_level::LEVEL_ORDER_TERMS;
 use crate::fold_code;
 use crate::ids::{Actor, EventId};
 use crate::messages::Context;
 use crate::ticketing::box_office::{self, BoxOfficeSpace, NewEvent};
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::order::OrderSpace;
 
 /// The maximum number of changes in one hall edit.
@@ -49,7 +49,7 @@ pub(super) fn check_version(expected: Option<u32>, version: u32) -> Result<(), R
 
 pub(super) fn edit_event(
     context: Context,
-    sales: &mut Sales,
+    sales: &mut OnSales,
     by: Actor,
     edit: EditEvent,
 ) -> Result<Show, Rejection> {
@@ -60,7 +60,7 @@ pub(super) fn edit_event(
     let (expected, step) = (edit.version, edit.sale);
     let level = context.feature_level();
     let mut old = old.clone();
-    if level >= LEVEL_TERMS {
+    if level >= LEVEL_ORDER_TERMS {
         old.infer_legacy_states(&old_terms);
     }
     let (terms, mut settings) = edited((old_terms.clone(), old.clone()), edit, (now, level))?;
@@ -79,7 +79,7 @@ pub(super) fn edit_event(
         checks::about(&settings.about, &terms)?;
     }
     checks::settings(&settings, terms.currency)?;
-    if level >= LEVEL_TERMS && settings.codes != old.codes {
+    if level >= LEVEL_ORDER_TERMS && settings.codes != old.codes {
         checks::codes(&settings, &old)?;
     }
     require(
@@ -128,7 +128,7 @@ impl EditEvent {
     ///
     /// # Errors
     /// The rejection that the grid would return for its fields.
-    pub fn check_first(&self, terms: &NewEvent, level: u16) -> Result<(), Rejection> {
+    pub fn check_as_first_edit(&self, terms: &NewEvent, level: u16) -> Result<(), Rejection> {
         let bare = terms.without_hall();
         let (terms, settings) = edited(
             (bare, ShowSettings::default()),
@@ -137,7 +137,7 @@ impl EditEvent {
         )?;
         checks::about(&settings.about, &terms)?;
         checks::settings(&settings, terms.currency)?;
-        if level >= LEVEL_TERMS {
+        if level >= LEVEL_ORDER_TERMS {
             checks::codes(&settings, &ShowSettings::default())?;
         }
         Ok(())
@@ -149,7 +149,7 @@ fn edited(
     edit: EditEvent,
     (now, level): (Timestamp, u16),
 ) -> Result<(NewEvent, ShowSettings), Rejection> {
-    match level >= LEVEL_TERMS {
+    match level >= LEVEL_ORDER_TERMS {
         true => set_on_sale((&mut terms, &mut settings), &edit, now)?,
         false => set_on_sale_legacy((&mut terms, &mut settings), &edit, now)?,
     }
@@ -174,9 +174,9 @@ fn edited(
     checks::counts(&settings)?;
     settings.phases.sort_by_key(|phase| phase.until);
     for code in &mut settings.codes {
-        code.code = PriceCode::spelt(&code.code);
+        code.code = PriceCode::normalize(&code.code);
     }
-    if level >= LEVEL_TERMS {
+    if level >= LEVEL_ORDER_TERMS {
         keep_uses_of_respelt_codes(&mut settings);
     }
     let groups = settings.groups.iter().map(|group| &group.name);
@@ -207,7 +207,7 @@ fn keep_uses_of_respelt_codes(settings: &mut ShowSettings) {
         .collect();
     for name in &mut settings.names {
         if !in_use.contains(name)
-            && *name == PriceCode::spelt(name)
+            && *name == PriceCode::normalize(name)
             && let Some(code) = new.remove(&fold_code(name))
         {
             name.clone_from(code);
@@ -383,7 +383,7 @@ pub(super) fn preview_hall(
 /// `is_blocked`: whether occupied seats cannot be taken out at the moment.
 pub(super) fn edit_hall(
     context: Context,
-    (sales, orders): (&mut Sales, &OrderSpace),
+    (sales, orders): (&mut OnSales, &OrderSpace),
     (by, is_blocked): (Actor, bool),
     command: &EditHall,
 ) -> Result<HallEffect, Rejection> {

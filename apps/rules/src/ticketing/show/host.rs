@@ -4,12 +4,12 @@ use super::messages::{ActivityEntry, ActivityKind};
 use crate::host::messages::Rejection;
 use crate::ids::{EventId, UserId};
 use crate::messages::Context;
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 
 /// Returns the previous host, who is also removed from the staff. Other staff stay, so that doors and counters go on working.
 pub(crate) fn set_event_host(
     context: Context,
-    sales: &mut Sales,
+    sales: &mut OnSales,
     by: UserId,
     event_id: EventId,
     host: UserId,

@@ -9,7 +9,7 @@ use super::messages::{
 use super::settings::IssuedInvoice;
 use crate::accounts::person::messages::{Mail, MailKind, Notice};
 use crate::common::validation::{party, require};
-use crate::feature_level::{LEVEL_REPAIRS, LEVEL_TERMS};
+use crate::feature_level::{LEVEL_ORDER_TERMS, LEVEL_REPAIRS};
 use crate::ids::{Actor, EventId, HoldId};
 use crate::messages::{Context, write};
 use crate::money::Money;
@@ -62,7 +62,7 @@ pub(super) fn issue(
     command: InvoiceOrder,
 ) -> Result<TicketInvoice, Rejection> {
     let ids @ (event_id, order_id) = (command.event_id, command.order_id);
-    let keeps_terms = context.feature_level() >= LEVEL_TERMS;
+    let keeps_terms = context.feature_level() >= LEVEL_ORDER_TERMS;
     let order = paid_order((events, orders), ids, by)?;
     let issuer = &events
         .settings(event_id)
@@ -139,7 +139,7 @@ fn lines(order: &Order) -> Vec<TicketInvoiceLine> {
         })
         .collect();
     let rest = order.total.minor
-        - order.gone_back()
+        - order.refunded_minor()
         - lines.iter().map(|line| line.price.minor).sum::<i64>();
     if rest != 0 {
         lines.push(TicketInvoiceLine {

@@ -144,7 +144,7 @@ pub struct PriceCode {
 impl PriceCode {
     /// The form in which a code is stored and shown.
     #[must_use]
-    pub fn spelt(typed: &str) -> String {
+    pub fn normalize(typed: &str) -> String {
         typed.split_whitespace().collect::<String>().to_uppercase()
     }
 }

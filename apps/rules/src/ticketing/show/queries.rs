@@ -14,7 +14,7 @@ use crate::ids::{Actor, EventId, HoldId, UserId};
 use crate::moment::Moment;
 
 /// The maximum number of events or artists in a list.
-pub const LINES_MAX: usize = 200;
+pub const LIST_ROWS_MAX: usize = 200;
 /// The maximum number of orders that a search returns.
 pub const ORDERS_FOUND_MAX: usize = 50;
 
@@ -74,14 +74,14 @@ pub struct ShowsQuery {
 impl ShowsQuery {
     /// The effective limit.
     #[must_use]
-    pub fn most(&self) -> usize {
+    pub fn page_size(&self) -> usize {
         self.limit
-            .map_or(LINES_MAX, |limit| LINES_MAX.min(limit as usize))
+            .map_or(LIST_ROWS_MAX, |limit| LIST_ROWS_MAX.min(limit as usize))
     }
 
     /// The sort key of an event with this start.
     #[must_use]
-    pub fn place_of(&self, starts_at: Moment) -> i128 {
+    pub fn sort_key(&self, starts_at: Moment) -> i128 {
         let at = i128::from(starts_at.0.as_millis());
         if self.before.is_some() { -at } else { at }
     }

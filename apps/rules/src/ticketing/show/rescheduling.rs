@@ -7,12 +7,12 @@ use grid_core::Timestamp;
 use super::schedule::{DateShift, Opening, Schedule};
 use super::settings::ShowSettings;
 use crate::common::validation::InvalidField;
-use crate::feature_level::LEVEL_TERMS;
+use crate::feature_level::LEVEL_ORDER_TERMS;
 use crate::ids::EventId;
 use crate::messages::Context;
 use crate::moment::Moment;
 use crate::ticketing::box_office::{NewEvent, Rejection};
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 
 impl ShowSettings {
     fn deadlines_mut(&mut self) -> impl Iterator<Item = &mut Moment> {
@@ -22,7 +22,7 @@ impl ShowSettings {
     }
 }
 
-impl Sales {
+impl OnSales {
     /// An event's schedule, without its time zone.
     pub(crate) fn schedule(&self, event_id: EventId) -> Option<Schedule> {
         let (terms, mut settings) = self.editable_copy(event_id)?;
@@ -64,14 +64,14 @@ impl Sales {
         let now = context.now();
         let schedule = self.schedule(event_id).ok_or(Rejection::EventNotFound)?;
         let from = schedule.starts_at.0;
-        if context.feature_level() < LEVEL_TERMS || from == to {
+        if context.feature_level() < LEVEL_ORDER_TERMS || from == to {
             self.box_office.move_event(context, event_id, to, venue)?;
             if let Some(settings) = self.box_office.settings_mut(event_id) {
                 settings.follow_move((from, to), now);
             }
             return Ok(());
         }
-        let shift = shift.map_or_else(|| DateShift::by_distance(&schedule, to), Clone::clone);
+        let shift = shift.map_or_else(|| DateShift::keeping_offsets(&schedule, to), Clone::clone);
         let checked = schedule.check_move(&shift, to, now);
         checked.map_err(|InvalidField(rule)| Rejection::Invalid(rule))?;
         let (terms, mut settings) = self

@@ -80,7 +80,7 @@ impl DateShift {
 
     /// Keeps each deadline's distance from the start, regardless of the calendar.
     #[must_use]
-    pub fn by_distance(schedule: &Schedule, to: Timestamp) -> Self {
+    pub fn keeping_offsets(schedule: &Schedule, to: Timestamp) -> Self {
         let from = schedule.starts_at;
         let deadlines = schedule.deadlines.iter();
         Self {

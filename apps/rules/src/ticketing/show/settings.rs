@@ -52,8 +52,9 @@ pub(crate) struct ShowSettings {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) staff: Vec<EventStaff>,
     /// The activity log, oldest first.
+    #[serde(rename = "deeds")]
     #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
-    pub(crate) deeds: VecDeque<ActivityEntry>,
+    pub(crate) activity: VecDeque<ActivityEntry>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_draft: bool,
     /// Whether the event got its record before any edit: a draft does since feature level 26, so that SQL knows its status.
@@ -110,7 +111,7 @@ impl ShowSettings {
     /// activity log identifies. Released clients still ask for an opening by hand with a start at which nothing could be sold.
     pub(crate) fn infer_legacy_states(&mut self, terms: &NewEvent) {
         let was_logged = |kind, at: Moment| {
-            let mut entries = self.deeds.iter();
+            let mut entries = self.activity.iter();
             entries.any(|entry| entry.kind == kind && entry.at == at)
         };
         if self.closed_at.is_none() {
@@ -132,10 +133,10 @@ impl ShowSettings {
     }
 
     pub(crate) fn log_activity(&mut self, activity: ActivityEntry) {
-        if self.deeds.len() >= ACTIVITY_ENTRIES_MAX {
-            self.deeds.pop_front();
+        if self.activity.len() >= ACTIVITY_ENTRIES_MAX {
+            self.activity.pop_front();
         }
-        self.deeds.push_back(activity);
+        self.activity.push_back(activity);
     }
 
     /// A move before feature level 19: of the deadlines, only the end of an on-sale that has not ended follows the start.

@@ -9,20 +9,20 @@ use super::edits::{
 };
 use super::messages::{
     Answer, Artist, ArtistsQuery, Change, Command, Displaced, Done, EditHall, KeepArtist,
-    LINES_MAX, Query, QueryKind, Rejection, Right, Schedule,
+    LIST_ROWS_MAX, Query, QueryKind, Rejection, Right, Schedule,
 };
 use super::{answers, checks, code_commands, invoices};
 use crate::common::deadlines::scheduled_by;
 use crate::common::slots::SlotsView;
-use crate::common::timed::{Due, Key, Timed};
+use crate::common::timed::{DeadlineMap, Due, Key};
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
 use crate::host::messages as host;
 use crate::ids::{Actor, EventId, UserId};
 use crate::messages::{Context, Record};
 use crate::ticketing::box_office::SeatIndex;
-use crate::ticketing::on_sale::Sales;
-use crate::ticketing::order::{OrderSpace, PAUSE_MS};
+use crate::ticketing::on_sale::OnSales;
+use crate::ticketing::order::{BATCH_PAUSE_MS, OrderSpace};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 enum StoredEntity {
@@ -67,7 +67,7 @@ const fn clearing_key(event_id: EventId) -> Key {
 /// Artists, and the progress of clearing seats that were taken out of halls.
 #[derive(Debug, Default)]
 pub struct ShowSpace {
-    entities: Timed<StoredEntity>,
+    entities: DeadlineMap<StoredEntity>,
 }
 
 scheduled_by!(ShowSpace.entities.due);
@@ -79,7 +79,7 @@ impl ShowSpace {
         context: Context,
         by: Actor,
         command: Command,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         orders: &mut OrderSpace,
     ) -> Result<Done, Rejection> {
         Ok(match command {
@@ -197,7 +197,7 @@ impl ShowSpace {
     pub(crate) fn fire_next(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         orders: &mut OrderSpace,
     ) {
         let Some((key, StoredEntity::Clearing(clearing))) = self.entities.first_due() else {
@@ -210,7 +210,7 @@ impl ShowSpace {
             clearing.buyers,
         ) {
             Some(next_seat) => {
-                let at = context.now() + PAUSE_MS;
+                let at = context.now() + BATCH_PAUSE_MS;
                 self.entities.put(
                     key,
                     StoredEntity::Clearing(Clearing {
@@ -224,7 +224,7 @@ impl ShowSpace {
         }
     }
 
-    pub(crate) fn query(&self, query: &Query, sales: &Sales, orders: &OrderSpace) -> Answer {
+    pub(crate) fn query(&self, query: &Query, sales: &OnSales, orders: &OrderSpace) -> Answer {
         self.answer(query, sales, orders)
             .unwrap_or_else(Answer::Refused)
     }
@@ -232,7 +232,7 @@ impl ShowSpace {
     /// See [`grid_core::Space::slow_answer`].
     pub(crate) fn slow_answer(
         query: &Query,
-        sales: &Sales,
+        sales: &OnSales,
         orders: &OrderSpace,
     ) -> Option<SlowAnswer<Answer>> {
         let (QueryKind::HallPreview { edit }, by) = query.parts() else {
@@ -248,7 +248,7 @@ impl ShowSpace {
     fn answer(
         &self,
         query: &Query,
-        sales: &Sales,
+        sales: &OnSales,
         orders: &OrderSpace,
     ) -> Result<Answer, Rejection> {
         let (events, (kind, by)) = (&sales.box_office, query.parts());
@@ -343,7 +343,7 @@ impl ShowSpace {
         found.sort_by(|(one, _), (other, _)| one.cmp(other));
         found
             .into_iter()
-            .take(LINES_MAX)
+            .take(LIST_ROWS_MAX)
             .map(|(_, artist)| artist.clone())
             .collect()
     }

@@ -37,7 +37,8 @@ impl WaitingRoomSpace {
         }
         if room.phase == Phase::Gathering {
             let pseudonym = lottery::pseudonym(&room.lottery.salt, event_id.0, user.0);
-            room.lottery.list_digest = lottery::extended(&room.lottery.list_digest, &pseudonym);
+            room.lottery.list_digest =
+                lottery::append_to_digest(&room.lottery.list_digest, &pseudonym);
         }
         room.entries.push(Entry {
             user,
@@ -97,7 +98,7 @@ impl WaitingRoomSpace {
     }
 
     /// Ends a buyer's pass, if they have one, after their purchase.
-    pub fn bought(
+    pub fn on_purchase(
         &mut self,
         context: Context,
         box_office: &BoxOfficeSpace,

@@ -152,7 +152,7 @@ impl Room {
             .take(early)
             .fold(LIST_DIGEST_START, |digest, entry| {
                 let name = lottery::pseudonym(&lottery.salt, event_id.0, entry.user.0);
-                lottery::extended(&digest, &name)
+                lottery::append_to_digest(&digest, &name)
             });
         if digest != lottery.list_digest {
             return Err("the list's digest is not that of the list".to_owned());

@@ -67,7 +67,7 @@ pub fn pseudonym(salt: &Secret, event: Uuid, user: Uuid) -> Pseudonym {
 
 /// The list's digest after appending one entry.
 #[must_use]
-pub fn extended(list_digest: &Digest, pseudonym: &Pseudonym) -> Digest {
+pub fn append_to_digest(list_digest: &Digest, pseudonym: &Pseudonym) -> Digest {
     hash("", &[list_digest, pseudonym])
 }
 
@@ -132,7 +132,7 @@ mod tests {
         let secret = [7; 32];
         let event = Uuid::from_u128(1);
         let name = pseudonym(&[9; 32], event, Uuid::from_u128(2));
-        let list = extended(&LIST_DIGEST_START, &name);
+        let list = append_to_digest(&LIST_DIGEST_START, &name);
         let seed = seed(&secret, &[3; 16], &list, event);
         assert_eq!(
             hex(&commitment(&secret)),

@@ -1,4 +1,5 @@
 //! Commands, queries and change events for waiting rooms.
+#![expect(missing_docs, reason = "plain names")]
 
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -23,7 +24,7 @@ pub const ADMISSION_INTERVAL_MS: u64 = 250;
 /// The most people in one batch.
 pub const BATCH_MAX: u32 = 1_000;
 /// Ranks that [`Marker::gone`] counts together.
-pub const GONE_CHUNK_RANKS: u32 = 256;
+pub const DEPARTURE_CHUNK_RANKS: u32 = 256;
 /// The most rows of one answer to [`Query::Order`], and users of one [`Query::Places`].
 pub const ROWS_MAX: usize = 1_000;
 
@@ -41,7 +42,6 @@ pub enum SecretChoice {
 
 /// A new room before an event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub struct NewRoom {
     pub event_id: EventId,
     /// When the early entries are drawn and admission begins (by default, at the start of the on-sale).
@@ -60,7 +60,6 @@ pub struct NewRoom {
 
 /// A command to a waiting room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the variants are named after their actions")]
 pub enum Command {
     Create {
         by: Actor,
@@ -100,7 +99,6 @@ pub enum Command {
 
 /// The result of a waiting room's command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the variants mirror the commands")]
 pub enum Reply {
     Created {
         commitment: Digest,
@@ -116,7 +114,6 @@ pub enum Reply {
 
 /// Why a command was rejected. Each maps to one stable code of the client protocol.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the messages document the variants")]
 pub enum Rejection {
     #[error("there is no such event")]
     EventNotFound,
@@ -142,7 +139,7 @@ pub enum Rejection {
     /// A setting is invalid; the text names the field.
     #[error("{0}")]
     Invalid(String),
-    /// The event is archived. Returned by the unit from [`crate::LEVEL_ENDED`] on.
+    /// The event is archived. Returned by the unit from [`crate::LEVEL_ARCHIVING`] on.
     #[error("the event is over")]
     EventOver,
 }
@@ -160,7 +157,6 @@ pub enum Phase {
 
 /// A waiting room's change event. None contains the salt, or the secret before it is revealed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the variants are named after their events")]
 pub enum Change {
     RoomCreated {
         event_id: EventId,
@@ -230,7 +226,6 @@ pub enum Change {
 
 /// Why a pass ended before its expiry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub enum PassEnd {
     Bought,
     GivenBack,
@@ -258,7 +253,6 @@ impl Change {
 
 /// A query to a waiting room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub enum Query {
     /// The room's status, with the data for computing positions.
     Marker { event_id: EventId },
@@ -277,7 +271,6 @@ pub enum Query {
 
 /// An answer to a [`Query`]; `None` where the event has no room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub enum Answer {
     Marker(Option<Box<Marker>>),
     /// `None` for a user who never joined.
@@ -290,7 +283,7 @@ pub enum Answer {
 pub struct Marker {
     /// The room's status.
     pub room: RoomView,
-    /// By chunk of [`GONE_CHUNK_RANKS`] ranks, from that of `next_rank` on: how many of the ranks not admitted
+    /// By chunk of [`DEPARTURE_CHUNK_RANKS`] ranks, from that of `next_rank` on: how many of the ranks not admitted
     /// yet have left.
     pub gone: Vec<u32>,
 }
@@ -301,7 +294,7 @@ impl Marker {
     #[must_use]
     pub fn ahead(&self, rank: u32) -> u32 {
         let next = self.room.next_rank;
-        let chunks = (rank / GONE_CHUNK_RANKS).saturating_sub(next / GONE_CHUNK_RANKS);
+        let chunks = (rank / DEPARTURE_CHUNK_RANKS).saturating_sub(next / DEPARTURE_CHUNK_RANKS);
         let gone: u32 = self.gone.iter().take(chunks as usize).sum();
         rank.saturating_sub(next).saturating_sub(gone)
     }
@@ -309,7 +302,6 @@ impl Marker {
 
 /// The status of a waiting room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "as in NewRoom")]
 pub struct RoomView {
     pub event_id: EventId,
     pub phase: Phase,
@@ -362,7 +354,6 @@ impl RoomView {
 
 /// The numbers of a room's entries, by status.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub struct Counts {
     pub left: u32,
     pub admitted: u32,
@@ -373,7 +364,6 @@ pub struct Counts {
 
 /// The published inputs of the lottery.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub struct Revealed {
     pub secret: Secret,
     pub seed: Digest,
@@ -381,7 +371,6 @@ pub struct Revealed {
 
 /// The status of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub enum EntryStatus {
     Waiting,
     Left,
@@ -408,7 +397,6 @@ pub struct PlaceView {
 
 /// An early entry as it is published.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "as in PlaceView")]
 pub struct OrderRow {
     pub number: u32,
     pub pseudonym: Pseudonym,

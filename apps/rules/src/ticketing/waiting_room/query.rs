@@ -5,8 +5,8 @@ use grid_core::Demand;
 use super::index::RoomIndex;
 use super::lottery;
 use super::messages::{
-    Answer, EntryStatus, GONE_CHUNK_RANKS, Marker, OrderRow, PlaceView, Query, ROWS_MAX, Revealed,
-    RoomView,
+    Answer, DEPARTURE_CHUNK_RANKS, EntryStatus, Marker, OrderRow, PlaceView, Query, ROWS_MAX,
+    Revealed, RoomView,
 };
 use super::space::WaitingRoomSpace;
 use super::state::{Room, Stage};
@@ -126,11 +126,11 @@ impl Room {
 
     fn departures_by_chunk(&self, index: &RoomIndex) -> Vec<u32> {
         let entries = self.entries.len() as u32;
-        let first_chunk = self.next_rank / GONE_CHUNK_RANKS;
-        (first_chunk..entries.div_ceil(GONE_CHUNK_RANKS))
+        let first_chunk = self.next_rank / DEPARTURE_CHUNK_RANKS;
+        (first_chunk..entries.div_ceil(DEPARTURE_CHUNK_RANKS))
             .map(|chunk| {
-                let start = (chunk * GONE_CHUNK_RANKS).max(self.next_rank);
-                let end = (chunk + 1) * GONE_CHUNK_RANKS;
+                let start = (chunk * DEPARTURE_CHUNK_RANKS).max(self.next_rank);
+                let end = (chunk + 1) * DEPARTURE_CHUNK_RANKS;
                 index.departed.before(end) - index.departed.before(start)
             })
             .collect()

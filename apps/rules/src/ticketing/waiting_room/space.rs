@@ -238,7 +238,7 @@ impl WaitingRoomSpace {
     ///
     /// # Errors
     /// When there is a room without an event; the space must then be dropped.
-    pub(crate) fn arm_slot(
+    pub(crate) fn schedule_slot(
         &mut self,
         box_office: &BoxOfficeSpace,
         slot: Slot,

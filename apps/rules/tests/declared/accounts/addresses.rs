@@ -3,18 +3,18 @@
 use app_rules::accounts::mailbox::{CODES_A_DAY_MAX, CODES_AN_HOUR_MAX, CountCode};
 use app_rules::accounts::person::{
     self, CODES_MAX, EndLinks, ForgetPerson, MailKind, MailOutcome, ShowAccessCode,
-    UNPROVEN_MAILS_MAX,
+    UNCONFIRMED_MAILS_MAX,
 };
 use app_rules::auctions::auction::Actor;
-use app_rules::domains::{Answer, Command, DomainQuery, Done, Rejection, write_result};
-use app_rules::{LEVEL_MONEY, UserId};
+use app_rules::domains::{Answer, Command, DomainQuery, Done, Rejection, encode_result};
+use app_rules::{LEVEL_PAYMENT_TRACKING, UserId};
 use grid_core::Delivery;
 use grid_core::relay::outbox::JobUpdate;
 use uuid::Uuid;
 
-use crate::accounts::profiles::{MAIL, addressee, confirm, kinds, mails, profile, set};
+use crate::accounts::profiles::{MAIL, addressee, confirm, kinds, mails, profile, set_email};
 use crate::test_grid::{TestGrid, restored, user};
-use crate::ticketing::orders::{buy, return_tickets, selling, selling_under};
+use crate::ticketing::orders::{buy, grid_with_seats, grid_with_seats_at_level, return_tickets};
 
 const OTHER: &str = "ann@example.org";
 const HOUR_MS: u64 = 3_600_000;
@@ -29,7 +29,7 @@ fn links_ended(grid: &mut TestGrid, of: UserId) -> u32 {
 }
 
 fn send(grid: &mut TestGrid, by: UserId, command: person::Command) -> Result<(), &'static str> {
-    match grid.order(by, Command::Person(command)) {
+    match grid.submit(by, Command::Person(command)) {
         Ok(_) => Ok(()),
         Err(rejection) => Err(rejection.code()),
     }
@@ -49,11 +49,11 @@ fn submit_code(code: &str) -> person::Command {
 
 #[test]
 fn tickets_are_mailed_to_an_unconfirmed_address_and_again_to_its_correction() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let ann = user(1);
-    set(&mut grid, ann, OTHER).expect("an address");
+    set_email(&mut grid, ann, OTHER).expect("an address");
     let order = buy(&mut grid, ann, &[1]);
-    grid.settle();
+    grid.deliver_all();
     let sent = [MailKind::Code, MailKind::TicketsReady];
     assert_eq!(kinds(&mut grid, ann), sent);
     let to = addressee(&mut grid, ann, MailKind::TicketsReady).expect("a recipient");
@@ -61,7 +61,7 @@ fn tickets_are_mailed_to_an_unconfirmed_address_and_again_to_its_correction() {
 
     // The address had a typo: the corrected one gets the same emails, and the earlier links are revoked.
     assert_eq!(links_ended(&mut grid, ann), 0);
-    set(&mut grid, ann, MAIL).expect("accepted");
+    set_email(&mut grid, ann, MAIL).expect("accepted");
     assert_eq!(kinds(&mut grid, ann), [sent, sent].concat());
     let (_, again) = mails(&mut grid, ann).remove(3);
     assert_eq!(again.order_id, Some(order.order_id));
@@ -79,9 +79,9 @@ fn tickets_are_mailed_to_an_unconfirmed_address_and_again_to_its_correction() {
 
 #[test]
 fn mails_to_an_unconfirmed_address_are_limited_and_the_rest_wait_for_its_confirmation() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let ann = user(1);
-    set(&mut grid, ann, MAIL).expect("an address");
+    set_email(&mut grid, ann, MAIL).expect("an address");
     let returns = app_rules::ticketing::order::SetReturns {
         event_id: crate::ticketing::orders::EVENT,
         steps: vec![app_rules::ticketing::order::ReturnStep {
@@ -90,39 +90,39 @@ fn mails_to_an_unconfirmed_address_are_limited_and_the_rest_wait_for_its_confirm
         }],
     };
     let host = crate::ticketing::orders::host();
-    grid.order(host, returns.into()).expect("the host may");
-    for _ in 0..UNPROVEN_MAILS_MAX {
+    grid.submit(host, returns.into()).expect("the host may");
+    for _ in 0..UNCONFIRMED_MAILS_MAX {
         let order = buy(&mut grid, ann, &[1]);
         return_tickets(&mut grid, ann, &order).expect("returned");
-        grid.provide_for(
+        grid.finish_job_of(
             crate::ticketing::orders::EVENT.0,
             &app_rules::payments::payment::TaskResult::Paid,
         );
-        grid.settle();
+        grid.deliver_all();
     }
-    assert_eq!(mails(&mut grid, ann).len(), 1 + UNPROVEN_MAILS_MAX);
+    assert_eq!(mails(&mut grid, ann).len(), 1 + UNCONFIRMED_MAILS_MAX);
     let code = addressee(&mut grid, ann, MailKind::Code).and_then(|ann| ann.code);
     assert!(confirm(&mut grid, ann, &code.expect("digits")));
-    assert!(mails(&mut grid, ann).len() > 1 + UNPROVEN_MAILS_MAX);
+    assert!(mails(&mut grid, ann).len() > 1 + UNCONFIRMED_MAILS_MAX);
 }
 
 #[test]
 fn at_an_older_feature_level_ticket_mails_wait_for_a_confirmed_address() {
-    let mut grid = selling_under(LEVEL_MONEY, 4);
+    let mut grid = grid_with_seats_at_level(LEVEL_PAYMENT_TRACKING, 4);
     let ann = user(1);
-    set(&mut grid, ann, MAIL).expect("an address");
+    set_email(&mut grid, ann, MAIL).expect("an address");
     buy(&mut grid, ann, &[1]);
-    grid.settle();
+    grid.deliver_all();
     assert_eq!(kinds(&mut grid, ann), [MailKind::Code]);
 }
 
 #[test]
 fn an_access_code_works_once_for_its_own_user_and_confirms_the_address() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let (ann, ben) = (user(1), user(2));
     let request_code = || person::Command::AskAccessCode {};
     assert_eq!(send(&mut grid, ann, request_code()), Err("not_found"));
-    set(&mut grid, ann, MAIL).expect("an address");
+    set_email(&mut grid, ann, MAIL).expect("an address");
     send(&mut grid, ann, request_code()).expect("there is an address");
     assert_eq!(
         kinds(&mut grid, ann),
@@ -148,13 +148,13 @@ fn an_access_code_works_once_for_its_own_user_and_confirms_the_address() {
 
 #[test]
 fn links_are_revoked_by_a_new_address_a_command_or_erasure() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let (ann, ben) = (user(1), user(2));
-    set(&mut grid, ann, MAIL).expect("an address");
+    set_email(&mut grid, ann, MAIL).expect("an address");
     let code = addressee(&mut grid, ann, MailKind::Code).and_then(|ann| ann.code);
     confirm(&mut grid, ann, &code.expect("digits"));
     assert_eq!(links_ended(&mut grid, ann), 0, "there was none before");
-    set(&mut grid, ann, OTHER).expect("another one");
+    set_email(&mut grid, ann, OTHER).expect("another one");
     assert_eq!(links_ended(&mut grid, ann), 0, "not confirmed yet");
     let code = addressee(&mut grid, ann, MailKind::Code).and_then(|ann| ann.code);
     confirm(&mut grid, ann, &code.expect("digits"));
@@ -164,7 +164,7 @@ fn links_are_revoked_by_a_new_address_a_command_or_erasure() {
     assert_eq!(send(&mut grid, ben, end.clone()), Err("forbidden"));
     send(&mut grid, ann, end.clone()).expect("allowed for herself");
     let manager = Actor::new(ben, true);
-    grid.order_as(manager, Command::Person(end))
+    grid.submit_as(manager, Command::Person(end))
         .expect("a manager");
     assert_eq!(links_ended(&mut grid, ann), 3);
     let forget = person::Command::Forget(ForgetPerson { user: None });
@@ -178,10 +178,10 @@ fn erasure_does_not_reset_the_limit_on_codes() {
     let ann = user(1);
     let forget = || person::Command::Forget(ForgetPerson { user: None });
     for _ in 0..CODES_MAX {
-        set(&mut grid, ann, MAIL).expect("within the limit");
+        set_email(&mut grid, ann, MAIL).expect("within the limit");
         send(&mut grid, ann, forget()).expect("allowed for herself");
     }
-    let rejected = set(&mut grid, ann, MAIL).expect_err("over the limit");
+    let rejected = set_email(&mut grid, ann, MAIL).expect_err("over the limit");
     assert_eq!(rejected, person::Rejection::TooManyCodes {});
 }
 
@@ -192,7 +192,7 @@ fn codes_per_address_are_limited_across_all_users() {
     let mut sender = 0;
     let mut count = |grid: &mut TestGrid| {
         sender += 1;
-        match grid.order(user(sender), Command::Mailbox(CountCode { mailbox })) {
+        match grid.submit(user(sender), Command::Mailbox(CountCode { mailbox })) {
             Ok(Done::Mailbox(_)) => true,
             Err(Rejection::Person(person::Rejection::TooManyCodes {})) => false,
             other => panic!("{other:?}"),
@@ -215,22 +215,22 @@ fn codes_per_address_are_limited_across_all_users() {
 
 #[test]
 fn a_bounced_address_is_flagged_and_gets_no_more_mail() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let ann = user(1);
     let fail = |grid: &mut TestGrid, number| {
         let partition = grid.layout.partition_of(ann.0);
-        let result = write_result(&MailOutcome::Unknown);
+        let result = encode_result(&MailOutcome::Unknown);
         let update = Delivery::Errand(JobUpdate::Done { number, result });
         grid.apply(partition, None, vec![update]);
     };
-    set(&mut grid, ann, OTHER).expect("an address");
+    set_email(&mut grid, ann, OTHER).expect("an address");
     let (number, _) = mails(&mut grid, ann).remove(0);
     fail(&mut grid, number);
     assert!(profile(&mut grid, ann, None).expect("visible").mail_unknown);
     buy(&mut grid, ann, &[1]);
-    grid.settle();
+    grid.deliver_all();
     assert_eq!(mails(&mut grid, ann), [], "a bounced address gets no mail");
-    set(&mut grid, ann, MAIL).expect("accepted");
+    set_email(&mut grid, ann, MAIL).expect("accepted");
     assert!(!profile(&mut grid, ann, None).expect("visible").mail_unknown);
     assert_eq!(
         kinds(&mut grid, ann),

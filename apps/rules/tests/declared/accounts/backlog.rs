@@ -4,13 +4,13 @@ use app_rules::accounts::person::MailKind::{self, EventCancelled, MoneyBack, Tic
 use app_rules::accounts::person::{
     self, BACKLOG_BYTES_MAX, BacklogStatus, ForgetPerson, Mail, MailOutcome, USER_BACKLOG_MAX,
 };
-use app_rules::domains::{DomainChange, Notice, Task, read_task, write_result};
+use app_rules::domains::{DomainChange, Notice, Task, decode_task, encode_result};
 use app_rules::{Change, LEVEL_REPAIRS, Named, UserId};
 use grid_core::relay::messages::{MessageBatch, SentMessage};
 use grid_core::relay::outbox::{JOBS_OPEN_MAX, JobUpdate};
 use grid_core::{Delivery, PartitionId, PartitionMessage, Timestamp};
 
-use crate::accounts::profiles::{introduce, kinds};
+use crate::accounts::profiles::{kinds, set_confirmed_email};
 use crate::test_grid::{TestGrid, restored, user};
 
 const HERE: PartitionId = PartitionId(0);
@@ -22,14 +22,16 @@ fn users(grid: &mut TestGrid, count: usize) -> Vec<UserId> {
     let all = (0..).map(user);
     let here = all.filter(|user| grid.layout.partition_of(user.0) == HERE);
     let users: Vec<_> = here.take(count).collect();
-    users.iter().for_each(|user| introduce(grid, *user));
+    users
+        .iter()
+        .for_each(|user| set_confirmed_email(grid, *user));
     users
 }
 
 /// Returns the number of emails that were recorded as dropped.
 fn notify(grid: &mut TestGrid, to: UserId, mail: Mail, count: usize) -> usize {
     let after = grid.state(HERE).post().messages().taken(SENDER).mark;
-    let body = write_result(&Notice::from(person::Notice::Tell(mail)));
+    let body = encode_result(&Notice::from(person::Notice::Tell(mail)));
     let sent = |number| SentMessage {
         number,
         at: Timestamp::ZERO,
@@ -65,11 +67,11 @@ fn drain(grid: &mut TestGrid, filler: UserId) -> Vec<(UserId, MailKind)> {
         let mut results = Vec::new();
         for job in grid.state(HERE).post().outbox().iter() {
             if job.entity != filler.0
-                && let Some(Task::Mail(mail)) = read_task(&job.body)
+                && let Some(Task::Mail(mail)) = decode_task(&job.body)
             {
                 sent.push((UserId(job.entity), mail.kind));
             }
-            let (number, result) = (job.number, write_result(&MailOutcome::Sent));
+            let (number, result) = (job.number, encode_result(&MailOutcome::Sent));
             results.push(Delivery::Errand(JobUpdate::Done { number, result }));
         }
         grid.apply(HERE, None, results);
@@ -95,7 +97,7 @@ fn notifications_wait_for_a_full_outbox_by_priority_and_survive_a_snapshot() {
     assert_eq!(backlog(&mut grid).waiting, 5);
     assert_eq!(kinds(&mut grid, bob), [MailKind::AccountChanged]);
     let forget = ForgetPerson::default();
-    grid.order(erased, forget.into()).expect("erased");
+    grid.submit(erased, forget.into()).expect("erased");
 
     let before = backlog(&mut grid);
     *grid.state(HERE) = restored(grid.state(HERE));

@@ -2,22 +2,23 @@
 
 use app_rules::UserId;
 use app_rules::accounts::gift::{
-    self, GIFT_MS, GIFTS_OPEN_MAX, Gift, GiftState, Given, GivenTicket, Offer, Take, WithdrawGift,
+    self, GIFT_TTL_MS, GIFTS_OPEN_MAX, Gift, GiftState, Given, GivenTicket, Offer, Take,
+    WithdrawGift,
 };
 use app_rules::accounts::person::{ForgetPerson, MailKind};
 use app_rules::domains::{Answer, Done, Rejection};
 use app_rules::ticketing::order::TransferTicket;
 use proptest::prelude::*;
 
-use crate::accounts::logins::{SESSION, enter, wait};
+use crate::accounts::logins::{SESSION, start_session, wait};
 use crate::accounts::profiles::kinds;
 use crate::test_grid::{TestGrid, money, user};
-use crate::ticketing::orders::{EVENT, buy, selling};
+use crate::ticketing::orders::{EVENT, buy, grid_with_seats};
 
 pub(crate) fn offer(grid: &mut TestGrid, from: UserId, given: Given) -> Result<Gift, Rejection> {
     let mail = Some("friend@example.com".to_owned());
     let language = None;
-    match grid.order(
+    match grid.submit(
         from,
         Offer {
             given,
@@ -41,10 +42,10 @@ fn gifts(grid: &mut TestGrid, from: UserId) -> gift::Answer {
 #[test]
 fn an_unaccepted_gift_is_returned_then_deleted_and_open_gifts_are_limited() {
     let (mut grid, ann) = (TestGrid::new(), user(1));
-    enter(&mut grid, ann, SESSION);
+    start_session(&mut grid, ann, SESSION);
     grid.pay_in(ann, 1_000);
     offer(&mut grid, ann, Given::Money(money(400))).expect("offered");
-    wait(&mut grid, GIFT_MS - 1_000);
+    wait(&mut grid, GIFT_TTL_MS - 1_000);
     assert_eq!(grid.available(ann, "EUR"), 600);
     wait(&mut grid, 1_000);
     assert_eq!(grid.available(ann, "EUR"), 1_000);
@@ -54,7 +55,7 @@ fn an_unaccepted_gift_is_returned_then_deleted_and_open_gifts_are_limited() {
         kinds(&mut grid, ann),
         [MailKind::GiftOffered, MailKind::GiftReturned]
     );
-    wait(&mut grid, 5 * GIFT_MS);
+    wait(&mut grid, 5 * GIFT_TTL_MS);
     assert_eq!(gifts(&mut grid, ann), []);
 
     for _ in 0..GIFTS_OPEN_MAX {
@@ -62,7 +63,7 @@ fn an_unaccepted_gift_is_returned_then_deleted_and_open_gifts_are_limited() {
     }
     let rejected = offer(&mut grid, ann, Given::Money(money(1)));
     assert_eq!(rejected, Err(gift::Rejection::TooManyGifts {}.into()));
-    grid.order(ann, ForgetPerson { user: None }.into())
+    grid.submit(ann, ForgetPerson { user: None }.into())
         .expect("erased");
     assert!(
         gifts(&mut grid, ann)
@@ -73,7 +74,7 @@ fn an_unaccepted_gift_is_returned_then_deleted_and_open_gifts_are_limited() {
 
 #[test]
 fn a_gift_fails_if_its_ticket_was_transferred_meanwhile() {
-    let (mut grid, ann) = (selling(4), user(1));
+    let (mut grid, ann) = (grid_with_seats(4), user(1));
     let bought = buy(&mut grid, ann, &[1]).tickets.remove(0);
     let (ticket_id, seat) = (bought.ticket_id, bought.seat);
     let ticket = GivenTicket {
@@ -84,7 +85,7 @@ fn a_gift_fails_if_its_ticket_was_transferred_meanwhile() {
     let gift_id = offer(&mut grid, ann, Given::Ticket(ticket))
         .expect("offered")
         .gift_id;
-    grid.order(
+    grid.submit(
         user(2),
         Take {
             from: ann,
@@ -94,7 +95,7 @@ fn a_gift_fails_if_its_ticket_was_transferred_meanwhile() {
         .into(),
     )
     .expect("accepted");
-    let withdrawn = grid.order(ann, WithdrawGift { gift_id }.into());
+    let withdrawn = grid.submit(ann, WithdrawGift { gift_id }.into());
     assert_eq!(
         withdrawn,
         Err(gift::Rejection::GiftEnded {
@@ -102,7 +103,7 @@ fn a_gift_fails_if_its_ticket_was_transferred_meanwhile() {
         }
         .into())
     );
-    grid.order(
+    grid.submit(
         ann,
         TransferTicket {
             event_id: EVENT,
@@ -113,7 +114,7 @@ fn a_gift_fails_if_its_ticket_was_transferred_meanwhile() {
         .into(),
     )
     .expect("she still holds the ticket");
-    grid.settle();
+    grid.deliver_all();
     let (gift, _) = gifts(&mut grid, ann).remove(0);
     assert_eq!((gift.state, gift.taken_by), (GiftState::Failed, None));
 }
@@ -138,8 +139,8 @@ proptest! {
                 (2..=4, Some((from, gift_id, minor, is_offered))) => {
                     let (gift_id, withdraws) = (*gift_id, action == 4);
                     let done = match withdraws {
-                        true => grid.order(people[who], WithdrawGift { gift_id }.into()),
-                        false => grid.order(people[who], Take { from: people[*from], gift_id, decline: action == 3 }.into()),
+                        true => grid.submit(people[who], WithdrawGift { gift_id }.into()),
+                        false => grid.submit(people[who], Take { from: people[*from], gift_id, decline: action == 3 }.into()),
                     };
                     prop_assert_eq!(done.is_ok(), *is_offered && (who == *from) == withdraws);
                     if done.is_ok() {
@@ -148,7 +149,7 @@ proptest! {
                     }
                 }
                 (5, _) => {
-                    wait(&mut grid, GIFT_MS);
+                    wait(&mut grid, GIFT_TTL_MS);
                     for (from, _, minor, is_offered) in all.drain(..) {
                         balances[from] += minor * i64::from(is_offered);
                     }
@@ -163,7 +164,7 @@ proptest! {
                 }
             }
             grid.check();
-            grid.settle();
+            grid.deliver_all();
             for partition in &grid.partitions {
                 prop_assert_eq!(partition.check_invariants(), Ok(()));
             }

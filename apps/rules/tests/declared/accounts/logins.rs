@@ -1,14 +1,14 @@
 //! The expiry of codes, passwords and sessions, and their survival of a leader change.
 
 use app_rules::accounts::handle::{
-    self, Act, Code, GUESTS_MAX, LOGIN_CODE_MS, PASSWORD_PAUSE_MS_MAX, Shown,
+    self, Code, CodeProof, GUESTS_MAX, HandleOp, LOGIN_CODE_MS, PASSWORD_PAUSE_MS_MAX,
 };
 use app_rules::accounts::person::{
     self, Account, AccountChange, AccountCommand, Enter, FRESH_LOGIN_MS, Identifier, MailKind,
     Proof, SESSION_IDLE_MS, SESSION_MS_MAX, SESSIONS_MAX, STAFF_SESSION_MS_MAX, Session, StaffRole,
 };
 use app_rules::domains::{Answer, Command, DomainQuery, Done, Rejection};
-use app_rules::{LEVEL_ENDED, Unit, UserId};
+use app_rules::{LEVEL_ARCHIVING, Unit, UserId};
 use grid_core::{Space as _, Timestamp};
 use uuid::Uuid;
 
@@ -18,12 +18,12 @@ use crate::test_grid::{TestGrid, restored, user};
 const HANDLE: Uuid = Uuid::from_u128(0xa0);
 pub(crate) const SESSION: Uuid = Uuid::from_u128(0x5e);
 
-fn send_handle(grid: &mut TestGrid, act: Act) -> Result<Option<UserId>, handle::Rejection> {
+fn send_handle(grid: &mut TestGrid, act: HandleOp) -> Result<Option<UserId>, handle::Rejection> {
     let command = handle::Command {
         handle: HANDLE,
         act,
     };
-    match grid.order(user(0), command.into()) {
+    match grid.submit(user(0), command.into()) {
         Ok(Done::Handle(owned)) => Ok(owned.owner),
         Err(Rejection::Handle(rejection)) => Err(rejection),
         other => panic!("{other:?}"),
@@ -42,7 +42,7 @@ pub(crate) fn send_account(
     of: UserId,
     command: AccountCommand,
 ) -> Result<Done, Rejection> {
-    grid.order(of, Command::from(command))
+    grid.submit(of, Command::from(command))
 }
 
 /// A login by a code, in the session with this ID.
@@ -70,7 +70,7 @@ pub(crate) fn login(id: Uuid) -> Enter {
 }
 
 /// Logs in by a code.
-pub(crate) fn enter(grid: &mut TestGrid, who: UserId, id: Uuid) {
+pub(crate) fn start_session(grid: &mut TestGrid, who: UserId, id: Uuid) {
     send_account(grid, who, AccountCommand::Enter(Box::new(login(id)))).expect("logged in");
 }
 
@@ -88,21 +88,21 @@ pub(crate) fn wait(grid: &mut TestGrid, ms: u64) {
     for partition in grid.layout.iter() {
         grid.apply(partition, None, vec![]);
     }
-    grid.settle();
+    grid.deliver_all();
 }
 
 #[test]
 fn an_expired_login_code_is_rejected_and_its_address_is_deleted() {
     let mut grid = TestGrid::new();
-    let send = Act::SendCode(Code {
+    let send = HandleOp::SendCode(Code {
         to: MAIL.to_owned(),
         is_for_phone: false,
         language: None,
         digits: "123456".to_owned(),
         link: Uuid::max(),
     });
-    let redeem = Act::ShowCode {
-        shown: Shown::Digits("123456".to_owned()),
+    let redeem = HandleOp::ShowCode {
+        shown: CodeProof::Digits("123456".to_owned()),
         newcomer: user(1),
     };
     send_handle(&mut grid, send.clone()).expect("sent");
@@ -125,7 +125,7 @@ fn password_attempts_are_throttled_with_a_bounded_wait() {
     // Ten a second, for a quarter of an hour and more.
     for _ in 0..10_000 {
         grid.now += 99;
-        match send_handle(&mut grid, Act::TryPassword {}) {
+        match send_handle(&mut grid, HandleOp::TryPassword {}) {
             Ok(_) => admitted += 1,
             Err(handle::Rejection::SlowDown { wait_s }) => {
                 assert!(wait_s * 1_000 <= PASSWORD_PAUSE_MS_MAX)
@@ -134,8 +134,8 @@ fn password_attempts_are_throttled_with_a_bounded_wait() {
         }
     }
     assert_eq!(admitted, 19);
-    send_handle(&mut grid, Act::PasswordWasRight {}).expect("the count is reset");
-    assert_eq!(send_handle(&mut grid, Act::TryPassword {}), Ok(None));
+    send_handle(&mut grid, HandleOp::PasswordWasRight {}).expect("the count is reset");
+    assert_eq!(send_handle(&mut grid, HandleOp::TryPassword {}), Ok(None));
 }
 
 #[test]
@@ -146,17 +146,17 @@ fn sessions_end_when_idle_when_old_and_when_there_are_too_many() {
         send_account(grid, ann, AccountCommand::Seen(SESSION)).is_ok()
     };
     let mut grid = TestGrid::new();
-    enter(&mut grid, ann, SESSION);
+    start_session(&mut grid, ann, SESSION);
     assert!(!is_active_after(&mut grid, SESSION_IDLE_MS));
 
-    enter(&mut grid, ann, SESSION);
+    start_session(&mut grid, ann, SESSION);
     let step_ms = SESSION_IDLE_MS / 2;
     let steps = (0..)
         .take_while(|_| is_active_after(&mut grid, step_ms))
         .count() as u64;
     assert_eq!(steps + 1, SESSION_MS_MAX / step_ms);
 
-    enter(&mut grid, ann, SESSION);
+    start_session(&mut grid, ann, SESSION);
     let roles = |roles: &[StaffRole]| AccountCommand::SetRoles {
         roles: roles.iter().copied().collect(),
         by: user(9),
@@ -169,9 +169,9 @@ fn sessions_end_when_idle_when_old_and_when_there_are_too_many() {
         "an ended session stays ended"
     );
 
-    enter(&mut grid, ann, SESSION);
+    start_session(&mut grid, ann, SESSION);
     for other in 0..SESSIONS_MAX {
-        enter(&mut grid, ann, Uuid::from_u128(other as u128));
+        start_session(&mut grid, ann, Uuid::from_u128(other as u128));
     }
     assert_eq!(account(&mut grid, ann).sessions.len(), SESSIONS_MAX);
     assert!(!is_active_after(&mut grid, 0));
@@ -180,8 +180,8 @@ fn sessions_end_when_idle_when_old_and_when_there_are_too_many() {
 #[test]
 fn a_change_needs_a_fresh_login_and_its_mails_outlast_the_leader() {
     let (mut grid, ann) = (TestGrid::new(), user(1));
-    send_handle(&mut grid, Act::Claim(ann)).expect("free");
-    enter(&mut grid, ann, SESSION);
+    send_handle(&mut grid, HandleOp::Claim(ann)).expect("free");
+    start_session(&mut grid, ann, SESSION);
     let change = AccountCommand::Change {
         session_id: SESSION,
         change: AccountChange::Mail(Identifier {
@@ -192,7 +192,7 @@ fn a_change_needs_a_fresh_login_and_its_mails_outlast_the_leader() {
     grid.now += FRESH_LOGIN_MS;
     let rejected = send_account(&mut grid, ann, change.clone());
     assert_eq!(rejected, Err(person::Rejection::LoginNeeded {}.into()));
-    enter(&mut grid, ann, SESSION);
+    start_session(&mut grid, ann, SESSION);
     send_account(&mut grid, ann, change).expect("changed");
 
     wait(&mut grid, 1_000);
@@ -227,7 +227,7 @@ fn account_commands_are_unknown_below_their_feature_level() {
     let is_known = |command| {
         let issued = app_rules::domains::Issued { by, command };
         Unit::is_known(
-            LEVEL_ENDED,
+            LEVEL_ARCHIVING,
             &app_rules::Command::Domain(app_rules::Named(issued)),
         )
     };
@@ -241,13 +241,13 @@ fn an_address_remembers_its_newest_guests_once_each() {
     let mut grid = TestGrid::new();
     let guests: Vec<UserId> = (0..=GUESTS_MAX as u128).map(user).collect();
     for guest in guests.iter().chain(guests.last()) {
-        send_handle(&mut grid, Act::AddGuest(*guest)).expect("recorded");
+        send_handle(&mut grid, HandleOp::AddGuest(*guest)).expect("recorded");
     }
     let partition = grid.layout.partition_of(HANDLE);
     *grid.state(partition) = restored(grid.state(partition));
     assert_eq!(handle_state(&mut grid).guests, guests[1..]);
     for guest in guests {
-        send_handle(&mut grid, Act::RemoveGuest(guest)).expect("removed");
+        send_handle(&mut grid, HandleOp::RemoveGuest(guest)).expect("removed");
     }
     assert_eq!(handle_state(&mut grid), handle::Answer::default());
 }

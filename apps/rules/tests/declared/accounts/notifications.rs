@@ -1,6 +1,6 @@
 //! Notifications about lots, holds and orders: each is sent once, at a limited rate.
 
-use app_rules::accounts::follow::{Follow, HOLD_ENDING_MS, LOT_SOON_MS, OUTBID_PAUSE_MS};
+use app_rules::accounts::follow::{Follow, HOLD_REMINDER_MS, LOT_REMINDER_MS, OUTBID_PAUSE_MS};
 use app_rules::accounts::person::MailKind::{
     self, HoldEnding, Lost, LotSoon, Outbid, TicketsReady, Won,
 };
@@ -10,16 +10,16 @@ use app_rules::accounts::person::{
 use app_rules::auctions::auction::{
     self, Actor, IncrementStep, ItemChoice, NewAuction, NewItem, WithdrawalPolicy,
 };
-use app_rules::domains::{Answer, Task, read_task, write_result};
+use app_rules::domains::{Answer, Task, decode_task, encode_result};
 use app_rules::{AuctionId, Command, ItemId, Reply, UserId};
 use grid_core::relay::outbox::JobUpdate;
 use grid_core::{Delivery, Timestamp};
 use uuid::Uuid;
 
-use crate::accounts::logins::{SESSION, enter, send_account, wait};
+use crate::accounts::logins::{SESSION, send_account, start_session, wait};
 use crate::accounts::profiles::{kinds, profile};
 use crate::test_grid::{TestGrid, euro, user};
-use crate::ticketing::orders::{EVENT, buy, check_out, hold, host, selling};
+use crate::ticketing::orders::{EVENT, buy, check_out, grid_with_seats, hold, host};
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -69,7 +69,7 @@ fn lot(grid: &mut TestGrid, number: u128, followers: &[UserId]) -> AuctionId {
             auction_id: Some(auction_id),
             ..Follow::default()
         };
-        grid.order(*follower, follow.into()).expect("followed");
+        grid.submit(*follower, follow.into()).expect("followed");
     }
     auction_id
 }
@@ -104,7 +104,7 @@ fn notifications(grid: &mut TestGrid, user: UserId) -> Vec<MailKind> {
 fn with_accounts<const COUNT: usize>(mut grid: TestGrid) -> (TestGrid, [UserId; COUNT]) {
     let people = std::array::from_fn(|number| user(number as u128));
     for one in people {
-        enter(&mut grid, one, SESSION);
+        start_session(&mut grid, one, SESSION);
     }
     (grid, people)
 }
@@ -137,10 +137,10 @@ fn each_follower_of_a_lot_gets_their_own_notifications_once() {
     bid(&mut grid, lot, &[ben]);
     wait(
         &mut grid,
-        3 * HOUR_MS - 2 * OUTBID_PAUSE_MS - LOT_SOON_MS / 2,
+        3 * HOUR_MS - 2 * OUTBID_PAUSE_MS - LOT_REMINDER_MS / 2,
     );
     for _ in 0..2 {
-        wait(&mut grid, LOT_SOON_MS);
+        wait(&mut grid, LOT_REMINDER_MS);
     }
     assert_eq!(
         kinds(&mut grid, ann),
@@ -188,10 +188,10 @@ fn a_browser_gets_unmuted_pushes_until_its_subscription_or_session_ends() {
         let lot = lot(grid, lots, &[ann]);
         bid(grid, lot, &[ann, ben]);
         let jobs = grid.state(partition).post().outbox().iter();
-        let pushes = jobs.filter(|job| matches!(read_task(&job.body), Some(Task::Push(_))));
+        let pushes = jobs.filter(|job| matches!(decode_task(&job.body), Some(Task::Push(_))));
         let numbers: Vec<u64> = pushes.map(|job| job.number).collect();
         for number in numbers.iter().copied() {
-            let result = write_result(&MailOutcome::Unknown);
+            let result = encode_result(&MailOutcome::Unknown);
             grid.apply(
                 partition,
                 None,
@@ -215,26 +215,26 @@ fn a_browser_gets_unmuted_pushes_until_its_subscription_or_session_ends() {
         ..SetPerson::default()
     };
     for _ in 0..2 {
-        grid.order(ann, subscribe.clone().into()).expect("stored");
+        grid.submit(ann, subscribe.clone().into()).expect("stored");
     }
-    grid.order(ann, mute(&[Subject::Outbid]).into())
+    grid.submit(ann, mute(&[Subject::Outbid]).into())
         .expect("muted");
     assert_eq!(outbid(&mut grid), 0);
-    grid.order(ann, mute(&[]).into()).expect("unmuted");
+    grid.submit(ann, mute(&[]).into()).expect("unmuted");
     assert_eq!(outbid(&mut grid), 1);
     assert_eq!(
         outbid(&mut grid),
         0,
         "the push service has dropped the subscription"
     );
-    grid.order(ann, subscribe.into()).expect("stored");
+    grid.submit(ann, subscribe.into()).expect("stored");
     send_account(&mut grid, ann, AccountCommand::EndSession(SESSION)).expect("ended");
     assert_eq!(outbid(&mut grid), 0);
 }
 
 #[test]
 fn a_buyer_is_warned_before_a_hold_expires_and_a_ticket_keeps_its_name() {
-    let (mut grid, [ann]) = with_accounts(selling(4));
+    let (mut grid, [ann]) = with_accounts(grid_with_seats(4));
     let bought = buy(&mut grid, ann, &[1]);
     let hold_id = hold(&mut grid, ann, &[2]).expect("held");
     let until = check_out(&mut grid, ann, hold_id)
@@ -245,16 +245,16 @@ fn a_buyer_is_warned_before_a_hold_expires_and_a_ticket_keeps_its_name() {
         hold_id: Some(hold_id),
         ..Follow::default()
     };
-    assert!(grid.order(user(7), follow.into()).is_err(), "not theirs");
-    grid.order(ann, follow.into()).expect("followed");
+    assert!(grid.submit(user(7), follow.into()).is_err(), "not theirs");
+    grid.submit(ann, follow.into()).expect("followed");
     let left_ms = until.0.as_millis() - grid.now;
-    wait(&mut grid, left_ms - 2 * HOLD_ENDING_MS);
+    wait(&mut grid, left_ms - 2 * HOLD_REMINDER_MS);
     assert_eq!(notifications(&mut grid, ann), [TicketsReady]);
-    wait(&mut grid, 2 * HOLD_ENDING_MS - 1_000);
+    wait(&mut grid, 2 * HOLD_REMINDER_MS - 1_000);
     assert_eq!(notifications(&mut grid, ann), [TicketsReady, HoldEnding]);
 
     let name = Some("Ben Lee".to_owned());
-    grid.order(
+    grid.submit(
         ann,
         SetPerson {
             name,

@@ -8,7 +8,7 @@ use app_rules::accounts::person::{
 };
 use app_rules::auctions::auction::Actor;
 use app_rules::domains::{
-    Answer, Command, DomainChange, DomainQuery, Done, Rejection, Task, read_task, write_result,
+    Answer, Command, DomainChange, DomainQuery, Done, Rejection, Task, decode_task, encode_result,
 };
 use app_rules::payments::payment::TaskResult;
 use app_rules::ticketing::order::{MoveEvent, TransferTicket};
@@ -17,17 +17,21 @@ use grid_core::relay::outbox::JobUpdate;
 use grid_core::{Delivery, Timestamp, codec};
 
 use crate::test_grid::{TestGrid, restored, user};
-use crate::ticketing::orders::{EVENT, buy, host, return_tickets, selling};
+use crate::ticketing::orders::{EVENT, buy, grid_with_seats, host, return_tickets};
 
 pub(crate) const MAIL: &str = "ann@example.com";
 
-pub(crate) fn set(grid: &mut TestGrid, who: UserId, mail: &str) -> Result<bool, person::Rejection> {
+pub(crate) fn set_email(
+    grid: &mut TestGrid,
+    who: UserId,
+    mail: &str,
+) -> Result<bool, person::Rejection> {
     let command = SetPerson {
         name: Some("Ann Lee".to_owned()),
         mail: Some(mail.to_owned()),
         ..SetPerson::default()
     };
-    match grid.order(who, command.into()) {
+    match grid.submit(who, command.into()) {
         Ok(Done::Person(saved)) => Ok(saved.needs_code),
         Err(Rejection::Person(rejection)) => Err(rejection),
         other => panic!("{other:?}"),
@@ -39,7 +43,7 @@ pub(crate) fn mails(grid: &mut TestGrid, to: UserId) -> Vec<(u64, Mail)> {
     let partition = grid.layout.partition_of(to.0);
     let jobs = grid.state(partition).post().outbox().iter();
     let own = jobs.filter(|job| job.entity == to.0);
-    own.filter_map(|job| match read_task(&job.body)? {
+    own.filter_map(|job| match decode_task(&job.body)? {
         Task::Mail(mail) => Some((job.number, mail)),
         _ => None,
     })
@@ -73,7 +77,7 @@ pub(crate) fn profile(grid: &mut TestGrid, by: UserId, of: Option<UserId>) -> Op
 
 pub(crate) fn confirm(grid: &mut TestGrid, who: UserId, code: &str) -> bool {
     let code = code.to_owned();
-    match grid.order(who, ConfirmMail { code }.into()) {
+    match grid.submit(who, ConfirmMail { code }.into()) {
         Ok(_) => true,
         Err(Rejection::Person(person::Rejection::WrongCode {})) => false,
         other => panic!("{other:?}"),
@@ -81,20 +85,23 @@ pub(crate) fn confirm(grid: &mut TestGrid, who: UserId, code: &str) -> bool {
 }
 
 /// Gives a user a confirmed address, as a login would.
-pub(crate) fn introduce(grid: &mut TestGrid, who: UserId) {
+pub(crate) fn set_confirmed_email(grid: &mut TestGrid, who: UserId) {
     let command = SetPerson {
         mail: Some(MAIL.to_owned()),
         is_proven: Some(true),
         ..SetPerson::default()
     };
-    grid.order(who, command.into()).expect("set");
+    grid.submit(who, command.into()).expect("set");
 }
 
 #[test]
 fn a_new_address_counts_once_its_code_was_typed() {
     let mut grid = TestGrid::new();
     let ann = user(1);
-    assert_eq!(set(&mut grid, ann, " Ann <ann@Example.com> "), Ok(true));
+    assert_eq!(
+        set_email(&mut grid, ann, " Ann <ann@Example.com> "),
+        Ok(true)
+    );
     let person = profile(&mut grid, ann, None).expect("own profile");
     assert_eq!(
         (person.mail, person.new_mail.as_deref()),
@@ -124,14 +131,14 @@ fn a_new_address_counts_once_its_code_was_typed() {
         (Some(MAIL), None)
     );
     assert!(!confirm(&mut grid, ann, &code), "a code works only once");
-    assert_eq!(set(&mut grid, ann, MAIL), Ok(false), "nothing new");
+    assert_eq!(set_email(&mut grid, ann, MAIL), Ok(false), "nothing new");
 
     assert_eq!(
         profile(&mut grid, user(2), Some(ann)),
         None,
         "not for strangers"
     );
-    let wrong = set(&mut grid, ann, "nowhere").expect_err("no address");
+    let wrong = set_email(&mut grid, ann, "nowhere").expect_err("no address");
     assert_eq!(Rejection::from(wrong).code(), "bad_request");
 }
 
@@ -139,7 +146,7 @@ fn a_new_address_counts_once_its_code_was_typed() {
 fn confirmation_codes_expire_and_their_attempts_and_sends_are_limited() {
     let mut grid = TestGrid::new();
     let ann = user(1);
-    set(&mut grid, ann, MAIL).expect("set");
+    set_email(&mut grid, ann, MAIL).expect("set");
     let code = |grid: &mut TestGrid| {
         let recipient = addressee(grid, ann, MailKind::Code).expect("a code is pending");
         recipient.code.expect("digits")
@@ -150,14 +157,14 @@ fn confirmation_codes_expire_and_their_attempts_and_sends_are_limited() {
     }
     assert!(!confirm(&mut grid, ann, &right), "it was tried too often");
     for _ in 1..CODES_MAX {
-        set(&mut grid, ann, MAIL).expect("another one");
+        set_email(&mut grid, ann, MAIL).expect("another one");
     }
-    let rejected = set(&mut grid, ann, MAIL).expect_err("too many");
+    let rejected = set_email(&mut grid, ann, MAIL).expect_err("too many");
     assert_eq!(rejected, person::Rejection::TooManyCodes {});
-    grid.now += person::CODE_MS;
+    grid.now += person::CODE_TTL_MS;
     let late = code(&mut grid);
     assert!(!confirm(&mut grid, ann, &late), "it has expired");
-    set(&mut grid, ann, MAIL).expect("an hour later");
+    set_email(&mut grid, ann, MAIL).expect("an hour later");
     let fresh = code(&mut grid);
     assert!(confirm(&mut grid, ann, &fresh));
 }
@@ -166,10 +173,10 @@ fn confirmation_codes_expire_and_their_attempts_and_sends_are_limited() {
 fn the_outcome_of_a_mail_is_recorded_once() {
     let mut grid = TestGrid::new();
     let ann = user(1);
-    set(&mut grid, ann, MAIL).expect("set");
+    set_email(&mut grid, ann, MAIL).expect("set");
     let (number, _) = mails(&mut grid, ann)[0];
     let partition = grid.layout.partition_of(ann.0);
-    let result = write_result(&MailOutcome::Sent);
+    let result = encode_result(&MailOutcome::Sent);
     let mut changes = Vec::new();
     for _ in 0..2 {
         let result = result.clone();
@@ -241,22 +248,22 @@ fn an_erased_users_name_and_address_are_in_neither_state_nor_changes() {
     assert_eq!(profile(&mut grid, ann, None), Some(Person::default()));
 
     let other = ForgetPerson { user: Some(ann) };
-    let rejected = grid.order(ben, other.into()).expect_err("a stranger");
+    let rejected = grid.submit(ben, other.into()).expect_err("a stranger");
     assert_eq!(rejected.code(), "forbidden");
     let manager = Actor::new(ben, true);
-    grid.order_as(manager, other.into()).expect("a manager");
+    grid.submit_as(manager, other.into()).expect("a manager");
 }
 
 #[test]
 fn muted_subjects_are_stored_and_leave_the_address_unchanged() {
     let mut grid = TestGrid::new();
     let ann = user(1);
-    introduce(&mut grid, ann);
+    set_confirmed_email(&mut grid, ann);
     let command = SetPerson {
         muted: Some(BTreeSet::from([Subject::Payments, Subject::Tickets])),
         ..SetPerson::default()
     };
-    grid.order(ann, command.into()).expect("set");
+    grid.submit(ann, command.into()).expect("set");
     let person = profile(&mut grid, ann, None).expect("own profile");
     assert_eq!(person.muted.len(), 2);
     assert_eq!(
@@ -268,13 +275,13 @@ fn muted_subjects_are_stored_and_leave_the_address_unchanged() {
 
 #[test]
 fn buyers_are_mailed_once_about_tickets_refunds_and_a_moved_event() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let (ann, ben) = (user(1), user(2));
-    introduce(&mut grid, ann);
+    set_confirmed_email(&mut grid, ann);
     // An unconfirmed address gets the emails about its purchases. Other emails wait for its confirmation.
-    set(&mut grid, ben, MAIL).expect("set");
+    set_email(&mut grid, ben, MAIL).expect("set");
     let (first, second) = (buy(&mut grid, ann, &[1]), buy(&mut grid, ann, &[2]));
-    grid.settle();
+    grid.deliver_all();
     let ready = MailKind::TicketsReady;
     assert_eq!(kinds(&mut grid, ann), [ready, ready]);
     let (_, mail) = mails(&mut grid, ann).remove(0);
@@ -290,8 +297,8 @@ fn buyers_are_mailed_once_about_tickets_refunds_and_a_moved_event() {
         seat: ticket.seat.clone(),
         to: ben,
     };
-    grid.order(ann, transfer.into()).expect("transferred");
-    grid.settle();
+    grid.submit(ann, transfer.into()).expect("transferred");
+    grid.deliver_all();
     assert_eq!(kinds(&mut grid, ben), [MailKind::Code]);
     let code = addressee(&mut grid, ben, MailKind::Code).and_then(|ben| ben.code);
     assert!(confirm(&mut grid, ben, &code.expect("digits")));
@@ -308,8 +315,8 @@ fn buyers_are_mailed_once_about_tickets_refunds_and_a_moved_event() {
         time_zone: None,
         return_until: None,
     };
-    grid.order(host(), moved.into()).expect("the host may");
-    grid.settle();
+    grid.submit(host(), moved.into()).expect("the host may");
+    grid.deliver_all();
     let expected = [
         ready,
         ready,
@@ -319,15 +326,15 @@ fn buyers_are_mailed_once_about_tickets_refunds_and_a_moved_event() {
     assert_eq!(kinds(&mut grid, ann), expected, "once, for two orders");
 
     return_tickets(&mut grid, ann, &second).expect("within the return period");
-    grid.settle();
+    grid.deliver_all();
     let returned = kinds(&mut grid, ann).split_off(expected.len());
     assert_eq!(
         returned,
         [MailKind::TicketsReturned],
         "no refund was sent yet"
     );
-    grid.provide_for(EVENT.0, &TaskResult::Paid);
-    grid.settle();
+    grid.finish_job_of(EVENT.0, &TaskResult::Paid);
+    grid.deliver_all();
     let (_, mail) = mails(&mut grid, ann).remove(5);
     assert_eq!((mail.kind, mail.seats), (MailKind::MoneyBack, second.seats));
     assert_eq!(

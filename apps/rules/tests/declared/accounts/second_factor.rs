@@ -1,17 +1,17 @@
 //! The replicated rules of authenticator apps, recovery codes and consent.
 
-use app_rules::accounts::handle::{self, Act, Shown};
+use app_rules::accounts::handle::{self, CodeProof, HandleOp};
 use app_rules::accounts::person::{
     self, AccountChange, AccountCommand, Consent, Enter, FRESH_LOGIN_MS, FactorAttempt,
     ForgetPerson, PersonQuery, TOTP_PAUSE_MS_MAX, TOTP_TRIES_FREE, Totp,
 };
 use app_rules::auctions::auction::Actor;
 use app_rules::domains::{Answer, Command, Issued, Rejection};
-use app_rules::{LEVEL_ACCESS, Moment, Named, Unit};
+use app_rules::{LEVEL_ACCESS_CONTROL, Moment, Named, Unit};
 use grid_core::{Space as _, Timestamp};
 use uuid::Uuid;
 
-use crate::accounts::logins::{SESSION, account, enter, login, send_account, wait};
+use crate::accounts::logins::{SESSION, account, login, send_account, start_session, wait};
 use crate::test_grid::{TestGrid, user};
 
 const CONFIRMED_STEP: u64 = 100;
@@ -59,8 +59,8 @@ fn login_with_consent(version: &str) -> AccountCommand {
 
 fn enrolled() -> TestGrid {
     let mut grid = TestGrid::new();
-    enter(&mut grid, user(1), Uuid::max());
-    enter(&mut grid, user(1), SESSION);
+    start_session(&mut grid, user(1), Uuid::max());
+    start_session(&mut grid, user(1), SESSION);
     send(&mut grid, enable()).expect("enabled");
     grid
 }
@@ -138,8 +138,8 @@ fn no_session_opens_without_the_second_factor_and_removing_it_needs_a_fresh_logi
 fn erasing_an_account_erases_its_second_factor() {
     let (mut grid, ann) = (enrolled(), user(1));
     let forget = ForgetPerson::default();
-    grid.order(ann, forget.into()).expect("erased");
-    enter(&mut grid, ann, SESSION);
+    grid.submit(ann, forget.into()).expect("erased");
+    start_session(&mut grid, ann, SESSION);
     assert_eq!(account(&mut grid, ann).totp, None);
 }
 
@@ -176,7 +176,7 @@ fn second_factors_and_consent_need_their_feature_level() {
     };
     let check_code = handle::Command {
         handle: SESSION,
-        act: Act::CheckCode(Shown::Link(SESSION)),
+        act: HandleOp::CheckCode(CodeProof::Link(SESSION)),
     };
     let added = [
         enable(),
@@ -193,9 +193,9 @@ fn second_factors_and_consent_need_their_feature_level() {
         .into_iter()
         .chain([check_code.into()])
     {
-        assert!(is_known(LEVEL_ACCESS, &command), "{command:?}");
-        assert!(!is_known(LEVEL_ACCESS - 1, &command), "{command:?}");
+        assert!(is_known(LEVEL_ACCESS_CONTROL, &command), "{command:?}");
+        assert!(!is_known(LEVEL_ACCESS_CONTROL - 1, &command), "{command:?}");
     }
     let plain_login = AccountCommand::Enter(Box::new(login(SESSION)));
-    assert!(is_known(LEVEL_ACCESS - 1, &plain_login.into()));
+    assert!(is_known(LEVEL_ACCESS_CONTROL - 1, &plain_login.into()));
 }

@@ -4,14 +4,16 @@ use app_rules::archive::ended::{self, Rejection};
 use app_rules::archive::pack_id;
 use app_rules::auctions::auction::{self, Actor};
 use app_rules::payments::payment::TaskResult;
-use app_rules::{Answer, Command, LEVEL_LEAN, Named, Query, Reply, Unit, Unpacked, domains};
+use app_rules::{
+    Answer, ArchivedEntity, Command, LEVEL_SALE_ARCHIVING, Named, Query, Reply, Unit, domains,
+};
 use grid_core::Space as _;
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, MANAGER, Room, SALE, SELLER, billing};
 use crate::archive::{
-    ITEM, archive, bring_back, now, offer, order, pack, pass_time, query_partition, run, to_reload,
-    vase,
+    ITEM, archive, now, offer, pack, pass_time, pending_reloads, query_partition, reload, run,
+    submit_archival, vase,
 };
 use crate::test_grid::{TestGrid, money, user};
 
@@ -30,10 +32,10 @@ fn query(who: u128, name: &str, mut fields: Value) -> Query {
 /// A sale whose one lot the first user has paid at the provider.
 fn paid_sale() -> Room {
     let mut room = Room::new(&json!({"keep_years": 0}), &[json!({})]);
-    room.with_wallet(1, 5_000);
+    room.register_funded(1, 5_000);
     room.bid(1, 1, 10_000);
     room.end();
-    room.does(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
+    room.run(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
     room.finish_provider_job("Watch", TaskResult::Paid);
     room
 }
@@ -42,14 +44,14 @@ fn paid_sale() -> Room {
 fn a_sale_stays_in_memory_until_all_its_money_is_settled() {
     let mut room = Room::new(&json!({}), &[json!({"consignor": "C1", "seller": null})]);
     let reason = |room: &mut Room| pack(&mut room.grid, SALE).err();
-    room.with_wallet(1, 50_000);
+    room.register_funded(1, 50_000);
     room.register(2, "provider");
     room.finish_provider_job("Watch", TaskResult::Held);
     room.bid(1, 1, 10_000);
     assert_eq!(reason(&mut room), Some(Rejection::NotEnded));
     room.end();
     assert_eq!(reason(&mut room), Some(Rejection::InvoiceOpen));
-    room.does(1, "Pay", json!({"number": 1}));
+    room.run(1, "Pay", json!({"number": 1}));
     assert_eq!(
         reason(&mut room),
         Some(Rejection::PaymentOpen),
@@ -57,15 +59,15 @@ fn a_sale_stays_in_memory_until_all_its_money_is_settled() {
     );
     room.finish_provider_job("Release", TaskResult::Lapsed);
     assert_eq!(reason(&mut room), Some(Rejection::ConsignorUnpaid));
-    room.does(HOST, "IssueStatements", json!({"codes": ["C1"]}));
+    room.run(HOST, "IssueStatements", json!({"codes": ["C1"]}));
     assert_eq!(reason(&mut room), Some(Rejection::ConsignorUnpaid));
     let due = room.query(HOST, "Consignors", json!({}))["consignors"][0]["due"].clone();
     let payouts = json!({"payouts": [{"code": "C1", "amount": due}]});
-    room.tries(HOST, "MarkSellersPaid", payouts)
+    room.try_run(HOST, "MarkSellersPaid", payouts)
         .expect("it is due");
     // The payout's posting is still in flight, and needs no reload.
     archive(&mut room.grid, SALE);
-    assert_eq!(to_reload(&room.grid), []);
+    assert_eq!(pending_reloads(&room.grid), []);
     room.check_settled();
 }
 
@@ -91,12 +93,12 @@ fn a_sale_answers_from_its_pack_and_only_a_real_change_reloads_it() {
         answers(&mut room).to_vec(),
         vec![Answer::Away(archived.0); 5]
     );
-    let mut unpacked = Unpacked::new(SALE, &archived.1).expect("as packed");
+    let mut unpacked = ArchivedEntity::new(SALE, &archived.1).expect("as packed");
     assert_eq!(
         queries.each_ref().map(|query| unpacked.query(query)),
         before
     );
-    let people = Unpacked::describe(SALE, &archived.1)
+    let people = ArchivedEntity::describe(SALE, &archived.1)
         .expect("as packed")
         .people;
     assert_eq!((people.len(), json!(people[&user(1)].sale)), (2, own));
@@ -129,9 +131,9 @@ fn a_sale_answers_from_its_pack_and_only_a_real_change_reloads_it() {
         now(&room.grid),
     );
     assert!(rejection.is_none());
-    bring_back(&mut room.grid, &archived);
+    reload(&mut room.grid, &archived);
     assert_eq!(answers(&mut room), before);
-    room.does(MANAGER, "Credit", credit);
+    room.run(MANAGER, "Credit", credit);
     room.finish_provider_job("Refund", TaskResult::Paid);
     assert_eq!(room.invoice(2)["invoice"]["corrects"], 1);
     room.check_settled();
@@ -140,28 +142,28 @@ fn a_sale_answers_from_its_pack_and_only_a_real_change_reloads_it() {
 #[test]
 fn a_job_result_and_the_end_of_retention_each_reload_a_sale() {
     let mut room = paid_sale();
-    room.does(HOST, "Note", json!({"number": 1, "is_handed_over": true}));
+    room.run(HOST, "Note", json!({"number": 1, "is_handed_over": true}));
     let archived = archive(&mut room.grid, SALE);
     room.finish_provider_job("Receipt", TaskResult::Paid);
-    assert_eq!(to_reload(&room.grid), [archived.0]);
-    bring_back(&mut room.grid, &archived);
+    assert_eq!(pending_reloads(&room.grid), [archived.0]);
+    reload(&mut room.grid, &archived);
 
     let archived = archive(&mut room.grid, SALE);
     room.grid.now += 300 * DAY_MS;
-    assert_eq!(to_reload(&room.grid), []);
+    assert_eq!(pending_reloads(&room.grid), []);
     room.grid.now += 70 * DAY_MS;
-    assert_eq!(to_reload(&room.grid), [archived.0]);
-    bring_back(&mut room.grid, &archived);
+    assert_eq!(pending_reloads(&room.grid), [archived.0]);
+    reload(&mut room.grid, &archived);
     pass_time(&mut room.grid);
     assert_eq!(room.invoice(1)["billing"], Value::Null);
     archive(&mut room.grid, SALE);
-    assert_eq!(to_reload(&room.grid), []);
+    assert_eq!(pending_reloads(&room.grid), []);
 }
 
 #[test]
 fn a_discarded_draft_leaves_memory_from_level_23_on_and_keeps_its_id() {
     let mut grid = TestGrid::new();
-    grid.rules = LEVEL_LEAN - 1;
+    grid.rules = LEVEL_SALE_ARCHIVING - 1;
     let terms = json!({"title": "Draft", "currency": "EUR", "first_end": "2030-01-01T00:00:00Z", "issuer": billing("Hall")});
     let create = command(
         HOST,
@@ -177,10 +179,10 @@ fn a_discarded_draft_leaves_memory_from_level_23_on_and_keeps_its_id() {
     );
     let (away, _) = pack(&mut grid, SALE).expect("discarded");
     assert_eq!(
-        order(&mut grid, ended::Command::Leave(away)),
+        submit_archival(&mut grid, ended::Command::Leave(away)),
         Err(Rejection::NotFound)
     );
-    grid.rules = LEVEL_LEAN;
+    grid.rules = LEVEL_SALE_ARCHIVING;
     archive(&mut grid, SALE);
     assert_eq!(run(&mut grid, SALE, create), Reply::Away(away));
 }
@@ -218,12 +220,12 @@ fn a_single_auction_and_its_invoice_are_archived_independently() {
     );
     pass_time(&mut grid);
     assert_eq!(
-        to_reload(&grid),
+        pending_reloads(&grid),
         [],
         "the payment does not need the auction"
     );
     let (away, _) = archive(&mut grid, pack_id);
-    bring_back(&mut grid, &auction);
+    reload(&mut grid, &auction);
     assert_eq!(
         run(&mut grid, ITEM.0, invoice),
         Reply::Away(away),

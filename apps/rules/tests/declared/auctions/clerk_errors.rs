@@ -26,7 +26,7 @@ fn public_steps(room: &mut Room) -> Value {
 }
 
 fn withdraw(room: &mut Room, paddle: u32) {
-    room.does(HOST, "WithdrawBid", json!({"lot": 1, "paddle": paddle}));
+    room.run(HOST, "WithdrawBid", json!({"lot": 1, "paddle": paddle}));
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn an_undone_bid_does_not_return_with_a_withdrawal_and_a_bidder_withdraws_all_th
     for (who, minor) in [(1, 11_000), (2, 12_000), (1, 13_000)] {
         room.bid(who, 1, minor);
     }
-    room.does(1, "WithdrawBid", json!({"lot": 1}));
+    room.run(1, "WithdrawBid", json!({"lot": 1}));
     assert_eq!(
         room.query(1, "Own", json!({}))["lots"][0]["maximum"],
         Value::Null
@@ -231,7 +231,7 @@ fn a_full_message_queue_stops_no_hammer_and_loses_no_notification() {
     while room.grid.transfer(payer, payee, 1).is_ok() {}
     let mut act = |mut fields: Value| {
         fields["step"] = room.ring(1)["step"].take();
-        room.tries(HOST, "RunRing", fields).map(drop)
+        room.try_run(HOST, "RunRing", fields).map(drop)
     };
     assert_eq!(act(json!({"action": "floor_bid"})), Ok(()));
     assert_eq!(act(json!({"action": "undo"})), Err("overloaded"));

@@ -120,7 +120,7 @@ impl Room {
     fn leave_maximums(&mut self, lot: &Lot) {
         for &(paddle, maximum) in &lot.maximums {
             let fields = json!({"lot": lot.number, "paddle": paddle, "maximum": money(maximum)});
-            let _ = self.tries(HOST, "EnterWrittenBid", fields);
+            let _ = self.try_run(HOST, "EnterWrittenBid", fields);
         }
     }
 
@@ -134,7 +134,7 @@ impl Room {
 
     /// Sells or passes the lot, and returns whether it named the floor's buyer.
     fn hammer(&mut self, lot: &Lot, floor_buyer: u32) -> bool {
-        let now = self.lot_now(lot.number);
+        let now = self.lot_status(lot.number);
         let below_reserve = now["reserve_met"] == false;
         if now["leader"].is_null() || (below_reserve && !lot.may_sell_below_reserve) {
             self.act("pass");
@@ -147,7 +147,7 @@ impl Room {
     }
 
     fn outcome(&mut self, lot: u32) -> Outcome {
-        let now = self.lot_now(lot);
+        let now = self.lot_status(lot);
         (now["state"] == "sold").then(|| (number(&now["leader"]), cents(&now["price"])))
     }
 
@@ -163,13 +163,13 @@ impl Room {
             let cash = |field: &str| json!({"number": invoice["number"], "amount": invoice[field], "method": "cash", "is_refund": field != "due"});
             match number(&invoice["paddle"]) {
                 _ if invoice["refund_due"].is_object() => {
-                    self.does(HOST, "RecordPayment", cash("refund_due"))
+                    self.run(HOST, "RecordPayment", cash("refund_due"))
                 }
                 _ if invoice["state"] != "open" => continue,
                 paddle @ ..FLOOR => {
-                    self.does(paddle.into(), "Pay", json!({"number": invoice["number"]}))
+                    self.run(paddle.into(), "Pay", json!({"number": invoice["number"]}))
                 }
-                _ => self.does(HOST, "RecordPayment", cash("due")),
+                _ => self.run(HOST, "RecordPayment", cash("due")),
             };
         }
     }
@@ -182,11 +182,11 @@ impl Room {
     fn pay_sellers(&mut self) {
         for place in 0..self.consignors().len() {
             let code = self.consignors()[place]["code"].take();
-            self.does(HOST, "IssueStatements", json!({"codes": [code]}));
+            self.run(HOST, "IssueStatements", json!({"codes": [code]}));
             let due = cents(&self.consignors()[place]["due"]);
             if due != 0 {
                 let payouts = json!([{"code": code, "amount": money(due.abs())}]);
-                self.does(
+                self.run(
                     HOST,
                     "MarkSellersPaid",
                     json!({"payouts": payouts, "is_repayment": due < 0}),
@@ -209,7 +209,7 @@ impl Room {
             Account::Tax,
             Account::Owed,
         ] {
-            add(format!("{account:?}"), self.booked(account) as i64);
+            add(format!("{account:?}"), self.ledger_sum(account) as i64);
         }
         for page in self.invoice_pages() {
             for payment in list(&page["payments"]) {
@@ -288,7 +288,7 @@ struct CarelessClerk<'a> {
 
 impl CarelessClerk<'_> {
     fn withdraw(&mut self, lot: &Lot, paddle: u32) {
-        self.room.does(
+        self.room.run(
             HOST,
             "WithdrawBid",
             json!({"lot": lot.number, "paddle": paddle}),
@@ -304,7 +304,7 @@ impl CarelessClerk<'_> {
     }
 
     fn too_high(&mut self, lot: &Lot) -> i64 {
-        cents(&self.room.lot_now(lot.number)["ask"]) + amount_up_to(&mut self.dice, 150)
+        cents(&self.room.lot_status(lot.number)["ask"]) + amount_up_to(&mut self.dice, 150)
     }
 
     /// Sometimes makes a mistake on the open lot, and corrects it before the next bid.
@@ -360,7 +360,7 @@ impl CarelessClerk<'_> {
         if lot.maximums.is_empty() && self.dice.roll(3) == 0 {
             let paddle = pick(&mut self.dice, &PADDLES);
             let fields = json!({"lot": lot.number, "paddle": paddle, "maximum": money(50_000)});
-            self.room.does(HOST, "EnterWrittenBid", fields);
+            self.room.run(HOST, "EnterWrittenBid", fields);
             self.withdraw(lot, paddle);
             self.covered
                 .insert("written bid on the wrong lot".to_owned());
@@ -419,7 +419,7 @@ impl CarelessClerk<'_> {
             (noticed, self.room.outcome(lot.number))
         {
             self.room
-                .does(HOST, "InvoicePaddle", json!({"paddle": paddle}));
+                .run(HOST, "InvoicePaddle", json!({"paddle": paddle}));
         }
         if noticed == AfterPayment {
             self.room.take_payments();
@@ -436,7 +436,7 @@ impl CarelessClerk<'_> {
     fn repair_in_ring(&mut self, wrong: &WrongResult) {
         let (lot, price) = (
             wrong.lot,
-            cents(&self.room.lot_now(wrong.lot.number)["price"]),
+            cents(&self.room.lot_status(wrong.lot.number)["price"]),
         );
         let mut last_floor_bidder = FLOOR;
         if wrong.noticed == Noticed::AtOnce {
@@ -484,7 +484,7 @@ impl CarelessClerk<'_> {
             (Some((paddle, price)), Some((_, charged)))
                 if price == charged && (!may_reopen || self.dice.roll(2) == 0) =>
             {
-                self.room.does(
+                self.room.run(
                     MANAGER,
                     "ChangeBuyer",
                     json!({"lot": lot, "paddle": paddle}),
@@ -497,7 +497,7 @@ impl CarelessClerk<'_> {
             }
             _ => {
                 if let Some(invoice) = invoice {
-                    self.room.does(
+                    self.room.run(
                         MANAGER,
                         "Credit",
                         json!({"number": invoice["number"], "lots": [lot]}),
@@ -505,7 +505,7 @@ impl CarelessClerk<'_> {
                 }
                 if let Some((paddle, price)) = expected {
                     let fields = json!({"lot": lot, "paddle": paddle, "price": money(price), "reason": "As the video shows"});
-                    self.room.does(HOST, "SellLot", fields);
+                    self.room.run(HOST, "SellLot", fields);
                 }
                 "sell_lot"
             }
@@ -533,7 +533,7 @@ impl CarelessClerk<'_> {
         }
         bookings.retain(|_| self.dice.roll(2) == 0);
         for fields in &bookings {
-            self.room.does(HOST, "RecordPayment", fields.clone());
+            self.room.run(HOST, "RecordPayment", fields.clone());
         }
         if self.dice.roll(2) == 0 {
             self.room.pay_sellers();
@@ -542,7 +542,7 @@ impl CarelessClerk<'_> {
             self.covered
                 .insert(format!("reversal, of a refund: {}", fields["is_refund"]));
             fields["is_reversal"] = json!(true);
-            self.room.does(HOST, "RecordPayment", fields);
+            self.room.run(HOST, "RecordPayment", fields);
         }
     }
 

@@ -3,7 +3,7 @@
 use app_rules::accounts::person::MailKind::Outbid;
 use app_rules::auctions::saleroom::{BidOnLot, LotState, PriceReason};
 use app_rules::ids::Actor;
-use app_rules::{Command, LEVEL_COMPACT, Named, Reply, Unit, domains};
+use app_rules::{Command, LEVEL_COMPACT_BIDS, Named, Reply, Unit, domains};
 use grid_core::{Space as _, codec};
 use serde_json::json;
 
@@ -52,7 +52,7 @@ fn advance(room: &mut Room, ms: u64) {
 
 #[test]
 fn both_forms_of_a_bid_have_the_same_effects() {
-    let (mut named, mut compact) = (room_at(LEVEL_COMPACT), room_at(LEVEL_COMPACT));
+    let (mut named, mut compact) = (room_at(LEVEL_COMPACT_BIDS), room_at(LEVEL_COMPACT_BIDS));
     let (partition, mut dice, mut accepted) = (named.partition(), Dice(1), [0; 5]);
     for round in 0..400 {
         let who = [1, 2, 1, 2, 77, HOST][dice.roll(6) as usize];
@@ -60,8 +60,8 @@ fn both_forms_of_a_bid_have_the_same_effects() {
         by.lacks_host_role = dice.roll(2) == 0;
         let (lot, minor) = (dice.roll(5) as u32, 1_000 * (round + dice.roll(40) as i64));
         let bid = issued(by, lot, minor, dice.roll(2) == 0);
-        let short = Command::of_domain(bid.clone(), LEVEL_COMPACT);
-        assert!(!Unit::is_known(LEVEL_COMPACT - 1, &short));
+        let short = Command::of_domain(bid.clone(), LEVEL_COMPACT_BIDS);
+        assert!(!Unit::is_known(LEVEL_COMPACT_BIDS - 1, &short));
         let (expected, expected_changes) =
             named
                 .grid
@@ -86,16 +86,16 @@ fn both_forms_of_a_bid_have_the_same_effects() {
 
 #[test]
 fn the_compact_bytes_never_change() {
-    let mut room = room_at(LEVEL_COMPACT);
+    let mut room = room_at(LEVEL_COMPACT_BIDS);
     let command = Command::of_domain(
         issued(Actor::new(user(1), true), 1, 95_000, true),
-        LEVEL_COMPACT,
+        LEVEL_COMPACT_BIDS,
     );
     let (reply, changes) = room
         .grid
         .apply(room.partition(), Some(command.clone()), vec![]);
     let mut hashed = Vec::new();
-    Unit::encode_for_hash(LEVEL_COMPACT, &changes[0], &mut hashed).unwrap();
+    Unit::encode_for_hash(LEVEL_COMPACT_BIDS, &changes[0], &mut hashed).unwrap();
     let all = [
         codec::encode(&command).unwrap(),
         codec::encode(&reply.unwrap()).unwrap(),
@@ -131,7 +131,7 @@ fn the_compact_bytes_never_change() {
 #[test]
 fn repeated_outbid_notifications_are_merged_and_the_last_is_not_lost() {
     for lot in [1, 2] {
-        let mut room = room_at(LEVEL_COMPACT);
+        let mut room = room_at(LEVEL_COMPACT_BIDS);
         bid_in_turns(&mut room, lot, 1..=4);
         room.grid.partitions = room.grid.partitions.iter().map(restored).collect();
         advance(&mut room, 9_000);
@@ -149,9 +149,9 @@ fn repeated_outbid_notifications_are_merged_and_the_last_is_not_lost() {
 #[test]
 fn no_outbid_notification_waits_near_the_end_on_a_live_lot_or_below_level_24() {
     for (feature_level, lot, after_ms) in [
-        (LEVEL_COMPACT, 1, 2 * HOUR_MS - 25_000),
-        (LEVEL_COMPACT, 3, 0),
-        (LEVEL_COMPACT - 1, 1, 0),
+        (LEVEL_COMPACT_BIDS, 1, 2 * HOUR_MS - 25_000),
+        (LEVEL_COMPACT_BIDS, 3, 0),
+        (LEVEL_COMPACT_BIDS - 1, 1, 0),
     ] {
         let mut room = room_at(feature_level);
         advance(&mut room, after_ms);
@@ -166,9 +166,9 @@ fn no_outbid_notification_waits_near_the_end_on_a_live_lot_or_below_level_24() {
 
 #[test]
 fn a_withdrawn_lot_sends_no_deferred_outbid_notification() {
-    let mut room = room_at(LEVEL_COMPACT);
+    let mut room = room_at(LEVEL_COMPACT_BIDS);
     bid_in_turns(&mut room, 1, 1..=2);
-    room.does(HOST, "RunLot", json!({"lot": 1, "act": "withdraw"}));
+    room.run(HOST, "RunLot", json!({"lot": 1, "act": "withdraw"}));
     advance(&mut room, 20_000);
     assert_eq!(room.mails(1), [Outbid]);
 }

@@ -7,7 +7,7 @@ use grid_core::Timestamp;
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, HOUR_MS, MANAGER, Room, SALE, SELLER, billing, payload};
-use crate::accounts::logins::{SESSION, enter, wait};
+use crate::accounts::logins::{SESSION, start_session, wait};
 use crate::test_grid::{TestGrid, money, user};
 
 fn at(ms: u64) -> Moment {
@@ -25,20 +25,20 @@ fn run_until(room: &mut Room, end_ms: u64) {
 #[test]
 fn an_edit_changes_only_its_fields_and_needs_confirmation_once_there_are_bids() {
     let mut room = Room::new(&json!({}), &[json!({"reserve": money(40_000), "tax": "7"})]);
-    room.with_wallet(1, 5_000);
+    room.register_funded(1, 5_000);
     room.bid(1, 1, 10_000);
     let before = room.query(HOST, "Lot", json!({"lot": 1}))["about"].clone();
     let lots = json!([{"label": "001", "title": "Jug"}, {"label": "2", "title": "No price"}]);
-    let preview = room.does(HOST, "EditLots", json!({"lots": lots, "dry_run": true}));
+    let preview = room.run(HOST, "EditLots", json!({"lots": lots, "dry_run": true}));
     let expected = json!({"label": "1", "lot": 1, "fields": ["title"], "has_bids": true, "previous_title": "Vase"});
     assert_eq!(preview["lots"][0], expected);
     assert!(preview["lots"][1]["error"].is_string(), "{preview}");
     assert_eq!(
-        room.tries(HOST, "EditLots", json!({"lots": lots, "confirm": true})),
+        room.try_run(HOST, "EditLots", json!({"lots": lots, "confirm": true})),
         Err("bad_request")
     );
     assert_eq!(
-        room.tries(HOST, "EditLots", json!({"lots": [lots[0]]})),
+        room.try_run(HOST, "EditLots", json!({"lots": [lots[0]]})),
         Err("confirmation_needed")
     );
     assert_eq!(room.query(HOST, "Lot", json!({"lot": 1}))["about"], before);
@@ -74,13 +74,13 @@ fn an_edit_changes_only_its_fields_and_needs_confirmation_once_there_are_bids() 
 #[test]
 fn a_lowered_reserve_is_met_by_the_leaders_maximum() {
     let mut room = Room::new(&json!({}), &[json!({"reserve": money(100_000)})]);
-    enter(&mut room.grid, user(SELLER), SESSION);
+    start_session(&mut room.grid, user(SELLER), SESSION);
     room.add_bidder(1, 5_000);
-    room.does(1, "Bid", json!({"lot": 1, "maximum": money(90_000)}));
+    room.run(1, "Bid", json!({"lot": 1, "maximum": money(90_000)}));
     room.edit(json!({"label": "1", "reserve": money(95_000)}))
         .expect("lower");
     assert_eq!(
-        (room.lot_now(1)["price"].clone(), room.mails(1)),
+        (room.lot_status(1)["price"].clone(), room.mails(1)),
         (json!(money(10_000)), vec![])
     );
     room.edit(json!({"label": "1", "reserve": money(80_000)}))
@@ -88,7 +88,7 @@ fn a_lowered_reserve_is_met_by_the_leaders_maximum() {
     assert_eq!(room.mails(1), [MailKind::ReserveMet]);
     assert_eq!(room.mails(SELLER), [MailKind::ConsignmentChanged; 2]);
     room.end();
-    let now = room.lot_now(1);
+    let now = room.lot_status(1);
     assert_eq!(
         (&now["state"], &now["price"]),
         (&json!("sold"), &json!(money(80_000)))
@@ -106,7 +106,7 @@ fn a_changed_description_or_a_revived_bid_frees_the_bidder_and_nothing_else_does
     (1..=3).for_each(|lot| room.bid(1, lot, 10_000));
     let withdraw = |room: &mut Room, who, lot| {
         let result = room
-            .tries(who, "WithdrawBid", json!({"lot": lot}))
+            .try_run(who, "WithdrawBid", json!({"lot": lot}))
             .map(drop);
         room.deliver_all();
         result
@@ -123,7 +123,7 @@ fn a_changed_description_or_a_revived_bid_frees_the_bidder_and_nothing_else_does
     assert_eq!(withdraw(&mut room, 1, 1), Ok(()));
 
     room.bid(2, 2, 20_000);
-    room.does(HOST, "WithdrawBid", json!({"lot": 2, "paddle": 2}));
+    room.run(HOST, "WithdrawBid", json!({"lot": 2, "paddle": 2}));
     assert_eq!(room.mails(1).last(), Some(&MailKind::LeadingAgain));
     assert_eq!(withdraw(&mut room, 1, 2), Ok(()));
     assert_eq!(room.reputation(1)["index"], 50);
@@ -157,7 +157,7 @@ fn notices_that_bind_and_the_first_outbid_notice_of_a_lot_are_not_rate_limited()
     assert_eq!(room.mails(1), [MailKind::Outbid; 7]);
     room.bid(1, 2, 10_000);
     room.bid(2, 2, 20_000);
-    room.does(HOST, "WithdrawBid", json!({"lot": 2, "paddle": 2}));
+    room.run(HOST, "WithdrawBid", json!({"lot": 2, "paddle": 2}));
     assert_eq!(
         room.mails(1)[7..],
         [MailKind::Outbid, MailKind::LeadingAgain]
@@ -171,7 +171,7 @@ fn every_bidder_is_notified_once_of_a_new_end_or_a_postponement() {
         json!({"ends_at": at(3 * HOUR_MS), "consignor": "C1"}),
     ];
     let mut room = Room::new(&json!({"deposit": null}), &lots);
-    room.does(
+    room.run(
         HOST,
         "SetConsignors",
         json!({"consignors": [{"code": "C1", "details": {"mail": "eva@example.com"}}]}),
@@ -179,17 +179,17 @@ fn every_bidder_is_notified_once_of_a_new_end_or_a_postponement() {
     // More than one batch.
     let bidders = 100..170;
     for who in bidders.clone() {
-        enter(&mut room.grid, user(who), SESSION);
+        start_session(&mut room.grid, user(who), SESSION);
         room.register(who, "wallet");
         room.bid(who, 1, 10_000);
     }
     room.edit(json!({"label": "1", "ends_at": at(4 * HOUR_MS)}))
         .expect("later");
     assert_eq!(
-        room.tries(HOST, "Postpone", json!({"next_end": at(2 * HOUR_MS)})),
+        room.try_run(HOST, "Postpone", json!({"next_end": at(2 * HOUR_MS)})),
         Err("bad_request")
     );
-    room.does(
+    room.run(
         HOST,
         "Postpone",
         json!({"next_end": at(DAY_MS + 3 * HOUR_MS)}),
@@ -205,12 +205,12 @@ fn every_bidder_is_notified_once_of_a_new_end_or_a_postponement() {
     assert_eq!(room.consignor_mails(), [(1, MailKind::SalePostponed)]);
     wait(&mut room.grid, 5 * HOUR_MS);
     assert_eq!(
-        [1, 2].map(|lot| room.lot_now(lot)["ends_at"].clone()),
+        [1, 2].map(|lot| room.lot_status(lot)["ends_at"].clone()),
         [4, 3].map(|hours| json!(at(DAY_MS + hours * HOUR_MS)))
     );
     run_until(&mut room, DAY_MS + 3 * HOUR_MS);
     assert_eq!(
-        [1, 2].map(|lot| room.lot_now(lot)["state"].clone()),
+        [1, 2].map(|lot| room.lot_status(lot)["state"].clone()),
         ["open", "passed"]
     );
 }
@@ -225,7 +225,7 @@ fn a_passed_lot_is_offered_to_its_best_bidder_at_the_sellers_price() {
     room.bid(2, 1, 10_000);
     room.bid(1, 1, 60_000);
     assert_eq!(
-        room.tries(HOST, "Offer", json!({"lot": 1})),
+        room.try_run(HOST, "Offer", json!({"lot": 1})),
         Err("bad_request"),
         "it is open"
     );
@@ -235,20 +235,20 @@ fn a_passed_lot_is_offered_to_its_best_bidder_at_the_sellers_price() {
         [0, 1].map(|place| paddles["paddles"][place]["billing"].is_object())
     };
     assert_eq!(has_billing(&mut room), [true, false]);
-    room.does(HOST, "Offer", json!({"lot": 1, "price": money(90_000)}));
+    room.run(HOST, "Offer", json!({"lot": 1, "price": money(90_000)}));
     assert_eq!(room.mails(1).last(), Some(&MailKind::PassedLotOffer));
-    room.does(1, "AnswerOffer", json!({"lot": 1}));
+    room.run(1, "AnswerOffer", json!({"lot": 1}));
     let accept = json!({"lot": 1, "billing": billing("Ann")});
     assert_eq!(
-        room.tries(2, "AnswerOffer", accept.clone()),
+        room.try_run(2, "AnswerOffer", accept.clone()),
         Err("not_found"),
         "it goes to no other bidder"
     );
-    room.does(HOST, "Offer", json!({"lot": 1, "price": money(80_000)}));
-    room.does(1, "AnswerOffer", accept);
-    room.does(1, "Pay", json!({"number": 1}));
+    room.run(HOST, "Offer", json!({"lot": 1, "price": money(80_000)}));
+    room.run(1, "AnswerOffer", accept);
+    room.run(1, "Pay", json!({"number": 1}));
     assert_eq!(
-        (room.balance(1), room.lot_now(1)["state"].clone()),
+        (room.balance(1), room.lot_status(1)["state"].clone()),
         (20_000, json!("sold"))
     );
     wait(&mut room.grid, 30 * DAY_MS);
@@ -263,19 +263,19 @@ fn a_held_lot_delays_no_other_invoice_except_in_a_sale_published_earlier() {
         grid.rules = level;
         let mut room = Room::on_grid(grid, &json!({}), &[json!({}), json!({})]);
         room.grid.rules = LEVEL_CONSIGNMENT;
-        room.with_wallet(1, 100_000);
+        room.register_funded(1, 100_000);
         room.bid(1, 1, 10_000);
-        room.does(HOST, "RunLot", json!({"lot": 2, "act": "hold_back"}));
+        room.run(HOST, "RunLot", json!({"lot": 2, "act": "hold_back"}));
         run_until(&mut room, 2 * HOUR_MS);
         assert_eq!(room.query(HOST, "Invoices", json!({}))["total"], early);
         if early == 1 {
             assert_eq!(
-                room.tries(HOST, "RunLot", json!({"lot": 1, "act": "withdraw"})),
+                room.try_run(HOST, "RunLot", json!({"lot": 1, "act": "withdraw"})),
                 Err("bad_request")
             );
-            room.does(1, "Pay", json!({"number": 1}));
+            room.run(1, "Pay", json!({"number": 1}));
         }
-        room.does(
+        room.run(
             HOST,
             "RunLot",
             json!({"lot": 2, "act": "release", "ends_at": at(3 * HOUR_MS)}),
@@ -284,7 +284,7 @@ fn a_held_lot_delays_no_other_invoice_except_in_a_sale_published_earlier() {
         run_until(&mut room, 3 * HOUR_MS);
         let lines = room.invoice(early + 1)["invoice"]["lines"].clone();
         assert_eq!(lines.as_array().map(Vec::len), Some(2 - early as usize));
-        room.does(1, "Pay", json!({"number": early + 1}));
+        room.run(1, "Pay", json!({"number": early + 1}));
         assert_eq!(room.balance(1), 100_000 - 2 * 12_975);
         room.check_settled();
     }
@@ -296,14 +296,14 @@ fn an_issued_invoice_keeps_its_issuer_until_the_staff_replaces_it_and_no_money_m
     room.add_bidder(1, 50_000);
     room.bid(1, 1, 10_000);
     room.end();
-    room.does(1, "Pay", json!({"number": 1}));
+    room.run(1, "Pay", json!({"number": 1}));
     let mut terms = room.query(HOST, "Catalogue", json!({}))["sale"]["terms"].clone();
     terms["issuer"]["tax_id"] = "DE123456789".into();
-    room.does(HOST, "SetSale", json!({"terms": terms}));
+    room.run(HOST, "SetSale", json!({"terms": terms}));
     assert_eq!(room.invoice(1)["issuer"]["tax_id"], Value::Null);
     terms["tax"] = "7".into();
     assert_eq!(
-        room.tries(HOST, "SetSale", json!({"terms": terms})),
+        room.try_run(HOST, "SetSale", json!({"terms": terms})),
         Err("bad_request")
     );
 
@@ -312,11 +312,11 @@ fn an_issued_invoice_keeps_its_issuer_until_the_staff_replaces_it_and_no_money_m
         json!({"number": 1, "billing": billing("Ann Ltd")}),
     );
     assert_eq!(
-        room.tries(1, "Correct", renamed.clone()),
+        room.try_run(1, "Correct", renamed.clone()),
         Err("invoice_not_open")
     );
     assert_eq!(
-        room.does(HOST, "Correct", renamed),
+        room.run(HOST, "Correct", renamed),
         json!({"number": 3, "state": "paid"})
     );
     let pages = [2, 3].map(|number| room.invoice(number));
@@ -331,7 +331,7 @@ fn an_issued_invoice_keeps_its_issuer_until_the_staff_replaces_it_and_no_money_m
         (&json!("Ann Ltd"), books)
     );
     assert_eq!(room.mails(1).last(), Some(&MailKind::InvoiceCorrected));
-    room.does(MANAGER, "Credit", json!({"number": 3}));
+    room.run(MANAGER, "Credit", json!({"number": 3}));
     assert_eq!((room.balance(1), room.balance(SELLER)), (50_000, 0));
     room.check_settled();
 }
@@ -380,7 +380,7 @@ fn weights_decide_the_promoters_draw() {
         let terms = json!({"promoter": promoter, "promoter_weights": [{heavy: money(15_000), "weight": 100}]});
         let mut room = Room::new(&terms, &[json!({"closing": "silent"})]);
         for (who, minor) in [(1, 10_000), (2, 20_000)] {
-            room.with_wallet(who, 5_000);
+            room.register_funded(who, 5_000);
             room.bid(who, 1, minor);
         }
         wait(&mut room.grid, 60_000);

@@ -1,6 +1,6 @@
 //! Live lots: the clerk's actions, the four channels of bids, and the races between them.
 
-use app_rules::LEVEL_LIVE;
+use app_rules::LEVEL_LIVE_SALES;
 use app_rules::accounts::person::MailKind;
 use app_rules::domains::Command;
 use serde_json::{Value, json};
@@ -37,7 +37,7 @@ impl Room {
     pub(super) fn clerk(&mut self, action: &str, mut fields: Value) -> Result<Value, &'static str> {
         let ring = fields["ring"].as_u64().unwrap_or(1) as usize;
         (fields["action"], fields["step"]) = (json!(action), self.ring(ring)["step"].take());
-        let done = self.tries(HOST, "RunRing", fields);
+        let done = self.try_run(HOST, "RunRing", fields);
         self.deliver_all();
         done.map(|mut status| status["now"].take())
     }
@@ -65,16 +65,16 @@ impl Room {
     pub(super) fn bid_online(&mut self, who: u128, lot: u32, minor: i64) -> Value {
         let sent = json!({"sale_id": SALE, "lot": lot, "amount": money(minor), "step": 0});
         let received = json!({"sent": sent, "received_at": "1970-01-01T00:00:01Z"});
-        self.does(who, "BidLive", received)["outcome"].take()
+        self.run(who, "BidLive", received)["outcome"].take()
     }
 
     pub(super) fn bid_maximum(&mut self, who: u128, lot: u32, minor: i64) {
-        self.does(who, "Bid", json!({"lot": lot, "maximum": money(minor)}));
+        self.run(who, "Bid", json!({"lot": lot, "maximum": money(minor)}));
     }
 
     /// The price, the leader and the leader's channel.
     pub(super) fn lead(&mut self, lot: u32) -> Value {
-        let now = self.lot_now(lot);
+        let now = self.lot_status(lot);
         json!([
             now["price"]["amount"],
             now["leader"],
@@ -90,7 +90,7 @@ impl Room {
 #[test]
 fn four_channels_form_one_sequence_and_the_floor_bidder_gets_the_invoice() {
     let mut room = live_sale(&json!({"tax": "0"}), &[json!({})]);
-    let walk_in = room.does(
+    let walk_in = room.run(
         HOST,
         "RegisterFloorBidder",
         json!({"billing": billing("Flo")}),
@@ -149,7 +149,8 @@ fn of_an_online_bid_a_floor_bid_and_the_hammer_on_one_step_only_the_first_counts
             0 => room.bid_online(2, 1, 11_000) == "accepted",
             other => {
                 let action = ["floor_bid", "sell"][other - 1];
-                let done = room.tries(MANAGER, "RunRing", json!({"action": action, "step": step}));
+                let done =
+                    room.try_run(MANAGER, "RunRing", json!({"action": action, "step": step}));
                 assert!(matches!(done, Ok(_) | Err("stale_step")), "{done:?}");
                 done.is_ok()
             }
@@ -158,7 +159,7 @@ fn of_an_online_bid_a_floor_bid_and_the_hammer_on_one_step_only_the_first_counts
             [(); 3].map(|()| results.next()),
             [true, false, false].map(Some)
         );
-        let phase = room.lot_now(1)["live"]["phase"].take();
+        let phase = room.lot_status(1)["live"]["phase"].take();
         assert_eq!(phase, ["open", "open", "closed"][first]);
     }
 }
@@ -179,10 +180,13 @@ fn a_second_key_press_does_not_repeat_an_action() {
         "skip",
     ] {
         let request = json!({"action": action, "step": room.ring(1)["step"]});
-        assert_eq!(room.tries(1, "RunRing", request.clone()), Err("forbidden"));
-        room.does(HOST, "RunRing", request.clone());
         assert_eq!(
-            room.tries(HOST, "RunRing", request),
+            room.try_run(1, "RunRing", request.clone()),
+            Err("forbidden")
+        );
+        room.run(HOST, "RunRing", request.clone());
+        assert_eq!(
+            room.try_run(HOST, "RunRing", request),
             Err("stale_step"),
             "{action}"
         );
@@ -265,7 +269,7 @@ fn limits_hold_for_every_channel_and_for_an_undo() {
     assert_eq!(room.clerk("skip", json!({})), Err("bad_request"));
     room.bid(1, 2, 10_000);
     assert_eq!(room.clerk("undo", json!({})), Err("over_limit"));
-    room.does(HOST, "SetLimit", json!({"paddle": 1}));
+    room.run(HOST, "SetLimit", json!({"paddle": 1}));
     room.act("undo");
     assert_eq!(room.lead(1), json!(["100.00", 1, "online"]));
     room.register(SELLER, "wallet");
@@ -302,7 +306,7 @@ fn the_last_lot_can_be_reopened_for_a_minute_and_its_absentee_maximum_still_bids
 #[test]
 fn an_undo_corrects_a_mistyped_paddle_unless_the_lot_has_an_invoice() {
     let mut room = live_sale(&json!({}), &[json!({}), json!({})]);
-    room.does(HOST, "RunLot", json!({"lot": 2, "act": "hold_back"}));
+    room.run(HOST, "RunLot", json!({"lot": 2, "act": "hold_back"}));
     room.act("open");
     room.act("floor_bid");
     room.clerk("sell", json!({"paddle": 1})).expect("sold");
@@ -336,13 +340,13 @@ fn rings_run_side_by_side_and_skipped_lots_come_last() {
     assert_eq!(room.clerk("open", json!({})), Err("bad_request"));
     room.bid_online(1, 1, 10_000);
     let absentee = json!({"lot": 1, "maximum": money(50_000)});
-    assert_eq!(room.tries(2, "Bid", absentee.clone()), Err("bad_request"));
+    assert_eq!(room.try_run(2, "Bid", absentee.clone()), Err("bad_request"));
     assert_eq!(
         room.edit(json!({"label": "1", "ring": 2})),
         Err("bad_request")
     );
     room.act("skip");
-    room.does(2, "Bid", absentee);
+    room.run(2, "Bid", absentee);
     assert_eq!(room.ring(1)["next"], json!([4, 5, 1]));
     for lot in [2, 3] {
         assert_eq!(room.clerk("open", json!({"lot": lot})), Err("bad_request"));
@@ -351,10 +355,10 @@ fn rings_run_side_by_side_and_skipped_lots_come_last() {
     room.act("pass");
     assert_eq!(room.ring(1)["next"], json!([1, 4]));
     room.reach_first_end();
-    assert_eq!(room.lot_now(3)["state"], "passed");
+    assert_eq!(room.lot_status(3)["state"], "passed");
     wait(&mut room.grid, 7 * DAY_MS);
     assert_eq!(
-        (room.lot_now(1)["state"].take(), room.stage()),
+        (room.lot_status(1)["state"].take(), room.stage()),
         (json!("withdrawn"), json!("ended"))
     );
 }
@@ -365,8 +369,8 @@ fn a_timed_lot_that_becomes_live_needs_the_feature_level_and_loses_its_timer() {
     let lot = json!({"label": "1", "closing": "live"});
     let command = json!({"Saleroom": {"EditLots": {"sale_id": SALE, "lots": [lot]}}});
     let command: Command = serde_json::from_value(command).expect("a command");
-    assert_eq!(command.since(), LEVEL_LIVE);
+    assert_eq!(command.since(), LEVEL_LIVE_SALES);
     room.edit(lot).expect("it has no bids");
     room.reach_first_end();
-    assert_eq!(room.lot_now(1)["live"]["phase"], "waiting");
+    assert_eq!(room.lot_status(1)["live"]["phase"], "waiting");
 }

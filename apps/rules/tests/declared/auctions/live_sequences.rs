@@ -52,12 +52,12 @@ fn run(room: &mut Room, (action, who, minor): (&str, u32, i64), current: u32) ->
     let lot = 1 + (minor / 100) as u32 % LOTS;
     let fields = match action {
         "online" => {
-            let ask = cents(&room.lot_now(current)["ask"]).max(1);
+            let ask = cents(&room.lot_status(current)["ask"]).max(1);
             return room.bid_online(who.into(), current, ask) == "accepted";
         }
         "maximum" => {
             return room
-                .tries(
+                .try_run(
                     who.into(),
                     "Bid",
                     json!({"lot": lot, "maximum": money(minor)}),
@@ -66,7 +66,7 @@ fn run(room: &mut Room, (action, who, minor): (&str, u32, i64), current: u32) ->
         }
         "withdraw" => {
             return room
-                .tries(HOST, "WithdrawBid", json!({"lot": current, "paddle": who}))
+                .try_run(HOST, "WithdrawBid", json!({"lot": current, "paddle": who}))
                 .is_ok();
         }
         "written_bid" | "change_buyer" | "sell_lot" | "invoice" => {
@@ -80,10 +80,10 @@ fn run(room: &mut Room, (action, who, minor): (&str, u32, i64), current: u32) ->
                 _ => ("InvoicePaddle", json!({})),
             };
             fields["paddle"] = json!(who);
-            return room.tries(HOST, command, fields).is_ok();
+            return room.try_run(HOST, command, fields).is_ok();
         }
         "phone_bid" => json!({"paddle": who}),
-        "sell" if room.lot_now(current)["leader"] == 4 => json!({"paddle": who}),
+        "sell" if room.lot_status(current)["leader"] == 4 => json!({"paddle": who}),
         "set_ask" => json!({"amount": money(minor)}),
         "set_increment" => json!({"amount": money(minor / 10)}),
         _ => json!({}),
@@ -97,9 +97,9 @@ fn check_sequence(actions: &[(&str, u32, i64)]) {
     let mut history = Vec::new();
     for &(action, who, minor) in actions {
         let current = room.ring(1)["now"]["lot"].as_u64().unwrap_or(1) as u32;
-        let before = room.lot_now(current);
+        let before = room.lot_status(current);
         let is_accepted = run(&mut room, (action, who, minor), current);
-        let after = room.lot_now(current);
+        let after = room.lot_status(current);
         match action {
             _ if !is_accepted => assert_eq!(after, before, "{action} was rejected"),
             "undo" => assert_eq!(Some(restorable(&after)), history.pop()),
@@ -138,10 +138,10 @@ fn check_sequence(actions: &[(&str, u32, i64)]) {
         room.grid.check();
     }
     let sold = (1..=LOTS)
-        .map(|lot| room.lot_now(lot))
+        .map(|lot| room.lot_status(lot))
         .filter(|now| now["state"] == "sold");
     let hammer: i64 = sold.map(|now| cents(&now["price"])).sum();
-    room.does(HOST, "Cancel", json!({}));
+    room.run(HOST, "Cancel", json!({}));
     wait(&mut room.grid, 1);
     let invoices = room.query(HOST, "Invoices", json!({}))["invoices"].take();
     let totals = invoices.as_array().expect("a list").iter();

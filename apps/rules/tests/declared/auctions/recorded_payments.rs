@@ -33,15 +33,15 @@ fn a_partly_paid_invoice_does_not_lapse_and_its_rest_is_paid_from_the_wallet() {
     let mut room = sale_with_invoice(&json!({"deposit": null}), 1);
     let payment = |minor| json!({"number": 1, "amount": money(minor), "method": "cash", "reference": "Receipt 7"});
     assert_eq!(
-        room.tries(1, "RecordPayment", payment(100)),
+        room.try_run(1, "RecordPayment", payment(100)),
         Err("forbidden")
     );
     assert_eq!(
-        room.tries(HOST, "RecordPayment", payment(12_976)),
+        room.try_run(HOST, "RecordPayment", payment(12_976)),
         Err("bad_request")
     );
-    room.does(HOST, "RecordPayment", payment(10_000));
-    room.does(HOST, "RecordPayment", refund(1, 1_000));
+    room.run(HOST, "RecordPayment", payment(10_000));
+    room.run(HOST, "RecordPayment", refund(1, 1_000));
     assert!(room.mails(1).contains(&MailKind::PaymentReceived));
     wait_four_weeks(&mut room);
     let page = room.invoice(1);
@@ -49,16 +49,16 @@ fn a_partly_paid_invoice_does_not_lapse_and_its_rest_is_paid_from_the_wallet() {
         (&page["invoice"]["due"], &page["payments"][0]["reference"]),
         (&json!(money(3_975)), &json!("Receipt 7"))
     );
-    room.does(1, "Pay", json!({"number": 1}));
+    room.run(1, "Pay", json!({"number": 1}));
     assert_eq!(room.balance(1), 50_000 - 3_975);
     assert_eq!(
-        (room.balance(SELLER), room.booked(Account::Payable)),
+        (room.balance(SELLER), room.ledger_sum(Account::Payable)),
         (0, 8_810),
         "a recorded payment reaches no wallet"
     );
     room.check_settled();
 
-    room.does(MANAGER, "Credit", json!({"number": 1}));
+    room.run(MANAGER, "Credit", json!({"number": 1}));
     assert_eq!(
         (
             room.balance(1),
@@ -67,12 +67,12 @@ fn a_partly_paid_invoice_does_not_lapse_and_its_rest_is_paid_from_the_wallet() {
         (50_000, json!(money(9_000)))
     );
     assert_eq!(
-        room.tries(HOST, "RecordPayment", refund(1, 9_001)),
+        room.try_run(HOST, "RecordPayment", refund(1, 9_001)),
         Err("bad_request")
     );
-    room.does(HOST, "RecordPayment", refund(1, 9_000));
+    room.run(HOST, "RecordPayment", refund(1, 9_000));
     assert_eq!(
-        [Account::Bank, Account::Payable].map(|it| room.booked(it)),
+        [Account::Bank, Account::Payable].map(|it| room.ledger_sum(it)),
         [0, 0]
     );
     room.check_settled();
@@ -82,19 +82,19 @@ fn a_partly_paid_invoice_does_not_lapse_and_its_rest_is_paid_from_the_wallet() {
 fn prepayments_follow_a_corrected_invoice_and_complete_it_when_a_lot_is_taken_off() {
     let mut room = sale_with_invoice(&json!({"deposit": null}), 2);
     room.transfer(1, 15_000);
-    room.does(
+    room.run(
         1,
         "Correct",
         json!({"number": 1, "billing": billing("Ann Ltd")}),
     );
     assert_eq!(room.invoice(3)["invoice"]["due"], json!(money(10_950)));
-    room.does(HOST, "Credit", json!({"number": 3, "lots": [2]}));
+    room.run(HOST, "Credit", json!({"number": 3, "lots": [2]}));
     let invoice = room.invoice(3)["invoice"].clone();
     assert_eq!(
         (&invoice["state"], &invoice["refund_due"]),
         (&json!("paid"), &json!(money(2_025)))
     );
-    room.does(HOST, "RecordPayment", refund(3, 2_025));
+    room.run(HOST, "RecordPayment", refund(3, 2_025));
     room.check_settled();
 }
 
@@ -104,8 +104,8 @@ fn a_later_due_date_restarts_the_reminders() {
     (0..2).for_each(|_| wait(&mut room.grid, 7 * DAY_MS / 2));
     let due =
         |days: u64| json!({"number": 1, "due_at": Moment(Timestamp::from_millis(days * DAY_MS))});
-    assert_eq!(room.tries(HOST, "SetDueDate", due(5)), Err("bad_request"));
-    room.does(HOST, "SetDueDate", due(60));
+    assert_eq!(room.try_run(HOST, "SetDueDate", due(5)), Err("bad_request"));
+    room.run(HOST, "SetDueDate", due(60));
     wait_four_weeks(&mut room);
     assert_eq!(
         (
@@ -116,7 +116,7 @@ fn a_later_due_date_restarts_the_reminders() {
     );
     wait_four_weeks(&mut room);
     wait_four_weeks(&mut room);
-    assert_eq!(room.lot_now(1)["state"], "unpaid");
+    assert_eq!(room.lot_status(1)["state"], "unpaid");
     room.check_settled();
 }
 
@@ -155,19 +155,22 @@ fn a_deposit_on_a_card_is_charged_for_the_invoice_and_forfeited_if_the_rest_stay
     room.bid(1, 1, 10_000);
     room.end();
     assert_eq!(
-        room.tries(2, "UseDeposit", json!({"number": 1})),
+        room.try_run(2, "UseDeposit", json!({"number": 1})),
         Err("not_found")
     );
-    room.does(1, "UseDeposit", json!({"number": 1}));
+    room.run(1, "UseDeposit", json!({"number": 1}));
     room.finish_provider_job("Capture", TaskResult::Paid);
     assert_eq!(room.invoice(1)["invoice"]["due"], json!(money(7_975)));
     assert_eq!(
-        room.tries(1, "UseDeposit", json!({"number": 1})),
+        room.try_run(1, "UseDeposit", json!({"number": 1})),
         Err("bad_request")
     );
     wait_four_weeks(&mut room);
     assert_eq!(
-        (room.lot_now(1)["state"].clone(), room.booked(Account::Fees)),
+        (
+            room.lot_status(1)["state"].clone(),
+            room.ledger_sum(Account::Fees)
+        ),
         (json!("unpaid"), 5_000)
     );
     room.check_settled();

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::live::live_sale;
 use super::recorded_payments::wait_four_weeks;
 use super::room::{DAY_MS, HOST, MANAGER, Room, SELLER, billing, cents};
-use crate::accounts::logins::{SESSION, enter, wait};
+use crate::accounts::logins::{SESSION, start_session, wait};
 use crate::test_grid::{money, user};
 
 /// A sale without tax, in which the visitor with paddle 101 has registered, and the seller gets emails.
@@ -17,7 +17,7 @@ fn sale(terms: &Value, lots: &[Value]) -> Room {
     let mut terms = terms.clone();
     terms["tax"] = json!("0");
     let mut room = live_sale(&terms, lots);
-    enter(&mut room.grid, user(SELLER), SESSION);
+    start_session(&mut room.grid, user(SELLER), SESSION);
     room.add_desk_bidder(101);
     room
 }
@@ -53,7 +53,7 @@ fn only_the_staff_works_at_the_desk() {
     ] {
         for who in [1, SELLER] {
             assert_eq!(
-                room.tries(who, command, fields.clone()),
+                room.try_run(who, command, fields.clone()),
                 Err("forbidden"),
                 "{command}"
             );
@@ -66,7 +66,7 @@ fn a_written_bid_competes_in_secret_and_replaces_no_users_maximum() {
     let mut room = sale(&json!({}), &[json!({}), json!({"closing": "silent"})]);
     let enter_bid = |room: &mut Room, lot: u32, paddle: u32, minor| {
         let fields = json!({"lot": lot, "paddle": paddle, "maximum": money(minor)});
-        let taken = room.tries(HOST, "EnterWrittenBid", fields);
+        let taken = room.try_run(HOST, "EnterWrittenBid", fields);
         room.deliver_all();
         taken.map(|taken| taken["is_leading"] == true)
     };
@@ -102,7 +102,7 @@ fn a_written_bid_competes_in_secret_and_replaces_no_users_maximum() {
     room.act_with("floor_bid", 55_500);
     assert_eq!(room.lead(1), json!(["555.00", 101, "absentee"]));
     assert_eq!(enter_bid(&mut room, 2, 101, 30_000), Ok(true));
-    assert_eq!(cents(&room.lot_now(2)["price"]), 30_000);
+    assert_eq!(cents(&room.lot_status(2)["price"]), 30_000);
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn chosen_paddle_numbers_are_skipped_by_the_others_and_are_invoiced_in_order() {
     for paddle in [0, 1, 5, 101, 1_000_000] {
         let sent = json!({"billing": billing("Flo"), "paddle": paddle});
         assert_eq!(
-            room.tries(HOST, "RegisterFloorBidder", sent),
+            room.try_run(HOST, "RegisterFloorBidder", sent),
             Err("bad_request"),
             "{paddle}"
         );
@@ -144,7 +144,7 @@ fn a_floor_buyer_pays_and_leaves_and_a_later_lot_gets_another_invoice() {
     let mut room = sale(&json!({}), &[json!({}), json!({}), json!({})]);
     let request = json!({"paddle": 101});
     assert_eq!(
-        room.tries(HOST, "InvoicePaddle", request.clone()),
+        room.try_run(HOST, "InvoicePaddle", request.clone()),
         Err("bad_request")
     );
     room.sell_next_to(101);
@@ -152,7 +152,7 @@ fn a_floor_buyer_pays_and_leaves_and_a_later_lot_gets_another_invoice() {
     let page = room.query(HOST, "Paddles", json!({"after": 100}));
     assert_eq!(page["paddles"][0]["uninvoiced"], 2);
     assert_eq!(
-        room.does(HOST, "InvoicePaddle", request.clone())["number"],
+        room.run(HOST, "InvoicePaddle", request.clone())["number"],
         1
     );
     assert_eq!(
@@ -160,7 +160,7 @@ fn a_floor_buyer_pays_and_leaves_and_a_later_lot_gets_another_invoice() {
         json!(["early_invoice", 1, 101, null, null, null])
     );
     assert_eq!(
-        room.tries(HOST, "InvoicePaddle", request),
+        room.try_run(HOST, "InvoicePaddle", request),
         Err("bad_request")
     );
     assert_eq!(room.clerk("undo", json!({})), Err("bad_request"));
@@ -180,7 +180,7 @@ fn a_lot_changes_its_buyer_at_its_hammer_price_within_the_new_buyers_limit() {
     );
     let change = |room: &mut Room, lot: u32, paddle: u32| {
         let fields = json!({"lot": lot, "paddle": paddle, "reason": "Misheard"});
-        let done = room.tries(HOST, "ChangeBuyer", fields);
+        let done = room.try_run(HOST, "ChangeBuyer", fields);
         room.deliver_all();
         done.map(drop)
     };
@@ -223,20 +223,20 @@ fn a_paid_lot_changes_its_buyer_by_a_credit_note_and_only_a_manager_refunds() {
     room.sell_next_to(1);
     room.sell_next_to(1);
     room.act("end_sale");
-    room.does(1, "Pay", json!({"number": 1}));
+    room.run(1, "Pay", json!({"number": 1}));
     let request = json!({"lot": 2, "paddle": 101});
     assert_eq!(
-        room.tries(HOST, "ChangeBuyer", request.clone()),
+        room.try_run(HOST, "ChangeBuyer", request.clone()),
         Err("forbidden")
     );
-    room.does(MANAGER, "ChangeBuyer", request);
+    room.run(MANAGER, "ChangeBuyer", request);
     assert_eq!(summary(&mut room, 2), json!(["credit_note", 1, "100.00"]));
     assert_eq!(summary(&mut room, 3), json!(["open", 101, "100.00"]));
     assert_eq!(room.invoice(3)["billing"]["name"], "Visitor 101");
     assert!(room.mails(1).ends_with(&[InvoiceCredited, LotRevoked]));
     assert_eq!((room.balance(1), room.balance(SELLER)), (990_000, 9_000));
     room.transfer(3, 10_000);
-    assert_eq!(room.booked(Account::Payable), 9_000);
+    assert_eq!(room.ledger_sum(Account::Payable), 9_000);
     room.check_settled();
 }
 
@@ -275,18 +275,18 @@ fn a_passed_lot_is_sold_during_the_sale_and_can_be_taken_back_but_not_reopened()
     room.act("open");
     room.bid_online(1, 1, 10_000);
     assert_eq!(
-        room.tries(HOST, "SellLot", request.clone()),
+        room.try_run(HOST, "SellLot", request.clone()),
         Err("bad_request"),
         "it is open"
     );
     room.act("pass");
     assert_eq!(
-        room.tries(HOST, "SellLot", request.clone()),
+        room.try_run(HOST, "SellLot", request.clone()),
         Err("bad_request"),
         "it needs a reason"
     );
     request["price"] = json!(money(20_000));
-    assert_eq!(room.does(HOST, "SellLot", request.clone())["why"], "agreed");
+    assert_eq!(room.run(HOST, "SellLot", request.clone())["why"], "agreed");
     assert_eq!(
         last_log_entry(&mut room),
         json!(["after_sale", 1, 2, null, null, "200.00"])
@@ -296,7 +296,7 @@ fn a_passed_lot_is_sold_during_the_sale_and_can_be_taken_back_but_not_reopened()
         (vec![LotAwarded], vec![LotResultChanged])
     );
     assert_eq!(
-        room.tries(HOST, "SellLot", request.clone()),
+        room.try_run(HOST, "SellLot", request.clone()),
         Err("bad_request"),
         "it is sold"
     );
@@ -307,9 +307,9 @@ fn a_passed_lot_is_sold_during_the_sale_and_can_be_taken_back_but_not_reopened()
             "{action}"
         );
     }
-    room.does(HOST, "RunLot", json!({"lot": 1, "act": "withdraw"}));
+    room.run(HOST, "RunLot", json!({"lot": 1, "act": "withdraw"}));
     assert_eq!(room.mails(SELLER), [LotResultChanged; 2]);
-    room.does(HOST, "SellLot", request);
+    room.run(HOST, "SellLot", request);
     room.sell_next_to(2);
     room.act("end_sale");
     assert_eq!(summary(&mut room, 1), json!(["open", 2, "300.00"]));
@@ -325,29 +325,29 @@ fn after_the_sale_a_lot_is_invoiced_at_once_also_to_a_new_or_forgotten_bidder() 
     room.add_desk_bidder(102);
     let mut request = json!({"lot": 2, "paddle": 102});
     assert_eq!(
-        room.tries(HOST, "SellLot", request.clone()),
+        room.try_run(HOST, "SellLot", request.clone()),
         Err("bad_request"),
         "it has no price"
     );
     request["price"] = json!(money(5_000));
-    room.does(HOST, "SellLot", request);
+    room.run(HOST, "SellLot", request);
     assert_eq!(summary(&mut room, 2), json!(["open", 102, "50.00"]));
     room.transfer(2, 5_000);
 
     wait_four_weeks(&mut room);
-    assert_eq!(room.lot_now(1)["state"], "unpaid");
+    assert_eq!(room.lot_status(1)["state"], "unpaid");
     assert_eq!(room.last_mail(SELLER), Some(LotResultChanged));
     assert!(room.snapshot_has("Bidder 2"));
     wait(&mut room.grid, 3 * DAY_MS);
     assert!(!room.snapshot_has("Bidder 2"));
     let mut request = json!({"lot": 1, "paddle": 2});
     assert_eq!(
-        room.tries(HOST, "SellLot", request.clone()),
+        room.try_run(HOST, "SellLot", request.clone()),
         Err("bad_request"),
         "it has no address"
     );
     request["billing"] = billing("Ben");
-    room.does(HOST, "SellLot", request);
+    room.run(HOST, "SellLot", request);
     assert_eq!(summary(&mut room, 4), json!(["open", 2, "100.00"]));
     assert!(room.mails(2).ends_with(&[LotAwarded, InvoiceIssued]));
 }
@@ -357,14 +357,14 @@ fn selling_a_lot_again_reverses_its_credit_note() {
     let mut room = sale(&json!({}), &[json!({})]);
     room.sell_next_to(1);
     room.act("end_sale");
-    room.does(1, "Pay", json!({"number": 1}));
-    room.does(MANAGER, "Credit", json!({"number": 1}));
+    room.run(1, "Pay", json!({"number": 1}));
+    room.run(MANAGER, "Credit", json!({"number": 1}));
     assert_eq!(
         last_log_entry(&mut room),
         json!(["credit", 1, 1, null, null, null])
     );
-    room.does(HOST, "SellLot", json!({"lot": 1, "paddle": 1}));
-    room.does(1, "Pay", json!({"number": 3}));
+    room.run(HOST, "SellLot", json!({"lot": 1, "paddle": 1}));
+    room.run(1, "Pay", json!({"number": 3}));
     assert_eq!((room.balance(1), room.balance(SELLER)), (990_000, 9_000));
     room.check_settled();
 }

@@ -32,22 +32,22 @@ fn status(room: &mut Room, number: u32) -> Value {
 }
 
 fn books(room: &Room) -> [i128; 4] {
-    [Account::Bank, Account::Payable, Account::Fees, Account::Tax].map(|it| room.booked(it))
+    [Account::Bank, Account::Payable, Account::Fees, Account::Tax].map(|it| room.ledger_sum(it))
 }
 
 #[test]
 fn a_full_payment_is_reversed_by_a_counter_entry_and_the_invoice_is_open_again() {
     let mut room = sale_with_invoice(&json!({"deposit": null}), 1);
     let too_much =
-        |room: &mut Room, minor| room.tries(HOST, "RecordPayment", reversed(payment(1, minor)));
+        |room: &mut Room, minor| room.try_run(HOST, "RecordPayment", reversed(payment(1, minor)));
     assert_eq!(too_much(&mut room, 1), Err("bad_request"));
     room.transfer(1, TOTAL);
     assert_eq!(too_much(&mut room, TOTAL + 1), Err("bad_request"));
     assert_eq!(room.reputation(1)["counts"]["paid"], 1);
-    room.does(HOST, "RecordPayment", reversed(payment(1, TOTAL)));
+    room.run(HOST, "RecordPayment", reversed(payment(1, TOTAL)));
     assert_eq!(status(&mut room, 1), json!(["open", TOTAL, 0]));
     assert_eq!(books(&room), [0; 4]);
-    assert_eq!(room.lot_now(1)["state"], "sold");
+    assert_eq!(room.lot_status(1)["state"], "sold");
     assert_eq!(room.reputation(1)["counts"]["paid"], 0);
     assert_eq!(room.last_mail(1), Some(MailKind::PaymentReversed));
     assert_eq!(room.last_correction()["kind"], "payment_reversal");
@@ -60,7 +60,7 @@ fn a_full_payment_is_reversed_by_a_counter_entry_and_the_invoice_is_open_again()
         json!([entries[1]["is_reversal"], entries[1]["by"]]),
         json!([true, user(HOST)])
     );
-    room.does(1, "Pay", json!({"number": 1}));
+    room.run(1, "Pay", json!({"number": 1}));
     assert_eq!(room.balance(SELLER), 8_810);
     room.check_settled();
 }
@@ -69,22 +69,22 @@ fn a_full_payment_is_reversed_by_a_counter_entry_and_the_invoice_is_open_again()
 fn an_online_payment_still_counts_after_a_reversal_and_goes_back_the_way_it_came() {
     let mut room = sale_with_invoice(&json!({"deposit": null}), 1);
     room.transfer(1, 10_000);
-    room.does(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
+    room.run(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
     room.finish_provider_job("Watch", TaskResult::Paid);
-    room.does(HOST, "RecordPayment", reversed(payment(1, 10_000)));
+    room.run(HOST, "RecordPayment", reversed(payment(1, 10_000)));
     wait_four_weeks(&mut room);
     assert_eq!(
         status(&mut room, 1),
         json!(["open", 10_000, 0]),
         "it does not lapse"
     );
-    room.does(
+    room.run(
         HOST,
         "Correct",
         json!({"number": 1, "billing": billing("Ann Ltd")}),
     );
     assert_eq!(status(&mut room, 3), json!(["open", 10_000, 0]));
-    room.does(HOST, "Credit", json!({"number": 3}));
+    room.run(HOST, "Credit", json!({"number": 3}));
     room.finish_provider_job("Refund", TaskResult::Paid);
     assert_eq!(
         (room.cash, room.balance(1), books(&room)),
@@ -98,11 +98,11 @@ fn reversing_a_refund_restores_the_invoice_as_it_was() {
     let mut room = sale_with_invoice(&json!({"deposit": null}), 2);
     let refund_and_reverse = |room: &mut Room, minor| {
         let before = (status(room, 1), books(room));
-        room.does(HOST, "RecordPayment", refund(1, minor));
+        room.run(HOST, "RecordPayment", refund(1, minor));
         assert_ne!(status(room, 1), before.0);
-        let too_much = room.tries(HOST, "RecordPayment", reversed(refund(1, minor + 1)));
+        let too_much = room.try_run(HOST, "RecordPayment", reversed(refund(1, minor + 1)));
         assert_eq!(too_much, Err("bad_request"));
-        room.does(HOST, "RecordPayment", reversed(refund(1, minor)));
+        room.run(HOST, "RecordPayment", reversed(refund(1, minor)));
         assert_eq!((status(room, 1), books(room)), before);
         before.0
     };
@@ -116,7 +116,7 @@ fn reversing_a_refund_restores_the_invoice_as_it_was() {
         refund_and_reverse(&mut room, 2 * TOTAL),
         json!(["paid", 0, 0])
     );
-    room.does(MANAGER, "Credit", json!({"number": 1, "lots": [2]}));
+    room.run(MANAGER, "Credit", json!({"number": 1, "lots": [2]}));
     assert_eq!(
         refund_and_reverse(&mut room, TOTAL),
         json!(["paid", 0, TOTAL])
@@ -129,17 +129,17 @@ fn a_deposit_is_taken_off_an_invoice_and_returned() {
     let mut room = sale_with_invoice(&json!({}), 1);
     let reversal = reversed(json!({"number": 1}));
     assert_eq!(
-        room.tries(HOST, "UseDeposit", reversal.clone()),
+        room.try_run(HOST, "UseDeposit", reversal.clone()),
         Err("bad_request")
     );
     room.transfer(1, TOTAL - 5_000);
     for who in [1, HOST] {
         assert_eq!(
-            room.tries(who, "UseDeposit", reversal.clone()),
+            room.try_run(who, "UseDeposit", reversal.clone()),
             Err("forbidden")
         );
     }
-    room.does(MANAGER, "UseDeposit", reversal);
+    room.run(MANAGER, "UseDeposit", reversal);
     assert_eq!(status(&mut room, 1), json!(["open", 5_000, 0]));
     assert_eq!(
         (room.balance(1), room.deposit(1)),
@@ -162,23 +162,23 @@ fn a_handover_keeps_a_reopened_invoice_from_lapsing_until_its_note_is_removed() 
         note("is_handed_over"),
     ] {
         assert_eq!(
-            room.tries(HOST, "Note", reversed(fields)),
+            room.try_run(HOST, "Note", reversed(fields)),
             Err("bad_request")
         );
     }
-    room.does(HOST, "Note", note("is_disputed"));
+    room.run(HOST, "Note", note("is_disputed"));
     assert_eq!(room.reputation(1)["counts"]["disputed"], 1);
-    room.does(HOST, "Note", reversed(note("is_disputed")));
+    room.run(HOST, "Note", reversed(note("is_disputed")));
     assert_eq!(room.reputation(1)["counts"]["disputed"], 0);
     assert_eq!(room.last_correction()["kind"], "note_reversal");
 
-    room.does(HOST, "Note", note("is_handed_over"));
-    room.does(HOST, "RecordPayment", reversed(payment(1, TOTAL)));
+    room.run(HOST, "Note", note("is_handed_over"));
+    room.run(HOST, "RecordPayment", reversed(payment(1, TOTAL)));
     wait_four_weeks(&mut room);
     assert_eq!(status(&mut room, 1), json!(["open", TOTAL, 0]));
-    room.does(HOST, "Note", reversed(note("is_handed_over")));
+    room.run(HOST, "Note", reversed(note("is_handed_over")));
     wait_four_weeks(&mut room);
-    assert_eq!(room.lot_now(1)["state"], "unpaid");
+    assert_eq!(room.lot_status(1)["state"], "unpaid");
     room.check_settled();
 }
 
@@ -187,12 +187,12 @@ fn a_full_payment_list_rejects_reversals_but_accepts_the_final_payment() {
     let mut room = sale_with_invoice(&json!({"deposit": null}), 1);
     for _ in 0..25 {
         room.transfer(1, TOTAL);
-        room.does(HOST, "RecordPayment", reversed(payment(1, TOTAL)));
+        room.run(HOST, "RecordPayment", reversed(payment(1, TOTAL)));
     }
     room.transfer(1, TOTAL);
     for fields in [reversed(payment(1, TOTAL)), refund(1, TOTAL)] {
         assert_eq!(
-            room.tries(HOST, "RecordPayment", fields),
+            room.try_run(HOST, "RecordPayment", fields),
             Err("bad_request")
         );
     }

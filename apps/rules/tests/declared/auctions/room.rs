@@ -2,7 +2,7 @@
 
 use app_rules::accounts::person::MailKind;
 use app_rules::auctions::auction::Actor;
-use app_rules::domains::{Task, read_task};
+use app_rules::domains::{Task, decode_task};
 use app_rules::payments::payment::{self, TaskResult};
 use app_rules::payments::wallet::Account;
 use app_rules::{Moment, UserId};
@@ -10,7 +10,7 @@ use grid_core::PartitionId;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::accounts::logins::{SESSION, enter, wait};
+use crate::accounts::logins::{SESSION, start_session, wait};
 use crate::accounts::profiles::{kinds, mails};
 use crate::test_grid::{TestGrid, euro, money, user};
 
@@ -85,19 +85,19 @@ impl Room {
             payments: Default::default(),
         };
         room.grid.pay_in(user(HOST), 100_000);
-        room.does(HOST, "Create", json!({"terms": terms, "seed": vec![7; 32]}));
+        room.run(HOST, "Create", json!({"terms": terms, "seed": vec![7; 32]}));
         let lots = lots.iter().zip(1..).map(|(changes, label): (_, u32)| {
             let mut lot = json!({"label": label.to_string(), "title": "Vase", "start": money(10_000), "seller": user(SELLER)});
             change(&mut lot, changes);
             lot
         });
-        room.does(HOST, "SetLots", json!({"lots": lots.collect::<Vec<_>>()}));
-        room.does(HOST, "Publish", json!({}));
+        room.run(HOST, "SetLots", json!({"lots": lots.collect::<Vec<_>>()}));
+        room.run(HOST, "Publish", json!({}));
         room
     }
 
     /// Sends a command as the user `who`. Returns the reply or the rejection's code, and delivers no messages.
-    pub(crate) fn tries(
+    pub(crate) fn try_run(
         &mut self,
         who: u128,
         variant: &str,
@@ -112,15 +112,15 @@ impl Room {
         }
         let command =
             serde_json::from_value(json!({"Saleroom": {variant: fields}})).expect("a command");
-        let done = self.grid.order_as(actor(who), command);
+        let done = self.grid.submit_as(actor(who), command);
         done.map(|done| payload(&done))
             .map_err(|rejection| rejection.code())
     }
 
     /// Sends a command that must succeed, and delivers the resulting messages.
     #[track_caller]
-    pub(crate) fn does(&mut self, who: u128, variant: &str, fields: Value) -> Value {
-        let done = self.tries(who, variant, fields).expect(variant);
+    pub(crate) fn run(&mut self, who: u128, variant: &str, fields: Value) -> Value {
+        let done = self.try_run(who, variant, fields).expect(variant);
         self.deliver_all();
         done
     }
@@ -139,16 +139,16 @@ impl Room {
 
     pub(super) fn register(&mut self, who: u128, method: &str) {
         let sent = json!({"billing": billing(&format!("Bidder {who}")), "deposit_with": method, "agrees_to_promoter": true});
-        self.does(who, "Enrol", sent);
+        self.run(who, "Enrol", sent);
     }
 
-    pub(crate) fn with_wallet(&mut self, who: u128, minor: i64) {
+    pub(crate) fn register_funded(&mut self, who: u128, minor: i64) {
         self.grid.pay_in(user(who), minor);
         self.register(who, "wallet");
     }
 
     pub(crate) fn bid(&mut self, who: u128, lot: u32, minor: i64) {
-        self.does(who, "Bid", json!({"lot": lot, "amount": money(minor)}));
+        self.run(who, "Bid", json!({"lot": lot, "amount": money(minor)}));
     }
 
     pub(super) fn deposit(&mut self, who: u128) -> Value {
@@ -183,14 +183,14 @@ impl Room {
             .clone()
             .find(|(from, to)| !self.grid.batch(*from, *to, 1).letters.is_empty())
         {
-            self.grid.bring(from, to, usize::MAX);
+            self.grid.deliver_batch(from, to, usize::MAX);
             self.grid.acknowledge(to, from);
         }
     }
 
     pub(super) fn provider_jobs(&mut self) -> Vec<(u64, payment::Task)> {
         let jobs = self.grid.state(self.partition()).post().outbox().iter();
-        let tasks = jobs.filter_map(|job| match read_task(&job.body)? {
+        let tasks = jobs.filter_map(|job| match decode_task(&job.body)? {
             Task::Saleroom(task) => Some((job.number, task)),
             _ => None,
         });
@@ -246,7 +246,7 @@ impl Room {
             (_, Some(_)) => outcome,
             (_, None) => TaskResult::Lapsed,
         };
-        self.grid.provide_number(self.partition(), *number, &result);
+        self.grid.finish_job(self.partition(), *number, &result);
     }
 
     /// Opens all requested checkout pages, then finishes the oldest job, which must be of this kind.
@@ -269,7 +269,7 @@ impl Room {
         self.grid.available(user(who), "EUR")
     }
 
-    pub(super) fn booked(&self, account: Account) -> i128 {
+    pub(super) fn ledger_sum(&self, account: Account) -> i128 {
         self.grid
             .books()
             .0
@@ -283,7 +283,7 @@ impl Room {
     pub(super) fn check_settled(&mut self) {
         self.grid.check();
         assert_eq!(
-            [Account::Escrow, Account::Held].map(|it| self.booked(it)),
+            [Account::Escrow, Account::Held].map(|it| self.ledger_sum(it)),
             [0, 0]
         );
         assert_eq!(self.provider_jobs(), []);
@@ -291,8 +291,8 @@ impl Room {
 
     /// Registers a bidder who has a confirmed email address, and pays their deposit from their wallet.
     pub(super) fn add_bidder(&mut self, who: u128, minor: i64) {
-        enter(&mut self.grid, user(who), SESSION);
-        self.with_wallet(who, minor);
+        start_session(&mut self.grid, user(who), SESSION);
+        self.register_funded(who, minor);
     }
 
     /// The emails that wait to be sent to a user.
@@ -312,7 +312,7 @@ impl Room {
     /// Registers a bidder without an account, under a chosen number.
     pub(super) fn add_desk_bidder(&mut self, paddle: u32) {
         let sent = json!({"billing": billing(&format!("Visitor {paddle}")), "paddle": paddle});
-        self.does(HOST, "RegisterFloorBidder", sent);
+        self.run(HOST, "RegisterFloorBidder", sent);
     }
 
     /// The emails that wait to be sent to consignors, with their numbers.
@@ -325,17 +325,17 @@ impl Room {
     /// Confirms and applies an edit of one lot.
     pub(super) fn edit(&mut self, lot: Value) -> Result<Value, &'static str> {
         let fields = json!({"lots": Value::Array(vec![lot]), "confirm": true});
-        let edited = self.tries(HOST, "EditLots", fields);
+        let edited = self.try_run(HOST, "EditLots", fields);
         self.deliver_all();
         edited
     }
 
-    pub(super) fn lot_now(&mut self, lot: u32) -> Value {
+    pub(super) fn lot_status(&mut self, lot: u32) -> Value {
         self.query(HOST, "Lot", json!({"lot": lot}))["now"].clone()
     }
 
     pub(super) fn transfer(&mut self, number: u32, minor: i64) -> Value {
-        self.does(
+        self.run(
             HOST,
             "RecordPayment",
             json!({"number": number, "amount": money(minor), "method": "bank_transfer"}),

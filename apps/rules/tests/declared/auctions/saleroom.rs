@@ -2,14 +2,14 @@
 
 use app_rules::accounts::person::ForgetPerson;
 use app_rules::domains;
-use app_rules::payments::payment::{self, DisputeState, Disputed, Gone, TaskResult};
+use app_rules::payments::payment::{self, DisputeState, ProviderDispute, Reversals, TaskResult};
 use app_rules::payments::wallet::Account;
 use app_rules::{Moment, UserId};
 use grid_core::{PartitionId, codec};
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, HOUR_MS, MANAGER, Room, SELLER, billing, payload};
-use crate::accounts::logins::{SESSION, enter, wait};
+use crate::accounts::logins::{SESSION, start_session, wait};
 use crate::stored::Dice;
 use crate::test_grid::{money, user};
 
@@ -19,12 +19,12 @@ fn one_invoice_has_all_lots_of_a_buyer_each_taxed_by_its_rule_and_pays_seller_ho
     let lots = rules.map(|rule| json!({"tax_rule": rule, "shipping": money(1_000)}));
     let mut room = Room::new(&json!({}), &lots);
     room.grid.pay_in(user(1), 158_790);
-    room.does(
+    room.run(
         1,
         "Enrol",
         json!({"billing": billing("Ann"), "handover": "shipping"}),
     );
-    room.with_wallet(2, 5_000);
+    room.register_funded(2, 5_000);
     room.bid(2, 1, 10_000);
     (1..=4).for_each(|lot| room.bid(1, lot, 30_000));
     let estimate = room.query(1, "Cost", json!({"lot": 2, "amount": "300"}));
@@ -47,16 +47,16 @@ fn one_invoice_has_all_lots_of_a_buyer_each_taxed_by_its_rule_and_pays_seller_ho
     assert_eq!(invoice["reference"], "5A1E00000000-0001");
 
     // The wallet covers the invoice only with the deposit.
-    room.does(1, "Pay", json!({"number": 1}));
+    room.run(1, "Pay", json!({"number": 1}));
     assert_eq!(
-        room.tries(1, "Pay", json!({"number": 1})),
+        room.try_run(1, "Pay", json!({"number": 1})),
         Err("invoice_not_open")
     );
     assert_eq!(
         (room.balance(1), room.balance(SELLER)),
         (1_100, 4 * (30_000 - 3_570) + 5_700)
     );
-    assert_eq!(room.booked(Account::Tax), 3 * 1_330 + 1_118 + 4 * 570);
+    assert_eq!(room.ledger_sum(Account::Tax), 3 * 1_330 + 1_118 + 4 * 570);
     assert_eq!(
         room.query(SELLER, "Account", json!({}))["proceeds"]["amount"],
         "1114.20"
@@ -69,10 +69,10 @@ fn one_invoice_has_all_lots_of_a_buyer_each_taxed_by_its_rule_and_pays_seller_ho
 #[test]
 fn a_duplicate_invoice_payment_and_a_late_deposit_are_refunded() {
     let mut room = Room::new(&json!({}), &[json!({})]);
-    room.with_wallet(1, 50_000);
+    room.register_funded(1, 50_000);
     room.register(2, "provider");
     assert_eq!(
-        room.tries(2, "Bid", json!({"lot": 1, "amount": money(10_000)})),
+        room.try_run(2, "Bid", json!({"lot": 1, "amount": money(10_000)})),
         Err("paddle_needed")
     );
     room.finish_provider_job("Watch", TaskResult::Left);
@@ -81,8 +81,8 @@ fn a_duplicate_invoice_payment_and_a_late_deposit_are_refunded() {
     room.finish_provider_job("Watch", TaskResult::Paid);
     room.finish_provider_job("Refund", TaskResult::Paid);
 
-    room.does(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
-    room.tries(1, "Pay", json!({"number": 1}))
+    room.run(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
+    room.try_run(1, "Pay", json!({"number": 1}))
         .expect("the wallet payment starts");
     let open = room.provider_jobs().remove(0);
     room.answer_job(&open, TaskResult::Paid);
@@ -90,7 +90,7 @@ fn a_duplicate_invoice_payment_and_a_late_deposit_are_refunded() {
     assert_eq!((room.balance(1), room.cash), (50_000, 12_975));
     assert_eq!(room.invoice(1)["invoice"]["paid_with"], "provider");
     for _ in 0..2 {
-        room.does(HOST, "Note", json!({"number": 1, "is_handed_over": true}));
+        room.run(HOST, "Note", json!({"number": 1, "is_handed_over": true}));
     }
     room.finish_provider_job("Receipt", TaskResult::Paid);
     room.check_settled();
@@ -114,9 +114,9 @@ fn a_card_holds_a_deposit_for_four_days_and_is_then_charged() {
     room.finish_provider_job("Capture", TaskResult::Paid);
     assert_eq!([1, 2].map(|who| room.deposit(who)), ["charged", "returned"]);
     room.grid.pay_in(user(1), 12_975);
-    room.does(1, "Pay", json!({"number": 1}));
+    room.run(1, "Pay", json!({"number": 1}));
     room.finish_provider_job("Refund", TaskResult::Declined);
-    room.finish_provider_job("Review", TaskResult::Reviewed(Gone::default()));
+    room.finish_provider_job("Review", TaskResult::Reviewed(Reversals::default()));
     assert_eq!(
         room.balance(1),
         5_000,
@@ -136,35 +136,38 @@ fn a_card_holds_a_deposit_for_four_days_and_is_then_charged() {
 #[test]
 fn a_charged_back_payment_is_not_refunded_again() {
     let mut room = Room::new(&json!({}), &[json!({})]);
-    room.with_wallet(1, 5_000);
+    room.register_funded(1, 5_000);
     room.bid(1, 1, 10_000);
     room.end();
-    room.does(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
+    room.run(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
     let payment_id = room.provider_jobs()[0].1.payment_id();
     room.finish_provider_job("Watch", TaskResult::Paid);
     let dispute = |state| {
         let (reference, money) = ("d-1".to_owned(), money(12_975));
-        let disputes = vec![Disputed {
+        let disputes = vec![ProviderDispute {
             reference,
             money,
             state,
         }];
-        TaskResult::Reviewed(Gone {
+        TaskResult::Reviewed(Reversals {
             disputes,
-            ..Gone::default()
+            ..Reversals::default()
         })
     };
-    room.does(MANAGER, "Review", json!({"payment_id": payment_id}));
+    room.run(MANAGER, "Review", json!({"payment_id": payment_id}));
     room.finish_provider_job("Review", dispute(DisputeState::Open));
-    room.does(MANAGER, "Credit", json!({"number": 1}));
+    room.run(MANAGER, "Credit", json!({"number": 1}));
     room.finish_provider_job("Refund", TaskResult::Declined);
     room.finish_provider_job("Review", dispute(DisputeState::Open));
     wait(&mut room.grid, DAY_MS);
     room.finish_provider_job("Review", dispute(DisputeState::Lost));
     assert_eq!(room.reputation(1)["counts"]["disputed"], 1);
-    assert_eq!((room.balance(1), room.booked(Account::Owed)), (5_000, 0));
     assert_eq!(
-        room.booked(Account::Cash),
+        (room.balance(1), room.ledger_sum(Account::Owed)),
+        (5_000, 0)
+    );
+    assert_eq!(
+        room.ledger_sum(Account::Cash),
         -105_000,
         "only the wallets' top-ups remain"
     );
@@ -175,7 +178,7 @@ fn a_charged_back_payment_is_not_refunded_again() {
 fn a_defaulting_buyer_loses_lot_and_deposit_and_may_object_to_the_mark() {
     let mut room = Room::new(&json!({"least_reputation": {"paid": 1}}), &[json!({})]);
     for (who, minor) in [(3, 10_000), (2, 20_000), (1, 30_000)] {
-        room.with_wallet(who, 50_000);
+        room.register_funded(who, 50_000);
         room.bid(who, 1, minor);
     }
     room.end();
@@ -190,25 +193,25 @@ fn a_defaulting_buyer_loses_lot_and_deposit_and_may_object_to_the_mark() {
         (&json!(1), &json!("unpaid"))
     );
     assert_eq!(
-        (room.balance(1), room.booked(Account::Fees)),
+        (room.balance(1), room.ledger_sum(Account::Fees)),
         (45_000, 5_000)
     );
 
     let accept = json!({"lot": 1, "billing": billing("Cem")});
     assert_eq!(
-        room.tries(3, "AnswerOffer", accept.clone()),
+        room.try_run(3, "AnswerOffer", accept.clone()),
         Err("not_found")
     );
     wait(&mut room.grid, 2 * DAY_MS);
     assert_eq!(
-        room.tries(2, "AnswerOffer", accept.clone()),
+        room.try_run(2, "AnswerOffer", accept.clone()),
         Err("not_found")
     );
     assert_eq!(
-        room.does(3, "AnswerOffer", accept)["price"]["amount"],
+        room.run(3, "AnswerOffer", accept)["price"]["amount"],
         "100.00"
     );
-    room.does(3, "Pay", json!({"number": 3}));
+    room.run(3, "Pay", json!({"number": 3}));
     assert_eq!(room.balance(SELLER), 8_810);
     room.check_settled();
 
@@ -220,9 +223,9 @@ fn a_defaulting_buyer_loses_lot_and_deposit_and_may_object_to_the_mark() {
     let object =
         json!({"Reputation": {"Object": {"mark_id": mark["mark_id"], "ground": "not_me"}}});
     let object: domains::Command = serde_json::from_value(object).expect("a command");
-    assert!(room.grid.order(user(2), object.clone()).is_err());
-    room.grid.order(user(1), object.clone()).expect("objected");
-    assert!(room.grid.order(user(1), object).is_err());
+    assert!(room.grid.submit(user(2), object.clone()).is_err());
+    room.grid.submit(user(1), object.clone()).expect("objected");
+    assert!(room.grid.submit(user(1), object).is_err());
     wait(&mut room.grid, 29 * DAY_MS);
     let waiting = app_rules::auctions::reputation::Query::Objections {};
     assert_eq!(
@@ -241,15 +244,15 @@ fn an_invoice_changes_only_by_credit_notes_and_keeps_an_erased_buyer_until_reten
         &json!({"keep_years": 2}),
         &[json!({"shipping": money(1_000)}), json!({})],
     );
-    enter(&mut room.grid, user(1), SESSION);
-    room.with_wallet(1, 50_000);
-    room.with_wallet(2, 5_000);
+    start_session(&mut room.grid, user(1), SESSION);
+    room.register_funded(1, 50_000);
+    room.register_funded(2, 5_000);
     room.bid(1, 1, 10_000);
     room.bid(1, 2, 10_000);
     room.end();
     assert!(room.snapshot_has("Bidder 1") && !room.snapshot_has("Bidder 2"));
     let first = room.invoice(1)["invoice"].clone();
-    let corrected = room.does(1, "Correct", json!({"number": 1, "handover": "shipping"}));
+    let corrected = room.run(1, "Correct", json!({"number": 1, "handover": "shipping"}));
     let (old, new) = (
         room.invoice(1)["invoice"].clone(),
         room.invoice(3)["invoice"].clone(),
@@ -263,24 +266,27 @@ fn an_invoice_changes_only_by_credit_notes_and_keeps_an_erased_buyer_until_reten
         (&first["lines"], &first["due_at"])
     );
     assert_eq!(new["total"]["amount"], "271.40");
-    room.does(1, "Pay", json!({"number": 3}));
+    room.run(1, "Pay", json!({"number": 3}));
 
     room.grid
         .transfer(user(SELLER), user(2), 10_000)
         .expect("sent");
     let credit = json!({"number": 3, "lots": [2]});
-    assert_eq!(room.tries(HOST, "Credit", credit.clone()), Err("forbidden"));
-    room.does(MANAGER, "Credit", credit.clone());
-    assert_eq!(room.tries(MANAGER, "Credit", credit), Err("bad_request"));
+    assert_eq!(
+        room.try_run(HOST, "Credit", credit.clone()),
+        Err("forbidden")
+    );
+    room.run(MANAGER, "Credit", credit.clone());
+    assert_eq!(room.try_run(MANAGER, "Credit", credit), Err("bad_request"));
     assert_eq!(
         (room.balance(1), room.balance(SELLER)),
         (50_000 - 14_165, 0)
     );
-    assert_eq!(room.booked(Account::Owed), -1_190);
+    assert_eq!(room.ledger_sum(Account::Owed), -1_190);
     room.check_settled();
 
     room.grid
-        .order(user(1), ForgetPerson::default().into())
+        .submit(user(1), ForgetPerson::default().into())
         .expect("erased");
     wait(&mut room.grid, 1_090 * DAY_MS);
     assert_eq!(room.invoice(3)["billing"]["name"], "Bidder 1");
@@ -297,7 +303,7 @@ fn the_promoter_pays_a_promotion_only_if_the_bid_wins_and_is_paid() {
         &json!({"promoter": promoter}),
         &[silent.clone(), silent.clone(), silent],
     );
-    (1..=2).for_each(|who| room.with_wallet(who, 90_000));
+    (1..=2).for_each(|who| room.register_funded(who, 90_000));
     room.bid(2, 1, 19_000);
     room.bid(1, 1, 10_000);
     room.bid(2, 2, 15_000);
@@ -312,8 +318,8 @@ fn the_promoter_pays_a_promotion_only_if_the_bid_wins_and_is_paid() {
         "the budget is used up"
     );
     assert_eq!(room.balance(HOST), 75_000);
-    room.does(1, "Pay", json!({"number": 1}));
-    room.does(HOST, "Credit", json!({"number": 2}));
+    room.run(1, "Pay", json!({"number": 1}));
+    room.run(HOST, "Credit", json!({"number": 2}));
     assert_eq!(
         (room.balance(HOST), room.balance(1)),
         (90_000, 90_000 - 2 * 12_975)
@@ -325,7 +331,7 @@ fn the_promoter_pays_a_promotion_only_if_the_bid_wins_and_is_paid() {
 #[test]
 fn a_lot_is_extended_if_its_partition_had_no_leader_in_its_last_second() {
     let mut room = Room::new(&json!({}), &[json!({})]);
-    room.with_wallet(1, 5_000);
+    room.register_funded(1, 5_000);
     room.grid.now = 2 * HOUR_MS - 1_000;
     room.deliver_all();
     room.grid.now = 2 * HOUR_MS + 100;
@@ -338,13 +344,13 @@ fn a_lot_is_extended_if_its_partition_had_no_leader_in_its_last_second() {
 #[test]
 fn invalid_commands_are_rejected_with_their_error_codes() {
     let mut room = Room::new(&json!({"staff": [user(9)]}), &[json!({})]);
-    room.with_wallet(1, 5_000);
-    room.with_wallet(SELLER, 5_000);
-    room.with_wallet(2, 4_999);
+    room.register_funded(1, 5_000);
+    room.register_funded(SELLER, 5_000);
+    room.register_funded(2, 4_999);
     let bid = |minor| json!({"lot": 1, "maximum": money(minor)});
     let dollars = json!({"amount": "500.00", "currency": "USD"});
     let lot = |title: &str, start| json!({"lots": [{"label": "1", "title": title, "start": money(start)}]});
-    room.does(1, "Bid", bid(20_000));
+    room.run(1, "Bid", bid(20_000));
     let cases = [
         (1, "Bid", bid(1_000_000_000_000_000), "bad_request"),
         (
@@ -387,12 +393,12 @@ fn invalid_commands_are_rejected_with_their_error_codes() {
     ];
     for (who, variant, fields, code) in cases {
         assert_eq!(
-            room.tries(who, variant, fields.clone()),
+            room.try_run(who, variant, fields.clone()),
             Err(code),
             "{variant} {fields}"
         );
     }
-    room.does(9, "Cancel", json!({}));
+    room.run(9, "Cancel", json!({}));
     assert_eq!(
         room.query(1, "Lot", json!({"lot": 1}))["now"]["state"],
         "withdrawn"
@@ -410,32 +416,32 @@ impl Room {
         let buyer = self.invoice(number as u32)["invoice"]["buyer"].clone();
         let buyer = serde_json::from_value(buyer).map_or(who, |UserId(id)| id.as_u128() - 1);
         let _ = match dice.roll(16) {
-            0 | 1 => self.tries(
+            0 | 1 => self.try_run(
                 who,
                 "Enrol",
                 json!({"billing": billing("A"), "deposit_with": method, "agrees_to_promoter": true}),
             ),
-            2..=4 => self.tries(
+            2..=4 => self.try_run(
                 who,
                 "Bid",
                 json!({"lot": lot, "amount": money(10_000 + 1_000 * dice.roll(20) as i64)}),
             ),
-            5 | 6 => self.tries(buyer, "Pay", json!({"number": number, "pay_with": method})),
+            5 | 6 => self.try_run(buyer, "Pay", json!({"number": number, "pay_with": method})),
             7 | 9 => match dice.roll(5) {
-                0 | 4 => self.tries(MANAGER, "Credit", json!({"number": number, "lots": [lot]})),
-                1 => self.tries(
+                0 | 4 => self.try_run(MANAGER, "Credit", json!({"number": number, "lots": [lot]})),
+                1 => self.try_run(
                     buyer,
                     "Correct",
                     json!({"number": number, "handover": "shipping"}),
                 ),
-                2 => self.tries(
+                2 => self.try_run(
                     HOST,
                     "RunLot",
                     json!({"lot": lot + dice.roll(9), "act": "withdraw"}),
                 ),
-                _ => self.tries(who, "WithdrawBid", json!({"lot": lot})),
+                _ => self.try_run(who, "WithdrawBid", json!({"lot": lot})),
             },
-            8 => self.tries(
+            8 => self.try_run(
                 who,
                 "AnswerOffer",
                 json!({"lot": lot, "billing": billing("B")}),
@@ -443,7 +449,7 @@ impl Room {
             10..=12 => return self.finish_random_job(dice, false),
             13 | 14 => {
                 let [from, to] = [0; 2].map(|_| PartitionId(dice.roll(3) as u32));
-                self.grid.bring(from, to, 1 + dice.roll(4) as usize);
+                self.grid.deliver_batch(from, to, 1 + dice.roll(4) as usize);
                 return self.grid.acknowledge(to, from);
             }
             _ => return self.deliver_all(),
@@ -495,7 +501,7 @@ impl Room {
                 json!({"lot": lot, "act": (["hold_back", "release"][dice.roll(2) as usize])}),
             ),
         };
-        let _ = self.tries([HOST, MANAGER][dice.roll(2) as usize], command, fields);
+        let _ = self.try_run([HOST, MANAGER][dice.roll(2) as usize], command, fields);
     }
 
     /// Credits the invoices that wait for the staff, and sends back the recorded payments that are due.
@@ -505,11 +511,11 @@ impl Room {
             .expect("a count") as u32
         {
             if self.invoice(number)["invoice"]["state"] == "open" {
-                self.does(HOST, "Credit", json!({"number": number}));
+                self.run(HOST, "Credit", json!({"number": number}));
             }
             let amount = self.invoice(number)["invoice"]["refund_due"].clone();
             if amount.is_object() {
-                self.does(HOST, "RecordPayment", json!({"number": number, "amount": amount, "method": "cash", "is_refund": true}));
+                self.run(HOST, "RecordPayment", json!({"number": number, "amount": amount, "method": "cash", "is_refund": true}));
             }
         }
     }
@@ -524,7 +530,9 @@ impl Room {
         let outcomes = match task.1 {
             payment::Task::Watch { .. } => vec![Paid, Lapsed, Held, Held, Left, Promised, Declined],
             payment::Task::Refund { .. } => vec![Paid, Declined, WithBank, NoFunds],
-            payment::Task::Review { .. } => vec![TaskResult::Reviewed(Gone::default()), Declined],
+            payment::Task::Review { .. } => {
+                vec![TaskResult::Reviewed(Reversals::default()), Declined]
+            }
             payment::Task::Release { .. } => vec![Lapsed, Lapsed, Lapsed, Paid],
             _ => vec![Paid, Lapsed],
         };
@@ -553,7 +561,7 @@ fn random_command_sequences_end_with_all_money_settled() {
                 .expect("no bids");
         }
         (1..=3).for_each(|who| room.grid.pay_in(user(who), 20_000 * who as i64));
-        let paid_in = room.booked(Account::Cash);
+        let paid_in = room.ledger_sum(Account::Cash);
         for round in 0..12 {
             for _ in 0..if round < 2 { 45 } else { 12 } {
                 room.random_action(&mut dice);
@@ -582,12 +590,12 @@ fn random_command_sequences_end_with_all_money_settled() {
         }
         println!("seed {seed}");
         room.check_settled();
-        let backing = -room.booked(Account::Cash) - room.booked(Account::Owed);
+        let backing = -room.ledger_sum(Account::Cash) - room.ledger_sum(Account::Owed);
         assert!(
-            room.booked(Account::Available) <= backing,
+            room.ledger_sum(Account::Available) <= backing,
             "a recorded payment has reached a wallet"
         );
-        assert_eq!(paid_in - room.booked(Account::Cash), room.cash.into());
+        assert_eq!(paid_in - room.ledger_sum(Account::Cash), room.cash.into());
         seen.extend(
             room.grid
                 .postings

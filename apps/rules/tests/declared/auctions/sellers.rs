@@ -9,7 +9,7 @@ use app_rules::payments::wallet::Account;
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, MANAGER, Room, SALE, SELLER, payload};
-use crate::accounts::logins::{SESSION, enter, wait};
+use crate::accounts::logins::{SESSION, start_session, wait};
 use crate::archive::pack;
 use crate::test_grid::{money, user};
 
@@ -19,15 +19,15 @@ fn ended_sale(lots: &[Value]) -> Room {
         &json!({"deposit": null, "premium": [], "tax": "0", "keep_years": 0}),
         lots,
     );
-    enter(&mut room.grid, user(SELLER), SESSION);
+    start_session(&mut room.grid, user(SELLER), SESSION);
     let own = json!({"name": "Eva Roth", "mail": "eva@example.com", "commission": [{"from": money(0), "percent": "20"}]});
-    room.does(
+    room.run(
         HOST,
         "SetConsignors",
         json!({"consignors": [{"code": "C1", "details": own}]}),
     );
     for lot in 1..=lots.len() as u32 {
-        room.with_wallet(lot.into(), 10_000);
+        room.register_funded(lot.into(), 10_000);
         room.bid(lot.into(), lot, 10_000);
     }
     room.end();
@@ -35,7 +35,7 @@ fn ended_sale(lots: &[Value]) -> Room {
 }
 
 fn pay(room: &mut Room, number: u32) {
-    room.does(number.into(), "Pay", json!({"number": number}));
+    room.run(number.into(), "Pay", json!({"number": number}));
 }
 
 fn due(room: &mut Room, consignor: usize) -> Value {
@@ -57,35 +57,35 @@ fn a_consignor_gets_results_statements_and_payouts_and_a_reversal_is_set_off() {
     let mut room = ended_sale(&[lot.clone(), lot.clone(), lot]);
     let issue = json!({"codes": ["C1"]});
     assert_eq!(
-        room.does(HOST, "IssueStatements", issue.clone())["statements"],
+        room.run(HOST, "IssueStatements", issue.clone())["statements"],
         json!([])
     );
     pay(&mut room, 1);
     assert_eq!(
-        room.tries(HOST, "MarkSellersPaid", payout("C1", 8_000)),
+        room.try_run(HOST, "MarkSellersPaid", payout("C1", 8_000)),
         Err("bad_request"),
         "no statement yet"
     );
-    room.does(HOST, "IssueStatements", issue.clone());
+    room.run(HOST, "IssueStatements", issue.clone());
     assert_eq!(
         (due(&mut room, 1), room.balance(HOST)),
         (json!("80.00"), 100_000)
     );
     assert_eq!(
-        room.tries(HOST, "MarkSellersPaid", payout("C1", 8_001)),
+        room.try_run(HOST, "MarkSellersPaid", payout("C1", 8_001)),
         Err("bad_request")
     );
-    room.does(HOST, "MarkSellersPaid", payout("C1", 8_000));
+    room.run(HOST, "MarkSellersPaid", payout("C1", 8_000));
     assert_eq!(
-        room.tries(HOST, "MarkSellersPaid", payout("C1", 8_000)),
+        room.try_run(HOST, "MarkSellersPaid", payout("C1", 8_000)),
         Err("bad_request"),
         "paid twice"
     );
 
-    room.does(MANAGER, "Credit", json!({"number": 1}));
+    room.run(MANAGER, "Credit", json!({"number": 1}));
     assert_eq!(due(&mut room, 1), "-80.00");
     (2..=3).for_each(|number| pay(&mut room, number));
-    room.does(HOST, "IssueStatements", issue);
+    room.run(HOST, "IssueStatements", issue);
     let page = room.query(HOST, "Statement", json!({"number": 2}));
     assert_eq!(
         (&page["statement"]["reference"], &page["details"]["name"]),
@@ -126,8 +126,8 @@ fn a_consignor_gets_results_statements_and_payouts_and_a_reversal_is_set_off() {
 
     wait(&mut room.grid, 400 * DAY_MS);
     assert!(room.snapshot_has("Eva Roth"), "she is not paid yet");
-    room.does(HOST, "MarkSellersPaid", payout("c1", 8_000));
-    assert_eq!(room.booked(Account::Payable), 0);
+    room.run(HOST, "MarkSellersPaid", payout("c1", 8_000));
+    assert_eq!(room.ledger_sum(Account::Payable), 0);
     wait(&mut room.grid, 400 * DAY_MS);
     assert!(!room.snapshot_has("Eva Roth") && !room.snapshot_has("eva@"));
     room.check_settled();
@@ -139,21 +139,21 @@ fn a_payout_and_a_repayment_are_reversed_and_a_repaid_debt_lets_the_sale_be_arch
     let book = |room: &mut Room, minor, flags: &[&str]| {
         let mut fields = payout("C1", minor);
         flags.iter().for_each(|flag| fields[*flag] = json!(true));
-        let done = room.tries(HOST, "MarkSellersPaid", fields);
+        let done = room.try_run(HOST, "MarkSellersPaid", fields);
         room.deliver_all();
         done.map(|_| due(room, 1))
     };
     let (reversal, repayment) = (["is_reversal"], ["is_repayment"]);
     let reversed_repayment = ["is_repayment", "is_reversal"];
     pay(&mut room, 1);
-    room.does(HOST, "IssueStatements", json!({"codes": ["C1"]}));
+    room.run(HOST, "IssueStatements", json!({"codes": ["C1"]}));
     for flags in [&reversal[..], &repayment, &reversed_repayment] {
         assert_eq!(book(&mut room, 1, flags), Err("bad_request"), "{flags:?}");
     }
     assert_eq!(book(&mut room, 8_000, &[]), Ok(json!("0.00")));
     assert_eq!(book(&mut room, 8_001, &reversal), Err("bad_request"));
     assert_eq!(book(&mut room, 8_000, &reversal), Ok(json!("80.00")));
-    assert_eq!(room.booked(Account::Bank), 0);
+    assert_eq!(room.ledger_sum(Account::Bank), 0);
     assert_eq!(room.last_correction()["kind"], "payout_reversal");
     assert_eq!(
         room.consignor_mails().pop(),
@@ -161,7 +161,7 @@ fn a_payout_and_a_repayment_are_reversed_and_a_repaid_debt_lets_the_sale_be_arch
     );
 
     assert_eq!(book(&mut room, 8_000, &[]), Ok(json!("0.00")));
-    room.does(MANAGER, "Credit", json!({"number": 1}));
+    room.run(MANAGER, "Credit", json!({"number": 1}));
     assert_eq!(book(&mut room, 8_001, &repayment), Err("bad_request"));
     assert_eq!(book(&mut room, 8_000, &repayment), Ok(json!("0.00")));
     assert_eq!(room.last_correction()["kind"], "repayment");
@@ -174,7 +174,7 @@ fn a_payout_and_a_repayment_are_reversed_and_a_repaid_debt_lets_the_sale_be_arch
         book(&mut room, 3_000, &reversed_repayment),
         Ok(json!("-30.00"))
     );
-    room.does(HOST, "IssueStatements", json!({"codes": ["C1"]}));
+    room.run(HOST, "IssueStatements", json!({"codes": ["C1"]}));
     assert_eq!(
         pack(&mut room.grid, SALE).err(),
         Some(ended::Rejection::ConsignorUnpaid)
@@ -182,7 +182,7 @@ fn a_payout_and_a_repayment_are_reversed_and_a_repaid_debt_lets_the_sale_be_arch
     assert_eq!(book(&mut room, 3_000, &repayment), Ok(json!("0.00")));
     assert_eq!(pack(&mut room.grid, SALE).err(), None);
     assert_eq!(
-        [Account::Bank, Account::Payable].map(|it| room.booked(it)),
+        [Account::Bank, Account::Payable].map(|it| room.ledger_sum(it)),
         [0, 0]
     );
     room.check_settled();
@@ -191,7 +191,7 @@ fn a_payout_and_a_repayment_are_reversed_and_a_repaid_debt_lets_the_sale_be_arch
 #[test]
 fn a_code_is_erased_with_its_consignors_details() {
     let mut room = ended_sale(&[json!({"consignor": "Winterbottom", "seller": null})]);
-    room.does(HOST, "Credit", json!({"number": 1}));
+    room.run(HOST, "Credit", json!({"number": 1}));
     assert!(room.snapshot_has("Winterbottom"));
     wait(&mut room.grid, 400 * DAY_MS);
     assert!(!room.snapshot_has("Winterbottom") && !room.snapshot_has("winterbottom"));
@@ -201,16 +201,16 @@ fn a_code_is_erased_with_its_consignors_details() {
 fn proceeds_move_to_the_corrected_consignor_unless_they_are_in_a_wallet() {
     let mut room = ended_sale(&[json!({"consignor": "C1"}), json!({})]);
     (1..=2).for_each(|number| pay(&mut room, number));
-    room.does(HOST, "IssueStatements", json!({"codes": ["C1"]}));
+    room.run(HOST, "IssueStatements", json!({"codes": ["C1"]}));
     room.edit(json!({"label": "1", "consignor": "C2"}))
         .expect("corrected");
-    room.does(HOST, "IssueStatements", json!({"codes": ["C2"]}));
+    room.run(HOST, "IssueStatements", json!({"codes": ["C2"]}));
     assert_eq!(
         [1, 3].map(|number| due(&mut room, number)),
         ["0.00", "90.00"]
     );
     assert_eq!(
-        [Account::Payable, Account::Fees].map(|it| room.booked(it)),
+        [Account::Payable, Account::Fees].map(|it| room.ledger_sum(it)),
         [9_000, 2_000]
     );
     assert_eq!(
@@ -230,11 +230,11 @@ fn an_iban_with_a_typo_is_rejected_and_a_detail_stays_until_it_is_cleared() {
     let mut room = ended_sale(&[json!({})]);
     let bank = |number| json!({"consignors": [{"code": "C1", "details": {"bank": {"holder": "Eva", "number": number}}, "clear": ["mail"]}]});
     assert_eq!(
-        room.tries(HOST, "SetConsignors", bank("DE89 3704 0044 0532 0130 01")),
+        room.try_run(HOST, "SetConsignors", bank("DE89 3704 0044 0532 0130 01")),
         Err("bad_request")
     );
     for number in ["12345678", "de89 3704 0044 0532 0130 00"] {
-        room.does(HOST, "SetConsignors", bank(number));
+        room.run(HOST, "SetConsignors", bank(number));
     }
     let details = room.query(HOST, "Consignors", json!({}))["consignors"][0]["details"].clone();
     assert_eq!(
@@ -251,14 +251,14 @@ fn a_sellers_debt_is_set_off_against_their_next_proceeds() {
     room.grid
         .transfer(user(SELLER), user(9), 5_000)
         .expect("sent");
-    room.does(MANAGER, "Credit", json!({"number": 1}));
-    assert_eq!(room.booked(Account::Owed), -5_000);
+    room.run(MANAGER, "Credit", json!({"number": 1}));
+    assert_eq!(room.ledger_sum(Account::Owed), -5_000);
     pay(&mut room, 2);
     assert_eq!(
-        (room.balance(SELLER), room.booked(Account::Owed)),
+        (room.balance(SELLER), room.ledger_sum(Account::Owed)),
         (4_000, 0)
     );
-    room.does(HOST, "IssueStatements", json!({"codes": [user(SELLER)]}));
+    room.run(HOST, "IssueStatements", json!({"codes": [user(SELLER)]}));
     let statement = room.query(SELLER, "Statement", json!({"number": 1}))["statement"].clone();
     assert_eq!(
         (&statement["in_wallet"], &statement["balance"]),
@@ -270,7 +270,7 @@ fn a_sellers_debt_is_set_off_against_their_next_proceeds() {
 #[test]
 fn a_bidder_is_bound_from_their_leading_bid_until_their_invoice_is_settled() {
     let mut room = Room::new(&json!({}), &[json!({})]);
-    (1..=2).for_each(|who| room.with_wallet(who, 50_000));
+    (1..=2).for_each(|who| room.register_funded(who, 50_000));
     room.bid(2, 1, 10_000);
     room.bid(1, 1, 20_000);
     assert_eq!(
@@ -290,7 +290,7 @@ fn a_bidder_is_bound_from_their_leading_bid_until_their_invoice_is_settled() {
             handle,
             is_erased,
         };
-        room.grid.order(user(who), carry.into()).expect("carried");
+        room.grid.submit(user(who), carry.into()).expect("carried");
         room.deliver_all();
     }
     assert_eq!(
@@ -325,7 +325,7 @@ fn the_account_names_each_consignor_without_an_account_as_a_seller_of_their_own(
 fn a_commission_that_takes_the_whole_hammer_price_still_contains_its_tax() {
     let terms = json!({"deposit": null, "premium": [], "commission_minimum": money(15_000)});
     let mut room = Room::new(&terms, &[json!({"consignor": "C1", "seller": null})]);
-    room.with_wallet(1, 20_000);
+    room.register_funded(1, 20_000);
     room.bid(1, 1, 10_000);
     room.end();
     pay(&mut room, 1);
@@ -340,12 +340,12 @@ fn a_statement_marks_the_commission_whose_tax_the_margin_scheme_hides() {
     let terms = json!({"deposit": null, "premium": [], "tax_rule": "margin", "taxes": taxes});
     let lots = ["margin", "standard"].map(|rule| json!({"consignor": "C1", "tax_rule": rule}));
     let mut room = Room::new(&terms, &lots);
-    room.with_wallet(1, 30_000);
+    room.register_funded(1, 30_000);
     room.bid(1, 1, 10_000);
     room.bid(1, 2, 10_000);
     room.end();
     pay(&mut room, 1);
-    room.does(HOST, "IssueStatements", json!({"codes": ["C1"]}));
+    room.run(HOST, "IssueStatements", json!({"codes": ["C1"]}));
     let lines = &room.query(HOST, "Statement", json!({"number": 1}))["statement"]["lines"];
     let goods = [0, 1].map(|line| &lines[line]["margin_goods"]);
     assert_eq!(json!(goods), json!(["second_hand", null]));
@@ -355,7 +355,7 @@ fn a_statement_marks_the_commission_whose_tax_the_margin_scheme_hides() {
 fn a_bidder_on_a_lot_cannot_become_its_consignor() {
     let mut room = Room::new(&json!({"deposit": null}), &[json!({"seller": null})]);
     (1..=2).for_each(|who| room.add_bidder(who, 100_000));
-    room.does(1, "Bid", json!({"lot": 1, "maximum": money(10_000)}));
+    room.run(1, "Bid", json!({"lot": 1, "maximum": money(10_000)}));
     let consigned = |who| json!({"label": "1", "consignor": user(who)});
     assert_eq!(room.edit(consigned(1)), Err("bad_request"));
     room.edit(consigned(2))

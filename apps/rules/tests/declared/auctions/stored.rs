@@ -1,7 +1,7 @@
 //! The stored form of sales. The hashes and names here must never change, because logs and snapshots outlive a build.
 
 use app_rules::domains::Command;
-use app_rules::{LEVEL_COMPACT, LEVEL_REPAIRS, Named};
+use app_rules::{LEVEL_COMPACT_BIDS, LEVEL_REPAIRS, Named};
 use grid_core::codec;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -87,7 +87,7 @@ fn the_commands_for_repairs_keep_their_bytes_and_need_their_feature_level() {
         if let Some(field) = new_field {
             fields.as_object_mut().expect("fields").remove(field);
             let old = command(name, &fields);
-            assert!(old.since() <= LEVEL_COMPACT, "{name}");
+            assert!(old.since() <= LEVEL_COMPACT_BIDS, "{name}");
             assert!(!json!(old).to_string().contains(field), "{name}");
         }
     }
@@ -99,7 +99,7 @@ fn the_state_for_repairs_keeps_its_names() {
     let mut room = live_sale(&json!({}), &[json!({}), json!({})]);
     room.add_desk_bidder(101);
     room.sell_next_to(1);
-    room.does(HOST, "ChangeBuyer", json!({"lot": 1, "paddle": 101}));
+    room.run(HOST, "ChangeBuyer", json!({"lot": 1, "paddle": 101}));
     room.sell_next_to(1);
     room.act("keep_open");
     room.clerk("reopen", json!({"lot": 1})).expect("reopened");
@@ -114,10 +114,10 @@ fn the_state_for_repairs_keeps_its_names() {
 
     let mut room = sale_with_invoice(&json!({"deposit": null}), 1);
     room.transfer(1, 100);
-    room.does(1, "Pay", json!({"number": 1}));
+    room.run(1, "Pay", json!({"number": 1}));
     let reversal =
         json!({"number": 1, "amount": money(100), "method": "cash", "is_reversal": true});
-    room.does(HOST, "RecordPayment", reversal);
+    room.run(HOST, "RecordPayment", reversal);
     for name in ["online", "is_reversal", "payment_reversal"] {
         assert!(room.snapshot_has(name), "{name}");
     }
@@ -126,7 +126,7 @@ fn the_state_for_repairs_keeps_its_names() {
 #[test]
 fn a_sale_from_before_the_repairs_replays_with_its_old_results() {
     let mut grid = TestGrid::new();
-    (grid.rules, grid.noted) = (LEVEL_COMPACT, Some(Sha256::new()));
+    (grid.rules, grid.hasher) = (LEVEL_COMPACT_BIDS, Some(Sha256::new()));
     let terms = json!({"deposit": null, "premium": [], "steps": [{"from": money(0), "step": money(1_000)}]});
     let lot = json!({"closing": "live", "consignor": "C1", "seller": null});
     let mut room = Room::on_grid(grid, &terms, &[lot.clone(), lot.clone(), lot]);
@@ -143,7 +143,7 @@ fn a_sale_from_before_the_repairs_replays_with_its_old_results() {
     assert_eq!(cents(&room.act("open")["ask"]), 34_333);
     room.act("floor_bid");
     room.act("floor_bid");
-    room.does(HOST, "WithdrawBid", json!({"lot": 2, "paddle": 3}));
+    room.run(HOST, "WithdrawBid", json!({"lot": 2, "paddle": 3}));
     assert_eq!(cents(&room.act("sell")["price"]), 33_333);
     room.bid_online(1, 2, 40_000);
     room.sell_next_to(2);
@@ -153,16 +153,16 @@ fn a_sale_from_before_the_repairs_replays_with_its_old_results() {
 
     room.transfer(1, 10_000);
     assert_eq!(
-        room.tries(HOST, "RecordPayment", refund(1, 10_000)),
+        room.try_run(HOST, "RecordPayment", refund(1, 10_000)),
         Err("bad_request")
     );
-    room.does(MANAGER, "Credit", json!({"number": 1}));
-    room.does(HOST, "RecordPayment", refund(1, 10_000));
+    room.run(MANAGER, "Credit", json!({"number": 1}));
+    room.run(HOST, "RecordPayment", refund(1, 10_000));
     let partition = room.partition();
     let digest = room.grid.state(partition).view().digest().expect("encodes");
-    room.grid.note(digest.to_string().as_bytes());
+    room.grid.add_to_hash(digest.to_string().as_bytes());
     assert_eq!(
-        short_hash(room.grid.noted.take().expect("the hasher was set")),
+        short_hash(room.grid.hasher.take().expect("the hasher was set")),
         "d2142bcda012a0db"
     );
 }

@@ -32,7 +32,7 @@ fn sale(grid: TestGrid, terms: &Value, lots: &[Value]) -> Room {
 fn outcome(terms: &Value, lot: &Value, hammer: i64) -> [i64; 3] {
     const FUNDS: i64 = 20_000_000;
     let mut room = sale(TestGrid::new(), terms, std::slice::from_ref(lot));
-    room.with_wallet(1, FUNDS);
+    room.register_funded(1, FUNDS);
     let quoted = room.query(
         1,
         "Cost",
@@ -41,9 +41,9 @@ fn outcome(terms: &Value, lot: &Value, hammer: i64) -> [i64; 3] {
     room.bid(1, 1, hammer);
     room.end();
     assert_eq!(room.invoice(1)["invoice"]["lines"][0]["cost"], quoted);
-    room.does(1, "Pay", json!({"number": 1}));
+    room.run(1, "Pay", json!({"number": 1}));
     room.check_settled();
-    let tax = room.booked(Account::Tax).try_into().expect("small");
+    let tax = room.ledger_sum(Account::Tax).try_into().expect("small");
     [FUNDS - room.balance(1), room.balance(SELLER), tax]
 }
 
@@ -163,11 +163,11 @@ fn tax_is_rounded_once_for_each_rate_except_in_a_sale_published_earlier() {
         let terms = json!({"premium": flat("18"), "commission": "10", "tax": "8.25", "tax_rule": "standard"});
         let mut room = sale(grid, &terms, &vec![json!({"start": money(1_000)}); 50]);
         room.grid.rules = LEVEL_CONSIGNMENT;
-        room.with_wallet(1, 100_000);
+        room.register_funded(1, 100_000);
         (1..=50).for_each(|lot| room.bid(1, lot, 1_000));
         room.end();
         assert_eq!(room.invoice(1)["invoice"]["total"]["amount"], total);
-        room.does(1, "Pay", json!({"number": 1}));
+        room.run(1, "Pay", json!({"number": 1}));
         assert_eq!(
             room.query(HOST, "Account", json!({}))["commission"]["amount"],
             commission
@@ -201,7 +201,7 @@ fn an_exempt_buyer_pays_no_tax_and_a_supply_within_the_union_needs_both_vat_numb
             json!({"tax_rule": "standard", "premium": flat("20")}),
         ],
     );
-    room.with_wallet(1, 1);
+    room.register_funded(1, 1);
     (1..=2).for_each(|lot| room.bid(1, lot, 10_000));
     room.end();
     let totals = |room: &mut Room, number| {
@@ -211,25 +211,25 @@ fn an_exempt_buyer_pays_no_tax_and_a_supply_within_the_union_needs_both_vat_numb
     assert_eq!(totals(&mut room, 1), ["123.80", "142.80"]);
     let exempt = |exemption| json!({"paddle": 1, "exemption": exemption});
     assert_eq!(
-        room.tries(HOST, "SetExemption", exempt("intra_community")),
+        room.try_run(HOST, "SetExemption", exempt("intra_community")),
         Err("bad_request")
     );
     assert_eq!(
-        room.tries(1, "SetExemption", exempt("export")),
+        room.try_run(1, "SetExemption", exempt("export")),
         Err("forbidden")
     );
-    room.does(HOST, "SetExemption", exempt("export"));
+    room.run(HOST, "SetExemption", exempt("export"));
     assert_eq!(totals(&mut room, 3), ["120.00", "120.00"]);
 
     let firm = json!({"name": "Firm", "address": "Lyon", "tax_id": "FR1"});
-    room.does(1, "Correct", json!({"number": 3, "billing": firm}));
-    room.does(HOST, "SetExemption", exempt("intra_community"));
+    room.run(1, "Correct", json!({"number": 3, "billing": firm}));
+    room.run(HOST, "SetExemption", exempt("intra_community"));
     assert_eq!(
         totals(&mut room, 7),
         ["123.80", "120.00"],
         "the margin scheme stays taxed"
     );
-    room.does(
+    room.run(
         1,
         "Correct",
         json!({"number": 7, "billing": billing("Ann")}),
@@ -256,13 +256,13 @@ fn an_invoice_names_the_sellers_who_owe_its_tax_as_they_were() {
     );
     let named =
         |name| json!({"consignors": [{"code": "c1", "details": {"name": name, "tax_id": "DE2"}}]});
-    room.does(HOST, "SetConsignors", named("Roth"));
-    room.with_wallet(1, 1);
+    room.run(HOST, "SetConsignors", named("Roth"));
+    room.register_funded(1, 1);
     (1..=4).for_each(|lot| room.bid(1, lot, 10_000));
     room.end();
-    room.does(HOST, "SetConsignors", named("Roth KG"));
+    room.run(HOST, "SetConsignors", named("Roth KG"));
     let expected = json!([{"lots": [2], "user": user(SELLER)}, {"lots": [1], "name": "Roth", "tax_id": "DE2"}]);
     assert_eq!(room.invoice(1)["sellers"], expected);
-    room.does(HOST, "Correct", json!({"number": 1}));
+    room.run(HOST, "Correct", json!({"number": 1}));
     assert_eq!(room.invoice(3)["sellers"][1]["name"], "Roth KG");
 }

@@ -11,11 +11,14 @@ use crate::test_grid::{money, user};
 fn only_the_staff_sets_a_message_or_a_stream_and_a_stream_is_https() {
     let mut room = sale_of(1);
     let message = json!({"text": "Lot 7 is withdrawn"});
-    assert_eq!(room.tries(1, "Announce", message.clone()), Err("forbidden"));
-    room.does(HOST, "Announce", message);
+    assert_eq!(
+        room.try_run(1, "Announce", message.clone()),
+        Err("forbidden")
+    );
+    room.run(HOST, "Announce", message);
     let stream = |url: &str| json!({"url": url});
     assert_eq!(
-        room.tries(1, "SetStream", stream("https://tv.example/a")),
+        room.try_run(1, "SetStream", stream("https://tv.example/a")),
         Err("forbidden")
     );
     for wrong in [
@@ -26,12 +29,12 @@ fn only_the_staff_sets_a_message_or_a_stream_and_a_stream_is_https() {
         "https://tv.example/a b",
     ] {
         assert_eq!(
-            room.tries(HOST, "SetStream", stream(wrong)),
+            room.try_run(HOST, "SetStream", stream(wrong)),
             Err("bad_request"),
             "{wrong}"
         );
     }
-    room.does(HOST, "SetStream", stream(" https://tv.example/a "));
+    room.run(HOST, "SetStream", stream(" https://tv.example/a "));
     let notices = room.ring(1)["notices"].take();
     assert_eq!(notices["message"]["text"], "Lot 7 is withdrawn");
     assert_eq!(notices["stream_url"], "https://tv.example/a");
@@ -40,8 +43,8 @@ fn only_the_staff_sets_a_message_or_a_stream_and_a_stream_is_https() {
         0,
         "a message must not make the clerk's step stale"
     );
-    room.does(HOST, "Announce", json!({}));
-    assert_eq!(room.does(HOST, "SetStream", json!({})), json!({}));
+    room.run(HOST, "Announce", json!({}));
+    assert_eq!(room.run(HOST, "SetStream", json!({})), json!({}));
 }
 
 #[test]
@@ -111,15 +114,15 @@ fn only_a_manager_logs_a_recording_and_its_name_is_no_path() {
         json!({"ring": 1, "file": file, "started_at": at, "ended_at": at, "bytes": 9, "sha256": "ab".repeat(32)})
     };
     assert_eq!(
-        room.tries(HOST, "LogRecording", recording("1-0.mp4")),
+        room.try_run(HOST, "LogRecording", recording("1-0.mp4")),
         Err("forbidden")
     );
     for wrong in ["../1-0.mp4", "a/b.mp4", "..", ""] {
         assert_eq!(
-            room.tries(MANAGER, "LogRecording", recording(wrong)),
+            room.try_run(MANAGER, "LogRecording", recording(wrong)),
             Err("bad_request"),
             "{wrong}"
         );
     }
-    room.does(MANAGER, "LogRecording", recording("1-0.mp4"));
+    room.run(MANAGER, "LogRecording", recording("1-0.mp4"));
 }

@@ -3,38 +3,38 @@
 use std::collections::BTreeMap;
 
 use app_rules::accounts::person::ForgetPerson;
-use app_rules::archive::ended::Away;
-use app_rules::archive::inquiry::Listed;
+use app_rules::archive::ended::ArchiveRef;
 use app_rules::archive::pack_id;
+use app_rules::archive::pump_api::ArchiveEntry;
 use app_rules::auctions::auction::Actor;
 use app_rules::desk::{
     self, BLOCK_REQUESTS, DESK_ID, DeskExcerpt, FiguresQuery, RequestQuery, RequestStatus,
-    RequestsQuery, StaffQuery, TEXTS_KEPT_MS,
+    RequestsQuery, StaffQuery, TEXT_RETENTION_MS,
 };
 use app_rules::payments::payment::TaskResult;
-use app_rules::{Answer, Moment, Named, Query, Unpacked, UserId, domains};
+use app_rules::{Answer, ArchivedEntity, Moment, Named, Query, UserId, domains};
 use uuid::Uuid;
 
 use super::refunds_and_webhooks::refund_of;
 use super::requests::{
-    at_desk, current_request, file, get_request, own_requests, requests, set_staff, set_status,
-    staffed,
+    current_request, file_request, get_request, grid_with_agents, own_requests, requests,
+    send_desk, set_staff, set_status,
 };
-use crate::archive::{archive, bring_back, now, pass_time, query_partition, to_reload};
+use crate::archive::{archive, now, pass_time, pending_reloads, query_partition, reload};
 use crate::test_grid::{TestGrid, user};
-use crate::ticketing::orders::{EVENT, buy, selling};
+use crate::ticketing::orders::{EVENT, buy, grid_with_seats};
 
 const LEAD: UserId = UserId(Uuid::from_u128(0x1ead));
 
 /// Stands in for the database.
 type Packs = BTreeMap<Uuid, Vec<u8>>;
 
-fn archive_block(grid: &mut TestGrid, block: u32) -> (Away, Vec<u8>) {
+fn archive_block(grid: &mut TestGrid, block: u32) -> (ArchiveRef, Vec<u8>) {
     archive(grid, pack_id::of_part(DESK_ID, block))
 }
 
 fn file_and_close(grid: &mut TestGrid, client: UserId, text: &str) -> Uuid {
-    let request_id = file(grid, client, text);
+    let request_id = file_request(grid, client, text);
     set_status(grid, LEAD, request_id, RequestStatus::Closed).expect("by the lead");
     request_id
 }
@@ -72,12 +72,12 @@ fn run_query(
     };
     let mut excerpt = DeskExcerpt::decode(&bytes).expect("as encoded");
     if let StaffQuery::Request(_) = request {
-        let mut unpacked = Unpacked::new(pack, &packs[&pack]).expect("as packed");
+        let mut unpacked = ArchivedEntity::new(pack, &packs[&pack]).expect("as packed");
         unpacked.configure(excerpt);
         return desk_answer(unpacked.query(&query));
     }
-    while let Some(Away { entity, .. }) = excerpt.next_pack() {
-        if let Listed::Requests(lines) = Unpacked::describe(entity, &packs[&entity])
+    while let Some(ArchiveRef { entity, .. }) = excerpt.next_pack() {
+        if let ArchiveEntry::Requests(lines) = ArchivedEntity::describe(entity, &packs[&entity])
             .expect("as packed")
             .listed
         {
@@ -89,13 +89,13 @@ fn run_query(
 
 #[test]
 fn pages_and_statistics_are_the_same_whichever_blocks_are_archived() {
-    let mut grid = staffed(&[LEAD]);
+    let mut grid = grid_with_agents(&[LEAD]);
     grid.is_checked = false;
     let count = 2 * BLOCK_REQUESTS + 44;
     for number in 1..=count {
         let (client, text) = (user((number % 7).into()), number.to_string());
         match number % 10 {
-            0 => file(&mut grid, client, &text),
+            0 => file_request(&mut grid, client, &text),
             _ => file_and_close(&mut grid, client, &text),
         };
     }
@@ -142,13 +142,13 @@ fn pages_and_statistics_are_the_same_whichever_blocks_are_archived() {
         "only open requests count"
     );
     grid.is_checked = true;
-    let next = file(&mut grid, user(1), "next");
+    let next = file_request(&mut grid, user(1), "next");
     assert_eq!(current_request(&mut grid, next).number, count + 1);
 }
 
 #[test]
 fn the_client_and_the_current_staff_read_an_archived_request() {
-    let (mut grid, successor) = (staffed(&[LEAD]), user(60));
+    let (mut grid, successor) = (grid_with_agents(&[LEAD]), user(60));
     let request_id = file_and_close(&mut grid, user(1), "Where are my seats?");
     let (copies, before) = (
         own_requests(&mut grid, user(1)),
@@ -159,7 +159,7 @@ fn the_client_and_the_current_staff_read_an_archived_request() {
         (own_requests(&mut grid, user(1)), requests(&mut grid)),
         (vec![], vec![])
     );
-    let people = Unpacked::describe(archived.0.entity, &archived.1)
+    let people = ArchivedEntity::describe(archived.0.entity, &archived.1)
         .expect("as packed")
         .people;
     assert_eq!(people[&user(1)].requests, copies);
@@ -175,52 +175,52 @@ fn the_client_and_the_current_staff_read_an_archived_request() {
     assert_eq!(read(successor), desk::Answer::Request(before.map(Box::new)));
     assert_eq!(read(LEAD), desk::Answer::Request(None));
     assert_ne!(read(user(1)), desk::Answer::Request(None));
-    bring_back(&mut grid, &archived);
+    reload(&mut grid, &archived);
     assert_eq!(own_requests(&mut grid, user(1)), copies);
 }
 
 #[test]
 fn erasure_and_retention_delete_archived_texts() {
-    let mut grid = staffed(&[LEAD]);
+    let mut grid = grid_with_agents(&[LEAD]);
     let ids =
         [1, 2].map(|client| file_and_close(&mut grid, user(client), "My address is 1 High Street"));
     let archived = archive_block(&mut grid, 0);
     let erase = |grid: &mut TestGrid, client| {
-        grid.order(user(client), ForgetPerson::default().into())
+        grid.submit(user(client), ForgetPerson::default().into())
             .expect("their own data");
         pass_time(grid);
-        to_reload(grid)
+        pending_reloads(grid)
     };
     assert_eq!(erase(&mut grid, 3), []);
     assert_eq!(erase(&mut grid, 1), [archived.0]);
-    let later = file(&mut grid, user(1), "I am back");
-    bring_back(&mut grid, &archived);
+    let later = file_request(&mut grid, user(1), "I am back");
+    reload(&mut grid, &archived);
     let texts = |grid: &mut TestGrid| {
         [ids[0], ids[1], later].map(|id| get_request(grid, LEAD, id).expect("filed").messages.len())
     };
     assert_eq!(texts(&mut grid), [0, 1, 1]);
 
     let archived = archive_block(&mut grid, 0);
-    grid.now += TEXTS_KEPT_MS;
-    assert_eq!(to_reload(&grid), [archived.0]);
-    bring_back(&mut grid, &archived);
+    grid.now += TEXT_RETENTION_MS;
+    assert_eq!(pending_reloads(&grid), [archived.0]);
+    reload(&mut grid, &archived);
     pass_time(&mut grid);
     assert_eq!(texts(&mut grid), [0, 0, 1]);
 }
 
 #[test]
 fn a_failed_refund_reopens_an_archived_request() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     set_staff(&mut grid, &[LEAD]);
     let order = buy(&mut grid, user(1), &[1]);
     let request_id = file_and_close(&mut grid, user(1), "I was ill");
-    at_desk(&mut grid, LEAD, refund_of(request_id, &order)).expect("by the lead");
-    grid.settle();
+    send_desk(&mut grid, LEAD, refund_of(request_id, &order)).expect("by the lead");
+    grid.deliver_all();
     let archived = archive_block(&mut grid, 0);
-    grid.provide_for(EVENT.0, &TaskResult::Declined);
+    grid.finish_job_of(EVENT.0, &TaskResult::Declined);
     pass_time(&mut grid);
-    assert_eq!(to_reload(&grid), [archived.0]);
-    bring_back(&mut grid, &archived);
+    assert_eq!(pending_reloads(&grid), [archived.0]);
+    reload(&mut grid, &archived);
     assert_eq!(
         own_requests(&mut grid, user(1))[0].status,
         RequestStatus::Open

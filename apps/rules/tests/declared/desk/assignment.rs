@@ -10,7 +10,8 @@ use proptest::prelude::*;
 use uuid::Uuid;
 
 use crate::desk::requests::{
-    MINUTE_MS, at_desk, file, manager, new_request, requests, set_status, staffed, write,
+    MINUTE_MS, file_request, grid_with_agents, manager, new_request, requests, send_desk,
+    set_status, write,
 };
 use crate::test_grid::{TestGrid, restored, user};
 
@@ -217,10 +218,10 @@ proptest! {
     #[test]
     fn requests_are_assigned_as_in_the_model(steps in steps()) {
         let staff: Vec<UserId> = (FIRST_OF_STAFF..PEOPLE).map(user).collect();
-        let mut grid = staffed(&staff);
+        let mut grid = grid_with_agents(&staff);
         let weights = [(app_rules::desk::AboutKind::Payment, 3)];
         let set = SetDesk { weights: Some(weights.into()), ..SetDesk::default() };
-        grid.order_as(manager(), set.into()).expect("a manager");
+        grid.submit_as(manager(), set.into()).expect("a manager");
         let mut model = Model::default();
         model.staff.extend(staff.iter().map(|who| (*who, (None, 0))));
         let mut ids: Vec<Uuid> = Vec::new();
@@ -238,7 +239,7 @@ proptest! {
                         event_id: None,
                     });
                     let command = FileRequest { about, ..new_request(&text) };
-                    let filed = at_desk(&mut grid, user(who), command);
+                    let filed = send_desk(&mut grid, user(who), command);
                     let Ok(app_rules::desk::Done::Own(own)) = filed else {
                         panic!("{filed:?}");
                     };
@@ -254,7 +255,7 @@ proptest! {
                 }
                 Step::Arrive(who) => {
                     model.tick(now);
-                    at_desk(&mut grid, user(who), present(600)).expect("the caller is on the staff");
+                    send_desk(&mut grid, user(who), present(600)).expect("the caller is on the staff");
                     let until = &mut model.staff.get_mut(&user(who)).expect("the caller is on the staff").0;
                     if until.replace(now + PRESENT_MS).is_none() {
                         model.round_at = Some(now);
@@ -262,7 +263,7 @@ proptest! {
                 }
                 Step::Leave(who) => {
                     model.tick(now);
-                    at_desk(&mut grid, user(who), present(0)).expect("the caller is on the staff");
+                    send_desk(&mut grid, user(who), present(0)).expect("the caller is on the staff");
                     if model.staff.get_mut(&user(who)).expect("the caller is on the staff").0.take().is_some() {
                         model.round_at = Some(now);
                     }
@@ -315,7 +316,7 @@ proptest! {
                 Step::Take(who, pick) => if let Some(index) = nth(pick) {
                     model.tick(now);
                     let assign = Assign { desk_id: None, request_id: ids[index], to: None };
-                    if at_desk(&mut grid, user(who), assign).is_ok() {
+                    if send_desk(&mut grid, user(who), assign).is_ok() {
                         let request = &model.requests[index];
                         prop_assert!(request.is_open && request.client != Some(user(who)));
                         let is_taken = request.has_replied || request.is_manual;
@@ -360,11 +361,11 @@ fn a_full_desk_is_reassigned_in_batches() {
     const CLIENTS: u128 = 250;
     const EACH: u128 = 40;
     let staff: Vec<UserId> = (1_000..1_050).map(user).collect();
-    let mut grid = staffed(&staff);
+    let mut grid = grid_with_agents(&staff);
     grid.is_checked = false;
     for client in 0..CLIENTS {
         for number in 0..EACH {
-            file(&mut grid, user(client), &format!("{number}"));
+            file_request(&mut grid, user(client), &format!("{number}"));
         }
     }
     let partition = grid.layout.partition_of(DESK_ID);
@@ -392,7 +393,7 @@ fn a_full_desk_is_reassigned_in_batches() {
         loads
     };
     for who in &staff {
-        at_desk(&mut grid, *who, present(600)).expect("the caller is on the staff");
+        send_desk(&mut grid, *who, present(600)).expect("the caller is on the staff");
     }
     assert!(settle(&mut grid) as u128 >= CLIENTS * EACH / REASSIGN_BATCH_SIZE as u128);
     let each = CLIENTS * EACH / staff.len() as u128;
@@ -401,7 +402,7 @@ fn a_full_desk_is_reassigned_in_batches() {
     assert!(all.values().all(|load| *load == each), "{all:?}");
 
     for who in &staff[1..] {
-        at_desk(&mut grid, *who, present(0)).expect("the caller is on the staff");
+        send_desk(&mut grid, *who, present(0)).expect("the caller is on the staff");
     }
     settle(&mut grid);
     let all = loads(&mut grid);
@@ -409,7 +410,7 @@ fn a_full_desk_is_reassigned_in_batches() {
         all.into_iter().collect::<Vec<_>>(),
         [(Some(staff[0]), CLIENTS * EACH)]
     );
-    at_desk(&mut grid, staff[7], present(600)).expect("the caller is on the staff");
+    send_desk(&mut grid, staff[7], present(600)).expect("the caller is on the staff");
     settle(&mut grid);
     let half = CLIENTS * EACH / 2;
     assert!(loads(&mut grid).values().all(|load| *load == half));

@@ -7,8 +7,8 @@ use app_rules::desk::{
 use app_rules::domains::{self, DomainQuery};
 
 use crate::desk::requests::{
-    MINUTE_MS, at_desk, come, current_request, file, fire_due, get_request, set_status, staffed,
-    write,
+    MINUTE_MS, current_request, file_request, fire_due, get_request, grid_with_agents,
+    mark_present, send_desk, set_status, write,
 };
 use crate::test_grid::{TestGrid, user};
 
@@ -34,18 +34,18 @@ fn listed(grid: &mut TestGrid, by: UserId, request: RequestsQuery) -> (Vec<u32>,
 #[test]
 fn leads_find_every_request_but_their_own() {
     let (ann, ben, eve, zoe) = (user(1), user(2), user(50), user(51));
-    let mut grid = staffed(&[eve, zoe]);
-    come(&mut grid, zoe);
+    let mut grid = grid_with_agents(&[eve, zoe]);
+    mark_present(&mut grid, zoe);
     let ids: Vec<_> = (0..60)
         .map(|number| {
-            file(
+            file_request(
                 &mut grid,
                 user(1 + number % 2),
                 &format!("Question {number}"),
             )
         })
         .collect();
-    file(&mut grid, eve, "My own seats");
+    file_request(&mut grid, eve, "My own seats");
     set_status(&mut grid, zoe, ids[4], RequestStatus::Solved).expect("as assignee");
 
     let all = RequestsQuery::default();
@@ -87,17 +87,17 @@ fn leads_find_every_request_but_their_own() {
 #[test]
 fn statistics_count_a_request_on_the_day_it_was_filed() {
     let (ann, eve, zoe) = (user(1), user(50), user(51));
-    let mut grid = staffed(&[eve, zoe]);
+    let mut grid = grid_with_agents(&[eve, zoe]);
     let named = BePresent {
         for_s: Some(600),
         name: Some(" Zoe ".to_owned()),
         ..BePresent::default()
     };
-    at_desk(&mut grid, zoe, named).expect("the caller is on the staff");
+    send_desk(&mut grid, zoe, named).expect("the caller is on the staff");
     let yesterday = grid.now;
     // Answered after one to ten seconds, and two of them solved a minute later.
     for seconds in 1..=10 {
-        let id = file(&mut grid, ann, &format!("Question {seconds}"));
+        let id = file_request(&mut grid, ann, &format!("Question {seconds}"));
         let filed_at = grid.now;
         grid.now += seconds * 1_000;
         write(&mut grid, zoe, id, "An answer").expect("as assignee");
@@ -113,7 +113,7 @@ fn statistics_count_a_request_on_the_day_it_was_filed() {
     let today = yesterday + DAY_MS;
     grid.now = today + 1;
     fire_due(&mut grid);
-    let late = file(&mut grid, ann, "Today's question");
+    let late = file_request(&mut grid, ann, "Today's question");
     assert_eq!(current_request(&mut grid, late).answered_at, None);
 
     let figures = |grid: &mut TestGrid, today: u64| {

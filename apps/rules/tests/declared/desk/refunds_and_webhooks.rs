@@ -5,23 +5,23 @@ use app_rules::desk::{
     self, DESK_ID, DeskWebhooks, Receiver, ReceiverNow, RefundRequest, Rejection, RequestStatus,
     SendAgain, SetReceivers, WEBHOOKS_KEPT_MAX, WebhookStage, WebhooksQuery, WriteMessage,
 };
-use app_rules::domains::{Answer, Done, Task, read_task};
-use app_rules::payments::payment::{Gone, SentBack, SentBackState, TaskResult};
+use app_rules::domains::{Answer, Done, Task, decode_task};
+use app_rules::payments::payment::{ProviderRefund, ProviderRefundState, Reversals, TaskResult};
 use app_rules::ticketing::order::{Order, RefundDetail, RefundStage, RetryRefunds};
 use uuid::Uuid;
 
 use crate::desk::requests::{
-    at_desk, come, current_request, file, finish_job, get_request, manager, own_requests,
-    set_staff, set_status, staffed,
+    current_request, file_request, finish_job, get_request, grid_with_agents, manager,
+    mark_present, own_requests, send_desk, set_staff, set_status,
 };
 use crate::test_grid::{TestGrid, restored, user};
-use crate::ticketing::orders::{EVENT, PRICE, buy, host, selling};
+use crate::ticketing::orders::{EVENT, PRICE, buy, grid_with_seats, host};
 
 /// A grid with an event on sale and an agent at its desk.
 fn grid_with_agent(eve: app_rules::UserId) -> TestGrid {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     set_staff(&mut grid, &[eve]);
-    come(&mut grid, eve);
+    mark_present(&mut grid, eve);
     grid
 }
 
@@ -39,8 +39,8 @@ pub(crate) fn refund_of(request_id: Uuid, order: &Order) -> RefundRequest {
 
 /// Finishes the event's oldest outbox job, and delivers the resulting messages.
 fn finish_refund_job(grid: &mut TestGrid, result: &TaskResult) {
-    grid.provide_for(EVENT.0, result);
-    grid.settle();
+    grid.finish_job_of(EVENT.0, result);
+    grid.deliver_all();
 }
 
 /// The newest note of a request.
@@ -56,17 +56,17 @@ fn a_request_is_solved_once_its_money_is_on_its_way() {
     let (ann, eve) = (user(1), user(50));
     let mut grid = grid_with_agent(eve);
     let order = buy(&mut grid, ann, &[1, 2]);
-    let id = file(&mut grid, ann, "I am ill");
+    let id = file_request(&mut grid, ann, "I am ill");
     let mut command = refund_of(id, &order);
     // Named by a ticket: its order is found.
     command.order_id = None;
-    let invalid = at_desk(&mut grid, eve, command.clone());
+    let invalid = send_desk(&mut grid, eve, command.clone());
     assert!(matches!(invalid, Err(Rejection::Invalid(_))), "{invalid:?}");
     command.tickets = Some(vec![order.tickets[0].ticket_id]);
-    let hers = at_desk(&mut grid, ann, command.clone());
+    let hers = send_desk(&mut grid, ann, command.clone());
     assert_eq!(hers, Err(Rejection::NotStaff {}));
-    at_desk(&mut grid, eve, command).expect("the caller is on the staff");
-    grid.settle();
+    send_desk(&mut grid, eve, command).expect("the caller is on the staff");
+    grid.deliver_all();
     let request = current_request(&mut grid, id);
     assert_eq!(request.status, RequestStatus::New, "no refund was sent yet");
     assert_eq!(request.refunds[0].money.minor, PRICE);
@@ -84,18 +84,18 @@ fn a_request_is_solved_once_its_money_is_on_its_way() {
 
     // The bank sends it back days later.
     let refund = &stored.refunds[0];
-    let bounced = SentBack {
+    let bounced = ProviderRefund {
         reference: "re-1".to_owned(),
         refund_id: Some(refund.refund_id),
         money: refund.money,
-        state: SentBackState::Failed,
+        state: ProviderRefundState::Failed,
     };
     let refresh = app_rules::ticketing::order::RefreshOrder {
         event_id: EVENT,
         order_id: order.order_id,
     };
-    grid.order(host(), refresh.into()).expect("the host");
-    let report = Gone {
+    grid.submit(host(), refresh.into()).expect("the host");
+    let report = Reversals {
         refunds: vec![bounced],
         disputes: vec![],
     };
@@ -111,7 +111,7 @@ fn a_request_is_solved_once_its_money_is_on_its_way() {
         event_id: EVENT,
         order_id: order.order_id,
     };
-    grid.order(host(), retry.into()).expect("the host");
+    grid.submit(host(), retry.into()).expect("the host");
     finish_refund_job(&mut grid, &TaskResult::Paid);
     assert_eq!(current_request(&mut grid, id).status, RequestStatus::Solved);
 }
@@ -121,26 +121,26 @@ fn a_refund_that_fails_leaves_the_request_open_and_says_why() {
     let (ann, ben, eve) = (user(1), user(2), user(50));
     let mut grid = grid_with_agent(eve);
     let order = buy(&mut grid, ann, &[1]);
-    let id = file(&mut grid, ann, "I am ill");
-    at_desk(&mut grid, eve, refund_of(id, &order)).expect("the caller is on the staff");
+    let id = file_request(&mut grid, ann, "I am ill");
+    send_desk(&mut grid, eve, refund_of(id, &order)).expect("the caller is on the staff");
     set_status(&mut grid, eve, id, RequestStatus::Waiting).expect("the caller is on the staff");
-    grid.settle();
+    grid.deliver_all();
     finish_refund_job(&mut grid, &TaskResult::Declined);
     let request = current_request(&mut grid, id);
     assert_eq!(request.status, RequestStatus::Open);
     assert_eq!(request.refunds[0].stage, RefundStage::Failed);
     assert!(last_note(&mut grid, id).contains("could not be sent"));
 
-    finish_refund_job(&mut grid, &TaskResult::Reviewed(Gone::default()));
+    finish_refund_job(&mut grid, &TaskResult::Reviewed(Reversals::default()));
 
     // These tickets have already ended. And an agent cannot refund their own order.
-    at_desk(&mut grid, eve, refund_of(id, &order)).expect("the caller is on the staff");
-    grid.settle();
+    send_desk(&mut grid, eve, refund_of(id, &order)).expect("the caller is on the staff");
+    grid.deliver_all();
     assert!(last_note(&mut grid, id).contains("this ticket is not good"));
     let hers = buy(&mut grid, eve, &[2]);
-    let other = file(&mut grid, ben, "A favour");
-    at_desk(&mut grid, eve, refund_of(other, &hers)).expect("the caller is on the staff");
-    grid.settle();
+    let other = file_request(&mut grid, ben, "A favour");
+    send_desk(&mut grid, eve, refund_of(other, &hers)).expect("the caller is on the staff");
+    grid.deliver_all();
     assert!(last_note(&mut grid, other).contains("nobody gives their own money back"));
     let stored = crate::ticketing::orders::current_order(&mut grid, hers.order_id);
     assert_eq!(stored.tickets, hers.tickets);
@@ -157,7 +157,7 @@ fn set_receivers(grid: &mut TestGrid, named: &[(&str, &str)]) -> Vec<Uuid> {
         desk_id: None,
         receivers: receivers.collect(),
     };
-    match grid.order_as(manager(), set.into()) {
+    match grid.submit_as(manager(), set.into()) {
         Ok(Done::Desk(desk::Done::Receivers(known))) => known.receivers,
         other => panic!("{other:?}"),
     }
@@ -168,7 +168,7 @@ fn pending_webhooks(grid: &mut TestGrid) -> Vec<(u64, Webhook)> {
     let partition = grid.layout.partition_of(DESK_ID);
     let jobs = grid.state(partition).post().outbox().iter();
     let own = jobs.filter(|job| job.entity == DESK_ID);
-    own.filter_map(|job| match read_task(&job.body)? {
+    own.filter_map(|job| match decode_task(&job.body)? {
         Task::Signal(webhook) => Some((job.number, webhook)),
         _ => None,
     })
@@ -194,8 +194,8 @@ fn failed_delivery(status: Option<u16>) -> WebhookOutcome {
 #[test]
 fn each_receiver_gets_every_webhook_in_order_one_at_a_time() {
     let (ann, eve) = (user(1), user(50));
-    let mut grid = staffed(&[eve]);
-    let id = file(&mut grid, ann, "Hello?");
+    let mut grid = grid_with_agents(&[eve]);
+    let id = file_request(&mut grid, ann, "Hello?");
     let known = set_receivers(
         &mut grid,
         &[
@@ -209,7 +209,7 @@ fn each_receiver_gets_every_webhook_in_order_one_at_a_time() {
         request_id: id,
         text: "One more thing".to_owned(),
     };
-    at_desk(&mut grid, ann, message).expect("in time");
+    send_desk(&mut grid, ann, message).expect("in time");
     set_status(&mut grid, eve, id, RequestStatus::Closed).expect("the caller is on the staff");
 
     let first = pending_webhooks(&mut grid);
@@ -253,9 +253,9 @@ fn each_receiver_gets_every_webhook_in_order_one_at_a_time() {
         receiver: known[0],
         number,
     };
-    at_desk(&mut grid, eve, retry(1)).expect("as the lead");
+    send_desk(&mut grid, eve, retry(1)).expect("as the lead");
     for number in [1, 2, 9] {
-        let rejected = at_desk(&mut grid, eve, retry(number));
+        let rejected = send_desk(&mut grid, eve, retry(number));
         assert_eq!(rejected, Err(Rejection::NotGivenUp {}), "{number}");
     }
     finish_job(&mut grid, last.0, &DELIVERED);
@@ -286,10 +286,10 @@ fn each_receiver_gets_every_webhook_in_order_one_at_a_time() {
 #[test]
 fn an_unreachable_receiver_keeps_only_its_newest_webhooks() {
     let (ann, eve) = (user(1), user(50));
-    let mut grid = staffed(&[eve]);
+    let mut grid = grid_with_agents(&[eve]);
     grid.is_checked = false;
     set_receivers(&mut grid, &[("shop", "https://shop.example/hook")]);
-    let id = file(&mut grid, ann, "Hello?");
+    let id = file_request(&mut grid, ann, "Hello?");
     for number in 0..=WEBHOOKS_KEPT_MAX {
         let status = match number % 2 {
             0 => RequestStatus::Solved,
@@ -330,10 +330,10 @@ fn an_unreachable_receiver_keeps_only_its_newest_webhooks() {
 #[test]
 fn a_receiver_that_answers_410_gets_nothing_until_it_is_enabled_again() {
     let (ann, eve) = (user(1), user(50));
-    let mut grid = staffed(&[eve]);
+    let mut grid = grid_with_agents(&[eve]);
     let shop = [("shop", "https://shop.example/hook")];
     let receiver = set_receivers(&mut grid, &shop)[0];
-    let id = file(&mut grid, ann, "Hello?");
+    let id = file_request(&mut grid, ann, "Hello?");
     let answer = |grid: &mut TestGrid, outcome: &WebhookOutcome| {
         let (job, webhook) = pending_webhooks(grid).pop().expect("one is under way");
         finish_job(grid, job, outcome);
@@ -351,7 +351,7 @@ fn a_receiver_that_answers_410_gets_nothing_until_it_is_enabled_again() {
         receiver,
         number: 1,
     };
-    at_desk(&mut grid, eve, retry).expect("as the lead");
+    send_desk(&mut grid, eve, retry).expect("as the lead");
     assert_eq!(answer(&mut grid, &failed_delivery(Some(410))), 1);
     assert_eq!(pending_webhooks(&mut grid), []);
     set_receivers(&mut grid, &shop);

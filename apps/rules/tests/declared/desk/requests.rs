@@ -6,10 +6,10 @@ use app_rules::desk::{
     self, About, AboutKind, Answer, Assign, BePresent, CancelRequest, ChatPosition, ChatSide,
     DESK_ID, DeskNow, DeskQuery, DeskRequest, DeskRole, FileRequest, MESSAGES_MAX, MarkRead,
     OwnRequest, REQUESTS_OPEN_MAX, Rejection, RequestNow, RequestQuery, RequestStatus, SetDesk,
-    SetStatus, Staff, TEXTS_KEPT_MS, WriteMessage, WriteNote,
+    SetStatus, Staff, TEXT_RETENTION_MS, WriteMessage, WriteNote,
 };
 use app_rules::domains::{self, Command, DomainQuery, Done, Record};
-use app_rules::{Change, LEVEL_TERMS, LEVEL_TICKETS, Named, Unit, UserId};
+use app_rules::{Change, LEVEL_ORDER_TERMS, LEVEL_TICKET_DELIVERY, Named, Unit, UserId};
 use grid_core::relay::outbox::JobUpdate;
 use grid_core::{Delivery, PartitionId, Slot, Space as _, codec};
 use uuid::Uuid;
@@ -24,7 +24,7 @@ pub(crate) fn manager() -> Actor {
 }
 
 /// A grid whose desk has these agents. The first is its lead.
-pub(crate) fn staffed(staff: &[UserId]) -> TestGrid {
+pub(crate) fn grid_with_agents(staff: &[UserId]) -> TestGrid {
     let mut grid = TestGrid::new();
     set_staff(&mut grid, staff);
     grid
@@ -43,15 +43,15 @@ pub(crate) fn set_staff(grid: &mut TestGrid, staff: &[UserId]) {
         staff: Some(staff.collect()),
         ..SetDesk::default()
     };
-    grid.order_as(manager(), set.into()).expect("a manager");
+    grid.submit_as(manager(), set.into()).expect("a manager");
 }
 
-pub(crate) fn at_desk(
+pub(crate) fn send_desk(
     grid: &mut TestGrid,
     by: UserId,
     order: impl Into<Command>,
 ) -> Result<desk::Done, Rejection> {
-    match grid.order(by, order.into()) {
+    match grid.submit(by, order.into()) {
         Ok(Done::Desk(done)) => Ok(done),
         Err(domains::Rejection::Desk(rejection)) => Err(rejection),
         other => panic!("{other:?}"),
@@ -59,21 +59,21 @@ pub(crate) fn at_desk(
 }
 
 /// Marks an agent as present for ten minutes.
-pub(crate) fn come(grid: &mut TestGrid, who: UserId) {
+pub(crate) fn mark_present(grid: &mut TestGrid, who: UserId) {
     let present = BePresent {
         for_s: Some(600),
         ..BePresent::default()
     };
-    at_desk(grid, who, present).expect("the caller is on the staff");
+    send_desk(grid, who, present).expect("the caller is on the staff");
     fire_due(grid);
 }
 
-pub(crate) fn leave(grid: &mut TestGrid, who: UserId) {
+pub(crate) fn mark_absent(grid: &mut TestGrid, who: UserId) {
     let absent = BePresent {
         for_s: Some(0),
         ..BePresent::default()
     };
-    at_desk(grid, who, absent).expect("the caller is on the staff");
+    send_desk(grid, who, absent).expect("the caller is on the staff");
     fire_due(grid);
 }
 
@@ -103,8 +103,8 @@ pub(crate) fn new_request(text: &str) -> FileRequest {
     }
 }
 
-pub(crate) fn file(grid: &mut TestGrid, client: UserId, text: &str) -> Uuid {
-    match at_desk(grid, client, new_request(text)) {
+pub(crate) fn file_request(grid: &mut TestGrid, client: UserId, text: &str) -> Uuid {
+    match send_desk(grid, client, new_request(text)) {
         Ok(desk::Done::Own(own)) => own.request_id,
         other => panic!("{other:?}"),
     }
@@ -121,7 +121,7 @@ pub(crate) fn write(
         request_id,
         text: text.to_owned(),
     };
-    match at_desk(grid, by, message)? {
+    match send_desk(grid, by, message)? {
         desk::Done::Chat(position) => Ok(position),
         other => panic!("{other:?}"),
     }
@@ -133,7 +133,7 @@ fn note(grid: &mut TestGrid, by: UserId, request_id: Uuid, text: &str) -> Result
         request_id,
         text: text.to_owned(),
     };
-    at_desk(grid, by, note).map(drop)
+    send_desk(grid, by, note).map(drop)
 }
 
 pub(crate) fn set_status(
@@ -147,7 +147,7 @@ pub(crate) fn set_status(
         request_id,
         status,
     };
-    at_desk(grid, by, set)
+    send_desk(grid, by, set)
 }
 
 /// A request as the log has it.
@@ -190,7 +190,7 @@ fn desk_now(grid: &mut TestGrid, by: UserId) -> DeskNow {
 
 /// A user's list of their own requests, after all messages are delivered.
 pub(crate) fn own_requests(grid: &mut TestGrid, user: UserId) -> Vec<OwnRequest> {
-    grid.settle();
+    grid.deliver_all();
     match grid.query(user, DomainQuery::Own { user }) {
         domains::Answer::Own(own) => own.requests,
         other => panic!("{other:?}"),
@@ -200,8 +200,8 @@ pub(crate) fn own_requests(grid: &mut TestGrid, user: UserId) -> Vec<OwnRequest>
 #[test]
 fn a_request_is_answered_solved_reopened_closed_and_finally_loses_its_texts() {
     let (ann, eve, zoe) = (user(1), user(50), user(51));
-    let mut grid = staffed(&[eve, zoe]);
-    come(&mut grid, eve);
+    let mut grid = grid_with_agents(&[eve, zoe]);
+    mark_present(&mut grid, eve);
     let command = FileRequest {
         about: Some(About {
             kind: AboutKind::Ticket,
@@ -210,7 +210,7 @@ fn a_request_is_answered_solved_reopened_closed_and_finally_loses_its_texts() {
         }),
         ..new_request("Where is row 3?")
     };
-    let Ok(desk::Done::Own(filed)) = at_desk(&mut grid, ann, command) else {
+    let Ok(desk::Done::Own(filed)) = send_desk(&mut grid, ann, command) else {
         panic!("the request was not filed");
     };
     let id = filed.request_id;
@@ -229,9 +229,9 @@ fn a_request_is_answered_solved_reopened_closed_and_finally_loses_its_texts() {
         request_id: id,
         upto: 2,
     };
-    at_desk(&mut grid, ann, read).expect("as its client");
+    send_desk(&mut grid, ann, read).expect("as its client");
     assert_eq!(own_requests(&mut grid, ann)[0].unread, 0);
-    at_desk(&mut grid, eve, read).expect("as assignee");
+    send_desk(&mut grid, eve, read).expect("as assignee");
     assert_eq!(current_request(&mut grid, id).unread, 0);
 
     let view = get_request(&mut grid, ann, id).expect("as its client");
@@ -270,7 +270,7 @@ fn a_request_is_answered_solved_reopened_closed_and_finally_loses_its_texts() {
     let again = set_status(&mut grid, eve, id, RequestStatus::Open);
     assert_eq!(again, Err(Rejection::RequestEnded {}));
     let before = current_request(&mut grid, id);
-    wait(&mut grid, TEXTS_KEPT_MS);
+    wait(&mut grid, TEXT_RETENTION_MS);
     let view = get_request(&mut grid, ann, id).expect("the request outlives its texts");
     assert_eq!((&*view.subject, view.messages.len()), ("", 0));
     assert_eq!(current_request(&mut grid, id), before, "as SQL has it");
@@ -290,9 +290,9 @@ fn published_bytes(grid: &mut TestGrid, changes: &[Change]) -> Vec<u8> {
 #[test]
 fn internal_notes_are_invisible_to_the_client() {
     let (ann, ben, eve) = (user(1), user(2), user(50));
-    let mut grid = staffed(&[eve]);
-    come(&mut grid, eve);
-    let id = file(&mut grid, ann, "My ticket is gone");
+    let mut grid = grid_with_agents(&[eve]);
+    mark_present(&mut grid, eve);
+    let id = file_request(&mut grid, ann, "My ticket is gone");
     write(&mut grid, eve, id, "We look after it").expect("as assignee");
     let before = (
         own_requests(&mut grid, ann),
@@ -324,7 +324,7 @@ fn internal_notes_are_invisible_to_the_client() {
     // In a request of their own, an agent is only a client.
     let zoe = user(51);
     set_staff(&mut grid, &[eve, zoe]);
-    let zoes = file(&mut grid, zoe, "My own seats");
+    let zoes = file_request(&mut grid, zoe, "My own seats");
     note(&mut grid, eve, zoes, "A colleague").expect("the caller is on the staff");
     let view = get_request(&mut grid, zoe, zoes).expect("as its client");
     assert_eq!((view.messages.len(), view.desk), (1, None));
@@ -341,10 +341,10 @@ fn internal_notes_are_invisible_to_the_client() {
 #[test]
 fn texts_stay_at_the_desk_and_are_erased_with_their_client() {
     let (ann, eve) = (user(1), user(50));
-    let mut grid = staffed(&[eve]);
+    let mut grid = grid_with_agents(&[eve]);
     let partition = grid.layout.partition_of(DESK_ID);
     let by = |user| Actor::new(user, false);
-    let id = file(&mut grid, ann, "Marzipan one");
+    let id = file_request(&mut grid, ann, "Marzipan one");
     let message = |text: &str| WriteMessage {
         desk_id: None,
         request_id: id,
@@ -368,17 +368,17 @@ fn texts_stay_at_the_desk_and_are_erased_with_their_client() {
     assert!(has_chat_text(&snapshot(&mut grid, partition)));
 
     // The cross-partition message about a first request may still be in flight.
-    grid.order(ann, ForgetPerson { user: None }.into())
+    grid.submit(ann, ForgetPerson { user: None }.into())
         .expect("erased");
-    grid.settle();
+    grid.deliver_all();
     assert!(!has_chat_text(&snapshot(&mut grid, partition)));
     let request = current_request(&mut grid, id);
     assert_eq!(
         (request.status, request.messages),
         (RequestStatus::Cancelled, 3)
     );
-    file(&mut grid, ann, "Marzipan five");
-    grid.settle();
+    file_request(&mut grid, ann, "Marzipan five");
+    grid.deliver_all();
     assert!(
         has_chat_text(&snapshot(&mut grid, partition)),
         "a request filed after the erasure is stored"
@@ -408,28 +408,28 @@ fn has_chat_text(bytes: &[u8]) -> bool {
 #[test]
 fn requests_wait_while_all_agents_are_away_and_go_to_the_next_one_present() {
     let (ann, eve, zoe) = (user(1), user(50), user(51));
-    let mut grid = staffed(&[eve, zoe]);
-    let early = file(&mut grid, ann, "Is anybody there?");
+    let mut grid = grid_with_agents(&[eve, zoe]);
+    let early = file_request(&mut grid, ann, "Is anybody there?");
     assert_eq!(current_request(&mut grid, early).assigned_to, None);
-    come(&mut grid, eve);
+    mark_present(&mut grid, eve);
     assert_eq!(current_request(&mut grid, early).assigned_to, Some(eve));
     write(&mut grid, eve, early, "Now I am").expect("as assignee");
     // Her page stops renewing her presence.
     wait(&mut grid, 600_000);
     assert!(!desk_now(&mut grid, eve).staff[0].is_present);
-    let late = file(&mut grid, ann, "Good night");
+    let late = file_request(&mut grid, ann, "Good night");
 
     // It is still her conversation, if she is the first to come.
-    come(&mut grid, eve);
+    mark_present(&mut grid, eve);
     let answered = current_request(&mut grid, early);
     assert_eq!(answered.assigned_to, Some(eve));
-    leave(&mut grid, eve);
-    come(&mut grid, zoe);
+    mark_absent(&mut grid, eve);
+    mark_present(&mut grid, zoe);
     for request in [early, late] {
         assert_eq!(current_request(&mut grid, request).assigned_to, Some(zoe));
     }
     write(&mut grid, zoe, early, "Good morning").expect("as assignee");
-    come(&mut grid, eve);
+    mark_present(&mut grid, eve);
     assert_eq!(
         current_request(&mut grid, early).assigned_to,
         Some(zoe),
@@ -445,12 +445,12 @@ fn requests_wait_while_all_agents_are_away_and_go_to_the_next_one_present() {
 #[test]
 fn an_unanswered_request_is_reassigned_after_the_timeout() {
     let (ann, eve, zoe) = (user(1), user(50), user(51));
-    let mut grid = staffed(&[eve, zoe]);
-    come(&mut grid, eve);
-    let id = file(&mut grid, ann, "Hello?");
+    let mut grid = grid_with_agents(&[eve, zoe]);
+    mark_present(&mut grid, eve);
+    let id = file_request(&mut grid, ann, "Hello?");
     wait(&mut grid, 9 * MINUTE_MS);
-    come(&mut grid, eve);
-    come(&mut grid, zoe);
+    mark_present(&mut grid, eve);
+    mark_present(&mut grid, zoe);
     assert_eq!(
         current_request(&mut grid, id).assigned_to,
         Some(eve),
@@ -464,8 +464,8 @@ fn an_unanswered_request_is_reassigned_after_the_timeout() {
     write(&mut grid, ann, id, "One more thing").expect("as its client");
     for _ in 0..3 {
         wait(&mut grid, 9 * MINUTE_MS);
-        come(&mut grid, eve);
-        come(&mut grid, zoe);
+        mark_present(&mut grid, eve);
+        mark_present(&mut grid, zoe);
     }
     assert_eq!(
         current_request(&mut grid, id).assigned_to,
@@ -477,37 +477,37 @@ fn an_unanswered_request_is_reassigned_after_the_timeout() {
 #[test]
 fn only_the_first_of_two_agents_takes_a_request() {
     let (ann, eve, zoe, kim) = (user(1), user(50), user(51), user(52));
-    let mut grid = staffed(&[eve, zoe, kim]);
+    let mut grid = grid_with_agents(&[eve, zoe, kim]);
     for who in [eve, zoe, kim] {
-        come(&mut grid, who);
+        mark_present(&mut grid, who);
     }
-    let id = file(&mut grid, ann, "Hello?");
+    let id = file_request(&mut grid, ann, "Hello?");
     assert_eq!(current_request(&mut grid, id).assigned_to, Some(eve));
     let assign = |to| Assign {
         desk_id: None,
         request_id: id,
         to,
     };
-    at_desk(&mut grid, zoe, assign(None)).expect("no agent has answered");
-    let late = at_desk(&mut grid, kim, assign(None));
+    send_desk(&mut grid, zoe, assign(None)).expect("no agent has answered");
+    let late = send_desk(&mut grid, kim, assign(None));
     assert_eq!(late, Err(Rejection::AlreadyTaken { by: zoe }));
     let why = current_request(&mut grid, id).why.expect("assigned");
     assert_eq!(why.by, Some(zoe));
-    let rejected = at_desk(&mut grid, zoe, assign(Some(kim)));
+    let rejected = send_desk(&mut grid, zoe, assign(Some(kim)));
     assert_eq!(rejected, Err(Rejection::NotLead {}));
-    at_desk(&mut grid, eve, assign(Some(kim))).expect("as the lead");
+    send_desk(&mut grid, eve, assign(Some(kim))).expect("as the lead");
     assert_eq!(current_request(&mut grid, id).assigned_to, Some(kim));
-    let rejected = at_desk(&mut grid, eve, assign(Some(ann)));
+    let rejected = send_desk(&mut grid, eve, assign(Some(ann)));
     assert!(
         matches!(rejected, Err(Rejection::Invalid(_))),
         "{rejected:?}"
     );
-    leave(&mut grid, zoe);
-    let rejected = at_desk(&mut grid, eve, assign(Some(zoe)));
+    mark_absent(&mut grid, zoe);
+    let rejected = send_desk(&mut grid, eve, assign(Some(zoe)));
     assert_eq!(rejected, Err(Rejection::NotPresent {}));
 
     // The first agent to answer also becomes the assignee.
-    let other = file(&mut grid, ann, "Anybody?");
+    let other = file_request(&mut grid, ann, "Anybody?");
     let (assignee, colleague) = match current_request(&mut grid, other).assigned_to {
         Some(user) if user == eve => (eve, kim),
         _ => (kim, eve),
@@ -523,22 +523,22 @@ fn only_the_first_of_two_agents_takes_a_request() {
 #[test]
 fn repeated_requests_messages_and_cancellations_count_once() {
     let (ann, eve) = (user(1), user(50));
-    let mut grid = staffed(&[eve]);
-    let id = file(&mut grid, ann, "Hello?");
-    assert_eq!(file(&mut grid, ann, "Hello?"), id);
+    let mut grid = grid_with_agents(&[eve]);
+    let id = file_request(&mut grid, ann, "Hello?");
+    assert_eq!(file_request(&mut grid, ann, "Hello?"), id);
     let first = write(&mut grid, ann, id, "Are you there?").expect("as its client");
     let again = write(&mut grid, ann, id, "Are you there?\r\n").expect("as its client");
     assert_eq!((first.last, again), (2, first));
     wait(&mut grid, 10_000);
     let later = write(&mut grid, ann, id, "Are you there?").expect("as its client");
     assert_eq!(later.last, 3, "not a duplicate after ten seconds");
-    assert_ne!(file(&mut grid, ann, "Hello?"), id);
+    assert_ne!(file_request(&mut grid, ann, "Hello?"), id);
     for _ in 0..2 {
         let cancel = CancelRequest {
             desk_id: None,
             request_id: id,
         };
-        let Ok(desk::Done::Own(own)) = at_desk(&mut grid, ann, cancel) else {
+        let Ok(desk::Done::Own(own)) = send_desk(&mut grid, ann, cancel) else {
             panic!("the cancellation was rejected");
         };
         assert_eq!(own.status, RequestStatus::Cancelled);
@@ -547,12 +547,12 @@ fn repeated_requests_messages_and_cancellations_count_once() {
 
 #[test]
 fn the_same_text_is_a_new_message_after_a_reply_or_a_change_of_status() {
-    for (level, stored) in [(LEVEL_TERMS - 1, 3), (LEVEL_TERMS, 6)] {
+    for (level, stored) in [(LEVEL_ORDER_TERMS - 1, 3), (LEVEL_ORDER_TERMS, 6)] {
         let (ann, eve) = (user(1), user(50));
         let mut grid = TestGrid::new();
         grid.rules = level;
         set_staff(&mut grid, &[eve]);
-        let id = file(&mut grid, ann, "I cannot come.");
+        let id = file_request(&mut grid, ann, "I cannot come.");
         for _ in 0..2 {
             write(&mut grid, eve, id, "This one too?").expect("staff");
             write(&mut grid, ann, id, "yes").expect("as its client");
@@ -564,13 +564,16 @@ fn the_same_text_is_a_new_message_after_a_reply_or_a_change_of_status() {
         write(&mut grid, ann, id, "yes").expect("as its client");
         let request = current_request(&mut grid, id);
         assert_eq!(request.messages, stored);
-        assert_eq!(request.status == RequestStatus::Open, level == LEVEL_TERMS);
+        assert_eq!(
+            request.status == RequestStatus::Open,
+            level == LEVEL_ORDER_TERMS
+        );
     }
 }
 
 #[test]
 fn the_same_text_about_two_orders_is_two_requests() {
-    let mut grid = staffed(&[user(50)]);
+    let mut grid = grid_with_agents(&[user(50)]);
     for order in [1, 2, 2] {
         let about = Some(About {
             kind: AboutKind::Order,
@@ -581,7 +584,7 @@ fn the_same_text_about_two_orders_is_two_requests() {
             about,
             ..new_request("Please refund this.")
         };
-        at_desk(&mut grid, user(1), request).expect("filed");
+        send_desk(&mut grid, user(1), request).expect("filed");
     }
     assert_eq!(requests(&mut grid).len(), 2);
 }
@@ -593,23 +596,23 @@ fn erasure_removes_a_staff_members_name_at_another_desk() {
         let mut grid = TestGrid::new();
         let open = serde_json::json!({"desk_id": other, "staff": [{"user": eve, "role": "lead"}]});
         let open: SetDesk = serde_json::from_value(open).expect("valid");
-        grid.order_as(manager(), open.into()).expect("a manager");
+        grid.submit_as(manager(), open.into()).expect("a manager");
         let presence = BePresent {
             desk_id: Some(other),
             for_s: None,
             name: Some("Eve Marzipan".to_owned()),
         };
-        grid.order(eve, presence.into())
+        grid.submit(eve, presence.into())
             .expect("she is on the staff");
         if !is_in_transit {
-            grid.settle();
+            grid.deliver_all();
         }
         let partition = grid.layout.partition_of(other);
         assert!(has_text(&snapshot(&mut grid, partition), "Marzipan"));
 
-        grid.order(eve, ForgetPerson { user: None }.into())
+        grid.submit(eve, ForgetPerson { user: None }.into())
             .expect("she may erase herself");
-        grid.settle();
+        grid.deliver_all();
         assert!(!has_text(&snapshot(&mut grid, partition), "Marzipan"));
     }
 }
@@ -617,14 +620,14 @@ fn erasure_removes_a_staff_members_name_at_another_desk() {
 #[test]
 fn a_clients_requests_messages_and_text_are_limited_and_need_an_existing_desk() {
     let (ann, eve) = (user(1), user(50));
-    let mut grid = staffed(&[eve]);
+    let mut grid = grid_with_agents(&[eve]);
     let ids: Vec<Uuid> = (0..REQUESTS_OPEN_MAX)
-        .map(|number| file(&mut grid, ann, &format!("Number {number}")))
+        .map(|number| file_request(&mut grid, ann, &format!("Number {number}")))
         .collect();
-    let rejected = at_desk(&mut grid, ann, new_request("One more"));
+    let rejected = send_desk(&mut grid, ann, new_request("One more"));
     assert_eq!(rejected, Err(Rejection::TooManyRequests {}));
     set_status(&mut grid, eve, ids[0], RequestStatus::Solved).expect("the caller is on the staff");
-    file(&mut grid, ann, "One more");
+    file_request(&mut grid, ann, "One more");
 
     grid.is_checked = false;
     for number in 1..MESSAGES_MAX {
@@ -648,17 +651,17 @@ fn a_clients_requests_messages_and_text_are_limited_and_need_an_existing_desk() 
         desk_id: Some(other),
         ..new_request("Hello?")
     };
-    let rejected = at_desk(&mut grid, ann, elsewhere.clone());
+    let rejected = send_desk(&mut grid, ann, elsewhere.clone());
     assert_eq!(rejected, Err(Rejection::NoDesk {}));
     let open = SetDesk {
         desk_id: Some(other),
         name: Some("Lost and found".to_owned()),
         ..SetDesk::default()
     };
-    let rejected = at_desk(&mut grid, eve, open.clone());
+    let rejected = send_desk(&mut grid, eve, open.clone());
     assert_eq!(rejected, Err(Rejection::NoDesk {}), "she leads another one");
-    grid.order_as(manager(), open.into()).expect("a manager");
-    at_desk(&mut grid, ann, elsewhere).expect("it is open");
+    grid.submit_as(manager(), open.into()).expect("a manager");
+    send_desk(&mut grid, ann, elsewhere).expect("it is open");
     grid.state(partition)
         .check_invariants()
         .expect("the invariants hold");
@@ -668,14 +671,14 @@ fn a_clients_requests_messages_and_text_are_limited_and_need_an_existing_desk() 
 #[test]
 fn desks_do_not_exist_below_their_feature_level() {
     let mut grid = TestGrid::new();
-    grid.rules = LEVEL_TICKETS;
+    grid.rules = LEVEL_TICKET_DELIVERY;
     let ann = user(1);
     let by = manager();
     let command = new_request("Hello?").into();
     let command = app_rules::Command::Domain(Named(domains::Issued { by, command }));
     assert!(!Unit::is_known(grid.rules, &command));
     let forget = ForgetPerson { user: None };
-    grid.order(ann, forget.into()).expect("erased");
+    grid.submit(ann, forget.into()).expect("erased");
     let partition = grid.layout.partition_of(ann.0);
     assert!(!has_text(&snapshot(&mut grid, partition), "desks"));
 }
@@ -683,7 +686,7 @@ fn desks_do_not_exist_below_their_feature_level() {
 /// Delivers the result of an outbox job.
 pub(crate) fn finish_job(grid: &mut TestGrid, number: u64, result: &impl serde::Serialize) {
     let partition = grid.layout.partition_of(DESK_ID);
-    let result = domains::write_result(result);
+    let result = domains::encode_result(result);
     let update = JobUpdate::Done { number, result };
     grid.apply(partition, None, vec![Delivery::Errand(update)]);
 }

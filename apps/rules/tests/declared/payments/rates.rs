@@ -2,7 +2,7 @@
 
 use app_rules::LEVEL_ORDERS;
 use app_rules::domains::{Command, Done, Rejection};
-use app_rules::payments::rates::{self, SetRates, Worth};
+use app_rules::payments::rates::{self, BaseRate, SetRates};
 
 use crate::test_grid::{TestGrid, euro, user};
 
@@ -16,9 +16,9 @@ fn set(grid: &mut TestGrid, date: &str, anyway: bool) -> Result<String, String> 
         date: date.to_owned(),
         anyway,
         margin: 0,
-        rates: [("USD".to_owned(), Worth::read("1.1").expect("a number"))].into(),
+        rates: [("USD".to_owned(), BaseRate::parse("1.1").expect("a number"))].into(),
     };
-    match grid.order(user(1), Command::Rates(command)) {
+    match grid.submit(user(1), Command::Rates(command)) {
         Ok(Done::Rates(rates)) => Ok(rates.date),
         Err(Rejection::Rates(rejection)) => Err(rejection.to_string()),
         other => panic!("{other:?}"),

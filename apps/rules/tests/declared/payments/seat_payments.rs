@@ -27,7 +27,7 @@ impl Event {
     }
 
     /// Sends a cross-partition message to a user, and returns the reply.
-    pub(crate) fn write_bytes(
+    pub(crate) fn send_bytes(
         &mut self,
         grid: &mut TestGrid,
         to: UserId,
@@ -64,7 +64,7 @@ impl Event {
         notice: wallet::Notice,
     ) -> Option<WalletNotice> {
         let body = rmp_serde::to_vec_named(&Notice::Wallet(notice)).expect("encodes");
-        self.write_bytes(grid, to, body)
+        self.send_bytes(grid, to, body)
     }
 }
 

@@ -3,10 +3,10 @@
 use app_rules::domains::{Rejection, Task};
 use app_rules::payments::payment::{self, TaskResult};
 use app_rules::payments::wallet::{
-    self, EndPayment, PAYING_IN_MS, PAYMENTS_KEPT_MAX, PAYMENTS_OPEN_MAX, Payment, PaymentDetail,
-    PaymentStage, QUOTES_MAX, Quote, Rate, TopUp,
+    self, EndPayment, PAYMENTS_KEPT_MAX, PAYMENTS_OPEN_MAX, Payment, PaymentDetail, PaymentStage,
+    QUOTES_MAX, Quote, Rate, TOP_UP_TTL_MS, TopUp,
 };
-use app_rules::{Currency, LEVEL_ORDERS, LEVEL_TERMS, UserId};
+use app_rules::{Currency, LEVEL_ORDER_TERMS, LEVEL_ORDERS, UserId};
 use uuid::Uuid;
 
 use crate::test_grid::{TestGrid, money, restored, user};
@@ -46,7 +46,7 @@ fn tasks(grid: &mut TestGrid, owner: UserId) -> Vec<(u64, payment::Task)> {
 fn finish_newest_job(grid: &mut TestGrid, owner: UserId, result: &TaskResult) {
     let (number, _) = tasks(grid, owner).pop().expect("a pending job");
     let partition = grid.layout.partition_of(owner.0);
-    grid.provide_number(partition, number, result);
+    grid.finish_job(partition, number, result);
 }
 
 fn opened() -> TaskResult {
@@ -95,13 +95,13 @@ fn ending_an_open_payment_makes_room_for_another_and_late_money_is_booked_once()
         .find(|(_, task)| closes(task));
     let (number, _) = closing.expect("its page is closed");
     let partition = grid.layout.partition_of(ann.0);
-    grid.provide_number(partition, number, &TaskResult::Paid);
+    grid.finish_job(partition, number, &TaskResult::Paid);
     assert_eq!(
         grid.available(ann, "EUR"),
         2_000,
         "paid just before the page closed"
     );
-    grid.provide(ann, &TaskResult::Paid);
+    grid.finish_user_job(ann, &TaskResult::Paid);
     assert_eq!(grid.available(ann, "EUR"), 2_000, "credited only once");
     assert_eq!(
         end_payment(&mut grid, ann, &first),
@@ -132,7 +132,7 @@ fn a_payment_that_was_ended_before_it_had_a_page_is_closed_then() {
     assert_eq!(payments(&mut grid, ann)[0].url, None);
     finish_newest_job(&mut grid, ann, &TaskResult::Left);
     assert_eq!(payments(&mut grid, ann).len(), 1, "its page is still there");
-    grid.provide(ann, &TaskResult::Lapsed);
+    grid.finish_user_job(ann, &TaskResult::Lapsed);
     assert_eq!(payments(&mut grid, ann), []);
 }
 
@@ -141,7 +141,7 @@ fn pages_are_open_for_an_hour_and_late_money_is_booked() {
     let mut grid = TestGrid::new();
     let ann = user(1);
     top_up(&mut grid, ann, None).expect("started");
-    let until_ms = grid.now + PAYING_IN_MS;
+    let until_ms = grid.now + TOP_UP_TTL_MS;
     let until = |task: &payment::Task| match task {
         payment::Task::Open { until, .. } | payment::Task::Watch { until, .. } => {
             until.map(grid_core::Timestamp::as_millis)
@@ -191,7 +191,7 @@ fn ended_payments_that_await_the_provider_are_limited_too() {
     }
     let busy = Rejection::Wallet(wallet::Rejection::Busy {});
     assert_eq!(top_up(&mut grid, ann, None), Err(busy));
-    grid.provide(ann, &TaskResult::Declined);
+    grid.finish_user_job(ann, &TaskResult::Declined);
     top_up(&mut grid, ann, None).expect("a slot is free again");
 }
 
@@ -243,7 +243,7 @@ fn a_top_up_with_a_quote_that_has_ended_is_rejected_before_the_user_pays() {
     assert_eq!(top_up(&mut grid, ann, ended), Err(rejection));
     assert!(tasks(&mut grid, ann).is_empty());
     let mut older = TestGrid::new();
-    older.rules = LEVEL_TERMS - 1;
+    older.rules = LEVEL_ORDER_TERMS - 1;
     top_up(&mut older, ann, ended).expect("older logs replay unchanged");
 }
 

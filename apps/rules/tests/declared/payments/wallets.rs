@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use app_rules::auctions::auction::Actor;
 use app_rules::domains::{self, Command, Done, Rejection, Task};
 use app_rules::payments::payment::TaskResult;
-use app_rules::payments::rates::{SetRates, Worth};
+use app_rules::payments::rates::{BaseRate, SetRates};
 use app_rules::payments::wallet::{
     self, Account, Exchange, PaymentStage, Quote, TopUp, Transfer, Withdraw,
 };
@@ -69,7 +69,7 @@ proptest! {
                     }
                 }
                 Step::Deliver(from, to, limit) => {
-                    grid.bring(PartitionId(from), PartitionId(to), limit);
+                    grid.deliver_batch(PartitionId(from), PartitionId(to), limit);
                 }
                 Step::Acknowledge(by, to) => grid.acknowledge(PartitionId(by), PartitionId(to)),
                 Step::Restart(partition) => {
@@ -79,7 +79,7 @@ proptest! {
             }
             grid.check();
         }
-        grid.settle();
+        grid.deliver_all();
         grid.check();
         for (who, minor) in owned {
             prop_assert_eq!(grid.available(user(who), "EUR"), minor);
@@ -118,7 +118,7 @@ fn only_managers_transfer_from_another_users_wallet() {
         note: None,
     };
     let command = Command::Wallet(wallet::Command::Transfer(command));
-    let rejected = grid.order(ben, command.clone());
+    let rejected = grid.submit(ben, command.clone());
     assert_eq!(
         rejected,
         Err(Rejection::Wallet(wallet::Rejection::Forbidden {}))
@@ -139,7 +139,7 @@ fn a_transfer_to_a_full_wallet_is_returned() {
     grid.pay_in(ann, 100);
     grid.transfer(ann, rich, 60).expect("sent");
     assert_eq!(grid.available(ann, "EUR"), 40);
-    grid.settle();
+    grid.deliver_all();
     grid.check();
     assert_eq!(grid.available(ann, "EUR"), 100);
     assert_eq!(grid.available(rich, "EUR"), maximum);
@@ -157,13 +157,13 @@ fn a_quote_is_honoured_once_and_only_before_it_expires() {
             date: date.to_owned(),
             anyway: false,
             margin: 100,
-            rates: [("USD".to_owned(), Worth::read(dollar).expect("a number"))].into(),
+            rates: [("USD".to_owned(), BaseRate::parse(dollar).expect("a number"))].into(),
         })
     };
-    let Ok(Done::Rates(today)) = grid.order(ann, rates("2026-12-18", "1.10")) else {
+    let Ok(Done::Rates(today)) = grid.submit(ann, rates("2026-12-18", "1.10")) else {
         panic!("the first rates are accepted");
     };
-    grid.order(ann, rates("2026-12-17", "1.05"))
+    grid.submit(ann, rates("2026-12-17", "1.05"))
         .expect_err("yesterday's");
     let dollar = Currency::from_code("USD").expect("known");
     let quote = |grid: &mut TestGrid, minor| {
@@ -194,7 +194,7 @@ fn a_quote_is_honoured_once_and_only_before_it_expires() {
         "used"
     );
     let late = quote(&mut grid, 100);
-    grid.now += wallet::QUOTE_MS;
+    grid.now += wallet::QUOTE_TTL_MS;
     assert_eq!(exchange(&mut grid, late.quote_id), Err(ended), "late");
     let unaffordable = quote(&mut grid, 5_000);
     exchange(&mut grid, unaffordable.quote_id).expect_err("insufficient funds");
@@ -215,10 +215,10 @@ fn a_withdrawal_is_paid_out_or_returned_to_the_wallet() {
     };
     assert_eq!(withdraw(&mut grid), PaymentStage::PayingOut);
     assert_eq!(grid.available(ann, "EUR"), 300);
-    grid.provide(ann, &TaskResult::Declined);
+    grid.finish_user_job(ann, &TaskResult::Declined);
     assert_eq!(grid.available(ann, "EUR"), 1_000);
     withdraw(&mut grid);
-    grid.provide(ann, &TaskResult::Paid);
+    grid.finish_user_job(ann, &TaskResult::Paid);
     assert_eq!(grid.available(ann, "EUR"), 300);
     let cash = grid.books().0[&(euro(), Account::Cash)];
     assert_eq!(cash, -300, "the top-up less the payout");
@@ -237,9 +237,9 @@ fn each_domain_alone_in_a_slot_is_restored() {
         date: "2026-12-18".to_owned(),
         anyway: false,
         margin: 0,
-        rates: [("USD".to_owned(), Worth::read("1.1").expect("a number"))].into(),
+        rates: [("USD".to_owned(), BaseRate::parse("1.1").expect("a number"))].into(),
     };
-    grid.order(ann, Command::Rates(rates)).expect("set");
+    grid.submit(ann, Command::Rates(rates)).expect("set");
     let slots = [
         Slot::of(ann.0),
         Slot::of(app_rules::payments::rates::RATES_ID),

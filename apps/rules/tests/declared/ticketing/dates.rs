@@ -6,7 +6,7 @@ use app_rules::ticketing::order::{MoveEvent, Reschedule};
 use app_rules::ticketing::show::{
     self, DateShift, EditEvent, OfficeQuery, QueryKind, Schedule, ShowQuery, ShowsQuery,
 };
-use app_rules::{LEVEL_REPAIRS, LEVEL_TERMS, LEVEL_UNITS, Moment};
+use app_rules::{LEVEL_ORDER_TERMS, LEVEL_REPAIRS, LEVEL_UNITS, Moment};
 use grid_core::Timestamp;
 use serde_json::{Value, json};
 
@@ -28,12 +28,12 @@ pub(crate) fn hall_at_level(level: u16) -> Theatre {
 }
 
 fn hall() -> Theatre {
-    hall_at_level(LEVEL_TERMS)
+    hall_at_level(LEVEL_ORDER_TERMS)
 }
 
 impl Theatre {
     fn move_to_hour(&mut self, number: u64) -> Result<Value, String> {
-        self.order::<MoveEvent>(host(), json!({"starts_at": hour(number)}))
+        self.submit::<MoveEvent>(host(), json!({"starts_at": hour(number)}))
     }
 
     fn public_view(&mut self) -> Value {
@@ -50,7 +50,7 @@ impl Theatre {
 
     /// Tries to hold a seat. Returns `Ok`, or the name of the rejection.
     fn try_hold(&mut self) -> String {
-        let outcome = self.gets(json!({"quantity": 1}));
+        let outcome = self.allocate(json!({"quantity": 1}));
         match outcome.split(' ').next() {
             Some(name) if !name.starts_with("A-") => name.to_owned(),
             _ => "Ok".to_owned(),
@@ -102,10 +102,10 @@ fn every_deadline_takes_the_time_that_the_gateway_computed() {
     let mut stale = shift.clone();
     stale.deadlines.remove(&hour(50));
     let before = hall.public_view();
-    assert!(hall.0.order(host(), command(&stale)).is_err());
+    assert!(hall.0.submit(host(), command(&stale)).is_err());
     assert_eq!(hall.public_view(), before);
 
-    hall.0.order(host(), command(&shift)).expect("moved");
+    hall.0.submit(host(), command(&shift)).expect("moved");
     hall.restart();
     assert_eq!(hall.deadlines(), json!([209, 290, 229, 250].map(hour)));
 }
@@ -118,7 +118,7 @@ fn the_doors_and_the_end_take_the_times_that_the_gateway_computed() {
         // The end was set after the gateway had read the schedule.
         (LEVEL_REPAIRS, Some(&complete[..1]), None),
         (LEVEL_REPAIRS, None, Some([299, 307])),
-        (LEVEL_TERMS, None, Some([299, 307])),
+        (LEVEL_ORDER_TERMS, None, Some([299, 307])),
     ] {
         let mut hall = hall_at_level(level);
         hall.edit(json!({"about": {"doors_at": hour(99), "ends_at": hour(107)}}));
@@ -127,11 +127,11 @@ fn the_doors_and_the_end_take_the_times_that_the_gateway_computed() {
         let in_hours = |&(old, new): &(u64, u64)| (hour(old), hour(new));
         let shift = DateShift {
             doors_and_end: computed.map(|times| times.iter().map(in_hours).collect()),
-            ..DateShift::by_distance(&schedule, hour(300).0)
+            ..DateShift::keeping_offsets(&schedule, hour(300).0)
         };
         let moved = json!({"event_id": EVENT, "starts_at": hour(300)});
         let moved = serde_json::from_value(moved).expect("a move");
-        let outcome = hall.0.order(host(), Reschedule { moved, shift }.into());
+        let outcome = hall.0.submit(host(), Reschedule { moved, shift }.into());
         assert_eq!(outcome.is_ok(), expected.is_some(), "{outcome:?}");
         hall.restart();
         let times = expected.unwrap_or([99, 107]).map(hour);
@@ -142,7 +142,7 @@ fn the_doors_and_the_end_take_the_times_that_the_gateway_computed() {
 #[test]
 fn an_on_sale_that_ended_by_itself_resumes_for_the_new_date() {
     for (level, deadlines, outcome) in [
-        (LEVEL_TERMS, [10, 290, 230, 250], "Ok"),
+        (LEVEL_ORDER_TERMS, [10, 290, 230, 250], "Ok"),
         (LEVEL_UNITS, [10, 90, 30, 50], "OffSale"),
     ] {
         let mut hall = with_deadlines(hall_at_level(level));
@@ -172,15 +172,15 @@ fn an_on_sale_waits_to_be_opened_by_hand_wherever_its_event_moves() {
     let placeholder = Moment(Timestamp::from_millis(STARTS_MS + LATECOMERS_MS));
     for (level, edit) in [
         (
-            LEVEL_TERMS,
+            LEVEL_ORDER_TERMS,
             json!({"sale": "by_hand", "off_sale_at": hour(150)}),
         ),
-        (LEVEL_TERMS, json!({"on_sale_at": placeholder})),
+        (LEVEL_ORDER_TERMS, json!({"on_sale_at": placeholder})),
         (LEVEL_UNITS, json!({"on_sale_at": placeholder})),
     ] {
         let mut hall = hall_at_level(level);
         hall.edit(edit);
-        hall.0.rules = LEVEL_TERMS;
+        hall.0.rules = LEVEL_ORDER_TERMS;
         hall.move_to_hour(50).expect("earlier");
         hall.move_to_hour(300).expect("later");
         hall.restart();
@@ -207,11 +207,11 @@ fn an_on_sale_waits_to_be_opened_by_hand_wherever_its_event_moves() {
 
 #[test]
 fn an_on_sale_that_was_closed_by_hand_stays_closed_and_keeps_its_planned_end() {
-    for (level, end) in [(LEVEL_TERMS, 290), (LEVEL_UNITS, 302)] {
+    for (level, end) in [(LEVEL_ORDER_TERMS, 290), (LEVEL_UNITS, 302)] {
         let mut hall = hall_at_level(level);
         hall.edit(json!({"off_sale_at": hour(90)}));
         let closed = hall.edit(json!({"sale": "close"}));
-        hall.0.rules = LEVEL_TERMS;
+        hall.0.rules = LEVEL_ORDER_TERMS;
         hall.edit(json!({"name": "Gala", "off_sale_at": closed["off_sale_at"]}));
         hall.move_to_hour(300).expect("moved");
         hall.restart();
@@ -229,7 +229,7 @@ fn an_on_sale_that_was_closed_by_hand_stays_closed_and_keeps_its_planned_end() {
 fn an_added_date_gets_its_own_start_unless_the_show_is_on_sale() {
     let start = |hall: &mut Theatre| {
         let (schedule, now) = (hall.schedule(), Timestamp::from_millis(hall.0.now));
-        schedule.on_sale_of_added_date(&DateShift::by_distance(&schedule, hour(300).0), now)
+        schedule.on_sale_of_added_date(&DateShift::keeping_offsets(&schedule, hour(300).0), now)
     };
     let mut dated = with_deadlines(hall());
     assert_eq!(start(&mut dated), Some(hour(210)));
@@ -295,11 +295,11 @@ fn a_draft_is_hidden_and_sells_nothing_until_it_is_published() {
     assert_eq!(hall.public_view()["draft"], true);
     assert_eq!(hall.query::<ShowQuery>(user(1), json!({})), "EventNotFound");
     assert_eq!(
-        hall.gets(json!({"quantity": 1, "code": "FANS"})),
+        hall.allocate(json!({"quantity": 1, "code": "FANS"})),
         "NotPublished"
     );
     assert!(
-        hall.counter(json!({"quantity": 1}))
+        hall.sell_at_counter(json!({"quantity": 1}))
             .is_err_and(|reason| reason.contains("NotPublished"))
     );
 
@@ -308,6 +308,6 @@ fn a_draft_is_hidden_and_sells_nothing_until_it_is_published() {
         assert_eq!(list_lengths(&mut hall)[0], usize::from(!draft));
     }
     assert_eq!(hall.try_hold(), "Ok");
-    let unpublished = hall.order::<Box<EditEvent>>(host(), json!({"draft": true}));
+    let unpublished = hall.submit::<Box<EditEvent>>(host(), json!({"draft": true}));
     assert!(unpublished.is_err_and(|reason| reason.contains("has buyers")));
 }

@@ -169,7 +169,7 @@ impl Model {
         let best = open.map(|(_, percent)| *percent).max();
         let best = ticket.moved_from.as_ref().map_or(best, |_| Some(100));
         let percent = best.filter(|_| ms < self.starts_ms)?;
-        Some(ticket.worth().share(percent).minor)
+        Some(ticket.refundable().share(percent).minor)
     }
 
     /// The refund that the grid offers for a ticket that is returned at a time before the event.
@@ -190,7 +190,7 @@ impl Model {
         let starts_ms = self.starts_ms;
         for &ms in times.iter().filter(|ms| **ms < starts_ms) {
             for order in orders {
-                let mut claim = order.gone_back();
+                let mut claim = order.refunded_minor();
                 for ticket in &order.tickets {
                     let offered = self.offered_refund((order, ticket), ms);
                     let expected = self.expected_refund((order, ticket), ms);
@@ -208,12 +208,12 @@ impl Model {
         let (hall, mut seat_request) = (&mut self.hall, json!({"quantity": quantity}));
         if method == 1 {
             let fields = json!({"buyer": buyer, "way": "cash", "wish": seat_request});
-            let _ = hall.order::<CounterOrder>(host(), fields);
+            let _ = hall.submit::<CounterOrder>(host(), fields);
         } else {
             seat_request["code"] = json!((method == 2).then_some("GUEST"));
             match hall.hold(buyer, seat_request) {
                 Ok((hold_id, _, 0)) => {
-                    let order = hall.order::<Checkout>(buyer, json!({"hold_id": hold_id}));
+                    let order = hall.submit::<Checkout>(buyer, json!({"hold_id": hold_id}));
                     assert_eq!(order.expect("free")["stage"], "paid");
                 }
                 Ok((hold_id, ..)) => drop(hall.pay(buyer, hold_id)),
@@ -275,7 +275,7 @@ impl Model {
                     let fields =
                         json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat, "to": to});
                     // The seat may be taken.
-                    let _ = self.hall.order::<MoveTicket>(host(), fields);
+                    let _ = self.hall.submit::<MoveTicket>(host(), fields);
                 }
             }
             Step::TakeOut(row, reseats) => {
@@ -286,7 +286,7 @@ impl Model {
                 self.hall.edit_hall(edit).expect("taken out");
             }
             Step::Cancel => {
-                let cancelled = self.hall.order::<CancelEvent>(host(), json!({}));
+                let cancelled = self.hall.submit::<CancelEvent>(host(), json!({}));
                 cancelled.expect("cancelled");
             }
             _ => return false,
@@ -306,13 +306,13 @@ impl Model {
                 let fields =
                     json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat, "to": user(to)});
                 // The recipient may be the holder, or at their limit.
-                let _ = self.hall.order::<TransferTicket>(by, fields);
+                let _ = self.hall.submit::<TransferTicket>(by, fields);
             }
             Step::Return(index) => {
                 let (order, ticket) = nth(&tickets(orders), index)?;
                 let fields = json!({"order_id": order.order_id, "tickets": [ticket.ticket_id]});
                 let holder = ticket.holder(order.buyer);
-                let returned = self.hall.order::<ReturnTickets>(holder, fields);
+                let returned = self.hall.submit::<ReturnTickets>(holder, fields);
                 let expected = self.expected_refund((order, ticket), self.hall.0.now);
                 let expected = expected.map(|minor| json!(money(minor)));
                 assert_eq!(returned.map(|mut done| done["money"].take()).ok(), expected);
@@ -320,14 +320,14 @@ impl Model {
             Step::TakeBack(index) => {
                 let (order, _) = nth(&tickets(orders), index)?;
                 let fields = json!({"order_id": order.order_id});
-                let returned = self.hall.order::<ReturnTickets>(host(), fields);
+                let returned = self.hall.submit::<ReturnTickets>(host(), fields);
                 returned.expect("the host is authorised");
             }
             Step::RefundPart(index, minor) => {
                 let order = nth(orders, index)?;
                 let fields = json!({"order_id": order.order_id, "money": money(minor)});
-                let refunded = self.hall.order::<RefundOrder>(host(), fields);
-                let is_covered = minor <= order.total.minor - order.gone_back();
+                let refunded = self.hall.submit::<RefundOrder>(host(), fields);
+                let is_covered = minor <= order.total.minor - order.refunded_minor();
                 assert_eq!(refunded.is_ok(), is_covered, "{refunded:?}");
             }
             Step::Wait(hours) => self.hall.0.now += hours * HOUR_MS,
@@ -354,7 +354,7 @@ impl Model {
             self.hall.0.now += 100;
             self.hall.0.apply(partition, None, Vec::new());
         }
-        self.hall.0.settle();
+        self.hall.0.deliver_all();
 
         let after = self.stored_orders();
         for order in &after {
@@ -377,7 +377,7 @@ impl Model {
     fn check_invoices(&mut self) {
         for (order_id, expected_terms) in self.orders.clone() {
             let fields = json!({"order_id": order_id, "to": issuer()});
-            let invoice = self.hall.order::<InvoiceOrder>(host(), fields);
+            let invoice = self.hall.submit::<InvoiceOrder>(host(), fields);
             let invoice = invoice.expect("issued");
             assert_eq!(invoice["event"]["name"], expected_terms.name);
             assert_eq!(

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use app_rules::accounts::person::MailKind;
 use app_rules::payments::payment::TaskResult;
-use app_rules::ticketing::box_office::{self, HYPHEN, Rejection};
+use app_rules::ticketing::box_office::{self, ESCAPED_HYPHEN, Rejection};
 use app_rules::ticketing::order::{CheckIn, LeaveSeats, ReturnTickets, Stage};
 use app_rules::{HoldId, LEVEL_SALEROOM};
 use proptest::prelude::*;
@@ -25,14 +25,14 @@ fn a_party_is_split_by_an_aisle_only_if_it_allows_that() {
         30,
         vec![row("14", 8, json!({"aisles_after": [1, 5]}))],
     )]);
-    hall.gets(json!({"seats": ["D-14-1", "D-14-4", "D-14-5", "D-14-8"]}));
-    assert_eq!(hall.gets(party(2)), "NotEnoughSeats { available: 4 }");
+    hall.allocate(json!({"seats": ["D-14-1", "D-14-4", "D-14-5", "D-14-8"]}));
+    assert_eq!(hall.allocate(party(2)), "NotEnoughSeats { available: 4 }");
     assert_eq!(
-        hall.gets(json!({"quantity": 5, "apart": true})),
+        hall.allocate(json!({"quantity": 5, "apart": true})),
         "NotEnoughSeats { available: 4 }"
     );
     assert_eq!(
-        hall.gets(json!({"quantity": 4, "apart": true})),
+        hall.allocate(json!({"quantity": 4, "apart": true})),
         "D-14-2 D-14-3 D-14-6 D-14-7"
     );
 }
@@ -41,7 +41,7 @@ fn a_party_is_split_by_an_aisle_only_if_it_allows_that() {
 fn a_party_sits_in_front_and_leaves_no_lone_seat_where_an_equal_row_has_room() {
     let sections = || vec![block("Front", 120, &[3]), block("Back", 20, &[2])];
     assert_eq!(
-        Theatre::new(sections()).gets(party(2)),
+        Theatre::new(sections()).allocate(party(2)),
         "Front-1-1 Front-1-2"
     );
     let mut before = TestGrid::new();
@@ -71,7 +71,7 @@ fn a_party_sits_in_front_and_leaves_no_lone_seat_where_an_equal_row_has_room() {
         )
     };
     let mut hall = Theatre::new(vec![side("Left", 3), side("Right", 4)]);
-    let seats = [2, 2, 2, 2].map(|size| hall.gets(party(size)));
+    let seats = [2, 2, 2, 2].map(|size| hall.allocate(party(size)));
     assert_eq!(
         seats,
         [
@@ -89,13 +89,13 @@ fn standing_has_no_neighbours_and_a_table_is_sold_whole() {
         section("Tables", 60, vec![row("T1", 4, json!({"kind": "table"}))]),
         section("Pit", 35, vec![row("GA", 5, json!({"kind": "standing"}))]),
     ]);
-    hall.gets(json!({"seats": ["Pit-GA-2", "Pit-GA-4"]}));
-    assert_eq!(hall.gets(party(2)), "Pit-GA-1 Pit-GA-3");
-    let part = hall.gets(json!({"seats": ["Tables-T1-1", "Tables-T1-2", "Tables-T1-3"]}));
+    hall.allocate(json!({"seats": ["Pit-GA-2", "Pit-GA-4"]}));
+    assert_eq!(hall.allocate(party(2)), "Pit-GA-1 Pit-GA-3");
+    let part = hall.allocate(json!({"seats": ["Tables-T1-1", "Tables-T1-2", "Tables-T1-3"]}));
     assert_eq!(part, r#"WholeTable { seats: ["Tables-T1-4"] }"#);
     let (hold_id, _, total) = hall.hold(user(1), party(4)).expect("the table");
     assert_eq!(total, 24_000);
-    let left = hall.order::<LeaveSeats>(
+    let left = hall.submit::<LeaveSeats>(
         user(1),
         json!({"hold_id": hold_id, "seats": ["Tables-T1-1"]}),
     );
@@ -114,7 +114,7 @@ fn wheelchair_places_are_given_only_on_request_and_a_poor_view_comes_last() {
     );
     let mut hall = Theatre::new(vec![section("A", 30, vec![front, row("2", 2, json!({}))])]);
     assert_eq!(
-        [hall.gets(party(2)), hall.gets(party(2))],
+        [hall.allocate(party(2)), hall.allocate(party(2))],
         ["A-1-3 A-1-4", "A-2-1 A-2-2"]
     );
     assert_eq!(
@@ -122,19 +122,19 @@ fn wheelchair_places_are_given_only_on_request_and_a_poor_view_comes_last() {
             .map(|(_, seats, total)| (seats, total)),
         Ok(("A-1-5 A-1-6".to_owned(), 2_000))
     );
-    assert_eq!(hall.gets(party(1)), "NotEnoughSeats { available: 2 }");
+    assert_eq!(hall.allocate(party(1)), "NotEnoughSeats { available: 2 }");
     assert_eq!(
-        hall.gets(json!({"quantity": 2, "wheelchairs": 1})),
+        hall.allocate(json!({"quantity": 2, "wheelchairs": 1})),
         "A-1-1 A-1-2"
     );
 }
 
 #[test]
 fn a_hyphen_is_understood_however_it_is_typed() {
-    let name = format!("A{HYPHEN}1");
+    let name = format!("A{ESCAPED_HYPHEN}1");
     let mut hall = Theatre::new(vec![section("Block-D", 30, vec![row(&name, 2, json!({}))])]);
     assert_eq!(
-        hall.gets(json!({"seats": ["Block-D-A-1-2"]})),
+        hall.allocate(json!({"seats": ["Block-D-A-1-2"]})),
         format!("Block-D-{name}-2")
     );
 }
@@ -179,13 +179,15 @@ fn a_held_back_seat_is_sold_only_at_the_counter_until_it_is_released() {
     )]);
     assert_eq!(hall.seat_states("A"), "ahh");
     assert_eq!(
-        hall.gets(json!({"seats": ["A-1-2"]})),
+        hall.allocate(json!({"seats": ["A-1-2"]})),
         r#"SeatTaken { seats: ["A-1-2"] }"#
     );
-    let sold = hall.counter(json!({"seats": ["A-1-2"]})).expect("sold");
+    let sold = hall
+        .sell_at_counter(json!({"seats": ["A-1-2"]}))
+        .expect("sold");
     assert_eq!(hall.seat_states("A"), "ash");
     let order_id = &sold["order"]["order_id"];
-    hall.order::<ReturnTickets>(host(), json!({"order_id": order_id}))
+    hall.submit::<ReturnTickets>(host(), json!({"order_id": order_id}))
         .expect("taken back");
     assert_eq!(hall.seat_states("A"), "ahh", "held back as before");
     let order = current_order(
@@ -200,7 +202,7 @@ fn a_held_back_seat_is_sold_only_at_the_counter_until_it_is_released() {
         hall.change(json!({"section": "A", "seat_use": "on_sale"}))["released"],
         2
     );
-    assert_eq!(hall.gets(party(3)), "A-1-1 A-1-2 A-1-3");
+    assert_eq!(hall.allocate(party(3)), "A-1-1 A-1-2 A-1-3");
 }
 
 #[test]
@@ -214,7 +216,7 @@ fn taking_out_a_row_reseats_or_refunds_and_notifies_every_holder() {
     hall.hold(dan, json!({"seats": ["A-1-6", "B-1-1"]}))
         .expect("free");
     let scan = |ticket: &app_rules::ticketing::order::OrderTicket| json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat});
-    hall.order::<CheckIn>(host(), scan(&anns.tickets[0]))
+    hall.submit::<CheckIn>(host(), scan(&anns.tickets[0]))
         .expect("checked in");
 
     let edit = json!({"changes": [{"section": "A", "row": "1", "seat_use": "taken_out"}]});
@@ -256,16 +258,16 @@ fn taking_out_a_row_reseats_or_refunds_and_notifies_every_holder() {
         ["A-2-1 A-2-2"]
     );
     assert!(
-        hall.order::<CheckIn>(host(), scan(&anns.tickets[1]))
+        hall.submit::<CheckIn>(host(), scan(&anns.tickets[1]))
             .expect_err("the replaced ticket")
             .contains("TicketEnded")
     );
     assert!(
-        hall.order::<CheckIn>(host(), scan(&moved.tickets[0]))
+        hall.submit::<CheckIn>(host(), scan(&moved.tickets[0]))
             .expect_err("already checked in")
             .contains("AlreadyLetIn")
     );
-    let returned = hall.order::<ReturnTickets>(ann, json!({"order_id": anns.order_id}));
+    let returned = hall.submit::<ReturnTickets>(ann, json!({"order_id": anns.order_id}));
     assert_eq!(
         returned.expect("refundable without a return policy")["money"],
         euros(50)
@@ -273,7 +275,7 @@ fn taking_out_a_row_reseats_or_refunds_and_notifies_every_holder() {
 
     let refunded = current_order(&mut hall.0, bobs.order_id);
     assert_eq!(
-        (refunded.tickets.len(), refunded.gone_back()),
+        (refunded.tickets.len(), refunded.refunded_minor()),
         (0, 10_000),
         "cheaper seats are not equal"
     );
@@ -286,9 +288,9 @@ fn taking_out_a_row_reseats_or_refunds_and_notifies_every_holder() {
         ["A-1-6 B-1-1"]
     );
     assert_eq!(hall.mailed_seats(cat, MailKind::HoldTakenOut), ["A-1-5"]);
-    hall.provider(cats, &TaskResult::Paid);
+    hall.finish_payment_job(cats, &TaskResult::Paid);
     let late = current_order(&mut hall.0, cats);
-    assert_eq!((late.stage, late.gone_back()), (Stage::TooLate, 5_000));
+    assert_eq!((late.stage, late.refunded_minor()), (Stage::TooLate, 5_000));
 }
 
 #[test]
@@ -322,7 +324,7 @@ fn replacing_a_hall_keeps_the_seats_with_the_same_labels() {
     );
     assert_eq!(current_order(&mut hall.0, order.order_id), order);
     assert_eq!(
-        [hall.gets(party(2)), hall.gets(party(2))],
+        [hall.allocate(party(2)), hall.allocate(party(2))],
         ["Pit-1-1 Pit-1-2", "A-1-5 A-1-6"]
     );
     let again = hall.edit_hall(json!({"edit": {"replace": smaller}}));
@@ -378,7 +380,7 @@ proptest! {
         for (order_id, total) in paid {
             let order = current_order(&mut hall.0, order_id);
             let worth: i64 = order.tickets.iter().map(|ticket| ticket.price.minor).sum();
-            prop_assert_eq!(worth + order.gone_back(), total);
+            prop_assert_eq!(worth + order.refunded_minor(), total);
         }
         let figures = hall.query::<app_rules::ticketing::show::EventFiguresQuery>(host(), json!({}));
         prop_assert_eq!(&figures["settlement"]["by_shops"], &euros(0), "the box office and the orders agree");

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use app_rules::auctions::auction::Actor;
-use app_rules::payments::payment::{Gone, Task, TaskResult};
+use app_rules::payments::payment::{Reversals, Task, TaskResult};
 use app_rules::ticketing::order::{
     Checkout, LeaveSeats, Order, RefreshOrder, RefundStage, RetryRefunds, ReturnTickets,
     TransferTicket,
@@ -14,7 +14,7 @@ use proptest::prelude::*;
 use uuid::Uuid;
 
 use crate::test_grid::{TestGrid, restored, user};
-use crate::ticketing::orders::{EVENT, HOLD_MS, hold, host, selling, tasks};
+use crate::ticketing::orders::{EVENT, HOLD_MS, grid_with_seats, hold, host, payment_jobs};
 
 #[derive(Clone, Debug)]
 enum Step {
@@ -91,7 +91,7 @@ impl Provider {
                 _ => self.send(*payment_id, *refund_id, money.minor),
             },
             Task::Follow { .. } => TaskResult::Declined,
-            Task::Review { .. } => TaskResult::Reviewed(Gone::default()),
+            Task::Review { .. } => TaskResult::Reviewed(Reversals::default()),
             Task::Receipt { .. } | Task::PayOut { .. } | Task::Capture { .. } => TaskResult::Paid,
             Task::Release { .. } => TaskResult::Lapsed,
         }
@@ -148,7 +148,7 @@ proptest! {
     /// The test grid checks all invariants after each entry.
     #[test]
     fn every_payment_buys_seats_or_is_refunded(steps in steps()) {
-        let mut grid = selling(7);
+        let mut grid = grid_with_seats(7);
         let partition = grid.layout.partition_of(EVENT.0);
         let mut holds: Vec<(UserId, HoldId)> = Vec::new();
         let mut provider = Provider::default();
@@ -170,21 +170,21 @@ proptest! {
                     let with = other.map(|(_, hold_id)| hold_id).into_iter().collect();
                     let checkout = Checkout { event_id: EVENT, hold_id, with, from_wallet: None };
                     // The hold may have expired.
-                    let _ = grid.order(buyer, checkout.into());
+                    let _ = grid.submit(buyer, checkout.into());
                 },
                 Step::ReleaseSeat(index) => if let Some((buyer, hold_id)) = nth(&holds, index) {
                     let order = known.iter().find(|order| order.order_id == hold_id);
                     let seats = order.map(|order| vec![order.seats[0].clone()]).unwrap_or_default();
-                    let _ = grid.order(buyer, LeaveSeats { event_id: EVENT, hold_id, seats }.into());
+                    let _ = grid.submit(buyer, LeaveSeats { event_id: EVENT, hold_id, seats }.into());
                 },
-                Step::ProviderResult(index, dice) => if let Some((number, task)) = nth(&tasks(&mut grid), index) {
+                Step::ProviderResult(index, dice) => if let Some((number, task)) = nth(&payment_jobs(&mut grid), index) {
                     let result = provider.answer(number, &task, dice);
-                    grid.provide_number(partition, number, &result);
+                    grid.finish_job(partition, number, &result);
                 },
                 Step::Return(index, by_host) => if let Some((buyer, order_id)) = nth(&holds, index) {
                     let by = if by_host { host() } else { buyer };
                     let command = ReturnTickets { event_id: EVENT, order_id, tickets: None, to_wallet: false };
-                    let _ = grid.order(by, command.into());
+                    let _ = grid.submit(by, command.into());
                 },
                 Step::Transfer(index, to) => if let Some((buyer, order_id)) = nth(&holds, index) {
                     let order = known.iter().find(|order| order.order_id == order_id);
@@ -196,13 +196,13 @@ proptest! {
                             seat: ticket.seat.clone(),
                             to: user(to),
                         };
-                        let _ = grid.order_as(by, command.into());
+                        let _ = grid.submit_as(by, command.into());
                     }
                 },
                 Step::RefreshAndRetry(index) => if let Some((buyer, order_id)) = nth(&holds, index) {
                     let event_id = EVENT;
-                    let _ = grid.order(buyer, RefreshOrder { event_id, order_id }.into());
-                    let _ = grid.order(host(), RetryRefunds { event_id, order_id }.into());
+                    let _ = grid.submit(buyer, RefreshOrder { event_id, order_id }.into());
+                    let _ = grid.submit(host(), RetryRefunds { event_id, order_id }.into());
                 },
                 Step::Wait(ms) => {
                     grid.now += ms;

@@ -6,7 +6,7 @@ use app_rules::payments::payment::TaskResult;
 use app_rules::ticketing::box_office::{self, NewEvent, Rejection};
 use app_rules::ticketing::order::{ChoosePrices, MoveTicket, ReturnTickets, Stage, TransferTicket};
 use app_rules::ticketing::show::{self, CodeSeats, CopyCodes, EditEvent, TransferCodeSeats};
-use app_rules::{EventId, LEVEL_TERMS, LEVEL_UNITS, Moment, UserId};
+use app_rules::{EventId, LEVEL_ORDER_TERMS, LEVEL_UNITS, Moment, UserId};
 use grid_core::Timestamp;
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -17,7 +17,7 @@ use crate::ticketing::orders::{EVENT, current_order, host};
 use crate::ticketing::theatre::Theatre;
 
 fn hall_with(codes: Value) -> Theatre {
-    let mut hall = hall_at_level(LEVEL_TERMS);
+    let mut hall = hall_at_level(LEVEL_ORDER_TERMS);
     hall.edit(Value::from_iter([("codes", codes)]));
     hall
 }
@@ -36,7 +36,7 @@ fn a_presale_code_stays_on_its_hold_until_the_general_on_sale() {
         .expect("early");
     let choose = |hall: &mut Theatre, code: Value| {
         let fields = json!({"hold_id": hold_id, "code": code, "groups": [{"group": "Child"}]});
-        hall.order::<ChoosePrices>(ann, fields).map(drop)
+        hall.submit::<ChoosePrices>(ann, fields).map(drop)
     };
     for code in ["", " ", "HALF"] {
         let rejection = "Tickets(Sale(PresaleCodeNeeded))".to_owned();
@@ -45,7 +45,7 @@ fn a_presale_code_stays_on_its_hold_until_the_general_on_sale() {
     assert_eq!(choose(&mut hall, Value::Null), Ok(()));
     assert_eq!(choose(&mut hall, json!("CREW")), Ok(()));
     assert_eq!(
-        hall.gets(json!({"quantity": 1, "code": "CREW"})),
+        hall.allocate(json!({"quantity": 1, "code": "CREW"})),
         "CodeUsedUp { left: 0 }"
     );
     hall.wait(30_000);
@@ -66,7 +66,7 @@ fn a_late_payment_cannot_use_a_code_twice() {
     hall.wait(3_600_000);
     hall.hold(ann, json!({"seats": ["A-1-2"], "code": "HALF"}))
         .expect("the first hold has expired");
-    hall.provider(first, &TaskResult::Paid);
+    hall.finish_payment_job(first, &TaskResult::Paid);
     let order = current_order(&mut hall.0, first);
     assert_ne!(order.stage, Stage::Paid);
     assert_eq!((order.tickets.len(), order.refunds.len()), (0, 1));
@@ -83,18 +83,18 @@ fn codes_match_however_they_are_typed_and_keep_their_uses_when_respelt() {
         "\u{200b}ca\u{ad}fé \u{2011} 24",
     ] {
         assert!(
-            hall.gets(json!({"quantity": 1, "code": typed}))
+            hall.allocate(json!({"quantity": 1, "code": typed}))
                 .starts_with("A-1-"),
             "{typed}"
         );
     }
     assert_eq!(
-        hall.gets(json!({"quantity": 1, "code": "cafe24"})),
+        hall.allocate(json!({"quantity": 1, "code": "cafe24"})),
         "CodeUnknown"
     );
     hall.edit(json!({"codes": [code("CAFE-24")]}));
     assert_eq!(
-        hall.gets(json!({"quantity": 1, "code": "café-24"})),
+        hall.allocate(json!({"quantity": 1, "code": "café-24"})),
         "CodeUsedUp { left: 0 }"
     );
     for codes in [
@@ -102,7 +102,7 @@ fn codes_match_however_they_are_typed_and_keep_their_uses_when_respelt() {
         json!([code("AB\u{200b}\u{200b}")]),
     ] {
         assert!(
-            hall.order::<Box<EditEvent>>(host(), json!({"codes": codes}))
+            hall.submit::<Box<EditEvent>>(host(), json!({"codes": codes}))
                 .is_err(),
             "{codes}"
         );
@@ -118,10 +118,10 @@ fn older_codes_that_differ_only_in_accents_stay_apart() {
     ];
     hall.edit(json!({"codes": codes}));
     assert_eq!(
-        hall.gets(json!({"quantity": 1, "code": "CAFÈ"})),
+        hall.allocate(json!({"quantity": 1, "code": "CAFÈ"})),
         "CodeUnknown"
     );
-    hall.0.rules = LEVEL_TERMS;
+    hall.0.rules = LEVEL_ORDER_TERMS;
     codes.push(json!({"code": "OTHER"}));
     hall.edit(json!({"codes": codes}));
     for (typed, total) in [("cafe", 4_500), ("café", 2_500)] {
@@ -169,13 +169,13 @@ impl TwoDates {
             codes,
         };
         assert!(
-            dates.hall.0.order(host(), copy.clone().into()).is_err(),
+            dates.hall.0.submit(host(), copy.clone().into()).is_err(),
             "only gateways send it"
         );
         dates
             .hall
             .0
-            .order_as(Actor::new(host(), true), copy.into())
+            .submit_as(Actor::new(host(), true), copy.into())
             .expect("copied");
         dates
     }
@@ -220,7 +220,7 @@ impl TwoDates {
         match self
             .hall
             .0
-            .order_as(Actor::new(user(1), true), transfer.into())
+            .submit_as(Actor::new(user(1), true), transfer.into())
         {
             Ok(Done::Show(show::Done::CodeSeats(seats))) => seats,
             other => panic!("{other:?}"),
@@ -276,7 +276,7 @@ fn a_shared_limit_is_changed_only_on_the_date_that_owns_it() {
         dates
             .hall
             .0
-            .order(host(), domains::Command::from(edit))
+            .submit(host(), domains::Command::from(edit))
             .is_ok()
     };
     assert!(!edit(added, json!([{"code": "RAFFLE", "seats_max": 9}])));
@@ -304,7 +304,7 @@ fn a_shared_limit_is_changed_only_on_the_date_that_owns_it() {
 /// Transfers a ticket, and returns the recipient's.
 fn transfer(hall: &mut Theatre, (from, to): (UserId, UserId), ticket: &Value) -> Value {
     let fields = json!({"ticket_id": ticket["ticket_id"], "seat": ticket["seat"], "to": to});
-    hall.order::<TransferTicket>(from, fields)
+    hall.submit::<TransferTicket>(from, fields)
         .expect("transferred")
 }
 
@@ -319,7 +319,7 @@ fn seats_towards_limit(hall: &mut Theatre, buyer: UserId) -> u32 {
 #[test]
 fn a_transferred_ticket_counts_for_its_buyer_until_it_ends() {
     let (ann, bob, cy) = (user(1), user(2), user(3));
-    let mut hall = hall_at_level(LEVEL_TERMS);
+    let mut hall = hall_at_level(LEVEL_ORDER_TERMS);
     hall.edit(json!({"max_seats_per_buyer": 2}));
     let order = hall.buy(ann, &["A-1-1", "A-1-2"]);
     let counts = |hall: &mut Theatre| [ann, bob, cy].map(|user| seats_towards_limit(hall, user));
@@ -328,7 +328,7 @@ fn a_transferred_ticket_counts_for_its_buyer_until_it_ends() {
     assert_eq!(counts(&mut hall), [2, 1, 0]);
     let ticket = transfer(&mut hall, (bob, cy), &ticket);
     let fields = json!({"ticket_id": ticket["ticket_id"], "seat": ticket["seat"], "to": "A-1-9"});
-    let ticket = hall.order::<MoveTicket>(host(), fields).expect("reseated");
+    let ticket = hall.submit::<MoveTicket>(host(), fields).expect("reseated");
     hall.restart();
     assert_eq!(counts(&mut hall), [2, 0, 1]);
 
@@ -340,7 +340,7 @@ fn a_transferred_ticket_counts_for_its_buyer_until_it_ends() {
     );
     let ticket = transfer(&mut hall, (ann, bob), &ticket);
     let fields = json!({"order_id": order.order_id, "tickets": [ticket["ticket_id"]]});
-    hall.order::<ReturnTickets>(host(), fields)
+    hall.submit::<ReturnTickets>(host(), fields)
         .expect("refunded");
     assert_eq!(counts(&mut hall), [1, 0, 0]);
 

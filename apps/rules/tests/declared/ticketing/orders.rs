@@ -2,14 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use app_rules::domains::{Answer, DomainChange, DomainQuery, Done, Rejection, Task, read_task};
+use app_rules::domains::{Answer, DomainChange, DomainQuery, Done, Rejection, Task, decode_task};
 use app_rules::payments::payment::{self, TaskResult};
 use app_rules::ticketing::box_office::{self, NewEvent, Row, RowSeats, Section};
 use app_rules::ticketing::order::{
-    self, ANSWER_MS, CancelEvent, CheckIn, Checkout, MoveEvent, Order, OrdersQuery, PAYING_MS,
-    RefundStage, RetryRefunds, ReturnStep, ReturnTickets, SetReturns, Stage, TransferTicket,
+    self, CHECKOUT_EXTENSION_MS, CancelEvent, CheckIn, Checkout, MoveEvent, Order, OrdersQuery,
+    PAYMENT_GRACE_MS, RefundStage, RetryRefunds, ReturnStep, ReturnTickets, SetReturns, Stage,
+    TransferTicket,
 };
-use app_rules::{Change, EventId, HoldId, LEVEL_MONEY, LEVEL_ORDERS, Named, Reply, Unit, UserId};
+use app_rules::{
+    Change, EventId, HoldId, LEVEL_ORDERS, LEVEL_PAYMENT_TRACKING, Named, Reply, Unit, UserId,
+};
 use grid_core::{Slot, Space as _, Timestamp};
 use uuid::Uuid;
 
@@ -25,12 +28,12 @@ pub(crate) fn host() -> UserId {
 }
 
 /// A grid that sells an event of one row.
-pub(crate) fn selling(seats: u32) -> TestGrid {
-    selling_under(Unit::RULES, seats)
+pub(crate) fn grid_with_seats(seats: u32) -> TestGrid {
+    grid_with_seats_at_level(Unit::RULES, seats)
 }
 
-/// Like [`selling`], at a given feature level.
-pub(crate) fn selling_under(level: u16, seats: u32) -> TestGrid {
+/// Like [`grid_with_seats`], at a given feature level.
+pub(crate) fn grid_with_seats_at_level(level: u16, seats: u32) -> TestGrid {
     let mut grid = TestGrid::new();
     grid.rules = level;
     let event = NewEvent {
@@ -95,17 +98,17 @@ pub(crate) fn check_out(grid: &mut TestGrid, buyer: UserId, hold_id: HoldId) -> 
         with: vec![],
         from_wallet: None,
     };
-    match grid.order(buyer, checkout.into()) {
+    match grid.submit(buyer, checkout.into()) {
         Ok(Done::Tickets(order::Done::Order(order))) => *order,
         other => panic!("{other:?}"),
     }
 }
 
 /// The event's open payment jobs.
-pub(crate) fn tasks(grid: &mut TestGrid) -> Vec<(u64, payment::Task)> {
+pub(crate) fn payment_jobs(grid: &mut TestGrid) -> Vec<(u64, payment::Task)> {
     let partition = grid.layout.partition_of(EVENT.0);
     let jobs = grid.state(partition).post().outbox().iter();
-    let task = |body: &[u8]| match read_task(body) {
+    let task = |body: &[u8]| match decode_task(body) {
         Some(Task::Order(task)) => Some(task),
         Some(Task::Passes(_) | Task::Mail(_)) => None,
         other => panic!("{other:?}"),
@@ -114,7 +117,7 @@ pub(crate) fn tasks(grid: &mut TestGrid) -> Vec<(u64, payment::Task)> {
         .collect()
 }
 
-pub(crate) fn opened() -> TaskResult {
+pub(crate) fn checkout_opened() -> TaskResult {
     TaskResult::Opened {
         reference: "p-1".to_owned(),
         url: "http://127.0.0.1/p-1".to_owned(),
@@ -145,8 +148,8 @@ pub(crate) fn current_order(grid: &mut TestGrid, order_id: HoldId) -> Order {
 pub(crate) fn buy(grid: &mut TestGrid, buyer: UserId, seats: &[u32]) -> Order {
     let hold_id = hold(grid, buyer, seats).expect("free");
     check_out(grid, buyer, hold_id);
-    grid.provide_for(EVENT.0, &opened());
-    grid.provide_for(EVENT.0, &TaskResult::Paid);
+    grid.finish_job_of(EVENT.0, &checkout_opened());
+    grid.finish_job_of(EVENT.0, &TaskResult::Paid);
     let order = current_order(grid, hold_id);
     assert_eq!(order.stage, Stage::Paid);
     order
@@ -170,7 +173,7 @@ pub(crate) fn return_tickets(
         tickets: None,
         to_wallet: false,
     };
-    match grid.order(by, command.into()) {
+    match grid.submit(by, command.into()) {
         Ok(Done::Tickets(order::Done::GivenBack(returned))) => Ok(returned),
         other => Err(rejection_of(other)),
     }
@@ -178,10 +181,10 @@ pub(crate) fn return_tickets(
 
 #[test]
 fn a_payment_sells_the_seats_in_the_same_entry_and_the_buyer_gets_the_order() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let ann = user(1);
     let hold_id = hold(&mut grid, ann, &[1, 2]).expect("free");
-    let until = grid.now + HOLD_MS + PAYING_MS;
+    let until = grid.now + HOLD_MS + CHECKOUT_EXTENSION_MS;
     let order = check_out(&mut grid, ann, hold_id);
     assert_eq!(
         (order.stage, order.total.minor),
@@ -189,19 +192,19 @@ fn a_payment_sells_the_seats_in_the_same_entry_and_the_buyer_gets_the_order() {
     );
     assert_eq!(order.pay_until, Some(Timestamp::from_millis(until).into()));
     assert_eq!(check_out(&mut grid, ann, hold_id), order, "idempotent");
-    grid.provide_for(EVENT.0, &opened());
+    grid.finish_job_of(EVENT.0, &checkout_opened());
     assert_eq!(current_order(&mut grid, hold_id).stage, Stage::Open);
 
     let partition = grid.layout.partition_of(EVENT.0);
     let before = grid.state(partition).applied_index();
-    grid.provide_for(EVENT.0, &TaskResult::Paid);
+    grid.finish_job_of(EVENT.0, &TaskResult::Paid);
     assert_eq!(grid.state(partition).applied_index(), before + 1);
     let order = current_order(&mut grid, hold_id);
     assert_eq!((order.stage, order.tickets.len()), (Stage::Paid, 2));
     assert_eq!(order.url, None);
-    assert_eq!(tasks(&mut grid), []);
+    assert_eq!(payment_jobs(&mut grid), []);
 
-    grid.settle();
+    grid.deliver_all();
     match grid.query(ann, DomainQuery::Own { user: ann }) {
         Answer::Own(own) => assert_eq!(own.orders, [order]),
         other => panic!("{other:?}"),
@@ -210,10 +213,10 @@ fn a_payment_sells_the_seats_in_the_same_entry_and_the_buyer_gets_the_order() {
 
 #[test]
 fn several_holds_are_paid_as_one_order() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let (ann, ben) = (user(1), user(2));
     let first = hold(&mut grid, ann, &[3]).expect("free");
-    let until = grid.now + HOLD_MS + PAYING_MS;
+    let until = grid.now + HOLD_MS + CHECKOUT_EXTENSION_MS;
     let second = hold(&mut grid, ann, &[1]).expect("free");
     let other = hold(&mut grid, ben, &[2]).expect("free");
     let mut pay = |with: Vec<HoldId>| {
@@ -223,7 +226,7 @@ fn several_holds_are_paid_as_one_order() {
             with,
             from_wallet: None,
         };
-        grid.order(ann, checkout.into())
+        grid.submit(ann, checkout.into())
     };
     for wrong in [vec![other], vec![first], vec![second, second]] {
         rejection_of(pay(wrong));
@@ -234,8 +237,8 @@ fn several_holds_are_paid_as_one_order() {
     };
     assert_eq!((order.seats.len(), order.total.minor), (2, 2 * PRICE));
     assert_eq!(order.pay_until, Some(Timestamp::from_millis(until).into()));
-    grid.provide_for(EVENT.0, &opened());
-    grid.provide_for(EVENT.0, &TaskResult::Paid);
+    grid.finish_job_of(EVENT.0, &checkout_opened());
+    grid.finish_job_of(EVENT.0, &TaskResult::Paid);
     assert_eq!(current_order(&mut grid, order.order_id).tickets.len(), 2);
 }
 
@@ -244,13 +247,13 @@ fn seats_of_a_failed_payment_are_freed_at_once() {
     for (result, stage, level) in [
         (TaskResult::Declined, Stage::Declined, LEVEL_ORDERS),
         (TaskResult::Lapsed, Stage::Lapsed, LEVEL_ORDERS),
-        (TaskResult::Lapsed, Stage::Lapsed, LEVEL_MONEY),
+        (TaskResult::Lapsed, Stage::Lapsed, LEVEL_PAYMENT_TRACKING),
     ] {
-        let mut grid = selling_under(level, 2);
+        let mut grid = grid_with_seats_at_level(level, 2);
         let hold_id = hold(&mut grid, user(1), &[1]).expect("free");
         check_out(&mut grid, user(1), hold_id);
-        grid.provide_for(EVENT.0, &opened());
-        grid.provide_for(EVENT.0, &result);
+        grid.finish_job_of(EVENT.0, &checkout_opened());
+        grid.finish_job_of(EVENT.0, &result);
         assert_eq!(current_order(&mut grid, hold_id).stage, stage);
         hold(&mut grid, user(2), &[1]).expect("free again");
     }
@@ -258,7 +261,7 @@ fn seats_of_a_failed_payment_are_freed_at_once() {
 
 #[test]
 fn a_late_payment_buys_the_same_seats_or_is_refunded() {
-    let mut grid = selling(2);
+    let mut grid = grid_with_seats(2);
     let (ann, ben) = (user(1), user(2));
     let order_ids = [ann, ben].map(|buyer| {
         let seat = if buyer == ann { 1 } else { 2 };
@@ -266,12 +269,12 @@ fn a_late_payment_buys_the_same_seats_or_is_refunded() {
         check_out(&mut grid, buyer, hold_id);
         hold_id
     });
-    grid.provide_for(EVENT.0, &opened());
-    grid.provide_for(EVENT.0, &opened());
-    grid.now += HOLD_MS + PAYING_MS + ANSWER_MS + 1;
+    grid.finish_job_of(EVENT.0, &checkout_opened());
+    grid.finish_job_of(EVENT.0, &checkout_opened());
+    grid.now += HOLD_MS + CHECKOUT_EXTENSION_MS + PAYMENT_GRACE_MS + 1;
     let taken = hold(&mut grid, user(3), &[2]).expect("the holds have expired");
-    grid.provide_for(EVENT.0, &TaskResult::Paid);
-    grid.provide_for(EVENT.0, &TaskResult::Paid);
+    grid.finish_job_of(EVENT.0, &TaskResult::Paid);
+    grid.finish_job_of(EVENT.0, &TaskResult::Paid);
     let [late, too_late] = order_ids.map(|order_id| current_order(&mut grid, order_id));
     assert_eq!((late.stage, late.tickets.len()), (Stage::Paid, 1));
     assert_eq!(
@@ -279,13 +282,13 @@ fn a_late_payment_buys_the_same_seats_or_is_refunded() {
         (Stage::TooLate, 0)
     );
     assert_eq!(too_late.refunds[0].money, too_late.total);
-    let open = tasks(&mut grid);
+    let open = payment_jobs(&mut grid);
     assert!(
         matches!(open[..], [(_, payment::Task::Refund { .. })]),
         "{open:?}"
     );
 
-    grid.provide_for(EVENT.0, &TaskResult::Declined);
+    grid.finish_job_of(EVENT.0, &TaskResult::Declined);
     let stage = |grid: &mut TestGrid| current_order(grid, order_ids[1]).refunds[0].stage;
     assert_eq!(stage(&mut grid), RefundStage::Failed);
     let retry = RetryRefunds {
@@ -293,21 +296,21 @@ fn a_late_payment_buys_the_same_seats_or_is_refunded() {
         order_id: order_ids[1],
     };
     assert_eq!(
-        rejection_of(grid.order(ben, retry.into())),
+        rejection_of(grid.submit(ben, retry.into())),
         order::Rejection::Forbidden {}
     );
-    let no_reversals = payment::Gone::default();
-    grid.provide_for(EVENT.0, &TaskResult::Reviewed(no_reversals));
-    grid.order(host(), retry.into())
+    let no_reversals = payment::Reversals::default();
+    grid.finish_job_of(EVENT.0, &TaskResult::Reviewed(no_reversals));
+    grid.submit(host(), retry.into())
         .expect("the host is authorised");
-    grid.provide_for(EVENT.0, &TaskResult::Paid);
+    grid.finish_job_of(EVENT.0, &TaskResult::Paid);
     assert_eq!(stage(&mut grid), RefundStage::Sent);
     check_out(&mut grid, user(3), taken);
 }
 
 #[test]
 fn returns_follow_the_events_policy() {
-    let mut grid = selling(3);
+    let mut grid = grid_with_seats(3);
     let ann = user(1);
     let order = buy(&mut grid, ann, &[1, 2]);
     assert_eq!(
@@ -322,9 +325,9 @@ fn returns_follow_the_events_policy() {
         event_id: EVENT,
         steps: vec![step(10, 30), step(48, 90)],
     };
-    let forbidden = rejection_of(grid.order(ann, rules.clone().into()));
+    let forbidden = rejection_of(grid.submit(ann, rules.clone().into()));
     assert_eq!(forbidden, order::Rejection::Forbidden {});
-    grid.order(host(), rules.into())
+    grid.submit(host(), rules.into())
         .expect("the host is authorised");
     let stranger = return_tickets(&mut grid, user(2), &order);
     assert_eq!(stranger, Err(order::Rejection::NotFound {}));
@@ -335,9 +338,9 @@ fn returns_follow_the_events_policy() {
         tickets: Some(vec![order.tickets[0].ticket_id]),
         to_wallet: false,
     };
-    grid.order(ann, one.clone().into())
+    grid.submit(ann, one.clone().into())
         .expect("two days before");
-    let again = rejection_of(grid.order(ann, one.into()));
+    let again = rejection_of(grid.submit(ann, one.into()));
     assert_eq!(again, order::Rejection::TicketEnded {});
     hold(&mut grid, user(2), &[1]).expect("free again");
     grid.now = STARTS_MS - 11 * 3_600_000;
@@ -350,7 +353,7 @@ fn returns_follow_the_events_policy() {
 
 #[test]
 fn a_ticket_of_a_sold_out_event_is_transferred_and_checked_in_once() {
-    let mut grid = selling(1);
+    let mut grid = grid_with_seats(1);
     let (ann, ben, cat) = (user(1), user(2), user(3));
     let order = buy(&mut grid, ann, &[1]);
     let transfer = |grid: &mut TestGrid, by, ticket_id, to| {
@@ -360,7 +363,7 @@ fn a_ticket_of_a_sold_out_event_is_transferred_and_checked_in_once() {
             seat: "A-1-1".to_owned(),
             to,
         };
-        match grid.order(by, command.into()) {
+        match grid.submit(by, command.into()) {
             Ok(Done::Tickets(order::Done::PassedOn(transferred))) => Ok(transferred.ticket_id),
             other => Err(rejection_of(other)),
         }
@@ -382,7 +385,7 @@ fn a_ticket_of_a_sold_out_event_is_transferred_and_checked_in_once() {
             door: Some(door.to_owned()),
             at: None,
         };
-        match grid.order(host(), scanned.into()) {
+        match grid.submit(host(), scanned.into()) {
             Ok(Done::Tickets(order::Done::Admission(admission))) => Ok(admission),
             other => Err(rejection_of(other)),
         }
@@ -406,7 +409,7 @@ fn a_ticket_of_a_sold_out_event_is_transferred_and_checked_in_once() {
 #[test]
 fn a_cancelled_event_refunds_every_order_once() {
     const SEATS: u32 = 200;
-    let mut grid = selling(SEATS);
+    let mut grid = grid_with_seats(SEATS);
     for seat in 1..=SEATS {
         buy(&mut grid, user(u128::from(seat)), &[seat]);
     }
@@ -414,7 +417,7 @@ fn a_cancelled_event_refunds_every_order_once() {
         event_id: EVENT,
         reason: Some("The singer is ill.".to_owned()),
     };
-    grid.order(host(), cancel.into())
+    grid.submit(host(), cancel.into())
         .expect("the host is authorised");
     let partition = grid.layout.partition_of(EVENT.0);
     let mut entries = 0;
@@ -431,7 +434,7 @@ fn a_cancelled_event_refunds_every_order_once() {
         entries += 1;
     }
     assert!(entries > 3, "{entries}");
-    let refunds = tasks(&mut grid);
+    let refunds = payment_jobs(&mut grid);
     let refunded: BTreeMap<Uuid, i64> = refunds
         .into_iter()
         .map(|(_, task)| match task {
@@ -450,7 +453,7 @@ fn a_cancelled_event_refunds_every_order_once() {
 /// An external shop's tickets end too, but the shop makes the refund.
 #[test]
 fn the_host_returns_an_external_shops_ticket_without_a_refund() {
-    let mut grid = selling(1);
+    let mut grid = grid_with_seats(1);
     let ann = user(1);
     let hold_id = hold(&mut grid, ann, &[1]).expect("free");
     let confirm = box_office::Command::Confirm {
@@ -466,9 +469,9 @@ fn the_host_returns_an_external_shops_ticket_without_a_refund() {
         tickets: None,
         to_wallet: false,
     };
-    let hers = rejection_of(grid.order(ann, command.clone().into()));
+    let hers = rejection_of(grid.submit(ann, command.clone().into()));
     assert_eq!(hers, order::Rejection::NotFound {});
-    match grid.order(host(), command.into()) {
+    match grid.submit(host(), command.into()) {
         Ok(Done::Tickets(order::Done::GivenBack(returned))) => assert_eq!(returned.money, None),
         other => panic!("{other:?}"),
     }
@@ -477,7 +480,7 @@ fn the_host_returns_an_external_shops_ticket_without_a_refund() {
 
 #[test]
 fn a_moved_event_keeps_its_tickets_and_refunds_returns_in_full_for_two_weeks() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let (ann, ben) = (user(1), user(2));
     let (hers, his) = (buy(&mut grid, ann, &[1]), buy(&mut grid, ben, &[2]));
     let later = STARTS_MS + 30 * 24 * 3_600_000;
@@ -488,17 +491,17 @@ fn a_moved_event_keeps_its_tickets_and_refunds_returns_in_full_for_two_weeks() {
         time_zone: None,
         return_until: None,
     };
-    let forbidden = rejection_of(grid.order(ann, moved.clone().into()));
+    let forbidden = rejection_of(grid.submit(ann, moved.clone().into()));
     assert_eq!(forbidden, order::Rejection::Forbidden {});
     let past = MoveEvent {
         starts_at: Timestamp::from_millis(grid.now).into(),
         ..moved.clone()
     };
     assert!(matches!(
-        rejection_of(grid.order(host(), past.into())),
+        rejection_of(grid.submit(host(), past.into())),
         order::Rejection::Invalid(_)
     ));
-    grid.order(host(), moved.into())
+    grid.submit(host(), moved.into())
         .expect("the host is authorised");
 
     return_tickets(&mut grid, ann, &hers).expect("for two weeks");
@@ -512,25 +515,25 @@ fn a_moved_event_keeps_its_tickets_and_refunds_returns_in_full_for_two_weeks() {
 
 #[test]
 fn repeated_refreshes_keep_one_provider_query_in_flight() {
-    let mut grid = selling(1);
+    let mut grid = grid_with_seats(1);
     let ann = user(1);
     let order_id = hold(&mut grid, ann, &[1]).expect("free");
     check_out(&mut grid, ann, order_id);
-    grid.provide_for(EVENT.0, &opened());
+    grid.finish_job_of(EVENT.0, &checkout_opened());
     for _ in 0..2 {
         for _ in 0..3 {
             let again = order::RefreshOrder {
                 event_id: EVENT,
                 order_id,
             };
-            grid.order(ann, again.into()).expect("it is hers");
+            grid.submit(ann, again.into()).expect("it is hers");
         }
-        let open = tasks(&mut grid).into_iter();
+        let open = payment_jobs(&mut grid).into_iter();
         let status_queries = open.filter(|(_, task)| matches!(task, payment::Task::Look { .. }));
         let status_queries: Vec<u64> = status_queries.map(|(number, _)| number).collect();
         assert_eq!(status_queries.len(), 1);
         let partition = grid.layout.partition_of(EVENT.0);
-        grid.provide_number(partition, status_queries[0], &TaskResult::NotYet);
+        grid.finish_job(partition, status_queries[0], &TaskResult::NotYet);
     }
     assert_eq!(current_order(&mut grid, order_id).stage, Stage::Open);
 }

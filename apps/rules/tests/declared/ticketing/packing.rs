@@ -1,6 +1,6 @@
 //! The choice of best available seats leaves few seats unsold.
 
-use app_rules::LEVEL_TERMS;
+use app_rules::LEVEL_ORDER_TERMS;
 use serde_json::json;
 
 use crate::test_grid::{TestGrid, user};
@@ -41,7 +41,7 @@ fn couples_fill_the_stretches_between_aisles_in_rows_of_equal_rank() {
 
 #[test]
 fn the_first_couple_sits_near_the_middle_and_older_logs_keep_their_choice() {
-    for (level, first) in [(LEVEL_TERMS - 1, 10), (LEVEL_TERMS, 9)] {
+    for (level, first) in [(LEVEL_ORDER_TERMS - 1, 10), (LEVEL_ORDER_TERMS, 9)] {
         let mut grid = TestGrid::new();
         grid.rules = level;
         let mut hall = Theatre::on_grid(grid, vec![block("A", 30, &[20])]).expect("a hall");

@@ -8,7 +8,7 @@ use grid_core::{Space as _, codec};
 use serde_json::{Value, json};
 
 use crate::test_grid::{TestGrid, restored, user};
-use crate::ticketing::orders::{EVENT, hold, host, selling};
+use crate::ticketing::orders::{EVENT, grid_with_seats, hold, host};
 
 fn show_command(name: &str, mut fields: Value) -> Command {
     fields["event_id"] = json!(EVENT);
@@ -43,7 +43,7 @@ fn outcome(
     between: fn(&mut TestGrid),
     command: &Command,
 ) -> (TestGrid, Outcome) {
-    let mut grid = selling(6);
+    let mut grid = grid_with_seats(6);
     let prepare = announced.map(|announced| {
         let command = codec::encode(announced).expect("encodes").into();
         Command::Prepare(Prepare { event_id, command }.into())
@@ -95,7 +95,7 @@ fn a_prepared_edit_has_the_outcome_of_an_unprepared_one() {
 
 #[test]
 fn a_prepared_creation_has_the_outcome_of_an_unprepared_one() {
-    let mut grid = selling(6);
+    let mut grid = grid_with_seats(6);
     let state = grid.state(grid.layout.partition_of(EVENT.0));
     let query = Query::BoxOffice(box_office::Query::Layout { event_id: EVENT });
     let Answer::BoxOffice(box_office::Answer::Layout(Some(terms))) = state.space().query(&query)

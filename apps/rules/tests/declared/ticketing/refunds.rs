@@ -2,26 +2,26 @@
 
 use app_rules::domains::{Command, Done};
 use app_rules::payments::payment::{
-    DisputeState, Disputed, Gone, SentBack, SentBackState, Task, TaskResult,
+    DisputeState, ProviderDispute, ProviderRefund, ProviderRefundState, Reversals, Task, TaskResult,
 };
 use app_rules::ticketing::order::{
-    self, ANSWER_MS, CancelEvent, CheckIn, Checkout, LeaveSeats, Order, PAYING_MS, RefreshOrder,
-    RefundDetail, RefundStage, RetryRefunds, ReturnTickets, SetPayments, SettleRefund, Stage,
-    TransferTicket,
+    self, CHECKOUT_EXTENSION_MS, CancelEvent, CheckIn, Checkout, LeaveSeats, Order,
+    PAYMENT_GRACE_MS, RefreshOrder, RefundDetail, RefundStage, RetryRefunds, ReturnTickets,
+    SetPayments, SettleRefund, Stage, TransferTicket,
 };
-use app_rules::{HoldId, LEVEL_ACCESS, LEVEL_MONEY, LEVEL_ORDERS, UserId};
+use app_rules::{HoldId, LEVEL_ACCESS_CONTROL, LEVEL_ORDERS, LEVEL_PAYMENT_TRACKING, UserId};
 use grid_core::Timestamp;
 
 use crate::test_grid::{TestGrid, money, user};
 use crate::ticketing::orders::{
-    EVENT, HOLD_MS, PRICE, buy, check_out, current_order, hold, host, opened, rejection_of,
-    return_tickets, selling, selling_under, tasks,
+    EVENT, HOLD_MS, PRICE, buy, check_out, checkout_opened, current_order, grid_with_seats,
+    grid_with_seats_at_level, hold, host, payment_jobs, rejection_of, return_tickets,
 };
 
 const DAY_MS: u64 = 24 * 3_600_000;
 
 fn execute(grid: &mut TestGrid, by: UserId, command: impl Into<Command>) -> Done {
-    grid.order(by, command.into()).expect("it is allowed")
+    grid.submit(by, command.into()).expect("it is allowed")
 }
 
 fn order_of(done: Done) -> Order {
@@ -41,13 +41,13 @@ fn page(reference: &str) -> TaskResult {
 
 /// Finishes the oldest matching provider job with `result`, and returns its task.
 fn finish_job(grid: &mut TestGrid, is_target: impl Fn(&Task) -> bool, result: &TaskResult) -> Task {
-    let open = tasks(grid);
+    let open = payment_jobs(grid);
     let found = open.iter().find(|(_, task)| is_target(task));
     let (number, task) = found
         .unwrap_or_else(|| panic!("not among {open:?}"))
         .clone();
     let partition = grid.layout.partition_of(EVENT.0);
-    grid.provide_number(partition, number, result);
+    grid.finish_job(partition, number, result);
     task
 }
 
@@ -73,7 +73,7 @@ fn bought_late(grid: &mut TestGrid, buyer: UserId, seat: u32) -> Order {
         |task| matches!(task, Task::Open { .. }),
         &page(&format!("late-{seat}")),
     );
-    grid.now += HOLD_MS + PAYING_MS + ANSWER_MS + 1;
+    grid.now += HOLD_MS + CHECKOUT_EXTENSION_MS + PAYMENT_GRACE_MS + 1;
     let watch = |task: &Task| matches!(task, Task::Watch { .. });
     finish_job(grid, watch, &TaskResult::Paid);
     let order = current_order(grid, order_id);
@@ -90,7 +90,7 @@ fn scan(grid: &mut TestGrid, ticket: &order::OrderTicket) -> Result<(), order::R
         door: None,
         at: None,
     };
-    match grid.order(host(), scanned.into()) {
+    match grid.submit(host(), scanned.into()) {
         Ok(_) => Ok(()),
         other => Err(rejection_of(other)),
     }
@@ -118,12 +118,12 @@ fn cancel(grid: &mut TestGrid) {
 
 /// The sum of an order's completed and pending refunds.
 fn refunded_minor(grid: &mut TestGrid, order: &Order) -> i64 {
-    current_order(grid, order.order_id).gone_back()
+    current_order(grid, order.order_id).refunded_minor()
 }
 
 #[test]
 fn tickets_that_were_paid_for_late_end_when_they_are_refunded() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let (ann, ben, cat) = (user(1), user(2), user(3));
     let returned = bought_late(&mut grid, ann, 1);
     let transferred = bought_late(&mut grid, ben, 2);
@@ -153,7 +153,7 @@ fn tickets_that_were_paid_for_late_end_when_they_are_refunded() {
 /// An older feature level could leave a refunded ticket valid, or an ended ticket unrefunded.
 #[test]
 fn late_payments_from_an_older_feature_level_are_repaired_at_the_upgrade() {
-    let mut grid = selling_under(LEVEL_ORDERS, 4);
+    let mut grid = grid_with_seats_at_level(LEVEL_ORDERS, 4);
     let returned = bought_late(&mut grid, user(1), 1);
     let transferred = bought_late(&mut grid, user(2), 2);
     let untouched = bought_late(&mut grid, user(3), 3);
@@ -163,7 +163,7 @@ fn late_payments_from_an_older_feature_level_are_repaired_at_the_upgrade() {
     transfer_ticket(&mut grid, &transferred, user(4));
     scan(&mut grid, &returned.tickets[0]).expect("the old level's bug admits it");
 
-    grid.rules = LEVEL_MONEY;
+    grid.rules = LEVEL_PAYMENT_TRACKING;
     grid.is_checked = true;
     run_batches(&mut grid);
     let at_door = scan(&mut grid, &returned.tickets[0]);
@@ -176,11 +176,11 @@ fn late_payments_from_an_older_feature_level_are_repaired_at_the_upgrade() {
 
 #[test]
 fn an_event_cancelled_at_an_older_feature_level_refunds_late_payers_at_the_upgrade() {
-    let mut grid = selling_under(LEVEL_ORDERS, 2);
+    let mut grid = grid_with_seats_at_level(LEVEL_ORDERS, 2);
     let late = bought_late(&mut grid, user(1), 1);
     grid.is_checked = false;
     cancel(&mut grid);
-    grid.rules = LEVEL_MONEY;
+    grid.rules = LEVEL_PAYMENT_TRACKING;
     grid.is_checked = true;
     run_batches(&mut grid);
     assert_eq!(refunded_minor(&mut grid, &late), PRICE);
@@ -189,12 +189,12 @@ fn an_event_cancelled_at_an_older_feature_level_refunds_late_payers_at_the_upgra
 
 #[test]
 fn a_declined_card_leaves_the_seats_for_another_try() {
-    let mut grid = selling(2);
+    let mut grid = grid_with_seats(2);
     let ann = user(1);
     let order_id = hold(&mut grid, ann, &[1]).expect("free");
     let until = check_out(&mut grid, ann, order_id).pay_until;
-    grid.provide_for(EVENT.0, &page("first"));
-    grid.provide_for(EVENT.0, &TaskResult::Declined);
+    grid.finish_job_of(EVENT.0, &page("first"));
+    grid.finish_job_of(EVENT.0, &TaskResult::Declined);
     let order = current_order(&mut grid, order_id);
     assert_eq!((order.stage, order.pay_until), (Stage::Declined, until));
     hold(&mut grid, user(2), &[1]).expect_err("still hers");
@@ -202,27 +202,27 @@ fn a_declined_card_leaves_the_seats_for_another_try() {
     let again = check_out(&mut grid, ann, order_id);
     assert_eq!((again.order_id, again.stage), (order_id, Stage::Opening));
     assert_eq!(again.pay_until, until, "a retry does not extend the hold");
-    grid.provide_for(EVENT.0, &page("second"));
-    grid.provide_for(EVENT.0, &TaskResult::Paid);
+    grid.finish_job_of(EVENT.0, &page("second"));
+    grid.finish_job_of(EVENT.0, &TaskResult::Paid);
     assert_eq!(current_order(&mut grid, order_id).tickets.len(), 1);
 
     let other = hold(&mut grid, user(2), &[2]).expect("free");
     check_out(&mut grid, user(2), other);
-    grid.provide_for(EVENT.0, &TaskResult::Declined);
-    grid.now += HOLD_MS + PAYING_MS;
+    grid.finish_job_of(EVENT.0, &TaskResult::Declined);
+    grid.now += HOLD_MS + CHECKOUT_EXTENSION_MS;
     hold(&mut grid, user(3), &[2]).expect("the hold has expired");
 }
 
 #[test]
 fn a_payment_is_for_the_seats_that_the_buyer_has_chosen_last() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let ann = user(1);
     let first = hold(&mut grid, ann, &[1]).expect("free");
     let until = check_out(&mut grid, ann, first).pay_until;
-    grid.provide_for(EVENT.0, &page("one"));
+    grid.finish_job_of(EVENT.0, &page("one"));
     let second = hold(&mut grid, ann, &[2]).expect("free");
     for (hold_id, with) in [(second, first), (first, second)] {
-        let mut grid = selling(4);
+        let mut grid = grid_with_seats(4);
         let first = hold(&mut grid, ann, &[1]).expect("free");
         check_out(&mut grid, ann, first);
         let second = hold(&mut grid, ann, &[2]).expect("free");
@@ -270,11 +270,11 @@ fn joint_checkout(hold_id: HoldId, with: HoldId) -> Checkout {
 
 #[test]
 fn changing_the_wallets_part_replaces_the_order_and_closes_its_page() {
-    let mut grid = selling(2);
+    let mut grid = grid_with_seats(2);
     let ann = user(1);
     let first = hold(&mut grid, ann, &[1]).expect("free");
     check_out(&mut grid, ann, first);
-    grid.provide_for(EVENT.0, &page("whole"));
+    grid.finish_job_of(EVENT.0, &page("whole"));
     let with = |hold_id, from_wallet| Checkout {
         event_id: EVENT,
         hold_id,
@@ -298,7 +298,7 @@ fn changing_the_wallets_part_replaces_the_order_and_closes_its_page() {
 
 #[test]
 fn releasing_seats_closes_their_payment_page_at_once() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let ann = user(1);
     let first = hold(&mut grid, ann, &[1, 2, 3]).expect("free");
     let until = check_out(&mut grid, ann, first).pay_until;
@@ -307,7 +307,7 @@ fn releasing_seats_closes_their_payment_page_at_once() {
         hold_id,
         seats: seats.iter().map(|seat| (*seat).to_owned()).collect(),
     };
-    let unknown = grid.order(ann, leave(first, &["A-1-4"]).into());
+    let unknown = grid.submit(ann, leave(first, &["A-1-4"]).into());
     assert!(matches!(
         rejection_of(unknown),
         order::Rejection::Invalid(_)
@@ -320,7 +320,7 @@ fn releasing_seats_closes_their_payment_page_at_once() {
     hold(&mut grid, user(2), &[2]).expect("free again");
 
     // The payment page opens after its order has ended.
-    grid.provide_for(EVENT.0, &page("one"));
+    grid.finish_job_of(EVENT.0, &page("one"));
     let watch = finish_job(
         &mut grid,
         |task| matches!(task, Task::Watch { .. }),
@@ -332,7 +332,7 @@ fn releasing_seats_closes_their_payment_page_at_once() {
     let rest = left.hold_id.expect("two seats");
     let order = check_out(&mut grid, ann, rest);
     assert_eq!(order.total.minor, 2 * PRICE);
-    grid.provide_for(EVENT.0, &page("two"));
+    grid.finish_job_of(EVENT.0, &page("two"));
     execute(&mut grid, ann, leave(rest, &["A-1-1", "A-1-3"]));
     let close = finish_job(
         &mut grid,
@@ -351,7 +351,7 @@ fn refund_status(grid: &mut TestGrid, order: &Order) -> (RefundStage, Option<Ref
 
 #[test]
 fn a_refund_is_followed_until_the_buyer_has_the_money() {
-    let mut grid = selling(2);
+    let mut grid = grid_with_seats(2);
     let order = buy(&mut grid, user(1), &[1]);
     return_tickets(&mut grid, host(), &order).expect("the host is authorised");
     finish_job(&mut grid, is_refund, &TaskResult::NoFunds);
@@ -384,7 +384,7 @@ fn a_refund_is_followed_until_the_buyer_has_the_money() {
         refund_id,
         is_reversal: false,
     };
-    let by_buyer = grid.order(order.buyer, settle.into());
+    let by_buyer = grid.submit(order.buyer, settle.into());
     assert_eq!(rejection_of(by_buyer), order::Rejection::Forbidden {});
     execute(&mut grid, host(), settle);
     let by_hand = (RefundStage::Sent, Some(RefundDetail::ByHand));
@@ -414,19 +414,19 @@ fn refresh_order(grid: &mut TestGrid, order: &Order) {
 }
 
 /// Has the provider report the refunds and disputes of an order's payment.
-fn review(grid: &mut TestGrid, order: &Order, reversals: &Gone) {
+fn review(grid: &mut TestGrid, order: &Order, reversals: &Reversals) {
     refresh_order(grid, order);
     finish_job(grid, is_review, &TaskResult::Reviewed(reversals.clone()));
 }
 
-fn provider_refund(minor: i64, state: SentBackState) -> Gone {
-    let refund = SentBack {
+fn provider_refund(minor: i64, state: ProviderRefundState) -> Reversals {
+    let refund = ProviderRefund {
         reference: "re_1".to_owned(),
         refund_id: None,
         money: money(minor),
         state,
     };
-    Gone {
+    Reversals {
         refunds: vec![refund],
         disputes: Vec::new(),
     }
@@ -434,50 +434,50 @@ fn provider_refund(minor: i64, state: SentBackState) -> Gone {
 
 #[test]
 fn tickets_refunded_at_the_provider_fail_check_in_and_are_not_refunded_again() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let order = buy(&mut grid, user(1), &[1, 2]);
-    let half = provider_refund(PRICE, SentBackState::Sent);
+    let half = provider_refund(PRICE, ProviderRefundState::Sent);
     for _ in 0..2 {
         review(&mut grid, &order, &half);
         let now = current_order(&mut grid, order.order_id);
-        assert_eq!((now.gone_back(), now.tickets.len()), (PRICE, 2));
+        assert_eq!((now.refunded_minor(), now.tickets.len()), (PRICE, 2));
     }
     // A second provider webhook arrives while the first query is in flight, so the provider is queried again.
     refresh_order(&mut grid, &order);
     review(&mut grid, &order, &half);
-    let all = TaskResult::Reviewed(provider_refund(2 * PRICE, SentBackState::Sent));
+    let all = TaskResult::Reviewed(provider_refund(2 * PRICE, ProviderRefundState::Sent));
     finish_job(&mut grid, is_review, &all);
     let now = current_order(&mut grid, order.order_id);
-    assert_eq!((now.gone_back(), now.tickets.len()), (2 * PRICE, 2));
+    assert_eq!((now.refunded_minor(), now.tickets.len()), (2 * PRICE, 2));
     assert_eq!(
         scan(&mut grid, &order.tickets[0]),
         Err(order::Rejection::TicketEnded {})
     );
     return_tickets(&mut grid, host(), &order).expect("the seats are free again");
     cancel(&mut grid);
-    assert_eq!(tasks(&mut grid), [], "nothing is left to send");
+    assert_eq!(payment_jobs(&mut grid), [], "nothing is left to send");
 }
 
 #[test]
 fn a_refund_made_at_the_provider_settles_a_failed_refund() {
-    let mut grid = selling(2);
+    let mut grid = grid_with_seats(2);
     let order = buy(&mut grid, user(1), &[1]);
     return_tickets(&mut grid, host(), &order).expect("the host is authorised");
     finish_job(&mut grid, is_refund, &TaskResult::Declined);
-    let reversals = provider_refund(PRICE, SentBackState::Sent);
+    let reversals = provider_refund(PRICE, ProviderRefundState::Sent);
     finish_job(&mut grid, is_review, &TaskResult::Reviewed(reversals));
     let elsewhere = (RefundStage::Sent, Some(RefundDetail::Elsewhere));
     assert_eq!(refund_status(&mut grid, &order), elsewhere);
     assert_eq!(refunded_minor(&mut grid, &order), PRICE);
 }
 
-fn disputed(state: DisputeState) -> Gone {
-    let dispute = Disputed {
+fn disputed(state: DisputeState) -> Reversals {
+    let dispute = ProviderDispute {
         reference: "dp_1".to_owned(),
         money: money(PRICE),
         state,
     };
-    Gone {
+    Reversals {
         refunds: Vec::new(),
         disputes: vec![dispute],
     }
@@ -486,7 +486,7 @@ fn disputed(state: DisputeState) -> Gone {
 #[test]
 fn a_disputed_payment_blocks_check_in_until_the_bank_has_decided() {
     for (end, has_ticket) in [(DisputeState::Won, true), (DisputeState::Lost, false)] {
-        let mut grid = selling(2);
+        let mut grid = grid_with_seats(2);
         let order = buy(&mut grid, user(1), &[1]);
         review(&mut grid, &order, &disputed(DisputeState::Open));
         let at_door = scan(&mut grid, &order.tickets[0]);
@@ -501,20 +501,20 @@ fn a_disputed_payment_blocks_check_in_until_the_bank_has_decided() {
         assert_eq!(scan(&mut grid, &order.tickets[0]).is_ok(), has_ticket);
         let money = if has_ticket { 0 } else { PRICE };
         assert_eq!(refunded_minor(&mut grid, &order), money);
-        assert_eq!(tasks(&mut grid), []);
+        assert_eq!(payment_jobs(&mut grid), []);
     }
 }
 
 #[test]
 fn a_cancelled_event_pays_a_disputed_payment_back_unless_the_bank_does() {
     for (end, refunds) in [(DisputeState::Won, 1), (DisputeState::Lost, 0)] {
-        let mut grid = selling(2);
+        let mut grid = grid_with_seats(2);
         let order = buy(&mut grid, user(1), &[1]);
         review(&mut grid, &order, &disputed(DisputeState::Open));
         cancel(&mut grid);
-        assert_eq!(tasks(&mut grid), []);
+        assert_eq!(payment_jobs(&mut grid), []);
         review(&mut grid, &order, &disputed(end));
-        assert_eq!(tasks(&mut grid).len(), refunds);
+        assert_eq!(payment_jobs(&mut grid).len(), refunds);
         assert_eq!(refunded_minor(&mut grid, &order), PRICE);
     }
 }
@@ -522,13 +522,17 @@ fn a_cancelled_event_pays_a_disputed_payment_back_unless_the_bank_does() {
 #[test]
 fn a_lost_dispute_settles_a_refund_that_the_provider_rejected() {
     let cases = [
-        (LEVEL_ACCESS, DisputeState::Lost, RefundStage::Sent),
-        (LEVEL_ACCESS, DisputeState::Won, RefundStage::Failed),
-        (LEVEL_ACCESS - 1, DisputeState::Lost, RefundStage::Failed),
+        (LEVEL_ACCESS_CONTROL, DisputeState::Lost, RefundStage::Sent),
+        (LEVEL_ACCESS_CONTROL, DisputeState::Won, RefundStage::Failed),
+        (
+            LEVEL_ACCESS_CONTROL - 1,
+            DisputeState::Lost,
+            RefundStage::Failed,
+        ),
     ];
     for (rules, outcome, expected) in cases {
         for is_rejected_first in [true, false] {
-            let mut grid = selling_under(rules, 2);
+            let mut grid = grid_with_seats_at_level(rules, 2);
             let order = buy(&mut grid, user(1), &[1, 2]);
             let one_ticket = ReturnTickets {
                 event_id: EVENT,
@@ -551,7 +555,7 @@ fn a_lost_dispute_settles_a_refund_that_the_provider_rejected() {
             assert_eq!(after.refunds[0].stage, expected, "{case}");
             let is_lost = outcome == DisputeState::Lost;
             let returned = if is_lost { 2 * PRICE } else { PRICE };
-            assert_eq!(after.gone_back(), returned, "{case}");
+            assert_eq!(after.refunded_minor(), returned, "{case}");
         }
     }
 }
@@ -560,7 +564,7 @@ fn a_lost_dispute_settles_a_refund_that_the_provider_rejected() {
 fn seats_stay_held_for_a_slow_payment_if_the_host_allows_it() {
     let watch = |task: &Task| matches!(task, Task::Watch { .. });
     for (bank_days, stage) in [(0, Stage::Open), (3, Stage::Promised), (5, Stage::Open)] {
-        let mut grid = selling(2);
+        let mut grid = grid_with_seats(2);
         let payments = SetPayments {
             event_id: EVENT,
             bank_days,
@@ -568,7 +572,7 @@ fn seats_stay_held_for_a_slow_payment_if_the_host_allows_it() {
         execute(&mut grid, host(), payments);
         let order_id = hold(&mut grid, user(1), &[1]).expect("free");
         check_out(&mut grid, user(1), order_id);
-        let open = tasks(&mut grid)[0].1.clone();
+        let open = payment_jobs(&mut grid)[0].1.clone();
         let is_offered = matches!(
             open,
             Task::Open {
@@ -581,7 +585,7 @@ fn seats_stay_held_for_a_slow_payment_if_the_host_allows_it() {
             stage == Stage::Promised,
             "{bank_days} days, the event in four"
         );
-        grid.provide_for(EVENT.0, &page("one"));
+        grid.finish_job_of(EVENT.0, &page("one"));
         finish_job(&mut grid, watch, &TaskResult::Promised);
         assert_eq!(current_order(&mut grid, order_id).stage, stage);
         grid.now += 2 * DAY_MS;
@@ -592,7 +596,7 @@ fn seats_stay_held_for_a_slow_payment_if_the_host_allows_it() {
         let expected = if is_free { Stage::TooLate } else { Stage::Paid };
         assert_eq!(ended, expected);
     }
-    let mut grid = selling(1);
+    let mut grid = grid_with_seats(1);
     let payments = SetPayments {
         event_id: EVENT,
         bank_days: 3,
@@ -600,7 +604,7 @@ fn seats_stay_held_for_a_slow_payment_if_the_host_allows_it() {
     execute(&mut grid, host(), payments);
     let order_id = hold(&mut grid, user(1), &[1]).expect("free");
     check_out(&mut grid, user(1), order_id);
-    grid.provide_for(EVENT.0, &page("one"));
+    grid.finish_job_of(EVENT.0, &page("one"));
     finish_job(&mut grid, watch, &TaskResult::Promised);
     finish_job(&mut grid, watch, &TaskResult::Declined);
     assert_eq!(current_order(&mut grid, order_id).stage, Stage::Declined);
@@ -609,13 +613,13 @@ fn seats_stay_held_for_a_slow_payment_if_the_host_allows_it() {
 
 #[test]
 fn a_timely_payment_keeps_its_seats_while_the_provider_is_unreachable() {
-    let mut grid = selling(2);
+    let mut grid = grid_with_seats(2);
     let order_id = hold(&mut grid, user(1), &[1]).expect("free");
     check_out(&mut grid, user(1), order_id);
-    grid.provide_for(EVENT.0, &opened());
-    grid.now += HOLD_MS + PAYING_MS + ANSWER_MS - 10_000;
+    grid.finish_job_of(EVENT.0, &checkout_opened());
+    grid.now += HOLD_MS + CHECKOUT_EXTENSION_MS + PAYMENT_GRACE_MS - 10_000;
     hold(&mut grid, user(2), &[1]).expect_err("the provider has not answered yet");
-    grid.provide_for(EVENT.0, &TaskResult::Paid);
+    grid.finish_job_of(EVENT.0, &TaskResult::Paid);
     assert_eq!(current_order(&mut grid, order_id).stage, Stage::Paid);
 }
 
@@ -623,28 +627,28 @@ fn a_timely_payment_keeps_its_seats_while_the_provider_is_unreachable() {
 #[test]
 fn a_page_that_cannot_be_closed_is_still_polled() {
     for (is_taken, stage) in [(false, Stage::Paid), (true, Stage::TooLate)] {
-        let mut grid = selling(2);
+        let mut grid = grid_with_seats(2);
         let order_id = hold(&mut grid, user(1), &[1]).expect("free");
         check_out(&mut grid, user(1), order_id);
-        grid.provide_for(EVENT.0, &opened());
-        grid.provide_for(EVENT.0, &TaskResult::Left);
+        grid.finish_job_of(EVENT.0, &checkout_opened());
+        grid.finish_job_of(EVENT.0, &TaskResult::Left);
         assert_eq!(current_order(&mut grid, order_id).stage, Stage::Lapsed);
         if is_taken {
             hold(&mut grid, user(2), &[1]).expect("free");
         }
-        let watch = tasks(&mut grid)[0].1.clone();
+        let watch = payment_jobs(&mut grid)[0].1.clone();
         assert!(
             matches!(watch, Task::Watch { until: None, .. }),
             "{watch:?}"
         );
-        grid.provide_for(EVENT.0, &TaskResult::Paid);
+        grid.finish_job_of(EVENT.0, &TaskResult::Paid);
         assert_eq!(current_order(&mut grid, order_id).stage, stage);
     }
 }
 
 #[test]
 fn a_cancelled_event_closes_the_pages_that_are_open() {
-    let mut grid = selling(40);
+    let mut grid = grid_with_seats(40);
     for seat in 1..=40 {
         let buyer = user(u128::from(seat));
         let order_id = hold(&mut grid, buyer, &[seat]).expect("free");
@@ -653,7 +657,7 @@ fn a_cancelled_event_closes_the_pages_that_are_open() {
         finish_job(&mut grid, open, &page(&format!("p-{seat}")));
     }
     cancel(&mut grid);
-    let open = tasks(&mut grid);
+    let open = payment_jobs(&mut grid);
     let closes = open
         .iter()
         .filter(|(_, task)| matches!(task, Task::Close { .. }));
@@ -677,5 +681,5 @@ fn half_of_an_odd_price_is_rounded_up() {
         tickets: None,
         to_wallet: true,
     };
-    assert_eq!(Command::from(command).since(), LEVEL_MONEY);
+    assert_eq!(Command::from(command).since(), LEVEL_PAYMENT_TRACKING);
 }

@@ -5,7 +5,7 @@ use app_rules::ticketing::show::{EditEvent, InvoiceOrder, TicketInvoiceQuery};
 use app_rules::{LEVEL_REPAIRS, Moment};
 use serde_json::{Value, json};
 
-use crate::archive::{archive, bring_back, pack, to_reload};
+use crate::archive::{archive, pack, pending_reloads, reload};
 use crate::test_grid::{TestGrid, user};
 use crate::ticketing::orders::{EVENT, host};
 use crate::ticketing::theatre::{Theatre, block};
@@ -26,14 +26,14 @@ fn invoiced(level: u16, keep_years: Option<u32>) -> (Theatre, Order) {
     hall.edit(json!({"billing": {"issuer": party("Hall"), "keep_years": keep_years}}));
     let order = hall.buy(user(1), &["A-1-1"]);
     hall.invoice_to(&order, "Marsh");
-    hall.0.settle();
+    hall.0.deliver_all();
     (hall, order)
 }
 
 impl Theatre {
     fn invoice_to(&mut self, order: &Order, name: &str) -> Value {
         let command = json!({"order_id": order.order_id, "to": party(name)});
-        self.order::<InvoiceOrder>(user(1), command)
+        self.submit::<InvoiceOrder>(user(1), command)
             .expect("issued");
         self.invoice(order)
     }
@@ -93,7 +93,7 @@ fn a_shorter_period_can_be_corrected_until_the_year_ends() {
     let (mut hall, order) = invoiced(LEVEL_REPAIRS, None);
     assert_eq!(hall.invoice(&order)["kept_until"], new_year(1981));
     hall.jump_to_year(1975, 0);
-    let too_long = hall.order::<Box<EditEvent>>(host(), json!({"billing": {"keep_years": 31}}));
+    let too_long = hall.submit::<Box<EditEvent>>(host(), json!({"billing": {"keep_years": 31}}));
     assert!(too_long.is_err_and(|error| error.contains("billing.keep_years")));
     for (keep_years, end) in [(Some(0), 1976), (Some(8), 1979), (None, 1979)] {
         let tax = end % 100 + keep_years.unwrap_or(1);
@@ -125,17 +125,17 @@ fn an_archived_event_returns_for_the_erasure_whatever_level_stored_it() {
         let archived = early.unwrap_or_else(|| archive(&mut hall.0, EVENT.0));
         assert!(String::from_utf8_lossy(&archived.1).contains("Marsh"));
         hall.jump_to_year(due, -1);
-        assert_eq!(to_reload(&hall.0), []);
+        assert_eq!(pending_reloads(&hall.0), []);
         hall.jump_to_year(due, 0);
-        assert_eq!(to_reload(&hall.0), [archived.0]);
+        assert_eq!(pending_reloads(&hall.0), [archived.0]);
 
-        bring_back(&mut hall.0, &archived);
+        reload(&mut hall.0, &archived);
         hall.wait(1);
         assert_eq!(hall.invoice(&order)["to"]["name"], "");
         let (_, bytes) = pack(&mut hall.0, EVENT.0).expect("it has ended");
         assert!(!String::from_utf8_lossy(&bytes).contains("Marsh"));
         archive(&mut hall.0, EVENT.0);
         hall.jump_to_year(2020, 0);
-        assert_eq!(to_reload(&hall.0), []);
+        assert_eq!(pending_reloads(&hall.0), []);
     }
 }

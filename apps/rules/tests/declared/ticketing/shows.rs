@@ -49,7 +49,7 @@ fn a_hold_keeps_its_price_after_a_price_change() {
         })
     );
     let left = hall
-        .order::<LeaveSeats>(ann, json!({"hold_id": hold_id, "seats": ["A-1-3"]}))
+        .submit::<LeaveSeats>(ann, json!({"hold_id": hold_id, "seats": ["A-1-3"]}))
         .expect("one less");
     hall.restart();
     let order = hall.pay(
@@ -69,9 +69,9 @@ fn a_payment_that_comes_late_buys_at_its_own_price() {
     hall.begin_paying(ann, hold_id);
     hall.change(json!({"section": "A", "price": euros(80)}));
     hall.wait(3_600_000);
-    hall.gets(json!({"seats": ["A-1-1"]}));
+    hall.allocate(json!({"seats": ["A-1-1"]}));
     hall.wait(3_600_000);
-    hall.provider(hold_id, &TaskResult::Paid);
+    hall.finish_payment_job(hold_id, &TaskResult::Paid);
     let order = current_order(&mut hall.0, hold_id);
     assert_eq!(
         (order.stage, order.tickets[0].price),
@@ -91,11 +91,11 @@ fn phase_group_and_code_discounts_combine() {
     assert_eq!(show["phases"][0]["prices"], json!([euros(40)]));
     assert!(!show.to_string().contains("FAN"), "codes are secret");
     assert!(
-        hall.gets(json!({"quantity": 1}))
+        hall.allocate(json!({"quantity": 1}))
             .starts_with("OnSaleClosed")
     );
     assert_eq!(
-        hall.gets(json!({"quantity": 1, "code": "guess"})),
+        hall.allocate(json!({"quantity": 1, "code": "guess"})),
         "CodeUnknown"
     );
     let (first, _, total) = hall
@@ -103,14 +103,14 @@ fn phase_group_and_code_discounts_combine() {
         .expect("early");
     assert_eq!(total, 7_000);
     assert_eq!(
-        hall.gets(json!({"quantity": 2, "code": "FANCLUB"})),
+        hall.allocate(json!({"quantity": 2, "code": "FANCLUB"})),
         "CodeUsedUp { left: 1 }"
     );
 
     hall.begin_paying(ann, first);
     hall.wait(40_000);
     let chosen = hall
-        .order::<ChoosePrices>(
+        .submit::<ChoosePrices>(
             ann,
             json!({"hold_id": first, "groups": [{"group": "Child"}]}),
         )
@@ -127,7 +127,7 @@ fn phase_group_and_code_discounts_combine() {
     );
     let child = &order.tickets[0];
     assert_eq!((order.total, child.price), (money(5_000), money(1_500)));
-    let admission = hall.order::<CheckIn>(
+    let admission = hall.submit::<CheckIn>(
         host(),
         json!({"ticket_id": child.ticket_id, "seat": child.seat}),
     );
@@ -144,19 +144,19 @@ fn phase_group_and_code_discounts_combine() {
 fn an_on_sale_ends_except_at_the_counter_and_for_older_events() {
     let mut hall = hall();
     hall.edit(json!({"sale": "close"}));
-    assert!(hall.gets(json!({"quantity": 1})).starts_with("OffSale"));
-    hall.counter(json!({"quantity": 1})).expect("sold");
+    assert!(hall.allocate(json!({"quantity": 1})).starts_with("OffSale"));
+    hall.sell_at_counter(json!({"quantity": 1})).expect("sold");
     hall.edit(json!({"sale": "open"}));
     hall.0.now = STARTS_MS + LATECOMERS_MS - 2;
-    assert!(hall.gets(json!({"quantity": 1})).starts_with("A-1-"));
-    assert!(hall.gets(json!({"quantity": 1})).starts_with("OffSale"));
+    assert!(hall.allocate(json!({"quantity": 1})).starts_with("A-1-"));
+    assert!(hall.allocate(json!({"quantity": 1})).starts_with("OffSale"));
 
     let mut before = TestGrid::new();
     before.rules = LEVEL_SALEROOM;
     let mut old = Theatre::on_grid(before, vec![block("A", 50, &[1])]).expect("a valid hall");
     (old.0.rules, old.0.now) = (LEVEL_HALLS, 2 * STARTS_MS);
     old.restart();
-    assert_eq!(old.gets(json!({"quantity": 1})), "A-1-1");
+    assert_eq!(old.allocate(json!({"quantity": 1})), "A-1-1");
 }
 
 #[test]
@@ -168,7 +168,7 @@ fn a_stale_edit_is_rejected_and_an_unchanged_edit_has_no_effect() {
         hall.edit(json!({"version": 0, "name": "Gala", "about": about}))["version"],
         1
     );
-    let late = hall.order::<Box<EditEvent>>(host(), json!({"version": 0, "name": "Ball"}));
+    let late = hall.submit::<Box<EditEvent>>(host(), json!({"version": 0, "name": "Ball"}));
     assert_eq!(late, Err("Show(EditedMeanwhile { version: 1 })".to_owned()));
     assert_eq!(
         hall.edit(json!({"version": 0, "name": "Gala"}))["version"],
@@ -178,11 +178,11 @@ fn a_stale_edit_is_rejected_and_an_unchanged_edit_has_no_effect() {
         hall.change(json!({"section": "A", "price": euros(50)}))["version"],
         1
     );
-    hall.order::<MoveEvent>(host(), json!({"starts_at": at(STARTS_MS)}))
+    hall.submit::<MoveEvent>(host(), json!({"starts_at": at(STARTS_MS)}))
         .expect("an unchanged date");
     hall.wait(1);
     assert_eq!(hall.mailed_seats(user(1), MailKind::EventMoved).len(), 0);
-    hall.order::<MoveEvent>(host(), json!({"starts_at": at(STARTS_MS + 5_000)}))
+    hall.submit::<MoveEvent>(host(), json!({"starts_at": at(STARTS_MS + 5_000)}))
         .expect("moved");
     let show = hall.query::<ShowQuery>(user(1), json!({}));
     assert_eq!(
@@ -208,27 +208,28 @@ fn staff_have_only_their_granted_rights() {
         |done: Result<Value, String>| done.is_err_and(|rejection| rejection.contains("Forbidden"));
     let sale = json!({"wish": {"quantity": 1}, "buyer": user(99), "way": "cash"});
     assert!(is_forbidden(
-        hall.order::<CounterOrder>(editor, sale.clone())
+        hall.submit::<CounterOrder>(editor, sale.clone())
     ));
-    hall.order::<CounterOrder>(clerk, sale).expect("authorised");
+    hall.submit::<CounterOrder>(clerk, sale)
+        .expect("authorised");
     assert!(is_forbidden(
-        hall.order::<Box<EditEvent>>(clerk, json!({"name": "Mine"}))
+        hall.submit::<Box<EditEvent>>(clerk, json!({"name": "Mine"}))
     ));
     assert!(is_forbidden(
-        hall.order::<Box<EditEvent>>(editor, json!({"staff": []}))
+        hall.submit::<Box<EditEvent>>(editor, json!({"staff": []}))
     ));
-    assert!(is_forbidden(hall.order::<Box<EditEvent>>(
+    assert!(is_forbidden(hall.submit::<Box<EditEvent>>(
         host(),
         json!({"share": {"commission": "1"}})
     )));
-    assert!(is_forbidden(hall.order::<CancelEvent>(editor, json!({}))));
+    assert!(is_forbidden(hall.submit::<CancelEvent>(editor, json!({}))));
     let out = json!({"edit": {"changes": [{"section": "A", "seat_use": "taken_out"}]}});
     assert!(
-        is_forbidden(hall.order::<EditHall>(editor, out)),
+        is_forbidden(hall.submit::<EditHall>(editor, out)),
         "removing sold seats needs the right to refund"
     );
     assert!(
-        hall.order::<ReturnTickets>(clerk, json!({"order_id": order.order_id}))
+        hall.submit::<ReturnTickets>(clerk, json!({"order_id": order.order_id}))
             .is_err()
     );
     assert_eq!(hall.query::<EventFiguresQuery>(clerk, json!({})), json!({}));
@@ -238,9 +239,9 @@ fn staff_have_only_their_granted_rights() {
     );
 
     let command = json!({"ticket_id": order.tickets[0].ticket_id, "seat": "A-1-1", "to": "A-1-10"});
-    hall.order::<MoveTicket>(clerk, command)
+    hall.submit::<MoveTicket>(clerk, command)
         .expect("authorised");
-    hall.order::<SendTickets>(clerk, json!({"order_id": order.order_id}))
+    hall.submit::<SendTickets>(clerk, json!({"order_id": order.order_id}))
         .expect("authorised");
     hall.wait(1);
     assert_eq!(
@@ -264,7 +265,7 @@ fn the_settlement_and_invoices_reflect_sales_and_refunds() {
     };
     let manager = Actor::new(user(5), true);
     hall.0
-        .order_as(
+        .submit_as(
             manager,
             Box::new(EditEvent {
                 share: Some(share),
@@ -274,30 +275,30 @@ fn the_settlement_and_invoices_reflect_sales_and_refunds() {
         )
         .expect("a manager");
     let order = hall.buy(ann, &["A-1-1", "A-1-2"]);
-    hall.counter(json!({"quantity": 2})).expect("sold");
+    hall.sell_at_counter(json!({"quantity": 2})).expect("sold");
     let party = json!({"name": "Ann", "address": "1 Lane"});
     let command = json!({"order_id": order.order_id, "to": party});
     assert!(
-        hall.order::<InvoiceOrder>(ann, command.clone())
+        hall.submit::<InvoiceOrder>(ann, command.clone())
             .expect_err("no issuer")
             .contains("NoInvoices")
     );
     hall.edit(json!({"billing": {"issuer": party, "tax": "7"}}));
     assert!(
-        hall.order::<InvoiceOrder>(user(2), command.clone())
+        hall.submit::<InvoiceOrder>(user(2), command.clone())
             .is_err(),
         "another's order"
     );
     let invoice = hall
-        .order::<InvoiceOrder>(ann, command.clone())
+        .submit::<InvoiceOrder>(ann, command.clone())
         .expect("issued");
     assert_eq!(
         json!([invoice["number"], invoice["total"], invoice["tax"]]),
         json!(["T00000000-1", euros(100), money(654)])
     );
-    assert_eq!(hall.order::<InvoiceOrder>(ann, command), Ok(invoice));
+    assert_eq!(hall.submit::<InvoiceOrder>(ann, command), Ok(invoice));
 
-    hall.order::<ReturnTickets>(
+    hall.submit::<ReturnTickets>(
         host(),
         json!({"order_id": order.order_id, "tickets": [order.tickets[0].ticket_id]}),
     )

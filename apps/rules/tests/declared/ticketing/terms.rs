@@ -5,7 +5,7 @@ use app_rules::accounts::person::MailKind;
 use app_rules::auctions::auction::Actor;
 use app_rules::domains::{Answer, Record};
 use app_rules::payments::payment::{
-    DisputeState, Disputed, Gone, SentBack, SentBackState, TaskResult,
+    DisputeState, ProviderDispute, ProviderRefund, ProviderRefundState, Reversals, TaskResult,
 };
 use app_rules::ticketing::order::{
     self, CancelEvent, CheckIn, MoveEvent, MoveTicket, Order, OrderTicket, PARTIAL_REFUNDS_MAX,
@@ -13,7 +13,7 @@ use app_rules::ticketing::order::{
     SetReturns, TransferTicket,
 };
 use app_rules::ticketing::show::{EditEvent, EventFiguresQuery, InvoiceOrder, TicketInvoiceQuery};
-use app_rules::{LEVEL_TERMS, Moment, TicketId, UserId};
+use app_rules::{LEVEL_ORDER_TERMS, Moment, TicketId, UserId};
 use grid_core::{Slot, Timestamp};
 use serde_json::{Value, json};
 
@@ -38,7 +38,7 @@ fn hall_at(level: u16) -> Theatre {
 }
 
 fn hall() -> Theatre {
-    hall_at(LEVEL_TERMS)
+    hall_at(LEVEL_ORDER_TERMS)
 }
 
 impl Theatre {
@@ -47,7 +47,7 @@ impl Theatre {
         let step =
             |(hours, percent): &(u32, u8)| json!({"hours_before": hours, "percent": percent});
         let steps: Vec<_> = steps.iter().map(step).collect();
-        self.order::<SetReturns>(host(), json!({"steps": steps}))
+        self.submit::<SetReturns>(host(), json!({"steps": steps}))
             .expect("set");
     }
 
@@ -55,13 +55,13 @@ impl Theatre {
     pub(super) fn edit_as_manager(&mut self, mut edit: Value) {
         edit["event_id"] = json!(EVENT);
         let edit: Box<EditEvent> = serde_json::from_value(edit).expect("an edit");
-        let edited = self.0.order_as(Actor::new(host(), true), edit.into());
+        let edited = self.0.submit_as(Actor::new(host(), true), edit.into());
         edited.expect("edited");
     }
 
     pub(super) fn move_to(&mut self, starts_ms: u64, venue: Option<&str>) {
         let moved = json!({"starts_at": at(starts_ms), "venue": venue});
-        self.order::<MoveEvent>(host(), moved).expect("moved");
+        self.submit::<MoveEvent>(host(), moved).expect("moved");
     }
 
     pub(super) fn return_terms(
@@ -86,26 +86,26 @@ impl Theatre {
 
     /// Returns all tickets that `by` may return, and gives the refund.
     fn return_all(&mut self, by: UserId, order: &Order) -> Result<Value, String> {
-        let returned = self.order::<ReturnTickets>(by, json!({"order_id": order.order_id}));
+        let returned = self.submit::<ReturnTickets>(by, json!({"order_id": order.order_id}));
         returned.map(|mut returned| returned["money"].take())
     }
 
     fn transfer(&mut self, by: UserId, ticket: &OrderTicket, to: UserId) -> TicketId {
         let fields = json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat, "to": to});
         let mut new = self
-            .order::<TransferTicket>(by, fields)
+            .submit::<TransferTicket>(by, fields)
             .expect("transferred");
         serde_json::from_value(new["ticket_id"].take()).expect("an ID")
     }
 
     fn scan(&mut self, ticket: &OrderTicket, at: Option<Moment>) -> Result<Value, String> {
         let scanned = json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat, "at": at});
-        self.order::<CheckIn>(host(), scanned)
+        self.submit::<CheckIn>(host(), scanned)
     }
 
     fn refund(&mut self, by: UserId, order: &Order, amount_eur: i64) -> Result<Value, String> {
         let fields = json!({"order_id": order.order_id, "money": euros(amount_eur)});
-        self.order::<RefundOrder>(by, fields)
+        self.submit::<RefundOrder>(by, fields)
     }
 }
 
@@ -126,16 +126,16 @@ fn terms_records(grid: &mut TestGrid) -> usize {
 
 #[test]
 fn orders_from_before_the_upgrade_keep_the_terms_in_force_at_the_upgrade() {
-    let mut hall = hall_at(LEVEL_TERMS - 1);
+    let mut hall = hall_at(LEVEL_ORDER_TERMS - 1);
     hall.set_policy(&[(24, 10)]);
     let first = hall.buy(user(1), &["A-1-1"]);
     let moved = json!({"starts_at": at(2 * STARTS_MS), "return_until": at(HOUR_MS)});
-    hall.order::<MoveEvent>(host(), moved).expect("moved");
+    hall.submit::<MoveEvent>(host(), moved).expect("moved");
     let after_the_move = hall.buy(user(2), &["A-1-2"]);
     hall.set_policy(&[(24, 50)]);
     hall.edit_as_manager(json!({"share": {"fee": euros(1)}}));
 
-    hall.0.rules = LEVEL_TERMS;
+    hall.0.rules = LEVEL_ORDER_TERMS;
     let new = hall.buy(user(3), &["A-1-3"]);
     assert_eq!(hall.return_all(user(3), &new), Ok(euros(25)));
     assert_eq!(terms_records(&mut hall.0), 0, "the upgrade adds no rows");
@@ -153,7 +153,7 @@ fn orders_from_before_the_upgrade_keep_the_terms_in_force_at_the_upgrade() {
 fn a_move_reaches_orders_being_paid_and_skips_orders_made_during_its_batches() {
     let mut hall = hall();
     for _ in 0..20 {
-        hall.counter(json!({"quantity": 1})).expect("sold");
+        hall.sell_at_counter(json!({"quantity": 1})).expect("sold");
     }
     let (paying, ..) = hall.hold(user(1), json!({"quantity": 1})).expect("held");
     hall.begin_paying(user(1), paying);
@@ -161,8 +161,8 @@ fn a_move_reaches_orders_being_paid_and_skips_orders_made_during_its_batches() {
     let later = hall.buy(user(2), &["A-1-300"]);
     hall.wait(1_000);
     hall.wait(1_000);
-    hall.provider(paying, &TaskResult::Paid);
-    hall.0.settle();
+    hall.finish_payment_job(paying, &TaskResult::Paid);
+    hall.0.deliver_all();
     assert_eq!(hall.mailed_seats(user(1), MailKind::EventMoved).len(), 1);
     assert_eq!(kinds(&mut hall.0, user(2)), [MailKind::TicketsReady]);
     let earlier = current_order(&mut hall.0, paying);
@@ -181,7 +181,7 @@ fn a_corrected_spelling_is_no_move_unless_the_organiser_names_a_return_deadline(
     assert_rejected(hall.return_all(user(1), &order), "ReturnsClosed");
     let start = at(STARTS_MS);
     let moved = json!({"starts_at": start, "venue": "Town Hall, Homburg", "return_until": start});
-    hall.order::<MoveEvent>(host(), moved).expect("moved");
+    hall.submit::<MoveEvent>(host(), moved).expect("moved");
     assert_eq!(hall.return_all(user(1), &order), Ok(euros(50)));
 }
 
@@ -213,10 +213,10 @@ fn a_cancelled_event_admits_nobody_and_refunds_in_full_before_its_batches_arrive
     let mut hall = hall();
     hall.set_policy(&[(1, 50)]);
     for _ in 0..40 {
-        hall.counter(json!({"quantity": 1})).expect("sold");
+        hall.sell_at_counter(json!({"quantity": 1})).expect("sold");
     }
     let order = hall.buy(user(1), &["A-1-300"]);
-    hall.order::<CancelEvent>(host(), json!({}))
+    hall.submit::<CancelEvent>(host(), json!({}))
         .expect("cancelled");
     assert_rejected(hall.scan(&order.tickets[0], None), "EventCancelled");
     assert_eq!(hall.return_all(user(1), &order), Ok(euros(50)));
@@ -235,13 +235,16 @@ fn a_holder_returns_only_their_own_tickets_and_the_payer_gets_the_money() {
     let order_id = terms.order_id;
     assert_ne!(order_id, order.order_id);
     let anns_ticket = json!({"order_id": order_id, "tickets": [order.tickets[1].ticket_id]});
-    assert_rejected(hall.order::<ReturnTickets>(ben, anns_ticket), "TicketEnded");
+    assert_rejected(
+        hall.submit::<ReturnTickets>(ben, anns_ticket),
+        "TicketEnded",
+    );
     let to_wallet = json!({"order_id": order_id, "to_wallet": true});
-    assert_rejected(hall.order::<ReturnTickets>(ben, to_wallet), "to_wallet");
-    let returned = hall.order::<ReturnTickets>(ben, json!({"order_id": order_id}));
+    assert_rejected(hall.submit::<ReturnTickets>(ben, to_wallet), "to_wallet");
+    let returned = hall.submit::<ReturnTickets>(ben, json!({"order_id": order_id}));
     assert_eq!(returned.expect("returned")["seats"], json!(["A-1-1"]));
-    hall.provider(order.order_id, &TaskResult::Paid);
-    hall.0.settle();
+    hall.finish_payment_job(order.order_id, &TaskResult::Paid);
+    hall.0.deliver_all();
     assert_eq!(hall.mailed_seats(ann, MailKind::MoneyBack), ["A-1-1"]);
     let bens_mails = [MailKind::TicketCame, MailKind::TicketsReturned];
     assert_eq!(kinds(&mut hall.0, ben), bens_mails);
@@ -255,29 +258,29 @@ fn a_holder_is_notified_once_when_the_payment_is_reversed_outside_the_grid() {
         let (mut hall, ann, ben) = (hall(), user(1), user(2));
         let order = hall.buy(ann, &["A-1-1"]);
         hall.transfer(ann, &order.tickets[0], ben);
-        let refund = SentBack {
+        let refund = ProviderRefund {
             reference: "re_1".to_owned(),
             refund_id: None,
             money: order.total,
-            state: SentBackState::Sent,
+            state: ProviderRefundState::Sent,
         };
-        let dispute = Disputed {
+        let dispute = ProviderDispute {
             reference: "dp_1".to_owned(),
             money: order.total,
             state: DisputeState::Lost,
         };
-        let reversals = Gone {
+        let reversals = Reversals {
             refunds: Vec::from_iter((!is_chargeback).then_some(refund)),
             disputes: Vec::from_iter(is_chargeback.then_some(dispute)),
         };
-        hall.order::<RefreshOrder>(ann, json!({"order_id": order.order_id}))
+        hall.submit::<RefreshOrder>(ann, json!({"order_id": order.order_id}))
             .expect("queried");
-        hall.provider(order.order_id, &TaskResult::Reviewed(reversals));
-        hall.0.settle();
+        hall.finish_payment_job(order.order_id, &TaskResult::Reviewed(reversals));
+        hall.0.deliver_all();
         let bens_mails = [MailKind::TicketCame, MailKind::TicketsCancelled];
         assert_eq!(kinds(&mut hall.0, ben), bens_mails);
         assert_eq!(hall.return_all(host(), &order).is_err(), is_chargeback);
-        hall.0.settle();
+        hall.0.deliver_all();
         assert_eq!(kinds(&mut hall.0, ben), bens_mails);
     }
 }
@@ -289,16 +292,16 @@ fn a_table_is_returned_whole_even_if_its_seats_were_transferred() {
     let order = hall.buy(ann, &["A-1-1", "T-1-1", "T-1-2", "T-1-3"]);
     let one =
         |ticket: &OrderTicket| json!({"order_id": order.order_id, "tickets": [ticket.ticket_id]});
-    let part = hall.order::<ReturnTickets>(ann, one(&order.tickets[1]));
+    let part = hall.submit::<ReturnTickets>(ann, one(&order.tickets[1]));
     assert_rejected(part, r#"WholeTable { seats: ["T-1-2", "T-1-3"] }"#);
-    hall.order::<ReturnTickets>(ann, one(&order.tickets[0]))
+    hall.submit::<ReturnTickets>(ann, one(&order.tickets[0]))
         .expect("not at the table");
     let mut transferred = order.tickets[3].clone();
     transferred.ticket_id = hall.transfer(ann, &transferred, ben);
     assert_rejected(hall.return_all(ann, &order), "WholeTable");
     assert_rejected(hall.return_all(ben, &order), "WholeTable");
     hall.transfer(ben, &transferred, ann);
-    hall.order::<ReturnTickets>(host(), one(&order.tickets[1]))
+    hall.submit::<ReturnTickets>(host(), one(&order.tickets[1]))
         .expect("the staff may take back a part");
     assert_eq!(hall.return_all(ann, &order), Ok(euros(100)));
 }
@@ -323,21 +326,21 @@ fn a_pending_gift_follows_a_seat_change_or_its_sender_is_notified() {
             gift_id,
             decline,
         };
-        hall.0.order(user(2), take.into()).expect("offered");
+        hall.0.submit(user(2), take.into()).expect("offered");
     };
     let reseat = |hall: &mut Theatre, ticket: &OrderTicket, to: &str| {
         let fields = json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat, "to": to});
-        hall.order::<MoveTicket>(host(), fields).expect("moved");
+        hall.submit::<MoveTicket>(host(), fields).expect("moved");
     };
     reseat(&mut hall, &order.tickets[0], "A-1-10");
-    hall.0.settle();
+    hall.0.deliver_all();
     take(&mut hall, gifts[0]);
     // This acceptance is still on its way to the event when the seat changes.
     take(&mut hall, gifts[1]);
     reseat(&mut hall, &order.tickets[1], "A-1-11");
     let third = json!({"order_id": order.order_id, "tickets": [order.tickets[2].ticket_id]});
-    hall.order::<ReturnTickets>(host(), third).expect("ended");
-    hall.0.settle();
+    hall.submit::<ReturnTickets>(host(), third).expect("ended");
+    hall.0.deliver_all();
 
     assert_eq!(hall.mailed_seats(user(2), MailKind::TicketCame), ["A-1-10"]);
     assert_eq!(hall.mailed_seats(ann, MailKind::GiftFailed).len(), 1);
@@ -367,9 +370,9 @@ fn a_partial_refund_keeps_the_tickets_valid_and_is_never_refunded_again() {
 
     let first = [order.tickets[0].ticket_id];
     let fields = json!({"order_id": order.order_id, "money": euros(10), "tickets": first});
-    hall.order::<RefundOrder>(clerk, fields).expect("refunded");
+    hall.submit::<RefundOrder>(clerk, fields).expect("refunded");
     let fields = json!({"order_id": order.order_id, "tickets": first});
-    let returned = hall.order::<ReturnTickets>(ann, fields).expect("returned");
+    let returned = hall.submit::<ReturnTickets>(ann, fields).expect("returned");
     assert_eq!(returned["money"], euros(20), "half of the remaining 40.00");
     let waived = hall.refund(clerk, &order, 20).expect("the retained half");
     assert_eq!(waived["tickets"][0].get("refunded"), None);
@@ -382,7 +385,7 @@ fn a_partial_refund_keeps_the_tickets_valid_and_is_never_refunded_again() {
         hall.refund(host(), &own, 1).expect("within the limit");
     }
     assert_rejected(hall.refund(host(), &own, 1), "partial refunds");
-    hall.order::<CancelEvent>(host(), json!({}))
+    hall.submit::<CancelEvent>(host(), json!({}))
         .expect("cancelled");
     hall.wait(1_000);
     assert_eq!(hall.settlement()["gone_back"], euros(150));
@@ -396,17 +399,17 @@ fn a_corrected_invoice_is_cancelled_by_a_credit_note_and_replaced() {
     let order = hall.buy(ann, &["A-1-1", "A-1-2"]);
     let to = |name: &str| json!({"order_id": order.order_id, "to": party(name)});
     let query = json!({"order_id": order.order_id});
-    hall.order::<InvoiceOrder>(ann, to("Exmaple"))
+    hall.submit::<InvoiceOrder>(ann, to("Exmaple"))
         .expect("issued");
     let first = hall.query::<TicketInvoiceQuery>(ann, query.clone());
     hall.refund(host(), &order, 10).expect("refunded");
     hall.edit(json!({"name": "Gala", "billing": {"issuer": party("Hall Ltd"), "tax": "19"}}));
     let again = hall
-        .order::<InvoiceOrder>(ann, to("Exmaple"))
+        .submit::<InvoiceOrder>(ann, to("Exmaple"))
         .expect("known");
     assert_eq!(again["number"], first["number"]);
 
-    hall.order::<InvoiceOrder>(host(), to("Example"))
+    hall.submit::<InvoiceOrder>(host(), to("Example"))
         .expect("corrected");
     let second = hall.query::<TicketInvoiceQuery>(ann, query.clone());
     assert_eq!(second["number"], "T00000000-2");
@@ -431,7 +434,7 @@ fn a_corrected_invoice_is_cancelled_by_a_credit_note_and_replaced() {
     assert_eq!(notes[1]["is_cancellation"], true);
     hall.restart();
     assert_eq!(hall.query::<TicketInvoiceQuery>(ann, query), second);
-    hall.0.settle();
+    hall.0.deliver_all();
     assert_eq!(
         hall.mailed_seats(ann, MailKind::TicketInvoiceCorrected)
             .len(),
@@ -440,10 +443,10 @@ fn a_corrected_invoice_is_cancelled_by_a_credit_note_and_replaced() {
 
     for number in 3..=10 {
         let name = format!("Example {number}");
-        hall.order::<InvoiceOrder>(ann, to(&name))
+        hall.submit::<InvoiceOrder>(ann, to(&name))
             .expect("corrected");
     }
-    assert_rejected(hall.order::<InvoiceOrder>(ann, to("Ann")), "too often");
+    assert_rejected(hall.submit::<InvoiceOrder>(ann, to("Ann")), "too often");
 }
 
 #[test]
@@ -451,16 +454,16 @@ fn past_terms_are_bounded_and_edits_without_orders_store_nothing() {
     let mut hall = hall();
     hall.0.is_checked = false;
     for number in 0..PAST_TERMS_MAX {
-        hall.counter(json!({"quantity": 1})).expect("sold");
+        hall.sell_at_counter(json!({"quantity": 1})).expect("sold");
         hall.edit(json!({"name": format!("Draft {number}")}));
         hall.edit(json!({"name": format!("Concert {number}")}));
     }
     hall.0.is_checked = true;
     let newest = hall.buy(user(1), &["T-1-1", "T-1-2", "T-1-3"]);
     assert_eq!(usize::from(newest.terms_version), PAST_TERMS_MAX);
-    let renamed = hall.order::<Box<EditEvent>>(host(), json!({"name": "Gala"}));
+    let renamed = hall.submit::<Box<EditEvent>>(host(), json!({"name": "Gala"}));
     assert_rejected(renamed, "too often");
     hall.edit(json!({"sale": "close"}));
-    hall.order::<CancelEvent>(host(), json!({}))
+    hall.submit::<CancelEvent>(host(), json!({}))
         .expect("cancelled");
 }

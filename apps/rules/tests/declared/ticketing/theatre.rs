@@ -11,10 +11,10 @@ use grid_core::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::accounts::profiles::{introduce, mails};
+use crate::accounts::profiles::{mails, set_confirmed_email};
 use crate::test_grid::{TestGrid, euro, money, restored, user};
 use crate::ticketing::orders::{
-    EVENT, HOLD_MS, STARTS_MS, check_out, current_order, host, opened, tasks,
+    EVENT, HOLD_MS, STARTS_MS, check_out, checkout_opened, current_order, host, payment_jobs,
 };
 
 pub(crate) fn euros(amount_eur: i64) -> Value {
@@ -94,7 +94,7 @@ impl Theatre {
             host: host(),
             event: Box::new(event),
         })?;
-        (1..=4).for_each(|number| introduce(&mut theatre.0, user(number)));
+        (1..=4).for_each(|number| set_confirmed_email(&mut theatre.0, user(number)));
         Ok(theatre)
     }
 
@@ -154,31 +154,31 @@ impl Theatre {
     }
 
     /// Holds seats for a new buyer. Returns their labels, or the `Debug` text of the rejection.
-    pub(crate) fn gets(&mut self, seat_request: Value) -> String {
+    pub(crate) fn allocate(&mut self, seat_request: Value) -> String {
         let stranger = user(2_000 + u128::from(self.0.now));
         self.hold(stranger, seat_request)
             .map_or_else(|rejection| format!("{rejection:?}"), |(_, seats, _)| seats)
     }
 
     /// Delivers the provider's result for an order's payment.
-    pub(crate) fn provider(&mut self, order_id: HoldId, result: &TaskResult) {
-        let open = tasks(&mut self.0);
+    pub(crate) fn finish_payment_job(&mut self, order_id: HoldId, result: &TaskResult) {
+        let open = payment_jobs(&mut self.0);
         let (number, _) = open
             .iter()
             .find(|(_, task)| task.payment_id() == order_id.0)
             .expect("a pending provider job");
         let partition = self.0.layout.partition_of(EVENT.0);
-        self.0.provide_number(partition, *number, result);
+        self.0.finish_job(partition, *number, result);
     }
 
     pub(crate) fn begin_paying(&mut self, buyer: UserId, hold_id: HoldId) {
         check_out(&mut self.0, buyer, hold_id);
-        self.provider(hold_id, &opened());
+        self.finish_payment_job(hold_id, &checkout_opened());
     }
 
     pub(crate) fn pay(&mut self, buyer: UserId, hold_id: HoldId) -> Order {
         self.begin_paying(buyer, hold_id);
-        self.provider(hold_id, &TaskResult::Paid);
+        self.finish_payment_job(hold_id, &TaskResult::Paid);
         current_order(&mut self.0, hold_id)
     }
 
@@ -188,12 +188,12 @@ impl Theatre {
     }
 
     /// Applies a command. Returns its reply, or the `Debug` text of its rejection.
-    pub(crate) fn order<T: DeserializeOwned + Into<Command>>(
+    pub(crate) fn submit<T: DeserializeOwned + Into<Command>>(
         &mut self,
         by: UserId,
         fields: Value,
     ) -> Result<Value, String> {
-        let done = self.0.order(by, parse_with_event_id::<T>(fields).into());
+        let done = self.0.submit(by, parse_with_event_id::<T>(fields).into());
         done.map(|done| strip_variants(json!(done)))
             .map_err(|rejection| format!("{rejection:?}"))
     }
@@ -209,12 +209,12 @@ impl Theatre {
     }
 
     pub(crate) fn edit(&mut self, fields: Value) -> Value {
-        self.order::<Box<show::EditEvent>>(host(), fields)
+        self.submit::<Box<show::EditEvent>>(host(), fields)
             .expect("edited")
     }
 
     pub(crate) fn edit_hall(&mut self, fields: Value) -> Result<Value, String> {
-        self.order::<show::EditHall>(host(), fields)
+        self.submit::<show::EditHall>(host(), fields)
     }
 
     pub(crate) fn change(&mut self, change: Value) -> Value {
@@ -223,10 +223,10 @@ impl Theatre {
         self.edit_hall(fields).expect("changed")
     }
 
-    pub(crate) fn counter(&mut self, seat_request: Value) -> Result<Value, String> {
+    pub(crate) fn sell_at_counter(&mut self, seat_request: Value) -> Result<Value, String> {
         let mut fields = json!({"buyer": user(99), "way": "cash"});
         fields["wish"] = seat_request;
-        self.order::<order::CounterOrder>(host(), fields)
+        self.submit::<order::CounterOrder>(host(), fields)
     }
 
     /// Lets time pass in the event's partition, and delivers cross-partition messages.
@@ -234,7 +234,7 @@ impl Theatre {
         self.0.now += ms;
         let partition = self.0.layout.partition_of(EVENT.0);
         self.0.apply(partition, None, vec![]);
-        self.0.settle();
+        self.0.deliver_all();
     }
 
     /// Restores the event's partition from a snapshot.

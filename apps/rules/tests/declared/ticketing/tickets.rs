@@ -11,7 +11,7 @@ use grid_core::Timestamp;
 use uuid::Uuid;
 
 use crate::test_grid::{TestGrid, restored, user};
-use crate::ticketing::orders::{EVENT, buy, host, rejection_of, selling};
+use crate::ticketing::orders::{EVENT, buy, grid_with_seats, host, rejection_of};
 
 /// Transfers a ticket, and returns its new ID.
 fn transfer_ticket(grid: &mut TestGrid, from: UserId, ticket_id: TicketId, to: UserId) -> TicketId {
@@ -21,7 +21,7 @@ fn transfer_ticket(grid: &mut TestGrid, from: UserId, ticket_id: TicketId, to: U
         seat: "A-1-1".to_owned(),
         to,
     };
-    match grid.order(from, command.into()) {
+    match grid.submit(from, command.into()) {
         Ok(Done::Tickets(order::Done::PassedOn(transferred))) => transferred.ticket_id,
         other => panic!("{other:?}"),
     }
@@ -42,7 +42,7 @@ pub(crate) fn check_in(
     };
     // The role permits check-ins at every event.
     let steward = Actor::new(by, true);
-    match grid.order_as(steward, scanned.into()) {
+    match grid.submit_as(steward, scanned.into()) {
         Ok(Done::Tickets(order::Done::Admission(admission))) => Ok(admission),
         Err(Rejection::Tickets(rejection)) => Err(rejection),
         other => panic!("{other:?}"),
@@ -50,7 +50,7 @@ pub(crate) fn check_in(
 }
 
 fn own_ticket(grid: &mut TestGrid, of: UserId) -> order::OrderTicket {
-    grid.settle();
+    grid.deliver_all();
     match grid.query(of, DomainQuery::Own { user: of }) {
         Answer::Own(own) => own.orders[0].tickets[0].clone(),
         other => panic!("{other:?}"),
@@ -59,7 +59,7 @@ fn own_ticket(grid: &mut TestGrid, of: UserId) -> order::OrderTicket {
 
 #[test]
 fn a_buyer_does_not_see_later_transfers_or_check_ins_of_a_transferred_ticket() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let (ann, ben, cem) = (user(1), user(2), user(3));
     let first = buy(&mut grid, ann, &[1]).tickets[0].ticket_id;
     let bens = transfer_ticket(&mut grid, ann, first, ben);
@@ -90,7 +90,7 @@ fn a_buyer_does_not_see_later_transfers_or_check_ins_of_a_transferred_ticket() {
     assert_eq!((&order.url, &order.payment_reference), (&None, &None));
 
     // A ticket that is transferred back to its buyer is fully visible again.
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let first = buy(&mut grid, ann, &[1]).tickets[0].ticket_id;
     let bens = transfer_ticket(&mut grid, ann, first, ben);
     let anns = transfer_ticket(&mut grid, ben, bens, ann);
@@ -100,7 +100,7 @@ fn a_buyer_does_not_see_later_transfers_or_check_ins_of_a_transferred_ticket() {
 
 #[test]
 fn a_check_in_is_undone_only_by_its_steward_or_the_host() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let (ann, steward, other) = (user(1), user(7), user(8));
     let ticket_id = buy(&mut grid, ann, &[1]).tickets[0].ticket_id;
     let undo = UndoCheckIn {
@@ -108,7 +108,7 @@ fn a_check_in_is_undone_only_by_its_steward_or_the_host() {
         ticket_id,
     };
     assert_eq!(
-        rejection_of(grid.order(steward, undo.into())),
+        rejection_of(grid.submit(steward, undo.into())),
         order::Rejection::NotLetIn {}
     );
     let admission = check_in(&mut grid, steward, ticket_id).expect("valid");
@@ -116,11 +116,11 @@ fn a_check_in_is_undone_only_by_its_steward_or_the_host() {
     assert!(own_ticket(&mut grid, ann).let_in.is_some());
     for stranger in [other, ann] {
         assert_eq!(
-            rejection_of(grid.order(stranger, undo.into())),
+            rejection_of(grid.submit(stranger, undo.into())),
             order::Rejection::Forbidden {}
         );
     }
-    grid.order(steward, undo.into())
+    grid.submit(steward, undo.into())
         .expect("the steward who checked it in");
     assert_eq!(own_ticket(&mut grid, ann).let_in, None);
     let partition = grid.layout.partition_of(EVENT.0);
@@ -128,7 +128,7 @@ fn a_check_in_is_undone_only_by_its_steward_or_the_host() {
     check_in(&mut grid, other, ticket_id).expect("valid again");
     let again = check_in(&mut grid, steward, ticket_id).expect_err("used");
     assert_eq!(Rejection::from(again).code(), "already_let_in");
-    grid.order(host(), undo.into())
+    grid.submit(host(), undo.into())
         .expect("the host is authorised");
     // It can be transferred like one that was never scanned.
     transfer_ticket(&mut grid, ann, ticket_id, other);
@@ -136,16 +136,16 @@ fn a_check_in_is_undone_only_by_its_steward_or_the_host() {
 
 #[test]
 fn an_event_has_the_time_zone_of_its_hall() {
-    let mut grid = selling(4);
+    let mut grid = grid_with_seats(4);
     let set = SetTimeZone {
         event_id: EVENT,
         time_zone: Some("America/New_York".to_owned()),
     };
     assert_eq!(
-        rejection_of(grid.order(user(1), set.clone().into())),
+        rejection_of(grid.submit(user(1), set.clone().into())),
         order::Rejection::Forbidden {}
     );
-    grid.order(host(), set.into())
+    grid.submit(host(), set.into())
         .expect("the host is authorised");
     let time_zone = |grid: &mut TestGrid| {
         let request = order::RulesQuery { event_id: EVENT };
@@ -163,10 +163,10 @@ fn an_event_has_the_time_zone_of_its_hall() {
         time_zone: time_zone.map(str::to_owned),
         return_until: None,
     };
-    grid.order(host(), moved(None).into()).expect("moved");
+    grid.submit(host(), moved(None).into()).expect("moved");
     assert_eq!(time_zone(&mut grid).as_deref(), Some("America/New_York"));
     let paris = Some("Europe/Paris");
-    grid.order(host(), moved(paris).into()).expect("moved");
+    grid.submit(host(), moved(paris).into()).expect("moved");
     assert_eq!(time_zone(&mut grid).as_deref(), paris);
 }
 
@@ -182,7 +182,7 @@ fn devices_are_listed_by_event_until_their_passes_are_dropped() {
     let register = |grid: &mut TestGrid, device, number| {
         let (push, pass) = (format!("push-{device}"), pass(number));
         let command = passes::Command::Keep { device, push, pass };
-        match grid.order(user(1), Command::Passes(command)) {
+        match grid.submit(user(1), Command::Passes(command)) {
             Ok(Done::Passes(saved)) => saved.is_new,
             other => panic!("{other:?}"),
         }
@@ -217,7 +217,8 @@ fn devices_are_listed_by_event_until_their_passes_are_dropped() {
     assert_eq!(devices(&grid, elsewhere), Vec::<Uuid>::new());
     let unregister = |grid: &mut TestGrid, device, ticket_id| {
         let command = passes::Command::Drop { device, ticket_id };
-        grid.order(user(1), Command::Passes(command)).expect("gone");
+        grid.submit(user(1), Command::Passes(command))
+            .expect("gone");
     };
     unregister(&mut grid, device, Some(pass(1).ticket_id));
     assert_eq!(devices(&grid, EVENT), [device, other], "one is left");

@@ -37,7 +37,7 @@ impl Sale<'_> {
         if lot.lead.is_some() {
             self.cases.count(match lot.state {
                 LotState::Sold => Case::SoldLotWithdrawn,
-                _ => Case::LedLotWithdrawn,
+                _ => Case::LotWithLeaderWithdrawn,
             });
         }
         (lot.state, lot.ends_at) = (LotState::Withdrawn, lot.ends_at.min(self.now));
@@ -71,7 +71,7 @@ impl Sale<'_> {
         self.reject_unless(is_allowed, rejection)?;
         match act {
             LotAct::Withdraw if self.lots[at].is_invoiced => {
-                self.cases.count(Case::InvoicedEarly);
+                self.cases.count(Case::WithdrawalOfInvoicedLot);
                 return Err(vec![Rejection::Invalid(String::new())]);
             }
             LotAct::Withdraw => self.withdraw_lot(at),
@@ -87,7 +87,7 @@ impl Sale<'_> {
                 lot.ends_at = new_end.unwrap_or(lot.ends_at);
                 self.last_end = self.last_end.max(lot.ends_at);
                 if is_over {
-                    self.cases.count(Case::ReleasedAfterItsEnd);
+                    self.cases.count(Case::LotReleasedAfterEndTime);
                 }
                 lot.state = LotState::Open;
                 self.emit_step(at, LotEvent::Released, None);
@@ -102,7 +102,7 @@ impl Sale<'_> {
         let end = spec.ends_at.or(neighbour_end.filter(|end| *end > self.now));
         self.push_lot(spec, end.unwrap_or_else(|| self.end_of_an_added_lot()));
         self.emit_step(self.lots.len() - 1, LotEvent::Added, None);
-        self.cases.count(Case::Added);
+        self.cases.count(Case::LotAdded);
         Ok(ModelReply::Added(self.lots.len() as u32))
     }
 
@@ -113,25 +113,25 @@ impl Sale<'_> {
             let lot = &mut self.lots[at];
             let is_late = now > lot.end_check_after(before) + late_ms;
             if lot.state == LotState::HeldBack && lot.ends_at + WEEK_MS <= now {
-                self.cases.count(Case::HeldBackForAWeek);
+                self.cases.count(Case::LotHeldBackForAWeek);
                 self.withdraw_lot(at);
             } else if lot.state != LotState::Open {
                 continue;
             } else if is_late && lot.late_ends < LATE_ENDS_MAX {
                 if now <= lot.ends_at + late_ms {
-                    self.cases.count(Case::OnlyEndCheckLate);
+                    self.cases.count(Case::OnlyEndCheckTimerLate);
                 }
                 (lot.ends_at, lot.late_ends) = (now + LATE_EXTENSION_MS, lot.late_ends + 1);
-                self.cases.count(Case::EndedLate);
+                self.cases.count(Case::ExtendedAfterLateTimer);
                 self.emit_step(at, LotEvent::EndedLate, None);
             } else if now >= lot.ends_at {
                 if is_late {
-                    self.cases.count(Case::LateTooOften);
+                    self.cases.count(Case::LateTimerExtensionsExhausted);
                 }
                 let is_sold = lot.price() >= Some(lot.spec.reserve.unwrap_or(0));
                 match (is_sold, lot.lead) {
-                    (true, _) => self.cases.count(Case::Sold),
-                    (false, Some(_)) => self.cases.count(Case::PassedBelowReserve),
+                    (true, _) => self.cases.count(Case::LotSold),
+                    (false, Some(_)) => self.cases.count(Case::UnsoldBelowReserve),
                     (false, None) => {}
                 }
                 lot.state = match is_sold {

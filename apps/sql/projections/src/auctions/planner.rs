@@ -1,7 +1,7 @@
 //! Plans the rows of items, auctions and bids.
 
 use app_rules::auctions::auction::{self, NewAuction};
-use data_pump::projections::values::{PlacedChange, digits, int, json, millis, text, version};
+use data_pump::projections::values::{LoggedChange, digits, int, json, millis, text, version};
 use uuid::Uuid;
 
 use crate::rows::{
@@ -10,7 +10,7 @@ use crate::rows::{
 
 pub(crate) fn plan_auction(
     rows: &mut RowSets,
-    placed: &PlacedChange<'_>,
+    placed: &LoggedChange<'_>,
     change: &auction::Change,
 ) {
     use auction::Change as C;
@@ -111,7 +111,7 @@ pub(crate) fn plan_auction(
 }
 
 fn auction_row(
-    placed: &PlacedChange<'_>,
+    placed: &LoggedChange<'_>,
     host: Uuid,
     item_id: Uuid,
     auction: &NewAuction,

@@ -2,17 +2,17 @@
 
 use app_rules::domains::DomainChange;
 use app_rules::payments::wallet::{self, Posted};
-use data_pump::projections::values::{PlacedChange, digits, int, json, millis, text, version};
+use data_pump::projections::values::{LoggedChange, digits, int, json, millis, text, version};
 
 use crate::rows::{PostingRow, RowSets};
 
-pub(crate) fn plan_payments(rows: &mut RowSets, placed: &PlacedChange<'_>, change: &DomainChange) {
+pub(crate) fn plan_payments(rows: &mut RowSets, placed: &LoggedChange<'_>, change: &DomainChange) {
     if let DomainChange::Wallet(wallet::Change::Posted(posted)) = change {
         rows.postings.push(posting(placed, posted));
     }
 }
 
-fn posting(placed: &PlacedChange<'_>, posted: &Posted) -> PostingRow {
+fn posting(placed: &LoggedChange<'_>, posted: &Posted) -> PostingRow {
     let currency = posted.amount.currency;
     PostingRow {
         log_index: version(placed),

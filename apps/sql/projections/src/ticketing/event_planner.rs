@@ -1,7 +1,7 @@
 //! Plans the rows of events and their seats when an event is created, moved or edited.
 
 use app_rules::ticketing::box_office::{HallSeat, NewEvent, SeatIndex};
-use data_pump::projections::values::{PlacedChange, count, digits, int, millis, text, version};
+use data_pump::projections::values::{LoggedChange, count, digits, int, millis, text, version};
 use grid_core::Timestamp;
 use uuid::Uuid;
 
@@ -10,7 +10,7 @@ use crate::rows::{EventEdit, EventRow, EventUpdate, RowSets, SeatRow};
 /// Plans the rows of a new event and its seats. Seat indexes match the grid's.
 pub(crate) fn plan_event(
     rows: &mut RowSets,
-    placed: &PlacedChange<'_>,
+    placed: &LoggedChange<'_>,
     host: Uuid,
     event: &NewEvent,
 ) {
@@ -39,7 +39,7 @@ pub(crate) fn plan_event(
 
 pub(crate) fn move_event(
     rows: &mut RowSets,
-    placed: &PlacedChange<'_>,
+    placed: &LoggedChange<'_>,
     event_id: Uuid,
     (starts_at, venue): (Timestamp, &str),
 ) {
@@ -56,7 +56,7 @@ pub(crate) fn move_event(
 /// `seats` lists the added or repriced seats, in ascending order.
 pub(crate) fn edit_event(
     rows: &mut RowSets,
-    placed: &PlacedChange<'_>,
+    placed: &LoggedChange<'_>,
     event: &NewEvent,
     seats: &[SeatIndex],
 ) {

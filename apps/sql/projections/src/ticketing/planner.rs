@@ -3,7 +3,7 @@
 use std::collections::btree_map::Entry;
 
 use app_rules::ticketing::box_office::{self, ReleaseReason, SeatUse, SoldSeat, TicketEnd};
-use data_pump::projections::values::{PlacedChange, count, int, millis, text, version};
+use data_pump::projections::values::{LoggedChange, count, int, millis, text, version};
 use uuid::Uuid;
 
 use super::event_planner::{edit_event, move_event, plan_event};
@@ -11,7 +11,7 @@ use crate::rows::{HoldEnd, HoldRow, RowSets, SeatUpdate, TicketEnded, TicketRow}
 
 pub(crate) fn plan_box_office(
     rows: &mut RowSets,
-    placed: &PlacedChange<'_>,
+    placed: &LoggedChange<'_>,
     change: &box_office::Change,
 ) {
     use box_office::Change as C;
@@ -134,7 +134,7 @@ fn set_seat_availability(
 /// Plans a ticket for each seat of a paid hold, and marks the seats as sold.
 fn sell_seats(
     rows: &mut RowSets,
-    placed: &PlacedChange<'_>,
+    placed: &LoggedChange<'_>,
     event_id: Uuid,
     (hold_id, buyer, payment_reference): (Uuid, Uuid, &str),
     tickets: &[SoldSeat],
@@ -218,7 +218,7 @@ fn end_ticket(rows: &mut RowSets, key: (Uuid, Uuid), ended: TicketEnded) {
     match rows.tickets.iter().position(has_key) {
         Some(place) => {
             let ticket = rows.tickets.remove(place);
-            rows.brief_tickets.push((ticket, ended));
+            rows.sold_and_ended.push((ticket, ended));
         }
         None => {
             rows.ticket_ends.insert(key, ended);

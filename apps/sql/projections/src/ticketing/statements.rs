@@ -182,8 +182,8 @@ pub(crate) fn ticket_conflicts(sets: &RowSets) -> Option<Statement> {
 }
 
 /// Inserts tickets that were sold and ended within one batch directly into `ended_tickets`.
-pub(crate) fn brief_tickets(sets: &RowSets) -> Option<Statement> {
-    let columns = ticket_columns(Columns::of(&sets.brief_tickets)?, |(ticket, _)| ticket)
+pub(crate) fn sold_and_ended(sets: &RowSets) -> Option<Statement> {
+    let columns = ticket_columns(Columns::of(&sets.sold_and_ended)?, |(ticket, _)| ticket)
         .column("reason", |(_, ended)| ended.reason)
         .time("ended_at", |(_, ended)| ended.at);
     Some(columns.insert("ended_tickets", InsertMode::Tolerant))

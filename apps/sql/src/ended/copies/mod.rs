@@ -19,7 +19,7 @@ mod replication;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use app_rules::archive::inquiry::{CopyId, CopyRequest, Finding, Inquiry};
+use app_rules::archive::pump_api::{CopyId, CopyRequest, PumpRequest, PumpResponse};
 use data_pump::pump::wall_clock_ms;
 use grid::NodeId;
 
@@ -47,7 +47,7 @@ pub(super) async fn maintain(shared: Arc<Shared>) {
 pub(super) async fn serve(
     shared: &Arc<Shared>,
     request: CopyRequest,
-) -> Result<Finding, PackError> {
+) -> Result<PumpResponse, PackError> {
     match request {
         CopyRequest::Append {
             copy,
@@ -55,7 +55,9 @@ pub(super) async fn serve(
             piece,
         } => {
             let stored = replication::append(shared, copy, offset, piece.into_vec()).await;
-            Ok(Finding::Appended(stored.map_err(|error| error.to_string())))
+            Ok(PumpResponse::Appended(
+                stored.map_err(|error| error.to_string()),
+            ))
         }
         CopyRequest::Repair(pack) => repair::repair_pack(shared, pack).await,
     }
@@ -67,10 +69,10 @@ async fn request(
     node: NodeId,
     request: CopyRequest,
     deadline: Instant,
-) -> Option<Finding> {
-    let payload = Inquiry::Copy(request).encode().ok()?;
+) -> Option<PumpResponse> {
+    let payload = PumpRequest::Copy(request).encode().ok()?;
     let response = shared.client.inquire_node(node, payload.into(), deadline);
-    Finding::decode(&response.await?).ok()
+    PumpResponse::decode(&response.await?).ok()
 }
 
 fn age(copy: CopyId) -> Duration {

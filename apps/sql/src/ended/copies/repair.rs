@@ -5,9 +5,9 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use app_rules::LEVEL_LEAN;
-use app_rules::archive::ended::{Answer, Away, Query};
-use app_rules::archive::inquiry::{CopyId, CopyRequest, Finding};
+use app_rules::LEVEL_SALE_ARCHIVING;
+use app_rules::archive::ended::{Answer, ArchiveRef, Query};
+use app_rules::archive::pump_api::{CopyId, CopyRequest, PumpResponse};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 
@@ -81,7 +81,7 @@ async fn repair(shared: &Arc<Shared>, copy: CopyId) -> Result<bool, PackError> {
         .copies
         .with_store(move |store| store.index(copy))
         .await?;
-    let packs: Vec<Away> = index.iter().map(|(pack, _)| *pack).collect();
+    let packs: Vec<ArchiveRef> = index.iter().map(|(pack, _)| *pack).collect();
     let missing = tables::missing(shared, &packs).await?;
     let mut rows = Vec::new();
     for (pack, range) in index {
@@ -105,9 +105,12 @@ async fn repair(shared: &Arc<Shared>, copy: CopyId) -> Result<bool, PackError> {
     Ok(rows.len() == missing.len())
 }
 
-async fn is_in_use(shared: &Shared, Away { entity, digest }: Away) -> Result<bool, PackError> {
+async fn is_in_use(
+    shared: &Shared,
+    ArchiveRef { entity, digest }: ArchiveRef,
+) -> Result<bool, PackError> {
     // Lower levels lack the query. They archive only events and auctions, whose replaced packs are never deleted.
-    if shared.client.feature_level() < LEVEL_LEAN {
+    if shared.client.feature_level() < LEVEL_SALE_ARCHIVING {
         return Ok(true);
     }
     let partition = shared.client.layout().partition_of(entity);
@@ -118,7 +121,7 @@ async fn is_in_use(shared: &Shared, Away { entity, digest }: Away) -> Result<boo
 async fn read_rows(
     shared: &Shared,
     copy: CopyId,
-    pack: Away,
+    pack: ArchiveRef,
     range: Range<u64>,
 ) -> Result<PackRow, PackError> {
     let encrypted = shared
@@ -139,7 +142,10 @@ async fn read_rows(
 }
 
 /// Repairs the database at once from this node's copy of a pack.
-pub(super) async fn repair_pack(shared: &Arc<Shared>, pack: Away) -> Result<Finding, PackError> {
+pub(super) async fn repair_pack(
+    shared: &Arc<Shared>,
+    pack: ArchiveRef,
+) -> Result<PumpResponse, PackError> {
     let partition = shared.client.layout().partition_of(pack.entity);
     let find = move |store: &mut Store| {
         let mut copies = store
@@ -154,19 +160,22 @@ pub(super) async fn repair_pack(shared: &Arc<Shared>, pack: Away) -> Result<Find
         }))
     };
     let Some(copy) = shared.copies.with_store(find).await? else {
-        return Ok(Finding::Lost);
+        return Ok(PumpResponse::Lost);
     };
     if tables::instance(shared).await?.is_none() {
-        return Ok(Finding::Later);
+        return Ok(PumpResponse::Unavailable);
     }
-    check(shared, copy).await.map(|_| Finding::Kept)
+    check(shared, copy).await.map(|_| PumpResponse::Stored)
 }
 
 /// Has a replica write a pack that a reader has missed in the database.
 ///
 /// # Errors
 /// [`PackError::Lost`] if no reachable replica has a copy.
-pub(in crate::ended) async fn request_repair(shared: &Shared, pack: Away) -> Result<(), PackError> {
+pub(in crate::ended) async fn request_repair(
+    shared: &Shared,
+    pack: ArchiveRef,
+) -> Result<(), PackError> {
     let deadline = Instant::now() + REPAIR_WAIT;
     let holders = shared
         .client
@@ -176,8 +185,8 @@ pub(in crate::ended) async fn request_repair(shared: &Shared, pack: Away) -> Res
     let mut is_pending = false;
     while let Some(response) = responses.next().await {
         match response {
-            Some(Finding::Kept) => return Ok(()),
-            Some(Finding::Later) => is_pending = true,
+            Some(PumpResponse::Stored) => return Ok(()),
+            Some(PumpResponse::Unavailable) => is_pending = true,
             _ => {}
         }
     }

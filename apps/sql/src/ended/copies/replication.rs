@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::{Duration, Instant};
 
-use app_rules::LEVEL_CONTAINMENT;
-use app_rules::archive::inquiry::{CopyId, CopyRequest, Finding};
+use app_rules::LEVEL_FAULT_ISOLATION;
+use app_rules::archive::pump_api::{CopyId, CopyRequest, PumpResponse};
 use data_pump::pump::wall_clock_ms;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
@@ -56,7 +56,7 @@ pub(in crate::ended) async fn create(
         }
     }
     // Nodes of an older build store no copies, and archiving must work during an upgrade.
-    if missing == 0 || shared.client.feature_level() < LEVEL_CONTAINMENT {
+    if missing == 0 || shared.client.feature_level() < LEVEL_FAULT_ISOLATION {
         return Ok(());
     }
     shared
@@ -134,7 +134,7 @@ async fn send_piece(
         piece: piece.into(),
     };
     match request(shared, node, append, Instant::now() + PIECE_WAIT).await {
-        Some(Finding::Appended(next)) => next.map_err(io::Error::other),
+        Some(PumpResponse::Appended(next)) => next.map_err(io::Error::other),
         _ => Err(io::Error::other(
             "its pump does not respond: see `grid status`",
         )),

@@ -90,7 +90,7 @@ pub(crate) async fn rows(
     let table = run(&Apps, &database.database.url, name, selection)
         .await
         .unwrap_or_else(|error| panic!("{name}: {error}"));
-    assert!(!table.is_cut, "{name}");
+    assert!(!table.is_truncated, "{name}");
     table
         .rows
         .iter()
@@ -479,7 +479,7 @@ async fn check_filters(database: &TestDatabase, expected: &BTreeMap<&str, Vec<&s
     let table = run(&Apps, &database.database.url, "purchase_log", &cut)
         .await
         .expect("read");
-    assert_eq!((table.rows.len(), table.is_cut), (3, true));
+    assert_eq!((table.rows.len(), table.is_truncated), (3, true));
     let rejected = run(&Apps, &database.database.url, "pump_lag", &by_event).await;
     assert!(matches!(rejected, Err(ReportError::FilterNotTaken { .. })));
     let unknown = run(&Apps, &database.database.url, "nothing", &cut).await;

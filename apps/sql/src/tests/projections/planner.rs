@@ -2,7 +2,7 @@
 
 use app_projections::planner::plan;
 use app_rules::Change;
-use data_pump::projections::values::PlacedChange;
+use data_pump::projections::values::LoggedChange;
 
 use crate::tests::fixtures::{
     auction_created, auction_extended, auction_sold, auction_started, bid_placed, bid_withdrawn,
@@ -14,7 +14,7 @@ fn golden(name: &str, entries: &[(u64, Vec<Change>)]) {
         .iter()
         .map(|(index, changes)| entry(*index, changes.clone()))
         .collect();
-    let changes: Vec<PlacedChange<'_>> = batches.iter().flat_map(|batch| placed(batch)).collect();
+    let changes: Vec<LoggedChange<'_>> = batches.iter().flat_map(|batch| placed(batch)).collect();
     insta::assert_debug_snapshot!(name, plan(&changes));
 }
 

@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::{KeyArgs, time};
-use crate::common::cause::Cause;
+use crate::common::to_failure::ToFailure;
 
 /// `grid audit check`
 #[derive(Debug, Args)]
@@ -42,8 +42,8 @@ pub(super) fn run(context: &Context, args: &CheckArgs) -> anyhow::Result<()> {
     }
     let text = std::fs::read_to_string(&args.file)
         .map_err(|error| Failure::BadInput(format!("{}: {error}", args.file.display())))?;
-    let proof = Proof::parse(&text).map_err(Cause::failure)?;
-    let checked = proof.check(&keys).map_err(Cause::failure)?;
+    let proof = Proof::parse(&text).map_err(ToFailure::failure)?;
+    let checked = proof.check(&keys).map_err(ToFailure::failure)?;
     let document = Document {
         ok: true,
         checked: &checked,

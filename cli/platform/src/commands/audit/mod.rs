@@ -17,7 +17,7 @@ use cli_shared::failure::Failure;
 use data_pump::audit::{AuditError, AuditKey, AuditPublicKey, ProofError};
 
 use crate::application::Build;
-use crate::common::cause::Cause;
+use crate::common::to_failure::ToFailure;
 use crate::security::keys::Keys as _;
 
 /// `grid audit …`
@@ -73,13 +73,13 @@ fn read_key(named: &str) -> anyhow::Result<AuditPublicKey> {
     Ok(key.map_err(|error| unusable(&error))?)
 }
 
-impl Cause for AuditError {
+impl ToFailure for AuditError {
     fn failure(self) -> Failure {
         Failure::Database(format!("the audit trail cannot be read: {self}"))
     }
 }
 
-impl Cause for ProofError {
+impl ToFailure for ProofError {
     fn failure(self) -> Failure {
         let code = match &self {
             ProofError::Database(_) => {

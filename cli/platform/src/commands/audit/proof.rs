@@ -6,14 +6,14 @@ use anyhow::Context as _;
 use clap::{ArgGroup, Args};
 use cli_shared::context::Context;
 use data_pump::audit::{Subject, prove};
-use data_pump::pump::ChangePlace;
+use data_pump::pump::ChangePosition;
 use serde_json::json;
 use uuid::Uuid;
 
 use super::time;
 use crate::application::{Build, needs_apps};
 use crate::commands::sql::database::DatabaseArgs;
-use crate::common::cause::Cause;
+use crate::common::to_failure::ToFailure;
 
 /// `grid audit proof`
 #[derive(Debug, Args)]
@@ -27,7 +27,7 @@ pub(crate) struct ProofArgs {
     ticket: Option<Uuid>,
     /// Prove the change at this position: PARTITION:INDEX:SEQ
     #[arg(long, value_name = "POSITION")]
-    change: Option<ChangePlace>,
+    change: Option<ChangePosition>,
     /// Output file for the proof
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
@@ -45,7 +45,7 @@ pub(super) async fn run(build: Build, context: &Context, args: &ProofArgs) -> an
             .proof_subject(args.bid, args.ticket),
     };
     let subject = subject.ok_or_else(|| needs_apps("a proof of a bid or a ticket"))?;
-    let proof = prove(&url, subject).await.map_err(Cause::failure)?;
+    let proof = prove(&url, subject).await.map_err(ToFailure::failure)?;
     let mut text = serde_json::to_string_pretty(&proof)?;
     text.push('\n');
     std::fs::write(&args.out, text)

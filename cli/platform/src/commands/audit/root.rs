@@ -5,13 +5,13 @@ use std::path::PathBuf;
 use anyhow::Context as _;
 use clap::Args;
 use cli_shared::context::Context;
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{table, with_commas};
 use data_pump::audit::{ProofRoot, newest_roots};
 use serde::{Deserialize, Serialize};
 
 use super::time;
 use crate::commands::sql::database::DatabaseArgs;
-use crate::common::cause::Cause;
+use crate::common::to_failure::ToFailure;
 
 /// `grid audit root`
 #[derive(Debug, Args)]
@@ -31,7 +31,7 @@ pub(super) struct RootsDocument {
 
 pub(super) async fn run(context: &Context, args: &RootArgs) -> anyhow::Result<()> {
     let url = args.database.url(context)?;
-    let roots = newest_roots(&url).await.map_err(Cause::failure)?;
+    let roots = newest_roots(&url).await.map_err(ToFailure::failure)?;
     let document = RootsDocument {
         roots: roots.iter().map(ProofRoot::from).collect(),
     };
@@ -51,7 +51,7 @@ pub(super) async fn run(context: &Context, args: &RootArgs) -> anyhow::Result<()
             rows.add_row([
                 statement.partition.to_string(),
                 statement.number.to_string(),
-                grouped(changes.unsigned_abs()),
+                with_commas(changes.unsigned_abs()),
                 time(statement.signed_at_ms),
                 root.public_key.id(),
                 hex::encode(statement.hash()),

@@ -5,7 +5,7 @@ use std::path::Path;
 use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{table, with_commas};
 use data_pump::audit::{
     Finding, PartitionReport, Progress, Report, SignedRoot, VerifyOptions, from_hex, verify,
 };
@@ -14,7 +14,7 @@ use super::KeyArgs;
 use super::root::RootsDocument;
 use crate::application::Build;
 use crate::commands::sql::database::DatabaseArgs;
-use crate::common::cause::Cause;
+use crate::common::to_failure::ToFailure;
 use crate::security::keys::Keys as _;
 
 /// The most findings that are shown for one partition.
@@ -63,10 +63,10 @@ pub(super) async fn run(build: Build, context: &Context, args: VerifyArgs) -> an
         }
     })
     .await
-    .map_err(Cause::failure)?;
+    .map_err(ToFailure::failure)?;
     bar.finish_and_clear();
     context.output.result(&report, || text(&report))?;
-    Failure::reported_unless(report.ok)
+    Failure::from_printed_check(report.ok)
 }
 
 /// Reads a file written by `grid audit root --out`.
@@ -101,13 +101,13 @@ fn text(report: &Report) -> String {
         rows.add_row([
             partition.partition.to_string(),
             format!("{} to {}", partition.from_index + 1, partition.to_index),
-            grouped(partition.facts),
-            grouped(partition.dead_lettered_facts),
-            grouped(partition.roots),
-            grouped(partition.unsigned_facts),
+            with_commas(partition.facts),
+            with_commas(partition.dead_lettered_facts),
+            with_commas(partition.roots),
+            with_commas(partition.unsigned_facts),
             match partition.findings_in_all {
                 0 => "as written".to_owned(),
-                findings => format!("{} FINDINGS", grouped(findings)),
+                findings => format!("{} FINDINGS", with_commas(findings)),
             },
         ]);
     }
@@ -119,7 +119,7 @@ fn text(report: &Report) -> String {
         }
         let shown = SHOWN_MAX.min(partition.findings.len()) as u64;
         if partition.findings_in_all > shown {
-            let more = grouped(partition.findings_in_all - shown);
+            let more = with_commas(partition.findings_in_all - shown);
             text.push_str(&format!(
                 "  and {more} more in partition {}\n",
                 partition.partition
@@ -142,7 +142,7 @@ fn text(report: &Report) -> String {
         text.push_str(&format!(
             "{} parts of the log archive were not checked: decrypting them needs the ticket.key of the \
              grid that wrote them, in --data-dir\n",
-            grouped(unopened)
+            with_commas(unopened)
         ));
     }
     let has_gaps = report
@@ -164,7 +164,7 @@ fn notes(partition: &PartitionReport) -> String {
     let mut text = String::new();
     let number = partition.partition;
     if partition.earlier_facts > 0 {
-        let changes = grouped(partition.earlier_facts);
+        let changes = with_commas(partition.earlier_facts);
         let index = partition.from_index;
         text.push_str(&format!(
             "partition {number}: {changes} rows up to index {index} are older than the audit trail\n"
@@ -183,7 +183,7 @@ fn notes(partition: &PartitionReport) -> String {
     if partition.left_out_facts > 0 {
         text.push_str(&format!(
             "partition {number}: {} changes are marked as left out by a restore; they are in dead_letter_dropped\n",
-            grouped(partition.left_out_facts)
+            with_commas(partition.left_out_facts)
         ));
     }
     for gap in &partition.gaps {

@@ -49,7 +49,7 @@ pub(super) async fn run(context: &Context, command: HaltCommand) -> anyhow::Resu
     };
     let api = context.api()?;
     let path = format!("/admin/v1/partitions/{partition}/entries/{entry}/{action}");
-    let decision: Decision = api.operate(&path, &serde_json::json!({})).await?;
+    let decision: Decision = api.admin_request(&path, &serde_json::json!({})).await?;
     let waiting = context.output.spinner("the replicas load their state");
     wait_for_service(&api, &decision).await?;
     drop(waiting);

@@ -106,7 +106,7 @@ impl JoinArgs {
 }
 
 /// Changes the gateway port of a node of `grid up`. For a node that joined, it also updates `join.json`.
-pub(crate) fn move_to(
+pub(crate) fn set_gateway_port(
     data_dir: &DataDir,
     node: &mut NodeEntry,
     gateway_port: u16,
@@ -116,11 +116,11 @@ pub(crate) fn move_to(
         let Some(mut file) = JoinFile::read(&directory)? else {
             return Ok(());
         };
-        if !file.move_to(gateway_port) {
+        if !file.set_gateway_port(gateway_port) {
             return Ok(());
         }
         file.write(&directory)?;
-        node.joined = Some(file.listens());
+        node.joined = Some(file.listen_addresses());
     }
     node.gateway_port = gateway_port;
     Ok(())
@@ -239,7 +239,7 @@ fn certificates(
         options.peer_address.as_deref().map(host_of),
     ];
     let addresses: Vec<String> = addresses.into_iter().flatten().collect();
-    certificates.provide(node_id, &addresses)?;
+    certificates.ensure_node(node_id, &addresses)?;
     Ok(Some(certificates.path().to_owned()))
 }
 

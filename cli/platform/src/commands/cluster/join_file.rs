@@ -142,7 +142,7 @@ impl JoinFile {
 
     /// Changes the gateway's port for `grid up`, whose gateways use consecutive ports. Returns `false` and changes nothing if the
     /// gateway does not listen on a loopback address.
-    pub(crate) fn move_to(&mut self, gateway_port: u16) -> bool {
+    pub(crate) fn set_gateway_port(&mut self, gateway_port: u16) -> bool {
         let is_own = self.gateway_listen.ip().is_loopback();
         if is_own {
             self.gateway_listen.set_port(gateway_port);
@@ -150,7 +150,7 @@ impl JoinFile {
         is_own
     }
 
-    pub(crate) fn listens(&self) -> ListenAddresses {
+    pub(crate) fn listen_addresses(&self) -> ListenAddresses {
         ListenAddresses {
             raft: self.raft_listen,
             gateway: self.gateway_listen,

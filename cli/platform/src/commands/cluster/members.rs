@@ -425,7 +425,7 @@ impl StallDetector {
 fn mark_if_removed(context: &Context, node: NodeId, members: &Members) {
     let found = members.nodes.iter().find(|found| found.node_id == node);
     let directory = context
-        .data_dir_of_grid()
+        .local_data_dir()
         .map(|directory| directory.node(node));
     let (Some(directory), Ok(grid_id)) = (directory, members.grid_id.parse()) else {
         return;

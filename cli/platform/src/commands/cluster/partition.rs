@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{comma_separated, grouped, table};
+use cli_shared::output::{comma_separated, table, with_commas};
 use grid::health::PartitionHealth;
 use grid::{Rebuilt, ReplicaStatus};
 use serde::{Deserialize, Serialize};
@@ -98,7 +98,7 @@ pub(crate) async fn run(context: &Context, command: PartitionCommand) -> anyhow:
             let path = format!("/admin/v1/partitions/{partition}/leader/{to}");
             let moved: serde_json::Value = context
                 .api()?
-                .operate(&path, &serde_json::json!({}))
+                .admin_request(&path, &serde_json::json!({}))
                 .await?;
             context
                 .output
@@ -142,7 +142,7 @@ async fn rebuild(context: &Context, args: &RebuildArgs) -> anyhow::Result<()> {
     let waiting = context
         .output
         .spinner("the node copies and loads the leader's snapshot");
-    let rebuilt: Rebuilt = context.api()?.operate_long(&path, &body).await?;
+    let rebuilt: Rebuilt = context.api()?.long_admin_request(&path, &body).await?;
     drop(waiting);
     context.output.result(&rebuilt, || {
         format!(
@@ -150,8 +150,8 @@ async fn rebuild(context: &Context, args: &RebuildArgs) -> anyhow::Result<()> {
             rebuilt.partition,
             rebuilt.node_id,
             rebuilt.from_node,
-            grouped(rebuilt.snapshot_index),
-            grouped(rebuilt.index)
+            with_commas(rebuilt.snapshot_index),
+            with_commas(rebuilt.index)
         )
     })
 }
@@ -203,7 +203,7 @@ fn list_text(partitions: &[PartitionHealth]) -> String {
                     .map_or("-".to_owned(), |node| format!("node {node}")),
                 health.term.to_string(),
                 comma_separated(&health.voters),
-                lag.map_or("-".to_owned(), |lag| grouped(*lag)),
+                lag.map_or("-".to_owned(), |lag| with_commas(*lag)),
                 health.reasons.join("; "),
             ]
             .map(Into::into),
@@ -234,12 +234,12 @@ fn show_text(show: &Show<'_>) -> String {
         rows.add_row([
             node_id.to_string(),
             format!("{:?}", status.role).to_lowercase(),
-            grouped(status.last_log_index),
-            grouped(status.applied_index),
+            with_commas(status.last_log_index),
+            with_commas(status.applied_index),
             status.state_hash.chars().take(16).collect(),
-            grouped(status.snapshot_index),
-            grouped(status.purged_index + 1),
-            grouped(status.remembered_commands),
+            with_commas(status.snapshot_index),
+            with_commas(status.purged_index + 1),
+            with_commas(status.remembered_commands),
             fault,
         ]);
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use clap::{Args, Subcommand};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{table, with_commas};
 use grid::elastic::{PlacementStatus, Policy, TransferReason};
 use grid::{META, MoveReason, NodeId};
 use grid_core::PartitionId;
@@ -77,11 +77,11 @@ pub(crate) async fn run(context: &Context, command: PlacementCommand) -> anyhow:
                 true => "\n\nNothing was changed; leave --dry-run out to do it.",
                 false => "\n\nThe preferences are saved; `grid placement` shows the progress.",
             };
-            (api.operate(PATH, &body).await?, ending)
+            (api.admin_request(PATH, &body).await?, ending)
         }
         Some(Action::Release { id }) => {
             let path = format!("/admin/v1/reservations/{id}/release");
-            let released: Value = api.operate(&path, &json!({})).await?;
+            let released: Value = api.admin_request(&path, &json!({})).await?;
             return output.result(&released, || {
                 format!("The partition of {id} is open to other sales again.")
             });
@@ -148,7 +148,7 @@ fn nodes(status: &PlacementStatus) -> String {
                 .map(|partition| partition.weight)
                 .sum::<u32>()
                 .to_string(),
-            grouped(led().filter_map(|partition| partition.commands_per_s).sum()),
+            with_commas(led().filter_map(|partition| partition.commands_per_s).sum()),
         ]);
     }
     rows.to_string()

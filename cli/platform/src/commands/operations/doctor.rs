@@ -28,7 +28,7 @@ pub(crate) async fn run(build: Build, context: &Context) -> anyhow::Result<()> {
         findings,
     };
     context.output.result(&report, || text(&report))?;
-    Failure::reported_unless(report.ok)
+    Failure::from_printed_check(report.ok)
 }
 
 fn text(report: &Report) -> String {

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use cli_shared::context::Context;
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{table, with_commas};
 use serde::Serialize;
 
 use crate::status::cluster::ClusterStatus;
@@ -52,8 +52,8 @@ fn text(found: &Entities) -> String {
             size.entity.to_string(),
             size.kind.clone(),
             partition.to_string(),
-            grouped(size.bytes),
-            grouped(size.budget_bytes),
+            with_commas(size.bytes),
+            with_commas(size.budget_bytes),
             format!("{percent:>3} % {bar}{warning}"),
         ]);
     }

@@ -16,7 +16,7 @@ use serde_json::json;
 use uuid::Uuid;
 
 use crate::recovery::outbox_hold;
-use crate::security::keys::{Keys as _, ticket_key_of};
+use crate::security::keys::{Keys as _, read_ticket_key};
 use crate::status::cluster::ClusterStatus;
 
 /// The timeout of one request to a gateway.
@@ -130,7 +130,7 @@ pub(crate) async fn run(context: &Context, command: OutboxCommand) -> anyhow::Re
             ticket_key,
         } => {
             let path = ticket_key.unwrap_or_else(|| context.data_dir.ticket_key_path());
-            let secret = Secrets::new(&ticket_key_of(&path)?).of(receiver);
+            let secret = Secrets::new(&read_ticket_key(&path)?).of(receiver);
             let document = json!({"receiver": receiver, "secret": secret});
             context.output.result(&document, || secret)
         }
@@ -208,7 +208,7 @@ async fn retry_all(context: &Context, api: &Api, kind: Option<&str>) -> anyhow::
     let path = format!("/admin/v1/outbox/retry{query}");
     let (mut retried, mut has_more) = (0, true);
     for _ in 0..RETRY_REQUESTS_MAX {
-        let batch: Batch = api.operate(&path, &json!({})).await?;
+        let batch: Batch = api.admin_request(&path, &json!({})).await?;
         (retried, has_more) = (retried + batch.retried, batch.has_more);
         if !has_more {
             break;

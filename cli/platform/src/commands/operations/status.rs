@@ -6,10 +6,10 @@ use clap::Args;
 use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{clear_screen, grouped, plain, table};
+use cli_shared::output::{clear_screen, plain, table, with_commas};
 use comfy_table::{Cell, Color};
 use data_pump::database::explain;
-use data_pump::verify::{DatabaseError, DeadLetter, Verifier, WrittenCheckpoint};
+use data_pump::verify::{DatabaseError, DeadLetter, SqlCheckpoint, Verifier};
 use grid::health::{HealthState, NodeHealth, PartitionHealth};
 use grid::{ClockJump, GatewayEntry, NodeReport};
 use grid_core::PartitionId;
@@ -40,7 +40,7 @@ struct DatabaseStatus {
     state: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
-    checkpoints: Vec<WrittenCheckpoint>,
+    checkpoints: Vec<SqlCheckpoint>,
     dead_letters: Vec<DeadLetter>,
 }
 
@@ -155,7 +155,7 @@ async fn read(context: &Context, api: &Api) -> anyhow::Result<Document> {
 
 /// The startup errors recorded on this machine for nodes that do not answer.
 fn not_started(context: &Context, cluster: &ClusterStatus) -> Vec<NotStarted> {
-    let Some(data_dir) = context.data_dir_of_grid() else {
+    let Some(data_dir) = context.local_data_dir() else {
         return Vec::new();
     };
     let silent = cluster.nodes.iter().filter(|node| node.status.is_none());
@@ -179,7 +179,7 @@ pub(crate) fn state_cell(state: HealthState) -> Cell {
 }
 
 fn mebibytes(bytes: u64) -> String {
-    format!("{} MiB", grouped(bytes >> 20))
+    format!("{} MiB", with_commas(bytes >> 20))
 }
 
 fn dash(text: Option<String>) -> String {
@@ -289,7 +289,7 @@ fn partition_row(
     let in_sql = database.index_of(partition);
     let behind = applied
         .zip(in_sql)
-        .map(|(applied, in_sql)| grouped(applied.saturating_sub(in_sql)));
+        .map(|(applied, in_sql)| with_commas(applied.saturating_sub(in_sql)));
     let lag = health.lag_entries.values().max().copied();
     let moving = health.moving.as_ref().map(|moving| {
         let joining: Vec<String> = moving.joining.iter().map(u64::to_string).collect();
@@ -303,9 +303,9 @@ fn partition_row(
         state_cell(health.state),
         Cell::new(dash(health.leader.map(|node| format!("node {node}")))),
         Cell::new(health.term),
-        Cell::new(dash(applied.map(grouped))),
-        Cell::new(dash(lag.map(grouped))),
-        Cell::new(dash(in_sql.map(grouped))),
+        Cell::new(dash(applied.map(with_commas))),
+        Cell::new(dash(lag.map(with_commas))),
+        Cell::new(dash(in_sql.map(with_commas))),
         Cell::new(dash(behind)),
         Cell::new(dash(
             leading.map(|replica| replica.proposal_queue.to_string()),
@@ -372,7 +372,7 @@ fn pump_text(cluster: &ClusterStatus, database: &DatabaseStatus) -> String {
         text.push_str(&format!(
             "pump: {} active writers, {} entries behind, the oldest change waits {} ms\n",
             writers.len(),
-            grouped(behind.sum()),
+            with_commas(behind.sum()),
             oldest_ms.unwrap_or(0)
         ));
     }

@@ -13,8 +13,8 @@ use serde::{Deserialize, Serialize};
 use crate::application::{Application, Build};
 use crate::comparison::records::compare_records;
 use crate::comparison::{
-    ComparedCounts, RETRY_PAUSE, Totals, Verification, await_written, database, describe_scope,
-    untimed,
+    ComparedCounts, RETRY_PAUSE, Totals, Verification, await_database_caught_up, database,
+    describe_scope, with_deadline_paused,
 };
 use crate::status::cluster::ClusterStatus;
 
@@ -120,7 +120,7 @@ pub(crate) async fn run(build: Build, context: &Context, args: VerifyArgs) -> an
         differences,
     };
     context.output.result(&verdict, || text(&verdict))?;
-    Failure::reported_unless(verdict.ok)
+    Failure::from_printed_check(verdict.ok)
 }
 
 async fn compare_replicas(
@@ -133,7 +133,7 @@ async fn compare_replicas(
     let mut all = Vec::with_capacity(partitions.len());
     for partition in partitions {
         let path = format!("/admin/v1/digests/{partition}");
-        let mut digests: Digests = untimed(deadline, api.get(&path)).await?;
+        let mut digests: Digests = with_deadline_paused(deadline, api.get(&path)).await?;
         while digests.agree && !digests.is_at_same_index() && Instant::now() < *deadline {
             tokio::time::sleep(RETRY_PAUSE).await;
             digests = api.get(&path).await?;
@@ -157,7 +157,7 @@ async fn compare_database(
     let mut verifier = Verifier::connect(url)
         .await
         .map_err(|error| database(&error))?;
-    await_written(context.output, api, &mut verifier, deadline).await?;
+    await_database_caught_up(context.output, api, &mut verifier, deadline).await?;
     let mut run = Verification {
         output: context.output,
         api,

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use clap::{ArgGroup, Args, Subcommand};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{table, with_commas};
 use data_pump::audit::indented_json;
 use data_pump::pump::{
-    ChangePlace, DeadLetterFilter, DeadLetteredChange, DeadLetteredEntity, Dropped, OperatorError,
-    RetryOutcome,
+    ChangePosition, DeadLetterFilter, DeadLetteredChange, DeadLetteredEntity, DropTarget,
+    OperatorError, RetryOutcome,
 };
 use serde::Serialize;
 use serde_json::json;
@@ -19,7 +19,7 @@ use uuid::Uuid;
 use super::operator;
 use crate::application::Build;
 use crate::commands::sql::database::DatabaseArgs;
-use crate::common::cause::Cause;
+use crate::common::to_failure::ToFailure;
 
 /// The most changes that one list shows.
 const LIST_MAX: u32 = 10_000;
@@ -59,7 +59,7 @@ pub(crate) struct ListArgs {
 #[derive(Debug, Args)]
 pub(crate) struct ShowArgs {
     /// Position of the change, as listed: PARTITION:INDEX:SEQ
-    place: ChangePlace,
+    place: ChangePosition,
     #[command(flatten)]
     database: DatabaseArgs,
 }
@@ -83,7 +83,7 @@ pub(crate) struct RetryArgs {
 #[command(group(ArgGroup::new("what").required(true).args(["place", "entity"])))]
 pub(crate) struct DropArgs {
     /// Drop the change at this position, as listed: PARTITION:INDEX:SEQ
-    place: Option<ChangePlace>,
+    place: Option<ChangePosition>,
     /// Drop all dead-lettered changes of this auction, event or item
     #[arg(long, value_name = "UUID")]
     entity: Option<Uuid>,
@@ -125,17 +125,17 @@ async fn list(context: &Context, args: &ListArgs) -> anyhow::Result<()> {
         partition: args.partition,
         entity: args.entity,
     };
-    let partitions = operator.partitions().await.map_err(Cause::failure)?;
+    let partitions = operator.partitions().await.map_err(ToFailure::failure)?;
     let list = List {
         dead_lettered: partitions.iter().map(|row| row.dead_lettered_changes).sum(),
         entities: operator
             .dead_lettered_entities(filter)
             .await
-            .map_err(Cause::failure)?,
+            .map_err(ToFailure::failure)?,
         changes: operator
             .dead_lettered(filter, args.limit)
             .await
-            .map_err(Cause::failure)?,
+            .map_err(ToFailure::failure)?,
     };
     operator.close().await;
     context.output.result(&list, || list_text(&list))
@@ -180,7 +180,7 @@ async fn show(context: &Context, args: &ShowArgs) -> anyhow::Result<()> {
     let change = operator
         .dead_lettered_at(args.place)
         .await
-        .map_err(Cause::failure)?;
+        .map_err(ToFailure::failure)?;
     operator.close().await;
     // The payload is not parsed, because that would round the numbers of deployed units.
     let mut document: BTreeMap<String, Box<RawValue>> =
@@ -213,7 +213,7 @@ async fn retry(build: Build, context: &Context, args: &RetryArgs) -> anyhow::Res
     let entities = operator
         .dead_lettered_entities(filter)
         .await
-        .map_err(Cause::failure)?;
+        .map_err(ToFailure::failure)?;
     if entities.is_empty() && args.entity.is_some() {
         return Err(OperatorError::NotDeadLettered.failure().into());
     }
@@ -224,7 +224,7 @@ async fn retry(build: Build, context: &Context, args: &RetryArgs) -> anyhow::Res
             operator
                 .retry(apps.sql(), entity)
                 .await
-                .map_err(Cause::failure)?,
+                .map_err(ToFailure::failure)?,
         );
         bar.inc(1);
     }
@@ -233,7 +233,7 @@ async fn retry(build: Build, context: &Context, args: &RetryArgs) -> anyhow::Res
     let ok = retried.iter().all(|retried| retried.left == 0);
     let document = json!({"ok": ok, "entities": retried});
     context.output.result(&document, || retry_text(&retried))?;
-    Failure::reported_unless(ok)
+    Failure::from_printed_check(ok)
 }
 
 fn retry_text(retried: &[RetryOutcome]) -> String {
@@ -252,8 +252,8 @@ fn retry_text(retried: &[RetryOutcome]) -> String {
         rows.add_row([
             entity.partition.to_string(),
             entity.entity.to_string(),
-            grouped(entity.written),
-            grouped(entity.left),
+            with_commas(entity.written),
+            with_commas(entity.left),
             refused.map_or(String::new(), |refused| {
                 format!("{}: {}", refused.place, refused.error)
             }),
@@ -269,8 +269,8 @@ async fn drop_changes(context: &Context, args: &DropArgs) -> anyhow::Result<()> 
         return Err(Failure::Usage(text.to_owned()).into());
     }
     let what = match (args.place, args.entity) {
-        (Some(place), _) => Dropped::Change(place),
-        (None, Some(entity)) => Dropped::Entity(entity),
+        (Some(place), _) => DropTarget::Change(place),
+        (None, Some(entity)) => DropTarget::Entity(entity),
         (None, None) => return Err(Failure::Usage("name a change or an entity".to_owned()).into()),
     };
     let mut operator = operator(&args.database, context).await?;
@@ -278,13 +278,13 @@ async fn drop_changes(context: &Context, args: &DropArgs) -> anyhow::Result<()> 
     let dropped = operator
         .drop_dead_letters(what, &by, &args.reason)
         .await
-        .map_err(Cause::failure)?;
+        .map_err(ToFailure::failure)?;
     operator.close().await;
     context.output.result(&json!({ "dropped": dropped }), || {
         format!(
             "dropped {} changes, recorded in dead_letter_dropped. Changes that were queued behind them wait for \
              `grid pump dlq retry`",
-            grouped(dropped)
+            with_commas(dropped)
         )
     })
 }

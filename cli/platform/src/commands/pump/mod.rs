@@ -17,7 +17,7 @@ use data_pump::pump::{OperatorError, PumpOperator};
 
 use super::sql::database::DatabaseArgs;
 use crate::application::Build;
-use crate::common::cause::Cause;
+use crate::common::to_failure::ToFailure;
 
 /// `grid pump …`
 #[derive(Debug, Subcommand)]
@@ -38,10 +38,12 @@ pub(crate) enum PumpCommand {
 /// Opens the database connection through which pauses and dead letters are managed.
 async fn operator(database: &DatabaseArgs, context: &Context) -> anyhow::Result<PumpOperator> {
     let url = database.url(context)?;
-    Ok(PumpOperator::connect(&url).await.map_err(Cause::failure)?)
+    Ok(PumpOperator::connect(&url)
+        .await
+        .map_err(ToFailure::failure)?)
 }
 
-impl Cause for OperatorError {
+impl ToFailure for OperatorError {
     fn failure(self) -> Failure {
         match self {
             OperatorError::NotDeadLettered => Failure::refused("not_parked", self.to_string()),

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::operator;
 use crate::commands::sql::database::DatabaseArgs;
-use crate::common::cause::Cause;
+use crate::common::to_failure::ToFailure;
 
 /// `grid pump pause`
 #[derive(Debug, Args)]
@@ -48,7 +48,7 @@ pub(crate) async fn pause(context: &Context, args: &PauseArgs) -> anyhow::Result
     let changed = operator
         .pause(args.partition, &by, &args.reason)
         .await
-        .map_err(Cause::failure)?;
+        .map_err(ToFailure::failure)?;
     let outcome = finish(operator, args.partition, changed).await?;
     context.output.result(&outcome, || {
         format!(
@@ -64,7 +64,7 @@ pub(crate) async fn resume(context: &Context, args: &ResumeArgs) -> anyhow::Resu
     let changed = operator
         .resume(args.partition)
         .await
-        .map_err(Cause::failure)?;
+        .map_err(ToFailure::failure)?;
     let outcome = finish(operator, args.partition, changed).await?;
     context.output.result(&outcome, || {
         format!(
@@ -81,7 +81,7 @@ async fn finish(
     partition: Option<u32>,
     changed: Vec<i32>,
 ) -> anyhow::Result<PauseOutcome> {
-    let rows = operator.partitions().await.map_err(Cause::failure)?;
+    let rows = operator.partitions().await.map_err(ToFailure::failure)?;
     operator.close().await;
     let is_known = |number: u32| {
         let mut rows = rows.iter();

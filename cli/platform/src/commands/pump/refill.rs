@@ -7,18 +7,18 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use cli_shared::failure::Failure;
-use cli_shared::output::{Output, grouped, table};
+use cli_shared::output::{Output, table, with_commas};
 use data_pump::pump::{PartitionControl, PumpOperator, WriterErrorKind};
 use serde::Serialize;
 
-use crate::common::cause::Cause;
+use crate::common::to_failure::ToFailure;
 use crate::status::cluster::{self, ClusterStatus};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// A partition whose tables can only be filled from memory.
 #[derive(Debug, PartialEq, Eq, Serialize)]
-pub(super) struct Fill {
+pub(super) struct Refill {
     pub(super) partition: u32,
     /// The log index up to which the database has everything.
     written_to: u64,
@@ -29,7 +29,7 @@ pub(super) struct Fill {
 }
 
 /// The partitions whose writer reports that it needs a refill, and those that are already being refilled.
-pub(super) fn needed(cluster: &ClusterStatus, rows: &[PartitionControl]) -> Vec<Fill> {
+pub(super) fn needed(cluster: &ClusterStatus, rows: &[PartitionControl]) -> Vec<Refill> {
     let pumps = cluster.statuses().filter_map(cluster::pump);
     let cut_off: Vec<u32> = pumps
         .flat_map(|pump| pump.writers)
@@ -40,7 +40,7 @@ pub(super) fn needed(cluster: &ClusterStatus, rows: &[PartitionControl]) -> Vec<
     rows.iter()
         .filter_map(|row| Some((u32::try_from(row.partition).ok()?, row)))
         .filter(|(partition, row)| cut_off.contains(partition) || row.refill_asked_at_ms.is_some())
-        .map(|(partition, row)| Fill {
+        .map(|(partition, row)| Refill {
             partition,
             written_to: u64::try_from(row.applied_index).unwrap_or(0),
             grid_at: applied.get(&partition).copied().unwrap_or(0),
@@ -58,7 +58,10 @@ pub(super) async fn request_and_wait(
     timeout: Duration,
 ) -> anyhow::Result<()> {
     let mut operator = connect(database_url).await?;
-    operator.refill(partitions).await.map_err(Cause::failure)?;
+    operator
+        .refill(partitions)
+        .await
+        .map_err(ToFailure::failure)?;
     operator.close().await;
     let bar = output.bar(0, "auctions, bids and seats into SQL");
     let mut last = BTreeMap::new();
@@ -108,11 +111,10 @@ pub(super) async fn request_and_wait(
 
 pub(super) async fn connect(database_url: &str) -> anyhow::Result<PumpOperator> {
     let operator = PumpOperator::connect(database_url).await;
-    Ok(operator.map_err(Cause::failure)?)
+    Ok(operator.map_err(ToFailure::failure)?)
 }
 
-/// Describes the pending or completed refills.
-pub(super) fn text(fills: &[Fill]) -> String {
+pub(super) fn text(fills: &[Refill]) -> String {
     if fills.is_empty() {
         return String::new();
     }
@@ -125,8 +127,8 @@ pub(super) fn text(fills: &[Fill]) -> String {
     for fill in fills {
         rows.add_row([
             fill.partition.to_string(),
-            grouped(fill.written_to),
-            grouped(fill.grid_at),
+            with_commas(fill.written_to),
+            with_commas(fill.grid_at),
             match fill.filled {
                 true => "are filled from the grid's memory".to_owned(),
                 false => "can only be filled from the grid's memory".to_owned(),

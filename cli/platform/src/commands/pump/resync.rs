@@ -25,15 +25,15 @@ use grid_core::SlotLayout;
 use serde::Serialize;
 use uuid::Uuid;
 
-use super::refill::{self, Fill};
+use super::refill::{self, Refill};
 use super::resync_units::UnitDifference;
 use crate::application::{Application, Build};
 use crate::commands::sql::database::DatabaseArgs;
-use crate::common::cause::Cause;
+use crate::common::to_failure::ToFailure;
 use crate::comparison::records::{units_in_grid, units_in_sql};
 use crate::comparison::{
-    ComparedCounts, Differences, EXAMPLES_MAX, Entity, Fields, RebuildCounts, await_written,
-    database, describe_scope, different,
+    ComparedCounts, Differences, EXAMPLES_MAX, Entity, Fields, RebuildCounts,
+    await_database_caught_up, database, describe_scope, diff_fields,
 };
 use crate::status::cluster::ClusterStatus;
 
@@ -88,7 +88,7 @@ struct Difference {
 struct Document {
     ok: bool,
     /// Partitions that the log cannot bring up to date. No entity is compared until their tables are refilled.
-    fills: Vec<Fill>,
+    fills: Vec<Refill>,
     #[serde(flatten)]
     compared: Option<ComparedCounts>,
     /// Number of fields that changed during every round, and so could not be compared.
@@ -117,8 +117,8 @@ struct EntityComparison {
 impl EntityComparison {
     /// Compares `sql` with the grid's state from before and after SQL was read.
     fn new(before: &Fields, sql: &Fields, after: &Fields) -> Self {
-        let busy: BTreeSet<String> = different(before, after).into_keys().collect();
-        let mut found = different(before, sql);
+        let busy: BTreeSet<String> = diff_fields(before, after).into_keys().collect();
+        let mut found = diff_fields(before, sql);
         found.retain(|name, _| !busy.contains(name));
         Self { found, busy }
     }
@@ -148,7 +148,7 @@ struct Comparison<'a> {
     /// Partitions that this run has already refilled.
     filled: BTreeSet<u32>,
     /// Refills whose need the pump reported only after the command had started.
-    late_fills: Vec<Fill>,
+    late_fills: Vec<Refill>,
 }
 
 /// Compares all entities, or the one named by `--entity`.
@@ -172,7 +172,7 @@ pub(super) async fn run(build: Build, context: &Context, args: &ResyncArgs) -> a
     comparison.verifier.pause().await;
     comparison.release().await;
     context.output.result(&document, || text(&document))?;
-    Failure::reported_unless(document.ok)
+    Failure::from_printed_check(document.ok)
 }
 
 impl Comparison<'_> {
@@ -227,7 +227,7 @@ impl Comparison<'_> {
                 false => deadline,
             };
             let output = self.context.output;
-            match await_written(output, &self.api, &mut self.verifier, until).await {
+            match await_database_caught_up(output, &self.api, &mut self.verifier, until).await {
                 Err(_) if until < deadline && Instant::now() > until => {
                     let mut fills = self.fill().await?;
                     self.late_fills.append(&mut fills);
@@ -238,7 +238,7 @@ impl Comparison<'_> {
     }
 
     /// Returns the partitions that the log cannot bring up to date. With `--repair`, also refills their tables.
-    async fn fill(&mut self) -> anyhow::Result<Vec<Fill>> {
+    async fn fill(&mut self) -> anyhow::Result<Vec<Refill>> {
         self.verifier.pause().await;
         let cluster = ClusterStatus::fetch(&self.api).await?;
         self.layout = u32::try_from(cluster.partitions().len())
@@ -246,7 +246,7 @@ impl Comparison<'_> {
             .and_then(SlotLayout::new);
         let rows = self.operator().await?.partitions().await;
         self.release().await;
-        let mut fills = refill::needed(&cluster, &rows.map_err(Cause::failure)?);
+        let mut fills = refill::needed(&cluster, &rows.map_err(ToFailure::failure)?);
         if self.args.repair && !fills.is_empty() {
             let partitions: Vec<u32> = fills.iter().map(|fill| fill.partition).collect();
             self.fill_partitions(&partitions).await?;
@@ -279,7 +279,7 @@ impl Comparison<'_> {
         };
         let blocked = self.operator().await?.dead_lettered_entities(filter).await;
         self.release().await;
-        let is_blocked = !blocked.map_err(Cause::failure)?.is_empty();
+        let is_blocked = !blocked.map_err(ToFailure::failure)?.is_empty();
         let mut difference = UnitDifference::new(partition, &compared.found, is_blocked);
         if self.args.repair && !is_blocked {
             self.fill_partitions(&[partition]).await?;
@@ -336,7 +336,7 @@ impl Comparison<'_> {
                 .take(EXAMPLES_MAX)
                 .map(|(name, (grid, sql))| format!("{name}: {grid} in the grid, {sql} in SQL"))
                 .collect(),
-            dead_lettered: !dead_lettered.map_err(Cause::failure)?.is_empty(),
+            dead_lettered: !dead_lettered.map_err(ToFailure::failure)?.is_empty(),
             remade: None,
             filled: false,
             left: None,

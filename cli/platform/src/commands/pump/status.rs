@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use cli_shared::context::Context;
-use cli_shared::output::{grouped, table};
-use data_pump::archive::{ArchiveReader, PartitionReach, PartitionReadiness};
+use cli_shared::output::{table, with_commas};
+use data_pump::archive::{ArchiveReader, PartitionExtent, PartitionReadiness};
 use data_pump::pump::{
     FenceOutcomes, PartitionControl, WriterErrorKind, WriterState, WriterStatus,
 };
@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use super::operator;
 use crate::commands::sql::database::DatabaseArgs;
-use crate::common::cause::Cause;
+use crate::common::to_failure::ToFailure;
 use crate::status::cluster::{self, ClusterStatus};
 
 /// The timeout for the database. After it, only the nodes' reports are shown.
@@ -56,17 +56,17 @@ struct Archive {
     log_bytes: u64,
 }
 
-impl From<&PartitionReach> for Archive {
-    fn from(reach: &PartitionReach) -> Self {
+impl From<&PartitionExtent> for Archive {
+    fn from(extent: &PartitionExtent) -> Self {
         Self {
-            readiness: reach.readiness(),
-            earliest: reach
+            readiness: extent.readiness(),
+            earliest: extent
                 .earliest_ms
                 .and_then(|at| jiff::Timestamp::from_millisecond(at).ok()),
-            last_index: reach.last_index,
-            states: reach.bases,
-            newest_state_index: reach.newest_base_index,
-            log_bytes: reach.block_bytes,
+            last_index: extent.last_index,
+            states: extent.bases,
+            newest_state_index: extent.newest_base_index,
+            log_bytes: extent.block_bytes,
         }
     }
 }
@@ -82,8 +82,8 @@ struct Document {
 pub(crate) async fn run(context: &Context, args: &DatabaseArgs) -> anyhow::Result<()> {
     let cluster = ClusterStatus::fetch(&context.api()?).await?;
     let reading = tokio::time::timeout(DATABASE_WAIT, read_database(context, args));
-    let (rows, reach, database_error) = match reading.await {
-        Ok(Ok((rows, reach))) => (rows, reach, None),
+    let (rows, extent, database_error) = match reading.await {
+        Ok(Ok((rows, extent))) => (rows, extent, None),
         Ok(Err(error)) => (Vec::new(), Vec::new(), Some(format!("{error:#}"))),
         Err(_) => {
             let seconds = DATABASE_WAIT.as_secs();
@@ -95,7 +95,7 @@ pub(crate) async fn run(context: &Context, args: &DatabaseArgs) -> anyhow::Resul
     let partitions = cluster
         .partitions()
         .into_iter()
-        .map(|partition| entry(partition, &writers, &rows, &reach))
+        .map(|partition| entry(partition, &writers, &rows, &extent))
         .collect();
     let document = Document {
         partitions,
@@ -107,29 +107,29 @@ pub(crate) async fn run(context: &Context, args: &DatabaseArgs) -> anyhow::Resul
 async fn read_database(
     context: &Context,
     args: &DatabaseArgs,
-) -> anyhow::Result<(Vec<PartitionControl>, Vec<PartitionReach>)> {
+) -> anyhow::Result<(Vec<PartitionControl>, Vec<PartitionExtent>)> {
     let mut operator = operator(args, context).await?;
-    let rows = operator.partitions().await.map_err(Cause::failure)?;
+    let rows = operator.partitions().await.map_err(ToFailure::failure)?;
     operator.close().await;
     Ok((rows, read_archive(&args.url(context)?).await))
 }
 
 /// The range of each partition's log archive; empty if there is no archive.
-async fn read_archive(url: &str) -> Vec<PartitionReach> {
+async fn read_archive(url: &str) -> Vec<PartitionExtent> {
     let Ok(mut reader) = ArchiveReader::connect(&processing_unit::NoApps, url, Vec::new()).await
     else {
         return Vec::new();
     };
-    let reach = reader.reach().await;
+    let extent = reader.extent().await;
     reader.close().await;
-    reach.map_or_else(|_| Vec::new(), |reach| reach.reach)
+    extent.map_or_else(|_| Vec::new(), |extent| extent.by_partition)
 }
 
 fn entry(
     partition: u32,
     writers: &[(u64, WriterStatus)],
     rows: &[PartitionControl],
-    reach: &[PartitionReach],
+    extent: &[PartitionExtent],
 ) -> Entry {
     let writer = writers
         .iter()
@@ -166,9 +166,9 @@ fn entry(
         paused,
         paused_by: row.and_then(|row| row.paused_by.clone()),
         pause_reason: row.and_then(|row| row.pause_reason.clone()),
-        archive: reach
+        archive: extent
             .iter()
-            .find(|reach| reach.partition.0 == partition)
+            .find(|extent| extent.partition.0 == partition)
             .map(Archive::from),
         fence: status.map_or_else(FenceOutcomes::default, |writer| writer.fence),
         trouble: status.and_then(|writer| writer.trouble),
@@ -192,11 +192,11 @@ fn text(document: &Document) -> String {
     ]);
     for entry in &document.partitions {
         let dead_lettered = match entry.dead_lettered_entities {
-            Some(0) | None => grouped(entry.dead_lettered_changes),
+            Some(0) | None => with_commas(entry.dead_lettered_changes),
             Some(entities) => {
                 format!(
                     "{} of {entities} entities",
-                    grouped(entry.dead_lettered_changes)
+                    with_commas(entry.dead_lettered_changes)
                 )
             }
         };
@@ -205,7 +205,7 @@ fn text(document: &Document) -> String {
             let by = entry.paused_by.as_deref().unwrap_or("somebody");
             Some(format!("paused by {by}: {reason}"))
         });
-        let number = |number: Option<u64>| number.map_or("-".to_owned(), grouped);
+        let number = |number: Option<u64>| number.map_or("-".to_owned(), with_commas);
         rows.add_row([
             entry.partition.to_string(),
             entry

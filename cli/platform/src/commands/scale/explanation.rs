@@ -1,6 +1,6 @@
 //! The text of `grid scale`: the size that the autoscaler wants, its reasons, and its history.
 
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{table, with_commas};
 use grid::elastic::ScaleStatus;
 use grid_core::Timestamp;
 use serde_json::json;
@@ -65,10 +65,10 @@ fn load(status: &ScaleStatus) -> String {
     let load = &status.load;
     let mut text = format!(
         "Load: {} commands/s, {} rejected, queue delay {} ms, {} connections.",
-        grouped(load.sum(|partition| partition.commands_per_s)),
-        grouped(load.sum(|partition| partition.rejections_per_s)),
+        with_commas(load.sum(|partition| partition.commands_per_s)),
+        with_commas(load.sum(|partition| partition.rejections_per_s)),
         load.queue_delay_ms(),
-        grouped(load.connections),
+        with_commas(load.connections),
     );
     if !load.is_complete() {
         text.push_str(&format!(
@@ -88,7 +88,7 @@ fn peaks(status: &ScaleStatus) -> Option<String> {
         [
             peak.kind.clone(),
             time(peak.starts_at),
-            grouped(peak.users),
+            with_commas(peak.users),
             peak.entity.to_string(),
             counted.to_owned(),
         ]

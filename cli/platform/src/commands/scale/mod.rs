@@ -88,7 +88,7 @@ impl ScaleCommand {
 
 /// Changes the named settings.
 pub(crate) async fn configure(api: &Api, settings: Value) -> anyhow::Result<ScaleStatus> {
-    api.operate(SCALE_PATH, &json!({"settings": settings}))
+    api.admin_request(SCALE_PATH, &json!({"settings": settings}))
         .await
 }
 

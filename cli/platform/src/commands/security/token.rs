@@ -7,9 +7,9 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use gateway::TokenOrder;
+use gateway::TokenSpec;
 
-use crate::security::keys::{Keys as _, identity_key_of, now_s};
+use crate::security::keys::{Keys as _, now_s, read_identity_key};
 
 const ROLES: [&str; 6] = ["bidder", "host", "manager", "admin", "cashier", "steward"];
 /// The longest token lifetime. By default, gateways accept lifetimes of up to a day.
@@ -57,7 +57,7 @@ pub(crate) fn run(context: &Context, command: TokenCommand) -> anyhow::Result<()
         .named_user
         .ok_or_else(|| Failure::Usage("name the token's user with --user".to_owned()))?;
     let key = match &args.identity_key {
-        Some(path) => identity_key_of(path)?,
+        Some(path) => read_identity_key(path)?,
         None => context.data_dir.known_identity_key()?.ok_or_else(|| {
             let path = context.data_dir.identity_key_path();
             Failure::Usage(format!(
@@ -68,7 +68,7 @@ pub(crate) fn run(context: &Context, command: TokenCommand) -> anyhow::Result<()
         })?,
     };
     let issued_at_s = now_s();
-    let token = key.issue(&TokenOrder {
+    let token = key.issue(&TokenSpec {
         user,
         roles: &args.roles,
         issued_at_s,

@@ -15,15 +15,15 @@ use cli_shared::context::Context;
 use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
 use data_pump::pump::StatsReporter;
-use gateway::{Gateway, GatewayOptions, Home, Mode};
-use grid::{ConnectError, ConnectOptions, GridConnection, KeyOrder, RoutingClient};
+use gateway::{Gateway, GatewayOptions, Mode, Topology};
+use grid::{ConnectError, ConnectOptions, GridConnection, KeyOperation, RoutingClient};
 use grid_config::{IdentityMode, Settings, is_gateway_url};
 use processing_unit::Platform;
 use serde_json::json;
 use uuid::Uuid;
 
 use super::gateway_tls;
-use super::node_pump::{PURCHASES, served};
+use super::node_pump::{PURCHASE_LOG_DIR, served};
 use super::process::{ControlInputs, StopReason, advertised_url, listen, lock, share_secret};
 use super::shared_keys::{SharedKeys, check_gateway_keys};
 use crate::application::{Application, Build, needs_apps};
@@ -33,7 +33,7 @@ use crate::process::container;
 use crate::process::open_files;
 use crate::security::audit_log;
 use crate::security::certs::Certificates;
-use crate::security::keys::{Keys as _, identity_public_key_of, ticket_key_of};
+use crate::security::keys::{Keys as _, read_identity_public_key, read_ticket_key};
 use crate::telemetry::{ProcessGauges, Telemetry};
 
 /// How long to wait for the nodes, which `grid up` starts at the same time.
@@ -128,7 +128,7 @@ async fn run_until_end(
     let mut settings = settings(&args)?;
     let data_dir = &context.data_dir;
     let default_key = data_dir.ticket_key_path();
-    let ticket_key = ticket_key_of(args.ticket_key.as_ref().unwrap_or(&default_key))?;
+    let ticket_key = read_ticket_key(args.ticket_key.as_ref().unwrap_or(&default_key))?;
     share_secret(&mut settings, &ticket_key);
     let (mode, keys) = mode(context, &args, &settings, &ticket_key)?;
     let directory = args
@@ -149,14 +149,14 @@ async fn run_until_end(
             web_files: build.pages(settings.cluster.apps),
             listener: listen(args.listen).await?,
             tls: gateway_tls::options(&settings.gateway.tls, args.tls_listen).await?,
-            home: Home::Alone {
+            topology: Topology::Standalone {
                 client: connection.client(),
             },
             settings: open_files::reserve_file_descriptors(settings.gateway.clone()),
             ticket_key,
             mode,
         })?;
-        let process_gauges = ProcessGauges::new(&settings, directory.join(PURCHASES));
+        let process_gauges = ProcessGauges::new(&settings, directory.join(PURCHASE_LOG_DIR));
         telemetry.serve(&gateway, process_gauges, None);
         apps.configure_standalone(&gateway, &settings)?;
         let objectives = settings.gateway.objectives.clone();
@@ -200,7 +200,7 @@ async fn run_until_end(
     let stopping = async {
         // Drain gradually only if other gateways keep running, not when the whole grid stops.
         if matches!(end, StopReason::Planned(_)) {
-            gateway.send_away().await;
+            gateway.disconnect_clients().await;
         }
         gateway.shutdown().await;
         reporter.shutdown().await;
@@ -245,7 +245,8 @@ fn select_apps(
     settings: &mut Settings,
     has_apps: bool,
 ) -> Result<&'static dyn Application, Failure> {
-    settings.cluster.apps = build.follow(has_apps, args.no_apps || !settings.cluster.apps)?;
+    settings.cluster.apps =
+        build.resolve_has_apps(has_apps, args.no_apps || !settings.cluster.apps)?;
     if !has_apps && args.payments.is_some() {
         return Err(needs_apps("--payments"));
     }
@@ -260,7 +261,7 @@ fn mode(
     ticket_key: &[u8; SECRET_BYTES],
 ) -> anyhow::Result<(Mode, SharedKeys)> {
     if settings.gateway.identity.mode == IdentityMode::Trusted {
-        let keys = SharedKeys::new(ticket_key, None, KeyOrder::Compare);
+        let keys = SharedKeys::new(ticket_key, None, KeyOperation::Compare);
         return Ok((Mode::Trusted, keys));
     }
     let known = context.data_dir.identity_public_key_path();
@@ -268,8 +269,8 @@ fn mode(
         .identity_public_key
         .clone()
         .or_else(|| known.exists().then_some(known));
-    let own_key = path.as_deref().map(identity_public_key_of).transpose()?;
-    let keys = SharedKeys::new(ticket_key, own_key.as_ref(), KeyOrder::Compare);
+    let own_key = path.as_deref().map(read_identity_public_key).transpose()?;
+    let keys = SharedKeys::new(ticket_key, own_key.as_ref(), KeyOperation::Compare);
     Ok((Mode::Token { own_key }, keys))
 }
 

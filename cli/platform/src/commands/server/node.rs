@@ -11,8 +11,8 @@ use cli_shared::failure::Failure;
 use cli_shared::membership;
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
-use gateway::{Gateway, GatewayOptions, Home, Mode};
-use grid::{GridClient, GridNode, KeyOrder, NodeOptions, NodeRecord, StartError};
+use gateway::{Gateway, GatewayOptions, Mode, Topology};
+use grid::{GridClient, GridNode, KeyOperation, NodeOptions, NodeRecord, StartError};
 use grid_config::{IdentityMode, PumpSettings, Settings};
 use processing_unit::Platform;
 use tokio::sync::{mpsc, oneshot};
@@ -21,7 +21,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::gateway_tls;
 pub(crate) use super::node_args::NodeArgs;
 use super::node_database;
-use super::node_pump::{NodePump, PURCHASES, attach_pump, served, start_exporter};
+use super::node_pump::{NodePump, PURCHASE_LOG_DIR, attach_pump, served, start_exporter};
 use super::outbox_runner;
 use super::process::{ControlInputs, StopReason, advertised_url, listen, lock, share_secret};
 use super::pump_checkpoints;
@@ -33,9 +33,9 @@ use crate::process::container;
 use crate::process::open_files;
 use crate::security::audit_log;
 use crate::security::certs::Certificates;
-use crate::security::keys::{identity_key_of, ticket_key_of};
+use crate::security::keys::{read_identity_key, read_ticket_key};
 use crate::status::cluster::{ATTACHED_GATEWAY, ATTACHED_NO_APPS, ATTACHED_SETUP, AttachedGateway};
-use crate::status::ignored_settings::{Circumstances, IgnoredSettings};
+use crate::status::ignored_settings::{IgnoredSettings, SettingsContext};
 use crate::status::placement::Placement;
 use crate::status::setup::Setup;
 use crate::supervise::{DatabaseAddress, Instruction};
@@ -97,7 +97,7 @@ async fn run_until_end(
     grid::align_timers(Duration::from_millis(
         settings.cluster.heartbeat_interval_ms,
     ));
-    let ticket_key = ticket_key_of(&args.ticket_key)?;
+    let ticket_key = read_ticket_key(&args.ticket_key)?;
     share_secret(&mut settings, &ticket_key);
     let audit_key = audit_key(&args, &settings.pump)?;
     let pump_keys = (ArchiveKey::of(&ticket_key), audit_key);
@@ -121,7 +121,7 @@ async fn run_until_end(
             web_files: build.pages(settings.cluster.apps),
             listener: listen(args.gateway_listen).await?,
             tls: gateway_tls::options(&settings.gateway.tls, args.gateway_tls_listen).await?,
-            home: Home::Node {
+            topology: Topology::Node {
                 client: node.client(),
                 admin_token,
             },
@@ -130,7 +130,7 @@ async fn run_until_end(
             mode,
         })?;
         // Not ready until the grid has verified this node's keys.
-        gateway.hold_back(true);
+        gateway.set_starting(true);
         services.configure(&gateway, &settings)?;
         anyhow::Ok((node, gateway))
     };
@@ -164,7 +164,7 @@ async fn run_until_end(
         runner,
         node.client(),
     );
-    let process_gauges = ProcessGauges::new(&settings, args.node_dir.join(PURCHASES));
+    let process_gauges = ProcessGauges::new(&settings, args.node_dir.join(PURCHASE_LOG_DIR));
     telemetry.serve(&gateway, process_gauges, Some(gauges));
     let monitor = start_monitor(apps, &args, &gateway, &pump, own_token)?;
     if let Some(started) = started {
@@ -317,7 +317,7 @@ fn settings(build: Build, args: &NodeArgs) -> Result<(Settings, IgnoredSettings)
         && let Ok(Some(grid)) = DataDir::new(parent.to_owned()).read()
         && grid.grid_id == args.grid_id
     {
-        settings.cluster.apps = build.follow(!grid.no_apps, !settings.cluster.apps)?;
+        settings.cluster.apps = build.resolve_has_apps(!grid.no_apps, !settings.cluster.apps)?;
     }
     if !settings.cluster.apps && (args.payments.is_some() || args.mail.is_some()) {
         return Err(needs_apps("--payments or --mail"));
@@ -368,7 +368,7 @@ fn settings(build: Build, args: &NodeArgs) -> Result<(Settings, IgnoredSettings)
         certificates.configure(&mut settings, certificates.node(args.node_id));
     }
     settings.node.tls_allow_plaintext |= args.allow_plaintext;
-    let ignored = IgnoredSettings::new(Circumstances {
+    let ignored = IgnoredSettings::new(SettingsContext {
         file: args.config.as_deref(),
         configured: &configured,
         effective: &settings,
@@ -384,14 +384,14 @@ fn mode(
     settings: &Settings,
     ticket_key: &[u8; SECRET_BYTES],
 ) -> anyhow::Result<(Mode, SharedKeys)> {
-    let own_key = args.identity_key.as_deref().map(identity_key_of);
+    let own_key = args.identity_key.as_deref().map(read_identity_key);
     let own_key = match (own_key, settings.gateway.identity.mode) {
         (Some(Err(error)), IdentityMode::Token) => return Err(error),
         (own_key, _) => own_key.and_then(Result::ok).map(|key| key.public()),
     };
     let order = match args.new_keys {
-        true => KeyOrder::Replace,
-        false => KeyOrder::Introduce,
+        true => KeyOperation::Replace,
+        false => KeyOperation::Introduce,
     };
     let keys = SharedKeys::new(ticket_key, own_key.as_ref(), order);
     let mode = match settings.gateway.identity.mode {
@@ -413,12 +413,12 @@ async fn stop(end: &StopReason, node: GridNode<Platform>, gateway: Gateway, pump
                 left = handover.left,
                 "the handover has ended"
             );
-            gateway.send_away().await;
+            gateway.disconnect_clients().await;
         }
         StopReason::GridStopping(by) => tracing::info!(by, "the node stops"),
         StopReason::Leaving => {
             tracing::info!("the node has no replicas left, and disconnects its clients");
-            gateway.send_away().await;
+            gateway.disconnect_clients().await;
         }
         StopReason::Failed(reason) => tracing::error!(reason, "the node stops"),
     }

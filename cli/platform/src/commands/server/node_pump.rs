@@ -20,7 +20,7 @@ use crate::status::cluster::{ATTACHED_PUMP, AttachedPump};
 use crate::supervise::DatabaseAddress;
 
 /// The folder, in a node's or gateway's directory, that buffers purchase records until they are written to the database.
-pub const PURCHASES: &str = "purchases";
+pub const PURCHASE_LOG_DIR: &str = "purchases";
 /// The folder, in a node's directory, with the copies of newly archived entities.
 const PACK_COPIES: &str = "packs";
 

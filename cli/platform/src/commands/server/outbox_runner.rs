@@ -12,7 +12,7 @@ use processing_unit::Platform;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::application::Application;
-use crate::status::cluster::ATTACHED_OUTSIDE;
+use crate::status::cluster::ATTACHED_EXTERNAL_SERVICES;
 use crate::telemetry::NodeGauges;
 
 /// Runs outbox jobs until the guard is dropped.
@@ -30,7 +30,7 @@ pub(crate) fn start(
     let stop = CancellationToken::new();
     outbox.spawn(client.clone(), stop.clone());
     let service_status = services.clone();
-    client.attach(ATTACHED_OUTSIDE, move || {
+    client.attach(ATTACHED_EXTERNAL_SERVICES, move || {
         serde_json::to_value(service_status.read()).unwrap_or_default()
     });
     gateway.set_job_progress(job_progress_source(progress.clone()));

@@ -33,7 +33,7 @@ async fn positions(
     database_url: &str,
 ) -> Result<BTreeMap<PartitionId, u64>, DatabaseError> {
     let mut database = Verifier::connect(database_url).await?;
-    let written = database.written(grid_id).await?;
+    let written = database.applied_indexes(grid_id).await?;
     // Release the connection: some databases serve only one at a time.
     database.pause().await;
     let positions = written.into_iter().filter_map(|(partition, index)| {

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
 use gateway::{Gateway, IdentityPublicKey};
-use grid::{GridClient, KeyId, KeyOrder, KeyVerdict, RoutingClient};
+use grid::{GridClient, KeyId, KeyOperation, KeyVerdict, RoutingClient};
 use processing_unit::Platform;
 
 /// The timeout of one key check.
@@ -29,7 +29,7 @@ struct SharedKey {
 #[derive(Clone, Debug)]
 pub(crate) struct SharedKeys {
     keys: Vec<SharedKey>,
-    order: KeyOrder,
+    order: KeyOperation,
 }
 
 pub(crate) fn ticket_key_id(key: &[u8; SECRET_BYTES]) -> KeyId {
@@ -53,7 +53,7 @@ impl SharedKeys {
     pub(crate) fn new(
         ticket_key: &[u8; SECRET_BYTES],
         identity_key: Option<&IdentityPublicKey>,
-        order: KeyOrder,
+        order: KeyOperation,
     ) -> Self {
         let tickets = SharedKey {
             name: "ticket",
@@ -95,14 +95,14 @@ pub(crate) async fn key_mismatch(
                 Ok(KeyVerdict::Known) => break,
                 Ok(KeyVerdict::Other) => return key.mismatch_message(),
                 Ok(KeyVerdict::Unknown) => {
-                    gateway.hold_back(false);
+                    gateway.set_starting(false);
                     tokio::time::sleep(UPGRADE_PAUSE).await;
                 }
                 Err(_) => tokio::time::sleep(VERDICT_PAUSE).await,
             }
         }
     }
-    gateway.hold_back(false);
+    gateway.set_starting(false);
     std::future::pending().await
 }
 

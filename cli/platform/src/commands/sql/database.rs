@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use data_pump::database::until_silent;
+use data_pump::database::until_unreachable;
 
 /// The polling interval until a command has resolved its database's URL.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -42,7 +42,7 @@ pub(crate) async fn await_unresponsive(url_in_use: &OnceLock<String>) -> Failure
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         if let Some(url) = url_in_use.get() {
-            return Failure::Database(until_silent(url).await.to_string());
+            return Failure::Database(until_unreachable(url).await.to_string());
         }
     }
 }

@@ -159,7 +159,7 @@ async fn freshness(context: &Context, url: &str) -> Option<Writers> {
     // Right after the first start the tables are still being made.
     let deadline = Instant::now() + TABLES_WAIT;
     let mut waited = false;
-    while !writers.all_run && owner(url).await.is_none() && Instant::now() < deadline {
+    while !writers.all_healthy && owner(url).await.is_none() && Instant::now() < deadline {
         waited = true;
         tokio::time::sleep(TABLES_PAUSE).await;
     }
@@ -197,7 +197,7 @@ fn show(
         "report": name,
         "columns": names,
         "rows": rows.rows.iter().map(|row| object(rows, row)).collect::<Vec<Value>>(),
-        "more": rows.is_cut,
+        "more": rows.is_truncated,
         "pump": writers,
     });
     context.output.result(&document, || {
@@ -212,7 +212,7 @@ fn show(
         for row in &rows.rows {
             shown.add_row(row.iter().map(|value| value.as_deref().unwrap_or_default()));
         }
-        let more = if rows.is_cut {
+        let more = if rows.is_truncated {
             ", and there are more: --limit, or --csv for all"
         } else {
             ""

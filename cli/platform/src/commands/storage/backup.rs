@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{table, with_commas};
 
 use crate::application::Build;
 use crate::common::confirm;
@@ -180,8 +180,8 @@ fn manifest_text(manifest: &backup::Manifest) -> String {
     for file in &manifest.files {
         rows.add_row([
             file.partition.to_string(),
-            grouped(file.index),
-            grouped(file.bytes),
+            with_commas(file.index),
+            with_commas(file.bytes),
             file.state_hash.chars().take(16).collect(),
         ]);
     }

@@ -2,7 +2,7 @@
 
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{table, with_commas};
 
 use crate::application::Build;
 use crate::recovery::outbox_hold::RESTORE_NOTICE;
@@ -35,11 +35,11 @@ fn text(restored: &RestoredGrid) -> String {
     for one in &restored.partitions {
         rows.add_row([
             one.partition.to_string(),
-            grouped(one.index),
+            with_commas(one.index),
             one.at.to_string(),
-            grouped(one.base_index),
-            grouped(one.entries),
-            grouped(one.proven_index),
+            with_commas(one.base_index),
+            with_commas(one.entries),
+            with_commas(one.proven_index),
             one.state_hash.chars().take(16).collect(),
             format!("{:.1} s", one.took_ms as f64 / 1_000.0),
         ]);
@@ -50,7 +50,7 @@ fn text(restored: &RestoredGrid) -> String {
             "; any commands that the old grid accepted after its pump's last write are lost"
                 .to_owned()
         }
-        (true, entries) => format!("; at least {} log entries are lost", grouped(entries)),
+        (true, entries) => format!("; at least {} log entries are lost", with_commas(entries)),
     };
     let directory = restored.data_dir.display();
     let next = if restored.continued {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use clap::{Args, Subcommand};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{table, with_commas};
 use grid::SnapshotStatus;
 use serde::{Deserialize, Serialize};
 
@@ -90,7 +90,10 @@ async fn take(context: &Context, args: &TakeArgs) -> anyhow::Result<()> {
         for (partition, node) in own {
             let path = format!("/admin/v1/partitions/{partition}/snapshot");
             let body = serde_json::json!({"node": node});
-            taken.push(api.operate_long::<TakenSnapshot>(&path, &body).await?);
+            taken.push(
+                api.long_admin_request::<TakenSnapshot>(&path, &body)
+                    .await?,
+            );
             bar.inc(1);
         }
         anyhow::Ok(taken)
@@ -109,7 +112,7 @@ async fn take(context: &Context, args: &TakeArgs) -> anyhow::Result<()> {
             rows.add_row([
                 taken.partition.to_string(),
                 taken.node_id.to_string(),
-                grouped(taken.index),
+                with_commas(taken.index),
             ]);
         }
         rows.to_string()
@@ -141,9 +144,9 @@ fn text(listed: &SnapshotList<Entry>) -> String {
         rows.add_row([
             entry.partition.to_string(),
             entry.node_id.to_string(),
-            grouped(entry.snapshot.index),
-            grouped(entry.snapshot.bytes),
-            format!("{} s", grouped(age_s)),
+            with_commas(entry.snapshot.index),
+            with_commas(entry.snapshot.bytes),
+            format!("{} s", with_commas(age_s)),
         ]);
     }
     rows.to_string()

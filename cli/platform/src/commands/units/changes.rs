@@ -14,7 +14,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::new::TARGET;
-use super::{DeployArgs, Destructive};
+use super::{DeployArgs, DestructiveArgs};
 use crate::common::confirm::confirm;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -120,7 +120,7 @@ pub(super) async fn roll_back(context: &Context, unit: &str, force: bool) -> any
     finish(context, &api, started, "rolled back").await
 }
 
-pub(super) async fn remove(context: &Context, args: Destructive) -> anyhow::Result<()> {
+pub(super) async fn remove(context: &Context, args: DestructiveArgs) -> anyhow::Result<()> {
     let (api, unit) = (context.api()?, &args.unit.name);
     description(&api, unit).await?;
     let effect = format!("deletes `{unit}` with all its entities");

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use cli_shared::context::Context;
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{table, with_commas};
 use processing_unit::Moment;
 use processing_unit::units::{Address, EntityDetails, EntitySummary, Page};
 use serde_json::{Value, json};
@@ -77,7 +77,7 @@ pub(super) async fn list(context: &Context, unit: &str, after: Option<&str>) -> 
         let mut rows = table(["entity", "state version", "bytes", "values", "timers"]);
         for one in &page.items {
             let figures =
-                [one.state_version.into(), one.bytes, one.values, one.timers].map(grouped);
+                [one.state_version.into(), one.bytes, one.values, one.timers].map(with_commas);
             rows.add_row(std::iter::once(format!("{unit}/{}", one.entity)).chain(figures));
         }
         match page.items.is_empty() {
@@ -96,7 +96,10 @@ async fn read(context: &Context, of: &Address) -> anyhow::Result<EntityDetails> 
 pub(super) async fn show(context: &Context, of: &Address) -> anyhow::Result<()> {
     let found = read(context, of).await?;
     context.output.result(&found, || {
-        let (version, bytes) = (found.summary.state_version, grouped(found.summary.bytes));
+        let (version, bytes) = (
+            found.summary.state_version,
+            with_commas(found.summary.bytes),
+        );
         let mut text = format!("{of}: state version {version}, {bytes} bytes");
         for (key, value) in &found.values {
             text += &match key.is_empty() {

@@ -1,7 +1,7 @@
 //! `grid unit list` and `grid unit describe`.
 
 use cli_shared::context::Context;
-use cli_shared::output::{comma_separated, grouped, table};
+use cli_shared::output::{comma_separated, table, with_commas};
 use processing_unit::Moment;
 use processing_unit::units::manifest::{ItemManifest, Manifest};
 use processing_unit::units::{Audience, Description, Kind, VersionInfo, webhook_receiver};
@@ -42,7 +42,7 @@ fn list_text(list: &UnitListing) -> String {
         rows.add_row(
             [unit.clone(), version]
                 .into_iter()
-                .chain(figures.map(grouped)),
+                .chain(figures.map(with_commas)),
         );
         if let Some(pending) = pending {
             notes += &format!("\n{unit}: {}", progress_text(pending));
@@ -50,11 +50,11 @@ fn list_text(list: &UnitListing) -> String {
         if status.unmigrated > 0 {
             notes += &format!(
                 "\n{unit}: {} entities are not migrated yet",
-                grouped(status.unmigrated)
+                with_commas(status.unmigrated)
             );
         }
         if status.failed > 0 {
-            let failed = grouped(status.failed);
+            let failed = with_commas(status.failed);
             notes += &format!(
                 "\n{unit}: {failed} timers, messages and webhooks have failed: see `grid unit failed {unit}`"
             );

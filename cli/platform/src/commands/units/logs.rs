@@ -9,14 +9,14 @@ use processing_unit::Moment;
 use processing_unit::units::LogLine;
 use serde::Deserialize;
 
-use super::Named;
+use super::UnitNameArgs;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Args)]
 pub(crate) struct LogsArgs {
     #[command(flatten)]
-    unit: Named,
+    unit: UnitNameArgs,
     /// Number of recent lines to show; each partition keeps 200
     #[arg(long, short = 'n', default_value_t = 100)]
     lines: usize,

@@ -27,23 +27,23 @@ pub(crate) enum UnitCommand {
     /// List the deployed units with their figures
     List,
     /// Show a unit's handlers, SQL views, webhooks and versions
-    Describe(Named),
+    Describe(UnitNameArgs),
     /// Show a unit's log lines and failures
     Logs(logs::LogsArgs),
     /// Return to the version before the active one. A migration needs its reverse migration
     Rollback {
         #[command(flatten)]
-        unit: Named,
+        unit: UnitNameArgs,
         /// Roll back even if the earlier version may lose stored data, or be unable to read it
         #[arg(long)]
         force: bool,
     },
     /// Delete a unit with all its entities, timers and messages. Its history stays in the database
-    Remove(Destructive),
+    Remove(DestructiveArgs),
     /// List a unit's entities
     Entities {
         #[command(flatten)]
-        unit: Named,
+        unit: UnitNameArgs,
         /// Continue after the page that printed this cursor
         #[arg(long, value_name = "CURSOR")]
         after: Option<String>,
@@ -80,16 +80,16 @@ pub(crate) enum UnitCommand {
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Named {
+pub(crate) struct UnitNameArgs {
     /// Name of the unit
     #[arg(value_parser = name)]
     name: String,
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Destructive {
+pub(crate) struct DestructiveArgs {
     #[command(flatten)]
-    unit: Named,
+    unit: UnitNameArgs,
     /// Do not ask for confirmation
     #[arg(long)]
     yes: bool,

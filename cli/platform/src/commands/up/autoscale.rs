@@ -146,7 +146,7 @@ impl<'a> LocalDriver<'a> {
         }
         let certificates = data_dir.certificates();
         if certificates.has_ca() {
-            certificates.provide(node, &[Ipv4Addr::LOCALHOST.to_string()])?;
+            certificates.ensure_node(node, &[Ipv4Addr::LOCALHOST.to_string()])?;
         }
         let entry = NodeEntry::new(node, file.raft_listen.port(), file.gateway_listen.port());
         let process =
@@ -194,7 +194,7 @@ impl<'a> LocalDriver<'a> {
             };
             let certificates = self.launcher.context.data_dir.certificates();
             if certificates.has_ca() {
-                certificates.provide_gateway(place.id)?;
+                certificates.ensure_gateway(place.id)?;
             }
             self.gateways.push(
                 self.launcher

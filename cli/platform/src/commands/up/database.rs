@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use cli_shared::context::Context;
 use cli_shared::data_dir::GridFile;
-use data_pump::database::{Database, DatabaseOptions, DatabaseSource, provide};
+use data_pump::database::{Database, DatabaseOptions, DatabaseSource, find_or_start};
 use tokio::sync::watch;
 
 use crate::supervise::{DatabaseAddress, Instruction};
@@ -49,7 +49,7 @@ impl DatabaseSupervisor<'_> {
         }
         loop {
             let database = tokio::select! {
-                database = self.provide() => database,
+                database = self.find_or_start() => database,
                 _ = stopping.wait_for(|stop| *stop) => return,
             };
             let Some(database) = database else { return };
@@ -72,10 +72,10 @@ impl DatabaseSupervisor<'_> {
         }
     }
 
-    async fn provide(&mut self) -> Option<Database> {
+    async fn find_or_start(&mut self) -> Option<Database> {
         let mut pause = DATABASE_RETRY_MIN;
         loop {
-            match provide(self.options.clone()).await {
+            match find_or_start(self.options.clone()).await {
                 Ok(database) => {
                     self.announce(&database);
                     return Some(database);

@@ -43,7 +43,7 @@ use autoscale::LocalDriver;
 use database::{DatabaseState, DatabaseSupervisor};
 use extension::Startup;
 use processes::Launcher;
-use readiness::{await_ready, await_return};
+use readiness::{await_ready, report_when_ready};
 use ready::Ready;
 
 /// The maximum number of nodes on one machine.
@@ -208,11 +208,11 @@ fn select_apps(
     matches: &ArgMatches,
 ) -> Result<&'static dyn Application, Failure> {
     let has_apps = match known {
-        Some(grid) => build.follow(!grid.no_apps, args.no_apps)?,
+        Some(grid) => build.resolve_has_apps(!grid.no_apps, args.no_apps)?,
         None => build.has_apps() && !args.no_apps,
     };
     args.no_apps = !has_apps;
-    match build.apps.up_option(matches) {
+    match build.apps.up_option_needing_apps(matches) {
         Some(option) if args.no_apps => Err(needs_apps(&format!("--{option}"))),
         _ => build.select(has_apps),
     }
@@ -272,10 +272,10 @@ fn provide_certificates(context: &Context, grid: &GridFile) -> anyhow::Result<()
     for node in &grid.nodes {
         let listens = node.joined.map(|listens| listens.raft.ip().to_string());
         let address = listens.unwrap_or_else(|| "127.0.0.1".to_owned());
-        certificates.provide(node.id, &[address])?;
+        certificates.ensure_node(node.id, &[address])?;
     }
     for gateway in &grid.gateways {
-        certificates.provide_gateway(gateway.id)?;
+        certificates.ensure_gateway(gateway.id)?;
     }
     Ok(())
 }
@@ -325,7 +325,7 @@ fn prepare(
             for (place, node) in grid.nodes.iter_mut().take(nodes).enumerate() {
                 let port = gateway_port(args.port, place)?;
                 if !runs_elsewhere(context, node) {
-                    join::move_to(&context.data_dir, node, port)?;
+                    join::set_gateway_port(&context.data_dir, node, port)?;
                 }
             }
         }
@@ -449,7 +449,7 @@ async fn serve(
     tokio::try_join!(
         driving,
         extension.after_ready(context),
-        await_return(context, absent),
+        report_when_ready(context, absent),
         renew_certificates(context, grid)
     )?;
     std::future::pending().await

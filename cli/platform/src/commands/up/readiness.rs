@@ -33,7 +33,7 @@ const LOG_TAIL_LINES: usize = 5;
 
 /// A process that failed to start, and without which the grid is ready.
 #[derive(Clone, Debug)]
-pub(super) struct AbsentProcess {
+pub(super) struct FailedProcess {
     /// Such as `node 3`.
     pub(super) name: String,
     /// The cause and the remedy.
@@ -68,10 +68,10 @@ impl AwaitedProcess<'_> {
         state.failures >= most
     }
 
-    fn absent(&self) -> AbsentProcess {
+    fn absent(&self) -> FailedProcess {
         let log = self.process.log();
         let end = self.process.state().last_exit.unwrap_or_default();
-        AbsentProcess {
+        FailedProcess {
             name: self.process.name(),
             reason: end,
             log,
@@ -115,7 +115,7 @@ pub(super) async fn await_ready(
     (grid, is_new): (&GridFile, bool),
     nodes: &[NodeProcess],
     gateways: &[NodeProcess],
-) -> anyhow::Result<Vec<AbsentProcess>> {
+) -> anyhow::Result<Vec<FailedProcess>> {
     let http = client()?;
     let awaited = |(url, process), is_node| AwaitedProcess {
         process,
@@ -175,7 +175,7 @@ pub(super) async fn await_ready(
 }
 
 fn will_not_start(node: &AwaitedProcess<'_>, more: &str) -> Failure {
-    let AbsentProcess {
+    let FailedProcess {
         name, reason, log, ..
     } = node.absent();
     let text = std::fs::read_to_string(&log).unwrap_or_default();
@@ -187,10 +187,9 @@ fn will_not_start(node: &AwaitedProcess<'_>, more: &str) -> Failure {
     ))
 }
 
-/// Reports each absent process once it becomes ready.
-pub(super) async fn await_return(
+pub(super) async fn report_when_ready(
     context: &Context,
-    mut absent: Vec<AbsentProcess>,
+    mut absent: Vec<FailedProcess>,
 ) -> anyhow::Result<()> {
     let http = client()?;
     while !absent.is_empty() {

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::database::DatabaseState;
 use super::extension::{Extension, Summary};
-use super::readiness::AbsentProcess;
+use super::readiness::FailedProcess;
 use crate::security::secret_argument::without_password;
 use crate::supervise::NodeProcess;
 
@@ -26,7 +26,7 @@ pub(super) struct Ready<'a> {
     /// The standalone gateways.
     pub(super) gateways: &'a [NodeProcess],
     /// The nodes and gateways that failed to start.
-    pub(super) absent: &'a [AbsentProcess],
+    pub(super) absent: &'a [FailedProcess],
     pub(super) state: DatabaseState,
     /// Whether the database has its tables and report views.
     pub(super) has_tables: bool,
@@ -152,7 +152,7 @@ impl Ready<'_> {
             self.took.as_secs_f64()
         );
         for absent in self.absent {
-            let AbsentProcess {
+            let FailedProcess {
                 name, reason, log, ..
             } = absent;
             text.push_str(&format!(

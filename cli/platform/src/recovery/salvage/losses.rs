@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use cli_shared::output::{grouped, table};
+use cli_shared::output::{table, with_commas};
 use grid::NodeId;
 use grid_core::{Partition, PartitionId};
 use serde::{Deserialize, Serialize};
@@ -80,7 +80,7 @@ impl Origin {
 
 /// The message counters of all partitions, which outlive their states.
 #[derive(Debug)]
-pub(super) struct Exchanges {
+pub(super) struct MessageCounters {
     partitions: u32,
     /// By partition.
     counters: Vec<Counters>,
@@ -94,7 +94,7 @@ struct Counters {
     received: Vec<u64>,
 }
 
-impl Exchanges {
+impl MessageCounters {
     pub(super) fn new(partitions: u32) -> Self {
         Self {
             partitions,
@@ -180,9 +180,9 @@ impl Losses {
             rows.add_row([
                 one.partition.to_string(),
                 from,
-                grouped(one.index),
+                with_commas(one.index),
                 one.last_entry_at.clone().unwrap_or_else(|| "-".to_owned()),
-                grouped(unconfirmed),
+                with_commas(unconfirmed),
             ]);
         }
         writeln!(f, "{rows}")
@@ -269,7 +269,7 @@ mod tests {
                 acknowledged: vec![0, acknowledged],
                 received: vec![received, 0],
             };
-            let exchanges = Exchanges {
+            let exchanges = MessageCounters {
                 partitions: 2,
                 counters: vec![counters(sent, acknowledged, 0), counters(0, 0, received)],
             };

@@ -32,16 +32,16 @@ async fn a_guests_tickets_are_merged<'a>(site: &'a DemoSite, ben: &mut Phone<'_>
     other.open("/person").await;
     other.fill("buyer-name", "Annie Guest").await;
     other.tap("#save").await;
-    other.reads("#said", "Saved").await;
+    other.await_text("#said", "Saved").await;
     buy(&mut other, 3, None).await;
     other.page.until(&shows(TICKETS, 3)).await;
     let code = other.text_of("ul.tickets code").await;
     other.tap("#frame-login").await;
     other.log_in(ANN, "not her password").await;
-    other.reads("#login-message", "Incorrect email").await;
+    other.await_text("#login-message", "Incorrect email").await;
     other.log_in(ANN, PASSWORD).await;
-    other.reads("#visitor", "Ann Lee").await;
-    other.reads(TICKETS, "Annie Guest").await;
+    other.await_text("#visitor", "Ann Lee").await;
+    other.await_text(TICKETS, "Annie Guest").await;
     assert_eq!(other.text_of("ul.tickets code").await, code);
     other.tap("button.return").await;
     other.tap("#back-dialog button[value=yes]").await;
@@ -49,14 +49,14 @@ async fn a_guests_tickets_are_merged<'a>(site: &'a DemoSite, ben: &mut Phone<'_>
 
     other.tap("button.transfer").await;
     other.tap("#transfer-by-link").await;
-    other.sees("#transfer-code").await;
-    other.step("20-link").await;
+    other.await_visible("#transfer-code").await;
+    other.check_screen("20-link").await;
     let link = "document.getElementById('transfer-link').value";
     ben.open(text(&other.page.eval(link).await)).await;
     ben.tap("#gift-accept").await;
-    ben.sees("#gift-state.good").await;
+    ben.await_visible("#gift-state.good").await;
     other.open("/orders").await;
-    other.sees("#offers [data-state=accepted]").await;
+    other.await_visible("#offers [data-state=accepted]").await;
     other.page.until(&shows(TICKETS, 1)).await;
     other
 }
@@ -68,39 +68,39 @@ async fn offer_money(ann: &mut Phone<'_>) {
     let whom = address_transfer(&mut ann.page, BEN).await;
     assert_eq!(whom, "To Ben O. (ben@example.com).");
     ann.tap("#transfer-confirm").await;
-    ann.reads("#balances", "18.00").await;
+    ann.await_text("#balances", "18.00").await;
 }
 
 async fn money_is_offered(site: &DemoSite, ann: &mut Phone<'_>, ben: &mut Phone<'_>) {
     ann.open("/wallets").await;
-    ann.sees("#go:enabled").await;
+    ann.await_visible("#go:enabled").await;
     ann.fill("currency", "EUR").await;
     ann.fill("sum", "30").await;
     ann.tap("#go").await;
     pay_at_provider(&mut ann.page).await;
-    ann.reads("#balances", "30.00").await;
+    ann.await_text("#balances", "30.00").await;
     for action in ["withdraw", "decline", "accept"] {
         let from = site.next_mail().await;
         offer_money(ann).await;
         let mail = site.mail(BEN, from, "/gift#").await;
         if action == "withdraw" {
-            ann.step("21-money-offered").await;
+            ann.check_screen("21-money-offered").await;
             ann.tap("#offers button.withdraw").await;
-            ann.sees("#offers [data-state=withdrawn]").await;
+            ann.await_visible("#offers [data-state=withdrawn]").await;
         }
         ben.close_tab().await;
         ben.open(&mail.link).await;
         match action {
-            "withdraw" => ben.reads("#gift-state", "cancelled").await,
+            "withdraw" => ben.await_text("#gift-state", "cancelled").await,
             _ => ben.tap(&format!("#gift-{action}")).await,
         }
         if action != "accept" {
-            ann.reads("#balances", "30.00").await;
+            ann.await_text("#balances", "30.00").await;
         }
     }
-    ann.sees("#offers [data-state=accepted]").await;
+    ann.await_visible("#offers [data-state=accepted]").await;
     ben.tap("#gift-next").await;
-    ben.reads("#balances", "12.00").await;
+    ben.await_text("#balances", "12.00").await;
 }
 
 async fn details_are_changed(site: &DemoSite, ann: &mut Phone<'_>) {
@@ -110,18 +110,18 @@ async fn details_are_changed(site: &DemoSite, ann: &mut Phone<'_>) {
     ann.page.eval(LOGIN_IS_OLD).await;
     ann.tap("#handle-form button").await;
     ann.fill("again-password", PASSWORD).await;
-    ann.step("22-again").await;
+    ann.check_screen("22-again").await;
     ann.tap("#again-continue").await;
-    ann.reads("#handle-now", "ann.lee").await;
+    ann.await_text("#handle-now", "ann.lee").await;
 
     ann.tap("#mail-part summary").await;
     ann.fill("own-mail", ANN_LATER).await;
     ann.tap("#mail-form button").await;
     let code = site.code(ANN_LATER, 0).await;
     ann.fill("own-mail-code", &code).await;
-    ann.step("23-new-address").await;
+    ann.check_screen("23-new-address").await;
     ann.tap("#mail-form button").await;
-    ann.reads("#mail-now", ANN_LATER).await;
+    ann.await_text("#mail-now", ANN_LATER).await;
 
     ann.tap("#phone-part summary").await;
     ann.fill("own-phone", "0049 (170) 123-4567").await;
@@ -129,21 +129,21 @@ async fn details_are_changed(site: &DemoSite, ann: &mut Phone<'_>) {
     let code = site.code("491701234567@phone.invalid", 0).await;
     ann.fill("own-phone-code", &code).await;
     ann.tap("#phone-form button").await;
-    ann.reads("#phone-now", "+491701234567").await;
+    ann.await_text("#phone-now", "+491701234567").await;
 
     ann.tap("#name-part summary").await;
     ann.fill("own-name", "Ann Lee-Roy").await;
     ann.tap("#name-form button").await;
-    ann.reads("#visitor", "Ann Lee-Roy").await;
+    ann.await_text("#visitor", "Ann Lee-Roy").await;
 }
 
 async fn a_lost_phone_is_logged_out(ann: &mut Phone<'_>, lost: &mut Phone<'_>) {
     ann.page.until(&shows("#sessions li", 2)).await;
     ann.page.eval("sessions.scrollIntoView()").await;
-    ann.step("24-sessions").await;
+    ann.check_screen("24-sessions").await;
     ann.tap("#sessions button").await;
     ann.page.until(&shows("#sessions li", 1)).await;
-    lost.reads("#session-text", "been logged out").await;
+    lost.await_text("#session-text", "been logged out").await;
     lost.page.until(&shows("ul.tickets > li", 0)).await;
     let stored = "['account', 'pocket'].map(name => localStorage.getItem(`spacegrid.${name}`))";
     assert_eq!(lost.page.eval(stored).await, json!([null, null]));
@@ -158,7 +158,7 @@ async fn a_forgotten_password_is_replaced(site: &DemoSite, phone: &mut Phone<'_>
     phone.fill("login-code", &code).await;
     phone.fill("first-password", OTHER_PASSWORD).await;
     phone.tap("#prove").await;
-    phone.reads("#visitor", "Ann Lee-Roy").await;
+    phone.await_text("#visitor", "Ann Lee-Roy").await;
 }
 
 /// Uses `localhost`, because passkeys need a host name.
@@ -174,20 +174,20 @@ async fn a_passkey_logs_in(site: &DemoSite) {
     phone.tap("#to-login").await;
     phone.log_in("ann.lee", OTHER_PASSWORD).await;
     phone.tap("#add-passkey").await;
-    phone.reads("#passkeys", "Chrome").await;
+    phone.await_text("#passkeys", "Chrome").await;
     phone.tap("#leave").await;
-    phone.reads("#visitor", "Log in").await;
+    phone.await_text("#visitor", "Log in").await;
     phone.tap("#visitor").await;
-    phone.arrives_at("/login").await;
-    phone.step("25-passkey").await;
+    phone.await_path("/login").await;
+    phone.check_screen("25-passkey").await;
     phone.tap("#use-passkey").await;
-    phone.reads("#visitor", "Ann Lee-Roy").await;
+    phone.await_text("#visitor", "Ann Lee-Roy").await;
     phone.page.assert_clean();
 }
 
 async fn roles_are_given_and_taken(grid: &Grid, ann: &mut Phone<'_>, ben: &mut Phone<'_>) {
     ben.open("/staff").await;
-    ben.reads("#problem", "for managers").await;
+    ben.await_text("#problem", "for managers").await;
     let first = json!({"who": ANN_LATER, "roles": ["manager"]}).to_string();
     grid.run(&["call", "set_roles", "--with", &first]).done();
     ann.open("/account").await;
@@ -195,8 +195,8 @@ async fn roles_are_given_and_taken(grid: &Grid, ann: &mut Phone<'_>, ben: &mut P
     ann.fill("staff-who", BEN).await;
     ann.tap("#roles input[value=steward]").await;
     ann.tap("#roles-form button").await;
-    ann.reads("#staff", "Door staff").await;
-    ann.step("26-staff").await;
+    ann.await_text("#staff", "Door staff").await;
+    ann.check_screen("26-staff").await;
     ann.fill("staff-who", BEN).await;
     ann.tap("#roles input[value=steward]:checked").await;
     ann.tap("#roles-form button").await;
@@ -208,40 +208,40 @@ async fn an_authenticator_app_is_set_up_used_and_reset(
     ben: &mut Phone<'_>,
 ) {
     ben.open("/account").await;
-    ben.reads("#terms-state", "2026-01").await;
+    ben.await_text("#terms-state", "2026-01").await;
     ben.tap("#totp-start").await;
     let key = ben.text_of("#totp-key").await;
     let now_s = jiff::Timestamp::now().as_second();
     ben.fill("totp-code", &totp_code(&key, now_s, 0)).await;
-    ben.step("26a-authenticator-app").await;
+    ben.check_screen("26a-authenticator-app").await;
     ben.tap("#totp-confirm").await;
-    ben.reads("#totp-state", "codes: 10").await;
+    ben.await_text("#totp-state", "codes: 10").await;
     ben.page.until(&shows("#recovery-codes li", 10)).await;
-    ben.step("26b-recovery-codes").await;
+    ben.check_screen("26b-recovery-codes").await;
     let recovery_code = ben.text_of("#recovery-codes code").await;
 
     ben.tap("#leave").await;
-    ben.arrives_at("/").await;
+    ben.await_path("/").await;
     ben.open("/login").await;
     ben.log_in(BEN, PASSWORD).await;
-    ben.sees("#step-code").await;
+    ben.await_visible("#step-code").await;
     ben.fill("step-code", "12345").await;
     ben.tap("#step-continue").await;
-    ben.reads("#step-message", "incorrect").await;
-    ben.step("26c-second-factor").await;
+    ben.await_text("#step-message", "incorrect").await;
+    ben.check_screen("26c-second-factor").await;
     ben.fill("step-code", &recovery_code).await;
     ben.tap("#step-continue").await;
-    ben.arrives_at("/").await;
+    ben.await_path("/").await;
     ben.open("/account").await;
-    ben.reads("#totp-state", "codes: 9").await;
+    ben.await_text("#totp-state", "codes: 9").await;
 
     manager.fill("reset-who", BEN).await;
     manager.tap("#reset-form button").await;
-    manager.reads("#reset-said", "Saved").await;
-    ben.reads("#session-text", "been logged out").await;
+    manager.await_text("#reset-said", "Saved").await;
+    ben.await_text("#session-text", "been logged out").await;
     ben.open("/login").await;
     ben.log_in(BEN, PASSWORD).await;
-    ben.arrives_at("/").await;
+    ben.await_path("/").await;
 }
 
 async fn a_password_is_changed_and_all_is_erased(ben: &mut Phone<'_>) {
@@ -250,14 +250,14 @@ async fn a_password_is_changed_and_all_is_erased(ben: &mut Phone<'_>) {
     ben.fill("old-password", PASSWORD).await;
     ben.fill("next-password", OTHER_PASSWORD).await;
     ben.tap("#password-form button.primary").await;
-    ben.reads("#password-said", "Saved").await;
+    ben.await_text("#password-said", "Saved").await;
     ben.tap("#erase").await;
-    ben.step("27-erase").await;
+    ben.check_screen("27-erase").await;
     ben.tap("#erase-dialog button[value=yes]").await;
-    ben.arrives_at("/").await;
+    ben.await_path("/").await;
     ben.tap("#visitor").await;
     ben.log_in(BEN, OTHER_PASSWORD).await;
-    ben.reads("#login-message", "Incorrect email").await;
+    ben.await_text("#login-message", "Incorrect email").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -275,7 +275,7 @@ async fn an_account_is_managed_and_erased_on_its_pages() {
     details_are_changed(&site, &mut ann).await;
     a_lost_phone_is_logged_out(&mut ann, &mut other).await;
     a_forgotten_password_is_replaced(&site, &mut other).await;
-    ann.reads("#session-text", "been logged out").await;
+    ann.await_text("#session-text", "been logged out").await;
     a_passkey_logs_in(&site).await;
     roles_are_given_and_taken(&grid, &mut other, &mut ben).await;
     an_authenticator_app_is_set_up_used_and_reset(&mut other, &mut ben).await;

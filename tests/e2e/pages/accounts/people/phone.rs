@@ -168,7 +168,7 @@ impl Phone<'_> {
     }
 
     /// Waits until the browser has navigated to `path`.
-    pub(crate) async fn arrives_at(&mut self, path: &str) {
+    pub(crate) async fn await_path(&mut self, path: &str) {
         let has_arrived = format!("location.pathname === {path:?} && {IS_SHOWN}");
         self.page.until(&has_arrived).await;
     }
@@ -182,17 +182,17 @@ impl Phone<'_> {
 
     /// Clicks an element once it is visible.
     pub(crate) async fn tap(&mut self, selector: &str) {
-        self.sees(selector).await;
+        self.await_visible(selector).await;
         click(&mut self.page, selector).await;
     }
 
-    pub(crate) async fn sees(&mut self, selector: &str) {
+    pub(crate) async fn await_visible(&mut self, selector: &str) {
         let is_seen = format!("document.querySelector({selector:?}).checkVisibility()");
         self.page.until(&is_seen).await;
     }
 
     /// Waits until a visible element contains these words.
-    pub(crate) async fn reads(&mut self, selector: &str, words: &str) {
+    pub(crate) async fn await_text(&mut self, selector: &str, words: &str) {
         let all = format!("[...document.querySelectorAll({selector:?})]");
         let has_them = format!("one.checkVisibility() && one.textContent.includes({words:?})");
         self.page
@@ -211,7 +211,7 @@ impl Phone<'_> {
     }
 
     /// Checks that the page is usable, and takes a screenshot.
-    pub(crate) async fn step(&mut self, name: &str) {
+    pub(crate) async fn check_screen(&mut self, name: &str) {
         assert_usable(&mut self.page).await;
         let name = format!("people-{}-{name}.png", self.language);
         self.page.screenshot(&name).await;
@@ -226,7 +226,7 @@ impl Phone<'_> {
             .await;
         let from = self.site.next_mail().await;
         self.tap("#register").await;
-        self.reads("#login-text", mail).await;
+        self.await_text("#login-text", mail).await;
         from
     }
 
@@ -237,7 +237,7 @@ impl Phone<'_> {
         self.fill("login-code", &code).await;
         self.fill("first-password", password).await;
         self.tap("#prove").await;
-        self.reads("#visitor", name).await;
+        self.await_text("#visitor", name).await;
     }
 
     /// Submits a password on the login page.
@@ -260,6 +260,6 @@ impl Phone<'_> {
         );
         self.page.eval(&own_service).await;
         self.tap("#push-on").await;
-        self.sees("#push-off").await;
+        self.await_visible("#push-off").await;
     }
 }

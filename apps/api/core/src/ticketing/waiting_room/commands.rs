@@ -82,7 +82,7 @@ async fn execute(
         Ok(UnitReply::WaitingRoom(Ok(reply))) => Ok(reply),
         Ok(UnitReply::WaitingRoom(Err(rejection))) => Err(refused(&rejection)),
         Ok(_) => Err(Failure::unexpected("another domain's reply")),
-        Err(failure) => Err(failure.too_new("waiting rooms")),
+        Err(failure) => Err(failure.with_upgrade_hint("waiting rooms")),
     }
 }
 

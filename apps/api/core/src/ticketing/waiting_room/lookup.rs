@@ -3,7 +3,7 @@
 use app_rules::ticketing::waiting_room::{Answer, Marker, Query};
 use app_rules::{Answer as UnitAnswer, EventId, Query as UnitQuery};
 use gateway::Failure;
-use gateway::grid::Reflected;
+use gateway::grid::ReadPosition;
 use grid::Read;
 use uuid::Uuid;
 
@@ -13,12 +13,12 @@ pub(super) async fn marker_of(
     grid: &AppGrid,
     event_id: Uuid,
     read: Read,
-) -> Result<(Box<Marker>, Reflected), Failure> {
+) -> Result<(Box<Marker>, ReadPosition), Failure> {
     let query = Query::Marker {
         event_id: EventId(event_id),
     };
     match query_room(grid, event_id, query, read).await? {
-        (Answer::Marker(Some(marker)), reflected) => Ok((marker, reflected)),
+        (Answer::Marker(Some(marker)), read_position) => Ok((marker, read_position)),
         (Answer::Marker(None), _) => Err(no_room()),
         _ => Err(Failure::unexpected("expected a marker")),
     }
@@ -33,11 +33,11 @@ pub(super) async fn query_room(
     event_id: Uuid,
     query: Query,
     read: Read,
-) -> Result<(Answer, Reflected), Failure> {
+) -> Result<(Answer, ReadPosition), Failure> {
     let partition = grid.layout.partition_of(event_id);
     let query = UnitQuery::WaitingRoom(query);
     match grid.query(partition, query, read).await? {
-        (UnitAnswer::WaitingRoom(answer), reflected) => Ok((answer, reflected)),
+        (UnitAnswer::WaitingRoom(answer), read_position) => Ok((answer, read_position)),
         _ => Err(Failure::unexpected("another domain's answer")),
     }
 }

@@ -37,7 +37,7 @@ async fn round(
     signer: &TicketSigner,
     event_id: EventId,
 ) -> Result<(), Failure> {
-    let (marker, reflected) = marker_of(grid, event_id.0, Read::Stale).await?;
+    let (marker, read_position) = marker_of(grid, event_id.0, Read::Stale).await?;
     let now = Instant::now();
     let users = lobby.due_for_lookup(event_id, &marker.room, now, PLACES_PER_ROUND_MAX);
     for chunk in users.chunks(ROWS_MAX) {
@@ -45,7 +45,7 @@ async fn round(
             event_id,
             users: chunk.to_vec(),
         };
-        let read = Read::AtLeast(reflected.position);
+        let read = Read::AtLeast(read_position.position);
         if let (Answer::Places(Some((room, places))), _) =
             query_room(grid, event_id.0, query, read).await?
         {

@@ -4,7 +4,7 @@ use app_rules::ticketing::waiting_room::{Answer, Query};
 use app_rules::{Answer as UnitAnswer, EventId, Query as UnitQuery};
 use axum::http::Method;
 use gateway::calls::Permission::{Buyer, Watcher};
-use gateway::calls::{Call, CallContext, Positioned, Price};
+use gateway::calls::{Call, CallContext, Cost, Positioned};
 use gateway::protocol::page::{Page, Paging};
 use gateway::{Failure, Shared};
 use grid::Read;
@@ -37,7 +37,7 @@ pub fn calls() -> Vec<Call> {
             order,
         )
         .described_as("List the early entries by number, to verify the lottery's order.")
-        .priced(Price::Entries),
+        .rate_cost(Cost::Entries),
     ]
 }
 
@@ -49,8 +49,8 @@ async fn place(
     let (event_id, user) = (EventId(id), context.by.user());
     let users = vec![user];
     let query = Query::Places { event_id, users };
-    let response = query_room(context.grid(), id, query, context.read_of(id)?);
-    let (Answer::Places(places), reflected) = response.await? else {
+    let response = query_room(context.grid(), id, query, context.read_mode_for(id)?);
+    let (Answer::Places(places), read_position) = response.await? else {
         return Err(Failure::unexpected("expected places"));
     };
     let (room, mut places) = places.ok_or_else(no_room)?;
@@ -58,7 +58,7 @@ async fn place(
     let place = place.ok_or_else(|| Failure::not_found("you are not in this waiting room"))?;
     let signer = &context.shared.core().signer;
     let view = views::queue(signer, event_id, user, &place, Some(&room));
-    Ok(Positioned(view, reflected))
+    Ok(Positioned(view, read_position))
 }
 
 async fn room(
@@ -66,9 +66,9 @@ async fn room(
     id: Uuid,
     (): (),
 ) -> Result<Positioned<RoomStateView>, Failure> {
-    let (marker, reflected) = marker_of(context.grid(), id, context.read_of(id)?).await?;
-    check_visible(context, id, reflected.position).await?;
-    Ok(Positioned(views::room(&marker.room), reflected))
+    let (marker, read_position) = marker_of(context.grid(), id, context.read_mode_for(id)?).await?;
+    check_visible(context, id, read_position.position).await?;
+    Ok(Positioned(views::room(&marker.room), read_position))
 }
 
 async fn order(
@@ -82,17 +82,17 @@ async fn order(
         after: list.after.get()?,
         limit,
     };
-    let (Answer::Order(rows), reflected) =
-        query_room(context.grid(), id, query, context.read_of(id)?).await?
+    let (Answer::Order(rows), read_position) =
+        query_room(context.grid(), id, query, context.read_mode_for(id)?).await?
     else {
         return Err(Failure::unexpected("expected the queue order"));
     };
     let rows = rows.ok_or_else(no_room)?;
-    check_visible(context, id, reflected.position).await?;
+    check_visible(context, id, read_position.position).await?;
     let views = rows.iter().map(views::order_row).collect();
     Ok(Positioned(
         Page::of(views, limit, |row| row.number),
-        reflected,
+        read_position,
     ))
 }
 

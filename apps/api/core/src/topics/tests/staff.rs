@@ -71,7 +71,7 @@ fn staffed(staff: &[UserId]) -> Change {
 
 /// Subscribes a user to the desk.
 fn watcher(registry: &mut Registry, user: UserId, is_manager: bool) -> Arc<Outlet> {
-    let outlet = Arc::new(Outlet::apart((16, 16), metrics::Gauge::noop()));
+    let outlet = Arc::new(Outlet::queue_only((16, 16), metrics::Gauge::noop()));
     assert!(outlet.begin(DESK));
     let live_after = registry.register(
         (DESK, None),

@@ -4,7 +4,7 @@ use grid_config::{VideoOrigins, VideoSettings};
 use serde_json::{Value, json};
 
 use super::{ANN, HOST, MANAGER, Scenario, party};
-use crate::accounts::mock_services::{By, poll_until};
+use crate::accounts::mock_services::{Auth, poll_until};
 use crate::harness::{in_hours, text};
 use crate::payments::wallets::euros;
 
@@ -54,7 +54,7 @@ impl Scenario<'_> {
         let early = self.with_sale_id(json!({"action": "sell", "step": seen}));
         let stale = self
             .services
-            .call(By::UserId(HOST), "run_ring", early)
+            .call(Auth::UserId(HOST), "run_ring", early)
             .await;
         let step = self.request(ann, "rings", json!({})).await["rings"][0]["step"].take();
         assert_eq!(stale["code"], "stale_step", "{stale}");

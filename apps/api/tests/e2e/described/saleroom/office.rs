@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::{ANN, HOST, SELLER, Scenario, party};
-use crate::accounts::mock_services::{By, code_in, poll_until, user_id};
+use crate::accounts::mock_services::{Auth, code_in, poll_until, user_id};
 use crate::harness::{in_hours, text};
 use crate::payments::wallets::{euros, fund_wallet};
 
@@ -14,9 +14,9 @@ const CONSIGNOR: &str = "eva@example.com";
 const GUEST: &str = "guest@example.com";
 
 impl Scenario<'_> {
-    async fn code_of(&self, user: Uuid, name: &str, data: Value) -> String {
+    async fn error_code(&self, user: Uuid, name: &str, data: Value) -> String {
         self.services
-            .rejection_code(By::UserId(user), name, data)
+            .rejection_code(Auth::UserId(user), name, data)
             .await
     }
 
@@ -27,7 +27,7 @@ impl Scenario<'_> {
         );
         let file = json!({"file": STANDARD.encode(table), "picture_files": ["2_1.JPG", "9.jpg"]});
         assert_eq!(
-            self.code_of(self.ann, "read_lots", self.with_sale_id(file.clone()))
+            self.error_code(self.ann, "read_lots", self.with_sale_id(file.clone()))
                 .await,
             "not_found"
         );
@@ -55,7 +55,7 @@ impl Scenario<'_> {
     async fn end_lot(&self, lot: u32) {
         let run = async |data| {
             self.services
-                .call(By::UserId(HOST), "run_lot", self.with_sale_id(data))
+                .call(Auth::UserId(HOST), "run_lot", self.with_sale_id(data))
                 .await
         };
         poll_until("the lot's end", async || {
@@ -92,13 +92,13 @@ impl Scenario<'_> {
         .await;
         let erase = async || {
             self.services
-                .call(By::Login(&login), "forget_person", json!({}))
+                .call(Auth::Login(&login), "forget_person", json!({}))
                 .await
         };
         assert_eq!(erase().await["code"], "obligations_open");
         self.services
             .call_ok(
-                By::UserId(first),
+                Auth::UserId(first),
                 "withdraw_lot_bid",
                 self.with_sale_id(json!({"lot": 3})),
             )
@@ -106,7 +106,7 @@ impl Scenario<'_> {
         poll_until("the mark", async || {
             (self
                 .services
-                .call(By::UserId(first), "reputation", json!({}))
+                .call(Auth::UserId(first), "reputation", json!({}))
                 .await["index"]
                 == 33)
                 .then_some(())
@@ -116,7 +116,7 @@ impl Scenario<'_> {
         let second = Uuid::new_v4();
         self.services
             .call_ok(
-                By::UserId(second),
+                Auth::UserId(second),
                 "register_to_bid",
                 self.with_sale_id(json!({"billing": party("Gus"), "mail": GUEST})),
             )
@@ -128,12 +128,12 @@ impl Scenario<'_> {
                 .await,
         );
         self.services
-            .call_ok(By::UserId(second), "confirm_mail", json!({"code": code}))
+            .call_ok(Auth::UserId(second), "confirm_mail", json!({"code": code}))
             .await;
         let paddles = poll_until("the marks follow", async || {
             self.services
                 .call_ok(
-                    By::UserId(second),
+                    Auth::UserId(second),
                     "register_to_bid",
                     self.with_sale_id(json!({"billing": party("Gus")})),
                 )
@@ -141,7 +141,7 @@ impl Scenario<'_> {
             let paddles = self
                 .services
                 .call_ok(
-                    By::UserId(HOST),
+                    Auth::UserId(HOST),
                     "sale_paddles",
                     self.with_sale_id(json!({})),
                 )

@@ -45,7 +45,7 @@ async fn an_endpoint_gets_no_push_during_the_pause_that_it_requests() {
     assert_eq!(send("/gone").await, Attempt::Done(MailOutcome::Unknown));
     assert_eq!(*received.lock(), ["/busy", "/other", "/gone"]);
 
-    let aged = |is_passing, s| unless_stale(first.clone(), is_passing, Duration::from_secs(s));
+    let aged = |is_transient, s| drop_if_stale(first.clone(), is_transient, Duration::from_secs(s));
     assert_eq!(aged(true, 300), first);
     assert_eq!(aged(true, 301), Attempt::Done(MailOutcome::Refused));
     assert_eq!(aged(false, 301), first);

@@ -1,6 +1,8 @@
 //! Refunds and disputes at Stripe, including those that the grid did not order.
 
-use app_rules::payments::payment::{DisputeState, Disputed, Gone, SentBack, SentBackState};
+use app_rules::payments::payment::{
+    DisputeState, ProviderDispute, ProviderRefund, ProviderRefundState, Reversals,
+};
 use serde::Deserialize;
 use serde_json::Value;
 use uuid::Uuid;
@@ -35,11 +37,11 @@ struct Dispute {
 }
 
 impl Refund {
-    fn state(&self) -> Result<SentBackState, RequestError> {
+    fn state(&self) -> Result<ProviderRefundState, RequestError> {
         Ok(match self.status.as_deref() {
-            Some("succeeded") | None => SentBackState::Sent,
-            Some("pending" | "requires_action") => SentBackState::WithBank,
-            Some("failed" | "canceled") => SentBackState::Failed,
+            Some("succeeded") | None => ProviderRefundState::Sent,
+            Some("pending" | "requires_action") => ProviderRefundState::WithBank,
+            Some("failed" | "canceled") => ProviderRefundState::Failed,
             Some(state) => return Err(unknown_status("a refund", state)),
         })
     }
@@ -52,7 +54,7 @@ impl Refund {
     /// Whether the grid may not know about this refund yet.
     fn is_update(&self) -> bool {
         self.refund_id().is_none()
-            || !matches!(self.state(), Ok(state) if state != SentBackState::Failed)
+            || !matches!(self.state(), Ok(state) if state != ProviderRefundState::Failed)
     }
 }
 
@@ -98,7 +100,7 @@ impl Stripe {
         for refund in &existing {
             let state = refund.state()?;
             let is_same_refund = refund.refund_id() == Some(new_refund.refund_id);
-            if state == SentBackState::Failed {
+            if state == ProviderRefundState::Failed {
                 // A failure counts only for the job that caused it. Another job is a new attempt.
                 own_failed |=
                     is_same_refund && refund.metadata["errand"] == ids.job_key.to_string();
@@ -135,7 +137,10 @@ impl Stripe {
     }
 
     /// All refunds of a payment, including each attempt.
-    pub(crate) async fn refunds(&self, reference: &str) -> Result<Vec<SentBack>, RequestError> {
+    pub(crate) async fn refunds(
+        &self,
+        reference: &str,
+    ) -> Result<Vec<ProviderRefund>, RequestError> {
         let session = self.session(reference).await?;
         match &session.payment_intent {
             Some(intent) => self.session_refunds(&session, intent).await,
@@ -147,11 +152,11 @@ impl Stripe {
         &self,
         session: &Session,
         intent: &str,
-    ) -> Result<Vec<SentBack>, RequestError> {
+    ) -> Result<Vec<ProviderRefund>, RequestError> {
         let currency = session.currency()?;
         let refunds = self.refunds_of(intent).await?.into_iter();
         let refunds = refunds.map(|refund| {
-            Ok(SentBack {
+            Ok(ProviderRefund {
                 refund_id: refund.refund_id(),
                 money: amounts::from_stripe(refund.amount, currency),
                 state: refund.state()?,
@@ -161,23 +166,26 @@ impl Stripe {
         refunds.collect()
     }
 
-    pub(crate) async fn refunds_and_disputes(&self, reference: &str) -> Result<Gone, RequestError> {
+    pub(crate) async fn refunds_and_disputes(
+        &self,
+        reference: &str,
+    ) -> Result<Reversals, RequestError> {
         let session = self.session(reference).await?;
         let Some(intent) = &session.payment_intent else {
-            return Ok(Gone::default());
+            return Ok(Reversals::default());
         };
         let currency = session.currency()?;
         let refunds = self.session_refunds(&session, intent).await?;
         let filter = format!("payment_intent={intent}");
         let disputes = self.disputes(&filter).await?.into_iter();
         let disputes = disputes.map(|dispute| {
-            Ok(Disputed {
+            Ok(ProviderDispute {
                 money: amounts::from_stripe(dispute.amount, currency),
                 state: dispute.state()?,
                 reference: dispute.id,
             })
         });
-        Ok(Gone {
+        Ok(Reversals {
             refunds,
             disputes: disputes.collect::<Result<_, RequestError>>()?,
         })

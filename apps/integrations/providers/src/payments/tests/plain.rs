@@ -1,6 +1,6 @@
 //! A provider with the plain protocol.
 
-use app_rules::payments::payment::{DisputeState, SentBackState};
+use app_rules::payments::payment::{DisputeState, ProviderRefundState};
 
 use super::*;
 
@@ -54,7 +54,7 @@ async fn refunds_and_disputes_come_with_the_payment() {
     let (refund, dispute) = (&gone.refunds[0], &gone.disputes[0]);
     assert_eq!(
         (refund.money, refund.state),
-        (money("EUR", 5_000), SentBackState::Failed)
+        (money("EUR", 5_000), ProviderRefundState::Failed)
     );
     assert_eq!(
         (dispute.money, dispute.state),

@@ -1,6 +1,8 @@
 //! Stripe.
 
-use app_rules::payments::payment::{DisputeState, Disputed, Gone, SentBack, SentBackState};
+use app_rules::payments::payment::{
+    DisputeState, ProviderDispute, ProviderRefund, ProviderRefundState, Reversals,
+};
 
 use super::*;
 use crate::payments::providers::{PaymentStatus, Provider};
@@ -344,19 +346,19 @@ async fn a_review_reports_refunds_from_any_source() {
         list(&json!([dispute])),
     ];
     let (attempt, requests) = fixture.attempt(&review(REFERENCE), &responses).await;
-    let refund = |reference: &str, refund_id, state| SentBack {
+    let refund = |reference: &str, refund_id, state| ProviderRefund {
         reference: reference.to_owned(),
         refund_id,
         money: money("EUR", 5_000),
         state,
     };
     let own = Some(Uuid::from_u128(4));
-    let gone = Gone {
+    let gone = Reversals {
         refunds: vec![
-            refund("re_3", None, SentBackState::Sent),
-            refund("re_2", own, SentBackState::WithBank),
+            refund("re_3", None, ProviderRefundState::Sent),
+            refund("re_2", own, ProviderRefundState::WithBank),
         ],
-        disputes: vec![Disputed {
+        disputes: vec![ProviderDispute {
             reference: "dp_1".to_owned(),
             money: money("EUR", 12_050),
             state: DisputeState::Open,

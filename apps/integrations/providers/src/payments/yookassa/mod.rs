@@ -11,7 +11,7 @@
 
 mod receipts;
 
-use app_rules::payments::payment::{Item, SentBack, SentBackState};
+use app_rules::payments::payment::{Item, ProviderRefund, ProviderRefundState};
 use app_rules::{Currency, Money};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -133,11 +133,11 @@ impl Payment {
 }
 
 impl Refund {
-    fn state(&self) -> Result<SentBackState, RequestError> {
+    fn state(&self) -> Result<ProviderRefundState, RequestError> {
         Ok(match self.status.as_str() {
-            "succeeded" => SentBackState::Sent,
-            "pending" => SentBackState::WithBank,
-            "canceled" => SentBackState::Failed,
+            "succeeded" => ProviderRefundState::Sent,
+            "pending" => ProviderRefundState::WithBank,
+            "canceled" => ProviderRefundState::Failed,
             state => return Err(unknown_status("a refund", state)),
         })
     }
@@ -155,7 +155,7 @@ impl Refund {
     fn refund_status(&self) -> Result<RefundStatus, RequestError> {
         let why = self.cancellation_details["reason"].as_str();
         Ok(match (self.state()?, why) {
-            (SentBackState::Failed, Some("insufficient_funds")) => RefundStatus::NoFunds,
+            (ProviderRefundState::Failed, Some("insufficient_funds")) => RefundStatus::NoFunds,
             (state, _) => state.into(),
         })
     }
@@ -163,7 +163,7 @@ impl Refund {
     /// Whether the grid may not know about this refund yet.
     fn is_update(&self) -> bool {
         self.refund_id().is_none()
-            || !matches!(self.state(), Ok(state) if state != SentBackState::Failed)
+            || !matches!(self.state(), Ok(state) if state != ProviderRefundState::Failed)
     }
 }
 
@@ -371,10 +371,13 @@ impl YooKassa {
     }
 
     /// All refunds of a payment, including each attempt.
-    pub(crate) async fn refunds(&self, reference: &str) -> Result<Vec<SentBack>, RequestError> {
+    pub(crate) async fn refunds(
+        &self,
+        reference: &str,
+    ) -> Result<Vec<ProviderRefund>, RequestError> {
         let refunds = self.refunds_of(reference).await?.into_iter();
         let refunds = refunds.map(|refund| {
-            Ok(SentBack {
+            Ok(ProviderRefund {
                 refund_id: refund.refund_id(),
                 money: refund.amount.money()?,
                 state: refund.state()?,

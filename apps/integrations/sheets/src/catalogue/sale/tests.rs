@@ -11,7 +11,7 @@ fn table_of(text: &str) -> Table {
     table::read(text.as_bytes(), Format::default(), &columns).expect("a table")
 }
 
-fn read(text: &str, known: &[&str]) -> Result<SaleEdits, Vec<Mistake>> {
+fn read(text: &str, known: &[&str]) -> Result<SaleEdits, Vec<InputError>> {
     let (table, known) = (
         table_of(text),
         Vec::from_iter(known.iter().map(|it| (*it).to_owned())),

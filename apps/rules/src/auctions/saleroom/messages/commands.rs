@@ -17,7 +17,7 @@ use crate::auctions::reputation::messages::ReputationCounts;
 use crate::common::named::is_default;
 use crate::common::requests::commands;
 use crate::domain::message;
-use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_LIVE, LEVEL_REPAIRS, LEVEL_SALEROOM};
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_LIVE_SALES, LEVEL_REPAIRS, LEVEL_SALEROOM};
 use crate::ids::{AuctionId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -466,7 +466,7 @@ impl message::Command for Command {
             return LEVEL_REPAIRS;
         }
         if self.uses_live_lots() {
-            return LEVEL_LIVE;
+            return LEVEL_LIVE_SALES;
         }
         let is_newer = match self {
             Self::Create(Create { terms, .. }) | Self::SetSale(SetSale { terms, .. }) => {
@@ -496,7 +496,7 @@ impl message::Command for Command {
         }
     }
 
-    fn adds(&self) -> bool {
+    fn adds_data(&self) -> bool {
         match self {
             Self::Watch(watch) => !watch.stop,
             Self::EditLots(edit) => !edit.dry_run,

@@ -40,8 +40,7 @@ impl FinePercent {
         rounded(i128::from(minor) * i128::from(self.0), Self::ALL.0.into())
     }
 
-    /// The tax that an amount contains at this rate.
-    pub(crate) fn within(self, minor: i64) -> i64 {
+    pub(crate) fn included_tax(self, minor: i64) -> i64 {
         let gross = Self::ALL.0 + self.0;
         rounded(i128::from(minor) * i128::from(self.0), gross.into())
     }

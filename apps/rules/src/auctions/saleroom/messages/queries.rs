@@ -10,7 +10,7 @@ use super::consignors::{
 use super::corrections::{CorrectionsQuery, SaleCorrections};
 use super::invoice_pages::{Contact, InvoicePage, InvoiceQuery, InvoicesQuery, SaleInvoices};
 use super::live::{Rings, RingsQuery};
-use super::search::{FindLots, FoundLots, LookFrom, LotGroup};
+use super::search::{FindLots, FoundLots, LotGroup, SearchCursor};
 use super::terms::{Closing, Handover, NewLot, Party};
 use super::views::{
     Channel, Invoice, LotCost, LotEvent, LotNow, Paddle, PriceReason, PromoterDraw, SaleHead,
@@ -52,7 +52,7 @@ queries! {
     /// One partition's sales in which the caller takes part.
     OwnSales {},
     /// One partition's part of a search.
-    Find { asked: Box<FindLots>, from: LookFrom },
+    Find { asked: Box<FindLots>, from: SearchCursor },
     /// For staff: the host, the staff, the authors of corrections, and the sellers.
     People { sale_id: Uuid },
     /// One consignor's details, for emails.
@@ -134,7 +134,7 @@ pub enum Answer {
     Sales(SaleList),
     OwnSales(OwnSales),
     /// The lots found, and the position at which an unfinished search continues.
-    Found(FoundLots, Option<LookFrom>),
+    Found(FoundLots, Option<SearchCursor>),
     Consignors(SaleConsignors),
     Consignor(Box<ConsignorDetails>),
     Statement(Box<StatementPage>),
@@ -539,14 +539,14 @@ pub struct SalesQuery {
 impl SalesQuery {
     /// The effective limit.
     #[must_use]
-    pub fn most(&self) -> usize {
+    pub fn page_size(&self) -> usize {
         let limit = self.limit.map(|limit| limit as usize);
         limit.unwrap_or(SALES_LISTED_MAX).min(SALES_LISTED_MAX)
     }
 
     /// The sort key of a sale whose last lot ends at this time.
     #[must_use]
-    pub fn place_of(&self, last_end: Moment) -> i128 {
+    pub fn sort_key(&self, last_end: Moment) -> i128 {
         i128::from(last_end.0.as_millis()) * if self.ended { -1 } else { 1 }
     }
 }

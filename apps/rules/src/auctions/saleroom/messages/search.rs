@@ -11,7 +11,7 @@ use crate::moment::Moment;
 use crate::money::Money;
 
 /// The most results that a search can be paged through.
-pub const FOUND_MAX: u32 = 1_000;
+pub const SEARCH_RESULTS_MAX: u32 = 1_000;
 
 /// A section or a category.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -83,7 +83,7 @@ pub enum LotOrder {
 
 /// The position at which a partition continues a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum LookFrom {
+pub enum SearchCursor {
     /// At this sale or the next, skipping this many of its lots.
     Sale(Uuid, u32),
     /// Among single auctions, after this one.

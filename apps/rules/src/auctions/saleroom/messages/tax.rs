@@ -24,7 +24,7 @@ impl TaxRate {
     /// The tax on an amount as it is published.
     pub(crate) fn on(self, minor: i64) -> i64 {
         match self.is_included {
-            true => self.percent.within(minor),
+            true => self.percent.included_tax(minor),
             false => self.percent.of(minor),
         }
     }

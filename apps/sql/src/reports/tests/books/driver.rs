@@ -1,6 +1,6 @@
 //! One partition of the real processing unit, with a clock, a payment provider and the seeded random numbers.
 
-use app_rules::domains::{Task, read_task, write_result};
+use app_rules::domains::{Task, decode_task, encode_result};
 use app_rules::payments::payment::{self, TaskResult};
 use app_rules::{Command, Currency, Moment, Money, Named, Reply, Unit};
 use grid_core::relay::messages::{MessageBatch, Receipt};
@@ -178,7 +178,7 @@ impl Driver {
             .post()
             .outbox()
             .iter()
-            .find_map(|job| match read_task(&job.body)? {
+            .find_map(|job| match decode_task(&job.body)? {
                 Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task) => {
                     Some((job.number, task))
                 }
@@ -189,7 +189,7 @@ impl Driver {
     /// Gives the provider's result for the open payment job.
     pub(super) fn answer(&mut self, result: &TaskResult) {
         let (number, _) = self.payment_job().expect("an open job");
-        let result = write_result(result);
+        let result = encode_result(result);
         self.apply(
             None,
             vec![Delivery::Errand(JobUpdate::Done { number, result })],

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use app_rules::payments::payment::{Gone, SentBack, SentBackState, TaskResult};
+use app_rules::payments::payment::{ProviderRefund, ProviderRefundState, Reversals, TaskResult};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -437,13 +437,13 @@ impl Event {
                     "Tickets/LookAgain",
                     json!({"event_id": self.id, "order_id": purchase.hold.id}),
                 );
-                let sent = SentBack {
+                let sent = ProviderRefund {
                     reference: grid.now.to_string(),
                     refund_id: None,
                     money: part,
-                    state: SentBackState::Sent,
+                    state: ProviderRefundState::Sent,
                 };
-                grid.answer(&TaskResult::Reviewed(Gone {
+                grid.answer(&TaskResult::Reviewed(Reversals {
                     refunds: vec![sent],
                     disputes: Vec::new(),
                 }));

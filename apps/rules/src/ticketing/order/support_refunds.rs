@@ -8,7 +8,7 @@ use super::messages::{Rejection, ReturnTickets};
 use super::model::{ForRequest, Order, RefundStage};
 use super::space::OrderSpace;
 use crate::messages::{Context, answer, write};
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 
 /// The sum of an order's refunds for a request, with the status of the one that needs most attention.
 fn refund_status(order: &Order, request: ForRequest) -> Option<RequestRefund> {
@@ -32,7 +32,7 @@ impl OrderSpace {
         context: Context,
         message: &PartitionMessage,
         request: DeskRefund,
-        sales: &mut Sales,
+        sales: &mut OnSales,
     ) {
         let request_id = request.request.request_id;
         let outcome = match self.try_refund(context, sales, request) {
@@ -49,7 +49,7 @@ impl OrderSpace {
     fn try_refund(
         &mut self,
         context: Context,
-        sales: &mut Sales,
+        sales: &mut OnSales,
         request: DeskRefund,
     ) -> Result<RequestRefund, Rejection> {
         let event_id = request.event_id;

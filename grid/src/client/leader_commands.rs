@@ -15,14 +15,14 @@ use crate::leadership::handover;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::remaining;
-use crate::service::wire::SERVICE_LEADER_ORDER;
+use crate::service::wire::SERVICE_LEADER_COMMAND;
 
 /// How long a leader waits until an update of a job is committed.
 const COMMIT_WAIT: Duration = Duration::from_secs(5);
 
 /// An operator's command for a partition's leader.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum LeaderOrder {
+pub enum LeaderCommand {
     /// Transfer the leadership to this node. The balancer may move it again later.
     TransferTo(NodeId),
     /// Commit an update of an outbox job.
@@ -38,7 +38,7 @@ impl NodeClient {
     pub async fn order_leader(
         &self,
         partition: PartitionId,
-        order: LeaderOrder,
+        command: LeaderCommand,
         deadline: Instant,
     ) -> Result<(), OperationError> {
         let components = &self.components;
@@ -47,13 +47,13 @@ impl NodeClient {
             return Err(OperationError::NotHeld);
         }
         holders.sort_by_key(|node| Some(*node) != components.leader(partition));
-        let request = (partition, order);
+        let request = (partition, command);
         for node in holders {
             let outcome = if node == components.node {
-                Some(execute_order(components, request.clone()).await)
+                Some(execute_on_leader(components, request.clone()).await)
             } else if components.has_elastic_services() {
                 components
-                    .call(node, SERVICE_LEADER_ORDER, &request, remaining(deadline))
+                    .call(node, SERVICE_LEADER_COMMAND, &request, remaining(deadline))
                     .await
             } else {
                 None
@@ -68,21 +68,21 @@ impl NodeClient {
 }
 
 /// Executes an operator's command, if this node leads the partition.
-pub(crate) async fn execute_order(
+pub(crate) async fn execute_on_leader(
     components: &Arc<Components>,
-    (partition, order): (PartitionId, LeaderOrder),
+    (partition, command): (PartitionId, LeaderCommand),
 ) -> Result<(), OperationError> {
-    let member = components.held.get(partition);
+    let member = components.replicas.get(partition);
     let member = member.filter(|member| member.leadership.borrow().is_local);
     let member = member.ok_or(OperationError::NoLeader)?;
     let own = components.node;
-    match order {
-        LeaderOrder::UpdateJob(update) => {
+    match command {
+        LeaderCommand::UpdateJob(update) => {
             let committing = super::relay::commit_update(&member, update, COMMIT_WAIT);
             committing.await.map_err(|_| OperationError::TimedOut)
         }
-        LeaderOrder::TransferTo(to) if to == own => Ok(()),
-        LeaderOrder::TransferTo(to) => {
+        LeaderCommand::TransferTo(to) if to == own => Ok(()),
+        LeaderCommand::TransferTo(to) => {
             if !components.holders(partition).contains(&to) {
                 return Err(OperationError::NotHeld);
             }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use super::document::Document;
-use super::variants::Variants;
+use super::variants::RequestVariants;
 use crate::harness::{ADMIN_TOKEN, Grid, person, text, with_timeout};
 
 /// One request, in the document's terms.
@@ -47,13 +47,13 @@ pub(super) fn with(number: u128, body: Value) -> TestRequest<'static> {
 }
 
 /// Calls the API as documented, and records the operations that were used.
-pub(super) struct Walk<'a> {
+pub(super) struct ApiTester<'a> {
     pub(super) grid: &'a Grid,
     pub(super) document: Document,
     pub(super) covered: BTreeSet<String>,
     /// The token of the calling account, if any.
     pub(super) token: Option<String>,
-    /// The commands whose [`Variants`] were sent.
+    /// The commands whose [`RequestVariants`] were sent.
     pub(super) varied: BTreeSet<&'static str>,
     faults: Faults,
 }
@@ -72,8 +72,8 @@ impl Drop for Faults {
     }
 }
 
-impl<'a> Walk<'a> {
-    pub(super) async fn through(grid: &'a Grid) -> Self {
+impl<'a> ApiTester<'a> {
+    pub(super) async fn new(grid: &'a Grid) -> Self {
         Self {
             grid,
             document: served_document(grid).await,
@@ -138,7 +138,7 @@ impl<'a> Walk<'a> {
         let (request, mut variants) = (request.build().expect("a request"), None);
         if let Some(call) = command {
             let made = variants.insert(Box::new(
-                Box::pin(Variants::of(self.grid, (call, ids), &request)).await,
+                Box::pin(RequestVariants::of(self.grid, (call, ids), &request)).await,
             ));
             Box::pin(made.misplace_each_field()).await;
         }

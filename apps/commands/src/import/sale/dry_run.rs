@@ -13,7 +13,7 @@ const SALE: Uuid = Uuid::from_u128(1);
 const HOST: UserId = UserId(Uuid::from_u128(2));
 
 /// A private unit with one sale.
-pub(super) struct Rehearsal {
+pub(super) struct DryRunUnit {
     unit: Unit,
     feature_level: u16,
     now: Timestamp,
@@ -45,7 +45,7 @@ pub(super) fn check_level(lot: &NewLot) -> Result<(), String> {
     }
 }
 
-impl Rehearsal {
+impl DryRunUnit {
     /// Creates a draft.
     pub(super) fn create(
         terms: &SaleTerms,

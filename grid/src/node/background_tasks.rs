@@ -19,14 +19,14 @@ use crate::replica::relay;
 use crate::storage::disk_guard;
 use crate::storage::retention::{self, RetentionPolicy};
 use crate::storage::scrubber::Scrubber;
-use crate::wal::RoomLevel;
+use crate::wal::FreeSpaceLevel;
 
 /// Spawns all background tasks. They run until the node stops.
-pub(super) fn begin(components: &Arc<Components>, keep_for_pump: bool, level: RoomLevel) {
-    let opener = &components.opener;
-    let (tasks, stop, settings) = (&opener.tasks, &opener.stop, &opener.settings);
+pub(super) fn spawn_all(components: &Arc<Components>, keep_for_pump: bool, level: FreeSpaceLevel) {
+    let resources = &components.resources;
+    let (tasks, stop, settings) = (&resources.tasks, &resources.stop, &resources.settings);
     let client = || NodeClient::new(Arc::clone(components));
-    let held = || Arc::clone(&components.held);
+    let replicas = || Arc::clone(&components.replicas);
     tasks.spawn(memory::guard::run(Arc::clone(components), stop.clone()));
     tasks.spawn(supervisor::run(Arc::clone(components), stop.clone()));
     tasks.spawn(cluster::apply_maps(Arc::clone(components), stop.clone()));
@@ -37,7 +37,7 @@ pub(super) fn begin(components: &Arc<Components>, keep_for_pump: bool, level: Ro
     tasks.spawn(cluster::run_gossip(Arc::clone(components), stop.clone()));
     tasks.spawn(cluster::reconcile(Arc::clone(components), stop.clone()));
     tasks.spawn(cluster::leave(Arc::clone(components), stop.clone()));
-    let (clock, directory) = (Arc::clone(&opener.clock), settings.data_dir.clone());
+    let (clock, directory) = (Arc::clone(&resources.clock), settings.data_dir.clone());
     tasks.spawn(clock::persist_mark(clock, directory, stop.clone()));
     tasks.spawn(divergence::run(Arc::clone(components), stop.clone()));
     tasks.spawn(failover::run(Arc::clone(components), stop.clone()));
@@ -49,15 +49,15 @@ pub(super) fn begin(components: &Arc<Components>, keep_for_pump: bool, level: Ro
         keep_behind_bytes: settings.log_keep_bytes,
     };
     if keep_for_pump {
-        let backlog = Arc::clone(&opener.backlog);
-        tasks.spawn(backlog::monitor::run(backlog, held(), stop.clone()));
+        let backlog = Arc::clone(&resources.backlog);
+        tasks.spawn(backlog::monitor::run(backlog, replicas(), stop.clone()));
     }
     tasks.spawn(retention::run(Arc::clone(components), policy, stop.clone()));
     tasks.spawn(stop_on_wal_failure(Arc::clone(components), stop.clone()));
     tasks.spawn(disk_guard::run(client(), level, stop.clone()));
     let scrubber = Scrubber {
         storage: Arc::clone(&components.storage),
-        held: held(),
+        replicas: replicas(),
         bytes_per_s: settings.scrub_bytes_per_s,
         interval: Duration::from_secs(settings.scrub_interval_s),
     };
@@ -73,6 +73,6 @@ async fn stop_on_wal_failure(components: Arc<Components>, stop: CancellationToke
     let mut failure = components.storage.wal.failure();
     let failed = stop.run_until_cancelled(failure.wait_for(Option::is_some));
     if let Some(Ok(text)) = failed.await {
-        components.opener.failure.send_replace(text.clone());
+        components.resources.failure.send_replace(text.clone());
     }
 }

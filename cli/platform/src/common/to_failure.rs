@@ -3,6 +3,6 @@
 use cli_shared::failure::Failure;
 
 /// An error that maps to a [`Failure`] with advice for the user.
-pub trait Cause {
+pub trait ToFailure {
     fn failure(self) -> Failure;
 }

@@ -24,8 +24,7 @@ use crate::transport::{Lane, Transport};
 /// Timeout for fetching the read index and applying the log up to it. After that the reader tries another replica.
 const CATCH_UP_WAIT: Duration = Duration::from_millis(500);
 
-/// Tracks the staleness of one replica.
-pub(crate) struct Recency {
+pub(crate) struct Staleness {
     group: Group,
     replica: Arc<ReplicaState>,
     leadership: watch::Receiver<Leadership>,
@@ -36,7 +35,7 @@ pub(crate) struct Recency {
     last_request: tokio::sync::Mutex<Option<Instant>>,
 }
 
-impl Recency {
+impl Staleness {
     /// The staleness is unknown until the first read.
     pub(crate) fn new(
         group: Group,

@@ -18,7 +18,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::clock::{ClockMark, GridClock};
-use crate::cluster::disks::Vouchers;
+use crate::cluster::disks::DiskApprovals;
 use crate::cluster::elastic::Policy;
 use crate::cluster::grid_view::GridView;
 use crate::cluster::map::META;
@@ -27,25 +27,24 @@ use crate::feed::ReplaySlots;
 use crate::health::status::ReplicaRole;
 use crate::leadership::Leadership;
 use crate::memory::Memory;
-use crate::node::identity::in_file;
+use crate::node::identity::file_error;
 use crate::node_id::NodeId;
 use crate::platform::Utilisation;
 use crate::platform::{self, monotonic_now};
 use crate::proposer::admission::{Admission, AdmissionLimits};
 use crate::proposer::backlog::{Backlog, BacklogBounds};
-use crate::proposer::{Proposer, ProposerMetrics, Streams};
+use crate::proposer::{EntryPacer, Proposer, ProposerMetrics};
 use crate::raft::{Group, GroupOptions, LogId, LogStore};
 use crate::recovery::restore::{RestoreSource, Restored};
-use crate::replica::member::Member;
-use crate::replica::recency::Recency;
+use crate::replica::member::RaftMember;
+use crate::replica::staleness::Staleness;
 use crate::replica::state::ReplicaState;
 use crate::snapshot;
 use crate::storage::files;
 use crate::transport::Transport;
 use crate::wal::{Recovered, Wal};
 
-/// The node-wide resources that replicas need.
-pub(crate) struct Opener {
+pub(crate) struct NodeResources {
     pub(crate) node: NodeId,
     pub(crate) grid_id: u128,
     pub(crate) cluster: ClusterSettings,
@@ -55,14 +54,14 @@ pub(crate) struct Opener {
     pub(crate) memory: Arc<Memory>,
     policy: watch::Receiver<Arc<Policy>>,
     pub(crate) clock: Arc<GridClock>,
-    pub(crate) streams: Arc<Streams>,
+    pub(crate) pacer: Arc<EntryPacer>,
     utilisation: Arc<Utilisation>,
     /// The grid's feature level, from the last applied map; see [`grid_core::Space::RULES`].
     pub(crate) feature_level: Arc<AtomicU16>,
     /// The recovered WAL state of groups that are not open.
     pub(crate) recovered: Mutex<Recovered>,
     pub(crate) transport: Transport,
-    pub(crate) vouchers: Arc<Vouchers>,
+    pub(crate) disk_approvals: Arc<DiskApprovals>,
     pub(crate) replays: ReplaySlots,
     pub(crate) tasks: TaskTracker,
     pub(crate) stop: CancellationToken,
@@ -71,7 +70,7 @@ pub(crate) struct Opener {
     pub(crate) replayed_entries: AtomicU64,
 }
 
-impl Opener {
+impl NodeResources {
     /// Opens no replica yet. `is_new` means that the disk was empty.
     pub(crate) fn new(
         grid_view: &GridView,
@@ -100,12 +99,12 @@ impl Opener {
             cluster,
             settings,
             clock: Arc::new(clock),
-            streams: Arc::default(),
+            pacer: Arc::default(),
             utilisation: Arc::default(),
             feature_level: Arc::new(AtomicU16::new(LEVEL_FIRST)),
             recovered: Mutex::new(recovered),
             transport: grid_view.transport.clone(),
-            vouchers: Arc::new(Vouchers::new(is_new)),
+            disk_approvals: Arc::new(DiskApprovals::new(is_new)),
             replays: ReplaySlots::new(),
             tasks: TaskTracker::new(),
             stop: CancellationToken::new(),
@@ -165,7 +164,7 @@ impl Opener {
         partition: PartitionId,
         leadership: watch::Sender<Leadership>,
         is_founding: bool,
-    ) -> Result<Member, StartError> {
+    ) -> Result<RaftMember, StartError> {
         let directory = self.snapshots(partition);
         let restoring = RestoreSource {
             kind,
@@ -191,13 +190,13 @@ impl Opener {
             node: self.node,
             cluster: &self.cluster,
             transport: self.transport.clone(),
-            vouchers: Arc::clone(&self.vouchers),
+            disk_approvals: Arc::clone(&self.disk_approvals),
             store,
             utilisation: Arc::clone(&self.utilisation),
         })
         .await?;
         restore_divergence(&snapshots, &replica, &group)
-            .map_err(in_file("cannot read", &directory))?;
+            .map_err(file_error("cannot read", &directory))?;
         // Reserve one extra slot for the pump's checkpoint, and more for the relay's cross-partition messages.
         let capacity = self.settings.proposal_queue_max + 1 + ENTRY_DELIVERIES_MAX;
         let (submissions, queue) = mpsc::channel(capacity);
@@ -213,7 +212,7 @@ impl Opener {
             replica: Arc::clone(&replica),
             submissions: queue,
             admission: Arc::clone(&admission),
-            streams: Arc::clone(&self.streams),
+            pacer: Arc::clone(&self.pacer),
             utilisation: Arc::clone(&self.utilisation),
             leadership: leadership.subscribe(),
             clock: Arc::clone(&self.clock),
@@ -239,8 +238,8 @@ impl Opener {
         );
         tracing::debug!(%partition, "a replica has started");
         let transport = self.transport.clone();
-        Ok(Member {
-            recency: Recency::new(group.clone(), replica.clone(), watched.clone(), transport),
+        Ok(RaftMember {
+            staleness: Staleness::new(group.clone(), replica.clone(), watched.clone(), transport),
             group,
             replica,
             snapshots,
@@ -334,14 +333,14 @@ impl Opener {
     pub(crate) async fn close(
         &self,
         partition: PartitionId,
-        member: &Member,
+        member: &RaftMember,
     ) -> std::io::Result<()> {
         member.stop.cancel();
         member.group.shutdown().await;
         member
             .replica
             .retire("the replica has moved to another node");
-        let wal_state = member.group.leave_log().await?;
+        let wal_state = member.group.remove_from_wal().await?;
         self.recovered.lock().groups.insert(partition.0, wal_state);
         self.remove_files(partition).await.map(drop)
     }

@@ -14,9 +14,8 @@ const KNOWN_MAX: usize = 20_000;
 /// Longer names and email addresses are ignored.
 const TEXT_BYTES_MAX: usize = 254;
 
-/// The profile claims of a user's token.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Introduction {
+pub struct ProfileClaims {
     pub name: Option<String>,
     pub mail: Option<String>,
     /// Whether the provider has verified the email address.
@@ -24,15 +23,15 @@ pub struct Introduction {
 }
 
 #[derive(Debug)]
-pub(crate) struct Introductions(Cache<UserId, Introduction>);
+pub(crate) struct ProfileClaimsCache(Cache<UserId, ProfileClaims>);
 
-impl Default for Introductions {
+impl Default for ProfileClaimsCache {
     fn default() -> Self {
         Self(Cache::new(KNOWN_MAX))
     }
 }
 
-impl Introductions {
+impl ProfileClaimsCache {
     /// Caches the OpenID Connect claims `name` and `email`, if either is present.
     pub(super) fn remember(&self, user: UserId, claims: &BTreeMap<String, Value>) {
         let text = |name: &str| {
@@ -49,15 +48,15 @@ impl Introductions {
         let is_proven = claims
             .get("email_verified")
             .is_some_and(|value| *value == Value::Bool(true) || value.as_str() == Some("true"));
-        let introduction = Introduction {
+        let profile_claims = ProfileClaims {
             name,
             mail,
             is_proven,
         };
-        self.0.insert(user, introduction);
+        self.0.insert(user, profile_claims);
     }
 
-    pub(super) fn of(&self, user: UserId) -> Option<Introduction> {
+    pub(super) fn of(&self, user: UserId) -> Option<ProfileClaims> {
         self.0.get(user)
     }
 }
@@ -71,7 +70,7 @@ mod tests {
 
     #[test]
     fn an_email_address_is_verified_only_if_the_provider_says_so() {
-        let known = Introductions::default();
+        let known = ProfileClaimsCache::default();
         let ann = UserId(Uuid::from_u128(1));
         for (claims, wanted) in [
             (json!({}), None),

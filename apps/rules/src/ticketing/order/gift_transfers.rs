@@ -7,7 +7,7 @@ use super::space::OrderSpace;
 use crate::accounts::gift::messages::{GiftState, HandOver, HandedOver};
 use crate::ids::UserId;
 use crate::messages::{Context, answer};
-use crate::ticketing::on_sale::Sales;
+use crate::ticketing::on_sale::OnSales;
 
 impl OrderSpace {
     /// Transfers a ticket on behalf of the message's sender, and answers with the gift's new status.
@@ -16,7 +16,7 @@ impl OrderSpace {
         context: Context,
         message: &PartitionMessage,
         request: HandOver,
-        sales: &mut Sales,
+        sales: &mut OnSales,
     ) {
         let command = TransferTicket {
             event_id: request.ticket.event_id,

@@ -4,7 +4,7 @@ use std::fmt;
 
 /// An error in an imported file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mistake {
+pub struct InputError {
     /// From 1; 0 for an error of the whole file.
     pub line: u64,
     /// From 1, where it is known.
@@ -15,13 +15,12 @@ pub struct Mistake {
     pub reason: String,
 }
 
-impl Mistake {
+impl InputError {
     /// An error without a line, such as one about a seat in a drawing.
     pub fn of_file(reason: impl Into<String>) -> Self {
         Self::of_line(0, reason)
     }
 
-    /// An error of a whole line.
     pub fn of_line(line: u64, reason: impl Into<String>) -> Self {
         Self::at(line, "", reason)
     }
@@ -37,7 +36,7 @@ impl Mistake {
     }
 }
 
-impl fmt::Display for Mistake {
+impl fmt::Display for InputError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.line == 0 {
             return f.write_str(&self.reason);
@@ -53,8 +52,7 @@ impl fmt::Display for Mistake {
     }
 }
 
-/// Returns the value if there are no errors.
-pub fn unless<T>(value: T, errors: Vec<Mistake>) -> Result<T, Vec<Mistake>> {
+pub fn ok_or_errors<T>(value: T, errors: Vec<InputError>) -> Result<T, Vec<InputError>> {
     match errors.is_empty() {
         true => Ok(value),
         false => Err(errors),

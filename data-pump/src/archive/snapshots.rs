@@ -20,7 +20,7 @@ const PRUNED_ROWS_MAX: i64 = 128;
 /// Both sizes grow in proportion once a snapshot is larger than `entry_bytes_max`, so that the cost of snapshots follows the log
 /// and not the state.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct BasePolicy {
+pub(crate) struct SnapshotPolicy {
     /// Uncompressed size of the entries, in bytes.
     pub(crate) entry_bytes_max: u64,
     /// Number of blocks.
@@ -58,7 +58,7 @@ read_by_name! {
 
 impl Extent {
     /// If a snapshot is due, returns the minimum log index that it must include.
-    fn due(&self, policy: BasePolicy) -> Option<u64> {
+    fn due(&self, policy: SnapshotPolicy) -> Option<u64> {
         // While entries are being skipped, a snapshot is useless: no archived entries would follow it.
         let first = index_of(self.first_index?);
         let base = self.base_index.map(index_of);
@@ -86,7 +86,7 @@ impl Extent {
 pub(crate) async fn due(
     connection: &mut PgConnection,
     partition: PartitionId,
-    policy: BasePolicy,
+    policy: SnapshotPolicy,
 ) -> Result<Option<u64>, sqlx::Error> {
     let extent: Option<Extent> = sqlx::query_as(
         "SELECT a.first_index, a.last_index, a.entry_bytes, a.blocks, s.log_index AS base_index,
@@ -141,7 +141,7 @@ pub(crate) async fn clear_unfinished(
 }
 
 /// Encodes a chunk's position, which encryption authenticates as associated data.
-pub(crate) fn chunk_place(partition: PartitionId, index: u64, number: u32) -> [u8; 16] {
+pub(crate) fn chunk_position(partition: PartitionId, index: u64, number: u32) -> [u8; 16] {
     let mut place = [0; 16];
     place[..4].copy_from_slice(&partition.0.to_le_bytes());
     place[4..12].copy_from_slice(&index.to_le_bytes());
@@ -261,7 +261,7 @@ mod tests {
 
     #[test]
     fn a_state_is_due_after_a_gap_and_after_much_log() {
-        let policy = BasePolicy {
+        let policy = SnapshotPolicy {
             entry_bytes_max: 1_000,
             blocks_max: 10,
             older_than: Timestamp::from_millis(5_000),

@@ -1,10 +1,9 @@
 //! A seeded, deterministic pseudorandom number generator (SplitMix64).
 
-/// The generator's state.
 #[derive(Clone, Debug)]
-pub(crate) struct Sequence(u64);
+pub(crate) struct SeededRng(u64);
 
-impl Sequence {
+impl SeededRng {
     /// Creates a generator. The same seed always gives the same sequence.
     #[must_use]
     pub(crate) fn new(seed: u64) -> Self {

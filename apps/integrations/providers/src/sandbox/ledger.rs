@@ -10,7 +10,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use app_rules::Currency;
-use app_rules::payments::payment::{DisputeState, SentBackState};
+use app_rules::payments::payment::{DisputeState, ProviderRefundState};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -94,13 +94,13 @@ pub(super) struct StoredRefund {
     pub(super) refund_id: Option<Uuid>,
     pub(super) amount: String,
     #[serde(default = "sent")]
-    pub(super) state: SentBackState,
+    pub(super) state: ProviderRefundState,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(super) next: Vec<ScheduledState<SentBackState>>,
+    pub(super) next: Vec<ScheduledState<ProviderRefundState>>,
 }
 
-const fn sent() -> SentBackState {
-    SentBackState::Sent
+const fn sent() -> ProviderRefundState {
+    ProviderRefundState::Sent
 }
 
 /// A chargeback.
@@ -154,7 +154,7 @@ impl StoredPayment {
     pub(super) fn remaining(&self) -> i64 {
         let minor = |amount: &String| self.minor(amount).unwrap_or(0);
         let refunds = self.refunds.iter();
-        let refunds = refunds.filter(|sent| sent.state != SentBackState::Failed);
+        let refunds = refunds.filter(|sent| sent.state != ProviderRefundState::Failed);
         let disputes = self.disputes.iter();
         let disputes = disputes.filter(|one| one.state != DisputeState::Won);
         let gone: i64 = refunds
@@ -303,7 +303,7 @@ mod tests {
             (book.port, stored.state, stored.remaining()),
             (40_123, State::Paid, 1_000)
         );
-        assert_eq!(stored.refunds[0].state, SentBackState::Sent);
+        assert_eq!(stored.refunds[0].state, ProviderRefundState::Sent);
         assert_eq!(stored.refunds[0].refund_id, Some(Uuid::from_u128(3)));
         for port in [1, 2] {
             let mut book =
@@ -324,18 +324,18 @@ mod tests {
         };
         book.change("k1", |stored| {
             let sent = &mut stored.refunds[0];
-            sent.state = SentBackState::WithBank;
+            sent.state = ProviderRefundState::WithBank;
             sent.next = vec![
-                ScheduledState::new(now_ms, 60_000, SentBackState::Sent),
-                ScheduledState::new(now_ms, 90_000, SentBackState::Failed),
+                ScheduledState::new(now_ms, 60_000, ProviderRefundState::Sent),
+                ScheduledState::new(now_ms, 90_000, ProviderRefundState::Failed),
             ];
         })
         .expect("written");
         let again = Ledger::open(file.path()).expect("readable");
         for book in [&book, &again] {
-            assert_eq!(state_at(book, 0), (SentBackState::WithBank, 1_000));
-            assert_eq!(state_at(book, 60_000), (SentBackState::Sent, 1_000));
-            assert_eq!(state_at(book, 90_000), (SentBackState::Failed, 1_250));
+            assert_eq!(state_at(book, 0), (ProviderRefundState::WithBank, 1_000));
+            assert_eq!(state_at(book, 60_000), (ProviderRefundState::Sent, 1_000));
+            assert_eq!(state_at(book, 90_000), (ProviderRefundState::Failed, 1_250));
         }
     }
 }

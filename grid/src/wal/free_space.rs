@@ -18,7 +18,7 @@ const SCARCE_DIVISOR: u64 = 8;
 
 /// The level of free space for the log. See the table in the module documentation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum RoomLevel {
+pub(crate) enum FreeSpaceLevel {
     /// All writes are accepted.
     #[default]
     Plenty,
@@ -30,13 +30,13 @@ pub(crate) enum RoomLevel {
 
 /// The log's free space. The disk guard sets the disk's level, and the writer sets the bytes left in the segment.
 #[derive(Debug)]
-pub(super) struct Room {
+pub(super) struct FreeSpace {
     disk: AtomicU8,
     left_in_segment: AtomicU64,
     segment_bytes: u64,
 }
 
-impl Room {
+impl FreeSpace {
     pub(super) fn new(segment_bytes: u64) -> Self {
         Self {
             disk: AtomicU8::new(0),
@@ -45,7 +45,7 @@ impl Room {
         }
     }
 
-    pub(super) fn set_disk(&self, level: RoomLevel) {
+    pub(super) fn set_disk(&self, level: FreeSpaceLevel) {
         self.disk.store(level as u8, Ordering::Relaxed);
     }
 
@@ -54,19 +54,19 @@ impl Room {
     }
 
     /// The worse of the disk's level and the segments' level.
-    pub(super) fn level(&self, spare_ready: bool) -> RoomLevel {
+    pub(super) fn level(&self, spare_ready: bool) -> FreeSpaceLevel {
         let disk = match self.disk.load(Ordering::Relaxed) {
-            0 => RoomLevel::Plenty,
-            1 => RoomLevel::Low,
-            _ => RoomLevel::Scarce,
+            0 => FreeSpaceLevel::Plenty,
+            1 => FreeSpaceLevel::Low,
+            _ => FreeSpaceLevel::Scarce,
         };
         let left = self.left_in_segment.load(Ordering::Relaxed);
         let segments = if spare_ready || left > self.segment_bytes / LOW_DIVISOR {
-            RoomLevel::Plenty
+            FreeSpaceLevel::Plenty
         } else if left > self.segment_bytes / SCARCE_DIVISOR {
-            RoomLevel::Low
+            FreeSpaceLevel::Low
         } else {
-            RoomLevel::Scarce
+            FreeSpaceLevel::Scarce
         };
         disk.max(segments)
     }
@@ -78,21 +78,21 @@ mod tests {
 
     #[test]
     fn the_worse_of_disk_and_segments_counts() {
-        let room = Room::new(1_000);
+        let room = FreeSpace::new(1_000);
         let level = |left, spare| {
             room.set_left_in_segment(left);
             room.level(spare)
         };
-        assert_eq!(level(900, false), RoomLevel::Plenty);
-        assert_eq!(level(200, false), RoomLevel::Low);
-        assert_eq!(level(100, false), RoomLevel::Scarce);
-        assert_eq!(level(100, true), RoomLevel::Plenty);
-        room.set_disk(RoomLevel::Low);
-        assert_eq!(level(900, true), RoomLevel::Low);
-        assert_eq!(level(100, false), RoomLevel::Scarce);
-        room.set_disk(RoomLevel::Scarce);
-        assert_eq!(level(900, true), RoomLevel::Scarce);
-        room.set_disk(RoomLevel::Plenty);
-        assert_eq!(level(900, true), RoomLevel::Plenty);
+        assert_eq!(level(900, false), FreeSpaceLevel::Plenty);
+        assert_eq!(level(200, false), FreeSpaceLevel::Low);
+        assert_eq!(level(100, false), FreeSpaceLevel::Scarce);
+        assert_eq!(level(100, true), FreeSpaceLevel::Plenty);
+        room.set_disk(FreeSpaceLevel::Low);
+        assert_eq!(level(900, true), FreeSpaceLevel::Low);
+        assert_eq!(level(100, false), FreeSpaceLevel::Scarce);
+        room.set_disk(FreeSpaceLevel::Scarce);
+        assert_eq!(level(900, true), FreeSpaceLevel::Scarce);
+        room.set_disk(FreeSpaceLevel::Plenty);
+        assert_eq!(level(900, true), FreeSpaceLevel::Plenty);
     }
 }

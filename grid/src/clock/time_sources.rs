@@ -36,7 +36,7 @@ struct AboutReply {
 
 impl AboutReply {
     fn own(components: &Components) -> Self {
-        let clock = &components.opener.clock;
+        let clock = &components.resources.clock;
         Self {
             machine: platform::uptime().boot,
             goes_by: clock.mark().and_then(|_| clock.now()),
@@ -54,7 +54,7 @@ pub(crate) fn serve(components: &Components, service: u8, reply: Replier) {
     match service {
         SERVICE_ABOUT => reply_with(reply, &AboutReply::own(components)),
         SERVICE_CONFIRM => {
-            let confirmed = components.opener.clock.confirm(platform::uptime());
+            let confirmed = components.resources.clock.confirm(platform::uptime());
             reply_with(reply, &confirmed);
         }
         _ => {}
@@ -62,8 +62,8 @@ pub(crate) fn serve(components: &Components, service: u8, reply: Replier) {
 }
 
 /// Returns a peer's machine and grid time, fetching them unless they are cached.
-pub(crate) async fn about(components: &Components, peer: NodeId) -> PeerClockInfo {
-    if let Some(known) = components.opener.clock.about(peer) {
+pub(crate) async fn peer_info(components: &Components, peer: NodeId) -> PeerClockInfo {
+    if let Some(known) = components.resources.clock.peer_info(peer) {
         return known;
     }
     let sent_at = monotonic_now();
@@ -82,13 +82,13 @@ impl NodeClient {
     /// Whether this node knows the grid time. Until it does, it leads no group.
     #[must_use]
     pub fn knows_time(&self) -> bool {
-        self.components.opener.clock.now().is_some()
+        self.components.resources.clock.now().is_some()
     }
 
     /// The current clock jump, if the clocks show a time that the grid does not trust.
     #[must_use]
     pub fn clock_jump(&self) -> Option<ClockJump> {
-        self.components.opener.clock.jump()
+        self.components.resources.clock.jump()
     }
 
     /// Whether the grid time is unknown or the clocks are not trusted, so that another machine's clock would help.
@@ -107,7 +107,7 @@ impl NodeClient {
     /// counts as evidence when the node's own clock is in doubt.
     pub fn observe_clock(&self, clock_time: Timestamp, sent_at: Instant, answered: Instant) {
         self.components
-            .opener
+            .resources
             .clock
             .observe(clock_time, sent_at, answered);
     }
@@ -119,7 +119,7 @@ impl NodeClient {
         let wait = remaining(deadline).min(CONFIRM_WAIT);
         let pending = self.components.nodes().into_iter().map(|node| async move {
             let confirmed = match node == self.components.node {
-                true => Some(self.components.opener.clock.confirm(platform::uptime())),
+                true => Some(self.components.resources.clock.confirm(platform::uptime())),
                 false => {
                     let confirmed = self.components.call(node, SERVICE_CONFIRM, &(), wait);
                     confirmed.await

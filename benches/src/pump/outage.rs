@@ -22,14 +22,14 @@ use super::faults::must_be_private;
 use super::watch::{await_caught_up, await_running};
 use crate::api::Api;
 use crate::cluster::scenario::{Goal, ScenarioResult, ScriptEnv};
-use crate::database_query::{DatabaseQuery, Places};
+use crate::database_query::{DatabaseQuery, LogIndexes};
 use crate::failure::Failure;
 use crate::harness::database::Database;
 use crate::harness::pace::StopSignal;
 use crate::harness::recorder::{Recorder, Window};
 use crate::harness::report::median;
 use crate::harness::usage::Usage;
-use crate::output::{grouped, table};
+use crate::output::{table, with_commas};
 use crate::rolling::{millis, process_id};
 use crate::view::{ClusterView, NodeId};
 
@@ -60,7 +60,7 @@ pub(crate) struct OutagePlan {
 
 impl OutagePlan {
     /// The duration of the on-sale.
-    pub(crate) fn expected(&self) -> Duration {
+    pub(crate) fn estimated_duration(&self) -> Duration {
         self.warm_up + self.away
     }
 }
@@ -171,14 +171,16 @@ pub(crate) async fn script(
     // A new database has no tables until the first pump has connected.
     await_running(env.api, RUN_WAIT).await?;
     let mut meter = MemoryMeter::new(env)?;
-    let bar = env.output.bar(plan.expected().as_secs(), "seconds");
+    let bar = env
+        .output
+        .bar(plan.estimated_duration().as_secs(), "seconds");
     meter.sample_for(plan.warm_up).await;
     bar.set_position(plan.warm_up.as_secs());
     // Use medians, so that memory freed between two samples does not count as growth.
     let before = meter.medians();
     meter.peaks.clear();
     recorder.take_window()?;
-    let before_outage: Places = database.query(&DatabaseQuery::HideServer).await?;
+    let before_outage: LogIndexes = database.query(&DatabaseQuery::HideServer).await?;
     meter.sample_for(plan.away).await;
     let window = recorder.take_window()?;
     stop.end();
@@ -187,7 +189,7 @@ pub(crate) async fn script(
     let backlog_mib = backlog(env.api).await?;
     // Wait for the last responses, so that the catch-up target is final.
     tokio::time::sleep(env.calm).await;
-    let wanted: Places = applied(env.api).await?;
+    let wanted: LogIndexes = applied(env.api).await?;
 
     database.query::<()>(&DatabaseQuery::ShowServer).await?;
     let caught_up = catch_up(env, database, &before_outage, &wanted).await?;
@@ -232,7 +234,7 @@ pub(crate) async fn script(
     })
 }
 
-async fn applied(api: &Api) -> anyhow::Result<Places> {
+async fn applied(api: &Api) -> anyhow::Result<LogIndexes> {
     let applied = ClusterView::fetch(api).await?.applied();
     let checkpoint = |(partition, index): (u32, u64)| {
         anyhow::Ok((i32::try_from(partition)?, i64::try_from(index)?))
@@ -259,11 +261,11 @@ struct CaughtUp {
 async fn catch_up(
     env: ScriptEnv<'_>,
     database: &mut Database,
-    before_outage: &Places,
-    wanted: &Places,
+    before_outage: &LogIndexes,
+    wanted: &LogIndexes,
 ) -> anyhow::Result<CaughtUp> {
     let restored_at = Instant::now();
-    let missing = |checkpoints: &Places| -> i64 {
+    let missing = |checkpoints: &LogIndexes| -> i64 {
         let each = wanted.iter().map(|(partition, wanted)| {
             let checkpoint = checkpoints.get(partition).copied().unwrap_or(0);
             (wanted - checkpoint).max(0)
@@ -276,9 +278,9 @@ async fn catch_up(
         .bar(u64::try_from(entries)?, "log entries into SQL");
     let mut first_after = None;
     // The checkpoints over time. They also advance over entries without change events, but only lazily.
-    let mut history: Vec<(Duration, Places)> = Vec::new();
+    let mut history: Vec<(Duration, LogIndexes)> = Vec::new();
     loop {
-        let checkpoints: Places = database.query(&DatabaseQuery::Checkpoints).await?;
+        let checkpoints: LogIndexes = database.query(&DatabaseQuery::Checkpoints).await?;
         let left = missing(&checkpoints);
         if history
             .last()
@@ -302,8 +304,8 @@ async fn catch_up(
         tokio::time::sleep(CHECKPOINT_PERIOD).await;
     }
     bar.finish_and_clear();
-    let last: Places = database.query(&DatabaseQuery::LastChanges).await?;
-    let has_all = |(_, checkpoints): &&(Duration, Places)| {
+    let last: LogIndexes = database.query(&DatabaseQuery::LastChanges).await?;
+    let has_all = |(_, checkpoints): &&(Duration, LogIndexes)| {
         let mut last = last.iter();
         last.all(|(partition, index)| {
             checkpoints
@@ -347,7 +349,7 @@ impl ScenarioResult for OutageReport {
         let bare = self.bare.iter().map(|rate| {
             format!(
                 "{} changes/s over {} connection(s)",
-                grouped(rate.changes_per_s as u64),
+                with_commas(rate.changes_per_s as u64),
                 rate.connections
             )
         });
@@ -357,15 +359,15 @@ impl ScenarioResult for OutageReport {
              caught up with {} changes in {:.1} s, the first after {:.1} s: {} changes/s ({} wanted: {})\n\
              bare rows, measured right after it: {}; the pump's part of it: {:.2}\n",
             window.seconds,
-            grouped((window.succeeded as f64 / window.seconds.max(1e-3)) as u64),
+            with_commas((window.succeeded as f64 / window.seconds.max(1e-3)) as u64),
             window.latency.p99_ms,
             window.errors,
             window.failed,
-            grouped(u64::try_from(self.changes).unwrap_or(0)),
+            with_commas(u64::try_from(self.changes).unwrap_or(0)),
             self.caught_up_in_ms as f64 / 1e3,
             self.first_commit_after_ms as f64 / 1e3,
-            grouped(self.changes_per_s as u64),
-            grouped(self.goal_per_s as u64),
+            with_commas(self.changes_per_s as u64),
+            with_commas(self.goal_per_s as u64),
             if self.met { "reached" } else { "MISSED" },
             bare.join(", "),
             self.part_of_bare,

@@ -89,8 +89,8 @@ impl<'a> RawRequest<'a> {
         Ok(field)
     }
 
-    fn pick(self, fields: &[String]) -> Result<Parts<'a>, Failure> {
-        let mut parts = Parts::default();
+    fn pick(self, fields: &[String]) -> Result<PathValues<'a>, Failure> {
+        let mut parts = PathValues::default();
         if !fields.is_empty() {
             let read = serde_json::Deserializer::from_str(self.json())
                 .deserialize_map(FieldPicker(fields, &mut parts));
@@ -107,7 +107,7 @@ impl<'a> RawRequest<'a> {
     }
 
     /// The route's parameters from a message, by field name.
-    pub fn address(self, fields: &[String]) -> Result<Parts<'a>, Failure> {
+    pub fn address(self, fields: &[String]) -> Result<PathValues<'a>, Failure> {
         let parts = self.pick(fields)?;
         match fields.iter().zip(&parts).find(|(_, part)| part.is_none()) {
             Some((field, _)) => Err(Failure::bad_request(format!("`{field}` is missing"))),
@@ -131,10 +131,10 @@ pub(super) fn query_fields<T: DeserializeOwned>(
 }
 
 /// The values of a route's path parameters. No route has more than two.
-pub type Parts<'a> = [Option<Text<'a>>; 2];
+pub type PathValues<'a> = [Option<Text<'a>>; 2];
 
 /// Takes some fields of an object, without allocating: it runs for every hot call.
-struct FieldPicker<'a, 'b>(&'b [String], &'b mut Parts<'a>);
+struct FieldPicker<'a, 'b>(&'b [String], &'b mut PathValues<'a>);
 
 impl<'a> Visitor<'a> for FieldPicker<'a, '_> {
     type Value = ();
@@ -161,30 +161,30 @@ impl<'a> Visitor<'a> for FieldPicker<'a, '_> {
 }
 
 /// The parameters in the braces of a call's route, in order.
-pub trait Address: Sized + 'static {
+pub trait PathParams: Sized + 'static {
     /// `None` if a parameter is missing, or an ID is not a UUID.
     fn read(parts: &[Option<Text<'_>>]) -> Option<Self>;
 }
 
-impl Address for () {
+impl PathParams for () {
     fn read(_: &[Option<Text<'_>>]) -> Option<()> {
         Some(())
     }
 }
 
-impl Address for Uuid {
+impl PathParams for Uuid {
     fn read(parts: &[Option<Text<'_>>]) -> Option<Self> {
         Self::try_parse(parts.first()?.as_ref()?.as_str()).ok()
     }
 }
 
-impl Address for String {
+impl PathParams for String {
     fn read(parts: &[Option<Text<'_>>]) -> Option<Self> {
         parts.first()?.clone().map(Text::into_string)
     }
 }
 
-impl<T: Address> Address for (Uuid, T) {
+impl<T: PathParams> PathParams for (Uuid, T) {
     fn read(parts: &[Option<Text<'_>>]) -> Option<Self> {
         Some((Uuid::read(parts)?, T::read(parts.get(1..)?)?))
     }

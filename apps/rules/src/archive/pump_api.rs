@@ -10,28 +10,28 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use uuid::Uuid;
 
-use crate::archive::ended::{Away, Kind};
+use crate::archive::ended::{ArchiveRef, Kind};
 use crate::auctions::auction::{AuctionView, OwnBidView, Status};
 use crate::auctions::saleroom::{FindLots, FoundLots, ListedSale, OwnSale};
 use crate::common::named::Named;
 use crate::desk::{OwnRequest, RequestLine};
 use crate::ids::UserId;
 use crate::ticketing::box_office::{EventView, OwnTicketView};
-use crate::ticketing::order::{EventAbout, Order};
+use crate::ticketing::order::{EventMetadata, Order};
 use crate::unit::{Answer, Query, Reply};
 
-/// The most IDs that one [`Inquiry::Archive`] names.
-pub const ARCHIVED_AT_A_TIME_MAX: usize = 256;
+/// The most IDs that one [`PumpRequest::Archive`] names.
+pub const ARCHIVE_IDS_MAX: usize = 256;
 
 /// A request to a pump.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Inquiry {
+pub enum PumpRequest {
     /// Runs a query for which the grid returned this pack.
-    Ask(Away, Box<Query>),
+    Query(ArchiveRef, Box<Query>),
     /// Tries an encoded command on a copy of the pack. Returns the rejection, or else reloads the pack.
-    Try(Away, ByteBuf),
-    /// A user's holdings in archived entities, the latest first.
-    Holdings {
+    TryCommand(ArchiveRef, ByteBuf),
+    /// A user's records in archived entities, the latest first.
+    UserRecords {
         /// The user.
         person: UserId,
         /// The kind of entity.
@@ -44,7 +44,7 @@ pub enum Inquiry {
     /// Archives those of the entities that can be archived.
     Archive(Vec<Uuid>),
     /// Stores a picture permanently, unless it exists.
-    KeepPicture(Box<NewPicture>),
+    StorePicture(Box<NewPicture>),
     /// The JPEG of a picture in one size.
     Picture(PictureId, PictureSize),
     /// Archived sales, the latest first. Since feature level 23.
@@ -55,7 +55,7 @@ pub enum Inquiry {
     Copy(CopyRequest),
 }
 
-impl Inquiry {
+impl PumpRequest {
     /// Encodes the value for the wire.
     #[inline(never)]
     pub fn encode(&self) -> Result<Vec<u8>, CodecError> {
@@ -98,7 +98,7 @@ pub enum CopyRequest {
         piece: ByteBuf,
     },
     /// Writes a lost pack to the database again.
-    Repair(Away),
+    Repair(ArchiveRef),
 }
 
 /// The first half of the SHA-256 of the file that was sent.
@@ -172,27 +172,27 @@ pub enum SaleScope {
     },
 }
 
-/// The response to an [`Inquiry`].
+/// The response to a [`PumpRequest`].
 #[derive(Debug, Serialize, Deserialize)]
-pub enum Finding {
+pub enum PumpResponse {
     /// The answer that the grid would have given.
     Answer(Box<Answer>),
     /// The reply that the grid would have given, for a command that changes nothing.
-    Refusal(Box<Reply>),
+    Rejection(Box<Reply>),
     /// The entity is reloaded: send the command again.
-    Back,
-    /// One holding for each pack.
-    Holdings(Vec<Named<Holding>>),
+    Reloaded,
+    /// One entry for each pack.
+    UserRecords(Vec<Named<UserRecords>>),
     /// A page.
-    Listed(Vec<Named<Listed>>),
+    Page(Vec<Named<ArchiveEntry>>),
     /// The entities that stay in memory, each with the reason. The others are archived.
-    Staying(Vec<(Uuid, String)>),
+    NotArchived(Vec<(Uuid, String)>),
     /// The database is unreachable or overloaded: try again later.
-    Later,
+    Unavailable,
     /// The database has no such pack, or it was altered, or encrypted with another key. An operator must restore it.
     Lost,
     /// The picture or pack is committed.
-    Kept,
+    Stored,
     /// A JPEG, or `None` if the database has no such picture.
     Picture(Option<ByteBuf>),
     /// Search results, to be merged with those of the partitions.
@@ -201,7 +201,7 @@ pub enum Finding {
     Appended(Result<u64, String>),
 }
 
-impl Finding {
+impl PumpResponse {
     /// Encodes the value for the wire.
     #[inline(never)]
     pub fn encode(&self) -> Result<Vec<u8>, CodecError> {
@@ -220,7 +220,7 @@ impl Finding {
 
 /// A user's part of one pack. It is stored with field names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Holding {
+pub struct UserRecords {
     /// The tickets that were valid when the event was archived.
     pub tickets: Vec<OwnTicketView>,
     /// The newest first.
@@ -235,7 +235,7 @@ pub struct Holding {
     pub requests: Vec<OwnRequest>,
 }
 
-impl Holding {
+impl UserRecords {
     /// Encodes the value for storage in SQL, with field names.
     #[inline(never)]
     pub fn encode(self) -> Result<Vec<u8>, CodecError> {
@@ -255,14 +255,14 @@ impl Holding {
 /// A pack's summary for lists. It is stored with field names.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "each variant is documented by its type")]
-pub enum Listed {
-    Event(Box<EventView>, EventAbout),
+pub enum ArchiveEntry {
+    Event(Box<EventView>, EventMetadata),
     Auction(Box<AuctionView>),
     Sale(Box<ListedSale>),
     Requests(Vec<RequestLine>),
 }
 
-impl Listed {
+impl ArchiveEntry {
     /// Encodes the value for storage in SQL, with field names.
     #[inline(never)]
     pub fn encode(self) -> Result<Vec<u8>, CodecError> {

@@ -8,7 +8,7 @@ use super::messages::{
 };
 use super::state::{Lead, Sale};
 use crate::auctions::auction::{self, AuctionSpace, AuctionView, Outcome};
-use crate::feature_level::LEVEL_ACCESS;
+use crate::feature_level::LEVEL_ACCESS_CONTROL;
 use crate::ids::{Actor, AuctionId};
 use crate::messages::Context;
 use crate::money::Money;
@@ -23,7 +23,7 @@ fn auction(auctions: &AuctionSpace, auction_id: AuctionId) -> Option<Box<Auction
     }
 }
 
-pub(super) fn sale_of(
+pub(super) fn sale_from_auction(
     context: Context,
     by: Actor,
     request: InvoiceAuction,
@@ -39,7 +39,7 @@ pub(super) fn sale_of(
     let Some(Outcome::Sold { winner, amount, .. }) = auction.outcome else {
         return invalid("auction_id", "an auction that has ended, and is sold");
     };
-    if winner == by.user && context.feature_level() >= LEVEL_ACCESS {
+    if winner == by.user && context.feature_level() >= LEVEL_ACCESS_CONTROL {
         return Err(Rejection::Forbidden(
             "you won this auction: its host or another manager writes the invoice".to_owned(),
         ));

@@ -39,10 +39,10 @@ pub(super) async fn prepare(
         what: format!("cannot prepare the log for partition {partition}"),
         source,
     };
-    let opener = &components.opener;
+    let resources = &components.resources;
     // The founding placement (epoch 1) has no earlier disks. A replacement disk is admitted only after the group has removed
     // its predecessor, which raises the group's epoch.
-    if group.epoch == 1 || opener.has_history(partition).map_err(failed)? {
+    if group.epoch == 1 || resources.has_history(partition).map_err(failed)? {
         return Ok(true);
     }
     let view = async || {
@@ -61,7 +61,7 @@ pub(super) async fn prepare(
         tracing::debug!(%partition, "a new replica waits for its group to have a leader");
         return Ok(false);
     };
-    opener
+    resources
         .set_voting_floor(partition, end)
         .await
         .map_err(failed)?;

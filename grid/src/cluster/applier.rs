@@ -15,13 +15,13 @@ use tokio_util::sync::CancellationToken;
 use super::gossip::fetch_update;
 use super::map::{ClusterMap, GroupEntry, META, NodeState};
 use super::meta::{learn_policy, read_map};
-use super::newcomer;
 use super::space::MapSpace;
+use super::voting_floor;
 use crate::error::StartError;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::monotonic_now;
-use crate::replica::member::Member;
+use crate::replica::member::RaftMember;
 use crate::transport::{PeerSpec, PeerTable};
 
 /// How long to wait for a group's initial voters to open their replicas, before initializing the group anyway.
@@ -55,7 +55,7 @@ pub(crate) async fn apply_maps(components: Arc<Components>, stop: CancellationTo
             Err(error) => {
                 tracing::error!(%error, "the node cannot follow the cluster map");
                 let text = format!("it cannot follow the cluster map: {error}");
-                components.opener.failure.send_replace(Some(text));
+                components.resources.failure.send_replace(Some(text));
                 return;
             }
         }
@@ -95,12 +95,12 @@ pub(crate) async fn adopt(
     }
     map.check_build(components.kind)?;
     components
-        .opener
+        .resources
         .feature_level
         .store(map.rules, Ordering::Relaxed);
     // Until the upgrade is finished, gateways of the older build may still connect.
     let is_upgraded = map.rules >= components.kind.feature_level();
-    components.transport.demand_gateway_secret(is_upgraded);
+    components.transport.require_gateway_secret(is_upgraded);
     let peers = peer_specs(map, node, &components.local_state.configured_addresses);
     components.transport.set_peers(peers);
     if !map.admits(node, incarnation) {
@@ -134,7 +134,7 @@ async fn store(components: &Components, map: &Arc<ClusterMap>) -> std::io::Resul
         match storing.map_err(std::io::Error::other)? {
             Err(error)
                 if error.kind() == std::io::ErrorKind::StorageFull
-                    && !components.opener.stop.is_cancelled() =>
+                    && !components.resources.stop.is_cancelled() =>
             {
                 tracing::warn!("there is no room on the disk to store the cluster map");
                 tokio::time::sleep(ROOM_RETRY).await;
@@ -184,7 +184,7 @@ async fn open_missing(components: &Arc<Components>, map: &ClusterMap) -> Result<
     let mut missing = Vec::new();
     for (&partition, group) in &map.groups {
         if !map.is_holder(partition, node, incarnation)
-            || components.held.group(partition).is_some()
+            || components.replicas.group(partition).is_some()
         {
             continue;
         }
@@ -194,8 +194,8 @@ async fn open_missing(components: &Arc<Components>, map: &ClusterMap) -> Result<
             )));
         };
         // On a full disk a new replica waits, so that the node goes on serving its other replicas.
-        if !newcomer::prepare(components, partition, group).await?
-            || !components.opener.try_create_directory(partition)
+        if !voting_floor::prepare(components, partition, group).await?
+            || !components.resources.try_create_directory(partition)
         {
             are_open = false;
             continue;
@@ -204,10 +204,10 @@ async fn open_missing(components: &Arc<Components>, map: &ClusterMap) -> Result<
         if partition == META {
             let opening =
                 components
-                    .opener
+                    .resources
                     .open(MapSpace::kind(), partition, leadership, is_founding);
             let meta = Arc::new(opening.await?);
-            components.held.set(META, Some(Arc::clone(&meta)));
+            components.replicas.set(META, Some(Arc::clone(&meta)));
             follow_meta(components, Arc::clone(&meta));
             if let Some(voters) = founders(node, group) {
                 initialize_group(components, &meta, voters);
@@ -222,8 +222,12 @@ async fn open_missing(components: &Arc<Components>, map: &ClusterMap) -> Result<
             let components = Arc::clone(components);
             async move {
                 let opened = tokio::spawn(async move {
-                    let Components { opener, kind, .. } = &*components;
-                    opener.open(*kind, partition, leadership, is_founding).await
+                    let Components {
+                        resources, kind, ..
+                    } = &*components;
+                    resources
+                        .open(*kind, partition, leadership, is_founding)
+                        .await
                 });
                 let opened = opened.await;
                 let opened = opened.map_err(|error| StartError::Damaged(error.to_string()))?;
@@ -233,7 +237,9 @@ async fn open_missing(components: &Arc<Components>, map: &ClusterMap) -> Result<
     let mut opening = stream::iter(opening).buffered(OPENINGS_MAX);
     while let Some(opened) = opening.next().await {
         let (partition, member) = opened?;
-        components.held.set(partition, Some(Arc::clone(&member)));
+        components
+            .replicas
+            .set(partition, Some(Arc::clone(&member)));
         if let Some(voters) = map
             .groups
             .get(&partition)
@@ -258,11 +264,11 @@ fn founders(node: NodeId, group: &GroupEntry) -> Option<BTreeSet<NodeId>> {
 }
 
 /// Initializes a group once its initial voters have opened their replicas. Starting earlier would waste an election timeout.
-fn initialize_group(components: &Arc<Components>, member: &Member, voters: BTreeSet<NodeId>) {
+fn initialize_group(components: &Arc<Components>, member: &RaftMember, voters: BTreeSet<NodeId>) {
     let (components, group) = (Arc::clone(components), member.group.clone());
     // A node that restarts with an old map may close this replica again at once. That is no failure.
     let stop = member.stop.clone();
-    let tasks = components.opener.tasks.clone();
+    let tasks = components.resources.tasks.clone();
     tasks.spawn(async move {
         let initializing = async {
             let founders_deadline = monotonic_now() + FOUNDERS_WAIT;
@@ -279,7 +285,7 @@ fn initialize_group(components: &Arc<Components>, member: &Member, voters: BTree
         {
             tracing::error!(%error, "a group could not be founded");
             let text = format!("a group could not be founded: {error}");
-            components.opener.failure.send_replace(Some(text));
+            components.resources.failure.send_replace(Some(text));
         }
     });
 }
@@ -302,10 +308,10 @@ async fn has_adopted(components: &Components, nodes: &BTreeSet<NodeId>) -> bool 
 }
 
 /// Publishes the map, the policy and the revocations whenever the local meta replica applies entries.
-fn follow_meta(components: &Arc<Components>, meta: Arc<Member>) {
+fn follow_meta(components: &Arc<Components>, meta: Arc<RaftMember>) {
     let node = Arc::clone(components);
     let stop = meta.stop.clone();
-    components.opener.tasks.spawn(async move {
+    components.resources.tasks.spawn(async move {
         let mut applied = meta.replica.applied();
         let following = async {
             loop {
@@ -332,15 +338,18 @@ fn follow_meta(components: &Arc<Components>, meta: Arc<Member>) {
 async fn close_surplus(components: &Arc<Components>, map: &ClusterMap) {
     let (node, incarnation) = (components.node, components.info.incarnation);
     let is_held = |partition: PartitionId| map.is_holder(partition, node, incarnation);
-    for (partition, member) in components.held.all() {
+    for (partition, member) in components.replicas.all() {
         if !is_held(partition) {
-            components.held.set(partition, None);
-            log_removal(partition, components.opener.close(partition, &member).await);
+            components.replicas.set(partition, None);
+            log_removal(
+                partition,
+                components.resources.close(partition, &member).await,
+            );
         }
     }
-    for partition in components.opener.unopened() {
+    for partition in components.resources.unopened() {
         if !is_held(partition) {
-            match components.opener.close_unopened(partition).await {
+            match components.resources.close_unopened(partition).await {
                 Ok(false) => {}
                 Ok(true) => log_removal(partition, Ok(())),
                 Err(error) => log_removal(partition, Err(error)),
@@ -361,13 +370,13 @@ fn log_removal(partition: PartitionId, closed: std::io::Result<()>) {
 mod tests {
     use futures_util::FutureExt;
 
-    use super::super::plan::found;
+    use super::super::plan::initial_map;
     use super::*;
 
     #[test]
     fn a_map_that_arrives_before_the_wait_is_not_missed() {
         let map = |epoch| {
-            let mut map = found(Vec::new(), 1, 1);
+            let mut map = initial_map(Vec::new(), 1, 1);
             map.epoch = epoch;
             Some(Arc::new(map))
         };
