@@ -7,6 +7,11 @@ use std::process::ExitCode;
 
 use cli_platform::application::Build;
 
+/// Nodes allocate heavily from many threads; the system allocator would cost a tenth of the throughput.
+#[cfg(feature = "jemalloc")]
+#[global_allocator]
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+
 const PLATFORM: Build = Build {
     apps: &processing_unit::NoApps,
     web_files: web::FILES,

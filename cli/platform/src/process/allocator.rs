@@ -1,4 +1,4 @@
-//! The process's allocator, and its connection to the memory guard.
+//! Configures the allocator, and connects it to the memory guard.
 
 use std::os::unix::process::CommandExt;
 use std::process::Command;
@@ -7,10 +7,6 @@ use rustix::process::{Resource, getrlimit};
 
 /// jemalloc reads this variable once, before `main`.
 const OPTIONS_VARIABLE: &str = "_RJEM_MALLOC_CONF";
-
-/// Nodes allocate heavily from many threads; the system allocator would cost a tenth of the throughput.
-#[global_allocator]
-static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 /// Under an rlimit, this executes the program again with other options. An rlimit counts address space, which jemalloc normally
 /// reserves ahead and never returns, so deleting data would make no room.
