@@ -20,6 +20,7 @@ pub struct Writers {
     /// The total number of log entries not yet in the database.
     pub behind_entries: u64,
     /// Whether every partition has a healthy writer, busy or idle.
+    #[serde(rename = "all_run")]
     pub all_healthy: bool,
     /// The summed checkpoint comparisons of the current writers.
     #[serde(skip)]

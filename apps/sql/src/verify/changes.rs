@@ -11,7 +11,6 @@ use app_rules::{Change, HoldId};
 use async_recursion::async_recursion;
 use data_pump::verify::Verifier;
 use futures_util::TryStreamExt;
-use serde::Serialize;
 use uuid::Uuid;
 
 use super::ticketing::seat_states;
@@ -21,7 +20,7 @@ use crate::history::decode_change;
 const EXAMPLES_MAX: usize = 5;
 
 /// The result of replaying one event's ticketing changes.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SaleTotals {
     /// Holds that were created.
     pub holds: u64,

@@ -69,10 +69,10 @@ impl EditsPlan {
                 format!("--event={event_id}"),
                 format!("--first={first}"),
                 format!("--every={processes}"),
-                format!("--buyers={}", self.buyers),
+                format!("--visitors={}", self.buyers),
                 format!("--shoppers={}", self.shoppers),
-                format!("--paying={}", self.paying_percent),
-                format!("--over-ms={}", (self.pause * self.edits).as_millis()),
+                format!("--paying-percent={}", self.paying_percent),
+                format!("--editing-ms={}", (self.pause * self.edits).as_millis()),
             ]);
             let pace = self.updates_per_s;
             command.args(pace.map(|pace| format!("--updates-per-s={pace}")));

@@ -53,7 +53,7 @@ impl Site {
             event_id,
             updates_per_s,
             target: GatewayAddresses::new(gateways)?,
-            http: HttpPool::new(gateways),
+            http: HttpPool::new(gateways)?,
             connecting: Semaphore::new(CONNECTING_MAX),
             fetching: Semaphore::new(FETCHING_MAX),
         })
@@ -169,7 +169,7 @@ pub(super) struct Page {
     pub(super) order: Option<Order>,
     pub(super) seat_messages: u64,
     /// Why its connections ended.
-    pub(super) cuts: Vec<String>,
+    pub(super) disconnects: Vec<String>,
 }
 
 impl Page {
@@ -204,7 +204,7 @@ impl Page {
             states: 0,
             order: None,
             seat_messages: 0,
-            cuts: Vec::new(),
+            disconnects: Vec::new(),
         }
     }
 
@@ -221,7 +221,7 @@ impl Page {
     async fn connect(&self) -> anyhow::Result<Socket> {
         let site = &self.site;
         let _turn = site.connecting.acquire().await?;
-        let mut socket = Socket::open(site.target.authority(self.gateway), self.user).await?;
+        let mut socket = site.target.open(self.gateway, self.user).await?;
         let (id, (from, epoch)) = (site.event_id, &self.resume);
         let topics = [
             json!({"type": "subscribe", "id": SHOW, "topic": "show", "topic_id": id, "from": from, "epoch": epoch}),
@@ -235,7 +235,7 @@ impl Page {
     }
 
     async fn disconnect(&mut self, reason: String) {
-        self.cuts.push(reason);
+        self.disconnects.push(reason);
         self.socket = None;
         self.gateway += 1;
         tokio::time::sleep(RETRY_PAUSE).await;

@@ -110,7 +110,7 @@ impl EditsReport {
     ) -> Self {
         let mut wrong = Vec::new();
         let mut once_in_order = 0;
-        for (history, pages) in &stats.stories {
+        for (history, pages) in &stats.histories {
             match *history == edit_log.event_versions {
                 true => once_in_order += pages,
                 false => {
@@ -143,7 +143,7 @@ impl EditsReport {
         let edits = edits.map(|((before, after), &(what, sent_ms))| EditDelivery {
             what,
             version: after.version,
-            told: EditLatency::since(sent_ms, stats.told_ms.get(&after.version)),
+            told: EditLatency::since(sent_ms, stats.arrival_ms.get(&after.version)),
             layout: (before.hall_version != after.hall_version)
                 .then(|| EditLatency::since(sent_ms, stats.drawn_ms.get(&after.hall_version))),
         });
@@ -170,7 +170,7 @@ impl EditsReport {
             orders: records.orders.len(),
             payments: records.payments.len(),
             price_differences,
-            cuts: stats.cuts,
+            cuts: stats.disconnects,
             wrong,
         }
     }

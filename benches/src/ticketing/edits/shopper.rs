@@ -121,15 +121,17 @@ impl Shopper {
         Ok(())
     }
 
-    /// The shopper's actions during the edits, which last for `over`.
+    /// The shopper's actions during the edits.
     pub(super) async fn shop(
         &mut self,
         page: &mut Page,
         sandbox: &SandboxClient,
-        over: Duration,
+        editing_time: Duration,
     ) -> anyhow::Result<()> {
-        page.during(tokio::time::sleep(over.mul_f64(self.random.fraction())))
-            .await;
+        page.during(tokio::time::sleep(
+            editing_time.mul_f64(self.random.fraction()),
+        ))
+        .await;
         if self.timing == ShopperTiming::Usual {
             self.purchase.shown_minor = shown_price(page)?;
             self.think(page).await;

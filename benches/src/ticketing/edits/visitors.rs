@@ -41,13 +41,13 @@ pub(crate) struct VisitorsArgs {
     #[arg(long)]
     every: usize,
     #[arg(long)]
-    buyers: u32,
+    visitors: u32,
     #[arg(long)]
     shoppers: u32,
     #[arg(long)]
-    paying: u8,
+    paying_percent: u8,
     #[arg(long)]
-    over_ms: u64,
+    editing_ms: u64,
     #[arg(long)]
     updates_per_s: Option<f64>,
 }
@@ -55,9 +55,9 @@ pub(crate) struct VisitorsArgs {
 #[derive(Debug, Default, Deserialize, Serialize)]
 pub(super) struct VisitorStats {
     /// Each distinct sequence of event versions, with the number of pages that received it.
-    pub(super) stories: Vec<(Vec<EventVersion>, u64)>,
+    pub(super) histories: Vec<(Vec<EventVersion>, u64)>,
     /// The arrival times of each event version at the pages, in ms since the Unix epoch.
-    pub(super) told_ms: BTreeMap<u32, Vec<u64>>,
+    pub(super) arrival_ms: BTreeMap<u32, Vec<u64>>,
     /// The times at which the pages had each hall version, or a later one.
     pub(super) drawn_ms: BTreeMap<u32, Vec<u64>>,
     /// Pages that in the end lack the last edit, its hall, or the state of a seat.
@@ -65,14 +65,14 @@ pub(super) struct VisitorStats {
     pub(super) stale_layouts: u64,
     pub(super) seat_messages: u64,
     /// Why connections ended, or were not made.
-    pub(super) cuts: BTreeMap<String, u64>,
+    pub(super) disconnects: BTreeMap<String, u64>,
     pub(super) purchases: Vec<Purchase>,
 }
 
 impl VisitorStats {
     fn add_page(&mut self, page: &Page, last: u32) {
         for (event_version, at) in page.event_versions.iter().skip(1) {
-            self.told_ms
+            self.arrival_ms
                 .entry(event_version.version)
                 .or_default()
                 .push(*at);
@@ -82,9 +82,13 @@ impl VisitorStats {
             .iter()
             .map(|(event_version, _)| event_version.clone());
         let history: Vec<EventVersion> = history.collect();
-        match self.stories.iter_mut().find(|(known, _)| *known == history) {
+        match self
+            .histories
+            .iter_mut()
+            .find(|(known, _)| *known == history)
+        {
             Some((_, pages)) => *pages += 1,
-            None => self.stories.push((history, 1)),
+            None => self.histories.push((history, 1)),
         }
         let shown_layout = page.shown_layout.borrow();
         for ((before, _), (after, at)) in shown_layout
@@ -100,16 +104,16 @@ impl VisitorStats {
         drop(shown_layout);
         self.behind += u64::from(!page.shows(last));
         self.seat_messages += page.seat_messages;
-        for reason in &page.cuts {
-            *self.cuts.entry(reason.clone()).or_default() += 1;
+        for reason in &page.disconnects {
+            *self.disconnects.entry(reason.clone()).or_default() += 1;
         }
     }
 
     /// Merges the statistics of another process.
     pub(super) fn add(&mut self, other: Self) {
-        self.stories.extend(other.stories);
-        for (version, times) in other.told_ms {
-            self.told_ms.entry(version).or_default().extend(times);
+        self.histories.extend(other.histories);
+        for (version, times) in other.arrival_ms {
+            self.arrival_ms.entry(version).or_default().extend(times);
         }
         for (version, times) in other.drawn_ms {
             self.drawn_ms.entry(version).or_default().extend(times);
@@ -117,8 +121,8 @@ impl VisitorStats {
         self.behind += other.behind;
         self.stale_layouts += other.stale_layouts;
         self.seat_messages += other.seat_messages;
-        for (reason, count) in other.cuts {
-            *self.cuts.entry(reason).or_default() += count;
+        for (reason, count) in other.disconnects {
+            *self.disconnects.entry(reason).or_default() += count;
         }
         self.purchases.extend(other.purchases);
     }
@@ -127,7 +131,7 @@ impl VisitorStats {
 /// Synchronises the visitors of a process with the commands from its parent.
 struct Coordinator {
     sandbox: SandboxClient,
-    over: Duration,
+    editing_time: Duration,
     /// Each visitor adds a permit when its page has loaded, and another when it has finished.
     reached: Semaphore,
     shop: CancellationToken,
@@ -158,7 +162,7 @@ async fn visit(
     if let Some(shopper) = shopper {
         page.during(coordinator.shop.cancelled()).await;
         shopper
-            .shop(page, &coordinator.sandbox, coordinator.over)
+            .shop(page, &coordinator.sandbox, coordinator.editing_time)
             .await?;
     }
     let mut last = coordinator.last.subscribe();
@@ -177,9 +181,10 @@ fn spawn_visitors(args: &VisitorsArgs, coordinator: &Arc<Coordinator>) -> anyhow
     let mut random = SeededRng::new(args.event.as_u128() as u64 ^ u64::from(args.first));
     let mut visits = JoinSet::new();
     // Each process assigns gateways round-robin.
-    for (turn, number) in (args.first..args.buyers).step_by(args.every).enumerate() {
+    for (turn, number) in (args.first..args.visitors).step_by(args.every).enumerate() {
         let user = random.uuid();
-        let mut shopper = (number < args.shoppers).then(|| Shopper::new(number, user, args.paying));
+        let mut shopper =
+            (number < args.shoppers).then(|| Shopper::new(number, user, args.paying_percent));
         let picked = shopper.as_ref().and_then(|shopper| shopper.picked.as_ref());
         let row = picked.map(|(row, _)| row.clone());
         let mut page = Page::new(Arc::clone(&site), (turn, user), shopper.is_some(), row);
@@ -202,7 +207,7 @@ pub(crate) async fn run(args: &VisitorsArgs) -> anyhow::Result<()> {
     let output = Output { json: true };
     let coordinator = Arc::new(Coordinator {
         sandbox: SandboxClient::new()?,
-        over: Duration::from_millis(args.over_ms),
+        editing_time: Duration::from_millis(args.editing_ms),
         reached: Semaphore::new(0),
         shop: CancellationToken::new(),
         last: watch::Sender::new(None),

@@ -78,7 +78,7 @@ pub(super) struct Outputs {
     /// How many of the entry's changes are in `changes`.
     changes_encoded: usize,
     heap_bytes: usize,
-    /// The running step. It is stored here so that it outlives a panic.
+    /// The part of the entry that is being applied. It is stored here so that it outlives a panic.
     pub(super) step: Step,
     /// The [work](crate::work) of the last entry.
     pub(super) work: u64,
@@ -147,7 +147,7 @@ impl<S: Space> EntryApplier<'_, S> {
             .commands
             .iter()
             .try_for_each(|record| self.apply_command(record, &mut work))?;
-        self.outputs.work = self.steps();
+        self.outputs.work = self.work_done();
         Ok(())
     }
 
@@ -158,7 +158,7 @@ impl<S: Space> EntryApplier<'_, S> {
     }
 
     /// The work of the entry so far, in steps, without the bytes that it has decoded.
-    fn steps(&self) -> u64 {
+    fn work_done(&self) -> u64 {
         self.context.steps + (self.outputs.replies.len() + self.outputs.changes.len()) as u64
     }
 
@@ -194,7 +194,7 @@ impl<S: Space> EntryApplier<'_, S> {
             check_planted(self.outputs.step, &[]);
             self.encode_outputs()?;
             is_due = self.has_due_deadline();
-            if !is_due || self.steps() >= ENTRY_STEPS_MAX {
+            if !is_due || self.work_done() >= ENTRY_STEPS_MAX {
                 break;
             }
         }
@@ -289,11 +289,14 @@ impl<S: Space> EntryApplier<'_, S> {
                     None => (b'?', Outcome::Malformed),
                     Some(command) => match S::entity_of(&command) {
                         entity if work.admits_entity(entity) => {
-                            let before = self.steps();
+                            let before = self.work_done();
                             let reply = self.space.apply(&mut self.context, command);
                             check_planted(self.outputs.step, record.body);
                             self.finish_command(record, reply)?;
-                            work.charge(entity, self.steps() - before + record.body.len() as u64);
+                            work.charge(
+                                entity,
+                                self.work_done() - before + record.body.len() as u64,
+                            );
                             return Ok(());
                         }
                         _ => (b'>', Outcome::Deferred),

@@ -44,7 +44,7 @@ impl<'de> de::Deserializer<'de> for &mut Decoder<'de> {
     }
 
     /// rmp-serde says `false`, except for the bytes of a binary string, which it hands to a deserializer of serde's that
-    /// says `true`. Types that are text in JSON therefore cannot be read from such a byte.
+    /// says `true`. This decoder must accept the same input, so it does the same.
     fn is_human_readable(&self) -> bool {
         self.is_in_binary
     }
@@ -55,7 +55,7 @@ impl<'de> de::Deserializer<'de> for &mut Decoder<'de> {
         match self.token()? {
             Token::Nil => visitor.visit_unit(),
             Token::Bool(value) => visitor.visit_bool(value),
-            // The width matters to serde's buffer for untagged enums: these two are no field indexes there.
+            // Within an untagged enum, serde accepts a u8 or u64 as a field's index, but not a u16 or u32. So keep the width.
             Token::Unsigned(number) => match (start.first(), self.is_in_binary) {
                 (Some(&UINT_16), false) => visitor.visit_u16(number as u16),
                 (Some(&UINT_32), false) => visitor.visit_u32(number as u32),

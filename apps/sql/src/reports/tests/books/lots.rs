@@ -190,7 +190,7 @@ impl Sale {
         self.office.invoice(grid.now, buyer, &[(lot.terms, hammer)]);
     }
 
-    /// Books what will happen before the next day of business. No bidder accepts a second-chance offer.
+    /// Marks the lots of lapsed invoices as unpaid. No bidder accepts a second-chance offer.
     pub(super) fn lapse_unpaid_invoices(&mut self, grid: &Driver) {
         for number in self.office.lapse(grid.now) {
             self.lots[number - 1].result.as_mut().expect("ended").0 = "unpaid";
