@@ -65,6 +65,11 @@ want_nats_and_websockets() {
         "$python" -m pip install --quiet --target target/python "websockets==$websockets_version"
 }
 
+want_s3_server() {
+    PATH="$PATH:$PWD/target/seaweedfs/bin"
+    have weed || want_from_conda "SeaweedFS, an S3 server for backups" "Put weed on the PATH" seaweedfs seaweedfs=4.18
+}
+
 # Debian has no package of Bun, so this is its makers' build.
 install_bun() (
     mkdir -p target/bun && cd target/bun &&
@@ -107,6 +112,7 @@ want_other_test_tools() {
     want_nats_and_websockets
     want_node_tools
     want_media_server
+    want_s3_server
     if ! have kube-apiserver || ! have etcd; then
         want_from_conda "Kubernetes 1.34 and etcd, for the autoscaler's driver" \
             "Put kube-apiserver, kube-controller-manager and etcd on the PATH" kubernetes kubernetes-server=1.34 etcd

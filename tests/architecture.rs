@@ -1,6 +1,9 @@
 //! Checks the rules of the code map: the layers of crates, the purity of the core, the places that use openraft, import
 //! circles, and the length of files.
 
+#[path = "architecture/jobs.rs"]
+mod jobs;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -35,7 +35,7 @@ use clap::{Parser, Subcommand};
 // Modules shared with `grid`, re-imported so that paths such as `crate::api` resolve.
 use app_checks::{database_query, draw, seat_map};
 use cli_shared::{
-    api, context, data_dir, failure, output, programs, rolling, svg, value_axis, view, writers,
+    api, context, data_dir, failure, output, programs, rolling, svg, tls, value_axis, view, writers,
 };
 use tracing_subscriber::EnvFilter;
 

@@ -1,5 +1,7 @@
 //! Gateway addresses.
 
+use std::sync::Arc;
+
 use crate::tls::{BadCertificate, Roots};
 
 /// A gateway address without a known scheme, or an empty list of addresses.
@@ -62,6 +64,13 @@ impl Gateways {
     pub fn with_ca(self, pem: impl AsRef<[u8]>) -> Result<Self, BadCertificate> {
         let roots = Roots::from_pem(pem.as_ref())?;
         Ok(Self { roots, ..self })
+    }
+
+    /// Uses your own configuration of rustls 0.23 for the gateways with TLS, instead of [`Self::with_ca`].
+    #[must_use]
+    pub fn with_tls_config(self, config: Arc<rustls::ClientConfig>) -> Self {
+        let roots = Roots::Own(config);
+        Self { roots, ..self }
     }
 
     /// The host and port of the gateway at index `number`, modulo the number of gateways.

@@ -13,6 +13,7 @@ use tokio_tungstenite::tungstenite::{Error, Message, Utf8Bytes};
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 use uuid::Uuid;
 
+use crate::gateways::Gateways;
 use crate::identity::Credentials;
 use crate::tls::{self, Roots};
 
@@ -102,6 +103,17 @@ impl Socket {
         roles: &str,
     ) -> Result<Self, SocketError> {
         Self::connect(authority, None, Credentials::User { id: user, roles }).await
+    }
+
+    /// Like [`Self::open_with_roles`], to the gateway at index `number`, and with TLS if its address says so.
+    pub async fn open_at(
+        gateways: &Gateways,
+        number: usize,
+        user: Uuid,
+        roles: &str,
+    ) -> Result<Self, SocketError> {
+        let (authority, tls) = (gateways.authority(number), gateways.tls(number));
+        Self::connect(authority, tls, Credentials::User { id: user, roles }).await
     }
 
     pub(crate) async fn connect(

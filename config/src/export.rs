@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 
 /// The longest stream name or subject prefix, in bytes.
 const NAME_BYTES_MAX: usize = 64;
+/// JetStream's own limit.
+const REPLICAS_MAX: usize = 5;
 
 /// Settings of the exporter, which should be equal on all nodes. Without `nats_urls` nothing is exported.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,6 +21,8 @@ pub struct ExportSettings {
     pub events: Vec<String>,
     /// The JetStream stream, which is created if it is missing. Default `SPACEGRID`.
     pub stream: String,
+    /// The replicas of the streams that the exporter creates, 1 to 5. Default: as many as a lost stream had, otherwise 1.
+    pub replicas: Option<usize>,
     /// The first tokens of every subject. Each grid needs its own prefix. Default `spacegrid`.
     pub subject_prefix: String,
     /// Events before this time (RFC 3339) are not exported. Default none: a new exporter starts with the oldest stored event.
@@ -29,6 +33,10 @@ pub struct ExportSettings {
     pub user: Option<String>,
     /// A file with that user's password. Default none.
     pub password_file: Option<PathBuf>,
+    /// A `.creds` file with a user's JWT and seed, or a file with only an NKey seed. Default none.
+    pub credentials_file: Option<PathBuf>,
+    /// Whether TLS starts before the broker's greeting, as its `handshake_first` or a TLS proxy requires. Default `false`.
+    pub tls_first: bool,
     /// The CA that signed the broker's certificate, in PEM. Default: the system's CAs.
     pub tls_ca_file: Option<PathBuf>,
     /// A client certificate in PEM, for a broker that requires one. Default none.
@@ -45,11 +53,14 @@ impl Default for ExportSettings {
             nats_urls: Vec::new(),
             events: Vec::new(),
             stream: "SPACEGRID".to_owned(),
+            replicas: None,
             subject_prefix: "spacegrid".to_owned(),
             since: None,
             token_file: None,
             user: None,
             password_file: None,
+            credentials_file: None,
+            tls_first: false,
             tls_ca_file: None,
             tls_certificate_file: None,
             tls_key_file: None,
@@ -82,6 +93,12 @@ impl ExportSettings {
         !self.nats_urls.is_empty()
     }
 
+    /// Whether every server is reached by TLS.
+    #[must_use]
+    pub fn uses_tls(&self) -> bool {
+        self.nats_urls.iter().all(|url| url.starts_with("tls://"))
+    }
+
     /// `since` in milliseconds after the Unix epoch; 0 if it is not set.
     #[must_use]
     pub fn since_ms(&self) -> u64 {
@@ -104,7 +121,7 @@ impl ExportSettings {
                 Some("tls://… for another machine, unless export.allow_plaintext is true")
             }
             _ => Some(
-                "tls://host:port or nats://host:port; credentials go in export.token_file, or export.user and export.password_file",
+                "tls://host:port or nats://host:port; credentials go in export.credentials_file, export.token_file, or export.user and export.password_file",
             ),
         }
     }
@@ -156,6 +173,23 @@ impl ExportSettings {
                 self.tls_certificate_file.is_some() == self.tls_key_file.is_some(),
                 "set together with export.tls_key_file",
             ),
+            (
+                "export.credentials_file",
+                self.credentials_file.is_none()
+                    || (self.token_file.is_none() && self.user.is_none()),
+                "left out if export.token_file or export.user is set",
+            ),
+            (
+                "export.tls_first",
+                !self.tls_first || self.uses_tls(),
+                "false unless all of export.nats_urls start with tls://",
+            ),
+            (
+                "export.replicas",
+                self.replicas
+                    .is_none_or(|count| (1..=REPLICAS_MAX).contains(&count)),
+                "1 to 5",
+            ),
         ];
         let (setting, _, rule) = rules.into_iter().find(|(_, is_valid, _)| !is_valid)?;
         Some((setting, rule.to_owned()))
@@ -165,6 +199,27 @@ impl ExportSettings {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn replicas_tls_first_and_credentials_are_checked() {
+        let invalid = |change: fn(&mut ExportSettings)| {
+            let mut settings = ExportSettings {
+                nats_urls: vec!["nats://localhost".to_owned()],
+                events: vec!["unit.*".to_owned()],
+                credentials_file: Some("user.creds".into()),
+                ..ExportSettings::default()
+            };
+            change(&mut settings);
+            settings.violation().map(|(setting, _)| setting)
+        };
+        assert_eq!(invalid(|it| it.replicas = Some(5)), None);
+        assert_eq!(invalid(|it| it.replicas = Some(0)), Some("export.replicas"));
+        assert_eq!(invalid(|it| it.tls_first = true), Some("export.tls_first"));
+        assert_eq!(
+            invalid(|it| it.token_file = Some("token".into())),
+            Some("export.credentials_file")
+        );
+    }
 
     #[test]
     fn a_broker_url_needs_tls_beyond_loopback_and_holds_no_password() {

@@ -7,6 +7,7 @@
 //! This crate only reads the file and the environment. Other crates apply the settings.
 
 mod aliases;
+mod backup;
 mod branding;
 mod edge;
 mod export;
@@ -26,6 +27,7 @@ mod video;
 mod wallets;
 mod webhooks;
 
+pub use backup::BackupSettings;
 pub use branding::{BrandingSettings, Colour};
 pub use edge::EdgeSettings;
 pub use export::ExportSettings;

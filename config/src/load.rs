@@ -7,12 +7,13 @@ use figment::providers::{Env, Format, Serialized, Toml};
 
 use crate::aliases::{WithAliases, key_as_configured};
 use crate::settings::Settings;
+use crate::tracing::TracingSettings;
 
 /// `SPACEGRID_CLUSTER__PARTITIONS=32` sets `cluster.partitions`.
 pub const ENVIRONMENT_PREFIX: &str = "SPACEGRID_";
 
-/// Prefixed variables that are not settings. They hold secrets, and `Settings` is printed and compared.
-const IGNORED_VARIABLES: [&str; 2] = ["admin_token", "token"];
+/// Prefixed variables that are not settings. They are options of the command line, or secrets: `Settings` is printed and compared.
+const IGNORED_VARIABLES: [&str; 4] = ["ca_file", "tls_server_name", "admin_token", "token"];
 
 /// An unusable configuration, which the operator must correct.
 #[derive(Debug, thiserror::Error)]
@@ -41,7 +42,10 @@ pub fn load(file: Option<&Path>) -> Result<Settings, ConfigError> {
     if let Some(path) = file.filter(|path| !path.is_file()) {
         return Err(ConfigError::Missing(path.to_owned()));
     }
-    let defaults = Figment::from(Serialized::defaults(Settings::default()));
+    let defaults = Figment::from(Serialized::defaults(Settings {
+        tracing: TracingSettings::from_environment(),
+        ..Settings::default()
+    }));
     let mut settings: Settings = with_sources(defaults, file)
         .extract()
         .map_err(|mut error| {

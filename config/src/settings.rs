@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
+use crate::backup::BackupSettings;
 use crate::branding::BrandingSettings;
 use crate::edge::EdgeSettings;
 use crate::export::ExportSettings;
@@ -46,6 +47,8 @@ pub struct Settings {
     pub pump: PumpSettings,
     /// The exporter of change events to NATS JetStream.
     pub export: ExportSettings,
+    /// Scheduled backups.
+    pub backup: BackupSettings,
     /// Payment providers.
     pub payments: PaymentSettings,
     /// Outgoing email.
@@ -405,6 +408,7 @@ impl Settings {
         let violation = violation.or_else(|| self.payments.violation());
         let violation = violation.or_else(|| self.mail.violation());
         let violation = violation.or_else(|| self.export.violation());
+        let violation = violation.or_else(|| self.backup.violation());
         let violation = violation.or_else(|| self.video.violation());
         let violation = violation.or_else(|| self.tracing.violation());
         let violation = violation.or_else(|| self.signals.violation());

@@ -2,6 +2,7 @@
 
 use std::fmt::Debug;
 use std::iter::Chain;
+use std::path::PathBuf;
 use std::slice::Iter;
 
 use futures_util::future::BoxFuture;
@@ -72,6 +73,16 @@ pub trait Application: Debug + Send + Sync {
         kept: i64,
         state: Box<dyn Partition>,
     ) -> BoxFuture<'a, sqlx::Result<()>>;
+
+    /// The entities that a state has archived, and that neither the database nor a folder of copies has.
+    fn lost_entities<'a>(
+        &self,
+        _: &'a mut PgConnection,
+        _: &dyn Partition,
+        _: PathBuf,
+    ) -> BoxFuture<'a, sqlx::Result<Vec<Uuid>>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
 
     /// Decodes the body of a cross-partition message for an operator.
     fn message_json(&self, encoded: &[u8]) -> Option<Box<RawValue>>;

@@ -17,11 +17,11 @@ x-node: &node
     - bash
     - -c
     - >-
-      exec grid node --node-id="$$N" --grid-id=6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69
+      exec grid node --node-id="$$N" --grid-id=${GRID_ID:-6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69}
       --members=1=node-1:7801,2=node-2:7801,3=node-3:7801 --raft-listen=0.0.0.0:7801 --gateway-listen=0.0.0.0:7700
       --public-url="http://127.0.0.1:$$((7699 + N))" --node-dir=/var/lib/spacegrid/node --certs=/secrets/certs
       --ticket-key=/secrets/ticket.key --identity-key=/secrets/identity.key --audit-key=/secrets/audit.key
-      --admin-token-file=/secrets/admin.token
+      --admin-token-file=/secrets/admin.token --backup-dir=/var/lib/spacegrid/backups
 
 x-settings: &settings
   DATABASE_URL: postgres://spacegrid:${POSTGRES_PASSWORD}@database/spacegrid

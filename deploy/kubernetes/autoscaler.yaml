@@ -17,10 +17,16 @@ rules:
     resources: [statefulsets/scale, deployments/scale]
     resourceNames: [spacegrid-node, spacegrid-gateway]
     verbs: [update]
-  # To replace the pod of a removed node that is needed again.
+  # To see why a node has not joined, and whether it was removed.
   - apiGroups: [""]
     resources: [pods]
-    verbs: [get, delete]
+    verbs: [get]
+  # To replace the pod of a removed node that is needed again. List every node up to --nodes-max.
+  - apiGroups: [""]
+    resources: [pods]
+    resourceNames: [spacegrid-node-1, spacegrid-node-2, spacegrid-node-3, spacegrid-node-4, spacegrid-node-5,
+      spacegrid-node-6, spacegrid-node-7, spacegrid-node-8, spacegrid-node-9]
+    verbs: [delete]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -57,7 +63,10 @@ spec:
           args:
             - scale
             - kubernetes
-            - --url=http://spacegrid-node-1.spacegrid-nodes:7700,http://spacegrid-node-2.spacegrid-nodes:7700,http://spacegrid-node-3.spacegrid-nodes:7700
+            - --url=https://spacegrid-node-1.spacegrid-nodes:7743,https://spacegrid-node-2.spacegrid-nodes:7743,https://spacegrid-node-3.spacegrid-nodes:7743
+            - --ca-file=/secrets/ca.crt
+            # Every node's certificate has this name.
+            - --tls-server-name=nodes.spacegrid
             - --admin-token-file=/secrets/admin.token
           resources:
             requests: {cpu: 10m, memory: 64Mi}
@@ -75,3 +84,4 @@ spec:
             defaultMode: 0440
             items:
               - {key: admin.token, path: admin.token}
+              - {key: ca.crt, path: ca.crt}

@@ -45,6 +45,9 @@ kind: Deployment
 metadata:
   name: spacegrid-gateway
 spec:
+  # With one gateway, an eviction would close the shop. Each `kubectl apply` resets the size: once an autoscaler works, delete
+  # this line, here and with `kubectl apply edit-last-applied`.
+  replicas: 2
   selector:
     matchLabels: {app: spacegrid-gateway}
   strategy:
@@ -53,7 +56,7 @@ spec:
     metadata:
       labels: {app: spacegrid-gateway}
     spec:
-      # The pause below, and the 12 s that a planned stop takes at most.
+      # The pause below, and the 16 s that a planned stop takes at most.
       terminationGracePeriodSeconds: 30
       automountServiceAccountToken: false
       # Their variables begin with SPACEGRID_, as those of settings do.
@@ -70,6 +73,11 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app: spacegrid-gateway}
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: spacegrid-gateway}
       containers:
         - name: gateway
           image: spacegrid
@@ -82,6 +90,9 @@ spec:
             - --certs=/secrets
             - --ticket-key=/secrets/ticket.key
             - --identity-public-key=/secrets/identity.pub
+          env:
+            # audit.log is deleted with the pod, so its records also go to the container's log. Collect that log.
+            - {name: RUST_LOG, value: "info,openraft=error,audit=info"}
           ports:
             - {name: http, containerPort: 7700}
           lifecycle:

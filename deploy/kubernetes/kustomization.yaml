@@ -7,7 +7,9 @@ resources:
   - settings.yaml
   - nodes.yaml
   - gateways.yaml
+  - network-policy.yaml
   # - autoscaler.yaml    # see docs/operating/scaling.md#kubernetes first
+# components: [monitoring]    # needs the Prometheus Operator
 images:
   - name: spacegrid
     newName: registry.example/spacegrid

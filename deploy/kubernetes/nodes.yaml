@@ -11,6 +11,7 @@ spec:
   ports:
     - {name: nodes, port: 7801}
     - {name: http, port: 7700}
+    - {name: https, port: 7743}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -31,6 +32,8 @@ spec:
   # lower this. The volume may be kept: see --instance-id below. With autoscaler.yaml, delete this line after the first start.
   replicas: 3
   ordinals: {start: 1}
+  # Neither a deletion nor a size that is too low may cost data. A removed node wipes its own volume.
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   # The grid begins when all of its first nodes are there.
   podManagementPolicy: Parallel
   # Of a restarted node, to catch up with the others before the next one stops.
@@ -69,7 +72,7 @@ spec:
           image: spacegrid
           args:
             - node
-            - --grid-id=6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69    # any UUID of yours
+            - --grid-id=6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69    # any UUID of yours; after a restore, the one that it prints
             - --node-id=$(NODE_ID)
             # A removed node stays out while its pod lives. In a new pod it discards its old replicas and joins again.
             - --instance-id=$(POD_UID)
@@ -79,6 +82,7 @@ spec:
             - --raft-listen=0.0.0.0:7801
             - --gateway-listen=0.0.0.0:7700
             - --node-dir=/var/lib/spacegrid/node
+            - --backup-dir=/var/lib/spacegrid/backups
             - --config=/etc/spacegrid/spacegrid.toml
             - --certs=/secrets
             - --ticket-key=/secrets/ticket.key
@@ -97,9 +101,17 @@ spec:
             - name: ZONE
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
+            # TLS for operators and the autoscaler's driver.
+            - {name: SPACEGRID_GATEWAY__TLS__LISTEN, value: "0.0.0.0:7743"}
+            - {name: SPACEGRID_GATEWAY__TLS__CERTIFICATE_FILE, value: "/secrets/node-$(NODE_ID).crt"}
+            - {name: SPACEGRID_GATEWAY__TLS__KEY_FILE, value: "/secrets/node-$(NODE_ID).key"}
+          envFrom:
+            # The store and the schedule of backups: docs/operating/deploy.md#backups-and-the-console.
+            - secretRef: {name: spacegrid-backup, optional: true}
           ports:
             - {name: nodes, containerPort: 7801}
             - {name: http, containerPort: 7700}
+            - {name: https, containerPort: 7743}
           # It may read a long log, or wait for the others, before it answers.
           startupProbe:
             httpGet: {path: /health, port: http}

@@ -34,6 +34,17 @@ tests:
       - expr: &firing 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 30m
 
+  - name: an old backup, also after the node that took it is gone
+    interval: 1m
+    input_series:
+      - {series: 'grid_backup_age_seconds{instance="a"}', values: '7200+60x3'}
+      - {series: 'grid_backup_interval_seconds{instance="a"}', values: '3600x3'}
+      - {series: 'grid_backup_age_seconds{instance="b"}', values: '7200+60x20'}
+      - {series: 'grid_backup_interval_seconds{instance="b"}', values: '3600x20'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m}
+      - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="BackupOld"}', value: 1}]}
+
   - name: a node that is away
     interval: 1m
     input_series:
@@ -208,6 +219,14 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="ChangesParked"}', value: 1}]}
 
+  - name: a deleted stream
+    interval: 1m
+    input_series:
+      - {series: 'pump_export_refills_total{partition="0"}', values: '0x10 1x10'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 9m}
+      - {expr: *firing, eval_time: 15m, exp_samples: [{labels: '{alertname="ExportStreamLost"}', value: 1}]}
+
   - name: a broker that is down, and a gap afterwards
     interval: 1m
     input_series:
@@ -266,6 +285,29 @@ tests:
       - {expr: *firing, eval_time: 4m, exp_samples: []}
       - {expr: *firing, eval_time: 10m, exp_samples: [{labels: '{alertname="UnitTasksFailed"}', value: 1}]}
       - {expr: *firing, eval_time: 18m, exp_samples: []}
+
+  - name: a job that fails briefly, and one that keeps failing after it has moved to another node
+    interval: 1m
+    input_series:
+      - {series: 'grid_job_unhealthy{name="sql_views", instance="a"}', values: '1x2 0x20'}
+      - {series: 'grid_job_unhealthy{name="log_archive", instance="a"}', values: '0x4 1x3 0x14'}
+      - {series: 'grid_job_unhealthy{name="log_archive", instance="b"}', values: '0x8 1x5 0x8'}
+      - {series: 'grid_job_last_success_timestamp_seconds{name="archive_purge", instance="a"}', values: '0x23'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 8m, exp_samples: []}
+      - {expr: *firing, eval_time: 11m, exp_samples: [{labels: '{alertname="JobUnhealthy"}', value: 1}]}
+      - {expr: *firing, eval_time: 17m, exp_samples: []}
+
+  - name: a disk that fills steadily, and one that gets a single large file
+    interval: 1m
+    input_series:
+      - {series: 'grid_disk_free_bytes{instance="a"}', values: '30000000000-200000000x40'}
+      - {series: 'grid_disk_free_bytes{instance="b"}', values: '30000000000x4 10000000000x35'}
+      - {series: 'grid_disk_bytes{instance="a"}', values: '100000000000x40'}
+      - {series: 'grid_disk_bytes{instance="b"}', values: '100000000000x40'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 15m, exp_samples: []}
+      - {expr: *firing, eval_time: 26m, exp_samples: [{labels: '{alertname="DiskFilling"}', value: 1}]}
 
   - name: a payment that was given up
     interval: 1m

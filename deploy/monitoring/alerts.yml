@@ -29,6 +29,14 @@ groups:
           summary: "Partition {{ $labels.partition }} has no leader with a quorum, and takes no writes."
           description: "Bring nodes back until most of them run; `grid doctor` names those that are missing. If they are lost for good, salvage a backup. See operating/membership.md, Recover from a minority."
 
+      - alert: BackupOld
+        expr: min(grid_backup_age_seconds > 2 * grid_backup_interval_seconds + 600)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No backup covers the last {{ $value | humanizeDuration }}."
+          description: "`grid doctor` has the error of the job `backup`. See operating/backup.md, When backups fail."
+
       - alert: SlowWrites
         expr: histogram_quantile(0.99, sum by (le) (rate(grid_commit_seconds_bucket[5m]))) > 0.5
         for: 10m
@@ -99,6 +107,15 @@ groups:
           summary: "An entity of partition {{ $labels.partition }} has used {{ $value | humanizePercentage }} of its byte budget."
           description: "`grid entities` names it. At 100 % it rejects additions. See reference/limits.md, Watching and raising a budget."
 
+      # The gauge already allows for each job's grace period, and for jobs that have not run since a restart.
+      - alert: JobUnhealthy
+        expr: count by (name) (grid_job_unhealthy > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The background job {{ $labels.name }} fails, hangs or has stopped in {{ $value }} processes."
+          description: "`grid doctor` gives the error and the remedy. See operating/operations.md, Background jobs."
+
       - alert: UnitTasksFailed
         expr: sum by (unit) (max by (unit, partition) (grid_unit_failed_tasks)) > 0
         for: 1m
@@ -124,6 +141,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left on its disk."
           description: "Make room before it stops taking commands. If the log has grown, see whether the database is behind: `grid pump status`. See operating/operations.md, Disks."
+
+      - alert: DiskFilling
+        expr: predict_linear(grid_disk_free_bytes[15m], 4 * 3600) < 0 and grid_disk_free_bytes < 0.4 * grid_disk_bytes
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "At the current rate, the disk of {{ $labels.instance }} is full within four hours."
+          description: "Find the files that grow, or enlarge the disk. See operating/operations.md, Disks."
 
       - alert: SlowDisk
         expr: grid_disk_fit_to_lead == 0
@@ -195,6 +220,13 @@ groups:
         annotations:
           summary: "The export of partition {{ $labels.partition }} to JetStream is {{ $value | humanizeDuration }} behind."
           description: "`grid export status` shows the error. See guides/change-feed.md, Monitor the export."
+
+      - alert: ExportStreamLost
+        expr: sum(increase(pump_export_refills_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The JetStream stream has lost its events, and the export has started over."
+          description: "Set the stream's limits and create its consumers again. See guides/change-feed.md, A lost stream."
 
       - alert: ExportGap
         expr: sum by (partition) (increase(pump_export_gaps_total[1h])) > 0

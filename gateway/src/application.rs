@@ -15,6 +15,7 @@ use processing_unit::{AnyChange, UserId};
 use serde_json::value::RawValue;
 use uuid::Uuid;
 
+use crate::admin::table::AdminRoutes;
 use crate::calls::{CallTable, Cost, RawRequest};
 use crate::error::GatewayError;
 use crate::failure::{Failure, Pending};
@@ -90,7 +91,7 @@ pub trait Application: Debug + Send + Sync {
     }
 
     /// Further routes under `/admin/v1`.
-    fn admin_routes(&self) -> Router<Arc<Shared>>;
+    fn admin_routes(&self) -> AdminRoutes<Arc<Shared>>;
 
     /// All static files and pages, including the console.
     fn pages(&self) -> Router<Arc<Shared>>;

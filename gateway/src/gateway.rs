@@ -8,6 +8,7 @@ use std::time::Duration;
 
 // Used only to box futures; no function here is recursive.
 use async_recursion::async_recursion;
+use grid::jobs::JobSpec;
 use grid::{GridClient, RoutingClient};
 use grid_config::GatewaySettings;
 use processing_unit::Platform;
@@ -31,6 +32,7 @@ use crate::observe::{Metrics, MetricsText, Tracer};
 use crate::pages::folder::WebFiles;
 use crate::people::Identity;
 use crate::people::login::Mode;
+use crate::people::tokens::jwks;
 use crate::quotas::Quotas;
 use crate::response_cache::ResponseCache;
 use crate::shared::Shared;
@@ -46,6 +48,12 @@ const DISCONNECT_MS_MAX: u64 = 2_000;
 const DISCONNECT_PAUSE_MS: u64 = 10;
 /// How long shutdown waits for all connections to close.
 const SHUTDOWN_TIMEOUT_MS: u64 = 5_000;
+
+static LISTENER: JobSpec = JobSpec::internal("listener", "accepts client connections");
+static REVOCATIONS: JobSpec =
+    JobSpec::internal("revocations", "closes the connections of revoked sessions");
+static LOAD: JobSpec = JobSpec::internal("client_load", "measures the gateway's load");
+static READINESS: JobSpec = JobSpec::internal("readiness", "probes the partitions for /ready");
 
 /// Whether a gateway is embedded in a node or standalone.
 #[derive(Debug)]
@@ -180,8 +188,15 @@ impl Gateway {
         });
         spawn_background_tasks(&shared);
         for bound in std::iter::once(bound).chain(tls_listener) {
+            let job = shared
+                .grid
+                .client
+                .jobs()
+                .register_for(&LISTENER, bound.address);
             let serving = bound.serve(Arc::clone(&shared), Arc::clone(&permits));
-            shared.tasks.spawn(serving);
+            shared
+                .tasks
+                .start(job.run(serving).may_end_after(&shared.tasks.closing));
         }
         Ok(Self {
             address,
@@ -294,20 +309,31 @@ impl Gateway {
 /// Spawns the gateway's background tasks.
 fn spawn_background_tasks(shared: &Arc<Shared>) {
     shared.hub.follow_all();
+    outbox::provide(shared, outbox::OPEN, outbox::open_jobs);
     outbox::provide(shared, outbox::FAILING, outbox::failing_jobs);
     outbox::provide(shared, outbox_retry::FAILED, outbox_retry::failed_jobs);
-    let tasks = &shared.tasks;
+    let (tasks, jobs) = (&shared.tasks, shared.grid.client.jobs());
     let task = Arc::clone(shared);
-    tasks.spawn_until_stop(async move { task.identity.keep_refreshing_keys().await });
+    tasks.start(jobs.run(&jwks::JOB, |job| async move {
+        task.identity.keep_refreshing_keys(&job).await;
+        // There is no identity provider.
+        job.finish();
+    }));
     let task = Arc::clone(shared);
-    tasks.spawn_until_stop(async move { task.connections.close_revoked(&task.identity).await });
+    tasks.start(jobs.run(&REVOCATIONS, |_| async move {
+        task.connections.close_revoked(&task.identity).await;
+    }));
     let task = Arc::clone(shared);
-    tasks.spawn_until_stop(async move { task.connections.keep_reporting(&task.grid.client).await });
+    tasks.start(jobs.run(&LOAD, |_| async move {
+        task.connections
+            .keep_reporting(&task.grid.client, &task.metrics.served)
+            .await;
+    }));
     let task = Arc::clone(shared);
-    tasks.spawn_until_stop(async move {
+    tasks.start(jobs.run(&READINESS, |_| async move {
         let probe = |partition, deadline| task.app.probe(&task.grid, partition, deadline);
         task.readiness.keep_polling(task.grid.layout, probe).await;
-    });
+    }));
     shared.app.start(shared);
 }
 

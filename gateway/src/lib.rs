@@ -51,6 +51,7 @@ pub mod units;
 pub use admin::extension::{AdminError, ConsoleBackend};
 pub use admin::history_line::{HistoryChange, HistoryEnd, HistoryLine};
 pub use admin::job_progress::{JobProgress, JobProgressSource};
+pub use admin::table::AdminRoutes;
 pub use admin::token::{AdminToken, AdminTokenError};
 pub use application::ApplicationFactory;
 pub use connection::tls::{TlsError, TlsOptions};

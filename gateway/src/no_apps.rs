@@ -11,6 +11,7 @@ use serde_json::value::to_raw_value;
 use uuid::Uuid;
 
 use crate::admin::records::platform_records_route;
+use crate::admin::table::AdminRoutes;
 use crate::application::{Application, JsonResult, Setup};
 use crate::calls::CallTable;
 use crate::connection::http::ok;
@@ -45,7 +46,7 @@ impl Application for PlatformOnly {
         Router::new().route("/v1/login", get(login))
     }
 
-    fn admin_routes(&self) -> Router<Arc<Shared>> {
+    fn admin_routes(&self) -> AdminRoutes<Arc<Shared>> {
         platform_records_route()
     }
 

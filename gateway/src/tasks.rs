@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use grid::jobs::Task;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -16,13 +17,18 @@ pub struct Tasks {
 }
 
 impl Tasks {
-    /// Spawns a task that runs to completion.
-    pub fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
+    /// Runs a background job until the gateway stops.
+    pub fn start(&self, job: Task) {
+        self.spawn_until_stop(job);
+    }
+
+    /// Spawns the work of one connection or request, which runs to completion.
+    pub(crate) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
         self.running.spawn(work);
     }
 
     /// Spawns a task that is cancelled when the gateway stops.
-    pub fn spawn_until_stop(&self, work: impl Future<Output = ()> + Send + 'static) {
+    pub(crate) fn spawn_until_stop(&self, work: impl Future<Output = ()> + Send + 'static) {
         let stopping = self.stopping.clone();
         self.running.spawn(async move {
             stopping.run_until_cancelled(work).await;

@@ -27,6 +27,7 @@ mod deprecated;
 mod error;
 mod feed;
 pub mod health;
+pub mod jobs;
 mod leadership;
 mod memory;
 mod node;
@@ -46,16 +47,19 @@ mod wal;
 pub use buffer_pool::pooled_bytes;
 pub use client::connection::{ConnectError, ConnectOptions, Connection, GridConnection};
 pub use client::leader_commands::LeaderCommand;
+pub use client::pack_copies::{PACK_COPIES, PackCopyRead, pack_copy_partition};
+pub use client::snapshot_stream::SnapshotStream;
 pub use client::{
     Answered, CommandRequest, EncodedCommand, Executed, GridClient, LogError, LoggedEntry,
     NodeClient, OpenJobs, Read, Router, RoutingClient, SpaceClient,
 };
 pub use cluster::decisions::{Decision, Remedy};
 pub use cluster::elastic;
+pub use cluster::operators::list::{OperatorChange, OperatorRecord, Operators};
 pub use cluster::{
     ClusterMap, Deposit, GroupEntry, Inquiry, KeyId, KeyOperation, KeyVerdict, META, MemberAction,
     MemberChange, MembershipStatus, Move, MovePlan, MoveReason, NodeEntry, NodeState, Rejection,
-    Revocation, Revocations, ZoneRisk,
+    Revocation, Revocations, SpoolError, StoreSpoolFile, ZoneRisk,
 };
 #[expect(deprecated, reason = "released paths")]
 pub use deprecated::{DiskTrouble, KeyOrder, LeaderOrder, OpenErrands, Refusal};
@@ -82,6 +86,7 @@ pub use replica::halt::Halt;
 pub use platform::simulated as simulation;
 pub use proposer::admission::CommandClass;
 pub use recovery::backup;
+pub use recovery::founding::Founding;
 pub use recovery::rebuild::Rebuilt;
 #[cfg(not(feature = "sim"))]
 pub use recovery::salvage;

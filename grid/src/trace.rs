@@ -24,7 +24,7 @@ const UNWRITTEN_MAX: usize = 1_024;
 /// The entries whose apply times a replica remembers; more than can be in flight.
 const APPLIED_MAX: usize = 16;
 
-type Sink = Box<dyn Fn(Span) + Send + Sync>;
+type Sink = Box<dyn Fn(Span, Option<HttpExchange>) + Send + Sync>;
 
 static SINK: OnceLock<Sink> = OnceLock::new();
 static UNWRITTEN: Mutex<VecDeque<Span>> = Mutex::new(VecDeque::new());
@@ -80,6 +80,17 @@ pub enum Subject {
     },
 }
 
+/// The HTTP side of a [`Subject::Request`].
+#[derive(Clone, Debug)]
+pub struct HttpExchange {
+    /// As the client sent it.
+    pub method: String,
+    /// The path's template; `None` if no route matches.
+    pub route: Option<String>,
+    /// The response's status code.
+    pub status: u16,
+}
+
 fn random_id() -> u64 {
     random::u64().unwrap_or_default().max(1)
 }
@@ -128,6 +139,11 @@ impl SpanContext {
 
 /// Turns tracing on for this process. `sink` must not block. Only the first call has an effect.
 pub fn install(sink: impl Fn(Span) + Send + Sync + 'static) {
+    install_with_http(move |span, _| sink(span));
+}
+
+/// Like [`install`], for a sink that also takes the details of HTTP requests.
+pub fn install_with_http(sink: impl Fn(Span, Option<HttpExchange>) + Send + Sync + 'static) {
     let _ = SINK.set(Box::new(sink));
 }
 
@@ -139,8 +155,13 @@ pub fn is_enabled() -> bool {
 
 /// Hands a span to the sink, if there is one.
 pub fn emit(span: Span) {
+    emit_with_http(span, None);
+}
+
+/// Like [`emit`], with the details of an HTTP request.
+pub fn emit_with_http(span: Span, http: Option<HttpExchange>) {
     if let Some(sink) = SINK.get() {
-        sink(span);
+        sink(span, http);
     }
 }
 

@@ -27,6 +27,18 @@ pub fn cause(error: &(dyn Error + 'static)) -> String {
     }
 }
 
+/// The first error of type `E` among an error and its causes.
+pub fn find_cause<'a, E: Error + 'static>(error: &'a (dyn Error + 'static)) -> Option<&'a E> {
+    if let Some(found) = error.downcast_ref::<E>() {
+        return Some(found);
+    }
+    // The `source` of an I/O error skips the error that it wraps.
+    match error.downcast_ref::<io::Error>() {
+        Some(error) => find_cause(error.get_ref()?),
+        None => find_cause(error.source()?),
+    }
+}
+
 fn words(kind: io::ErrorKind) -> Option<&'static str> {
     match kind {
         io::ErrorKind::ConnectionRefused => Some("nobody listens there: connection refused"),

@@ -1,17 +1,21 @@
 //! Builds the project's HTTP clients. None of them uses a proxy.
 //!
-//! [`plain`] is for the grid's own gateways and child processes. [`BoundedClient`] is for outside services, which may hang or send
+//! [`plain`] is for child processes and the grid's own gateways, and [`gateway_tls`] for gateways with TLS.
+//! [`BoundedClient`] is for outside services, which may hang or send
 //! responses of any size. Clippy forbids reqwest's own constructors, which panic because no default cryptography is compiled in.
 
 mod bounded;
 mod cause;
+mod client_certificate;
 pub mod tls;
+mod verifier;
 
 use reqwest::{Client, ClientBuilder};
 use rustls::{ClientConfig, RootCertStore};
 
 pub use bounded::{BoundedClient, Limits, SendError};
-pub use cause::cause;
+pub use cause::{cause, find_cause};
+pub use verifier::gateway_tls;
 
 /// Starts a client with this TLS configuration.
 #[expect(clippy::disallowed_methods, reason = "every client starts here")]

@@ -9,14 +9,21 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, ConfigBuilder, RootCertStore};
 
+/// A trust store, and the certificates that it was made from.
+type Authorities = (RootCertStore, Vec<CertificateDer<'static>>);
+
 /// The system's certificate authorities.
 ///
 /// # Errors
 /// If the system has none.
 pub fn system_roots() -> io::Result<RootCertStore> {
+    Ok(system_authorities()?.0)
+}
+
+pub(crate) fn system_authorities() -> io::Result<Authorities> {
     let found = rustls_native_certs::load_native_certs();
     let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(found.certs);
+    roots.add_parsable_certificates(found.certs.iter().cloned());
     if roots.is_empty() {
         let reason = found.errors.first().map(|error| format!(" ({error})"));
         return Err(io::Error::other(format!(
@@ -24,19 +31,36 @@ pub fn system_roots() -> io::Result<RootCertStore> {
             reason.unwrap_or_default()
         )));
     }
-    Ok(roots)
+    Ok((roots, found.certs))
 }
 
 pub(crate) fn roots_in(file: &Path) -> io::Result<RootCertStore> {
+    Ok(authorities_in(file)?.0)
+}
+
+pub(crate) fn authorities_in(file: &Path) -> io::Result<Authorities> {
     let read = || -> Result<_, Box<dyn Error>> {
-        let mut roots = RootCertStore::empty();
-        for certificate in CertificateDer::pem_file_iter(file)? {
-            roots.add(certificate?)?;
+        let bytes = std::fs::read(file)?;
+        if bytes.contains(&0) {
+            return Err("it is not PEM text (convert DER with `openssl x509 -inform der`, and UTF-16 to UTF-8)".into());
+        }
+        let text = String::from_utf8_lossy(&bytes);
+        // Editors add a byte order mark, and a copy from YAML is indented.
+        let lines = text
+            .lines()
+            .map(|line| line.trim_start_matches('\u{feff}').trim());
+        let text = lines.collect::<Vec<_>>().join("\n");
+        let (mut roots, mut certificates) = (RootCertStore::empty(), Vec::new());
+        for certificate in CertificateDer::pem_slice_iter(text.as_bytes()) {
+            // The parser's error quotes its input, which may be a private key.
+            let certificate = certificate.map_err(|_| "its PEM text is damaged or cut off")?;
+            roots.add(certificate.clone())?;
+            certificates.push(certificate);
         }
         if roots.is_empty() {
             return Err("it holds no certificate".into());
         }
-        Ok(roots)
+        Ok((roots, certificates))
     };
     read().map_err(|error| io::Error::other(format!("{} cannot be used: {error}", file.display())))
 }

@@ -56,6 +56,8 @@ pub const LEVEL_COMPACT_BIDS: u16 = 24;
 pub const LEVEL_FAULT_ISOLATION: u16 = 25;
 /// Notifications wait for room in the outbox, manual bookings can be reversed, and live sales can be repaired.
 pub const LEVEL_REPAIRS: u16 = 26;
+/// The meta group stores named operators, and nodes take scheduled backups.
+pub const LEVEL_OPERATORS: u16 = 27;
 
 /// The newest level that this build knows.
-pub const LEVEL_NEWEST: u16 = LEVEL_REPAIRS;
+pub const LEVEL_NEWEST: u16 = LEVEL_OPERATORS;

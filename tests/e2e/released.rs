@@ -416,6 +416,8 @@ async fn the_data_of_every_release_opens_complete_and_stays_usable() {
                 "{early:?}"
             );
         }
+        let early = grid.run(&["operator", "add", "ann"]).json.to_string();
+        assert!(early.contains("grid upgrade finish"), "{early}");
         grid.run(&["upgrade", "finish"]).done();
         check_all_data(&grid, &release).await;
         secrets_still_work(&grid, &release).await;

@@ -96,11 +96,11 @@ function backup(_, current) {
     explain: () => {
       const { backups, node_id: node, partitions } = current();
       if (!backups.directory) {
-        throw new Error("this node has no place for backups: start it with `--backup-dir`, or run `grid backup create`");
+        throw new Error("this node has no place for backups: set `backup.destination`, start it with `--backup-dir`, or run `grid backup create`");
       }
       return [
         `Node ${node} copies all ${partitions.length} partitions, as of one moment, into a new folder of \`${backups.directory}\`. Clients are served meanwhile.`,
-        "The folder includes the grid's secret keys, but not PostgreSQL. Copy it to another machine.",
+        `The folder includes the grid's secret keys, but not PostgreSQL. ${backups.interval_s ? "It is encrypted, and pruned like a scheduled backup." : "Copy it to another machine."}`,
       ];
     },
     act: async () => `The backup is being written to \`${(await post("/backups")).directory}\`. The cluster's card shows its outcome.`,

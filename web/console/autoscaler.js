@@ -26,6 +26,7 @@ export function showAutoscaler({ scale, nodes, gateways, moves, no_apps: noApps 
       h("p", {}, settings.enabled ? badge("good", "The autoscaler is on") : badge("", "The autoscaler is off, and only advises")),
       table("Plan", [["Of"], ["Now", "number"], ["Wanted", "number"], ["Bounds"], ["Reason", "prose"]], sizes ?? [], "The autoscaler has made no assessment yet."),
       assessment?.waiting && hint(`Waiting: ${assessment.waiting}.`),
+      assessment?.driver_problem && hint(`Driver: ${assessment.driver_problem}.`),
       scale.is_frozen && hint("A peak is starting, so replicas move only for repairs."),
     ),
     card("Next moves", table("Next moves", [["Replica"], ["Reason"]], planned, "No move is planned.")),

@@ -2,6 +2,7 @@
 /** @import { Backup, GridNode, Move, Overview, Partition } from "./types.js" */
 import { badge, button, h, hint } from "./dom.js";
 import { bytes, capitalised, count, counted } from "./format.js";
+import { operator } from "./session.js";
 
 /** With more partitions, the cells are too small for numbers. */
 const NUMBERED_MAX = 32;
@@ -23,7 +24,7 @@ function cell(partition, node, busiest, isNumbered) {
   const isMoving = moving?.from === node.id || moving?.to === node.id;
   const role = leader === node.id ? "leader" : leader === null ? "leaderless" : "follower";
   const title = [`Partition ${id}: ${role}`, rate !== null && `${count(rate)} commands/s`, moving && `moving ${moveText(moving)}`, ...partition.reasons];
-  const attributes = { class: `cell ${role}${isMoving ? " moving" : ""}`, "data-heat": heat(rate, busiest), "data-action": "move-leader", "data-target": id };
+  const attributes = { class: `cell ${role}${isMoving ? " moving" : ""}`, "data-heat": heat(rate, busiest), "data-action": !operator.isReadOnly && "move-leader", "data-target": id };
   return h("span", { ...attributes, title: title.filter(Boolean).join("\n") }, isNumbered && String(id));
 }
 
@@ -77,6 +78,18 @@ function backupLine(backup) {
   return hint(`The backup is in \`${backup.directory}\` (${bytes(backup.bytes)}).${backup.has_keys ? "" : " It has no keys: keep a copy of them separately."}`);
 }
 
+/**
+ * A node knows only its own attempts, and a retry counts as running. The job has the failures of all nodes.
+ * @param {Overview} overview
+ */
+function backupLines({ backups: { latest }, jobs = [] }) {
+  const problem = jobs.find(({ name }) => name === "backup")?.problem;
+  return [
+    problem && latest?.state !== "failed" && h("p", { class: "notice bad" }, `Scheduled backups have a problem: ${problem.error}`),
+    latest && backupLine(latest),
+  ];
+}
+
 function legend() {
   const key = (/** @type {string} */ style, /** @type {string} */ text, heats = [0]) =>
     h("li", {}, heats.map((level) => h("span", { class: `cell ${style}`, "data-heat": level })), text);
@@ -86,7 +99,7 @@ function legend() {
 
 /** @param {Overview} overview */
 export function clusterCard(overview) {
-  const { nodes, partitions, gateways, backups } = overview;
+  const { nodes, partitions, gateways } = overview;
   const busiest = Math.max(0, ...partitions.map((partition) => partition.commands_per_s ?? 0));
   const zones = [...new Set(nodes.map(({ zone }) => zone))].sort().map((zone) => {
     const cards = nodes.filter((node) => node.zone === zone).map((node) => nodeCard(node, overview, busiest));
@@ -100,6 +113,6 @@ export function clusterCard(overview) {
     h("div", { class: "zones" }, zones),
     h("div", { class: "head" }, legend(), moves && hint(moves)),
     gateways.length > 0 && h("p", { class: "dim" }, `Standalone gateways: ${gateways.map(({ url }) => url).join(", ")}`),
-    backups.latest && backupLine(backups.latest),
+    backupLines(overview),
   );
 }

@@ -1,6 +1,7 @@
 /** The confirmation dialog. It says what an action will do, and stays open to show the outcome. */
 import { byId, h, render, withCode } from "./dom.js";
 import { errorText } from "./format.js";
+import { operator } from "./session.js";
 
 /**
  * @typedef {object} Confirmation
@@ -32,7 +33,7 @@ export function confirmAction({ title, verb, fields = [], explain, act }) {
     const lines = await Promise.resolve().then(explain).catch(errorText);
     if (own === turn) {
       const isPossible = typeof lines !== "string";
-      render("dialog-text", isPossible ? [...lines, "The audit log records this action."].map((line) => h("p", {}, withCode(line))) : null);
+      render("dialog-text", isPossible ? [...lines, `The audit log records this action under the name ${operator.name}.`].map((line) => h("p", {}, withCode(line))) : null);
       showResult("bad", isPossible ? "" : lines);
       confirmButton.disabled = !isPossible;
     }

@@ -1,5 +1,9 @@
 /** Builds and updates elements. All text goes into text nodes, so names and log lines are never parsed as HTML. */
 /** @typedef {Node | string | null | false | undefined} Child */
+import { operator } from "./session.js";
+
+/** Every other action changes the grid, or shows users' data. @param {string} action */
+const isForbidden = (action) => operator.isReadOnly && action !== "choose-unit";
 
 /** @param {string} id */
 export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
@@ -71,7 +75,7 @@ export const card = (title, ...children) => h("section", { class: "card" }, h("h
 
 /** A button that `main.js` dispatches by its action. @param {string} text @param {string} action @param {string | number} [target] @param {string} [label] */
 export const button = (text, action, target, label) =>
-  h("button", { type: "button", class: label && "small", "data-action": action, "data-target": target, "aria-label": label }, text);
+  h("button", { type: "button", class: label && "small", "data-action": action, "data-target": target, "aria-label": label, disabled: isForbidden(action) }, text);
 
 /**
  * @param {string} label

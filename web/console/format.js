@@ -19,6 +19,9 @@ export function duration(ms) {
   if (ms < 1_000) {
     return `${count(ms)} ms`;
   }
+  if (ms >= 7_200_000) {
+    return ms < 172_800_000 ? `${count(ms / 3_600_000)} h` : `${count(ms / 86_400_000)} days`;
+  }
   return ms < 120_000 ? `${count(ms / 1_000)} s` : `${count(ms / 60_000)} min`;
 }
 

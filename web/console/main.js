@@ -5,11 +5,13 @@ import { showAutoscaler } from "./autoscaler.js";
 import { resetColours } from "./charts.js";
 import { badge, byId, fieldById, h, render } from "./dom.js";
 import { showEntities } from "./entities.js";
-import { capitalised, clock, duration } from "./format.js";
+import { capitalised, clock, duration, errorText } from "./format.js";
+import { showJobs } from "./jobs.js";
+import { otherConsoles } from "./links.js";
 import { showOverview } from "./overview.js";
 import { showProblems } from "./problems.js";
 import { showReports } from "./reports.js";
-import { get, open, close } from "./session.js";
+import { get, identify, open, operator, close } from "./session.js";
 import { sourceEvents } from "./source.js";
 import { chooseUnit, showUnits } from "./units.js";
 
@@ -20,7 +22,7 @@ const STALE_MS = 6_000;
 const GAP_MS = 6_000;
 
 /** @type {Record<string, (overview: Overview, history: Point[]) => unknown>} */
-const VIEWS = { overview: showOverview, problems: showProblems, entities: showEntities, units: showUnits, autoscaler: showAutoscaler, reports: showReports };
+const VIEWS = { overview: showOverview, problems: showProblems, jobs: showJobs, entities: showEntities, units: showUnits, autoscaler: showAutoscaler, reports: showReports };
 
 /** @type {Overview | null} */
 let latest = null;
@@ -34,11 +36,12 @@ let history = [];
 const chosenView = () => Object.keys(VIEWS).find((name) => `#${name}` === location.hash) ?? "overview";
 
 /** @param {Overview} overview */
-function staleNotice({ at_ms: atMs, node_id: own, nodes }) {
-  const others = nodes.filter(({ id, gateway }) => id !== own && /^https?:\/\//.test(gateway)).slice(0, 5);
-  const links = others.flatMap(({ id, gateway }) => [" ", h("a", { href: `${gateway}/console` }, `node ${id}`)]);
+function staleNotice(overview) {
+  const { at_ms: atMs, node_id: own, nodes } = overview;
+  const links = otherConsoles(overview, new URL(location.href)).flatMap(({ id, origin }) => [" ", h("a", { href: `${origin}/console` }, `node ${id}`)]);
+  const advice = links.length > 0 ? " Other consoles:" : " Every node has a console: if you use a tunnel, open it again or point it at another node.";
   const text = `Node ${own} does not answer${lostReason ? ` (${lostReason})` : ""}. Everything below is from ${clock(atMs)}. The console keeps trying.`;
-  return h("p", { class: "notice bad" }, text, links.length > 0 && " Other consoles:", links);
+  return h("p", { class: "notice bad" }, text, nodes.length > 1 && advice, links);
 }
 
 function showAge() {
@@ -76,11 +79,17 @@ function remember(points) {
 
 /** @param {Overview} overview @param {boolean} isFirst */
 function onOverview(overview, isFirst) {
+  if (!operator.name) {
+    // The views depend on the operator's rights. After a failure, the next overview tries again.
+    identify().then(() => operator.name && !latest && onOverview(overview, true), (error) => sayAtUnlock(`${errorText(error)}. The console keeps trying.`));
+    return;
+  }
   const [before, hasGap] = [latest, isFirst || performance.now() - receivedAt > GAP_MS];
   [latest, receivedAt, lostReason] = [overview, performance.now(), null];
   remember(overview.points);
   if (!before) {
     byId("unlock").hidden = true;
+    render("operator", `${operator.name} `, operator.isReadOnly && badge("", "read-only"));
     ["views", "tabs", "lock"].forEach((id) => (byId(id).hidden = false));
     // The scenarios take less than a minute.
     fieldById("period").value = overview.showcase ? "120000" : "3600000";
@@ -106,7 +115,7 @@ byId("unlock").addEventListener("submit", (event) => {
   // Tokens are pasted with line ends, quotes and the scheme of the header.
   const token = fieldById("token").value.match(/(?<![0-9a-f])[0-9a-f]{64}(?![0-9a-f])/i)?.[0];
   fieldById("token").value = "";
-  sayAtUnlock(token ? "" : "An admin token has 64 hexadecimal digits.");
+  sayAtUnlock(token ? "" : "A token has 64 hexadecimal digits.");
   if (token) {
     open(token, {
       onOverview,
@@ -117,7 +126,7 @@ byId("unlock").addEventListener("submit", (event) => {
       },
       onRejected: () => {
         close();
-        return latest ? lock() : sayAtUnlock("That is not this grid's admin token.");
+        return latest ? lock() : sayAtUnlock("That is not this grid's admin token or an operator's token, or it was revoked.");
       },
     });
   }
@@ -138,6 +147,7 @@ byId("views").addEventListener("click", ({ target }) => {
   }
 });
 
+byId("insecure").hidden = window.isSecureContext;
 byId("lock").addEventListener("click", lock);
 byId("period").addEventListener("change", show);
 sourceEvents.addEventListener("change", show);

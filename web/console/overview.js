@@ -4,6 +4,7 @@ import { drawActivity } from "./charts.js";
 import { clusterCard } from "./cluster.js";
 import { badge, card, fieldById, h, hint, render, withCode } from "./dom.js";
 import { capitalised, count, counted, duration } from "./format.js";
+import { operator } from "./session.js";
 
 /** @type {Record<string, [label: string, about: string]>} */
 export const SCENARIOS = {
@@ -47,7 +48,7 @@ function tiles({ nodes, points, partitions }) {
 function scenarioColumn({ name, obstacle, run }) {
   const [label, about] = SCENARIOS[name] ?? [name, ""];
   const isBlocked = obstacle !== null || run.state === "running";
-  const start = h("button", { type: "button", class: "primary", "data-action": "scenario", "data-target": name, "aria-disabled": String(isBlocked) }, label);
+  const start = h("button", { type: "button", class: "primary", "data-action": "scenario", "data-target": name, "aria-disabled": String(isBlocked), disabled: operator.isReadOnly }, label);
   const steps = run.steps.map(([atMs, text]) => h("li", {}, h("time", {}, `${Math.round((atMs - run.steps[0][0]) / 1_000)} s`), text));
   const tone = { idle: "", running: "warn", passed: "good", failed: "bad" }[run.state];
   const state = run.state !== "idle" && badge(tone, run.state === "running" ? "running" : `check ${run.state}`);

@@ -3,7 +3,7 @@
 import { drawReport } from "./charts.js";
 import { byId, fieldById, h, hint, render, table } from "./dom.js";
 import { capitalised, clock, counted, errorText } from "./format.js";
-import { get, request } from "./session.js";
+import { get, operator, request } from "./session.js";
 
 /** The public list of each filter's choices: its route, and the fields of the list, the ID and the name. @type {Record<string, string[]>} */
 const CHOICES = {
@@ -87,6 +87,11 @@ export async function showReports() {
     return;
   }
   kinds = [];
+  if (operator.isReadOnly) {
+    byId("report-fields").hidden = true;
+    status("Reports contain users' data, which read-only operators do not get.");
+    return;
+  }
   try {
     const listed = /** @type {ReportKind[]} */ (await get("/reports"));
     kinds = listed;

@@ -14,6 +14,9 @@ const SILENCE_MS = 12_000;
 const READ_WAIT_MS = 35_000;
 const ORDER_WAIT_MS = 130_000;
 
+/** The token's owner. The name is empty until `identify` has succeeded. */
+export const operator = { name: "", isReadOnly: true };
+
 let token = "";
 let disconnect = () => {};
 
@@ -26,7 +29,7 @@ export async function request(method, path, body) {
   });
   if (!response.ok) {
     const problem = await response.json().catch(() => ({}));
-    throw new Error(problem.detail ?? `the request failed with status ${response.status}`);
+    throw new Error(problem.detail ?? `the request failed with status ${response.status}`, { cause: response.status });
   }
   return response;
 }
@@ -37,7 +40,23 @@ export const get = async (path) => (await request("GET", path)).json();
 /** @param {string} path @param {object} [body] @returns {Promise<any>} */
 export const post = async (path, body) => (await request("POST", path, body)).json();
 
+export async function identify() {
+  const asked = token;
+  /** @type {{name: string, read_only: boolean}} */
+  const found = await get("/operator").catch((/** @type {unknown} */ error) => {
+    if (!(error instanceof Error) || error.cause !== 404) {
+      throw error;
+    }
+    // An older node behind the same load balancer, which accepts only the admin token.
+    return { name: "admin", read_only: false };
+  });
+  if (asked === token) {
+    Object.assign(operator, { name: found.name, isReadOnly: found.read_only });
+  }
+}
+
 export function close() {
+  operator.name = "";
   token = "";
   disconnect();
 }

@@ -1,7 +1,7 @@
 /** The documents that the console reads. `cli/platform/src/monitor/` writes them. */
 export type Health = "healthy" | "degraded" | "read-only" | "unavailable";
 export interface Move { partition: number; from: number | null; to: number | null; reason: string }
-export interface GridNode { id: number; zone: string; state: string; version: string | null; health: Health; reasons: string[]; gateway: string }
+export interface GridNode { id: number; zone: string; state: string; version: string | null; health: Health; reasons: string[]; gateway: string; url?: string | null; tls_url?: string | null; reports_jobs?: boolean }
 export interface Partition { id: number; health: Health; reasons: string[]; leader: number | null; replicas: number[]; moving: Move | null; commands_per_s: number | null }
 export interface Point { at_ms: number; requests: number; rejected: number; failed: number; p50_ms: number | null; p99_ms: number | null; connections: number; pump_lag_ms: number | null }
 export interface Objective { name: string; target_percent: number; within_ms?: number; requests: number; missed: number; budget_left_percent: number }
@@ -9,13 +9,22 @@ export interface Finding { code: string; severity: "notice" | "warning" | "criti
 export interface Size { nodes: number; gateways: number }
 export interface Scale {
   settings: { enabled: boolean; nodes_min: number; nodes_max: number; gateways_min: number; gateways_max: number };
-  assessment: { wanted: Size; nodes_reason: string; gateways_reason: string | null; waiting: string | null } | null;
+  assessment: { wanted: Size; nodes_reason: string; gateways_reason: string | null; driver_problem?: string | null; waiting: string | null } | null;
   history: { at: number; target: Size; reason: string }[];
   is_frozen: boolean;
   peaks: { entity: string; kind: string; starts_at: number; users: number; is_hot: boolean }[];
 }
 export interface Scenario { name: string; obstacle: string | null; run: { state: "idle" | "running" | "passed" | "failed"; steps: [number, string][]; verdict: string | null } }
 export type Backup = { state: "running"; directory: string } | { state: "done"; directory: string; bytes: number; has_keys: boolean } | { state: "failed"; error: string };
+export interface BackgroundJob {
+  name: string;
+  purpose: string;
+  state: string;
+  problem: { error: string; lasts_ms: number; remedy: string } | null;
+  affected: string[];
+  last_success_at_ms: number | null;
+  backlog: number | null;
+}
 export interface Overview {
   at_ms: number;
   node_id: number;
@@ -31,8 +40,10 @@ export interface Overview {
   has_database: boolean;
   no_apps?: true;
   build_warning: string | null;
-  backups: { directory: string | null; latest: Backup | null };
+  backups: { directory: string | null; latest: Backup | null; interval_s?: number };
   showcase: Scenario[] | null;
+  /** Absent from an older node behind the same load balancer. */
+  jobs?: BackgroundJob[];
   findings: Finding[];
   points: Point[];
   objectives: Objective[];

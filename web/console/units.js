@@ -2,7 +2,7 @@
 /** @import { Unit, UnitDetails } from "./types.js" */
 import { badge, button, card, h, hint, render, table } from "./dom.js";
 import { bytes, clock, count, counted, moment } from "./format.js";
-import { get } from "./session.js";
+import { get, operator } from "./session.js";
 import { Source } from "./source.js";
 import { dataCards } from "./unitdata.js";
 
@@ -16,7 +16,7 @@ let chosen = null;
 /** @param {string} name */
 export function chooseUnit(name) {
   const path = `/units/${encodeURIComponent(name)}`;
-  chosen = { name, source: new Source(async () => ({ ...(await get(path)), ...(await get(`${path}/logs`)) })) };
+  chosen = { name, source: new Source(async () => ({ ...(await get(path)), ...(operator.isReadOnly ? { lines: [] } : await get(`${path}/logs`)) })) };
 }
 
 /** @param {Unit} unit */
@@ -35,9 +35,9 @@ function detailCards({ name, source }) {
     clock(line.at), [line.is_error && badge("bad", "error"), line.text], line.handler, line.entity, String(line.version),
   ]);
   return [
-    ...dataCards(name),
+    ...(operator.isReadOnly ? [hint("A unit's entities, failed tasks and log contain users' data, which read-only operators do not get.")] : dataCards(name)),
     card(`Versions of ${name}`, source.status(), versions && table("Versions", [["Version"], ["Change"], ["Completed"], ["Digest"]], versions, "No change has completed yet.")),
-    card(`Log of ${name}`, lines && table("Log", [["Time"], ["Line", "prose"], ["Handler"], ["Entity"], ["Version"]], lines, "The unit has logged nothing.")),
+    !operator.isReadOnly && card(`Log of ${name}`, lines && table("Log", [["Time"], ["Line", "prose"], ["Handler"], ["Entity"], ["Version"]], lines, "The unit has logged nothing.")),
   ];
 }
 

@@ -22,7 +22,7 @@ use gateway::people::login::Login;
 use gateway::people::tokens::issuers::TokenIssuers;
 use gateway::quotas::Class;
 use gateway::topics::source::TopicSource;
-use gateway::{ErrorCode, Failure, GatewayError, Pending, Shared};
+use gateway::{AdminRoutes, ErrorCode, Failure, GatewayError, Pending, Shared};
 use grid::Read;
 use grid_core::{Cursor, PartitionId};
 use processing_unit::AnyChange;
@@ -116,7 +116,7 @@ impl Application for Apps {
         path.starts_with("/passes/v1/")
     }
 
-    fn admin_routes(&self) -> Router<Arc<Shared>> {
+    fn admin_routes(&self) -> AdminRoutes<Arc<Shared>> {
         admin_routes()
     }
 

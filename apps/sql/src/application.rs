@@ -1,6 +1,7 @@
 //! Hands the applications' SQL code to the pump.
 
 use std::any::Any;
+use std::path::PathBuf;
 
 use app_projections::planner;
 use app_rules::domains::Notice;
@@ -68,6 +69,22 @@ impl Application for Apps {
     ) -> BoxFuture<'a, sqlx::Result<()>> {
         let state = typed_state(state);
         Box::pin(async move { undo::revert_rows(connection, partition, kept, state.space()).await })
+    }
+
+    fn lost_entities<'a>(
+        &self,
+        connection: &'a mut PgConnection,
+        state: &dyn Partition,
+        copies: PathBuf,
+    ) -> BoxFuture<'a, sqlx::Result<Vec<Uuid>>> {
+        let partition = state.partition();
+        let state: &dyn Any = state;
+        let state: &PartitionState<Unit> =
+            state.downcast_ref().expect("a state of the applications");
+        let packs = state.space().domains().ended.all_archived().collect();
+        Box::pin(crate::ended::lost::find(
+            connection, partition, packs, copies,
+        ))
     }
 
     fn message_json(&self, encoded: &[u8]) -> Option<Box<RawValue>> {

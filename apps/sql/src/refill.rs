@@ -26,7 +26,9 @@ const AUCTION_CLEANUPS: [&str; 1] =
     ["DELETE FROM bids WHERE auction_id = ANY($1) AND version < $2"];
 /// The equivalent for the holds and tickets of events. A hold that was open at the start of the gap has ended, but the time and
 /// cause are unknown. It is marked `released`, with a null time.
-const EVENT_CLEANUPS: [&str; 3] = [
+const EVENT_CLEANUPS: [&str; 4] = [
+    // Cleared rules have no record in the grid. All others are written again, after the events.
+    "UPDATE records SET data = '{}' WHERE kind = 'sale_rules' AND entity = ANY($1) AND version < $2",
     "UPDATE holds SET state = 'released', closed_at = NULL, version = $2
      WHERE event_id = ANY($1) AND state = 'held' AND version < $2",
     "DELETE FROM holds WHERE event_id = ANY($1) AND state = 'confirmed' AND version < $2",

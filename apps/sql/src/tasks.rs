@@ -12,7 +12,7 @@ impl ApplicationTasks for Shared {
         Box::pin(purchases::store_deposit(&self.pump, deposit))
     }
 
-    fn hand_over(&self) -> BoxFuture<'_, ()> {
+    fn hand_over(&self) -> BoxFuture<'_, bool> {
         Box::pin(ended::copies::hand_over(self))
     }
 }

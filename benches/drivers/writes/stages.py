@@ -22,6 +22,7 @@ from runs import Work
 from tables import Figures, medians, table
 
 SAMPLE_ONE_IN = 100
+SERVER_SPAN = 2
 MEASURED_CALLS = {"hold_seats", "confirm_hold", "release_hold", "place_bid"}
 METRICS_TIMEOUT_S = 10
 
@@ -52,8 +53,9 @@ def complete_traces(bodies: list[bytes]) -> list[Trace]:
     resources = (resource for body in bodies for resource in json.loads(body)["resourceSpans"])
     for span in (span for resource in resources for scope in resource["scopeSpans"] for span in scope["spans"]):
         texts = {attribute["value"].get("stringValue") for attribute in span["attributes"]}
-        if span["name"] != "gateway" or texts & MEASURED_CALLS:
-            traces[span["traceId"]][span["name"]] = (int(span["startTimeUnixNano"]), int(span["endTimeUnixNano"]))
+        stage = "gateway" if span["kind"] == SERVER_SPAN else span["name"]
+        if stage != "gateway" or texts & MEASURED_CALLS:
+            traces[span["traceId"]][stage] = (int(span["startTimeUnixNano"]), int(span["endTimeUnixNano"]))
     return [trace for trace in traces.values() if trace.keys() >= {"gateway", "queue", "replication", "apply"}]
 
 

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::mailbox::Mailbox;
+use crate::tls;
 
 /// One user in this many sets a password.
 const PASSWORD_EVERY: u32 = 100;
@@ -49,9 +50,11 @@ impl NewUsers {
         gateways: &[String],
         mailbox: Arc<Mailbox>,
         seed: Uuid,
-    ) -> reqwest::Result<Self> {
+    ) -> anyhow::Result<Self> {
         Ok(Self {
-            http: http_client::plain_builder().timeout(STEP_TIMEOUT).build()?,
+            http: tls::client_builder(gateways)?
+                .timeout(STEP_TIMEOUT)
+                .build()?,
             gateways: gateways.to_vec(),
             mailbox,
             seed,

@@ -7,10 +7,11 @@ use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use spacegrid_client::{Client, Error, Gateways};
+use spacegrid_client::{Client, Error};
 use uuid::Uuid;
 
 use crate::api::{Api, Money};
+use crate::harness::session::client_gateways;
 use crate::harness::wire::decimal;
 
 /// The lot that keeps the sale open.
@@ -179,7 +180,7 @@ impl<'a> Sale<'a> {
     }
 
     pub(crate) async fn connect(&self, user: Uuid) -> anyhow::Result<Client> {
-        let gateways = Gateways::new(self.api.gateways())?;
+        let gateways = client_gateways(self.api.gateways())?;
         Ok(Client::connect_within(gateways, user, DEADLINE).await?)
     }
 

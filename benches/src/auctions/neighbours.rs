@@ -21,7 +21,6 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use spacegrid_client::Socket;
 use tokio::task::JoinSet;
 use tokio::time::MissedTickBehavior;
 use uuid::Uuid;
@@ -33,6 +32,7 @@ use crate::harness::plan::Plan;
 use crate::harness::recorder::Latency;
 use crate::harness::session::GatewayAddresses;
 use crate::output::{Output, table, with_commas};
+use crate::tls;
 
 /// The neighbours' limit of requests in flight. Further requests are skipped.
 const IN_FLIGHT_MAX: usize = 64;
@@ -168,7 +168,7 @@ async fn create(api: &Api, count: usize) -> anyhow::Result<Vec<Uuid>> {
 impl Neighbours {
     fn new(api: &Api) -> anyhow::Result<Self> {
         Ok(Self {
-            http: http_client::plain(),
+            http: tls::client_builder(api.gateways())?.build()?,
             gateways: api.gateways().to_vec(),
             target: GatewayAddresses::new(api.gateways())?,
             old_cursors: Vec::new(),
@@ -224,8 +224,7 @@ impl Neighbours {
             "type": "subscribe", "id": 1, "auction_id": old.auction_id,
             "from": format!("{}:{index}:{}", old.partition, u32::MAX),
         });
-        let authority = self.target.authority(number);
-        let mut socket = Socket::open(authority, random_uuid()?).await?;
+        let mut socket = self.target.open(number, random_uuid()?).await?;
         socket.send(request.to_string().into()).await?;
         let answer: Value = serde_json::from_str(socket.receive().await?.as_str())?;
         let outcome = answer["data"]["mode"].as_str().or(answer["code"].as_str());

@@ -15,7 +15,7 @@ const PACE_MAX: SignedDuration = SignedDuration::from_secs(1);
 /// `grid load live`
 #[derive(Debug, Args)]
 pub(crate) struct LiveArgs {
-    /// Number of watchers of the sale; the bare write loop gets as many sockets
+    /// Number of watchers of the sale; the baseline without a grid writes to as many sockets
     #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..=WATCHERS_PER_PROCESS_MAX as i64))]
     watchers: u32,
     /// Number of lots whose delays are measured, with nine steps each

@@ -1,6 +1,6 @@
 //! `grid load watch`, `grid load watch-sale` and `grid load storm`, and the processes that they start.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use clap::Args;
@@ -13,6 +13,7 @@ use crate::auctions::watch::watchers::{self, Handshake, WorkerOptions};
 use crate::auctions::watch::{self, Peer, WatchPlan, bare, storm};
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::harness::endpoint::Endpoint;
 
 /// Options shared by `watch` and `storm`.
 #[derive(Debug, Args)]
@@ -85,7 +86,7 @@ pub(crate) struct StormArgs {
 #[derive(Debug, Args)]
 pub(crate) struct WatchersArgs {
     #[arg(long, value_delimiter = ',')]
-    gateways: Vec<SocketAddr>,
+    gateways: Vec<String>,
     #[arg(long)]
     local: Ipv4Addr,
     #[arg(long)]
@@ -175,8 +176,13 @@ pub(crate) async fn storm(context: &Context, args: &StormArgs) -> anyhow::Result
 
 /// The entry point of a watcher process.
 pub(crate) async fn watchers(args: &WatchersArgs) -> anyhow::Result<()> {
+    let mut gateways = Vec::new();
+    for url in &args.gateways {
+        let endpoint = Endpoint::parse(url)?;
+        gateways.push((endpoint.ipv4_address()?, endpoint));
+    }
     let options = WorkerOptions {
-        gateways: args.gateways.clone(),
+        gateways,
         local: args.local,
         handshake: args.greeting,
         auction: args.auction,

@@ -27,6 +27,7 @@ use crate::data_dir::DataDir;
 use crate::failure::Failure;
 use crate::harness::fault::{kill_and_await_recovery, leader_of};
 use crate::harness::seeded_rng::SeededRng;
+use crate::harness::session::client_gateways;
 use crate::output::{Output, table, with_commas};
 use receiver::Receiver;
 
@@ -287,7 +288,7 @@ pub(crate) async fn run(output: Output, plan: &DeskPlan, api: &Api) -> anyhow::R
         staff: (0..plan.staff).map(|_| random.uuid()).collect(),
     };
     desk.open(&receiver).await?;
-    let gateways = Gateways::new(api.gateways())?;
+    let gateways = client_gateways(api.gateways())?;
     let people: Vec<Uuid> = (0..plan.clients).map(|_| random.uuid()).collect();
     let mut clients = connect(&gateways, &people).await?;
     let mut staff = connect(&gateways, &desk.staff).await?;

@@ -13,7 +13,11 @@ use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::http::request::Builder;
 use hyper::{Request, header};
 use hyper_util::rt::TokioIo;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
+
+use crate::failure::Failure;
+use crate::harness::endpoint::{Connection, Endpoint};
 
 /// A request got no response. The caller should try another gateway.
 #[derive(Debug, thiserror::Error)]
@@ -28,8 +32,7 @@ pub(crate) enum HttpError {
 
 #[derive(Debug)]
 struct Gateway {
-    /// `ADDRESS:PORT`
-    authority: String,
+    endpoint: Endpoint,
     idle: Mutex<Vec<SendRequest<Full<Bytes>>>>,
 }
 
@@ -47,13 +50,22 @@ impl Gateway {
                 return Ok(sender);
             }
         }
-        let stream = TcpStream::connect(&self.authority).await?;
+        let stream = TcpStream::connect(&self.endpoint.authority).await?;
         stream.set_nodelay(true)?;
-        let (sender, connection) = handshake(TokioIo::new(stream)).await?;
-        // A connection error surfaces in the connection's next request.
-        tokio::spawn(async move { connection.await.ok() });
-        Ok(sender)
+        match self.endpoint.establish(stream).await? {
+            Connection::Plain(stream) => start_http(stream).await,
+            Connection::Tls(stream) => start_http(stream).await,
+        }
     }
+}
+
+async fn start_http(
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+) -> Result<SendRequest<Full<Bytes>>, HttpError> {
+    let (sender, connection) = handshake(TokioIo::new(stream)).await?;
+    // A connection error surfaces in the connection's next request.
+    tokio::spawn(async move { connection.await.ok() });
+    Ok(sender)
 }
 
 /// Connections to several gateways. The pool grows to the peak number of concurrent requests.
@@ -63,18 +75,15 @@ pub(crate) struct HttpPool {
 }
 
 impl HttpPool {
-    /// Gateways are given as `http://ADDRESS:PORT`.
-    pub(crate) fn new(gateways: &[String]) -> Self {
-        let gateway = |url: &String| Gateway {
-            authority: url
-                .trim_start_matches("http://")
-                .trim_end_matches('/')
-                .to_owned(),
-            idle: Mutex::default(),
+    pub(crate) fn new(urls: &[String]) -> Result<Self, Failure> {
+        let gateway = |url: &String| {
+            Endpoint::parse(url).map(|endpoint| Gateway {
+                endpoint,
+                idle: Mutex::default(),
+            })
         };
-        Self {
-            gateways: gateways.iter().map(gateway).collect(),
-        }
+        let gateways = urls.iter().map(gateway).collect::<Result<_, _>>()?;
+        Ok(Self { gateways })
     }
 
     /// Sends a request, whose URI is a path, to the gateway that `turn` selects round-robin. Returns the status and the whole body.
@@ -88,7 +97,7 @@ impl HttpPool {
         let gateway = &self.gateways[turn % self.gateways.len()];
         let mut sender = gateway.checkout().await?;
         let request: Request<_> = request
-            .header(header::HOST, &gateway.authority)
+            .header(header::HOST, &gateway.endpoint.authority)
             .body(Full::new(body))?;
         let response = sender.send_request(request).await?;
         let status = response.status().as_u16();

@@ -2,6 +2,7 @@
 
 pub(crate) mod check;
 pub(crate) mod database;
+pub(crate) mod endpoint;
 pub(crate) mod fault;
 pub(crate) mod http_pool;
 pub(crate) mod machine;

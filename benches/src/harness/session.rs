@@ -12,6 +12,7 @@ use uuid::Uuid;
 use crate::failure::Failure;
 use crate::harness::pace::Pace;
 use crate::harness::recorder::{Kind, Recorder};
+use crate::tls;
 
 /// A request that is not answered in this time is sent again over another connection.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(12);
@@ -29,15 +30,30 @@ pub(crate) struct GatewayAddresses(Gateways);
 impl GatewayAddresses {
     /// From addresses such as `http://127.0.0.1:7700`.
     pub(crate) fn new(gateways: &[String]) -> Result<Self, Failure> {
-        Gateways::new(gateways)
-            .map(Self)
-            .map_err(|error| Failure::Usage(error.to_string()))
+        client_gateways(gateways).map(Self)
     }
 
-    /// The host and port of a gateway, chosen round-robin by `number`.
-    pub(crate) fn authority(&self, number: usize) -> &str {
-        self.0.authority(number)
+    /// Connects as `user` to a gateway, chosen round-robin by `number`.
+    pub(crate) async fn open(&self, number: usize, user: Uuid) -> Result<Socket, SocketError> {
+        Socket::open_at(&self.0, number, user, "").await
     }
+
+    pub(crate) async fn open_as_manager(
+        &self,
+        number: usize,
+        user: Uuid,
+    ) -> Result<Socket, SocketError> {
+        Socket::open_at(&self.0, number, user, "manager").await
+    }
+}
+
+/// The gateways for the client crate, with the command line's TLS options.
+pub(crate) fn client_gateways(urls: &[String]) -> Result<Gateways, Failure> {
+    let gateways = Gateways::new(urls).map_err(|error| Failure::Usage(error.to_string()))?;
+    Ok(match tls::any_https(urls) {
+        true => gateways.with_tls_config(tls::config()?),
+        false => gateways,
+    })
 }
 
 #[derive(Debug)]
@@ -183,7 +199,7 @@ impl Session {
     }
 
     async fn connect(&self) -> Result<Socket, SocketError> {
-        Socket::open(self.target.authority(self.gateway), self.user).await
+        self.target.open(self.gateway, self.user).await
     }
 
     /// Sends a request with retries, and records the outcome. Latency is measured from `due`, its scheduled time.

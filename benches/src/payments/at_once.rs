@@ -142,8 +142,7 @@ impl Buyer {
     /// Connects to any available gateway, and subscribes to the `own` topic.
     async fn connect(&mut self) {
         while self.socket.is_none() {
-            let authority = self.target.authority(self.number);
-            if let Ok(mut socket) = Socket::open(authority, self.user).await {
+            if let Ok(mut socket) = self.target.open(self.number, self.user).await {
                 let own = r#"{"type":"subscribe","id":0,"topic":"own"}"#;
                 if socket.send(own.into()).await.is_ok() {
                     self.socket = Some(socket);

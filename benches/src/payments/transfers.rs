@@ -20,7 +20,7 @@ use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
-use spacegrid_client::{Incoming, Socket};
+use spacegrid_client::Incoming;
 use tokio::task::JoinSet;
 use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
@@ -214,8 +214,7 @@ async fn run_connection(
     let mut to_retry: VecDeque<Transfer> = VecDeque::new();
     let (mut gateway, mut id, mut is_over) = (number, 0, false);
     loop {
-        let authority = bank.target.authority(gateway);
-        let opened = Socket::open_with_roles(authority, bank.treasurer, "manager").await;
+        let opened = bank.target.open_as_manager(gateway, bank.treasurer).await;
         let Ok(mut socket) = opened else {
             gateway += 1;
             tokio::time::sleep(RETRY_PAUSE).await;

@@ -249,7 +249,7 @@ pub(crate) fn percentile_ms(times_us: &mut [u64], percent: usize) -> f64 {
 /// Runs the arrivals and the purchases, then checks the result.
 pub(crate) async fn run(output: Output, plan: &CrowdPlan, api: &Api) -> anyhow::Result<Value> {
     let crowd = Arc::new(Crowd {
-        pool: HttpPool::new(&plan.gateways),
+        pool: HttpPool::new(&plan.gateways)?,
         turn: AtomicUsize::new(0),
         queue: format!("/v1/events/{}/queue", plan.event_id),
         holds: format!("/v1/events/{}/holds", plan.event_id),

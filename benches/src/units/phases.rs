@@ -217,7 +217,7 @@ impl<'a> Phases<'a> {
         let stop = tokio_util::sync::CancellationToken::new();
         let mut spinners = JoinSet::new();
         for number in (0..SPIN_CONNECTIONS).filter(|_| spin_rate > 0) {
-            let socket = Socket::open(target.authority(number as usize), random_uuid()?).await?;
+            let socket = target.open(number as usize, random_uuid()?).await?;
             let interval = Duration::from_secs(SPIN_CONNECTIONS.into()) / spin_rate;
             let ticks = tokio::time::interval_at(
                 (Instant::now() + interval * number / SPIN_CONNECTIONS).into(),

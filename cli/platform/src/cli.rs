@@ -9,8 +9,8 @@ use processing_unit::NoApps;
 
 use crate::application::{AppCommand, Application};
 use crate::commands::cluster::{clock, members, partition, placement, restart, upgrade};
-use crate::commands::operations::{entities, outbox, status, verify};
-use crate::commands::security::{certs, token};
+use crate::commands::operations::{doctor, entities, outbox, status, verify};
+use crate::commands::security::{certs, operator, token};
 use crate::commands::server::gateway;
 use crate::commands::sql::{replay, report};
 use crate::commands::storage::{backup, snapshot};
@@ -73,7 +73,7 @@ pub(crate) enum Command {
     /// Show the grid's health: nodes, partitions and database lag
     Status(status::StatusArgs),
     /// Diagnose an unhealthy grid and suggest fixes
-    Doctor,
+    Doctor(doctor::DoctorArgs),
     /// Show which node leads which partition
     Leaders,
     /// Show where leaders and replicas are and will go, and set preferences for leaders
@@ -100,7 +100,7 @@ pub(crate) enum Command {
     /// Create, verify or restore a backup
     #[command(subcommand)]
     Backup(backup::BackupCommand),
-    /// Restore a grid from the database alone, into an empty data directory (--data-dir)
+    /// Restore a grid from the database, alone or with a backup, into an empty --data-dir
     Restore(RestoreArgs),
     /// Create and show certificates for mutual TLS between nodes
     #[command(subcommand)]
@@ -108,6 +108,9 @@ pub(crate) enum Command {
     /// Issue tokens signed with the grid's identity key
     #[command(subcommand)]
     Token(token::TokenCommand),
+    /// Add, list or revoke operators, each with a token of their own
+    #[command(subcommand)]
+    Operator(operator::OperatorCommand),
     /// Create, deploy and inspect your own processing units
     #[command(subcommand)]
     Unit(units::UnitCommand),

@@ -18,7 +18,7 @@ const GROUPS: [(&str, &str); 9] = [
     ("Back up and restore", "backup snapshot restore"),
     (
         "Manage access and personal data",
-        "token session certs person",
+        "operator token session certs person",
     ),
     ("Get help", "completions help"),
 ];

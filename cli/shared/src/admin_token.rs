@@ -34,7 +34,7 @@ impl AdminToken {
     /// # Errors
     /// [`AdminTokenError`] unless the text has exactly 64 hexadecimal digits.
     pub fn parse(text: &str) -> Result<Self, AdminTokenError> {
-        let digits = text.trim();
+        let digits = text.trim_start_matches('\u{feff}').trim();
         let is_token =
             digits.len() == DIGITS && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
         match is_token {
@@ -81,7 +81,7 @@ mod tests {
     #[test]
     fn an_admin_token_parses_case_insensitively_and_is_redacted() {
         let text = "0aF".repeat(21) + "9";
-        let token = AdminToken::parse(&format!(" {text}\n")).expect("a token");
+        let token = AdminToken::parse(&format!("\u{feff} {text}\r\n")).expect("a token");
         assert_eq!(token.reveal(), text.to_lowercase());
         assert!(!format!("{token:?}").contains("af"));
         for wrong in ["", "00", &"g".repeat(DIGITS), &"0".repeat(DIGITS + 1)] {

@@ -4,6 +4,7 @@
 //! same idempotency key on every attempt, so retries are safe.
 
 mod pages;
+mod response;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -16,7 +17,10 @@ use uuid::Uuid;
 
 use crate::admin_token::AdminToken;
 use crate::failure::Failure;
+use crate::tls;
 pub use pages::Pages;
+use response::read_response;
+pub use response::{Problem, RequestError};
 
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(20);
 /// For operations whose time grows with the state. The node ends them sooner if they make no progress.
@@ -58,16 +62,6 @@ impl std::fmt::Display for Money {
     }
 }
 
-/// The body of an error response (a problem details document).
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub struct Problem {
-    /// The API error code.
-    pub code: String,
-    /// The human-readable explanation.
-    pub detail: String,
-}
-
 /// A request that may be sent to any gateway.
 struct Request<'a> {
     method: Method,
@@ -79,46 +73,12 @@ struct Request<'a> {
     timeout: Duration,
 }
 
-/// Why a request to one gateway failed.
-#[derive(Debug)]
-pub enum RequestError {
-    /// The request timed out.
-    TimedOut(String),
-    /// The connection failed, or the peer is not a gateway.
-    Refused(String),
-    /// The gateway returned an error response.
-    Denied {
-        /// The HTTP status code.
-        status: u16,
-        /// The response body.
-        problem: Problem,
-    },
-}
-
-impl RequestError {
-    /// Whether a retry may succeed, at the same or another gateway.
-    #[must_use]
-    pub fn is_retryable(&self) -> bool {
-        match self {
-            Self::TimedOut(_) | Self::Refused(_) => true,
-            Self::Denied { status, .. } => matches!(status, 429 | 503),
-        }
-    }
-}
-
-impl From<RequestError> for Failure {
-    fn from(error: RequestError) -> Self {
-        match error {
-            RequestError::Denied { problem, .. } => Self::refused(&problem.code, problem.detail),
-            RequestError::TimedOut(why) | RequestError::Refused(why) => Self::Unreachable(why),
-        }
-    }
-}
-
 /// Why one attempt failed.
 enum Attempt {
     /// The gateway is unreachable.
     Unreachable(String),
+    /// Only another gateway can help.
+    Tls(String),
     /// The gateway returned a retryable error.
     Retryable(Problem),
     Refused(Problem),
@@ -150,9 +110,9 @@ impl Api {
     /// Creates a client that acts as `user`, with the manager role.
     ///
     /// # Errors
-    /// If the HTTP client cannot be initialised.
+    /// As [`tls::client_builder`].
     pub fn new(gateways: Vec<String>, user: Uuid) -> anyhow::Result<Self> {
-        let http = http_client::plain();
+        let http = tls::client_builder(&gateways)?.build()?;
         Ok(Self {
             http,
             gateways,
@@ -195,6 +155,12 @@ impl Api {
     #[must_use]
     pub fn gateways(&self) -> &[String] {
         &self.gateways
+    }
+
+    /// The gateway that answered the latest request with failover.
+    #[must_use]
+    pub fn current_gateway(&self) -> &str {
+        &self.gateways[self.current.load(Ordering::Relaxed) % self.gateways.len()]
     }
 
     /// Sends a GET request and decodes the JSON response.
@@ -389,7 +355,7 @@ impl Api {
     /// Starts a large download from one gateway. `timeout` covers the whole transfer.
     ///
     /// # Errors
-    /// If the gateway is unreachable or rejects the request.
+    /// If the gateway is unreachable or rejects the request. If a retry may help, one of the causes is a [`reqwest::Error`].
     pub async fn fetch(
         &self,
         gateway: &str,
@@ -397,7 +363,22 @@ impl Api {
         timeout: Duration,
     ) -> anyhow::Result<reqwest::Response> {
         let http_request = self.prepare(Method::GET, gateway, path).timeout(timeout);
-        Ok(http_request.send().await?.error_for_status()?)
+        let sent = http_request.send().await;
+        let response = sent.map_err(|error| match tls::explain(gateway, &error) {
+            Some(text) => anyhow::Error::new(Failure::Unreachable(text)),
+            None => anyhow::Error::new(error),
+        })?;
+        if response.status().is_success() {
+            return Ok(response);
+        }
+        let is_denied = matches!(response.status().as_u16(), 401 | 403);
+        let cause = response.error_for_status_ref().err().filter(|_| !is_denied);
+        let body = read_response(Ok(response), gateway, path).await;
+        let failure = Failure::from(body.expect_err("the status is not a success"));
+        Err(match cause {
+            Some(cause) => anyhow::Error::new(cause).context(failure),
+            None => failure.into(),
+        })
     }
 
     /// Builds a request with the caller's identity headers and bearer token.
@@ -407,13 +388,15 @@ impl Api {
             .request(method, format!("{gateway}{path}"))
             .header("x-user-id", self.user.to_string())
             .header("x-roles", "manager");
-        match &self.admin_token {
+        let request = match &self.admin_token {
             Some(token) if path.starts_with(ADMIN_PATHS) => request.bearer_auth(token.reveal()),
             _ => match self.signer.as_ref().and_then(|sign| sign(self.user)) {
                 Some(token) => request.bearer_auth(token),
-                None => request,
+                None => return request,
             },
-        }
+        };
+        tls::warn_if_exposed(gateway);
+        request
     }
 
     /// Opens a streaming response. Reading its body has no timeout.
@@ -443,11 +426,21 @@ impl Api {
         let started = Instant::now();
         let mut unreachable_deadline = started + CONNECT_RETRY_TIMEOUT;
         let mut consecutive_unreachable = 0;
+        let mut tls_failure: Option<String> = None;
         loop {
             let turn = self.current.load(Ordering::Relaxed);
             let gateway = &self.gateways[turn % self.gateways.len()];
             match attempt(gateway).await {
-                Ok(done) => return Ok((gateway, done)),
+                Ok(done) => {
+                    if let Some(text) = tls_failure {
+                        tracing::warn!("{text}");
+                    }
+                    return Ok((gateway, done));
+                }
+                Err(Attempt::Tls(text)) => {
+                    consecutive_unreachable += 1;
+                    tls_failure = Some(text);
+                }
                 Err(Attempt::Refused(Problem { code, detail })) => {
                     return Err(Failure::refused(&code, detail).into());
                 }
@@ -461,7 +454,8 @@ impl Api {
                 Err(Attempt::Unreachable(why)) => {
                     consecutive_unreachable += 1;
                     // Try every gateway at least once, even if one of them was slow to fail.
-                    if Instant::now() > unreachable_deadline
+                    if tls_failure.is_none()
+                        && Instant::now() > unreachable_deadline
                         && consecutive_unreachable >= self.gateways.len()
                     {
                         let text = format!(
@@ -471,6 +465,12 @@ impl Api {
                         return Err(Failure::Unreachable(text).into());
                     }
                 }
+            }
+            // Waiting does not repair a certificate.
+            if let Some(text) =
+                tls_failure.take_if(|_| consecutive_unreachable >= self.gateways.len())
+            {
+                return Err(Failure::Unreachable(text).into());
             }
             self.current.store(turn.wrapping_add(1), Ordering::Relaxed);
             tokio::time::sleep(RETRY_PAUSE).await;
@@ -519,37 +519,11 @@ impl From<RequestError> for Attempt {
         let is_retryable = error.is_retryable();
         match error {
             RequestError::TimedOut(why) | RequestError::Refused(why) => Self::Unreachable(why),
+            RequestError::Tls(text) => Self::Tls(text),
             RequestError::Denied { problem, .. } if is_retryable => Self::Retryable(problem),
             RequestError::Denied { problem, .. } => Self::Refused(problem),
         }
     }
-}
-
-/// Returns the body of a successful response.
-async fn read_response(
-    sent: Result<reqwest::Response, reqwest::Error>,
-    gateway: &str,
-    path: &str,
-) -> Result<Vec<u8>, RequestError> {
-    let unreachable = |error: reqwest::Error| match error.is_timeout() {
-        true => RequestError::TimedOut("the request timed out".to_owned()),
-        false => RequestError::Refused(http_client::cause(&error)),
-    };
-    let response = sent.map_err(unreachable)?;
-    let status = response.status();
-    let text = response.bytes().await.map_err(unreachable)?.to_vec();
-    if status.is_success() {
-        return Ok(text);
-    }
-    let mut problem: Problem = serde_json::from_slice(&text).unwrap_or_default();
-    if problem.code.is_empty() {
-        problem.code = status.as_u16().to_string();
-        problem.detail = format!("{gateway}{path} answered {status}");
-    }
-    Err(RequestError::Denied {
-        status: status.as_u16(),
-        problem,
-    })
 }
 
 /// Percent-encodes a path segment.
@@ -582,6 +556,27 @@ mod tests {
     fn paths_are_escaped() {
         assert_eq!(escape("Floor A/1"), "Floor%20A%2F1");
         assert_eq!(escape("é"), "%C3%A9");
+    }
+
+    #[test]
+    fn only_a_token_for_a_remote_plain_gateway_causes_the_warning() {
+        let token = AdminToken::parse(&"a".repeat(64)).ok();
+        let api = Api::new(Vec::new(), Uuid::nil()).expect("a client");
+        let api = api.with_admin_token(token);
+        for (gateway, path, warns) in [
+            ("http://127.0.0.1:7700", "/admin/v1/status", false),
+            ("https://grid.test", "/admin/v1/status", false),
+            ("http://grid.test", "/health", false),
+            ("http://grid.test", "/admin/v1/status", true),
+        ] {
+            // The request is built, and never sent.
+            drop(api.prepare(Method::GET, gateway, path));
+            assert_eq!(
+                tls::EXPOSURE_WARNING.is_completed(),
+                warns,
+                "{gateway}{path}"
+            );
+        }
     }
 
     #[tokio::test]

@@ -13,6 +13,7 @@ use crate::api::{Api, Signer};
 use crate::data_dir::{DataDir, GridFile};
 use crate::failure::Failure;
 use crate::output::Output;
+use crate::tls::{self, TlsFlags};
 use crate::token::{self, Token};
 use crate::view::ClusterView;
 
@@ -40,10 +41,12 @@ pub struct GlobalArgs {
     /// runs as a system service on this machine [default: data]
     #[arg(long, global = true, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
-    /// Comma-separated gateway URLs, instead of the gateways in the data directory
+    /// Comma-separated gateway URLs (http:// or https://), instead of the gateways in the data directory
     #[arg(long, global = true, value_name = "URL", value_delimiter = ',')]
     pub url: Vec<String>,
-    /// File with the admin token, instead of SPACEGRID_ADMIN_TOKEN or the token in the data directory
+    #[command(flatten)]
+    tls: TlsFlags,
+    /// File with the admin token or an operator's token, instead of SPACEGRID_ADMIN_TOKEN or the token in the data directory
     #[arg(long, global = true, value_name = "FILE")]
     pub admin_token_file: Option<PathBuf>,
     /// File with the acting user's token, for gateways that require one, instead of SPACEGRID_TOKEN or a token signed with
@@ -82,9 +85,10 @@ pub struct Context {
 }
 
 impl Context {
-    /// Builds the context from the global options.
+    /// Builds the context from the global options, and applies their TLS flags to the process.
     #[must_use]
     pub fn new(global: GlobalArgs) -> Self {
+        global.tls.install(&global.url);
         let data_dir = global.data_dir.unwrap_or_else(|| DATA_DIR.into());
         Self {
             output: Output { json: global.json },
@@ -138,6 +142,7 @@ impl Context {
         if let Some(user) = self.named_user {
             arguments.extend(["--user".into(), user.to_string().into()]);
         }
+        arguments.extend(tls::arguments());
         arguments
     }
 
@@ -183,17 +188,7 @@ impl Context {
         if self.urls.is_empty() {
             return Ok(self.grid_file()?.gateway_urls());
         }
-        self.urls
-            .iter()
-            .map(|url| {
-                let url = url.trim_end_matches('/');
-                if url.starts_with("http://") {
-                    return Ok(url.to_owned());
-                }
-                let text = format!("--url {url}: a gateway's address begins with http://");
-                Err(Failure::Usage(text).into())
-            })
-            .collect()
+        Ok(gateway_urls(&self.urls)?)
     }
 
     /// Creates a gateway client that acts as the command's user, with the manager role.
@@ -267,6 +262,30 @@ impl Context {
     }
 }
 
+/// Checks and normalises the values of `--url`.
+fn gateway_urls(given: &[String]) -> Result<Vec<String>, Failure> {
+    let uses_tls = tls::any_https(given);
+    let check = |text: &String| {
+        let parts = text.trim().split_once("://");
+        let url = parts.map(|(scheme, rest)| {
+            format!(
+                "{}://{}",
+                scheme.to_ascii_lowercase(),
+                rest.trim_end_matches('/')
+            )
+        });
+        let url = url.unwrap_or_default();
+        let problem = match reqwest::Url::parse(&url).as_ref().map(reqwest::Url::scheme) {
+            // A failover would silently give up the encryption.
+            Ok("http") if uses_tls => "use https:// for all gateways or for none",
+            Ok("http" | "https") => return Ok(url),
+            _ => "a gateway's address begins with http:// or https://, followed by a host",
+        };
+        Err(Failure::Usage(format!("--url {text}: {problem}")))
+    };
+    given.iter().map(check).collect()
+}
+
 /// Returns `here`, unless only the service's directory holds a grid. A directory without access permission counts as holding
 /// one, so that the command reports the permission error.
 fn known_data_dir(here: &Path, service: &Path) -> PathBuf {
@@ -283,6 +302,21 @@ fn known_data_dir(here: &Path, service: &Path) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn urls_are_normalised_and_never_mix_tls_with_plain_http() {
+        let parse = |list: &str| gateway_urls(&Vec::from_iter(list.split(',').map(str::to_owned)));
+        let urls = parse("HTTPS://a.test/, https://[::1]:7743").expect("valid");
+        assert_eq!(urls, ["https://a.test", "https://[::1]:7743"]);
+        for wrong in [
+            "a.test:7700",
+            "https://",
+            "ws://a.test",
+            "https://a.test,http://b.test",
+        ] {
+            assert!(parse(wrong).is_err(), "{wrong}");
+        }
+    }
 
     #[test]
     fn the_service_data_directory_is_used_without_a_local_grid() {

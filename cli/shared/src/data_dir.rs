@@ -90,6 +90,9 @@ pub struct SavedOptions {
     /// The URL at which clients reach the gateways.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub public_url: Option<String>,
+    /// Whether the autoscaler's driver runs.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub autoscale: bool,
     /// By file name, the IDs of secret keys that must not be regenerated silently.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub keys: BTreeMap<String, String>,

@@ -21,6 +21,7 @@ pub mod programs;
 pub mod quick_build;
 pub mod rolling;
 pub mod svg;
+pub mod tls;
 pub mod token;
 pub mod value_axis;
 pub mod view;

@@ -6,7 +6,8 @@
 //! ```
 //!
 //! Membership is recorded in the nodes' own directories, so it is correct no matter which process started or removed a node, and
-//! whether or not `grid up` was running.
+//! whether or not `grid up` was running. The file `removed` only keeps `grid up` from starting a node. It does not prove a removal,
+//! because the autoscaler also writes it for a node that seems not to have joined.
 
 use std::fs::{self, File};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};

@@ -26,7 +26,7 @@ impl std::fmt::Debug for Token {
 impl Token {
     /// Parses a token from a file or an environment variable, ignoring surrounding whitespace.
     fn parse(text: &str) -> Result<Self, &'static str> {
-        let token = text.trim();
+        let token = text.trim_start_matches('\u{feff}').trim();
         let is_token = !token.is_empty()
             && token.len() <= BYTES_MAX
             && token.bytes().all(|byte| byte.is_ascii_graphic());

@@ -8,7 +8,7 @@ use uuid::Uuid;
 /// A class of jobs with its own concurrency limit, so that a slow service delays no other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QueueSpec {
-    name: &'static str,
+    pub(crate) name: &'static str,
     pub(crate) concurrency: usize,
 }
 

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use grid::GridClient;
+use grid::jobs::{JobSpec, Task};
 use grid_core::PartitionId;
 use grid_core::relay::outbox::OutboxJob;
 use processing_unit::{NoApps, Platform};
-use tokio::task::JoinSet;
 
 use crate::job::{JobAttempt, Priority, QueueSpec, Step};
 use crate::outages::MonitoredService;
@@ -45,8 +45,14 @@ pub trait JobRunner: Debug + Send + Sync {
         Vec::new()
     }
 
-    /// Starts tasks that run until the outbox stops.
-    fn start_background(self: Arc<Self>, _client: &GridClient<Platform>, _tasks: &mut JoinSet<()>) {
+    /// The runner's own queues, each with the background job that reports its health.
+    fn queues(&self) -> Vec<(QueueSpec, &'static JobSpec)> {
+        Vec::new()
+    }
+
+    /// Background jobs that run until the outbox stops.
+    fn background_jobs(self: Arc<Self>, _client: &GridClient<Platform>) -> Vec<Task> {
+        Vec::new()
     }
 
     /// Divides the services' rate limits among this many nodes and gateways. Called before each full scan.

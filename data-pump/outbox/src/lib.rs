@@ -24,5 +24,6 @@ pub use job_runner::{JobRunner, RunningJob};
 pub use outages::{ExternalService, Outage};
 pub use retry_after::retry_after;
 pub use runner::Outbox;
+pub use runner::health::QUEUE_GRACE;
 pub use runner::progress::{ExternalServices, Progress};
 pub use runner::schedule::JobAttempts;

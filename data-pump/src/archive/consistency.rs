@@ -140,6 +140,17 @@ impl ArchiveReader {
         target: Target,
     ) -> Result<(RebuiltPartition, MessageHistory), ArchiveError> {
         let state = self.begin(partition, target).await?;
+        self.replay_with_history(state, partitions, target).await
+    }
+
+    /// Like [`Self::rebuild_with_history`], from a given state. A state that is at `target` needs no archive.
+    #[async_recursion]
+    pub async fn replay_with_history(
+        &mut self,
+        state: Box<dyn Partition>,
+        partitions: u32,
+        target: Target,
+    ) -> Result<(RebuiltPartition, MessageHistory), ArchiveError> {
         let read = |counter: Counter| counter.read(state.post().messages());
         let history = MessageHistory::starting_at(partitions, state.applied_index(), read);
         replay(self, state, target, history, |_| {}).await

@@ -41,7 +41,7 @@ pub struct ArchiveReader {
 }
 
 /// The archive's owner, and its extent for each partition.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ArchiveExtent {
     /// The grid that writes, or wrote, to the database.
     pub grid_id: Uuid,
@@ -331,6 +331,15 @@ impl ArchiveReader {
     /// [`ArchiveError::Database`]; [`ArchiveError::NoArchive`] if no pump has written; [`ArchiveError::TwoGrids`].
     #[async_recursion]
     pub async fn extent(&mut self) -> Result<ArchiveExtent, ArchiveError> {
+        self.extent_or(None).await
+    }
+
+    /// Like [`Self::extent`]. `known_partitions` is the grid's number of partitions, for a database whose pumps archived nothing.
+    #[async_recursion]
+    pub async fn extent_or(
+        &mut self,
+        known_partitions: Option<u32>,
+    ) -> Result<ArchiveExtent, ArchiveError> {
         let rows = sqlx::query(REACH).fetch_all(&mut self.connection).await?;
         let first = rows.first().ok_or(ArchiveError::NoArchive)?;
         let grid_id: Uuid = first.try_get("grid_id")?;
@@ -343,6 +352,7 @@ impl ArchiveReader {
             partitions = partitions.max(row.try_get("partitions")?);
         }
         let partitions = partitions.and_then(|count| u32::try_from(count).ok());
+        let partitions = partitions.or(known_partitions);
         Ok(ArchiveExtent {
             grid_id,
             partitions: partitions.ok_or(ArchiveError::NoArchive)?,

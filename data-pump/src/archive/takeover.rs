@@ -5,9 +5,10 @@
 //! only if no checkpoint has moved since it was read.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use async_recursion::async_recursion;
-use grid_core::{PartitionId, Timestamp};
+use grid_core::{Partition, PartitionId, Timestamp};
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
@@ -47,6 +48,18 @@ pub enum TakeOver {
 }
 
 impl ArchiveReader {
+    /// See [`crate::Application::lost_entities`].
+    pub async fn lost_entities(
+        &mut self,
+        state: &dyn Partition,
+        copies: PathBuf,
+    ) -> Result<Vec<Uuid>, ArchiveError> {
+        let finding = self
+            .application
+            .lost_entities(&mut self.connection, state, copies);
+        Ok(finding.await?)
+    }
+
     /// Records a restore. With [`TakeOver::Continue`], also transfers the database to the new grid.
     ///
     /// # Errors

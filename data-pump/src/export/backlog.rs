@@ -12,6 +12,7 @@ use sqlx::{Connection, Executor, PgConnection};
 use tokio::sync::Mutex;
 use uuid::Uuid;
 
+use super::checkpoint::Checkpoint;
 use super::cloud_event::{Encoder, Message};
 use super::error::ExportError;
 use crate::columns::{index_of, log_index, partition_number};
@@ -125,16 +126,16 @@ impl Backlog {
         self.in_turn(Box::pin(reading)).await
     }
 
-    /// The page that follows `after`. `None` if the database has no later changes.
+    /// The page that follows `checkpoint`. `None` if the database has no later changes.
     #[async_recursion]
     pub(super) async fn page(
         &self,
         encoder: &Encoder,
-        after: Cursor,
+        checkpoint: &Checkpoint,
     ) -> Result<Option<Page>, ExportError> {
         let reading = async {
             let mut connection = self.connect().await?;
-            let page = read_page(&mut connection, encoder, after).await?;
+            let page = read_page(&mut connection, encoder, checkpoint).await?;
             connection.close().await?;
             Ok(page)
         };
@@ -145,8 +146,9 @@ impl Backlog {
 async fn read_page(
     connection: &mut PgConnection,
     encoder: &Encoder,
-    after: Cursor,
+    checkpoint: &Checkpoint,
 ) -> Result<Option<Page>, ExportError> {
+    let after = checkpoint.position;
     let partition = after.partition;
     let extent: Option<(i64, i64)> = sqlx::query_as(EXTENT)
         .bind(partition_number(partition.0))
@@ -168,12 +170,13 @@ async fn read_page(
         incomplete_upto,
         is_last: last_index == written,
     };
+    let since_ms = encoder.since_ms.max(checkpoint.skips_before_ms(page.upto));
     let mut rows = sqlx::query_as::<_, EncodedChange>(PAGE)
         .bind(partition_number(partition.0))
         .bind(log_index(after.index))
         .bind(i32::try_from(after.seq).unwrap_or(i32::MAX))
         .bind(log_index(last_index))
-        .bind(i64::try_from(encoder.since_ms).unwrap_or(i64::MAX))
+        .bind(i64::try_from(since_ms).unwrap_or(i64::MAX))
         .bind(PAGE_ROWS_MAX)
         .fetch(connection);
     let (mut count, mut bytes) = (0, 0);
@@ -190,7 +193,9 @@ async fn read_page(
                 "the change {cursor} cannot be decoded; it was edited, or a newer build wrote it"
             ))
         })?;
-        if let Some(message) = encoder.encode((cursor, row.at), &*change)? {
+        if !checkpoint.skips(cursor, row.at.as_millis())
+            && let Some(message) = encoder.encode((cursor, row.at), &*change)?
+        {
             bytes += message.body.len();
             page.messages.push(message);
         }

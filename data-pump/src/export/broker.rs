@@ -3,67 +3,33 @@
 //! A connection that fails is dropped with all its buffered messages. The next one reads the credentials and checks the streams
 //! again.
 
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use async_nats::ConnectOptions;
 use async_nats::jetstream::context::{Context, ContextBuilder};
-use async_nats::jetstream::message::StreamMessage;
-use async_nats::jetstream::stream::{Config, LastRawMessageErrorKind, RetentionPolicy, Stream};
+use async_nats::jetstream::stream::Config;
 use async_recursion::async_recursion;
 use grid_config::{ExportSettings, PARTITIONS_MAX};
 use tokio::sync::Mutex;
 
-use super::error::{ExportError, SetupError};
+use super::connect::{BROKER_WAIT, connect};
+use super::error::ExportError;
+use super::stream::{self, Stream};
 
 /// The most unacknowledged messages of one partition.
 pub(super) const BURST_MAX: usize = 256;
-/// The timeout for connecting, and for each reply.
-const BROKER_WAIT: Duration = Duration::from_secs(5);
 /// For this long after a failed attempt to connect, other partitions get the same error.
 const FAILURE_SHARED_FOR: Duration = Duration::from_millis(100);
 /// The retention of a stream that the exporter creates.
 const CREATED_STREAM_AGE_MAX: Duration = Duration::from_secs(7 * 24 * 3_600);
 
-fn read_file(setting: &'static str, path: &Path) -> Result<String, SetupError> {
-    let text = std::fs::read_to_string(path).map_err(|source| SetupError::File {
-        setting,
-        path: path.to_owned(),
-        source,
-    })?;
-    Ok(text.trim_end_matches(['\r', '\n']).to_owned())
-}
-
-/// The client reads certificates itself, but its errors do not name the file.
-fn readable(setting: &'static str, path: &Path) -> Result<PathBuf, SetupError> {
-    read_file(setting, path).map(|_| path.to_owned())
-}
-
-pub(super) fn connect_options(settings: &ExportSettings) -> Result<ConnectOptions, SetupError> {
-    let mut options = ConnectOptions::new()
-        .name("spacegrid-export")
-        .connection_timeout(BROKER_WAIT)
-        // The client counts one attempt per server.
-        .max_reconnects(settings.nats_urls.len())
-        .ignore_discovered_servers();
-    if let Some(path) = &settings.token_file {
-        options = options.token(read_file("export.token_file", path)?);
-    }
-    if let (Some(user), Some(path)) = (&settings.user, &settings.password_file) {
-        options = options.user_and_password(user.clone(), read_file("export.password_file", path)?);
-    }
-    if let Some(path) = &settings.tls_ca_file {
-        options = options.add_root_certificates(readable("export.tls_ca_file", path)?);
-    }
-    if let (Some(certificate), Some(key)) = (&settings.tls_certificate_file, &settings.tls_key_file)
-    {
-        options = options.add_client_certificate(
-            readable("export.tls_certificate_file", certificate)?,
-            readable("export.tls_key_file", key)?,
-        );
-    }
-    Ok(options)
+/// How several events share a round trip: see [`super::publisher`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Pipelining {
+    Chain,
+    AtomicBatch,
+    Off,
 }
 
 /// An open connection.
@@ -71,73 +37,63 @@ pub(super) struct Connection {
     pub(super) jetstream: Context,
     pub(super) events: Stream,
     pub(super) checkpoints: Stream,
-    /// Held while a burst is sent, so that the bursts of one node do not interleave.
+    pub(super) pipelining: Pipelining,
+    /// A problem that the job reports while the export continues.
+    pub(super) too_few_replicas: Option<String>,
+    /// Held while a chain is sent, so that the chains of one node do not interleave.
     pub(super) sending: Mutex<()>,
 }
 
 impl Connection {
     #[async_recursion]
-    async fn open(settings: &ExportSettings) -> Result<Self, ExportError> {
-        let options = connect_options(settings).map_err(ExportError::unavailable)?;
-        let client = options.connect(&settings.nats_urls).await;
+    async fn open(settings: &ExportSettings, last_replicas: usize) -> Result<Self, ExportError> {
+        let client = connect(settings).await?;
+        // The batches of 2.12.0 allow no message IDs.
+        let has_batches = client.is_server_compatible(2, 12, 1);
         let jetstream = ContextBuilder::new()
             .timeout(BROKER_WAIT)
             .max_ack_inflight(BURST_MAX * PARTITIONS_MAX as usize)
-            .build(client.map_err(ExportError::unavailable)?);
+            .build(client);
+        let name = format!("{}_CHECKPOINTS", settings.stream);
+        // The checkpoints outlive a deleted stream, and were created with its replicas.
+        let survivor = stream::find(&jetstream, &name).await?;
+        let inherited = last_replicas.max(survivor.map_or(1, |info| info.config.num_replicas));
         let events = Config {
             name: settings.stream.clone(),
             subjects: vec![format!("{}.>", settings.subject_prefix)],
             max_age: CREATED_STREAM_AGE_MAX,
+            num_replicas: settings.replicas.unwrap_or(inherited),
             ..Config::default()
         };
-        let events = open_stream(&jetstream, events).await?;
-        let name = format!("{}_CHECKPOINTS", settings.stream);
+        let events = Stream::open(&jetstream, &events, has_batches).await?;
+        let replicas = events.config.num_replicas;
         let checkpoints = Config {
             subjects: vec![format!("{name}.>")],
             name,
             max_messages_per_subject: 1,
-            num_replicas: events.cached_info().config.num_replicas,
+            num_replicas: replicas,
             ..Config::default()
         };
+        let checkpoints = Stream::open(&jetstream, &checkpoints, false).await?;
+        let too_few_replicas = [&events.config, &checkpoints.config].into_iter().find_map(|config| {
+            let (name, found) = (&config.name, config.num_replicas);
+            let wanted = settings.replicas.filter(|wanted| found < *wanted)?;
+            Some(format!(
+                "the export runs, but the stream {name} has {found} of {wanted} replicas; run `nats stream edit {name} --replicas {wanted}`"
+            ))
+        });
         Ok(Self {
-            checkpoints: open_stream(&jetstream, checkpoints).await?,
+            pipelining: match replicas {
+                0 | 1 => Pipelining::Chain,
+                _ if has_batches && events.config.allow_atomic => Pipelining::AtomicBatch,
+                _ => Pipelining::Off,
+            },
+            too_few_replicas,
+            checkpoints,
             events,
             jetstream,
             sending: Mutex::new(()),
         })
-    }
-}
-
-/// Creates the stream if it is missing. An existing stream is checked, and never changed.
-async fn open_stream(jetstream: &Context, wanted: Config) -> Result<Stream, ExportError> {
-    let unusable = |reason: String| ExportError::Stream {
-        name: wanted.name.clone(),
-        reason,
-    };
-    let stream = jetstream.get_or_create_stream(wanted.clone()).await;
-    let stream = stream.map_err(|error| unusable(error.to_string()))?;
-    let found = &stream.cached_info().config;
-    let mut subjects = wanted.subjects.iter();
-    if let Some(missing) = subjects.find(|subject| !found.subjects.contains(subject)) {
-        return Err(unusable(format!("add `{missing}` to its subjects")));
-    }
-    if found.retention != RetentionPolicy::Limits || found.no_ack {
-        let reason = "create it with the retention policy `limits`, and with acknowledgements";
-        return Err(unusable(reason.to_owned()));
-    }
-    Ok(stream)
-}
-
-/// A stream's last message on a subject, which may have wildcards.
-#[async_recursion]
-pub(super) async fn last_message(
-    stream: &Stream,
-    subject: &str,
-) -> Result<Option<StreamMessage>, ExportError> {
-    match stream.get_last_raw_message_by_subject(subject).await {
-        Ok(message) => Ok(Some(message)),
-        Err(error) if error.kind() == LastRawMessageErrorKind::NoMessageFound => Ok(None),
-        Err(error) => Err(ExportError::unavailable(error)),
     }
 }
 
@@ -151,6 +107,8 @@ enum Link {
 pub(super) struct Broker {
     settings: ExportSettings,
     link: Mutex<Link>,
+    /// The replicas of the stream of events when it was last opened.
+    last_replicas: AtomicUsize,
 }
 
 impl Broker {
@@ -158,6 +116,7 @@ impl Broker {
         Self {
             settings,
             link: Mutex::new(Link::Closed),
+            last_replicas: AtomicUsize::new(1),
         }
     }
 
@@ -171,9 +130,16 @@ impl Broker {
             }
             Link::Closed | Link::Failed(..) => {}
         }
-        let opened = Connection::open(&self.settings).await.map(Arc::new);
+        let last_replicas = self.last_replicas.load(Ordering::Relaxed);
+        let opened = Connection::open(&self.settings, last_replicas)
+            .await
+            .map(Arc::new);
         *link = match &opened {
-            Ok(connection) => Link::Open(Arc::clone(connection)),
+            Ok(connection) => {
+                let replicas = connection.events.config.num_replicas;
+                self.last_replicas.store(replicas, Ordering::Relaxed);
+                Link::Open(Arc::clone(connection))
+            }
             Err(error) => Link::Failed(Instant::now(), error.clone()),
         };
         opened

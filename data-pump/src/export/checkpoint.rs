@@ -1,19 +1,40 @@
 //! Where a partition's export resumes.
 //!
 //! The partition's last message in the stream is the exact position. A checkpoint in a second stream adds what that message cannot
-//! give: the position after retention has deleted the message, and the progress over entries without exported events.
+//! give: the position after retention has deleted the message, and the progress over entries without exported events. It also
+//! shows that the stream was lost, which starts a [`Refill`].
 
-use async_nats::jetstream::message::PublishMessage;
+use async_nats::header::NATS_MESSAGE_ID;
+use async_nats::jetstream::message::{PublishMessage, StreamMessage};
 use async_recursion::async_recursion;
 use grid_core::{Cursor, PartitionId};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::Shared;
-use super::broker::{Connection, last_message};
+use super::broker::Connection;
+use super::cloud_event::EventId;
 use super::error::ExportError;
-use super::publisher::id_of;
 use super::status::Gap;
+use super::stream::Stream;
+use crate::pump::wall_clock_ms;
+
+/// The ID of a message in the stream of events.
+pub(super) fn id_of(message: &StreamMessage) -> Result<EventId, ExportError> {
+    let header = message.headers.get(NATS_MESSAGE_ID);
+    let id = header.and_then(|header| EventId::parse(header.as_str()));
+    id.ok_or_else(|| ExportError::ForeignMessage(message.subject.to_string()))
+}
+
+/// The export has started over, because the stream had lost the partition's events.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Refill {
+    pub(super) at_ms: u64,
+    /// Retention would have deleted older events, so they are not published a second time.
+    since_ms: u64,
+    /// The position at the loss. Later events were never published, and are due whatever their age.
+    upto: Cursor,
+}
 
 /// The progress of one partition's export. The broker stores it as JSON.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,7 +44,10 @@ pub(super) struct Checkpoint {
     pub(super) position: Cursor,
     /// The last published event.
     pub(super) last_event: Option<Cursor>,
+    /// The stream sequence of the partition's last message. Older builds store neither this nor `refill`.
+    pub(super) last_sequence: Option<u64>,
     pub(super) last_gap: Option<Gap>,
+    pub(super) refill: Option<Refill>,
 }
 
 impl Checkpoint {
@@ -32,7 +56,9 @@ impl Checkpoint {
             grid_id,
             position,
             last_event: None,
+            last_sequence: None,
             last_gap: None,
+            refill: None,
         }
     }
 
@@ -50,9 +76,62 @@ impl Checkpoint {
         }
     }
 
-    /// Whether the export has not passed any entry yet.
-    pub(super) fn is_at_start(&self) -> bool {
-        self.position == Cursor::after_entry(self.position.partition, 0)
+    /// Whether the export has never passed an entry.
+    pub(super) fn is_new(&self) -> bool {
+        self.refill.is_none() && self.position == Cursor::after_entry(self.position.partition, 0)
+    }
+
+    /// Whether the stream has lost the partition's last message, other than by retention or a purge. This goes by sequences,
+    /// because some NATS releases change a stream's creation time when they recover it.
+    #[async_recursion]
+    pub(super) async fn is_lost(&self, events: &Stream) -> Result<bool, ExportError> {
+        let state = events.state().await?;
+        // An older build's checkpoint shows only that the stream has had a message.
+        let Some(sequence) = self.last_sequence.or(self.last_event.map(|_| 1)) else {
+            return Ok(false);
+        };
+        if !(state.first_seq..=state.last_seq).contains(&sequence) {
+            return Ok(state.last_seq < sequence);
+        }
+        // Other partitions may already have filled a new stream beyond that sequence.
+        let is_own = |id: EventId| {
+            id.cursor.partition == self.position.partition
+                && self.last_event.is_none_or(|last| last == id.cursor)
+        };
+        let found = events.message(sequence).await?;
+        Ok(found.is_some_and(|message| !id_of(&message).is_ok_and(is_own)))
+    }
+
+    /// Starts over, for a stream that keeps events for `max_age_ms`, or for ever if that is 0.
+    fn refilling(self, at_ms: u64, max_age_ms: u64) -> Self {
+        let refill = Refill {
+            at_ms,
+            since_ms: match max_age_ms {
+                0 => 0,
+                _ => at_ms.saturating_sub(max_age_ms),
+            },
+            upto: self
+                .refill
+                .map_or(self.position, |earlier| earlier.upto.max(self.position)),
+        };
+        Self {
+            refill: Some(refill),
+            ..Self::at(
+                self.grid_id,
+                Cursor::after_entry(self.position.partition, 0),
+            )
+        }
+    }
+
+    /// Whether a refill leaves out this event.
+    pub(super) fn skips(&self, event: Cursor, at_ms: u64) -> bool {
+        at_ms < self.skips_before_ms(event)
+    }
+
+    /// The time before which a refill leaves out all events up to `last`.
+    pub(super) fn skips_before_ms(&self, last: Cursor) -> u64 {
+        let refill = self.refill.filter(|refill| last <= refill.upto);
+        refill.map_or(0, |refill| refill.since_ms)
     }
 }
 
@@ -74,27 +153,41 @@ impl CheckpointStore {
         remembered: Option<Checkpoint>,
     ) -> Result<(Self, Checkpoint), ExportError> {
         let (grid_id, prefix) = (shared.encoder.grid_id, &shared.encoder.subject_prefix);
-        let stream = &connection.checkpoints.cached_info().config.name;
+        let stream = &connection.checkpoints.config.name;
         let subject = format!("{stream}.{prefix}.{}", partition.0);
-        let message = last_message(&connection.checkpoints, &subject).await?;
+        let message = connection.checkpoints.last_message(&subject).await?;
         let stored = message.as_ref().map(|message| {
             serde_json::from_slice::<Checkpoint>(&message.payload)
                 .map_err(|_| ExportError::ForeignMessage(subject.clone()))
         });
         let stored = stored.transpose()?;
         let events = format!("{prefix}.{}.>", partition.0);
-        let last = last_message(&connection.events, &events).await?;
+        let last = connection.events.last_message(&events).await?;
+        let last_sequence = last.as_ref().map(|message| message.sequence);
         let last = last.as_ref().map(id_of).transpose()?;
 
         let mut checkpoint = match (stored, last) {
             (Some(stored), _) => remembered
                 .filter(|own| own.grid_id == stored.grid_id && own.position > stored.position)
+                .filter(|own| own.refill == stored.refill)
                 .unwrap_or(stored),
             (None, Some(last)) => Checkpoint::at(last.grid_id, last.cursor),
             (None, None) => Checkpoint::at(grid_id, Cursor::after_entry(partition, 0)),
         };
-        if let Some(last) = last.filter(|last| last.grid_id == checkpoint.grid_id) {
-            checkpoint = checkpoint.corrected(last.cursor);
+        // Only this node's memory shows that both streams were lost.
+        let witness = stored.map_or(remembered, |_| Some(checkpoint));
+        let is_lost = match (last, witness) {
+            (None, Some(witness)) => witness.is_lost(&connection.events).await?,
+            _ => false,
+        };
+        if let Some(last) = last {
+            if last.grid_id == checkpoint.grid_id {
+                checkpoint = checkpoint.corrected(last.cursor);
+            } else if checkpoint.last_event.is_some() {
+                // The broker has lost every event since the grid was restored.
+                checkpoint = Checkpoint::at(last.grid_id, last.cursor);
+            }
+            checkpoint.last_sequence = last_sequence;
         }
         if checkpoint.grid_id != grid_id {
             // A restored grid shares its predecessor's log up to the index of the restore.
@@ -105,7 +198,21 @@ impl CheckpointStore {
                 .await?;
             let index = restored.ok_or(ExportError::ForeignGrid(other))?;
             let restored = Cursor::after_entry(partition, index);
-            checkpoint = Checkpoint::at(grid_id, checkpoint.position.min(restored));
+            checkpoint = Checkpoint {
+                last_sequence: checkpoint.last_sequence,
+                refill: checkpoint.refill,
+                ..Checkpoint::at(grid_id, checkpoint.position.min(restored))
+            };
+        }
+        if is_lost {
+            let max_age_ms = connection.events.config.max_age_ns / 1_000_000;
+            checkpoint = checkpoint.refilling(wall_clock_ms(), max_age_ms);
+            metrics::counter!("pump_export_refills_total", "partition" => partition.to_string())
+                .increment(1);
+            tracing::error!(
+                partition = partition.0,
+                "the stream has lost its events, which are exported again; check its limits and its consumers"
+            );
         }
         let store = Self {
             subject,
@@ -159,5 +266,30 @@ mod tests {
         assert_eq!(resumes(5), at(8), "entries 6 to 8 had no events");
         assert_eq!(resumes(9), at(9), "published after the checkpoint");
         assert_eq!(resumes(3), at(3), "the broker has lost event 5");
+    }
+
+    #[test]
+    fn a_refill_skips_only_published_events_that_retention_would_have_deleted() {
+        let at = |index| Cursor::after_entry(PartitionId(0), index);
+        let lost = Checkpoint::at(Uuid::nil(), at(8));
+        let refilling = lost.refilling(1_000, 100);
+        assert_eq!(refilling.position, at(0));
+        assert!(!refilling.is_new(), "missing events are a gap");
+        assert!(refilling.skips(at(8), 899));
+        assert!(!refilling.skips(at(8), 900));
+        assert!(!refilling.skips(at(9), 899), "never published");
+        assert!(!lost.refilling(1_000, 0).skips(at(1), 1), "no age limit");
+        assert!(
+            refilling.refilling(1_000, 100).skips(at(8), 899),
+            "lost twice"
+        );
+    }
+
+    #[test]
+    fn the_checkpoint_of_an_older_build_is_read() {
+        let (grid_id, position) = (Uuid::nil(), Cursor::after_entry(PartitionId(0), 8));
+        let stored = serde_json::json!({"grid_id": grid_id, "position": position, "last_event": null, "last_gap": null});
+        let read: Checkpoint = serde_json::from_value(stored).expect("readable");
+        assert_eq!(read, Checkpoint::at(grid_id, position));
     }
 }

@@ -51,6 +51,8 @@ pub(super) enum ExportError {
     /// Another leader has published, or retention has deleted the expected message.
     #[error("the stream has changed since the exporter last read it")]
     Conflict,
+    #[error("a stream was deleted or reconfigured, so the exporter opens it again")]
+    Reconfigured,
     #[error(
         "the stream has events of the grid {0} under this subject prefix; give this grid its own export.stream and \
          export.subject_prefix"

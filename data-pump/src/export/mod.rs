@@ -11,6 +11,7 @@
 //! Invariants:
 //! - The stream has each selected event once, in its partition's order. The broker enforces this (see [`publisher`]), so the
 //!   guarantee depends neither on the duplicate window nor on a leader knowing that it was deposed.
+//! - A stream that has lost its events gets them again, or a gap in their place.
 //! - The exporter retains no log and buffers one page of events per partition. Commands and the pump never wait for it.
 //! - Only [`Application::exportable`] and a unit's own declaration make data exportable.
 
@@ -18,16 +19,19 @@ mod backlog;
 mod broker;
 mod checkpoint;
 mod cloud_event;
+mod connect;
 mod error;
 mod partition;
 mod publisher;
 mod selection;
 mod status;
+mod stream;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use grid::GridClient;
+use grid::jobs::{Job, JobSpec};
 use grid_config::ExportSettings;
 use processing_unit::Platform;
 use tokio::sync::watch;
@@ -46,11 +50,19 @@ pub use status::{ExportState, ExportStatus, Gap};
 /// How often the lag is measured.
 const LAG_INTERVAL: Duration = Duration::from_secs(1);
 
+static JOB: JobSpec = JobSpec::new(
+    "export",
+    "exports events to NATS",
+    "see `grid export status`; check that the broker runs, the settings in [export], the NATS user's permissions and the stream's limits",
+);
+static LAG_JOB: JobSpec =
+    JobSpec::internal("export_lag", "measures the export's lag").every(LAG_INTERVAL);
+
 /// Checks what the settings' own validation cannot: the chosen events, and the files with credentials.
 pub fn check(application: &dyn Application, settings: &ExportSettings) -> Result<(), SetupError> {
     if settings.is_enabled() {
         Selection::parse(application.export_types(), &settings.events)?;
-        broker::connect_options(settings)?;
+        connect::connect_options(settings)?;
     }
     Ok(())
 }
@@ -93,15 +105,20 @@ impl Exporter {
             client,
         });
         let thread = PumpThread::start().map_err(SetupError::Thread)?;
+        let jobs = shared.client.jobs();
         let mut partitions = Vec::new();
         for partition in shared.client.layout().iter() {
-            let progress = watch::Sender::new(Progress::new(partition));
+            let job = jobs.register_for(&JOB, format!("partition {partition}"));
+            let progress = watch::Sender::new(Progress::new(partition, job.clone()));
             partitions.push(progress.clone());
-            let exporter = PartitionExporter::new(Arc::clone(&shared), partition, progress);
-            thread.handle().spawn(exporter.run());
+            let exporter =
+                PartitionExporter::new(Arc::clone(&shared), partition, progress, job.clone());
+            thread.handle().spawn(job.run(exporter.run()));
         }
         let partitions: Arc<[_]> = partitions.into();
-        let measuring = measure_lag(shared.client.clone(), Arc::clone(&partitions));
+        let measuring = jobs.run(&LAG_JOB, |job| {
+            measure_lag(shared.client.clone(), Arc::clone(&partitions), job)
+        });
         thread.handle().spawn(measuring);
         Ok(Self {
             shared,
@@ -125,11 +142,16 @@ impl Exporter {
     }
 }
 
-async fn measure_lag(client: GridClient<Platform>, partitions: Arc<[watch::Sender<Progress>]>) {
+async fn measure_lag(
+    client: GridClient<Platform>,
+    partitions: Arc<[watch::Sender<Progress>]>,
+    job: Job,
+) {
     loop {
         for progress in partitions.iter() {
             progress.send_modify(|progress| progress.measure(&client));
         }
+        job.succeeded();
         tokio::time::sleep(LAG_INTERVAL).await;
     }
 }

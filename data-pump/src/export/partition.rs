@@ -7,13 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_recursion::async_recursion;
+use grid::jobs::Job;
 use grid::{ErasedSlice, FeedError};
 use grid_core::{Cursor, PartitionId};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::Shared;
-use super::broker::{BURST_MAX, Connection};
+use super::broker::{BURST_MAX, Connection, Pipelining};
 use super::checkpoint::{Checkpoint, CheckpointStore};
 use super::cloud_event::Message;
 use super::error::ExportError;
@@ -26,11 +27,14 @@ const RETRY_MIN_MS: u64 = 20;
 const RETRY_MAX_MS: u64 = 2_000;
 /// A checkpoint that has changed is stored this often.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
+/// The streams are checked this often, so that a loss or an outage is noticed without new events.
+const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 
 pub(super) struct PartitionExporter {
     shared: Arc<Shared>,
     partition: PartitionId,
     progress: watch::Sender<Progress>,
+    job: Job,
     published: metrics::Counter,
     retries: metrics::Counter,
     gaps: metrics::Counter,
@@ -41,12 +45,16 @@ impl PartitionExporter {
         shared: Arc<Shared>,
         partition: PartitionId,
         progress: watch::Sender<Progress>,
+        job: Job,
     ) -> Self {
         let label = partition.to_string();
+        // The alert sees the first refill only if the series was 0 before.
+        metrics::counter!("pump_export_refills_total", "partition" => label.clone()).increment(0);
         Self {
             shared,
             partition,
             progress,
+            job,
             published: metrics::counter!("pump_export_events_total", "partition" => label.clone()),
             retries: metrics::counter!("pump_export_retries_total", "partition" => label.clone()),
             gaps: metrics::counter!("pump_export_gaps_total", "partition" => label),
@@ -55,8 +63,9 @@ impl PartitionExporter {
 
     pub(super) async fn run(self) {
         let Ok(mut leadership) = self.shared.client.leadership(self.partition) else {
-            return;
+            return self.job.finish();
         };
+        self.job.idle();
         while leadership.wait_for(|now| now.is_local).await.is_ok() {
             self.enter(ExportState::Starting);
             tokio::select! {
@@ -64,7 +73,9 @@ impl PartitionExporter {
                 _ = leadership.wait_for(|now| !now.is_local) => {}
             }
             self.progress.send_modify(|progress| progress.state = None);
+            self.job.idle();
         }
+        self.job.finish();
     }
 
     fn enter(&self, state: ExportState) {
@@ -83,7 +94,10 @@ impl PartitionExporter {
             let error = match self.shared.broker.connect().await {
                 Ok(connection) => {
                     let Err(error) = self.session(&connection, was_unavailable).await;
-                    if matches!(error, ExportError::Unavailable(_)) {
+                    if matches!(
+                        error,
+                        ExportError::Unavailable(_) | ExportError::Reconfigured
+                    ) {
                         self.shared.broker.discard(&connection).await;
                     }
                     error
@@ -92,17 +106,11 @@ impl PartitionExporter {
             };
             was_unavailable = matches!(error, ExportError::Unavailable(_));
             self.retries.increment(1);
+            self.job.failed(&error);
             let error = error.to_string();
             self.progress.send_modify(|progress| {
                 if progress.state.replace(ExportState::Failing) != Some(ExportState::Failing) {
                     backoff.reset();
-                }
-                if progress.last_error.as_ref() != Some(&error) {
-                    tracing::warn!(
-                        partition = self.partition.0,
-                        error,
-                        "the exporter will retry"
-                    );
                 }
                 progress.last_error = Some(error);
             });
@@ -126,19 +134,35 @@ impl PartitionExporter {
             checkpoint,
             save_at: Instant::now(),
             source: ExportState::Running,
-            is_new: checkpoint.is_at_start(),
+            is_new: checkpoint.is_new(),
         };
-        self.progress
-            .send_modify(|progress| progress.checkpoint = Some(checkpoint));
+        self.progress.send_modify(|progress| {
+            progress.checkpoint = Some(checkpoint);
+            progress.is_pipelined = Some(connection.pipelining != Pipelining::Off);
+        });
         // The first checkpoint claims the subject prefix for this grid.
         session.save().await?;
         // Any other error stays in the status until the export advances.
         if was_unavailable {
             self.enter(ExportState::Starting);
         }
+        tokio::select! {
+            failed = session.run() => failed,
+            failed = self.probe(connection) => failed,
+        }
+    }
+
+    #[async_recursion]
+    async fn probe(&self, connection: &Connection) -> Result<Infallible, ExportError> {
         loop {
-            session.follow_feed().await?;
-            session.catch_up().await?;
+            tokio::time::sleep(PROBE_INTERVAL).await;
+            connection.checkpoints.state().await?;
+            let checkpoint = self.progress.borrow().checkpoint;
+            if let Some(checkpoint) = checkpoint
+                && checkpoint.is_lost(&connection.events).await?
+            {
+                return Err(ExportError::Conflict);
+            }
         }
     }
 }
@@ -158,6 +182,13 @@ struct Session<'a> {
 }
 
 impl Session<'_> {
+    async fn run(&mut self) -> Result<Infallible, ExportError> {
+        loop {
+            self.follow_feed().await?;
+            self.catch_up().await?;
+        }
+    }
+
     /// Publishes from the change feed. Returns if the log no longer reaches back to the position.
     #[async_recursion]
     async fn follow_feed(&mut self) -> Result<(), ExportError> {
@@ -196,7 +227,9 @@ impl Session<'_> {
                     index: batch.index(),
                     seq,
                 };
-                if cursor > self.checkpoint.position {
+                if cursor > self.checkpoint.position
+                    && !self.checkpoint.skips(cursor, batch.at().as_millis())
+                {
                     messages.extend(encoder.encode((cursor, batch.at()), change)?);
                 }
                 if messages.len() == BURST_MAX {
@@ -219,7 +252,7 @@ impl Session<'_> {
         let from = self.checkpoint.position;
         self.source = ExportState::CatchingUp;
         while let Some(page) = (shared.backlog)
-            .page(&shared.encoder, self.checkpoint.position)
+            .page(&shared.encoder, &self.checkpoint)
             .await?
         {
             self.publish(&page.messages).await?;
@@ -287,11 +320,13 @@ impl Session<'_> {
 
     async fn publish(&mut self, mut messages: &[Message]) -> Result<(), ExportError> {
         while !messages.is_empty() {
-            let (stored, rest) = messages.split_at(self.publisher.publish(messages).await?);
+            let sequences = self.publisher.publish(messages, &self.checkpoint).await?;
+            let (stored, rest) = messages.split_at(sequences.len());
             messages = rest;
             if let Some(last) = stored.last() {
                 self.exporter.published.increment(stored.len() as u64);
                 self.checkpoint.last_event = Some(last.id.cursor);
+                self.checkpoint.last_sequence = sequences.last().copied();
                 self.complete_at(last.at.as_millis());
                 self.advance(last.id.cursor).await?;
             }
@@ -308,6 +343,10 @@ impl Session<'_> {
     async fn advance(&mut self, position: Cursor) -> Result<(), ExportError> {
         self.checkpoint.position = position.max(self.checkpoint.position);
         self.exporter.enter(self.source);
+        match &self.connection.too_few_replicas {
+            Some(problem) => self.exporter.job.failed(problem),
+            None => self.exporter.job.succeeded(),
+        }
         let progress = &self.exporter.progress;
         progress.send_modify(|progress| progress.checkpoint = Some(self.checkpoint));
         if Instant::now() >= self.save_at {

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use grid::GridClient;
+use grid::jobs::Job;
 use grid_core::PartitionId;
 use processing_unit::Platform;
 use serde::{Deserialize, Serialize};
@@ -56,6 +57,10 @@ pub struct ExportStatus {
     pub behind_ms: u64,
     /// The newest gap.
     pub last_gap: Option<Gap>,
+    /// When the exporter last found that the stream had lost its events, and began to publish them again.
+    pub stream_lost_at_ms: Option<u64>,
+    /// Whether the stream takes several events per round trip; `None` until this node has reached the broker.
+    pub is_pipelined: Option<bool>,
     /// The reason for the state `failing`.
     pub last_error: Option<String>,
 }
@@ -64,21 +69,25 @@ pub struct ExportStatus {
 #[derive(Debug)]
 pub(super) struct Progress {
     partition: PartitionId,
+    job: Job,
     /// `None` while another node leads.
     pub(super) state: Option<ExportState>,
     pub(super) checkpoint: Option<Checkpoint>,
     /// The stream has all events up to this time.
     pub(super) complete_at_ms: u64,
+    pub(super) is_pipelined: Option<bool>,
     pub(super) last_error: Option<String>,
 }
 
 impl Progress {
-    pub(super) fn new(partition: PartitionId) -> Self {
+    pub(super) fn new(partition: PartitionId, job: Job) -> Self {
         Self {
             partition,
+            job,
             state: None,
             checkpoint: None,
             complete_at_ms: wall_clock_ms(),
+            is_pipelined: None,
             last_error: None,
         }
     }
@@ -103,13 +112,21 @@ impl Progress {
                 _ => wall_clock_ms().saturating_sub(self.complete_at_ms),
             },
             last_gap: self.checkpoint.and_then(|checkpoint| checkpoint.last_gap),
+            stream_lost_at_ms: self
+                .checkpoint
+                .and_then(|checkpoint| checkpoint.refill)
+                .map(|refill| refill.at_ms),
+            is_pipelined: self.is_pipelined,
             last_error: self.last_error.clone(),
         })
     }
 
     /// Publishes the lag, which is 0 while another node leads.
     pub(super) fn measure(&mut self, client: &GridClient<Platform>) {
-        let behind_ms = self.status(client).map_or(0, |status| status.behind_ms);
+        let status = self.status(client);
+        let entries = status.as_ref().and_then(|status| status.behind_entries);
+        self.job.set_backlog(entries.unwrap_or(0));
+        let behind_ms = status.map_or(0, |status| status.behind_ms);
         if behind_ms == 0 {
             self.complete_at_ms = wall_clock_ms();
         }

@@ -9,9 +9,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use grid::jobs::{Job, JobSpec};
 use grid_core::Timestamp;
 use sqlx::PgConnection;
 
+use super::error::WriteError;
+use super::jobs::{DATABASE_FINDINGS, DATABASE_REMEDY, MAINTENANCE_GRACE};
 use super::shared::{PumpContext, acquire};
 use crate::database::within;
 
@@ -21,6 +24,12 @@ const SUSPECT_CLOCK_INTERVAL: Duration = Duration::from_secs(1);
 const USUAL_INTERVAL: Duration = Duration::from_secs(60);
 /// The timeout for reading the database's time.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
+
+pub(super) static JOB: JobSpec =
+    JobSpec::new("sql_clock", "reads the database's clock", DATABASE_REMEDY)
+        .every(USUAL_INTERVAL)
+        .grace(MAINTENANCE_GRACE)
+        .explained_by(DATABASE_FINDINGS);
 
 /// The database's time, with the local instants of the query and its response.
 #[derive(Debug)]
@@ -53,17 +62,19 @@ impl ServerLocation {
 }
 
 /// Reports the database's time to the grid until the pump stops.
-pub(super) async fn report_time(shared: Arc<PumpContext>) {
+pub(super) async fn report_time(shared: Arc<PumpContext>, job: Job) {
     // A private database is in the data directory, so it shares this node's clock.
     let is_private = shared.shares_machine || shared.connections.is_single();
     if is_private || !shared.settings.heed_database_clock {
-        return;
+        return job.finish();
     }
     let mut stop = shared.stop.clone();
     let mut reported_at: Option<Instant> = None;
     loop {
         let is_due = reported_at.is_none_or(|at| at.elapsed() >= USUAL_INTERVAL);
-        if (is_due || shared.client.doubts_clock()) && report_once(&shared).await {
+        if (is_due || shared.client.doubts_clock())
+            && job.report(report_once(&shared).await).is_some()
+        {
             reported_at = Some(Instant::now());
         }
         tokio::select! {
@@ -73,25 +84,15 @@ pub(super) async fn report_time(shared: Arc<PumpContext>) {
     }
 }
 
-/// Returns whether the database responded.
-async fn report_once(shared: &PumpContext) -> bool {
-    let Ok(mut lease) = acquire(shared).await else {
-        return false;
-    };
+async fn report_once(shared: &PumpContext) -> Result<(), WriteError> {
+    let mut lease = acquire(shared).await?;
     let reading = within(RESPONSE_TIMEOUT, read_clock(&mut lease)).await;
-    match lease.finish(reading).await {
-        Ok(reading) => {
-            let client = &shared.client;
-            if reading.location.is_elsewhere(client.machine()) {
-                client.observe_clock(reading.time, reading.sent_at, reading.received_at);
-            }
-            true
-        }
-        Err(error) => {
-            tracing::debug!(%error, "cannot read the database's clock");
-            false
-        }
+    let reading = lease.finish(reading).await?;
+    let client = &shared.client;
+    if reading.location.is_elsewhere(client.machine()) {
+        client.observe_clock(reading.time, reading.sent_at, reading.received_at);
     }
+    Ok(())
 }
 
 async fn read_clock(connection: &mut PgConnection) -> Result<ClockReading, sqlx::Error> {

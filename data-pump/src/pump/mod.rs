@@ -17,6 +17,7 @@ mod dead_letter_tracker;
 mod dead_letters;
 mod error;
 mod error_kind;
+mod jobs;
 mod months;
 mod pacing;
 mod partition_writer;
@@ -46,6 +47,7 @@ use std::time::Duration;
 
 use async_recursion::async_recursion;
 use grid::GridClient;
+use grid::jobs::{Job, JobSpec, Task};
 use grid_config::{ObjectiveSettings, PumpSettings};
 use processing_unit::Platform;
 use tokio::sync::{Mutex, Notify, watch};
@@ -64,10 +66,11 @@ pub use dead_letters::{
 };
 pub use error::{WriteError, WriterFailure};
 pub use error_kind::WriterErrorKind;
+pub use jobs::{DATABASE_FINDINGS, DATABASE_REMEDY, MAINTENANCE_GRACE, MAINTENANCE_TIMEOUT};
 use partition_writer::PartitionWriter;
 pub use service_stats::deposits::StatsReporter;
 pub use service_stats::hours::RequestStats;
-pub use service_stats::{DatabaseRoute, Uploader};
+pub use service_stats::{DatabaseRoute, Uploader, spool_files};
 pub use shared::{PumpContext, wall_clock_ms};
 pub use status::{FenceOutcomes, WriterState, WriterStatus};
 pub use tasks::{ApplicationTasks, StartTasks};
@@ -81,6 +84,12 @@ const SHUTDOWN_WAIT: Duration = Duration::from_secs(5);
 const MARK_WAIT: Duration = Duration::from_secs(2);
 /// How often the lag is published.
 const LAG_INTERVAL: Duration = Duration::from_secs(1);
+
+static LAG: JobSpec =
+    JobSpec::internal("sql_lag", "measures the database's lag").every(LAG_INTERVAL);
+/// The sender retries a deposit that is not stored, and reports the failure.
+static DEPOSITS: JobSpec =
+    JobSpec::internal("deposits", "receives the records of standalone gateways");
 
 /// The configuration for [`Pump::start`].
 #[derive(Debug)]
@@ -170,41 +179,58 @@ impl Pump {
             has_stale_views: AtomicBool::new(false),
             units_changed: Notify::new(),
         });
-        let mut writers = JoinSet::new();
-        let mut receivers = Vec::new();
+        let jobs = options.client.jobs().clone();
+        let context = || Arc::clone(&shared);
+        let (mut all, mut receivers, mut writer_jobs) = (Vec::new(), Vec::new(), Vec::new());
         for partition in layout.iter() {
             let (status, receiver) = watch::channel(WriterStatus::new(partition));
             receivers.push(receiver);
-            writers.spawn(PartitionWriter::new(Arc::clone(&shared), partition, status).run());
+            let job = jobs.register_for(&partition_writer::JOB, format!("partition {partition}"));
+            all.push(
+                job.run(PartitionWriter::new(context(), partition, status, job.clone()).run()),
+            );
+            writer_jobs.push(job);
         }
-        writers.spawn(months::run(Arc::clone(&shared)));
-        writers.spawn(view_keeper::run(Arc::clone(&shared)));
         let tasks = options
             .start_tasks
-            .map(|start| start(Arc::clone(&shared), options.copies_directory, &mut writers));
+            .map(|start| start(context(), options.copies_directory, &mut all));
         let deposits = options.client.deposits();
-        writers.spawn(service_stats::deposits::store_deposits(
-            Arc::clone(&shared),
-            tasks.clone(),
-            deposits,
-        ));
+        all.extend([
+            jobs.run(&months::JOB, |job| months::run(context(), job)),
+            jobs.run(&view_keeper::JOB, |job| view_keeper::run(context(), job)),
+            jobs.run(&DEPOSITS, |_| {
+                service_stats::deposits::store_deposits(context(), tasks.clone(), deposits)
+            }),
+            jobs.run(&snapshot_archiver::JOB, |job| {
+                snapshot_archiver::run(context(), job)
+            }),
+            jobs.run(&clock::JOB, |job| clock::report_time(context(), job)),
+        ]);
         let statuses = Statuses {
             client: options.client,
             writers: Arc::new(receivers),
         };
-        let reporter = tokio::spawn(publish_lag(statuses.clone()));
-        writers.spawn(snapshot_archiver::run(Arc::clone(&shared)));
-        writers.spawn(clock::report_time(Arc::clone(&shared)));
+        let reporter = jobs.start(&LAG, |job| publish_lag(statuses.clone(), writer_jobs, job));
         drop(entered);
-        Ok(Self {
+        let mut pump = Self {
             tasks,
             shared,
             stop,
-            writers,
+            writers: JoinSet::new(),
             reporter,
             statuses,
             thread,
-        })
+        };
+        all.into_iter().for_each(|task| pump.start_job(task));
+        Ok(pump)
+    }
+
+    /// Runs a job on the pump's thread. It must return when the pump stops.
+    fn start_job(&mut self, task: Task) {
+        let stop = self.shared.stop.clone();
+        // A closed channel means that the pump was dropped.
+        let task = task.may_end_if(move || stop.has_changed().is_err() || *stop.borrow());
+        self.writers.spawn_on(task, self.thread.handle());
     }
 
     /// Starts recording the request statistics of this node's gateway, for the report `slo_by_day`. `read` returns the totals
@@ -215,16 +241,21 @@ impl Pump {
         read: impl Fn() -> Vec<RequestStats> + Send + Sync + 'static,
     ) {
         let route = DatabaseRoute::Pump(Arc::clone(&self.shared));
-        let task =
-            service_stats::record_request_stats(route, self.shared.stop.clone(), objectives, read);
-        self.writers.spawn_on(task, self.thread.handle());
+        let task = service_stats::record_request_stats(
+            route,
+            self.shared.client.spool_root().to_owned(),
+            self.shared.stop.clone(),
+            objectives,
+            read,
+        );
+        self.start_job(task);
     }
 
     /// Runs the uploader of this node's gateway until the pump stops.
     pub fn spawn_uploader(&mut self, uploader: Uploader) {
         let route = DatabaseRoute::Pump(Arc::clone(&self.shared));
         let task = uploader(route, self.shared.stop.clone());
-        self.writers.spawn_on(task, self.thread.handle());
+        self.start_job(task);
     }
 
     /// Returns the status of every writer, in partition order.
@@ -240,11 +271,12 @@ impl Pump {
     }
 
     /// Takes a few seconds at most to send this node's copies of archived entities to the nodes that now hold their partitions. Call
-    /// this before a drained node stops or is removed.
+    /// this before a drained node stops or is removed. Returns whether each is on a majority of them; a further call continues.
     #[async_recursion]
-    pub async fn hand_over(&self) {
-        if let Some(tasks) = &self.tasks {
-            tasks.hand_over().await;
+    pub async fn hand_over(&self) -> bool {
+        match &self.tasks {
+            Some(tasks) => tasks.hand_over().await,
+            None => true,
         }
     }
 
@@ -326,12 +358,14 @@ impl Statuses {
     }
 }
 
-async fn publish_lag(statuses: Statuses) {
+async fn publish_lag(statuses: Statuses, writers: Vec<Job>, job: Job) {
     let mut ticks = tokio::time::interval(LAG_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
-        for status in statuses.read() {
+        job.succeeded();
+        for (status, writer) in statuses.read().into_iter().zip(&writers) {
+            writer.set_backlog(status.behind_entries.unwrap_or(0));
             let partition = status.partition.to_string();
             if let Some(entries) = status.behind_entries {
                 metrics::gauge!("pump_lag_entries", "partition" => partition.clone())

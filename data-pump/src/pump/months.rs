@@ -4,16 +4,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use grid::jobs::{Job, JobSpec};
 use sqlx::PgConnection;
 
-use super::shared::{PumpContext, acquire};
+use super::jobs::{DATABASE_FINDINGS, MAINTENANCE_GRACE, MAINTENANCE_TIMEOUT};
+use super::shared::PumpContext;
 use crate::audit::cut::CutError;
 use crate::database::within;
 use crate::schema::months::maintain_months;
 
 /// The interval between maintenance runs.
 const RUN_INTERVAL: Duration = Duration::from_secs(3_600);
-/// The delay after a run that failed or found no schema yet.
+/// The delay after a run that found no schema yet, and the longest after a failure.
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 /// The timeout for one run. Finding the end of a month scans its whole table.
 const RUN_TIMEOUT: Duration = Duration::from_secs(600);
@@ -21,19 +23,33 @@ const RUN_TIMEOUT: Duration = Duration::from_secs(600);
 pub(super) const DELETE_REQUEST_STATS: &str =
     "DELETE FROM served_requests WHERE hour < now() - $1 * interval '1 day'";
 
+pub(super) static JOB: JobSpec = JobSpec::new(
+    "sql_retention",
+    "creates the monthly tables and deletes expired rows",
+    "fix the privilege, table or lock in PostgreSQL that the error names, or give the node \
+     --audit-key if it lacks one. The job resumes automatically",
+)
+.grace(MAINTENANCE_GRACE)
+.timeout(MAINTENANCE_TIMEOUT)
+.explained_by(DATABASE_FINDINGS);
+
 /// Runs maintenance periodically until the pump stops.
-pub(super) async fn run(shared: Arc<PumpContext>) {
-    let mut stop = shared.stop.clone();
-    loop {
-        let pause = match run_once(&shared).await {
-            true => RUN_INTERVAL,
-            false => RETRY_INTERVAL,
-        };
-        tokio::select! {
-            _ = stop.wait_for(|stop| *stop) => return,
-            () = tokio::time::sleep(pause) => {}
+pub(super) async fn run(shared: Arc<PumpContext>, job: Job) {
+    let task = async {
+        loop {
+            let mut pause = RETRY_INTERVAL;
+            match run_once(&shared).await {
+                Ok(true) => {
+                    job.succeeded();
+                    pause = RUN_INTERVAL;
+                }
+                Ok(false) => job.idle(),
+                Err(error) => job.failed(error),
+            }
+            shared.next_run(&job, pause, RETRY_INTERVAL).await;
         }
-    }
+    };
+    shared.until_stopped(Box::pin(task)).await;
 }
 
 /// Deletes rows older than `retention_days` with a statement like [`DELETE_REQUEST_STATS`]. Zero keeps all rows.
@@ -52,14 +68,14 @@ pub(super) async fn delete_old(
     Ok(())
 }
 
-/// Runs maintenance once. Returns false if it must be retried soon.
-async fn run_once(shared: &PumpContext) -> bool {
-    if !shared.has_schema() {
-        return false;
+/// Runs maintenance once. Returns false if the database answers, but has no schema yet.
+async fn run_once(shared: &PumpContext) -> Result<bool, CutError> {
+    let has_schema = shared.has_schema();
+    let mut lease = shared.connections.acquire().await?;
+    if !has_schema {
+        lease.release().await;
+        return Ok(false);
     }
-    let Ok(mut lease) = acquire(shared).await else {
-        return false;
-    };
     let days = shared.settings.retention_changes_days;
     let maintenance = async {
         let settings = &shared.settings;
@@ -71,25 +87,12 @@ async fn run_once(shared: &PumpContext) -> bool {
         maintain_months(&mut lease, days, shared.audit_key.as_ref()).await
     };
     let maintained = within(RUN_TIMEOUT, maintenance).await;
-    match lease.finish(maintained).await {
-        Ok(months) => {
-            for name in &months.dropped {
-                tracing::info!(
-                    name,
-                    days,
-                    "dropped a month of changes after its retention period"
-                );
-            }
-            true
-        }
-        Err(error) => {
-            match error {
-                CutError::NoKey => tracing::warn!(%error, "old months are kept"),
-                CutError::Database(_) => {
-                    tracing::debug!(%error, "cannot maintain the monthly tables, and will retry");
-                }
-            }
-            false
-        }
+    for name in &lease.finish(maintained).await?.dropped {
+        tracing::info!(
+            name,
+            days,
+            "dropped a month of changes after its retention period"
+        );
     }
+    Ok(true)
 }

@@ -15,6 +15,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use grid::Leadership;
+use grid::jobs::{Job, JobSpec};
 use grid_core::{Cursor, PartitionId};
 use sqlx::PgConnection;
 use tokio::sync::watch;
@@ -24,6 +25,7 @@ use super::checkpoint_poll::{POLL_INTERVAL, check_checkpoint};
 use super::connections::WRITE_WAIT;
 use super::error::{SessionEnd, WriteError, WriterFailure};
 use super::error_kind::{WriterErrorKind, access_error};
+use super::jobs::{DATABASE_FINDINGS, DATABASE_REMEDY};
 use super::pacing::{BUFFERED_CHANGES_MAX, Latencies, PacingInput, WriterBacklog};
 use super::pause::wait_while_paused;
 use super::pending::Pending;
@@ -50,11 +52,21 @@ const REST_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The minimum batching delay for a single-connection database, where each round opens a new connection.
 const SINGLE_FLUSH_INTERVAL: Duration = Duration::from_millis(200);
 
+/// The grace period covers a transaction that is retried successfully, however slowly.
+pub(super) static JOB: JobSpec = JobSpec::new(
+    "sql_writer",
+    "writes changes to the database",
+    DATABASE_REMEDY,
+)
+.grace(WRITE_WAIT)
+.explained_by(DATABASE_FINDINGS);
+
 /// The task that writes one partition's changes.
 pub(super) struct PartitionWriter {
     pub(super) shared: Arc<PumpContext>,
     pub(super) partition: PartitionId,
     pub(super) status: watch::Sender<WriterStatus>,
+    job: Job,
     metrics: WriterMetrics,
     pub(super) reporter: PositionReporter,
     /// The last checkpoint that this writer read or committed; `None` while it does not lead.
@@ -74,12 +86,14 @@ impl PartitionWriter {
         shared: Arc<PumpContext>,
         partition: PartitionId,
         status: watch::Sender<WriterStatus>,
+        job: Job,
     ) -> Self {
         let label = partition.to_string();
         Self {
             shared,
             partition,
             status,
+            job,
             metrics: WriterMetrics {
                 flush_seconds: metrics::histogram!("pump_flush_seconds", "partition" => label.clone()),
                 flush_rows: metrics::histogram!("pump_flush_rows", "partition" => label.clone()),
@@ -144,7 +158,7 @@ impl PartitionWriter {
                         WriterErrorKind::of(&error),
                         access_error(&error),
                     );
-                    tracing::warn!(partition = self.partition.0, %error, "the pump will try again");
+                    self.job.failed(error);
                 }
             }
             if self.status.borrow().checkpoint_index > written_before {
@@ -173,6 +187,7 @@ impl PartitionWriter {
         self.status
             .send_modify(|status| *status = status.after_step_down());
         self.confirmed_index = None;
+        self.job.idle();
     }
 
     /// Opens at the database's checkpoint and writes until the session ends or fails.
@@ -191,6 +206,10 @@ impl PartitionWriter {
             opened = self.open(term) => opened?,
         };
         self.compare_fence(position.applied_index);
+        if position.is_paused || position.is_refill_requested {
+            // The request has ended the previous session with an error, and the next write may be hours away.
+            self.job.idle();
+        }
         if position.is_paused {
             let (shared, status) = (&self.shared, &self.status);
             return wait_while_paused(shared, self.partition, status, term, leadership, stop).await;
@@ -288,6 +307,9 @@ impl PartitionWriter {
         let client = &self.shared.client;
         let reported_index = client.pumped_index(self.partition).unwrap_or(0);
         let is_caught_up = client.applied_index(self.partition) == Some(index);
+        if is_caught_up {
+            self.job.succeeded();
+        }
         let last_confirmed = self.confirmed_index.replace(index);
         let mut name = "";
         self.status.send_modify(|status| {
@@ -338,6 +360,7 @@ impl PartitionWriter {
             if self.shared.is_migrating.load(Ordering::Relaxed) {
                 let text = "the tables are brought up to date, which takes long where there are many changes";
                 self.fail(text, false, WriterErrorKind::Passing, None);
+                self.job.idle();
             }
         }
     }
@@ -408,6 +431,7 @@ impl PartitionWriter {
         }
         let mut runs = pending.runs(position.applied_index, changes_max);
         while let Some((changes, new_index)) = runs.next_run(shared.application.kind()) {
+            self.job.working();
             let mut lease = acquire(&shared).await?;
             let started = Instant::now();
             let archiver = shared.log_archiver(runs.last_hash());
@@ -479,6 +503,7 @@ impl PartitionWriter {
     }
 
     fn record_write(&self, index: u64, written: &WriteOutcome, took: Duration) {
+        self.job.succeeded();
         self.metrics.flush_seconds.record(took.as_secs_f64());
         self.metrics.flush_rows.record(written.rows as f64);
         self.metrics.dead_letters.increment(written.dead_lettered);

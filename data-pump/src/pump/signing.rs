@@ -5,14 +5,24 @@
 
 use std::time::{Duration, Instant};
 
+use grid::jobs::{Job, JobSpec};
 use tokio::sync::watch;
 
 use super::connections::WRITE_WAIT;
+use super::jobs::{DATABASE_REMEDY, MAINTENANCE_GRACE};
 use super::shared::{PumpContext, acquire};
 use super::status::WriterStatus;
 use super::transaction::WritePosition;
 use crate::audit::{SignError, Signing};
 use crate::columns::partition_number;
+
+/// The longest pause after a failure, so that one failure does not outlast the grace period.
+const RETRY_PAUSE_MAX: Duration = Duration::from_secs(60);
+
+/// An outage of the database ends the writer's session, and this job with it.
+static JOB: JobSpec = JobSpec::new("audit_roots", "signs the audit trail", DATABASE_REMEDY)
+    .grace(MAINTENANCE_GRACE)
+    .explained_by(&["audit_trail_edited"]);
 
 /// The signing state of one writer session.
 pub(super) struct RootSchedule {
@@ -20,8 +30,8 @@ pub(super) struct RootSchedule {
     next_at: Instant,
     /// The number of signed changes; unknown at the start of a session.
     signed_leaves: Option<i64>,
-    /// Whether the last attempt failed. If so, the next one waits for the full interval, regardless of the number of new changes.
-    has_failed: bool,
+    /// While it fails, the next attempt waits for its time, regardless of the number of new changes.
+    job: Job,
 }
 
 impl RootSchedule {
@@ -29,11 +39,12 @@ impl RootSchedule {
     pub(super) fn new(shared: &PumpContext, status: &watch::Sender<WriterStatus>) -> Self {
         status.send_modify(|status| status.roots_unsigned = shared.audit_key.is_none());
         let interval = Duration::from_secs(shared.settings.audit_root_interval_s);
+        let instance = format!("partition {}", status.borrow().partition);
         Self {
             interval,
             next_at: Instant::now() + interval,
             signed_leaves: None,
-            has_failed: false,
+            job: shared.client.jobs().register_for(&JOB, instance),
         }
     }
 
@@ -45,10 +56,10 @@ impl RootSchedule {
             return std::future::pending().await;
         }
         let leaves_max = i64::try_from(shared.settings.audit_root_leaves_max).unwrap_or(i64::MAX);
-        let is_full = !self.has_failed
-            && self
-                .signed_leaves
-                .is_some_and(|signed| leaves - signed >= leaves_max);
+        let is_full = self
+            .signed_leaves
+            .is_some_and(|signed| leaves - signed >= leaves_max)
+            && !self.job.is_failing();
         if !is_full {
             tokio::time::sleep_until(self.next_at.into()).await;
         }
@@ -61,13 +72,14 @@ impl RootSchedule {
         position: &WritePosition,
         status: &watch::Sender<WriterStatus>,
     ) {
-        self.next_at = Instant::now() + self.interval;
-        self.has_failed = true;
+        let started = Instant::now();
+        self.next_at = started + self.interval.min(RETRY_PAUSE_MAX);
         let Some(key) = &shared.audit_key else {
             return;
         };
-        let Ok(mut lease) = acquire(shared).await else {
-            return;
+        let mut lease = match acquire(shared).await {
+            Ok(lease) => lease,
+            Err(error) => return self.job.failed(error),
         };
         let leaves_max = i64::try_from(shared.settings.audit_root_leaves_max).unwrap_or(i64::MAX);
         let signing = Signing {
@@ -82,30 +94,24 @@ impl RootSchedule {
             Ok(Ok(roots)) => {
                 lease.release().await;
                 self.signed_leaves = Some(position.trail.head.leaves);
-                self.has_failed = false;
+                self.next_at = started + self.interval;
+                self.job.succeeded();
                 let label = position.partition.to_string();
                 metrics::counter!("pump_audit_roots_total", "partition" => label).increment(roots);
                 status.send_modify(|status| status.audit_trouble = None);
             }
             Ok(Err(SignError::Tampered(text))) => {
                 lease.release().await;
-                tracing::error!(
-                    partition = position.partition,
-                    text,
-                    "cannot sign the audit trail"
-                );
+                self.job.failed(&text);
                 status.send_modify(|status| status.audit_trouble = Some(text));
             }
             Ok(Err(SignError::Database(error))) => {
                 lease.discard();
-                tracing::warn!(partition = position.partition, %error, "no root could be signed now");
+                self.job.failed(error);
             }
             Err(_) => {
                 lease.discard();
-                tracing::warn!(
-                    partition = position.partition,
-                    "signing a root took too long"
-                );
+                self.job.failed("signing a root took too long");
             }
         }
     }

@@ -13,10 +13,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use grid::backup::{BackupError, summarize_snapshot};
+use grid::jobs::{Job, JobSpec};
 use grid_core::{PartitionId, Timestamp};
 
 use super::connections::WRITE_WAIT;
 use super::error::WriteError;
+use super::jobs::{DATABASE_FINDINGS, MAINTENANCE_GRACE, MAINTENANCE_TIMEOUT};
 use super::shared::{PumpContext, acquire, wall_clock_ms};
 use crate::archive::chunks::next_chunk;
 use crate::archive::snapshots::{self, Owner, SnapshotPolicy, chunk_position};
@@ -33,6 +35,16 @@ const BLOCKS_MAX: u64 = 200_000;
 const SNAPSHOTS_PER_RETENTION: u64 = 4;
 /// The timeout for taking a requested snapshot.
 const SNAPSHOT_WAIT: Duration = Duration::from_secs(60);
+
+pub(super) static JOB: JobSpec = JobSpec::new(
+    "log_archive",
+    "stores snapshots in the log archive and prunes it",
+    "fix the cause in PostgreSQL or on the node's disk; the job resumes automatically. Until \
+     then the archive grows, and a restore from it takes longer or lacks a starting point",
+)
+.grace(MAINTENANCE_GRACE)
+.timeout(MAINTENANCE_TIMEOUT)
+.explained_by(DATABASE_FINDINGS);
 
 /// Why a partition's maintenance ended early. The next round starts from the beginning.
 #[derive(Debug, thiserror::Error)]
@@ -54,10 +66,10 @@ impl From<std::io::Error> for MaintenanceError {
 }
 
 /// Archives snapshots and deletes expired data until the pump stops.
-pub(super) async fn run(shared: Arc<PumpContext>) {
+pub(super) async fn run(shared: Arc<PumpContext>, job: Job) {
     let mut stop = shared.stop.clone();
     if !shared.settings.archive {
-        return;
+        return job.finish();
     }
     let mut pruned_at = Instant::now();
     let mut readable = BTreeMap::new();
@@ -66,21 +78,30 @@ pub(super) async fn run(shared: Arc<PumpContext>) {
             _ = stop.wait_for(|stop| *stop) => return,
             () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
-        let prunes = pruned_at.elapsed() >= PRUNE_INTERVAL;
+        // The tables may not exist yet. The writers report a database that is down.
+        if !shared.has_schema() {
+            job.idle();
+            continue;
+        }
+        // A round without pruning must not hide that pruning fails.
+        let prunes = pruned_at.elapsed() >= PRUNE_INTERVAL || job.is_failing();
         if prunes {
             pruned_at = Instant::now();
         }
+        let mut outcome = Ok(());
         for partition in shared.client.layout().iter() {
+            job.working();
             tokio::select! {
                 biased;
                 _ = stop.wait_for(|stop| *stop) => return,
                 done = maintain(&shared, partition, prunes, &mut readable) => {
                     if let Err(error) = done {
-                        tracing::debug!(%partition, %error, "cannot archive or prune snapshots, and will retry");
+                        outcome = Err(format!("partition {partition}: {error}"));
                     }
                 }
             }
         }
+        job.report(outcome);
     }
 }
 
@@ -118,10 +139,6 @@ async fn maintain(
     let Some(owner) = owner(shared, partition) else {
         return Ok(());
     };
-    // The tables may not exist yet.
-    if !shared.has_schema() {
-        return Ok(());
-    }
     let keep_ms = shared.settings.archive_keep_hours.saturating_mul(3_600_000);
     let now_ms = wall_clock_ms();
     let policy = SnapshotPolicy {

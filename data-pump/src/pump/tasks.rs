@@ -6,17 +6,17 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use grid::Deposit;
-use tokio::task::JoinSet;
+use grid::jobs::Task;
 
 use super::shared::PumpContext;
 
-/// Spawns tasks that end when the pump stops. The path is [`PumpOptions::copies_directory`](super::PumpOptions).
-pub type StartTasks = fn(Arc<PumpContext>, PathBuf, &mut JoinSet<()>) -> Arc<dyn ApplicationTasks>;
+/// Adds jobs, which must end when the pump stops. The path is [`PumpOptions::copies_directory`](super::PumpOptions).
+pub type StartTasks = fn(Arc<PumpContext>, PathBuf, &mut Vec<Task>) -> Arc<dyn ApplicationTasks>;
 
 pub trait ApplicationTasks: Debug + Send + Sync {
     /// Stores a standalone gateway's upload, or returns it if it is not the application's.
     fn store_deposit(&self, deposit: Deposit) -> BoxFuture<'_, Option<Deposit>>;
 
     /// See [`Pump::hand_over`](super::Pump::hand_over).
-    fn hand_over(&self) -> BoxFuture<'_, ()>;
+    fn hand_over(&self) -> BoxFuture<'_, bool>;
 }

@@ -7,14 +7,15 @@
 //! It also installs the report views that were in use when the node started. It then leaves them alone, so that nodes of two builds
 //! do not keep replacing each other's.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use grid::jobs::{Job, JobSpec};
 use processing_unit::{AnyChange, units};
 
 use super::connections::WRITE_WAIT;
+use super::jobs::{DATABASE_FINDINGS, MAINTENANCE_GRACE, MAINTENANCE_TIMEOUT};
 use super::shared::PumpContext;
 use crate::database::within;
 use crate::reports::install_views;
@@ -25,15 +26,24 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(30);
 /// The pause before the first retry. It doubles with each further one.
 const FIRST_RETRY_PAUSE: Duration = Duration::from_millis(250);
 
+pub(super) static JOB: JobSpec = JobSpec::new(
+    "sql_views",
+    "updates the SQL views of reports and deployed units",
+    "end the transaction or drop your own view that uses the outdated one, or fix the other \
+     cause that the error names (docs/guides/units-in-sql.md). The job resumes automatically",
+)
+.grace(MAINTENANCE_GRACE)
+.timeout(MAINTENANCE_TIMEOUT)
+.explained_by(DATABASE_FINDINGS);
+
 /// Whether the change completes a deployment, a rollback or a removal.
 pub(super) fn affects_views(change: &dyn AnyChange) -> bool {
     matches!(change.of_units(), Some(units::Change::Deployed(_)))
 }
 
-pub(super) async fn run(shared: Arc<PumpContext>) {
+pub(super) async fn run(shared: Arc<PumpContext>, job: Job) {
     let task = async {
         let (mut pause, mut retry_pause) = (CHECK_INTERVAL, FIRST_RETRY_PAUSE);
-        let mut logged = BTreeSet::new();
         loop {
             let woken = tokio::time::timeout(pause, shared.units_changed.notified()).await;
             if woken.is_ok() {
@@ -42,13 +52,14 @@ pub(super) async fn run(shared: Arc<PumpContext>) {
             if shared.active_writers.load(Ordering::Relaxed) == 0
                 && !shared.has_stale_views.load(Ordering::Relaxed)
             {
+                job.idle();
                 pause = CHECK_INTERVAL;
                 continue;
             }
             let is_done = shared.has_schema()
-                && reconcile(&shared, &mut logged)
+                && reconcile(&shared, &job)
                     .await
-                    .inspect_err(|error| tracing::debug!(%error, "cannot update the SQL views, and will retry"))
+                    .inspect_err(|error| job.failed(error))
                     .unwrap_or(false);
             (pause, retry_pause) = match is_done {
                 true => (CHECK_INTERVAL, FIRST_RETRY_PAUSE),
@@ -59,26 +70,17 @@ pub(super) async fn run(shared: Arc<PumpContext>) {
     shared.until_stopped(task).await;
 }
 
-/// Applies all steps, and returns whether each succeeded. `logged` holds the previous run's failures, which are not logged again.
-async fn reconcile(
-    shared: &PumpContext,
-    logged: &mut BTreeSet<(String, String)>,
-) -> Result<bool, sqlx::Error> {
+/// Applies all steps, reports the views that stay outdated, and returns whether each step succeeded.
+async fn reconcile(shared: &PumpContext, job: &Job) -> Result<bool, sqlx::Error> {
+    job.working();
     let mut lease = shared.connections.acquire().await?;
     let steps = within(WRITE_WAIT, unit_views::plan(&mut lease)).await?;
-    let mut failures = BTreeSet::new();
+    let mut failures: Vec<(String, String)> = Vec::new();
     if shared.has_stale_views.load(Ordering::Relaxed) {
         failures.extend(within(WRITE_WAIT, install_views(shared.application, &mut lease)).await?);
         shared
             .has_stale_views
             .store(!failures.is_empty(), Ordering::Relaxed);
-        for (view, error) in failures.difference(logged) {
-            tracing::warn!(
-                view,
-                error,
-                "a report view is outdated while a transaction or another view uses it; the pump keeps trying"
-            );
-        }
     }
     lease.release().await;
     for step in steps {
@@ -87,20 +89,25 @@ async fn reconcile(
             Ok(()) => tracing::info!(view = %step, "a unit's SQL view is updated"),
             Err(StepError::Overtaken) => {
                 lease.release().await;
+                job.idle();
                 return Ok(false);
             }
             Err(error @ StepError::Database(sqlx::Error::Database(_))) => {
-                let failure = (step.to_string(), error.to_string());
-                if !logged.contains(&failure) {
-                    tracing::warn!(view = %step, %error, "a unit's SQL view cannot be updated yet; the pump keeps trying");
-                }
-                failures.insert(failure);
+                failures.push((step.to_string(), error.to_string()));
             }
             // Dropping the lease closes its connection.
             Err(StepError::Database(error)) => return Err(error),
         }
         lease.release().await;
     }
-    *logged = failures;
-    Ok(logged.is_empty())
+    job.set_backlog(failures.len() as u64);
+    let errors: Vec<String> = failures
+        .iter()
+        .map(|(view, error)| format!("{view} cannot be updated yet: {error}"))
+        .collect();
+    match errors.is_empty() {
+        true => job.succeeded(),
+        false => job.failed(errors.join("; ")),
+    }
+    Ok(failures.is_empty())
 }

@@ -19,6 +19,14 @@ pub struct ScaleBody {
     settings: Map<String, Value>,
 }
 
+/// The body of `POST /admin/v1/scale/driver`.
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DriverBody {
+    /// The driver's current error, if it has one.
+    error: Option<String>,
+}
+
 /// The body of `POST /admin/v1/placement`. An absent list keeps its value.
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -55,6 +63,13 @@ pub(super) async fn set_scale(
     ok(&or_failure(
         node.scale(Some(settings), shared.grid.deadline()).await,
     )?)
+}
+
+pub(super) async fn report_driver(shared: SharedState, body: Body) -> HttpResult {
+    let DriverBody { error } = body.json().await?;
+    let (node, deadline) = (shared.node()?, shared.grid.deadline());
+    or_failure(node.report_driver(error, deadline).await)?;
+    ok(&json!({}))
 }
 
 fn changed(

@@ -10,6 +10,7 @@ use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
 use tokio::sync::watch;
 
+use super::table::{AdminRoute, AdminRoutes};
 use crate::connection::http::Problem;
 use crate::connection::http::problem::no_method;
 use crate::failure::Failure;
@@ -20,6 +21,7 @@ type Subscribe = Box<dyn Fn() -> watch::Receiver<Arc<str>> + Send + Sync>;
 /// Further admin routes, and the source of the overviews that open consoles receive.
 pub struct ConsoleBackend {
     routes: Router,
+    pub(super) table: Vec<AdminRoute>,
     pub(crate) subscribe: Subscribe,
 }
 
@@ -30,19 +32,20 @@ impl std::fmt::Debug for ConsoleBackend {
 }
 
 impl ConsoleBackend {
-    /// `routes` are relative to `/admin/v1`. Like all admin routes they need the token, and their changes are audited. Each
-    /// console calls `subscribe` once, and is sent every new value.
+    /// Each console calls `subscribe` once, and is sent every new value. Read-only operators get these values too.
     #[must_use]
     pub fn new(
-        routes: Router,
+        routes: AdminRoutes,
         subscribe: impl Fn() -> watch::Receiver<Arc<str>> + Send + Sync + 'static,
     ) -> Self {
+        let AdminRoutes { router, table } = routes;
         let routes = Router::new()
-            .nest("/admin/v1", routes)
+            .nest("/admin/v1", router)
             .fallback(async || AdminError::NotFound("there is no such address".to_owned()))
             .method_not_allowed_fallback(async || no_method());
         Self {
             routes,
+            table,
             subscribe: Box::new(subscribe),
         }
     }

@@ -1,4 +1,4 @@
-//! Middleware that requires the admin token on admin routes, and records their changes in the audit log.
+//! Middleware that authenticates operators, enforces the access of each admin route, and writes the audit log.
 
 use std::net::IpAddr;
 
@@ -6,9 +6,11 @@ use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
-use super::routes::GUARDED;
+use super::access::DenialReason;
+use super::routes::{GUARDED, PREFIX};
+use super::table::{Access, access_of};
 use crate::connection::http::Problem;
-use crate::failure::Failure;
+use crate::failure::{Detail, Failure};
 use crate::people::audit::AUDIT_LOG;
 use crate::people::{Bearer, PeerAddress};
 use crate::protocol::code::ErrorCode;
@@ -31,6 +33,7 @@ pub(super) fn mark_dry_run(mut response: Response, is_dry_run: bool) -> Response
 /// Written when it is dropped, because a change may take effect although its client has disconnected.
 struct AuditRecord {
     action: String,
+    operator: String,
     address: IpAddr,
     via: &'static str,
     outcome: &'static str,
@@ -38,14 +41,19 @@ struct AuditRecord {
 
 impl Drop for AuditRecord {
     fn drop(&mut self) {
-        tracing::info!(target: AUDIT_LOG, event = "admin", action = self.action, outcome = self.outcome, via = self.via, address = %self.address);
+        tracing::info!(target: AUDIT_LOG, event = "admin", action = self.action, outcome = self.outcome, via = self.via, operator = self.operator, address = %self.address);
     }
 }
 
-async fn audited(address: IpAddr, request: Request, next: Next) -> Response {
+fn method_and_path(request: &Request) -> String {
     let path: String = request.uri().path().chars().take(PATH_CHARS_MAX).collect();
+    format!("{} {path}", request.method())
+}
+
+async fn audited(operator: String, address: IpAddr, request: Request, next: Next) -> Response {
     let mut record = AuditRecord {
-        action: format!("{} {path}", request.method()),
+        action: method_and_path(&request),
+        operator,
         address,
         via: match request.headers().contains_key("x-console") {
             true => "console",
@@ -64,9 +72,9 @@ async fn audited(address: IpAddr, request: Request, next: Next) -> Response {
     response
 }
 
-/// Rejects an admin request with `401 unauthenticated` if it lacks the token. A standalone gateway rejects all admin requests
-/// with `421 wrong_gateway`.
-pub(crate) async fn guard(shared: SharedState, request: Request, next: Next) -> Response {
+/// Rejects an admin request with `401 unauthenticated` if it lacks a valid token, and with `403 forbidden` if the token lacks
+/// the access. A standalone gateway rejects all admin requests with `421 wrong_gateway`.
+pub(crate) async fn guard(shared: SharedState, mut request: Request, next: Next) -> Response {
     if !request.uri().path().starts_with(GUARDED) {
         return next.run(request).await;
     }
@@ -76,21 +84,43 @@ pub(crate) async fn guard(shared: SharedState, request: Request, next: Next) -> 
     let peer = request.extensions().get::<PeerAddress>().copied();
     let address = shared.identity.address_of(peer, request.headers());
     let token = Bearer::of(request.headers()).token();
-    if token.is_some_and(|token| admin.token.matches(token)) {
-        return match request.method().is_safe() {
-            true => next.run(request).await,
-            false => Box::pin(audited(address, request, next)).await,
-        };
-    }
-    let (reason, message) = match token {
-        Some(_) => ("wrong_token", "that is not this grid's admin token"),
-        None => (
-            "no_token",
-            "this address needs the admin token: header `Authorization: Bearer …`, with the content of \
-             admin.token in the data directory",
-        ),
+    let path = request.uri().path().strip_prefix(PREFIX);
+    let access = path.and_then(|path| access_of(admin.routes(), request.method(), path));
+    let operator = admin.authenticate(token);
+    let operator = match operator.and_then(|operator| operator.authorise(access)) {
+        Ok(operator) => operator,
+        Err(denial) => {
+            let (reason, name) = (denial.reason.as_str(), denial.operator.as_deref());
+            // Tools probe for routes that only some grids have, which is no cause for a warning.
+            if denial.reason != DenialReason::UnknownRoute {
+                admin.refused(reason, &request);
+            }
+            let audit = &shared.identity.audit;
+            audit.refused_operator(address, reason, name, &method_and_path(&request));
+            return Problem::from(failure_of(denial.reason)).into_response();
+        }
     };
-    admin.refused(reason, &request);
-    shared.identity.audit.refused_operator(address, reason);
-    Problem::from(Failure::new(ErrorCode::Unauthenticated, message)).into_response()
+    let is_audited = match access {
+        Some(Access::Read | Access::Heartbeat) => false,
+        Some(Access::Export | Access::Change | Access::AdminOnly) => true,
+        None => !request.method().is_safe(),
+    };
+    request.extensions_mut().insert(operator.clone());
+    match is_audited {
+        true => Box::pin(audited(operator.name, address, request, next)).await,
+        false => next.run(request).await,
+    }
+}
+
+fn failure_of(denied: DenialReason) -> Failure {
+    let (message, reason) = (denied.message(), denied.as_str());
+    match denied {
+        DenialReason::NoToken | DenialReason::WrongToken | DenialReason::RevokedToken => {
+            Failure::new(ErrorCode::Unauthenticated, message)
+        }
+        DenialReason::ReadOnly | DenialReason::AdminOnly => {
+            Failure::new(ErrorCode::Forbidden, message).with(Detail::Reason { reason })
+        }
+        DenialReason::UnknownRoute => Failure::not_found(message),
+    }
 }

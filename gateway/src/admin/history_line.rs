@@ -4,7 +4,7 @@
 //! with periodic progress markers, then [`HistoryLine::End`]. A response without an end line was truncated: resume from the last
 //! covered index.
 //!
-//! Nothing is redacted. Change events contain user IDs, reserves and payment references, so the route requires the admin token.
+//! Nothing is redacted. Change events contain user IDs, reserves and payment references, so the route needs full access.
 
 use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};

@@ -35,7 +35,7 @@ pub(super) async fn list(shared: SharedState) -> HttpResult {
 }
 
 /// Resumes delivery between two such partitions.
-pub(super) async fn settle(
+pub(super) async fn resume_delivery(
     shared: SharedState,
     Path((partition, with)): Path<(String, String)>,
 ) -> HttpResult {
@@ -57,7 +57,7 @@ struct Unread {
 pub const PARTITION_WAIT: Duration = Duration::from_secs(2);
 
 /// Lists the messages that partitions keep until they can decode them.
-pub(super) async fn unread(shared: SharedState) -> HttpResult {
+pub(super) async fn undecodable(shared: SharedState) -> HttpResult {
     let (grid, deadline) = (&shared.grid, Instant::now() + PARTITION_WAIT);
     let found = grid.layout.iter().map(async |partition| {
         let response = grid.query(partition, DomainQuery::Unread, Read::Stale, deadline);

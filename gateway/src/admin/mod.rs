@@ -1,10 +1,8 @@
-//! The operators' routes under `/admin/v1`, which need the admin token.
+//! The operators' routes under `/admin/v1`, which need the admin token or a named operator's token.
 //!
-//! A new route is a file here and a line in [`routes::routes`]. [`guard`] covers every path that starts with `/admin/`, so
-//! no route can be added without it. The console's socket, `/admin/live`, checks the token itself.
-//!
-//! The token does not identify an operator. It proves that its holder can read the node's data directory, or got the token
-//! from a user who can.
+//! A new route is a file here and a row in [`routes::routes`], which states its access. [`guard`] covers every path that starts
+//! with `/admin/`, and lets no named operator reach a route without a row. The console's socket, `/admin/live`, checks the token
+//! itself.
 
 mod access;
 mod clock;
@@ -18,6 +16,7 @@ pub(crate) mod job_progress;
 pub mod members;
 pub mod messages;
 pub mod operate;
+pub mod operators;
 pub(crate) mod outbox;
 pub(crate) mod outbox_retry;
 pub mod records;
@@ -25,6 +24,7 @@ pub(crate) mod routes;
 mod sessions;
 mod status;
 mod suspended;
+pub(crate) mod table;
 pub(crate) mod token;
 pub mod units;
 

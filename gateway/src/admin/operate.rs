@@ -135,9 +135,11 @@ pub(super) async fn take_snapshot(
 pub(super) struct Moment {
     /// A future time, in milliseconds since the Unix epoch. The snapshot has the state at that time.
     at: Option<u64>,
+    /// With `at`, the partition's leader. By default this node.
+    node: Option<NodeId>,
 }
 
-/// Downloads a snapshot file of this node's replica: the newest, or the one for the time `?at=`.
+/// Downloads a snapshot file: this node's newest, or the leader's for the time `?at=`.
 pub(super) async fn fetch_snapshot(
     shared: SharedState,
     Path(id): Path<String>,
@@ -146,12 +148,22 @@ pub(super) async fn fetch_snapshot(
     let moment: Moment = RawRequest::Query(&uri).read_described()?;
     let partition = http::partition(&id)?;
     let node = shared.node()?;
-    let (index, path) = match moment.at.map(Timestamp::from_millis) {
-        Some(at) => node.snapshot_of_moment(partition, at).await?,
-        None => node
-            .newest_snapshot(partition)
-            .ok_or_else(|| Failure::not_found("this node has no snapshot of the partition"))?,
-    };
+    if let Some(at) = moment.at.map(Timestamp::from_millis) {
+        let leader = moment.node.unwrap_or_else(|| node.node_id());
+        let snapshot = node.open_snapshot(leader, partition, at).await?;
+        let headers = snapshot_headers(snapshot.index, snapshot.bytes);
+        let body = futures_util::stream::try_unfold(snapshot, |mut snapshot| async move {
+            let chunk = snapshot.next_chunk().await?;
+            Ok::<_, std::io::Error>(chunk.map(|chunk| (chunk, snapshot)))
+        });
+        return Ok((headers, Body::from_stream(body)).into_response());
+    }
+    if moment.node.is_some() {
+        return Err(Failure::bad_request("`node` needs `at`").into());
+    }
+    let (index, path) = node
+        .newest_snapshot(partition)
+        .ok_or_else(|| Failure::not_found("this node has no snapshot of the partition"))?;
     let unreadable = |error: std::io::Error| {
         Failure::new(
             ErrorCode::Internal,
@@ -160,12 +172,16 @@ pub(super) async fn fetch_snapshot(
     };
     let file = tokio::fs::File::open(path).await.map_err(unreadable)?;
     let bytes = file.metadata().await.map_err(unreadable)?.len();
-    let headers = [
+    let headers = snapshot_headers(index, bytes);
+    Ok((headers, Body::from_stream(chunks(file))).into_response())
+}
+
+fn snapshot_headers(index: u64, bytes: u64) -> [(HeaderName, String); 3] {
+    [
         (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
         (header::CONTENT_LENGTH, bytes.to_string()),
         (SNAPSHOT_INDEX, index.to_string()),
-    ];
-    Ok((headers, Body::from_stream(chunks(file))).into_response())
+    ]
 }
 
 /// Streams a file in chunks, which are read on demand.

@@ -1,5 +1,6 @@
 //! Admin routes for open outbox jobs, and the errors that hold them up.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -12,6 +13,7 @@ use processing_unit::Platform;
 use processing_unit::messages::JobKind;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::job_progress::JobProgress;
@@ -24,6 +26,7 @@ use crate::shared::{Shared, SharedState};
 const LISTED_MAX: usize = 1_000;
 /// The limit on failing jobs per node. Jobs that wait for an operator come first.
 const FAILING_MAX: usize = 100;
+pub(crate) const OPEN: &str = "open_jobs";
 pub(crate) const FAILING: &str = "failing_jobs";
 /// The jobs of a slower node are left out.
 const NODE_WAIT: Duration = Duration::from_secs(2);
@@ -55,12 +58,22 @@ pub(crate) struct OpenJob {
 pub(super) struct ListOptions {
     #[serde(default)]
     failing: bool,
+    #[serde(default)]
+    all: bool,
 }
 
 /// Lists the open jobs of the partitions that this node leads. With `?failing=true`, lists the jobs of all reachable nodes that
-/// have failed or whose last attempt did.
+/// have failed or whose last attempt did. `?all=true` returns each reachable node's list by its ID, or `null` if it sends none.
 pub(super) async fn list(shared: SharedState, Query(options): Query<ListOptions>) -> HttpResult {
     let node = shared.node()?;
+    if options.all {
+        let (nodes, deadline) = (node.reachable_nodes(), Instant::now() + NODE_WAIT);
+        let fetches = nodes.clone().into_iter();
+        let lists = join_all(fetches.map(|other| node.fetch(other, OPEN, deadline))).await;
+        let lists = lists.into_iter();
+        let lists = lists.map(|list| serde_json::from_slice::<Box<RawValue>>(&list?).ok());
+        return ok(&BTreeMap::from_iter(nodes.into_iter().zip(lists)));
+    }
     if !options.failing {
         return ok(&open_jobs(&shared, node));
     }
@@ -99,7 +112,7 @@ fn progress_of(shared: &Shared, partition: PartitionId, number: u64) -> Option<J
     (shared.job_progress.get()?.0)(partition, number)
 }
 
-fn open_jobs(shared: &Shared, node: &GridClient<Platform>) -> Vec<OpenJob> {
+pub(crate) fn open_jobs(shared: &Shared, node: &GridClient<Platform>) -> Vec<OpenJob> {
     let now_ms = convert::now().as_millis();
     let mut all = Vec::new();
     for partition in node.local_partitions() {
@@ -137,7 +150,7 @@ fn open_jobs(shared: &Shared, node: &GridClient<Platform>) -> Vec<OpenJob> {
 }
 
 /// Retries, suspends or drops one job, or releases all jobs that a copied grid holds in the partition.
-pub(super) async fn step(
+pub(super) async fn act_on_job(
     shared: SharedState,
     Path((partition, number, step)): Path<(String, u64, String)>,
 ) -> HttpResult {

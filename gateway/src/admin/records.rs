@@ -2,9 +2,7 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::extract::Path;
-use axum::routing::get;
 use grid::Read;
 use processing_unit::domain::message::Record as _;
 use processing_unit::messages::{Answer, DomainQuery, Record, RecordKey};
@@ -12,6 +10,7 @@ use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use uuid::Uuid;
 
+use super::table::AdminRoutes;
 use crate::connection::http::{self, HttpResult, Listing, ok_at};
 use crate::failure::Failure;
 use crate::grid::ReadPosition;
@@ -61,8 +60,8 @@ pub fn record_page(
 }
 
 /// An application replaces this route, since only it can decode its records.
-pub(crate) fn platform_records_route() -> Router<Arc<Shared>> {
-    Router::new().route("/partitions/{partition}/records", get(records))
+pub(crate) fn platform_records_route() -> AdminRoutes<Arc<Shared>> {
+    AdminRoutes::default().export("/partitions/{partition}/records", records)
 }
 
 async fn records(

@@ -2,69 +2,74 @@
 
 use std::sync::Arc;
 
-use axum::Router;
-use axum::routing::{get, post};
-
+use super::table::AdminRoutes;
 use super::{
-    clock, elastic, feature_level, history, members, messages, operate, outbox, outbox_retry,
-    sessions, status, suspended, units,
+    clock, elastic, feature_level, history, members, messages, operate, operators, outbox,
+    outbox_retry, sessions, status, suspended, units,
 };
 use crate::shared::Shared;
 
 pub(crate) const PREFIX: &str = "/admin/v1";
-/// Paths with this prefix require the admin token.
+/// Paths with this prefix require an operator's token.
 pub(super) const GUARDED: &str = "/admin/";
 
 /// The admin routes, relative to [`PREFIX`].
-pub(crate) fn routes() -> Router<Arc<Shared>> {
-    Router::new()
-        .route("/status", get(status::status))
-        .route("/digests/{partition}", get(status::digests))
-        .route("/node", get(operate::node))
-        .route("/partitions/{partition}/rebuild", post(operate::rebuild))
-        .route(
+pub(crate) fn routes() -> AdminRoutes<Arc<Shared>> {
+    AdminRoutes::default()
+        .read("/status", status::status)
+        .read("/digests/{partition}", status::digests)
+        .read("/node", operate::node)
+        .change("/partitions/{partition}/rebuild", operate::rebuild)
+        .change(
             "/partitions/{partition}/entries/{index}/{action}",
-            post(elastic::resolve_halt),
+            elastic::resolve_halt,
         )
-        .route(
-            "/partitions/{partition}/snapshot",
-            post(operate::take_snapshot).get(operate::fetch_snapshot),
-        )
-        .route(
+        .change("/partitions/{partition}/snapshot", operate::take_snapshot)
+        .export("/partitions/{partition}/snapshot", operate::fetch_snapshot)
+        .change(
             "/partitions/{partition}/leader/{node}",
-            post(operate::move_leader),
+            operate::move_leader,
         )
-        .route("/outbox", get(outbox::list))
-        .route("/outbox/retry", post(outbox_retry::retry))
-        .route("/messages", get(messages::list))
-        .route("/messages/unread", get(messages::unread))
-        .route(
+        .read("/outbox", outbox::list)
+        .change("/outbox/retry", outbox_retry::retry)
+        .read("/messages", messages::list)
+        .read("/messages/unread", messages::undecodable)
+        .change(
             "/messages/{partition}/{with}/settle",
-            post(messages::settle),
+            messages::resume_delivery,
         )
-        .route("/outbox/{partition}/{number}/{step}", post(outbox::step))
-        .route("/suspended", get(suspended::list))
-        .route("/suspended/{entity}/resume", post(suspended::resume))
-        .route("/suspended/{entity}/discard/{id}", post(suspended::discard))
-        .route("/history/{id}", get(history::history))
-        .route("/members", get(members::list))
-        .route("/members/{id}/{action}", post(members::change))
-        .route("/replicas", post(members::set_replicas))
-        .route("/scale", get(elastic::scale).post(elastic::set_scale))
-        .route(
-            "/placement",
-            get(elastic::placement).post(elastic::set_placement),
-        )
-        .route("/reservations/{id}/release", post(elastic::release))
-        .route("/feature-level/raise", post(feature_level::raise_to_newest))
-        .route("/clock/confirm", post(clock::confirm))
-        .route("/sessions/{user}/revoke", post(sessions::revoke))
+        .change("/outbox/{partition}/{number}/{step}", outbox::act_on_job)
+        .read("/suspended", suspended::list)
+        .change("/suspended/{entity}/resume", suspended::resume)
+        .change("/suspended/{entity}/discard/{id}", suspended::discard)
+        .export("/history/{id}", history::history)
+        .read("/members", members::list)
+        .change("/members/{id}/{action}", members::change)
+        .change("/replicas", members::set_replicas)
+        .read("/scale", elastic::scale)
+        .change("/scale", elastic::set_scale)
+        .heartbeat("/scale/driver", elastic::report_driver)
+        .read("/placement", elastic::placement)
+        .change("/placement", elastic::set_placement)
+        .change("/reservations/{id}/release", elastic::release)
+        .change("/feature-level/raise", feature_level::raise_to_newest)
+        .change("/clock/confirm", clock::confirm)
+        .change("/sessions/{user}/revoke", sessions::revoke)
+        .read("/operator", operators::own)
+        .read("/routes", operators::routes)
+        .read("/operators", operators::list)
+        // An operator who could add another would outlast their own revocation, and act under any name.
+        .admin_only("/operators/{name}/add", operators::add)
+        .admin_only("/operators/{name}/revoke", operators::revoke)
         .merge(units::routes())
         // The released paths of some routes above.
-        .route("/errands", get(outbox::list))
-        .route("/errands/{partition}/{number}/{step}", post(outbox::step))
-        .route("/letters", get(messages::list))
-        .route("/letters/unread", get(messages::unread))
-        .route("/letters/{partition}/{with}/settle", post(messages::settle))
-        .route("/rules/follow-newest", post(feature_level::raise_to_newest))
+        .read("/errands", outbox::list)
+        .change("/errands/{partition}/{number}/{step}", outbox::act_on_job)
+        .read("/letters", messages::list)
+        .read("/letters/unread", messages::undecodable)
+        .change(
+            "/letters/{partition}/{with}/settle",
+            messages::resume_delivery,
+        )
+        .change("/rules/follow-newest", feature_level::raise_to_newest)
 }

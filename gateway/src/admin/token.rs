@@ -1,5 +1,6 @@
-//! The bearer token that authenticates operators.
+//! The bearer token that authenticates operators. The admin token and named operators' tokens have the same form.
 
+use ring::digest::{SHA256, digest};
 use subtle::ConstantTimeEq;
 
 const DIGITS: usize = 64;
@@ -57,6 +58,14 @@ impl AdminToken {
     #[must_use]
     pub fn reveal(&self) -> String {
         self.0.iter().copied().map(char::from).collect()
+    }
+
+    /// The hash that the grid stores of a named operator's token. 256 random bits need neither a salt nor a slow hash.
+    #[must_use]
+    pub fn sha256(&self) -> [u8; 32] {
+        let mut hash = [0; 32];
+        hash.copy_from_slice(digest(&SHA256, &self.0).as_ref());
+        hash
     }
 
     /// Whether the text is this token. The comparison takes constant time, so that timing does not leak the digits.

@@ -76,7 +76,11 @@ impl Listener {
     async fn reload_on_change(&self, shared: &Shared) {
         let interval = Duration::from_millis(shared.settings.tls.reload_interval_ms);
         match &self.encryption {
-            Some(encryption) => encryption.reload_on_change(interval).await,
+            Some(encryption) => {
+                encryption
+                    .reload_on_change(interval, shared.grid.client.jobs())
+                    .await
+            }
             None => std::future::pending().await,
         }
     }

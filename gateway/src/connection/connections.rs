@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
 use crate::edge::Rng;
+use crate::observe::request_stats::RequestStats;
 use crate::people::{Caller, Identity};
 use crate::topics::{EndReason, Outlet};
 
@@ -15,7 +16,7 @@ use crate::topics::{EndReason, Outlet};
 const RECONNECTS_PER_S: u64 = 4_000;
 /// The minimum window over which those reconnects are spread.
 const RECONNECT_MS_SPREAD_MIN: u64 = 50;
-/// How often the autoscaler gets the number of connections.
+/// How often the autoscaler gets this gateway's load.
 const REPORT_PERIOD: Duration = Duration::from_secs(1);
 
 /// The open connections of this gateway, at most `connections_max`.
@@ -41,11 +42,15 @@ impl Connections {
         self.open.lock().len() as u64
     }
 
-    /// Keeps the number of connections in this process's load reports current.
-    pub(crate) async fn keep_reporting(&self, router: &grid::Router) {
+    /// Keeps the connections and the request rate in this process's load reports current.
+    pub(crate) async fn keep_reporting(&self, router: &grid::Router, served: &RequestStats) {
         loop {
             router.report_connections(self.count());
+            let (before, began) = (served.finished(), Instant::now());
             tokio::time::sleep(REPORT_PERIOD).await;
+            let requests = served.finished().saturating_sub(before);
+            let seconds = began.elapsed().max(REPORT_PERIOD).as_secs_f64();
+            router.report_requests((requests as f64 / seconds).ceil() as u64);
         }
     }
 

@@ -1,6 +1,6 @@
 //! `/admin/live`: sends the grid's overview to an open console.
 //!
-//! Browsers cannot set headers on a WebSocket, and a URL would reach logs, so the admin token is the client's first message. The
+//! Browsers cannot set headers on a WebSocket, and a URL would reach logs, so the token is the client's first message. The
 //! server sends nothing before it. A slow console skips overviews; none is queued. The path is below `/admin/`, so that a proxy which
 //! blocks the admin routes blocks it too.
 
@@ -19,6 +19,7 @@ use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig
 use super::http::HttpResult;
 use super::transport::Transport;
 use super::upgrade::{self, ConnectionPermit};
+use crate::admin::AdminAccess;
 use crate::edge::Peer;
 use crate::people::PeerAddress;
 use crate::shared::{Shared, SharedState};
@@ -27,7 +28,7 @@ use crate::shared::{Shared, SharedState};
 const CLIENT_WAIT: Duration = Duration::from_secs(10);
 const MESSAGE_BYTES_MAX: usize = 256;
 /// The console asks for the token again after this code, and reconnects after any other.
-const WRONG_TOKEN: (u16, &str) = (4_401, "that is not this grid's admin token");
+const WRONG_TOKEN: u16 = 4_401;
 const TRY_AGAIN: u16 = 1_013;
 
 pub(crate) async fn upgrade(shared: SharedState, mut request: Request<Body>) -> HttpResult {
@@ -68,7 +69,7 @@ async fn run<S: AsyncRead + AsyncWrite + Unpin>(
         .max_frame_size(Some(MESSAGE_BYTES_MAX));
     let mut socket =
         WebSocketStream::from_partially_read(stream, read, Role::Server, Some(config)).await;
-    if let Some((code, reason)) = send_overviews(shared, &mut socket, address).await {
+    if let Some((code, reason)) = serve(shared, &mut socket, address).await {
         let frame = CloseFrame {
             code: code.into(),
             reason: reason.into(),
@@ -79,20 +80,34 @@ async fn run<S: AsyncRead + AsyncWrite + Unpin>(
 }
 
 /// Returns the close code and its reason, or `None` if the client has left.
-async fn send_overviews<S: AsyncRead + AsyncWrite + Unpin>(
+async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     shared: &Shared,
     socket: &mut WebSocketStream<S>,
     address: IpAddr,
 ) -> Option<(u16, &'static str)> {
     let admin = shared.admin.as_ref()?;
     let first = timeout(CLIENT_WAIT, socket.next()).await.ok()??.ok()?;
-    let is_admitted = first
-        .to_text()
-        .is_ok_and(|token| admin.token.matches(token));
-    shared.identity.audit.console_login(address, is_admitted);
-    if !is_admitted {
-        return Some(WRONG_TOKEN);
-    }
+    let (token, audit) = (first.to_text().unwrap_or_default(), &shared.identity.audit);
+    let denial = match admin.authenticate(Some(token)) {
+        Ok(operator) => {
+            audit.console_opened(address, &operator.name);
+            tokio::select! {
+                biased;
+                denial = admin.revoked(token) => denial,
+                end = send_overviews(admin, socket) => return end,
+            }
+        }
+        Err(denial) => denial,
+    };
+    let (reason, name) = (denial.reason, denial.operator.as_deref());
+    audit.refused_operator(address, reason.as_str(), name, "GET /admin/live");
+    Some((WRONG_TOKEN, reason.message()))
+}
+
+async fn send_overviews<S: AsyncRead + AsyncWrite + Unpin>(
+    admin: &AdminAccess,
+    socket: &mut WebSocketStream<S>,
+) -> Option<(u16, &'static str)> {
     let Some(backend) = admin.console.get() else {
         return Some((TRY_AGAIN, "the node is starting"));
     };

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   files ── every reload_interval_ms ──► changed, and key matches? ──► used for new handshakes
-//!                                              └ no: the old one stays; a warning and a counter
+//!                                              └ no: the old one stays; the job fails
 //! ```
 //!
 //! Session tickets allow resumption, so that a mass reconnect does not cost a signature per client. 0-RTT is disabled, because an
@@ -16,6 +16,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grid::jobs::{JobSpec, Jobs};
 use parking_lot::RwLock;
 use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
@@ -28,6 +29,13 @@ use tokio_rustls::server::TlsStream;
 
 /// The first byte of every TLS connection: a handshake record.
 const HANDSHAKE_RECORD: u8 = 22;
+
+static JOB: JobSpec = JobSpec::new(
+    "gateway_certificate",
+    "reloads the certificate for clients",
+    "correct the files in [gateway.tls]. The former certificate stays in use until it expires, but the process could not \
+     start again",
+);
 
 /// The TLS listener of a gateway, for [`crate::GatewayOptions`].
 #[derive(Debug)]
@@ -137,11 +145,14 @@ impl TlsTerminator {
     }
 
     /// Reloads the certificate whenever its files change. Never returns.
-    pub(crate) async fn reload_on_change(&self, interval: Duration) {
-        // Log each version of the files only once, whether or not it is valid.
+    pub(crate) async fn reload_on_change(&self, interval: Duration, jobs: &Jobs) {
+        let job = jobs.register(&JOB);
+        // Parse and count each version of the files only once, whether or not it is valid.
         let mut last_digest = Some(self.loaded);
+        let mut outcome = Ok(());
         loop {
             tokio::time::sleep(interval).await;
+            job.working();
             let files = (self.certificate_file.clone(), self.key_file.clone());
             let reading = tokio::task::spawn_blocking(move || read(&files.0, &files.1));
             let Ok(found) = reading.await else {
@@ -149,22 +160,24 @@ impl TlsTerminator {
             };
             let digest = found.as_ref().ok().map(digest);
             if std::mem::replace(&mut last_digest, digest) != digest {
-                self.reload(found);
+                outcome = self.reload(found);
             }
+            job.report(outcome.as_ref());
         }
     }
 
-    fn reload(&self, found: Result<PemFiles, TlsError>) {
+    fn reload(&self, found: Result<PemFiles, TlsError>) -> Result<(), TlsError> {
         let (certificate_file, key_file) = (&self.certificate_file, &self.key_file);
         match found.and_then(|texts| certified(&texts, certificate_file, key_file)) {
             Ok(certified) => {
                 *self.presented.0.write() = Arc::new(certified);
                 metrics::counter!("gateway_tls_reloads_total").increment(1);
                 tracing::info!(file = %certificate_file.display(), "reloaded the TLS certificate for new connections");
+                Ok(())
             }
             Err(error) => {
                 metrics::counter!("gateway_tls_reloads_failed_total").increment(1);
-                tracing::warn!(%error, "the certificate has changed and cannot be used; the old one stays");
+                Err(error)
             }
         }
     }
@@ -287,7 +300,8 @@ mod tests {
             assert_eq!(seen.expect("trusted"), first);
         }
         let interval = Duration::from_millis(5);
-        let keeping = encryption.reload_on_change(interval);
+        let jobs = Jobs::default();
+        let keeping = encryption.reload_on_change(interval, &jobs);
         let changing = async {
             // A half-finished update leaves the old certificate in use.
             let path = directory.path();

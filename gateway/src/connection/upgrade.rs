@@ -102,10 +102,10 @@ pub(super) fn check(shared: &Shared, request: &Request<Body>) -> Result<String, 
         return Err(upgrade_required("this route needs a WebSocket upgrade"));
     }
     let peer = request.extensions().get::<PeerAddress>().copied();
-    if !shared.identity.admits_origin(peer, headers) {
+    if !shared.identity.admits_origin(peer, request.uri(), headers) {
         return Err(Failure::new(
             ErrorCode::Forbidden,
-            "WebSocket connections from this origin are not allowed",
+            "WebSocket connections from this origin are not allowed; see gateway.identity.allowed_origins",
         )
         .into());
     }

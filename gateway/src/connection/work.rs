@@ -159,6 +159,7 @@ fn traced<'a>(
         let result = async { begun?.await }.await;
         span.finish(
             call,
+            None,
             result
                 .as_ref()
                 .err()

@@ -144,6 +144,12 @@ impl RequestStats {
         totals
     }
 
+    /// The number of client requests so far, with any outcome.
+    pub(crate) fn finished(&self) -> u64 {
+        let totals = self.totals();
+        totals.failed + totals.answered.iter().map(|(_, sum)| sum).sum::<u64>()
+    }
+
     /// The totals so far, always for the same kinds in the same order.
     pub(crate) fn read(&self) -> Vec<ServedRequests> {
         let kinds = self.kinds.iter().filter(|sums| has_objective(sums.kind));
@@ -184,6 +190,7 @@ mod tests {
             served.count(kind, code, Duration::from_micros(micros));
         }
         served.count(RequestKind::Ping, None, Duration::ZERO);
+        assert_eq!(served.finished(), 9);
         let totals = served.totals();
         assert_eq!((totals.failed, totals.rejected), (3, 2));
         let mut read = served.read();

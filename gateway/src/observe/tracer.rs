@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use grid::trace::{self, Span, SpanContext, Subject};
+use grid::trace::{self, HttpExchange, Span, SpanContext, Subject};
 use grid_config::TracingSettings;
 use parking_lot::Mutex;
 
@@ -15,6 +15,7 @@ const TRACEPARENT_BYTES: usize = 55;
 #[derive(Debug)]
 pub(crate) struct Tracer {
     sample_one_in: u32,
+    parent_based: bool,
     traces_per_s_max: u32,
     /// The start of the current second, and the traces begun in it.
     budget: Mutex<(Instant, u32)>,
@@ -55,12 +56,13 @@ impl Tracer {
     pub(crate) fn new(settings: &TracingSettings) -> Self {
         Self {
             sample_one_in: settings.sample_one_in,
+            parent_based: settings.parent_based,
             traces_per_s_max: settings.traces_per_s_max,
             budget: Mutex::new((Instant::now(), 0)),
         }
     }
 
-    /// Starts a span if the request is sampled. A valid `traceparent` decides that; an invalid one is ignored.
+    /// Starts a span if the request is sampled. By default a valid `traceparent` decides that; an invalid one is ignored.
     pub(crate) fn start<'a>(
         &self,
         traceparent: impl FnOnce() -> Option<&'a str>,
@@ -72,7 +74,8 @@ impl Tracer {
         let parent = traceparent().and_then(parse);
         let is_drawn =
             || self.sample_one_in > 0 && rng.unique().is_multiple_of(self.sample_one_in.into());
-        if !parent.map_or_else(is_drawn, |(_, is_sampled)| is_sampled) {
+        let deciding = parent.filter(|_| self.parent_based);
+        if !deciding.map_or_else(is_drawn, |(_, is_sampled)| is_sampled) {
             return None;
         }
         let start = Instant::now();
@@ -96,8 +99,13 @@ impl Tracer {
 
 impl RequestSpan {
     /// `error` is the error's class, and the code that the client gets.
-    pub(crate) fn finish(self, call: &'static str, error: Option<(ErrorCode, &'static str)>) {
-        trace::emit(Span {
+    pub(crate) fn finish(
+        self,
+        call: &'static str,
+        http: Option<HttpExchange>,
+        error: Option<(ErrorCode, &'static str)>,
+    ) {
+        let span = Span {
             context: self.context,
             parent_id: self.parent_id,
             name: "gateway",
@@ -108,7 +116,8 @@ impl RequestSpan {
                 error: error.map(|(_, name)| name),
                 is_fault: error.is_some_and(|(code, _)| code.is_server_error()),
             },
-        });
+        };
+        trace::emit_with_http(span, http);
     }
 }
 

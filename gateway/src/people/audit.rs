@@ -100,21 +100,21 @@ impl Audit {
         }
     }
 
-    /// Records a request to an admin route without the admin token.
-    pub(crate) fn refused_operator(&self, address: IpAddr, reason: &'static str) {
+    /// Records a rejected admin request, given as method and path. `operator` is the token's owner, if the token is known.
+    pub(crate) fn refused_operator(
+        &self,
+        address: IpAddr,
+        reason: &'static str,
+        operator: Option<&str>,
+        request: &str,
+    ) {
         if let Some(left_out) = self.admit_rejection(Instant::now()) {
-            tracing::info!(target: AUDIT_LOG, event = "refusal", action = "admin", outcome = reason, %address, left_out);
+            tracing::info!(target: AUDIT_LOG, event = "refusal", action = "admin", outcome = reason, operator, request, %address, left_out);
         }
     }
 
-    /// Records that a console has connected, or has shown a wrong token.
-    pub(crate) fn console_login(&self, address: IpAddr, is_admitted: bool) {
-        match is_admitted {
-            true => {
-                tracing::info!(target: AUDIT_LOG, event = "login", outcome = "console_opened", %address)
-            }
-            false => self.refused_operator(address, "wrong_token"),
-        }
+    pub(crate) fn console_opened(&self, address: IpAddr, operator: &str) {
+        tracing::info!(target: AUDIT_LOG, event = "login", outcome = "console_opened", operator, %address);
     }
 
     /// Records a login to an account or a change of it, successful or not.

@@ -56,6 +56,15 @@ impl Caller {
         Some(Self::known(user, Roles::default(), 0, None, address).with_claimed_roles(headers))
     }
 
+    /// The manager for an admin request that claims no user and no role. The CLI claims the same ID.
+    pub(crate) fn default_operator(headers: &HeaderMap, address: IpAddr) -> Option<Self> {
+        const OPERATOR: UserId = UserId(Uuid::from_u128(0x0e7a_7042_0000_4000_8000_0000_0000_0001));
+        let mut roles = Roles::default();
+        roles.insert(Role::Manager);
+        let has_claim = headers.contains_key(USER_HEADER) || headers.contains_key(ROLES_HEADER);
+        (!has_claim).then(|| Self::known(OPERATOR, roles, 0, None, address))
+    }
+
     /// Adds the default roles of mode `trusted` and the roles that the headers claim.
     pub(super) fn with_claimed_roles(self, headers: &HeaderMap) -> Self {
         let named = headers

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::http::{HeaderMap, Uri, header};
+use grid::jobs::Job;
 use grid_config::{GatewaySettings, Network};
 use processing_unit::UserId;
 use tokio::time::Instant;
@@ -139,9 +140,9 @@ impl Identity {
     }
 
     /// Refreshes the provider's keys periodically. Returns at once if there is no provider.
-    pub(crate) async fn keep_refreshing_keys(&self) {
+    pub(crate) async fn keep_refreshing_keys(&self, job: &Job) {
         if let Some(verifier) = &self.verifier {
-            verifier.keep_refreshing_keys().await;
+            verifier.keep_refreshing_keys(job).await;
         }
     }
 
@@ -172,8 +173,14 @@ impl Identity {
     }
 
     /// Whether the request's `Origin` is allowed. A rejection goes to the audit log.
-    pub(crate) fn admits_origin(&self, peer: Option<PeerAddress>, headers: &HeaderMap) -> bool {
-        let is_allowed = origin::is_allowed(headers, self.origins(), self.is_loopback);
+    pub(crate) fn admits_origin(
+        &self,
+        peer: Option<PeerAddress>,
+        uri: &Uri,
+        headers: &HeaderMap,
+    ) -> bool {
+        let is_allowed = origin::is_allowed(headers, self.origins(), self.is_loopback)
+            || origin::is_from_console(uri.path(), headers);
         if !is_allowed {
             let origin = headers.get(header::ORIGIN).map(|origin| origin.as_bytes());
             let origin = String::from_utf8_lossy(origin.unwrap_or_default());

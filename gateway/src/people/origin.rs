@@ -1,7 +1,8 @@
 //! Checks the `Origin` header, by which a browser names the page that sends a request.
 //!
 //! Allowed are the origin of `public_url`, the listed origins, and pages on this machine if the gateway is local. An origin
-//! is not trusted for being equal to the `Host` header, because any name can be made to resolve to this machine.
+//! is not trusted for being equal to the `Host` header, because any name can be made to resolve to this machine. Admin routes are
+//! the exception: see [`is_from_console`].
 
 use axum::http::{HeaderMap, header};
 use url::Url;
@@ -22,6 +23,18 @@ pub(super) fn is_allowed(headers: &HeaderMap, listed: &[String], is_loopback: bo
         && origin
             .to_str()
             .is_ok_and(|origin| is_listed(origin, listed, is_loopback))
+}
+
+/// Whether an admin request comes from a page of the host that it names, or from the local end of a tunnel. Operators reach a
+/// node under names that no setting lists. This is safe because admin routes need a token, which a browser never adds by itself.
+pub(super) fn is_from_console(path: &str, headers: &HeaderMap) -> bool {
+    let value = |name: header::HeaderName| headers.get(name)?.to_str().ok();
+    let origin = value(header::ORIGIN).unwrap_or_default();
+    // Proxies drop or change the port.
+    let page = origin.split_once("://").map(|(_, rest)| host_of(rest));
+    let hosts = page.zip(value(header::HOST).map(host_of));
+    let is_same_host = hosts.is_some_and(|(page, host)| page.eq_ignore_ascii_case(host));
+    path.starts_with("/admin/") && (is_same_host || is_loopback_origin(origin))
 }
 
 /// Whether an origin is one of those that are allowed.
@@ -107,6 +120,25 @@ mod tests {
             assert_eq!(of_url(url).as_deref(), Some(origin));
         }
         assert_eq!(of_url("data:text/html,a"), None);
+    }
+
+    #[test]
+    fn only_admin_routes_accept_the_pages_of_their_host_and_of_tunnels() {
+        for (origin, host, is_console) in [
+            ("http://127.0.0.1:9000", "node-1:7700", true),
+            ("https://node-1.example", "Node-1.example:443", true),
+            ("https://node-1.example:8443", "node-1.example", true),
+            ("http://[2001:db8::1]:7700", "[2001:db8::1]:7700", true),
+            ("https://other.example", "node-1.example", false),
+            ("null", "null", false),
+        ] {
+            let mut headers = HeaderMap::new();
+            headers.append(header::ORIGIN, origin.parse().expect("a header"));
+            headers.append(header::HOST, host.parse().expect("a header"));
+            let found = is_from_console("/admin/live", &headers);
+            assert_eq!(found, is_console, "{origin}");
+            assert!(!is_from_console("/v1/ws", &headers), "{origin}");
+        }
     }
 
     #[test]

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use grid::jobs::JobSpec;
 use grid::{ErasedFilteredSlice, FeedError};
 use grid_core::PartitionId;
 use tokio::time::Instant;
@@ -20,12 +21,19 @@ const FEED_AHEAD_MS_MAX: u64 = 5_000;
 /// How often idle topics are checked for expiry, which also ends their share of the feed.
 const EVICTION_PERIOD_MS: u64 = 10_000;
 
+static JOB: JobSpec = JobSpec::internal("subscriptions", "delivers events to subscribers");
+
 impl Hub {
     /// Starts one follower per partition. A follower opens no feed until the partition has a topic.
     pub(crate) fn follow_all(self: &Arc<Self>) {
         for partition in self.grid.layout.iter() {
             let hub = Arc::clone(self);
-            self.tasks.spawn_until_stop(async move {
+            let job = self
+                .grid
+                .client
+                .jobs()
+                .register_for(&JOB, format!("partition {partition}"));
+            self.tasks.start(job.run(async move {
                 loop {
                     hub.partition(partition).keys.until_needed().await;
                     tokio::select! {
@@ -33,7 +41,7 @@ impl Hub {
                         () = hub.readmit_watchers(partition) => {}
                     }
                 }
-            });
+            }));
         }
     }
 

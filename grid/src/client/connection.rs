@@ -30,11 +30,13 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use crate::client::jobs::{JOB_REPORTS, report_problems};
 use crate::client::{Router, RoutingClient, SpaceClient};
 use crate::cluster::elastic::reporter;
 use crate::cluster::grid_view::GridView;
 use crate::cluster::{ClusterMap, Heartbeat, HeartbeatReply, SERVICE_HEARTBEAT, peer_specs};
 use crate::error::{StartError, await_reason};
+use crate::jobs::{Job, JobSpec};
 use crate::platform::{self, monotonic_now, random};
 use crate::transport::{
     ANY_GRID, Handler, PeerTable, RejectionReason, Replier, Role, Security, StreamReceiver,
@@ -55,6 +57,12 @@ const LOST_AFTER: Duration = Duration::from_millis(3_000);
 const GOODBYE_WAIT: Duration = Duration::from_millis(500);
 /// The bit that is set in the IDs of processes that are not nodes. Node IDs count up from 1.
 const OUTSIDE: u64 = 1 << 63;
+
+static REFRESHER: JobSpec = JobSpec::internal(
+    "routing",
+    "polls the nodes for the cluster map and the leaders",
+)
+.every(PERIOD);
 
 /// The options for [`GridConnection::open`].
 #[derive(Clone, Debug)]
@@ -216,7 +224,20 @@ impl Connection {
         };
         refresher.take(briefing);
         let (tasks, stop) = (TaskTracker::new(), CancellationToken::new());
-        tasks.spawn(refresher.run(stop.clone()));
+        let (jobs, router) = (
+            &grid_view.jobs,
+            Router::without_node(Arc::clone(&grid_view)),
+        );
+        let mut all = vec![
+            jobs.run(&REFRESHER, |job| refresher.run(stop.clone(), job)),
+            jobs.run(&JOB_REPORTS, |job| {
+                report_problems(router, announced.subscribe(), stop.clone(), job)
+            }),
+        ];
+        all.extend(grid_view.transport.certificate_check(jobs, &stop));
+        for task in all {
+            tasks.spawn(task.may_end_after(&stop));
+        }
         Ok(Self {
             has_apps,
             grid_view,
@@ -393,7 +414,7 @@ struct Refresher {
 
 impl Refresher {
     /// Runs until it is stopped or the connection fails permanently.
-    async fn run(mut self, stop: CancellationToken) {
+    async fn run(mut self, stop: CancellationToken, job: Job) {
         loop {
             let grid_view = Arc::clone(&self.grid_view);
             let mut leaders = grid_view.leaderships.values();
@@ -411,6 +432,10 @@ impl Refresher {
             if let Some(why) = lost {
                 self.failed.send_replace(Some(why));
                 return;
+            }
+            match platform::since(self.reached) > LOST_AFTER {
+                true => job.failed("no node of the grid can be reached"),
+                false => job.succeeded(),
             }
         }
     }
@@ -476,7 +501,6 @@ impl Refresher {
                 Err(error) => tracing::debug!(%error, "a request to a node failed"),
             }
         }
-        tracing::warn!("no node of the grid can be reached");
     }
 
     fn is_of_another_grid(&self) -> Option<String> {

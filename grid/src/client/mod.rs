@@ -11,10 +11,13 @@ mod commands;
 pub(crate) mod connection;
 mod each;
 mod inquiries;
+mod jobs;
 pub(crate) mod leader_commands;
 mod observers;
+pub(crate) mod pack_copies;
 mod reads;
 mod relay;
+pub(crate) mod snapshot_stream;
 
 use std::marker::PhantomData;
 use std::ops::Deref;

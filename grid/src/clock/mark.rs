@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::GridClock;
 use super::jump::KnownTime;
+use crate::jobs::{Job, JobSpec};
 use crate::platform::{self, Uptime};
 use crate::storage::files;
 
@@ -20,6 +21,15 @@ const FILE: &str = "clock.json";
 const PERSIST_INTERVAL: Duration = Duration::from_secs(60);
 /// Poll interval while there is no mark yet, as on a new disk.
 const FIRST_INTERVAL: Duration = Duration::from_secs(1);
+
+pub(crate) static MARK_JOB: JobSpec = JobSpec::new(
+    "clock_mark",
+    "stores the grid's time in clock.json",
+    "make the node's directory writable, and free space on its disk; otherwise the next \
+     start may ask for `grid clock confirm`",
+)
+.every(PERSIST_INTERVAL)
+.explained_by(&["disk_full"]);
 
 /// A grid time, and the machine's uptime at that moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,6 +107,7 @@ pub(crate) async fn persist_mark(
     clock: Arc<GridClock>,
     directory: PathBuf,
     stop: CancellationToken,
+    job: Job,
 ) {
     loop {
         let is_last = stop.is_cancelled();
@@ -104,16 +115,17 @@ pub(crate) async fn persist_mark(
         if let Some(mark) = mark {
             let directory = directory.clone();
             let written = platform::blocking(move || mark.write(&directory)).await;
-            // The disk may be full. The next interval writes the mark again.
-            if let Ok(Err(error)) = written {
-                tracing::debug!(%error, "the clock mark cannot be written");
-            }
+            job.report(written.unwrap_or_else(|error| Err(std::io::Error::other(error))));
+        } else {
+            job.idle();
         }
         if is_last {
             return;
         }
         let interval = match mark {
-            Some(_) => PERSIST_INTERVAL,
+            Some(_) => job
+                .retry_pause(PERSIST_INTERVAL)
+                .unwrap_or(PERSIST_INTERVAL),
             None => FIRST_INTERVAL,
         };
         stop.run_until_cancelled(platform::pause(interval)).await;

@@ -43,7 +43,7 @@ use crate::platform::{self, Uptime};
 
 pub(crate) use jump::LogTimes;
 use jump::{KnownTime, TimeSource, choose_source, is_near};
-pub(crate) use mark::{ClockMark, persist_mark};
+pub(crate) use mark::{ClockMark, MARK_JOB, persist_mark};
 pub(crate) use time_sources::{is_clock_service, peer_info, serve};
 
 /// Older readings are ignored, because the clock may have been corrected since.

@@ -18,6 +18,7 @@ use super::meta::{learn_policy, read_map};
 use super::space::MapSpace;
 use super::voting_floor;
 use crate::error::StartError;
+use crate::jobs::{Job, JobSpec};
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::monotonic_now;
@@ -37,15 +38,24 @@ const OPENING_RETRY: Duration = Duration::from_millis(100);
 /// Retry interval for persisting the map on a full disk.
 const ROOM_RETRY: Duration = Duration::from_secs(1);
 
+pub(crate) static JOB: JobSpec = JobSpec::internal(
+    "cluster_map",
+    "opens and closes replicas as the cluster map says",
+);
+
 /// Applies each new map until stopped.
-pub(crate) async fn apply_maps(components: Arc<Components>, stop: CancellationToken) {
+pub(crate) async fn apply_maps(components: Arc<Components>, stop: CancellationToken, job: Job) {
     let mut maps = components.map.subscribe();
     let mut epoch = components.local_state.adopted_epoch.load(Ordering::Relaxed);
     loop {
         let next = stop.run_until_cancelled(next_map(&mut maps, epoch)).await;
         let Some(Some(current)) = next else { return };
+        job.working();
         match adopt(&components, &current).await {
-            Ok(true) => epoch = current.epoch,
+            Ok(true) => {
+                epoch = current.epoch;
+                job.succeeded();
+            }
             Ok(false) => {
                 let pause = crate::platform::pause(OPENING_RETRY);
                 if stop.run_until_cancelled(pause).await.is_none() {
@@ -307,11 +317,13 @@ async fn has_adopted(components: &Components, nodes: &BTreeSet<NodeId>) -> bool 
     true
 }
 
-/// Publishes the map, the policy and the revocations whenever the local meta replica applies entries.
+/// Publishes the map, the policy, the operators and the revocations whenever the local meta replica applies entries.
 fn follow_meta(components: &Arc<Components>, meta: Arc<RaftMember>) {
+    static FOLLOWER: JobSpec =
+        JobSpec::internal("map_follower", "publishes changes of the cluster map");
     let node = Arc::clone(components);
     let stop = meta.stop.clone();
-    components.resources.tasks.spawn(async move {
+    let task = components.jobs.run(&FOLLOWER, |job| async move {
         let mut applied = meta.replica.applied();
         let following = async {
             loop {
@@ -320,19 +332,23 @@ fn follow_meta(components: &Arc<Components>, meta: Arc<RaftMember>) {
                 }
                 learn_policy(&node, &meta);
                 meta.replica.read_as(|state: &PartitionState<MapSpace>| {
+                    node.local_state.operators.learn(state.space().operators());
                     let current = state.space().revocations();
                     let known = node.revocations.borrow().serial();
                     if current.serial() > known {
                         node.learn_revocations(current.since(known));
                     }
                 });
+                job.succeeded();
                 if applied.changed().await.is_err() {
                     return;
                 }
             }
         };
         let _: Option<()> = stop.run_until_cancelled(following).await;
+        job.finish();
     });
+    components.resources.tasks.spawn(task);
 }
 
 async fn close_surplus(components: &Arc<Components>, map: &ClusterMap) {

@@ -15,6 +15,7 @@ use super::gossip;
 use super::map::ClusterMap;
 use super::messages::SERVICE_DISK;
 use crate::error::StartError;
+use crate::jobs::{Job, JobSpec};
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now};
@@ -35,6 +36,15 @@ const START_PAUSE: Duration = Duration::from_millis(10);
 const EARLIER_BUILD_PERIOD: Duration = Duration::from_secs(300);
 /// How often the peers' reports are persisted.
 const STORE_PERIOD: Duration = Duration::from_secs(10);
+
+pub(crate) static JOB: JobSpec = JobSpec::new(
+    "disk_reports",
+    "records the other nodes' log lengths, to detect an outdated disk",
+    "make the node's directory writable, and free space on its disk",
+)
+.every(STORE_PERIOD)
+.explained_by(&["disk_full", "disk_low"]);
+
 /// A peer's response to this node's disk report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum DiskVerdict {
@@ -151,7 +161,11 @@ pub(crate) async fn check(components: &Components, map: &ClusterMap) -> Result<(
 }
 
 /// Periodically sends disk reports and persists the peers' reports. Runs until stopped.
-pub(crate) async fn exchange_disk_reports(components: Arc<Components>, stop: CancellationToken) {
+pub(crate) async fn exchange_disk_reports(
+    components: Arc<Components>,
+    stop: CancellationToken,
+    job: Job,
+) {
     let mut older_builds: BTreeMap<NodeId, Instant> = BTreeMap::new();
     let mut stored = (
         components.local_state.disks.known.lock().clone(),
@@ -189,10 +203,13 @@ pub(crate) async fn exchange_disk_reports(components: Arc<Components>, stop: Can
         }
         if now.saturating_duration_since(stored.1) >= STORE_PERIOD {
             let known = components.local_state.disks.known.lock().clone();
-            if known != stored.0 {
-                components.local_state.disks.store().await;
+            let result = match known == stored.0 {
+                true => Ok(()),
+                false => components.local_state.disks.store().await,
+            };
+            if job.report(result).is_some() {
+                stored = (known, now);
             }
-            stored = (known, now);
         }
         let is_urgent = !unconfirmed_peers(&components).is_empty();
         let pause = platform::pause(if is_urgent { URGENT_PERIOD } else { PERIOD });
@@ -200,5 +217,5 @@ pub(crate) async fn exchange_disk_reports(components: Arc<Components>, stop: Can
             break;
         }
     }
-    components.local_state.disks.store().await;
+    job.report(components.local_state.disks.store().await);
 }

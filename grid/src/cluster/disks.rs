@@ -135,16 +135,13 @@ impl Disks {
         ))
     }
 
-    pub(super) async fn store(&self) {
+    pub(super) async fn store(&self) -> std::io::Result<()> {
         let (path, known) = (self.path.clone(), self.known.lock().clone());
         let storing = platform::blocking(move || {
             let bytes = codec::encode(&(FORMAT, known)).map_err(std::io::Error::other)?;
             files::replace(&path, &bytes)
         });
-        let stored = storing.await.map_err(std::io::Error::other);
-        if let Err(error) = stored.and_then(|stored| stored) {
-            tracing::warn!(%error, "the record of other nodes' disks cannot be stored");
-        }
+        storing.await.map_err(std::io::Error::other)?
     }
 }
 
@@ -174,7 +171,7 @@ mod tests {
             "the first report counts"
         );
         assert_eq!(disks.record(&report(7, 300)), 100);
-        disks.store().await;
+        disks.store().await.expect("stored");
 
         let disks = Disks::open(path.clone());
         assert_eq!(disks.record(&report(7, 200)), 300, "an old disk");

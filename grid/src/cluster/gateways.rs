@@ -6,7 +6,7 @@
 //! ```
 //!
 //! [`may_request`] and [`may_follow`] are the allow-list: commands, queries, change feeds, the report above, a user's own
-//! logout, [`deposits`](super::deposits), [`inquiries`](super::inquiries), key checks, load reports, monitoring data and reservations. Node-to-node
+//! logout, [`deposits`](super::deposits), spool files, [`inquiries`](super::inquiries), key checks, load reports, monitoring data and reservations. Node-to-node
 //! services (consensus, membership, rebuilding, node status) are excluded. A new service is denied until it is added here.
 //!
 //! Invariants: the table is bounded; a gateway expires from it after [`REPORT_LIFETIME`] without a report; the only cluster metadata
@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use super::messages::GossipUpdate;
+use super::messages::{GossipUpdate, SERVICE_SPOOL_FILE};
 use super::revocations::{Revocation, RevocationUpdate};
 use crate::health::status::GatewayEntry;
 use crate::platform::monotonic_now;
@@ -63,6 +63,7 @@ pub(crate) fn may_request(service: u8) -> bool {
             | SERVICE_HEARTBEAT
             | SERVICE_REVOKE
             | SERVICE_DEPOSIT
+            | SERVICE_SPOOL_FILE
             | SERVICE_KEY
             | SERVICE_INQUIRY
             | SERVICE_LOAD
@@ -212,8 +213,8 @@ mod tests {
             .collect();
         assert_eq!(
             allowed,
-            [10, 11, 30, 31, 50, 51, 52, 53, 54, 55, 56, 57],
-            "commands, queries, reports, logouts, deposits, keys, inquiries, load, reservations, monitoring"
+            [10, 11, 30, 31, 50, 51, 52, 53, 54, 55, 56, 57, 60],
+            "commands, queries, reports, logouts, deposits, spool files, keys, inquiries, load, reservations, monitoring"
         );
         let followed: Vec<u8> = (0..=u8::MAX)
             .filter(|service| may_follow(*service))

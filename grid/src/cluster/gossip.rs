@@ -16,6 +16,7 @@ use super::messages::{GossipUpdate, SERVICE_GOSSIP, SERVICE_REVOCATIONS};
 use super::meta::{execute_meta, meta_leader};
 use super::space::MapCommand;
 use crate::clock::{self, LogTimes, MachineTime, NodeCounts};
+use crate::jobs::{Job, JobSpec};
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, wall_now};
@@ -30,7 +31,13 @@ const ANSWER_WAIT: Duration = Duration::from_millis(1_000);
 /// Timeout for updating this node's entry in the map.
 const ANNOUNCE_WAIT: Duration = Duration::from_millis(3_000);
 
-pub(crate) async fn run_gossip(components: Arc<Components>, stop: CancellationToken) {
+pub(crate) static JOB: JobSpec = JobSpec::internal(
+    "gossip",
+    "polls the other nodes for the cluster map, leaders and clocks",
+)
+.every(PERIOD);
+
+pub(crate) async fn run_gossip(components: Arc<Components>, stop: CancellationToken, job: Job) {
     let mut round = 0;
     update_grid_time(&components);
     loop {
@@ -56,6 +63,7 @@ pub(crate) async fn run_gossip(components: Arc<Components>, stop: CancellationTo
         if stop.run_until_cancelled(work).await.is_none() {
             return;
         }
+        job.succeeded();
         round += 1;
     }
 }

@@ -22,6 +22,7 @@ use super::map::{ClusterMap, META};
 use super::revocations::{RevocationUpdate, Revocations};
 use crate::health::smoothed_delay::SmoothedDelay;
 use crate::health::status::NodeStatus;
+use crate::jobs::Jobs;
 use crate::leadership::Leadership;
 use crate::node_id::NodeId;
 use crate::service::wire::SERVICE_STATUS;
@@ -45,8 +46,12 @@ pub(crate) struct GridView {
     pub(crate) elastic_level: u16,
     /// The client connections of this process's gateway.
     pub(crate) connections: AtomicU64,
+    /// The client requests that this process's gateway answers.
+    pub(crate) requests_per_s: AtomicU64,
     /// The live standalone gateways.
     pub(crate) gateways: Gateways,
+    /// This process's background jobs.
+    pub(crate) jobs: Jobs,
     /// Latency of the commands from this process's clients, on whichever node they execute.
     pub(crate) command_delay: SmoothedDelay,
     pub(crate) transport: Transport,
@@ -74,7 +79,9 @@ impl GridView {
             policy: watch::Sender::new(Arc::default()),
             elastic_level: kind.feature_level().min(ELASTIC_LEVEL),
             connections: AtomicU64::new(0),
+            requests_per_s: AtomicU64::new(0),
             gateways: Gateways::default(),
+            jobs: Jobs::default(),
             command_delay: SmoothedDelay::for_commands(),
             transport,
         }

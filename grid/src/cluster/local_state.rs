@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
@@ -13,6 +14,7 @@ use tokio::sync::watch;
 use super::disks::Disks;
 use super::elastic::load::LoadTable;
 use super::elastic::{Assessment, ScalingSettings};
+use super::operators::local_copy::LocalOperators;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now};
 
@@ -24,6 +26,7 @@ pub(crate) struct LocalState {
     pub(super) adopted_epoch: AtomicU64,
     /// The WAL lengths that the peers have reported.
     pub(crate) disks: Disks,
+    pub(super) operators: LocalOperators,
     pub(crate) reconciling: Mutex<ReconcilerStatus>,
     /// The load reports that this node has received as the meta leader.
     pub(crate) loads: Mutex<LoadTable>,
@@ -32,16 +35,22 @@ pub(crate) struct LocalState {
     /// Set when the node starts handing over its leaderships. From then on it accepts no new ones.
     draining: AtomicBool,
     pub(crate) leaving: Departure,
+    pub(super) spool_receiver: SpoolReceiver,
     /// Whether the grid has removed this node.
     pub(crate) removed: AtomicBool,
 }
 
 impl LocalState {
-    /// Loads the stored disk reports from the node's directory.
-    pub(crate) fn new(directory: &Path, configured_addresses: BTreeMap<NodeId, String>) -> Self {
+    /// Loads the stored disk reports and operators from the node's directory.
+    pub(crate) fn new(
+        directory: &Path,
+        grid_id: u128,
+        configured_addresses: BTreeMap<NodeId, String>,
+    ) -> Self {
         Self {
             configured_addresses,
             disks: Disks::open(directory.join("disks")),
+            operators: LocalOperators::open(directory.join("operators"), grid_id),
             ..Self::default()
         }
     }
@@ -58,6 +67,17 @@ impl LocalState {
     pub(crate) fn is_draining(&self) -> bool {
         self.draining.load(Ordering::SeqCst)
     }
+}
+
+/// Durably stores a spool file's payload in a node's directory. It may block.
+pub type StoreSpoolFile = fn(&Path, &[u8]) -> std::io::Result<()>;
+
+/// Takes other processes' [spool files](super::spool_files).
+#[derive(Default)]
+pub(super) struct SpoolReceiver {
+    /// Unset while the node starts; `None` on a node without a database.
+    pub(super) store: OnceLock<Option<StoreSpoolFile>>,
+    pub(super) storing: tokio::sync::Mutex<()>,
 }
 
 /// Progress of this node's graceful removal.

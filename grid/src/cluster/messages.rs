@@ -29,6 +29,10 @@ pub(super) const SERVICE_REVOCATIONS: u8 = 27;
 pub(super) const SERVICE_DISK: u8 = 28;
 /// Reads or changes the placement policy on the meta leader.
 pub(super) const SERVICE_POLICY: u8 = 29;
+/// Polls or pushes the list of operators.
+pub(super) const SERVICE_OPERATORS: u8 = 46;
+/// Stores a spool file. An empty payload only asks whether the node would. Older builds do not support it.
+pub(super) const SERVICE_SPOOL_FILE: u8 = 60;
 
 /// The reply to a discovery request.
 #[derive(Debug, Serialize, Deserialize)]

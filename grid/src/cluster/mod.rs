@@ -43,6 +43,7 @@ mod messages;
 mod meta;
 pub(crate) mod observers;
 mod operations;
+pub(crate) mod operators;
 mod plan;
 mod reconciler;
 mod rejection;
@@ -51,6 +52,7 @@ mod revocations;
 mod scaling_tests;
 mod server;
 mod space;
+mod spool_files;
 mod step;
 #[cfg(test)]
 mod tests;
@@ -61,24 +63,26 @@ pub use admin::{MemberAction, MemberChange, MembershipStatus, MovePlan};
 pub use deposits::Deposit;
 pub use inquiries::Inquiry;
 pub use keys::{KeyId, KeyOperation, KeyVerdict};
+pub use local_state::StoreSpoolFile;
 pub use map::{ClusterMap, GroupEntry, META, NodeEntry, NodeState};
 pub use plan::{Move, MoveReason};
 pub use rejection::Rejection;
 pub use revocations::{Revocation, Revocations};
+pub use spool_files::SpoolError;
 pub use zones::ZoneRisk;
 
-pub(crate) use applier::{adopt, apply_maps, peer_specs};
+pub(crate) use applier::{JOB as CLUSTER_MAP_JOB, adopt, apply_maps, peer_specs};
 pub(crate) use bootstrap::Bootstrap;
 pub(crate) use departure::leave;
-pub(crate) use disk_check::{check as check_disk, exchange_disk_reports};
+pub(crate) use disk_check::{JOB as DISK_REPORTS_JOB, check as check_disk, exchange_disk_reports};
 pub(crate) use gateways::{Heartbeat, HeartbeatReply, SERVICE_HEARTBEAT, may_follow, may_request};
-pub(crate) use gossip::run_gossip;
+pub(crate) use gossip::{JOB as GOSSIP_JOB, run_gossip};
 pub(crate) use local_state::LocalState;
 pub(crate) use map::NodeInfo;
 #[cfg(test)]
 pub(crate) use plan::initial_map;
 pub(crate) use plan::initial_replicas;
-pub(crate) use reconciler::reconcile;
+pub(crate) use reconciler::{JOB as RECONCILER_JOB, reconcile};
 pub(crate) use server::{serve, serve_visit};
 #[cfg(any(test, not(feature = "sim")))]
 pub(crate) use space::MapSpace;

@@ -21,6 +21,7 @@ use super::plan::{Conditions, MoveReason, next_move};
 use super::space::{MapCommand, Rejection};
 use super::step::{GroupView, Step, next_step};
 use crate::health::status::{DiskProblem, NodeStatus};
+use crate::jobs::{Job, JobSpec};
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now};
@@ -44,8 +45,11 @@ const LEAVING_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long a peer may take to acknowledge a map.
 const PUSH_WAIT: Duration = Duration::from_millis(1_000);
 
+pub(crate) static JOB: JobSpec =
+    JobSpec::internal("reconciler", "moves replicas between nodes").every(IDLE_PERIOD);
+
 /// Runs until stopped, and is active only while this node leads the meta group.
-pub(crate) async fn reconcile(components: Arc<Components>, stop: CancellationToken) {
+pub(crate) async fn reconcile(components: Arc<Components>, stop: CancellationToken, job: Job) {
     let mut pushed_epoch = 0;
     let mut map = components.map.subscribe();
     loop {
@@ -56,6 +60,10 @@ pub(crate) async fn reconcile(components: Arc<Components>, stop: CancellationTok
         let Some(worked) = stop.run_until_cancelled(iteration).await else {
             return;
         };
+        match components.leader(META) == Some(components.node) {
+            true => job.succeeded(),
+            false => job.idle(),
+        }
         let pause = if worked { STEP_PAUSE } else { IDLE_PERIOD };
         tokio::select! {
             biased;
@@ -114,7 +122,9 @@ async fn run_once(components: &Arc<Components>) -> bool {
     if let Some((partition, group)) = moving {
         return advance_move(components, &map, partition, group).await;
     }
-    if let Some(command) = next_node_command(components, &map) {
+    if let Some(command) = next_node_command(components, &map)
+        && !super::departure::interrupts_handover(components, &command).await
+    {
         return try_commit(components, &command).await;
     }
     let conditions = conditions(components, &map).await;

@@ -165,6 +165,12 @@ pub enum Rejection {
         /// The groups that cannot be moved.
         partitions: Vec<PartitionId>,
     },
+    /// An operator cannot be added or revoked.
+    #[error("{reason}")]
+    Operator {
+        /// The cause and its remedy.
+        reason: String,
+    },
 }
 
 fn names_of(groups: &[PartitionId]) -> String {
@@ -198,6 +204,7 @@ impl Rejection {
             Self::Policy { .. } => "invalid_policy",
             Self::NoPartitionFree { .. } => "no_partition_free",
             Self::NoMemory { .. } => "no_memory",
+            Self::Operator { .. } => "invalid_operator",
         }
     }
 }

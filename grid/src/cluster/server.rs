@@ -17,17 +17,19 @@ use super::gossip::update_since;
 use super::map::{ClusterMap, NodeInfo};
 use super::messages::{
     IntroductionReply, JoinReply, SERVICE_ADMIN, SERVICE_DISK, SERVICE_GOSSIP, SERVICE_GROUP,
-    SERVICE_INTRODUCE, SERVICE_JOIN, SERVICE_MAP, SERVICE_META, SERVICE_POLICY,
-    SERVICE_REVOCATIONS,
+    SERVICE_INTRODUCE, SERVICE_JOIN, SERVICE_MAP, SERVICE_META, SERVICE_OPERATORS, SERVICE_POLICY,
+    SERVICE_REVOCATIONS, SERVICE_SPOOL_FILE,
 };
 use super::meta::{execute_locally, execute_meta};
 use super::operations;
+use super::operators::sync;
 use super::reconciler::serve_group_request;
 use super::space::{MapCommand, Rejection};
+use super::spool_files;
 use crate::health::status::GatewayEntry;
 use crate::node::components::Components;
 use crate::platform::{monotonic_now, wall_now};
-use crate::service::wire::{SERVICE_MEMORY, reply_with, spawn_decoded};
+use crate::service::wire::{SERVICE_MEMORY, SERVICE_PACK_COPIES, reply_with, spawn_decoded};
 use crate::transport::Replier;
 
 /// Timeout for committing a join and seeing it in the local map.
@@ -114,12 +116,19 @@ pub(crate) fn serve(
                 },
             )
         }
+        SERVICE_OPERATORS => sync::serve(components, payload, reply),
         SERVICE_LOAD => reporter::serve(components, from, payload, reply),
         SERVICE_POLICY | SERVICE_RESERVE => requests::serve(components, service, payload, reply),
         super::gateways::SERVICE_BROADCAST => {
-            components.observers.deliver(payload);
+            if !components.gateway_jobs.record(from, payload) {
+                components.observers.deliver(payload);
+            }
             reply_with(reply, &());
         }
+        SERVICE_PACK_COPIES => spawn_decoded(components, payload, |components, read| {
+            crate::client::pack_copies::serve(components, read, reply)
+        }),
+        SERVICE_SPOOL_FILE => spool_files::serve(components, payload, reply),
         SERVICE_DEPOSIT => components.deposits.enqueue_remote(from, payload, reply),
         SERVICE_INQUIRY => components.inquiries.enqueue_remote(payload, reply),
         SERVICE_KEY => spawn_decoded(components, payload, async |components, request| {

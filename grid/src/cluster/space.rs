@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::elastic::policy::StoredPolicy;
 use super::keys::{KeyId, KeyOperation, Keys};
 use super::map::{ClusterMap, NodeInfo, NodeState};
+use super::operators::list::{OperatorChange, Operators};
 pub(super) use super::rejection::Rejection;
 use super::revocations::{LEGACY_REVOCATIONS_MAX, Revocation, Revocations};
 use crate::node_id::NodeId;
@@ -28,6 +29,8 @@ const REVOCATIONS_SLOT: u16 = 1;
 const KEYS_SLOT: u16 = 2;
 /// The slot of the placement policy, once there is one.
 const POLICY_SLOT: u16 = 3;
+/// The slot of the named operators, once there are any.
+const OPERATORS_SLOT: u16 = 4;
 
 /// A change of the map. Stored by position: add variants last.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -81,6 +84,12 @@ pub(crate) enum MapCommand {
     ForgetRemoved,
     /// Replaces the placement policy, if the serial follows the current one. Propose it only when all members can decode it.
     SetPolicy(StoredPolicy),
+    /// Adds or revokes an operator. The reply has the list's serial in place of the epoch. Propose it only when all members can
+    /// decode it.
+    ChangeOperators {
+        change: OperatorChange,
+        at: Timestamp,
+    },
 }
 
 /// The map's epoch after the command, or the rejection.
@@ -93,6 +102,7 @@ pub(crate) struct MapSpace {
     revocations: Revocations,
     keys: Keys,
     policy: StoredPolicy,
+    operators: Operators,
 }
 
 impl MapSpace {
@@ -107,6 +117,10 @@ impl MapSpace {
 
     pub(crate) fn policy(&self) -> &StoredPolicy {
         &self.policy
+    }
+
+    pub(super) fn operators(&self) -> &Operators {
+        &self.operators
     }
 
     #[cfg(test)]
@@ -418,12 +432,17 @@ impl MapSpace {
             self.keys.apply(name, id, order)?;
             return Ok(self.map.as_ref().map_or(0, |map| map.epoch));
         }
+        if let MapCommand::ChangeOperators { change, at } = command {
+            let applied = self.operators.apply(change, at);
+            return applied.map_err(|reason| Rejection::Operator { reason });
+        }
         let map = self.map.as_mut().ok_or(Rejection::NotFounded)?;
         match command {
             MapCommand::Found(_)
             | MapCommand::Revoke { .. }
             | MapCommand::RevokeAmong { .. }
-            | MapCommand::CheckKey { .. } => {}
+            | MapCommand::CheckKey { .. }
+            | MapCommand::ChangeOperators { .. } => {}
             MapCommand::Join(info) => join(map, info)?,
             MapCommand::Drain {
                 node,
@@ -459,7 +478,12 @@ impl SpaceView for MapSpace {
         let keys = Slot::new(KEYS_SLOT).filter(|_| !self.keys.is_empty());
         let map = Slot::new(MAP_SLOT).into_iter();
         let policy = Slot::new(POLICY_SLOT).filter(|_| self.policy.serial > 0);
-        map.chain(revocations).chain(keys).chain(policy).collect()
+        let operators = Slot::new(OPERATORS_SLOT).filter(|_| self.operators.serial() > 0);
+        map.chain(revocations)
+            .chain(keys)
+            .chain(policy)
+            .chain(operators)
+            .collect()
     }
 
     fn encode_slot(&self, slot: Slot, out: &mut Vec<u8>) -> Result<(), CodecError> {
@@ -469,6 +493,8 @@ impl SpaceView for MapSpace {
             codec::encode_into(&self.keys, out)
         } else if Some(slot) == Slot::new(POLICY_SLOT) {
             codec::encode_into(&self.policy, out)
+        } else if Some(slot) == Slot::new(OPERATORS_SLOT) {
+            codec::encode_into(&self.operators, out)
         } else {
             codec::encode_into(&self.map, out)
         }
@@ -509,6 +535,8 @@ impl Space for MapSpace {
             self.keys = codec::decode(bytes)?;
         } else if Some(slot) == Slot::new(POLICY_SLOT) {
             self.policy = codec::decode(bytes)?;
+        } else if Some(slot) == Slot::new(OPERATORS_SLOT) {
+            self.operators = codec::decode(bytes)?;
         } else {
             self.map = codec::decode(bytes)?;
         }

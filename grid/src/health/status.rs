@@ -9,6 +9,7 @@ use std::fmt;
 use grid_core::{EntitySize, PartitionId, Post, StateHash, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use crate::jobs::JobStatus;
 use crate::memory::MemoryStatus;
 use crate::node_id::NodeId;
 use crate::replica::halt::Halt;
@@ -281,6 +282,8 @@ pub struct WalStatus {
     pub disk_total_bytes: Option<u64>,
     /// Writes are rejected when free space falls below this value; 0 if the node does not report it.
     pub disk_reserve_bytes: u64,
+    /// The seconds until free space reaches the reserve; `None` unless it has fallen steadily for a quarter of an hour.
+    pub disk_full_in_s: Option<u64>,
     /// The median duration of recent syncs; `None` until there are enough samples.
     pub usual_sync_us: Option<u64>,
     /// The disk problem, if any, for which this node leaves leadership to other nodes that can lead.
@@ -415,6 +418,12 @@ pub struct NodeStatus {
     /// The standalone gateway processes that have recently announced themselves to this node.
     #[serde(default)]
     pub gateways: Vec<GatewayEntry>,
+    /// The node's background jobs, ordered by name.
+    #[serde(default)]
+    pub jobs: Vec<JobStatus>,
+    /// The jobs of standalone gateways that have a problem, by the gateway's URL.
+    #[serde(default)]
+    pub gateway_jobs: BTreeMap<String, Vec<JobStatus>>,
     /// Status supplied by other parts of the process, such as the pump; see [`NodeClient::attach`](crate::NodeClient::attach).
     #[serde(default)]
     pub attached: BTreeMap<String, serde_json::Value>,

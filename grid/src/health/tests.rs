@@ -79,6 +79,8 @@ fn grid() -> Vec<NodeReport> {
                 encrypted: false,
                 refused_connections: BTreeMap::new(),
                 gateways: Vec::new(),
+                jobs: Vec::new(),
+                gateway_jobs: BTreeMap::new(),
                 attached: BTreeMap::new(),
             }),
             round_trip_ms: None,

@@ -13,8 +13,10 @@ use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 
 use crate::health::status::{NodeStatus, ReplicaRole, ReplicaStatus};
-use crate::leadership::handover::LAG_ENTRIES_MAX;
 use crate::node_id::NodeId;
+
+/// A follower that lags by at most this many entries counts as caught up: it gets the rest within milliseconds.
+pub(crate) const LAG_ENTRIES_MAX: u64 = 64;
 
 /// A leadership moves only between nodes whose leadership counts differ by at least this much.
 const DIFFERENCE_MIN: u32 = 2;

@@ -12,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 use crate::client::NodeClient;
 use crate::cluster::elastic::Policy;
 use crate::cluster::{ClusterMap, META};
+use crate::jobs::{Job, JobSpec};
 use crate::leadership::balance::{Led, View};
 use crate::leadership::handover;
 use crate::leadership::transfers::{self, Transfer, TransferReason};
@@ -31,16 +32,18 @@ const REQUEST_WAIT: Duration = Duration::from_millis(1_000);
 /// Since when the same nodes have responded, with no group recovering.
 type StableSince = Option<(Vec<NodeId>, Instant)>;
 
+pub(crate) static JOB: JobSpec =
+    JobSpec::internal("leader_balancer", "spreads the leaders over the nodes");
+
 /// Runs until `stop` is cancelled or the node starts draining.
-pub(crate) async fn run(client: NodeClient, stop: CancellationToken) {
+pub(crate) async fn run(client: NodeClient, stop: CancellationToken, job: Job) {
     let mut stable: StableSince = None;
     let mut period = PERIOD;
-    while platform::sleep_unless_stopped(period, &stop).await
-        && !client.components.local_state.is_draining()
-    {
+    while job.next_round(period, &stop).await && !client.components.local_state.is_draining() {
         let is_busy = run_once(&client, &mut stable).await;
         period = if is_busy { BUSY_PERIOD } else { PERIOD };
     }
+    job.finish();
 }
 
 /// Returns whether transfers for balance are under way in the grid.

@@ -15,14 +15,13 @@ use std::time::{Duration, Instant};
 
 use grid_core::PartitionId;
 
+use crate::leadership::balance::LAG_ENTRIES_MAX;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, remaining, whole_ms};
 use crate::raft::GroupState;
 use crate::replica::member::RaftMember;
 
-/// A follower that lags by at most this many entries counts as caught up: it gets the rest within milliseconds.
-pub(crate) const LAG_ENTRIES_MAX: u64 = 64;
 /// A follower that has been silent for longer than this may be down.
 const SILENCE_MS_MAX: u64 = 1_000;
 /// Timeout for one transfer, including the election that follows a failed one.

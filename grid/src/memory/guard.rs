@@ -7,6 +7,7 @@ use grid_core::PartitionId;
 use tokio_util::sync::CancellationToken;
 
 use super::{MemoryLevel, MemoryStatus};
+use crate::jobs::{Job, JobSpec};
 use crate::node::components::Components;
 use crate::platform::{self, MemoryReading, monotonic_now};
 use crate::replica::member::RaftMember;
@@ -26,8 +27,10 @@ const CHARGED_UNLOAD_PERCENT: u64 = 97;
 /// A state takes at most about this many times its encoded size. The rest of the process's memory belongs to no replica.
 const EXPANSION_MAX: u64 = 12;
 
+pub(crate) static JOB: JobSpec = JobSpec::internal("memory_guard", "watches the node's memory");
+
 /// Runs until `stop` is cancelled.
-pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
+pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken, job: Job) {
     let memory = &components.resources.memory;
     let mut notified_at: Option<Instant> = None;
     loop {
@@ -49,7 +52,7 @@ pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
         }
         let room = status.full_bytes().saturating_sub(reading.charged_bytes);
         let pause_ms = (room / GROWTH_BYTES_PER_MS_MAX).clamp(SAMPLE_MS_MIN, SAMPLE_MS_MAX);
-        if !platform::sleep_unless_stopped(Duration::from_millis(pause_ms), &stop).await {
+        if !job.next_round(Duration::from_millis(pause_ms), &stop).await {
             return;
         }
     }

@@ -1,4 +1,4 @@
-//! A node's background tasks, including membership, failover, log retention and disk monitoring.
+//! A node's background jobs, including membership, failover, log retention and disk monitoring.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,6 +9,8 @@ use crate::client::NodeClient;
 use crate::clock;
 use crate::cluster;
 use crate::cluster::elastic::{coordinator, reporter};
+use crate::cluster::operators::sync;
+use crate::jobs::{JobSpec, Task};
 use crate::leadership::{abstention, balancer, failover};
 use crate::memory;
 use crate::node::components::Components;
@@ -18,54 +20,116 @@ use crate::replica::divergence;
 use crate::replica::relay;
 use crate::storage::disk_guard;
 use crate::storage::retention::{self, RetentionPolicy};
-use crate::storage::scrubber::Scrubber;
+use crate::storage::scrubber::{self, Scrubber};
 use crate::wal::FreeSpaceLevel;
 
-/// Spawns all background tasks. They run until the node stops.
+// These jobs wait for rare events, so only their end is reported.
+static DEPARTURE: JobSpec =
+    JobSpec::internal("departure", "requests the removal of a drained node");
+static FAILOVER: JobSpec = JobSpec::internal("failover", "starts elections when a leader is lost");
+static ABSTENTION: JobSpec = JobSpec::internal(
+    "abstention",
+    "keeps a node that must not lead out of elections",
+);
+static LOG_WATCH: JobSpec = JobSpec::internal("log_watch", "stops the node if its log fails");
+
+/// Spawns all background jobs. They run until the node stops.
 pub(super) fn spawn_all(components: &Arc<Components>, keep_for_pump: bool, level: FreeSpaceLevel) {
     let resources = &components.resources;
-    let (tasks, stop, settings) = (&resources.tasks, &resources.stop, &resources.settings);
-    let client = || NodeClient::new(Arc::clone(components));
+    let mut all = local_jobs(components, keep_for_pump, level);
+    all.extend(cluster_jobs(components));
+    for task in all {
+        resources.tasks.spawn(task.may_end_after(&resources.stop));
+    }
+}
+
+/// The jobs that work with the other nodes.
+fn cluster_jobs(components: &Arc<Components>) -> Vec<Task> {
+    let jobs = &components.jobs;
+    let node = || Arc::clone(components);
+    let stop = || components.resources.stop.clone();
+    let client = || NodeClient::new(node());
+    vec![
+        jobs.run(&supervisor::JOB, |job| supervisor::run(node(), stop(), job)),
+        jobs.run(&cluster::CLUSTER_MAP_JOB, |job| {
+            cluster::apply_maps(node(), stop(), job)
+        }),
+        jobs.run(&cluster::DISK_REPORTS_JOB, |job| {
+            cluster::exchange_disk_reports(node(), stop(), job)
+        }),
+        jobs.run(&cluster::GOSSIP_JOB, |job| {
+            cluster::run_gossip(node(), stop(), job)
+        }),
+        jobs.run(&cluster::RECONCILER_JOB, |job| {
+            cluster::reconcile(node(), stop(), job)
+        }),
+        jobs.run(&sync::JOB, |job| sync::run(node(), stop(), job)),
+        jobs.run(&DEPARTURE, |_| cluster::leave(node(), stop())),
+        jobs.run(&divergence::JOB, |job| divergence::run(node(), stop(), job)),
+        jobs.run(&FAILOVER, |_| failover::run(node(), stop())),
+        jobs.run(&relay::JOB, |_| relay::run(client(), stop())),
+        jobs.run(&balancer::JOB, |job| balancer::run(client(), stop(), job)),
+        jobs.run(&ABSTENTION, |_| abstention::run(node(), stop())),
+        jobs.run(&reporter::JOB, |job| reporter::run(node(), stop(), job)),
+        jobs.run(&coordinator::JOB, |job| {
+            coordinator::run(node(), stop(), job)
+        }),
+    ]
+}
+
+/// The jobs that look after this node's memory and files.
+fn local_jobs(
+    components: &Arc<Components>,
+    keep_for_pump: bool,
+    level: FreeSpaceLevel,
+) -> Vec<Task> {
+    let (jobs, resources) = (&components.jobs, &components.resources);
+    let settings = &resources.settings;
+    let node = || Arc::clone(components);
+    let stop = || resources.stop.clone();
     let replicas = || Arc::clone(&components.replicas);
-    tasks.spawn(memory::guard::run(Arc::clone(components), stop.clone()));
-    tasks.spawn(supervisor::run(Arc::clone(components), stop.clone()));
-    tasks.spawn(cluster::apply_maps(Arc::clone(components), stop.clone()));
-    tasks.spawn(cluster::exchange_disk_reports(
-        Arc::clone(components),
-        stop.clone(),
-    ));
-    tasks.spawn(cluster::run_gossip(Arc::clone(components), stop.clone()));
-    tasks.spawn(cluster::reconcile(Arc::clone(components), stop.clone()));
-    tasks.spawn(cluster::leave(Arc::clone(components), stop.clone()));
     let (clock, directory) = (Arc::clone(&resources.clock), settings.data_dir.clone());
-    tasks.spawn(clock::persist_mark(clock, directory, stop.clone()));
-    tasks.spawn(divergence::run(Arc::clone(components), stop.clone()));
-    tasks.spawn(failover::run(Arc::clone(components), stop.clone()));
-    tasks.spawn(relay::run(client(), stop.clone()));
     let policy = RetentionPolicy {
         snapshot_every_entries: settings.snapshot_every_entries,
         replay_bytes_max: settings.replay_bytes_max,
         keep_for_pump,
         keep_behind_bytes: settings.log_keep_bytes,
     };
-    if keep_for_pump {
-        let backlog = Arc::clone(&resources.backlog);
-        tasks.spawn(backlog::monitor::run(backlog, replicas(), stop.clone()));
-    }
-    tasks.spawn(retention::run(Arc::clone(components), policy, stop.clone()));
-    tasks.spawn(stop_on_wal_failure(Arc::clone(components), stop.clone()));
-    tasks.spawn(disk_guard::run(client(), level, stop.clone()));
-    let scrubber = Scrubber {
+    let new_scrubber = |job| Scrubber {
         storage: Arc::clone(&components.storage),
         replicas: replicas(),
         bytes_per_s: settings.scrub_bytes_per_s,
         interval: Duration::from_secs(settings.scrub_interval_s),
+        job,
     };
-    tasks.spawn(scrubber.run(stop.clone()));
-    tasks.spawn(balancer::run(client(), stop.clone()));
-    tasks.spawn(abstention::run(Arc::clone(components), stop.clone()));
-    tasks.spawn(reporter::run(Arc::clone(components), stop.clone()));
-    tasks.spawn(coordinator::run(Arc::clone(components), stop.clone()));
+    let mut all = vec![
+        jobs.run(&memory::guard::JOB, |job| {
+            memory::guard::run(node(), stop(), job)
+        }),
+        jobs.run(&clock::MARK_JOB, |job| {
+            clock::persist_mark(clock, directory, stop(), job)
+        }),
+        jobs.run(&retention::SNAPSHOTS, |job| {
+            retention::run(node(), policy, stop(), job)
+        }),
+        jobs.run(&LOG_WATCH, |_| stop_on_wal_failure(node(), stop())),
+        jobs.run(&disk_guard::JOB, |job| {
+            disk_guard::run(NodeClient::new(node()), level, stop(), job)
+        }),
+        jobs.run(&scrubber::JOB, |job| new_scrubber(job).run(stop())),
+    ];
+    all.extend(
+        components
+            .transport
+            .certificate_check(jobs, &resources.stop),
+    );
+    if keep_for_pump {
+        let backlog = Arc::clone(&resources.backlog);
+        all.push(jobs.run(&backlog::monitor::JOB, |job| {
+            backlog::monitor::run(backlog, replicas(), stop(), job)
+        }));
+    }
+    all
 }
 
 /// Stops the node when its WAL fails, so that a failed write is never treated as durable.

@@ -16,6 +16,7 @@ use crate::cluster::local_state::LocalState;
 use crate::cluster::map::NodeInfo;
 use crate::cluster::observers::Observers;
 use crate::health::status::{NodeStatus, StartStatus};
+use crate::jobs::remote::GatewayJobs;
 use crate::node::replica_table::ReplicaTable;
 use crate::node::resources::NodeResources;
 use crate::node_id::NodeId;
@@ -36,6 +37,7 @@ pub(crate) struct Components {
     pub(crate) deposits: Deposits,
     pub(crate) inquiries: Inquiries,
     pub(crate) observers: Observers,
+    pub(crate) gateway_jobs: GatewayJobs,
     pub(crate) attached: RwLock<BTreeMap<&'static str, Attachment>>,
     pub(crate) started: Instant,
     /// Timings and replay counts of this node's startup.
@@ -121,6 +123,8 @@ impl Components {
             encrypted: self.transport.is_encrypted(),
             refused_connections: self.transport.rejection_counts(),
             gateways: self.gateways.live(),
+            jobs: self.jobs.statuses_with_process(),
+            gateway_jobs: self.gateway_jobs.by_url(),
             refusals: self
                 .nodes()
                 .iter()

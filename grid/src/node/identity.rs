@@ -28,9 +28,9 @@ const DATA_FORMAT_NO_APPS: u32 = 3;
 /// Format version of `cluster.map`.
 const MAP_FORMAT: u16 = 1;
 /// Marker file for snapshots restored from a backup.
-const PLANTED: &str = "planted";
+pub(crate) const PLANTED: &str = "planted";
 /// The file with which an operator accepts the loss of WAL records.
-const FORGONE: &str = "forgone-records";
+const ACCEPTED_LOSS: &str = "forgone-records";
 const SEGMENT_EXTENSION: &str = "seg";
 
 /// The contents of `node.json`.
@@ -240,7 +240,7 @@ impl NodeDirectory {
 
     /// The file in which an operator accepts the loss of WAL records up to a given record number.
     pub(crate) fn accepted_loss_path(&self) -> PathBuf {
-        self.path.join(FORGONE)
+        self.path.join(ACCEPTED_LOSS)
     }
 
     /// The record number in [`Self::accepted_loss_path`], or 0 if the file does not exist.

@@ -25,6 +25,7 @@ use crate::cluster::map::META;
 use crate::error::StartError;
 use crate::feed::ReplaySlots;
 use crate::health::status::ReplicaRole;
+use crate::jobs::{JobSpec, Jobs};
 use crate::leadership::Leadership;
 use crate::memory::Memory;
 use crate::node::identity::file_error;
@@ -43,6 +44,8 @@ use crate::snapshot;
 use crate::storage::files;
 use crate::transport::Transport;
 use crate::wal::{Recovered, Wal};
+
+static PROPOSER: JobSpec = JobSpec::internal("proposer", "packs commands into log entries");
 
 pub(crate) struct NodeResources {
     pub(crate) node: NodeId,
@@ -63,6 +66,7 @@ pub(crate) struct NodeResources {
     pub(crate) transport: Transport,
     pub(crate) disk_approvals: Arc<DiskApprovals>,
     pub(crate) replays: ReplaySlots,
+    jobs: Jobs,
     pub(crate) tasks: TaskTracker,
     pub(crate) stop: CancellationToken,
     pub(crate) failure: watch::Sender<Option<String>>,
@@ -106,6 +110,7 @@ impl NodeResources {
             transport: grid_view.transport.clone(),
             disk_approvals: Arc::new(DiskApprovals::new(is_new)),
             replays: ReplaySlots::new(),
+            jobs: grid_view.jobs.clone(),
             tasks: TaskTracker::new(),
             stop: CancellationToken::new(),
             failure: watch::Sender::new(None),
@@ -221,7 +226,12 @@ impl NodeResources {
             metrics: ProposerMetrics::new(partition),
             policy: self.policy.clone(),
         };
-        self.tasks.spawn(proposer.run());
+        let proposing = self
+            .jobs
+            .run_for(&PROPOSER, format!("partition {partition}"), |_| {
+                proposer.run()
+            });
+        self.tasks.spawn(proposing.may_end_after(&stop));
         let (started, ended) = (group.clone(), stop.clone());
         self.tasks.spawn(async move {
             ended

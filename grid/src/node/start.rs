@@ -18,11 +18,13 @@ use crate::cluster::observers::Observers;
 use crate::cluster::{self, Bootstrap, ClusterMap, LocalState};
 use crate::error::StartError;
 use crate::health::status::StartStatus;
+use crate::jobs::remote::GatewayJobs;
 use crate::memory::Memory;
 use crate::node::components::Components;
 use crate::node::identity::NodeDirectory;
 use crate::node::resources::NodeResources;
 use crate::platform::{monotonic_now, since, whole_ms};
+use crate::recovery::founding::Founding;
 use crate::service::Services;
 use crate::storage::Storage;
 use crate::storage::disk_guard;
@@ -33,10 +35,13 @@ use crate::wal::FreeSpaceLevel;
 #[async_recursion]
 pub(super) async fn start(
     kind: &'static dyn SpaceKind,
-    options: NodeOptions,
+    mut options: NodeOptions,
 ) -> Result<Arc<Components>, StartError> {
     let (node, grid_id, layout) = (options.node_id, options.grid_id, options.check()?);
     let directory = NodeDirectory::new(options.settings.data_dir.clone());
+    if let Some(restored) = Founding::read(directory.path())? {
+        restored.apply(grid_id, node, &options.cluster, &mut options.members)?;
+    }
     let claimed = directory.claim(grid_id, node, &options.cluster)?;
     if let Some(map) = &claimed.map {
         if map.has_removed(node, claimed.incarnation) {
@@ -90,12 +95,13 @@ pub(super) async fn start(
         info,
         grid_view,
         replicas: Arc::default(),
-        local_state: LocalState::new(directory.path(), options.members.clone()),
+        local_state: LocalState::new(directory.path(), grid_id, options.members.clone()),
         storage: Arc::new(Storage::new(directory, Arc::clone(&resources.wal))?),
         resources,
         deposits: Deposits::default(),
         inquiries: Inquiries::default(),
         observers: Observers::default(),
+        gateway_jobs: GatewayJobs::default(),
         attached: RwLock::default(),
         started: monotonic_now(),
         start: Mutex::default(),

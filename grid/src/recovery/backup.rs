@@ -126,10 +126,23 @@ pub fn scan_snapshot(
     grid_id: u128,
     partition: PartitionId,
 ) -> Result<SnapshotSummary, BackupError> {
-    let (_, mut input) = snapshot::open(path, grid_id, partition)?;
+    let mut input = io::BufReader::new(File::open(path)?);
+    scan_snapshot_from(&mut input, &path.to_string_lossy(), grid_id, partition)
+}
+
+/// [`scan_snapshot`] for any reader. `name` identifies the snapshot in error messages.
+pub fn scan_snapshot_from(
+    mut input: &mut dyn Read,
+    name: &str,
+    grid_id: u128,
+    partition: PartitionId,
+) -> Result<SnapshotSummary, BackupError> {
+    let path = Path::new(name);
+    snapshot::read_header(&mut input, path, grid_id, partition)?;
+    let head = snapshot::read_frame(&mut input, path)?.unwrap_or_default();
     while let Some(section) = snapshot::read_frame(&mut input, path)? {
         if is_end(&section) {
-            return summarize_snapshot(path, grid_id, partition);
+            return Ok(summary(&head).map_err(|error| snapshot::damaged(path, error))?);
         }
     }
     Err(snapshot::damaged(path, "its end is missing").into())

@@ -1,6 +1,7 @@
 //! Restores a replica's state from its own disk, from its leader, from a backup, or from the disks of stopped nodes.
 
 pub mod backup;
+pub(crate) mod founding;
 pub(crate) mod rebuild;
 pub(crate) mod replay;
 pub(crate) mod replay_cost;

@@ -18,6 +18,7 @@ use super::rebuild;
 use super::replay::{self, ReplayError};
 use crate::cluster::decisions::Decision;
 use crate::health::status::{NodeStatus, ReplicaRole};
+use crate::jobs::{Job, JobSpec};
 use crate::memory::CEILING_PERCENT;
 use crate::node::components::Components;
 use crate::platform::{self, monotonic_now};
@@ -40,10 +41,15 @@ struct Progress {
     checked_skip: u64,
 }
 
+pub(crate) static JOB: JobSpec = JobSpec::internal(
+    "replica_recovery",
+    "returns halted and unloaded replicas to service",
+);
+
 /// Runs until `stop` is cancelled.
-pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
+pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken, job: Job) {
     let mut all: BTreeMap<PartitionId, Progress> = BTreeMap::new();
-    while platform::sleep_unless_stopped(PERIOD, &stop).await {
+    while job.next_round(PERIOD, &stop).await {
         for (partition, member) in components.replicas.partitions() {
             let progress = all.entry(partition).or_default();
             stop.run_until_cancelled(supervise(&components, &member, progress))

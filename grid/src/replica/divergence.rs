@@ -26,9 +26,10 @@ use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
 use crate::health::status::Divergence;
+use crate::jobs::{Job, JobSpec};
 use crate::node::components::Components;
 use crate::node_id::NodeId;
-use crate::platform::{self, wall_now};
+use crate::platform::wall_now;
 use crate::replica::member::RaftMember;
 use crate::service::wire::{SERVICE_DIVERGED, SERVICE_HASHES};
 
@@ -89,10 +90,13 @@ fn compare_hashes(hashes: &BTreeMap<NodeId, StateHash>) -> HashVerdict {
     }
 }
 
+pub(crate) static JOB: JobSpec =
+    JobSpec::internal("divergence_check", "compares the replicas' state hashes");
+
 /// Runs until `stop` is cancelled.
-pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
+pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken, job: Job) {
     let mut previous_indexes: BTreeMap<PartitionId, u64> = BTreeMap::new();
-    while platform::sleep_unless_stopped(PERIOD, &stop).await {
+    while job.next_round(PERIOD, &stop).await {
         for (_, member) in components.replicas.partitions() {
             if member.replica.has_diverged() {
                 // An earlier leadership transfer may have failed.

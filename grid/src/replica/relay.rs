@@ -25,6 +25,7 @@ use grid_core::{Delivery, PartitionId, SlotLayout, Timestamp};
 use tokio_util::sync::CancellationToken;
 
 use crate::client::NodeClient;
+use crate::jobs::JobSpec;
 use crate::platform::{self, monotonic_now};
 use crate::replica::member::RaftMember;
 use crate::service::wire::BatchAck;
@@ -37,6 +38,9 @@ const RECEIPTS_WAIT: Duration = Duration::from_millis(20);
 const RECEIPT_TRIES_MAX: u32 = 8;
 /// The most messages per read of the state.
 const READ_MAX: usize = 4_096;
+
+/// Each replica's status has the messages that wait.
+pub(crate) static JOB: JobSpec = JobSpec::internal("relay", "delivers cross-partition messages");
 
 /// Relays for all partitions until `stop` is cancelled.
 pub(crate) async fn run(client: NodeClient, stop: CancellationToken) {

@@ -9,7 +9,7 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use grid_core::{PartitionId, codec};
 
-use crate::client::{admin, leader_commands};
+use crate::client::{admin, leader_commands, snapshot_stream};
 use crate::clock;
 use crate::cluster;
 use crate::error::OperationError;
@@ -24,8 +24,8 @@ use crate::transport::{Handler, Replier, StreamReceiver, StreamSender};
 
 use clients::{execute, feed, query, query_each, receive_batch};
 use wire::{
-    SERVICE_DIGEST, SERVICE_DIVERGED, SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED, SERVICE_FEED,
-    SERVICE_FETCH, SERVICE_FILTERED_FEED, SERVICE_HASHES, SERVICE_LEADER_COMMAND,
+    SERVICE_BACKUP, SERVICE_DIGEST, SERVICE_DIVERGED, SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED,
+    SERVICE_FEED, SERVICE_FETCH, SERVICE_FILTERED_FEED, SERVICE_HASHES, SERVICE_LEADER_COMMAND,
     SERVICE_MESSAGE_BATCH, SERVICE_PROVIDED, SERVICE_QUERY, SERVICE_QUERY_EACH, SERVICE_READ_INDEX,
     SERVICE_REBUILD, SERVICE_REPLAY, SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT, reply_with,
     spawn_decoded,
@@ -204,6 +204,9 @@ impl Handler for Services {
                     }
                 },
             ),
+            SERVICE_BACKUP => spawn_decoded(components, &header, |components, request| {
+                snapshot_stream::serve(components, request, sender, receiver)
+            }),
             SERVICE_FEED => spawn_decoded(components, &header, |components, header| {
                 feed(
                     components,

@@ -58,6 +58,10 @@ pub(crate) const SERVICE_TAKE_SNAPSHOT: u8 = 43;
 pub(crate) const SERVICE_FETCH: u8 = 44;
 /// Reports the partitions on a node whose memory is full.
 pub(crate) const SERVICE_MEMORY: u8 = 45;
+/// A stream with a leader's snapshot as of a given time.
+pub(crate) const SERVICE_BACKUP: u8 = 49;
+/// Reads a node's copies of newly archived entities.
+pub(crate) const SERVICE_PACK_COPIES: u8 = 48;
 
 /// A command forwarded to the leader.
 #[derive(Serialize, Deserialize)]

@@ -142,7 +142,7 @@ pub(crate) fn open(
 }
 
 /// Reads and validates the magic bytes and the header. `path` is used only in error messages.
-fn read_header(
+pub(crate) fn read_header(
     input: &mut impl Read,
     path: &Path,
     grid_id: u128,

@@ -37,8 +37,8 @@ mod trial_decode;
 
 pub(crate) use check::SnapshotCheck;
 pub(crate) use format::{
-    FORMAT, Header, damaged, open, read_frame, restore, restore_from, write_frame, write_header,
-    write_sections,
+    FORMAT, Header, damaged, open, read_frame, read_header, restore, restore_from, write_frame,
+    write_header, write_sections,
 };
 
 pub(crate) use kinds::LogMargin;

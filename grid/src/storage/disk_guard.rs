@@ -22,6 +22,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::client::NodeClient;
 use crate::health::status::{DiskProblem, NodeStatus};
+use crate::jobs::{Job, JobSpec};
 use crate::leadership::disk_fitness::{self, SlowDiskDetector};
 use crate::leadership::handover;
 use crate::node::components::Components;
@@ -39,6 +40,9 @@ const LOW_SPACE_CHECKS_MAX: u32 = 3;
 /// The size of the write that measures sync latency.
 const PROBE_BYTES: usize = 4_096;
 
+pub(crate) static JOB: JobSpec =
+    JobSpec::internal("disk_guard", "watches the disk's space and speed");
+
 /// Measures the free disk space and reports the resulting level to the WAL.
 pub(crate) fn check_disk_space(
     storage: &Storage,
@@ -46,6 +50,12 @@ pub(crate) fn check_disk_space(
     reserve: u64,
 ) -> FreeSpaceLevel {
     let room = fs::disk_space(storage.directory.path());
+    if let Some(room) = room {
+        storage
+            .forecast
+            .lock()
+            .record(monotonic_now(), room.free_bytes);
+    }
     let level = disk_fitness::free_space_level(before, room, reserve);
     if level != before {
         let free_bytes = room.map_or(0, |room| room.free_bytes);
@@ -74,12 +84,17 @@ fn probe(directory: &Path) -> Option<u64> {
 }
 
 /// Checks the disk every [`PERIOD`] until `stop` is cancelled.
-pub(crate) async fn run(client: NodeClient, mut level: FreeSpaceLevel, stop: CancellationToken) {
+pub(crate) async fn run(
+    client: NodeClient,
+    mut level: FreeSpaceLevel,
+    stop: CancellationToken,
+    job: Job,
+) {
     let components = &*client.components;
     let settings = &components.resources.settings;
     let mut low_space_checks = 0;
     let mut detector = SlowDiskDetector::new(settings.slow_sync_ms);
-    while platform::sleep_unless_stopped(PERIOD, &stop).await {
+    while job.next_round(PERIOD, &stop).await {
         level = check_disk_space(&components.storage, level, settings.disk_reserve_bytes);
         let (own_us, others) = check_sync_latency(&client, &mut detector).await;
         // A brief shortage is normal while the next segment is being prepared. A lasting one means that it cannot be created.

@@ -1,5 +1,6 @@
 //! A node's disk: its directory and log, free space, log retention and scrubbing.
 
+mod disk_forecast;
 pub(crate) mod disk_guard;
 pub(crate) mod files;
 pub(crate) mod retention;
@@ -14,6 +15,7 @@ use crate::health::status::{DiskProblem, ScrubStatus, WalStatus};
 use crate::node::identity::NodeDirectory;
 use crate::platform::fs;
 use crate::wal::Wal;
+use disk_forecast::DiskForecast;
 
 /// A node's data directory, its WAL, and the health of their disk.
 pub(crate) struct Storage {
@@ -25,6 +27,7 @@ pub(crate) struct Storage {
     pub(crate) problem: Mutex<Option<DiskProblem>>,
     /// The scrubber's progress and findings.
     pub(crate) scrub: Mutex<ScrubStatus>,
+    forecast: Mutex<DiskForecast>,
 }
 
 impl Storage {
@@ -36,6 +39,7 @@ impl Storage {
             wal,
             problem: Mutex::default(),
             scrub: Mutex::default(),
+            forecast: Mutex::default(),
         })
     }
 
@@ -43,6 +47,7 @@ impl Storage {
     pub(crate) fn status(&self, reserve_bytes: u64) -> WalStatus {
         let wal = self.wal.stats();
         let room = fs::disk_space(self.directory.path());
+        let usable_bytes = room.map(|room| room.free_bytes.saturating_sub(reserve_bytes));
         WalStatus {
             segments: wal.segments,
             bytes: wal.bytes,
@@ -56,6 +61,7 @@ impl Storage {
             disk_free_bytes: room.map(|room| room.free_bytes),
             disk_total_bytes: room.map(|room| room.total_bytes),
             disk_reserve_bytes: reserve_bytes,
+            disk_full_in_s: usable_bytes.and_then(|bytes| self.forecast.lock().seconds_left(bytes)),
             usual_sync_us: wal.usual_sync_us,
             trouble: *self.problem.lock(),
             scrub: self.scrub.lock().clone(),

@@ -26,6 +26,7 @@ use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster::META;
+use crate::jobs::{Job, JobSpec};
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform;
@@ -49,6 +50,18 @@ const SEGMENTS_MIN: u64 = 7;
 const STATE_DIVISOR: u64 = 2;
 /// A snapshot up to this size is always cheap enough.
 const CHEAP_BYTES_MAX: u64 = 1 << 20;
+/// A round may write or decode the snapshots of all replicas, at a low priority.
+pub(super) const ROUND_TIMEOUT: Duration = Duration::from_secs(3_600);
+
+pub(crate) static SNAPSHOTS: JobSpec = JobSpec::new(
+    "snapshots",
+    "takes snapshots",
+    "check the node's disk and its folder `snapshots`, then run `grid snapshot take`",
+)
+.timeout(ROUND_TIMEOUT)
+.explained_by(&["snapshot_failed"]);
+static CLEAN_UP: JobSpec =
+    JobSpec::internal("log_cleanup", "deletes old log and snapshots").timeout(ROUND_TIMEOUT);
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RetentionPolicy {
@@ -115,12 +128,13 @@ pub(crate) async fn run(
     components: Arc<Components>,
     policy: RetentionPolicy,
     stop: CancellationToken,
+    job: Job,
 ) {
     let (components, wal) = (&*components, &components.storage.wal);
     // The groups that have taken a snapshot because of the age limit, and have not purged their log since.
     let aged = Mutex::new(BTreeSet::new());
     let snapshots = async {
-        while platform::sleep_unless_stopped(PERIOD, &stop).await {
+        while job.next_round(PERIOD, &stop).await {
             let mut pinning = pinning_groups(components);
             for (partition, member) in components.replicas.all() {
                 if !stop.is_cancelled()
@@ -135,11 +149,15 @@ pub(crate) async fn run(
                 }
             }
             bound_replay(components, policy.replay_bytes_max).await;
+            if let Some(error) = snapshot_error(components) {
+                job.failed(error);
+            }
         }
     };
     let clean_ups = async {
         let mut last_rotation = LastRotation::default();
-        while platform::sleep_unless_stopped(PERIOD, &stop).await {
+        let job = components.jobs.register(&CLEAN_UP);
+        while job.next_round(PERIOD, &stop).await {
             let pinning = pinning_groups(components);
             for (partition, member) in components.replicas.all() {
                 let has_old = member.snapshots.expired_upto(age_cutoff_ms()) > 0;
@@ -157,6 +175,15 @@ pub(crate) async fn run(
         }
     };
     futures_util::future::join(snapshots, clean_ups).await;
+}
+
+/// The error of a replica's latest snapshot, whether this job or an operator requested it.
+fn snapshot_error(components: &Components) -> Option<String> {
+    let mut replicas = components.replicas.all().into_iter();
+    replicas.find_map(|(partition, member)| {
+        let reason = member.snapshots.failure()?.reason;
+        Some(format!("partition {partition}: {reason}"))
+    })
 }
 
 /// Files from before this time, in ms since the Unix epoch, have reached the age limit.

@@ -20,6 +20,7 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
 use crate::health::status::DamagedFile;
+use crate::jobs::{Job, JobSpec};
 use crate::node::replica_table::ReplicaTable;
 use crate::platform::{self, wall_now};
 use crate::replica::member::RaftMember;
@@ -35,6 +36,10 @@ const RESOLVED_CHECK_PERIOD: Duration = Duration::from_secs(1);
 /// The most findings that the status retains.
 const FINDINGS_MAX: usize = 16;
 
+/// Damage is the result of a pass, not its failure.
+pub(crate) static JOB: JobSpec =
+    JobSpec::internal("scrubber", "verifies the stored files").timeout(retention::ROUND_TIMEOUT);
+
 /// The background task that verifies a node's WAL segments and snapshots.
 pub(crate) struct Scrubber {
     pub(crate) storage: Arc<Storage>,
@@ -43,18 +48,21 @@ pub(crate) struct Scrubber {
     pub(crate) bytes_per_s: u64,
     /// The pause between two passes.
     pub(crate) interval: Duration,
+    pub(crate) job: Job,
 }
 
 impl Scrubber {
     /// Runs passes until `stop` is cancelled.
     pub(crate) async fn run(self, stop: CancellationToken) {
         if self.bytes_per_s == 0 {
-            return;
+            return self.job.finish();
         }
         let working = async {
             tokio::time::sleep(FIRST_PAUSE).await;
             loop {
+                self.job.working();
                 self.pass().await;
+                self.job.succeeded();
                 self.wait_for_next_pass().await;
             }
         };
@@ -88,6 +96,7 @@ impl Scrubber {
     /// Counts the bytes read, and sleeps to stay within the rate limit.
     async fn throttle(&self, bytes: u64) {
         self.storage.scrub.lock().checked_bytes += bytes;
+        self.job.working();
         let seconds = bytes as f64 / self.bytes_per_s as f64;
         tokio::time::sleep(Duration::from_secs_f64(seconds)).await;
     }

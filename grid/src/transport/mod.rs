@@ -22,6 +22,7 @@
 //! The transport deliberately does not interpret payloads, retry, choose peers, or keep state across connections.
 
 mod acceptor;
+mod certificate_check;
 mod connection;
 mod dialler;
 mod error;

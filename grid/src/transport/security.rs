@@ -46,7 +46,7 @@ use super::handshake::{HandshakeRejection, Hello, RejectionReason, Role};
 const ANY_NODE: &str = "nodes.spacegrid";
 /// The name that every gateway's certificate has, and no node's.
 const ANY_GATEWAY: &str = "gateways.spacegrid";
-/// The minimum interval between checks for changed files. A check runs when a connection is opened.
+/// The minimum interval between the checks for changed files that new connections cause.
 const RELOAD_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The DNS names that a node's certificate must contain.
@@ -376,6 +376,13 @@ impl Security {
         self.allow_plaintext || address.to_canonical().is_loopback()
     }
 
+    /// Reloads the certificates if their files have changed.
+    pub(super) fn reload(&self) -> Result<(), SecurityError> {
+        self.tls
+            .as_ref()
+            .map_or(Ok(()), |tls| tls.reload(&mut tls.state.lock()))
+    }
+
     pub(super) fn client(&self) -> Option<Arc<ClientConfig>> {
         self.tls.as_ref().map(|tls| tls.current().client)
     }
@@ -392,22 +399,21 @@ impl Tls {
         let mut state = self.state.lock();
         if state.checked_at.elapsed() >= RELOAD_CHECK_INTERVAL {
             state.checked_at = Instant::now();
-            let stamps = self.files.stamps();
-            if stamps != state.stamps {
-                state.stamps = stamps;
-                match self.files.read() {
-                    Ok(configs) => {
-                        state.configs = configs;
-                        tracing::info!("changed certificates are used from now on");
-                    }
-                    Err(error) => tracing::error!(
-                        %error,
-                        "changed certificates cannot be used; the former ones stay"
-                    ),
-                }
-            }
+            // The job `peer_certificates` reports the error.
+            let _ = self.reload(&mut state);
         }
         state.configs.clone()
+    }
+
+    /// Unusable files are read again each time, since a repair of their permissions leaves their stamps as they are.
+    fn reload(&self, state: &mut State) -> Result<(), SecurityError> {
+        let stamps = self.files.stamps();
+        if stamps != state.stamps {
+            state.configs = self.files.read()?;
+            state.stamps = stamps;
+            tracing::info!("changed certificates are used from now on");
+        }
+        Ok(())
     }
 }
 

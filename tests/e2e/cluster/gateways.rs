@@ -253,9 +253,10 @@ async fn a_gateways_requests_for_node_only_services_are_rejected_and_counted() {
     let arguments = ["--no-database", "--nodes", "1", "--gateways", "1"];
     let grid = Grid::up_with(folder.path(), &arguments);
     let mut rogue = FakeGateway::connect(first_port(folder.path()));
-    // The services for consensus, node status, notifications, the cluster map and its commands, membership, and rebuilding.
+    // The services for consensus, node status, notifications, the cluster map and its commands, membership, rebuilding, operators
+    // and archived entities, and one that does not exist.
     let requested = [
-        1, 13, 14, 20, 21, 22, 23, 24, 25, 26, 27, 40, 41, 42, 43, 60,
+        1, 13, 14, 20, 21, 22, 23, 24, 25, 26, 27, 40, 41, 42, 43, 46, 48, 200,
     ];
     let mut id = 0;
     for service in requested {
@@ -264,7 +265,7 @@ async fn a_gateways_requests_for_node_only_services_are_rejected_and_counted() {
         assert_eq!(response, REJECT, "service {service}");
     }
     // The streams for log appends and snapshots.
-    let opened = [2, 3, 44];
+    let opened = [2, 3, 44, 49];
     for service in opened {
         id += 1;
         let response = rogue.request(OPEN, id, service, &[0; 8]);

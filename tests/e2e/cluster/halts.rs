@@ -51,7 +51,9 @@ async fn halted(grid: &Grid) -> (Value, Vec<String>) {
     let finding = wait_for("the doctor finds the halt on all nodes", async || {
         let findings = grid.run(&["doctor"]).json["findings"].take();
         let is_on_all_nodes = |finding: &&Value| {
-            finding["code"] == "partition_halted" && finding["evidence"][2].is_string()
+            let third = finding["evidence"][2].as_str();
+            finding["code"] == "partition_halted"
+                && third.is_some_and(|line| !line.starts_with("job "))
         };
         findings.as_array()?.iter().find(is_on_all_nodes).cloned()
     })

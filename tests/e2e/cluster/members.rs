@@ -98,7 +98,8 @@ async fn a_fourth_node_joins_and_another_is_drained_and_removed_while_selling() 
     grid.run(&["node", "drain", "2"]).done();
     sell().await;
     let pid = grid.node_pid(2);
-    grid.run(&["node", "remove", "2"]).done();
+    let removed = grid.run(&["node", "remove", "2"]).done();
+    assert!(text(&removed["files"]).contains("are deleted"), "{removed}");
     wait_for("the removed node ends", async || {
         (!is_running(pid)).then_some(())
     })

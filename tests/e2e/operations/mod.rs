@@ -6,6 +6,7 @@ pub(crate) mod doctor;
 pub(crate) mod files;
 pub(crate) mod first_session;
 pub(crate) mod first_start;
+pub(crate) mod jobs;
 pub(crate) mod load_program;
 pub(crate) mod loads;
 pub(crate) mod mail_backlog;

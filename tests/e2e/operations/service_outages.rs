@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::operations::metrics::Scrape;
 use crate::support::link::{Link, LinkState};
-use crate::support::{Grid, person, text, wait_for};
+use crate::support::{Grid, jobs, person, text, wait_for};
 
 /// A proxy in front of one of the sandbox's services.
 async fn proxy_to(url: &str) -> Link {
@@ -81,6 +81,13 @@ async fn provider_and_mail_outages_are_reported_until_they_end() {
     .await;
     // The doctor reports an outage only after a minute.
     assert_eq!(grid.run(&["doctor"]).done()["findings"], json!([]));
+    for name in ["payments", "notifications"] {
+        let finding = jobs::await_failing(|arguments| grid.run(arguments), name).await;
+        assert!(
+            text(&finding["cause"]).contains("it cuts the connection"),
+            "{finding}"
+        );
+    }
 
     provider.set(LinkState::Open);
     mail.set(LinkState::Open);
@@ -92,5 +99,8 @@ async fn provider_and_mail_outages_are_reported_until_they_end() {
         (is_over && sent == 1.0).then_some(())
     })
     .await;
+    for name in ["payments", "notifications"] {
+        jobs::await_repaired(|arguments| grid.run(arguments), name).await;
+    }
     grid.stop().await;
 }

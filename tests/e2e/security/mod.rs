@@ -1,4 +1,5 @@
-//! Mutual TLS, the admin token, and resistance to floods.
+//! Mutual TLS, operators' tokens, and resistance to floods.
 
 pub(crate) mod guest_flood;
+mod operators;
 pub(crate) mod tls;

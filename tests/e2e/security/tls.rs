@@ -1,4 +1,4 @@
-//! A grid under mutual TLS, and the admin token.
+//! A grid under mutual TLS, the admin token, and commands over TLS.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -9,7 +9,7 @@ use std::sync::Arc;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::support::{Grid, grid, person, sigkill, text, wait_for};
+use crate::support::{Grid, grid, grid_command, person, sigkill, text, wait_for};
 
 /// The nodes as `grid status` shows them; `None` while one of them does not answer.
 fn nodes(grid: &Grid) -> Option<Vec<Value>> {
@@ -138,6 +138,22 @@ fn issue(directory: &Path) -> rustls::pki_types::CertificateDer<'static> {
     made.cert.der().clone()
 }
 
+/// Starts a grid with the certificate that `issue` has written.
+fn up_with_tls_port(directory: &Path, nodes: &str) -> Grid {
+    let config = directory.join("grid.toml");
+    let settings = format!(
+        "[gateway.tls]\nlisten = \"127.0.0.1:0\"\nreload_interval_ms = 50\n\
+         certificate_file = \"{0}/crt\"\nkey_file = \"{0}/key\"\n",
+        directory.display()
+    );
+    std::fs::write(&config, settings).expect("written");
+    let config = config.to_str().expect("UTF-8");
+    Grid::up_with(
+        &directory.join("data"),
+        &["--no-database", nodes, "--config", config],
+    )
+}
+
 /// The response to `GET /ready` over TLS, for a client that trusts only this certificate.
 fn ready_over_tls(
     address: &str,
@@ -159,17 +175,9 @@ fn ready_over_tls(
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_are_served_over_tls_and_a_new_certificate_is_reloaded() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let (path, config) = (folder.path(), folder.path().join("grid.toml"));
-    let settings = format!(
-        "[gateway.tls]\nlisten = \"127.0.0.1:0\"\nreload_interval_ms = 50\n\
-         certificate_file = \"{0}/crt\"\nkey_file = \"{0}/key\"\n",
-        path.display()
-    );
-    std::fs::write(&config, settings).expect("written");
+    let path = folder.path();
     let first = issue(path);
-    let config = config.to_str().expect("UTF-8");
-    let arguments = ["--no-database", "--nodes=1", "--config", config];
-    let running = Grid::up_with(&path.join("data"), &arguments);
+    let running = up_with_tls_port(path, "--nodes=1");
     let url = text(&running.ready["tls_gateways"][0]);
     let address = url.strip_prefix("https://").expect("TLS");
     let shown = nodes(&running).expect("all answer");
@@ -185,5 +193,98 @@ async fn clients_are_served_over_tls_and_a_new_certificate_is_reloaded() {
     assert!(second.await.starts_with("HTTP/1.1 200 "));
     let refused = ready_over_tls(address, first);
     assert!(refused.is_err(), "{refused:?}");
+    running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_tls_address_serves_commands_and_loads_and_a_wrong_set_up_names_its_remedy() {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    issue(folder.path());
+    let running = up_with_tls_port(folder.path(), "--nodes=3");
+    let url = text(&running.ready["tls_gateways"][0]);
+    let run = |url: &str, words: &str, ca_variable: &str| {
+        let mut command = grid_command();
+        command
+            .current_dir(folder.path())
+            .env("SPACEGRID_CA_FILE", ca_variable);
+        command.args([
+            "--data-dir=none",
+            "--admin-token-file=data/admin.token",
+            "--url",
+            url,
+        ]);
+        let output = command
+            .args(words.split(' '))
+            .output()
+            .expect("the binary is built");
+        let printed =
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        (output.status.code().expect("not killed"), printed)
+    };
+
+    let plain_port = running.gateway(0).replace("http", "https");
+    for (url, words, ca_variable, exit_code, remedy) in [
+        (url, "status", "", 3, "--ca-file"),
+        (url, "doctor", "", 3, "--ca-file"),
+        (url, "outbox list", "", 3, "--ca-file"),
+        (url, "status", "crt", 3, "--tls-server-name"),
+        (
+            url,
+            "status --ca-file=key",
+            "crt",
+            2,
+            "holds no certificate",
+        ),
+        (
+            plain_port.as_str(),
+            "status",
+            "crt",
+            3,
+            "does not speak TLS",
+        ),
+    ] {
+        let (code, printed) = run(url, words, ca_variable);
+        assert!(
+            code == exit_code && printed.contains(remedy),
+            "{words}: {code} {printed}"
+        );
+    }
+
+    // As through a tunnel: one address, which the certificate does not name. The client refuses the nodes' plain addresses.
+    let trusting = |url: &str, words: &str| {
+        run(
+            url,
+            &format!("--ca-file=crt --tls-server-name=localhost {words}"),
+            "",
+        )
+    };
+    let (code, printed) = trusting(&format!("{plain_port},{url}"), "status");
+    assert!(
+        code == 0 && printed.contains("does not speak TLS"),
+        "{printed}"
+    );
+    let (_, printed) = trusting(url, "doctor");
+    assert!(
+        printed.starts_with("the grid is") && !printed.contains("gateway_unreachable"),
+        "{printed}"
+    );
+    let event = running.import_venue();
+    let rush = format!(
+        "load rush --arrivals=6 --connections=2 --over=4s --event={}",
+        text(&event["event_id"])
+    );
+    for words in [
+        "backup create copy",
+        "verify --no-database",
+        "outbox list",
+        "load storm --watchers=4 --rate=10 --calm=1s",
+        rush.as_str(),
+    ] {
+        let (code, printed) = trusting(url, words);
+        assert!(
+            code == 0 && !printed.contains("jobs may be missing"),
+            "{words}: {printed}"
+        );
+    }
     running.stop().await;
 }

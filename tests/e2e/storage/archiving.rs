@@ -178,6 +178,8 @@ async fn lost_packs_are_read_and_erased_after_their_only_replica_has_moved() {
     let (pid, gateway) = (grid.node_pid(1), grid.gateway(1));
     grid.run(&["node", "remove", "1", "--drain"]).done();
     wait_for("node 1 exits", async || (!is_running(pid)).then_some(())).await;
+    let copies = std::fs::read_dir(data.join("node-1/packs")).expect("a folder");
+    assert_eq!(copies.count(), 0, "the handed-over copies are wiped");
 
     let mut sql = PgConnection::connect(&database.url)
         .await

@@ -67,6 +67,7 @@ async fn a_backup_becomes_a_grid_with_the_same_sales() {
     let key = grid.get("/v1/ticket-key", person(1)).await;
 
     set_policy(&grid);
+    grid.run(&["operator", "add", "ann"]).done();
     let old_policy = policy(&grid);
     let created = grid.run(&["backup", "create", &path("backup")]).done();
     assert_eq!(
@@ -117,6 +118,8 @@ async fn a_backup_becomes_a_grid_with_the_same_sales() {
     assert_eq!(restore("second").code, 6, "a directory in use is refused");
     let (grid, _sandbox) = Grid::up_with_sandbox(&folder.path().join("second"), &[]).await;
     assert_eq!(policy(&grid), old_policy);
+    let listed = grid.run(&["operator", "list"]).done();
+    assert_eq!(listed["operators"], json!([]), "no token returns");
     let mine = grid.get("/v1/me/tickets", person(1)).await;
     let ids = |tickets: &Value| -> BTreeSet<String> {
         let tickets = tickets.as_array().expect("a list").iter();

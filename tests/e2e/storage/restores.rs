@@ -1,6 +1,7 @@
 //! `grid restore`: a grid is lost with all its disks, and is rebuilt from the database alone.
 
 mod consistency;
+mod with_backup;
 
 use std::path::Path;
 

@@ -4,6 +4,7 @@
 pub(crate) mod browser;
 pub(crate) mod buyers;
 pub(crate) mod faulty_disk;
+pub(crate) mod jobs;
 pub(crate) mod link;
 pub(crate) mod namespaces;
 pub(crate) mod nodes;

@@ -1,6 +1,6 @@
 //! The exporter against a real NATS server: the stream has each chosen event once and in order.
 //!
-//! The streams forget message IDs after 100 ms, so the broker's deduplication hides no repeated event.
+//! The streams that a test creates forget message IDs after 100 ms, so the broker's deduplication hides no repeated event.
 
 mod broker;
 mod emitter;
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use super::deploy;
 use crate::support::{
-    Grid, grid as run_grid, is_full_run, person, short_or_full, sigkill, text, wait_for,
+    Grid, grid as run_grid, is_full_run, jobs, person, short_or_full, sigkill, text, wait_for,
 };
 use broker::{Broker, Consumer, SECRET};
 use emitter::{BATCH, Caller, MODULE, OrderChecker};
@@ -222,7 +222,13 @@ async fn the_export_resumes_after_a_rejection_a_purge_and_a_restore_from_the_dat
     caller.call("batch").await;
     until_failing(&grid, "check its limits").await;
     assert_eq!(broker.message_count().await, emitter::LARGE_AT);
+    let finding = jobs::await_failing(|arguments| grid.run(arguments), "export").await;
+    assert!(
+        finding.to_string().contains("grid export status"),
+        "{finding}"
+    );
     broker.set_message_bytes_max(-1).await;
+    jobs::await_repaired(|arguments| grid.run(arguments), "export").await;
     let first = consumer.next().await;
     assert_eq!(first.subject, "spacegrid.0.unit.emitter.source.tick");
     assert_eq!(first.event["specversion"], "1.0");
@@ -321,6 +327,54 @@ async fn a_copy_of_the_grid_is_refused_and_lost_events_are_reported_as_a_gap() {
     assert_eq!(until_exported(&grid).await[0]["last_gap"], gap["data"]);
     let next = consumer.next().await.event;
     assert_eq!(next["subject"], "emitter/source/kept");
+
+    // The loss of the stream is noticed without a new event. The log has only a part of its events.
+    broker.delete_stream().await;
+    until_refilled(&grid).await;
+    let mut consumer = broker.consumer();
+    assert_eq!(consumer.next().await.event["data"]["first_index"], 1);
+    assert_eq!(consumer.next().await.event, next);
+    grid.stop().await;
+}
+
+async fn until_refilled(grid: &Grid) -> Vec<Value> {
+    until_all(grid, "the loss is reported", |one| {
+        one["stream_lost_at_ms"].is_u64()
+    })
+    .await;
+    until_exported(grid).await
+}
+
+/// With NATS 2.12.1 or later on the `PATH`, this covers atomic batches.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deleted_stream_returns_with_its_replicas_and_its_events_in_order() {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let Some(servers) = Box::pin(Broker::cluster(folder.path())).await else {
+        return;
+    };
+    let broker = &servers[0];
+    let config = broker.settings(&["unit.*"]) + "replicas = 3";
+    let arguments = ["--nodes=1", "--partitions=2", "--no-database"];
+    let grid = start(folder.path(), "grid", &config, &arguments);
+    deploy(&grid, &MODULE, &[]);
+    // These entities cover both partitions. The partition that notices the loss later finds the other's events in the stream.
+    let entities = 16;
+    for number in 0..entities {
+        Caller::new(&grid, &format!("source-{number}"))
+            .call("one")
+            .await;
+    }
+    let status = until_exported(&grid).await;
+    assert_eq!(status[0]["is_pipelined"], broker.has_atomic_batches().await);
+
+    broker.delete_stream().await;
+    Caller::new(&grid, "later").call("batch").await;
+    let statuses = until_refilled(&grid).await;
+    assert!(statuses.iter().all(|one| one["last_gap"].is_null()));
+    assert_eq!(broker.replicas().await, 3);
+    assert_eq!(broker.message_count().await, entities + BATCH);
+    let (mut consumer, mut order) = (broker.consumer(), OrderChecker::default());
+    consumer.check(&mut order, entities + BATCH).await;
     grid.stop().await;
 }
 

@@ -6,7 +6,7 @@ use tokio::sync::mpsc;
 
 use super::calls::assert_rejected;
 use super::deploy;
-use crate::support::{Grid, closed_port, grid_command, person, text, wait_for};
+use crate::support::{Grid, closed_port, grid_command, jobs, person, text, wait_for};
 
 /// Neither number survives a conversion to `f64`.
 pub(crate) const EXACT: &str = r#"{"n":18446744073709551617,"x":0.10000000000000000001}"#;
@@ -233,9 +233,11 @@ async fn a_waiting_webhook_follows_its_corrected_url(grid: &Grid) {
     );
     let receive = async move |body: String| drop(sender.send(body));
     tokio::spawn(axum::serve(listener, axum::Router::new().fallback(receive)).into_future());
+    jobs::await_failing(|arguments| grid.run(arguments), "webhooks").await;
     deploy(grid, &mirror_unit(), &[&hook]);
     let body = wait_for("the webhook arrives", async || received.try_recv().ok()).await;
     assert!(body.contains(EXACT), "{body}");
+    jobs::await_repaired(|arguments| grid.run(arguments), "webhooks").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -161,6 +161,8 @@ impl Plan {
         let has_scenario = self.scenario.is_some();
         Self {
             is_elastic: true,
+            // A single partition has no work for further nodes.
+            partitions: self.partitions.max(2),
             scenario: None,
             nodes: self.nodes.max(3),
             safety_ms: ELASTIC_MS,

@@ -63,7 +63,7 @@ fn a_lost_disk_taken_for_the_old_one_is_found() {
 /// A node that once was the only voter reads that membership in the log it receives, and elects itself.
 #[test]
 fn a_vote_before_the_log_is_complete_is_found() {
-    find("early-voter", 13);
+    find("early-voter", 15);
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn a_dropped_dedup_record_is_found() {
 
 #[test]
 fn a_lease_that_never_ends_is_found() {
-    is_found_by("linearizable", "endless-lease", 94);
+    is_found_by("linearizable", "endless-lease", 125);
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn a_duplicated_message_is_found() {
 
 #[test]
 fn reordered_messages_are_found() {
-    is_found_by("money", "late-letter", 0);
+    is_found_by("money", "late-letter", 1);
 }
 
 #[test]

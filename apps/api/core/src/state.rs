@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use gateway::application::Setup;
 use gateway::{GatewayError, Shared};
+use grid::jobs::JobSpec;
 use grid_config::GatewaySettings;
 use jiff::tz::TimeZone;
 use tickets::{Issuer, PassService, TicketSigner};
@@ -50,12 +51,16 @@ impl CoreState {
     }
 }
 
+static NOTIFIER: JobSpec =
+    JobSpec::internal("waiting_rooms", "sends waiting users their positions");
+
 /// Starts sending their positions to the users in waiting rooms.
 pub fn start_notifier(shared: Arc<Shared>) {
-    shared.tasks.clone().spawn_until_stop(async move {
+    let (tasks, jobs) = (shared.tasks.clone(), shared.grid.client.jobs().clone());
+    tasks.start(jobs.run(&NOTIFIER, |job| async move {
         let core = shared.core();
-        waiting_room::send_positions(&core.grid, &core.lobby, &core.signer).await;
-    });
+        waiting_room::send_positions(&core.grid, &core.lobby, &core.signer, &job).await;
+    }));
 }
 
 pub trait CoreExt {

@@ -38,6 +38,7 @@ struct LoginOptions<'a> {
     /// The public key for push subscriptions; absent if pushes are disabled.
     #[serde(skip_serializing_if = "Option::is_none")]
     push_key: Option<String>,
+    // Whether the grid has a payment provider.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pays_here: bool,
     /// Whether paying needs an email address for the receipt.

@@ -11,29 +11,27 @@ use app_api_core::CoreExt;
 use app_rules::LEVEL_REPAIRS;
 use app_rules::accounts::person::BacklogStatus;
 use app_rules::domains::{self, DomainQuery};
-use axum::Router;
 use axum::extract::State;
-use axum::routing::{get, post};
 use futures_util::future::join_all;
-use gateway::Shared;
 use gateway::admin::messages::PARTITION_WAIT;
 use gateway::connection::http::{HttpResult, ok};
+use gateway::{AdminRoutes, Shared};
 use grid::Read;
 use grid_core::PartitionId;
 use serde::Serialize;
 
 use listings::{bidders, events, holders, items, records};
 
-pub(crate) fn admin_routes() -> Router<Arc<Shared>> {
-    Router::new()
-        .route("/partitions/{partition}/items", get(items))
-        .route("/partitions/{partition}/events", get(events))
-        .route("/partitions/{partition}/records", get(records))
-        .route("/partitions/{partition}/ended", get(ended::list))
-        .route("/archive", post(ended::archive))
-        .route("/outbox/backlog", get(backlog))
-        .route("/events/{id}/holders", get(holders))
-        .route("/auctions/{id}/bidders", get(bidders))
+pub(crate) fn admin_routes() -> AdminRoutes<Arc<Shared>> {
+    AdminRoutes::default()
+        .export("/partitions/{partition}/items", items)
+        .export("/partitions/{partition}/events", events)
+        .export("/partitions/{partition}/records", records)
+        .export("/partitions/{partition}/ended", ended::list)
+        .change("/archive", ended::archive)
+        .read("/outbox/backlog", backlog)
+        .export("/events/{id}/holders", holders)
+        .export("/auctions/{id}/bidders", bidders)
 }
 
 #[derive(Serialize)]

@@ -15,9 +15,10 @@ use app_rules::auctions::saleroom::{
 };
 use app_rules::ticketing::show::EditEvent;
 use gateway::Failure;
-use gateway::admin::elastic::{PlacementBody, ScaleBody};
+use gateway::admin::elastic::{DriverBody, PlacementBody, ScaleBody};
 use gateway::admin::members::{MemberBody, ReplicasBody};
 use gateway::admin::operate::Target;
+use gateway::admin::operators::NewOperator;
 use gateway::admin::units::{changes, repairs};
 use gateway::people::Grant;
 use gateway::protocol::shape::checked_text;
@@ -52,7 +53,7 @@ fn parse<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<(), Failure> 
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
 
 /// The decoders, each with the name of its corpus folder.
-pub(crate) const BODIES: [(&str, Decoder); 34] = [
+pub(crate) const BODIES: [(&str, Decoder); 36] = [
     ("item", |bytes| {
         let body = read::<ItemBody>(bytes, Purpose::Create(misplaced_term))?;
         drop(new_item(Uuid::nil(), body));
@@ -103,9 +104,11 @@ pub(crate) const BODIES: [(&str, Decoder); 34] = [
     ("device_log", parse::<Logs>),
     ("replica", parse::<Target>),
     ("archive", parse::<Archive>),
+    ("operator", parse::<NewOperator>),
     ("member", parse::<MemberBody>),
     ("replicas", parse::<ReplicasBody>),
     ("scale", parse::<ScaleBody>),
+    ("scale_driver", parse::<DriverBody>),
     ("placement", parse::<PlacementBody>),
     ("unit_edit", parse::<repairs::EditRequest>),
     ("unit_resolve", parse::<repairs::ResolveRequest>),

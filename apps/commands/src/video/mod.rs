@@ -24,10 +24,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context as _;
+use cli_platform::status::jobs::keep_writing;
 use cli_platform::supervise::free_ports;
 use cli_shared::api::Api;
 use cli_shared::data_dir::DataDir;
 use cli_shared::failure::Failure;
+use grid::jobs::{Job, JobSpec, Jobs};
 use grid_config::VideoSettings;
 use uuid::Uuid;
 
@@ -40,6 +42,13 @@ use version::Version;
 const PROGRAM: &str = "mediamtx";
 /// The pause between two checks of the streams, the free space and the finished recordings.
 const CHECK_PAUSE: Duration = Duration::from_secs(1);
+
+static JOB: JobSpec = JobSpec::new(
+    "video",
+    "runs the media server and records its streams",
+    "correct [video] or free space for the recordings, as the error says; the job resumes automatically, and bidding is not \
+     affected (docs/operating/video.md)",
+);
 
 /// The folder of the recordings, which has a subfolder for each ring.
 pub(crate) fn recordings_folder(settings: &VideoSettings, data_dir: &DataDir) -> PathBuf {
@@ -78,6 +87,7 @@ pub(crate) struct MediaServer {
     folder: PathBuf,
     /// Holds the configuration, which must stay writable when a separate disk for the recordings is full.
     state_folder: PathBuf,
+    data_dir: PathBuf,
     settings: VideoSettings,
 }
 
@@ -97,6 +107,7 @@ impl MediaServer {
             program,
             folder,
             state_folder,
+            data_dir: data_dir.path().to_owned(),
             settings,
         })
     }
@@ -121,15 +132,20 @@ impl MediaServer {
         let streams = Streams::new(control, self.settings.webrtc_viewers_max)?;
         let addresses = (listener.local_addr()?, control);
         let configuration = Configuration::new(&self.settings, &self.state_folder, addresses)?;
-        let is_recording = self.has_space(true);
+        let jobs = Jobs::default();
+        let [server, control_api, disk, hashes] =
+            ["MediaMTX", "control API", "disk", "hashes"].map(|part| jobs.register_for(&JOB, part));
+        let ended_sales = jobs.register_for(&JOB, "ended sales");
+        let is_recording = self.check_space(true).is_ok();
         configuration.write(is_recording)?;
         tokio::select! {
             error = access::serve(listener, &api, &streams) => Err(error),
-            never = streams.keep_polling() => Ok(never),
-            never = streams.stop_streams_of_ended_sales(&api) => Ok(never),
-            never = process::keep_running(self, &configuration.file) => Ok(never),
-            never = self.guard_disk(&configuration, is_recording) => Ok(never),
-            never = Recordings::new(&self.folder).keep_logging(&api) => Ok(never),
+            never = streams.keep_polling(&control_api) => Ok(never),
+            never = streams.stop_streams_of_ended_sales(&api, &ended_sales) => Ok(never),
+            never = process::keep_running(self, &configuration.file, &server) => Ok(never),
+            never = self.guard_disk(&configuration, is_recording, &disk) => Ok(never),
+            never = Recordings::new(&self.folder).keep_logging(&api, &hashes) => Ok(never),
+            never = keep_writing(&jobs, &self.data_dir) => Ok(never),
         }
     }
 
@@ -149,25 +165,21 @@ impl MediaServer {
     }
 
     /// Recording resumes only with a margin, so that it does not stop and start every second.
-    fn has_space(&self, is_recording: bool) -> bool {
+    fn check_space(&self, is_recording: bool) -> anyhow::Result<()> {
         let required = self.settings.free_bytes_min;
         let required = if is_recording {
             required
         } else {
             required.saturating_add(required / 4)
         };
-        let disk = rustix::fs::statvfs(&self.folder);
-        let has_space =
-            disk.is_ok_and(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) >= required);
         let folder = self.folder.display();
-        match (is_recording, has_space) {
-            (true, false) => {
-                tracing::error!(%folder, "recording is paused, because the disk has less free space than video.free_bytes_min");
-            }
-            (false, true) => tracing::warn!(%folder, "recording continues"),
-            _ => {}
-        }
-        has_space
+        let disk = rustix::fs::statvfs(&self.folder)
+            .with_context(|| format!("recording is paused, because {folder} is unusable"))?;
+        anyhow::ensure!(
+            disk.f_bavail.saturating_mul(disk.f_frsize) >= required,
+            "recording is paused, because {folder} has less free space than video.free_bytes_min"
+        );
+        Ok(())
     }
 
     /// The grid's log may be on the same disk, so recordings must never fill it.
@@ -175,15 +187,18 @@ impl MediaServer {
         &self,
         configuration: &Configuration,
         mut is_recording: bool,
+        job: &Job,
     ) -> Infallible {
         loop {
             tokio::time::sleep(CHECK_PAUSE).await;
-            if self.has_space(is_recording) != is_recording {
+            let mut outcome = self.check_space(is_recording);
+            if outcome.is_ok() != is_recording {
                 match configuration.write(!is_recording) {
                     Ok(()) => is_recording = !is_recording,
-                    Err(error) => tracing::error!("{error:#}"),
+                    Err(error) => outcome = Err(error),
                 }
             }
+            job.report(outcome);
         }
     }
 }

@@ -7,6 +7,7 @@ use std::process::{ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use cli_shared::private_file;
+use grid::jobs::Job;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::Command;
 
@@ -16,20 +17,33 @@ use super::{MediaServer, recordings};
 /// The pause before a restart. It doubles while MediaMTX fails sooner than [`RESTART_PAUSE_MAX`] after its start.
 const RESTART_PAUSE_MIN: Duration = Duration::from_millis(250);
 const RESTART_PAUSE_MAX: Duration = Duration::from_secs(30);
+/// MediaMTX has started successfully once it has run for this long.
+const STARTED_AFTER: Duration = Duration::from_secs(5);
 
 /// Becomes the program, and leaves a watcher that interrupts it if standard input ends without a line. That also happens when
 /// this process is killed. On an interrupt, MediaMTX finishes its recordings.
 const LAUNCHER: &str = r#"exec 3<&0; (read -r line <&3 || kill -INT $$) >/dev/null 2>&1 & exec "$0" "$@" 3<&- </dev/null 2>&1"#;
 
-pub(super) async fn keep_running(server: &MediaServer, configuration: &Path) -> Infallible {
+pub(super) async fn keep_running(
+    server: &MediaServer,
+    configuration: &Path,
+    job: &Job,
+) -> Infallible {
     let mut pause = RESTART_PAUSE_MIN;
     loop {
         let started = Instant::now();
-        match run_once(server, configuration).await {
-            Ok((status, last_line)) => {
-                tracing::error!(%status, last_line, "MediaMTX has stopped, and is restarted")
+        let mut running = Box::pin(run_once(server, configuration));
+        let ended = loop {
+            match tokio::time::timeout(STARTED_AFTER, &mut running).await {
+                Ok(ended) => break ended,
+                Err(_) => job.succeeded(),
             }
-            Err(error) => tracing::error!(%error, "MediaMTX cannot be started"),
+        };
+        match ended {
+            Ok((status, last_line)) => job.failed(format!(
+                "it has stopped ({status}), and is restarted: {last_line}"
+            )),
+            Err(error) => job.failed(format!("it cannot be started: {error}")),
         }
         if started.elapsed() > RESTART_PAUSE_MAX {
             pause = RESTART_PAUSE_MIN;

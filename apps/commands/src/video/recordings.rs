@@ -13,6 +13,7 @@ use std::time::{Duration, SystemTime};
 use cli_shared::api::Api;
 use cli_shared::failure::Failure;
 use cli_shared::private_file;
+use grid::jobs::Job;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -180,15 +181,16 @@ impl<'a> Recordings<'a> {
         Ok(())
     }
 
-    pub(super) async fn keep_logging(mut self, api: &Api) -> Infallible {
+    pub(super) async fn keep_logging(mut self, api: &Api, job: &Job) -> Infallible {
         loop {
-            let mut pause = CHECK_PAUSE;
+            let (mut pause, mut outcome) = (CHECK_PAUSE, Ok(()));
             for ring_folder in ring_folders(self.folder) {
                 if let Err(error) = self.log_ring(api, ring_folder).await {
-                    tracing::warn!("a recording's hash is not logged yet: {error:#}");
+                    outcome = Err(error);
                     pause = CHECK_PAUSE * FAILURE_PAUSES;
                 }
             }
+            job.report(outcome);
             tokio::time::sleep(pause).await;
         }
     }

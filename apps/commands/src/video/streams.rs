@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use cli_shared::api::{Api, random_uuid};
+use grid::jobs::Job;
 use parking_lot::Mutex;
 use reqwest::{Method, Response};
 use serde::Deserialize;
@@ -21,8 +22,8 @@ const STALLED_AFTER: Duration = Duration::from_secs(3);
 /// The pause between two checks of whether a stream's sale has ended.
 const SALE_CHECK_PAUSE: Duration = Duration::from_secs(3);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
-/// MediaMTX needs a moment to start, so a failing control API is logged only after this many polls.
-const FAILED_POLLS_LOGGED: u32 = 10;
+/// MediaMTX needs a moment to start, so a failing control API is reported only after this many polls.
+const FAILED_POLLS_REPORTED: u32 = 10;
 const STREAMS_MAX: u32 = 10_000;
 
 /// A publisher or a reader.
@@ -143,7 +144,7 @@ impl Streams {
         response.await?.error_for_status()
     }
 
-    pub(super) async fn keep_polling(&self) -> Infallible {
+    pub(super) async fn keep_polling(&self, job: &Job) -> Infallible {
         let route = format!("paths/list?itemsPerPage={STREAMS_MAX}");
         let mut failures = 0_u32;
         loop {
@@ -151,12 +152,13 @@ impl Streams {
             let paths = match list.await {
                 Ok(PathList { items }) => {
                     failures = 0;
+                    job.succeeded();
                     items
                 }
                 Err(error) => {
                     failures = failures.saturating_add(1);
-                    if failures == FAILED_POLLS_LOGGED {
-                        tracing::error!(%error, "MediaMTX does not list its streams, so publishers and viewers are not limited");
+                    if failures >= FAILED_POLLS_REPORTED {
+                        job.failed(format!("publishers and viewers are not limited: {error}"));
                     }
                     Vec::new()
                 }
@@ -183,17 +185,19 @@ impl Streams {
     }
 
     /// An encoder that is left running would show the room after the sale, and fill the disk.
-    pub(super) async fn stop_streams_of_ended_sales(&self, api: &Api) -> Infallible {
+    pub(super) async fn stop_streams_of_ended_sales(&self, api: &Api, job: &Job) -> Infallible {
         loop {
             tokio::time::sleep(SALE_CHECK_PAUSE).await;
             let running: Vec<_> = (self.state.lock().streams.iter())
                 .map(|(path, stream)| (path.clone(), stream.publisher.clone()))
                 .collect();
+            let mut outcome = Ok(());
             for (path, publisher) in running {
                 if let Err(error) = self.stop_if_over(api, &path, &publisher).await {
-                    tracing::warn!(path, "a stream may outlast its sale: {error:#}");
+                    outcome = Err(format!("the stream {path} may outlast its sale: {error:#}"));
                 }
             }
+            job.report(outcome);
         }
     }
 }

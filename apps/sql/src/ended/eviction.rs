@@ -8,6 +8,7 @@ use app_rules::archive::ended::{self, Kind};
 use app_rules::{LEVEL_ARCHIVING, Moment};
 use data_pump::pump::wall_clock_ms;
 use futures_util::future::join_all;
+use grid::jobs::Job;
 use grid_core::{Cursor, PartitionId, Timestamp};
 use uuid::Uuid;
 
@@ -25,7 +26,7 @@ const WRITE_BYTES: usize = 4 << 20;
 /// The timeout and polling interval when waiting for the other tables to receive an entity's last change.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(30);
 const CATCH_UP_PAUSE: Duration = Duration::from_millis(50);
-/// How often a node scans for entities to archive, and the delays after startup and after a failure.
+/// How often a node scans for entities to archive, the delay after startup, and the longest after a failure.
 const SCAN_INTERVAL: Duration = Duration::from_secs(3_600);
 const FIRST_SCAN_AFTER: Duration = Duration::from_secs(5);
 const RETRY_INTERVAL: Duration = Duration::from_secs(60);
@@ -177,43 +178,46 @@ pub(super) async fn wait_for_database(
 }
 
 /// Periodically archives old entities in the partitions that this node leads, until the pump stops.
-pub(super) async fn archive_by_age(shared: Arc<Shared>) {
+pub(super) async fn archive_by_age(shared: Arc<Shared>, job: Job) {
     let days = shared.pump.settings.archive_ended_after_days;
     if days == 0 {
-        return;
+        return job.finish();
     }
     let task = async {
         let mut pause = FIRST_SCAN_AFTER;
         loop {
-            tokio::time::sleep(pause).await;
-            pause = match scan(&shared, u64::from(days) * DAY_MS).await {
-                Ok(true) => SCAN_INTERVAL,
-                Ok(false) => RETRY_INTERVAL,
-                Err(trouble) => {
-                    tracing::warn!(%trouble, "archiving failed, and will be retried");
-                    RETRY_INTERVAL
+            shared.pump.next_run(&job, pause, RETRY_INTERVAL).await;
+            pause = RETRY_INTERVAL;
+            match scan(&shared, u64::from(days) * DAY_MS, &job).await {
+                Ok(true) => {
+                    job.succeeded();
+                    pause = SCAN_INTERVAL;
                 }
-            };
+                Ok(false) => job.idle(),
+                Err(error) => job.failed(error),
+            }
         }
     };
-    shared.pump.until_stopped(task).await;
+    shared.pump.until_stopped(Box::pin(task)).await;
 }
 
 /// Runs one scan. Returns false if this node leads no partition or the feature level is too low.
-async fn scan(shared: &Arc<Shared>, age_ms: u64) -> Result<bool, PackError> {
+async fn scan(shared: &Arc<Shared>, age_ms: u64, job: &Job) -> Result<bool, PackError> {
     let client = &shared.client;
     let mut led: Vec<PartitionId> = client.local_partitions().collect();
     led.retain(|partition| client.look_at_led(*partition, |_| ()).is_some());
     if led.is_empty() || client.feature_level() < LEVEL_ARCHIVING {
         return Ok(false);
     }
+    // Exporting packs is wasted work while the database cannot store them.
+    tables::instance(shared).await?;
     let by = Timestamp::from_millis(wall_clock_ms().saturating_sub(age_ms));
     for partition in led {
         for kind in Kind::ALL
             .into_iter()
             .filter(|kind| client.feature_level() >= kind.since())
         {
-            archive_all(shared, partition, kind, Moment(by)).await?;
+            archive_all(shared, partition, kind, Moment(by), job).await?;
         }
     }
     Ok(true)
@@ -224,9 +228,11 @@ async fn archive_all(
     partition: PartitionId,
     kind: Kind,
     by: Moment,
+    job: &Job,
 ) -> Result<(), PackError> {
     let mut rest = Some(0);
     while let Some(first) = rest {
+        job.working();
         let response = query_grid(shared, partition, ended::Query::Ended { kind, by, first });
         let ended::Answer::Ended { entities, next } = response.await?.0 else {
             break;

@@ -20,6 +20,8 @@ mod desks;
 mod encryption;
 mod error;
 mod eviction;
+mod jobs;
+pub(crate) mod lost;
 mod pack_copies;
 mod pack_copy_store;
 mod pack_export;
@@ -36,6 +38,7 @@ use std::time::Duration;
 
 use app_rules::archive::pump_api::{PumpRequest, PumpResponse};
 use data_pump::pump::{ApplicationTasks, PumpContext};
+use grid::jobs::{Job, Task};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -53,30 +56,42 @@ const READS_QUEUED_MAX: usize = 256;
 /// The cache of unpacked packs is cleared after this long without a request.
 const READER_IDLE_MAX: Duration = Duration::from_secs(30);
 
-/// Starts the tasks that archive, read, reload and purge ended entities. They run until the pump stops.
+/// Adds the jobs that archive, read, reload and purge ended entities. They run until the pump stops.
 pub fn start_tasks(
     pump: Arc<PumpContext>,
     copies_directory: PathBuf,
-    tasks: &mut JoinSet<()>,
+    tasks: &mut Vec<Task>,
 ) -> Arc<dyn ApplicationTasks> {
     let shared = &Arc::new(Shared {
         client: pump.client.for_space(),
         copies: Copies::new(copies_directory, pump.settings.pack_copies_bytes_max),
         pump,
     });
-    tasks.spawn(serve_requests(
-        Arc::clone(shared),
-        shared.client.inquiries(),
-    ));
-    tasks.spawn(eviction::archive_by_age(Arc::clone(shared)));
-    tasks.spawn(reload::reload_requested(Arc::clone(shared)));
-    tasks.spawn(purge::purge_replaced_packs(Arc::clone(shared)));
-    tasks.spawn(copies::maintain(Arc::clone(shared)));
+    let (registry, inquiries) = (shared.client.jobs(), shared.client.inquiries());
+    let state = || Arc::clone(shared);
+    tasks.extend([
+        registry.run(&jobs::READS, |job| serve_requests(state(), inquiries, job)),
+        registry.run(&jobs::BY_AGE, |job| eviction::archive_by_age(state(), job)),
+        registry.run(&jobs::RELOAD, |job| reload::reload_requested(state(), job)),
+        registry.run(&jobs::PURGE, |job| {
+            purge::purge_replaced_packs(state(), job)
+        }),
+        registry.run_for(&jobs::COPIES, "replication", |job| {
+            copies::keep_replicating(state(), job)
+        }),
+        registry.run_for(&jobs::COPIES, "repair", |job| {
+            copies::keep_repairing(state(), job)
+        }),
+    ]);
     Arc::<Shared>::clone(shared)
 }
 
 /// Serves the archive requests of gateways and pumps until the pump stops.
-async fn serve_requests(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<grid::Inquiry>) {
+async fn serve_requests(
+    shared: Arc<Shared>,
+    mut inquiries: mpsc::Receiver<grid::Inquiry>,
+    job: Job,
+) {
     let (reads, queued) = mpsc::channel(READS_QUEUED_MAX);
     let (mut archive_requests, mut copy_requests) = (JoinSet::new(), JoinSet::new());
     // This loop never waits for the reader, because the reader may be waiting for a request about a copy.
@@ -109,7 +124,7 @@ async fn serve_requests(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<grid:
         }
     };
     let both = async {
-        tokio::join!(dispatching, Box::pin(serve_reads(&shared, queued)));
+        tokio::join!(dispatching, Box::pin(serve_reads(&shared, queued, &job)));
     };
     shared.pump.until_stopped(both).await;
 }
@@ -117,6 +132,7 @@ async fn serve_requests(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<grid:
 async fn serve_reads(
     shared: &Arc<Shared>,
     mut queued: mpsc::Receiver<(grid::Inquiry, PumpRequest)>,
+    job: &Job,
 ) {
     let mut reader = Reader::new(Arc::clone(shared));
     loop {
@@ -125,9 +141,11 @@ async fn serve_reads(
             Ok(None) => return,
             Err(_) => {
                 reader.clear_cache();
+                job.idle();
                 continue;
             }
         };
+        job.working();
         let found = match inquiry {
             _ if envelope.is_given_up() => continue,
             PumpRequest::Archive(_) | PumpRequest::Copy(_) => continue,
@@ -146,6 +164,12 @@ async fn serve_reads(
             PumpRequest::StorePicture(picture) => pictures::store(shared, &picture).await,
             PumpRequest::Picture(id, size) => pictures::read(shared, id, size).await,
         };
+        match &found {
+            Err(error @ (PackError::Database(_) | PackError::Lost(_))) => job.failed(error),
+            // The grid's rejection of a request is no fault of the archive.
+            _ => job.succeeded(),
+        }
+        job.set_backlog(queued.len() as u64);
         send_response(envelope, found);
     }
 }

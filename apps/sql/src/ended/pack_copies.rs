@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use app_rules::archive::pump_api::CopyId;
 use grid::NodeId;
+use grid::jobs::Job;
 use tokio::sync::{Mutex, watch};
 
 use super::pack_copy_store::Store;
@@ -49,16 +50,17 @@ impl Copies {
     }
 
     /// Lists the copies, and waits while there are none.
-    pub(super) async fn wait_for_any(&self) -> Vec<CopyId> {
+    pub(super) async fn wait_for_any(&self, job: &Job) -> Vec<CopyId> {
         loop {
             let mut written = self.written.subscribe();
             match self.with_store(Store::list).await {
                 Ok(copies) if copies.is_empty() => {
+                    job.idle();
                     _ = tokio::time::timeout(RECHECK_INTERVAL, written.changed()).await
                 }
                 Ok(copies) => return copies,
                 Err(error) => {
-                    tracing::error!(%error, "cannot list the copies of archived entities");
+                    job.failed(format!("this node's copies cannot be listed: {error}"));
                     tokio::time::sleep(RETRY_INTERVAL).await;
                 }
             }

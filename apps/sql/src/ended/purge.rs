@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use app_rules::archive::ended::{Answer, Query};
+use grid::jobs::Job;
 use uuid::Uuid;
 
 use super::error::PackError;
@@ -47,24 +48,21 @@ const DELETE: &str = "WITH deleted AS (
      DELETE FROM pack_holdings WHERE kind IN ('sale', 'requests') AND entity = $2 AND digest IN (SELECT digest FROM deleted)";
 
 /// Purges every hour until the pump stops. Every node does so, and the statements are idempotent.
-pub(super) async fn purge_replaced_packs(shared: Arc<Shared>) {
+pub(super) async fn purge_replaced_packs(shared: Arc<Shared>, job: Job) {
     let keep_hours = shared.pump.settings.archive_keep_hours;
     if keep_hours == 0 {
-        return;
+        return job.finish();
     }
     let unused_hours = (keep_hours as f64 * KEEP_FACTOR).max(UNUSED_HOURS_MIN);
     let purging = async {
         let mut pause = FIRST_PURGE_AFTER;
         loop {
-            tokio::time::sleep(pause).await;
+            shared.pump.next_run(&job, pause, RETRY_INTERVAL).await;
             pause = PURGE_INTERVAL;
-            if let Err(error) = purge(&shared, unused_hours).await {
-                tracing::warn!(%error, "cannot delete replaced packs, and will retry");
-                pause = RETRY_INTERVAL;
-            }
+            job.report(purge(&shared, unused_hours).await);
         }
     };
-    shared.pump.until_stopped(purging).await;
+    shared.pump.until_stopped(Box::pin(purging)).await;
 }
 
 async fn purge(shared: &Arc<Shared>, unused_hours: f64) -> Result<(), PackError> {

@@ -8,6 +8,7 @@ use app_rules::Unit;
 use app_rules::archive::ended::{ArchiveRef, Command, Digest, Done, PIECE_BYTES_MAX, Query};
 use app_rules::archive::pump_api::ArchiveEntry;
 use data_pump::pump::wall_clock_ms;
+use grid::jobs::Job;
 use grid_core::Timestamp;
 
 use super::commands::execute_command;
@@ -18,7 +19,7 @@ use super::pack_export::query_grid;
 use super::shared::Shared;
 use super::tables;
 
-/// How often a node checks for packs that need reloading, and the delay after a failed reload.
+/// How often a node checks for packs that need reloading, and the longest delay after a failed reload.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_PAUSE: Duration = Duration::from_secs(15);
 /// The most expired packs of a partition that one check reloads, so that waiting messages get their turn in between.
@@ -100,21 +101,23 @@ pub(super) async fn reload_entity(shared: &Arc<Shared>, pack: ArchiveRef) -> Res
 
 /// Reloads the packs that messages, job results or retention deadlines wait for, in the partitions that this node leads. Runs
 /// until the pump stops.
-pub(super) async fn reload_requested(shared: Arc<Shared>) {
+pub(super) async fn reload_requested(shared: Arc<Shared>, job: Job) {
     let task = async {
         loop {
-            let mut pause = POLL_INTERVAL;
-            for pack in packs_to_reload(&shared) {
-                if let Err(trouble) = reload_entity(&shared, pack).await {
-                    let entity = pack.entity;
-                    tracing::warn!(%trouble, %entity, "cannot reload an archived entity");
-                    pause = RETRY_PAUSE;
+            shared.pump.next_run(&job, POLL_INTERVAL, RETRY_PAUSE).await;
+            let packs = packs_to_reload(&shared);
+            job.set_backlog(packs.len() as u64);
+            let mut outcome = Ok(());
+            for pack in packs {
+                job.working();
+                if let Err(error) = reload_entity(&shared, pack).await {
+                    outcome = Err(format!("entity {}: {error}", pack.entity));
                 }
             }
-            tokio::time::sleep(pause).await;
+            job.report(outcome);
         }
     };
-    shared.pump.until_stopped(task).await;
+    shared.pump.until_stopped(Box::pin(task)).await;
 }
 
 fn packs_to_reload(shared: &Shared) -> Vec<ArchiveRef> {

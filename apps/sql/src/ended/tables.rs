@@ -115,6 +115,13 @@ pub(super) async fn missing(
     shared: &Arc<Shared>,
     packs: &[ArchiveRef],
 ) -> Result<Vec<Uuid>, WriterFailure> {
+    let query = missing_query(packs);
+    with_connection(shared, async |connection| query.fetch_all(connection).await).await
+}
+
+pub(super) fn missing_query(
+    packs: &[ArchiveRef],
+) -> sqlx::query::QueryScalar<'static, sqlx::Postgres, Uuid, sqlx::postgres::PgArguments> {
     let (entities, digests): (Vec<_>, Vec<_>) = packs
         .iter()
         .map(|pack| (pack.entity, pack.digest.0.to_vec()))
@@ -123,8 +130,7 @@ pub(super) async fn missing(
         "SELECT entity FROM unnest($1::uuid[], $2::bytea[]) AS wanted (entity, digest) LEFT JOIN packs USING (entity, digest)
          WHERE written_at IS NULL",
     );
-    let query = query.bind(entities).bind(digests);
-    with_connection(shared, async |connection| query.fetch_all(connection).await).await
+    query.bind(entities).bind(digests)
 }
 
 /// Stores packs durably; an existing pack is only marked as used again.

@@ -5,7 +5,8 @@
 //! ```
 //!
 //! The records bypass the Raft log, because IP addresses should be kept for a year and not for ever. They are spooled to files,
-//! so a database outage loses none, and a killed process loses only the last second.
+//! so a database outage loses none, and a killed process loses only the last second. A process that leaves hands its files
+//! to a node: see [`data_pump::pump::spool_files`].
 //!
 //! Invariant: the file's ID and the line number identify a record, so repeated writes store it only once.
 
@@ -19,8 +20,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use data_pump::projections::statement_builder::{Columns, InsertMode, execute};
-use data_pump::pump::{DatabaseRoute, PumpContext, Uploader, WRITE_WAIT, WriterFailure};
-use grid::Deposit;
+use data_pump::pump::{
+    DATABASE_FINDINGS, DATABASE_REMEDY, DatabaseRoute, PumpContext, Uploader, WRITE_WAIT,
+    WriterFailure,
+};
+use grid::jobs::{Job, JobSpec};
+use grid::{Deposit, Router};
 use sqlx::PgConnection;
 
 pub use self::records::Purchase;
@@ -30,9 +35,26 @@ use self::upload::{Destination, spool_and_upload};
 pub(crate) const DELETE_EXPIRED: &str =
     "DELETE FROM purchases WHERE at < now() - $1 * interval '1 day'";
 
+static UPLOAD: JobSpec = JobSpec::new(
+    "purchase_upload",
+    "writes the purchase log to the database",
+    DATABASE_REMEDY,
+)
+.explained_by(DATABASE_FINDINGS);
+
 /// Spools records in `folder` while the database is unavailable. `take` returns the records since its previous call.
 pub fn uploader(folder: PathBuf, take: Box<dyn Fn() -> Vec<Purchase> + Send + Sync>) -> Uploader {
-    Box::new(|route, stop| Box::pin(spool_and_upload(route, stop, folder, take)))
+    Box::new(|route: DatabaseRoute, stop| {
+        let jobs = route.jobs().clone();
+        let job = jobs.register(&UPLOAD);
+        let database = Database {
+            route,
+            job: job.clone(),
+        };
+        // The task returns only at a stop.
+        job.run(spool_and_upload(database, stop, folder, take, jobs))
+            .may_end_if(|| true)
+    })
 }
 
 /// Writes a standalone gateway's records. Returns any other deposit.
@@ -51,22 +73,31 @@ pub(crate) async fn store_deposit(pump: &Arc<PumpContext>, deposit: Deposit) -> 
     None
 }
 
-impl Destination for DatabaseRoute {
+struct Database {
+    route: DatabaseRoute,
+    job: Job,
+}
+
+impl Destination for Database {
     async fn store(&self, records: &Records) -> bool {
-        match self {
-            Self::Pump(shared) => {
-                let written = write_records(shared, records).await;
-                if let Err(error) = &written {
-                    tracing::debug!(%error, "cannot write purchase records, and will retry");
-                }
-                written.is_ok()
-            }
-            Self::Nodes(client) => match serde_json::to_vec(records) {
-                Ok(payload) => client.deposit(&payload, WRITE_WAIT).await,
-                Err(_) => false,
-            },
+        let written = match &self.route {
+            DatabaseRoute::Pump(shared) => write_records(shared, records)
+                .await
+                .map_err(|error| error.to_string()),
+            DatabaseRoute::Nodes(client) => deposit(client, records).await,
+        };
+        self.route.report(&self.job, written)
+    }
+}
+
+async fn deposit(client: &Router, records: &Records) -> Result<(), String> {
+    let payloads = records.to_deposits().map_err(|error| error.to_string())?;
+    for payload in payloads {
+        if !client.deposit(&payload, WRITE_WAIT).await {
+            return Err("no node can write to the database".to_owned());
         }
     }
+    Ok(())
 }
 
 /// Writes with one of the pump's connections.

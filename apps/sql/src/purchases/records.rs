@@ -5,8 +5,12 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// The most records in one transaction or one message to a node.
+/// The most records in one transaction.
 pub(super) const RECORDS_MAX: usize = 1_000;
+/// This many records of the largest size fit into a deposit's 64 KiB.
+const DEPOSIT_RECORDS_MAX: usize = 128;
+/// The year 10000, in milliseconds since the Unix epoch. A time that the database rejects would block the spool.
+const AT_MS_MAX: i64 = 253_402_300_800_000;
 /// The longest names of an operation and an outcome, in bytes.
 const NAME_BYTES_MAX: usize = 64;
 
@@ -42,12 +46,13 @@ const fn is_once(times: &u32) -> bool {
 }
 
 impl Purchase {
-    fn is_plausible(&self) -> bool {
+    pub(super) fn is_plausible(&self) -> bool {
         let is_name = |text: &str| {
-            let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte == b'_';
+            let is_plain =
+                |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_';
             !text.is_empty() && text.len() <= NAME_BYTES_MAX && text.bytes().all(is_plain)
         };
-        is_name(&self.operation) && is_name(&self.outcome)
+        is_name(&self.operation) && is_name(&self.outcome) && (0..AT_MS_MAX).contains(&self.at_ms)
     }
 }
 
@@ -61,6 +66,20 @@ pub(crate) struct Records {
 }
 
 impl Records {
+    /// Encodes the batch in parts that a node accepts.
+    pub(super) fn to_deposits(&self) -> serde_json::Result<Vec<Vec<u8>>> {
+        let first_lines = (self.first_line..u32::MAX).step_by(DEPOSIT_RECORDS_MAX);
+        let parts = first_lines.zip(self.purchases.chunks(DEPOSIT_RECORDS_MAX));
+        let encoded = parts.map(|(first_line, part)| {
+            serde_json::to_vec(&Self {
+                file: self.file,
+                first_line,
+                purchases: part.to_vec(),
+            })
+        });
+        encoded.collect()
+    }
+
     /// Whether the batch is within the limits that a real gateway observes.
     pub(crate) fn are_plausible(&self) -> bool {
         self.purchases.len() <= RECORDS_MAX && self.purchases.iter().all(Purchase::is_plausible)

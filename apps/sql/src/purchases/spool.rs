@@ -7,16 +7,13 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 
 use data_pump::line_files::end_partial_line;
+use data_pump::pump::spool_files::{self, CURRENT_FILE};
 use uuid::Uuid;
 
 use super::records::{Purchase, RECORDS_MAX, Records};
 
-/// The size limit of all spool files. Beyond it, new records are dropped and an error is logged.
-const SPOOL_BYTES_MAX: u64 = 4 << 30;
 /// The current file is rotated at this size, because a restarted process uploads a file from its first line.
 const FILE_BYTES_MAX: u64 = 16 << 20;
-/// The file that is being written. A rotation renames it after a new ID.
-pub(super) const CURRENT_FILE: &str = "present.jsonl";
 
 #[derive(Debug)]
 pub(super) struct Spool {
@@ -30,7 +27,7 @@ impl Spool {
             return Ok(0);
         }
         fs::create_dir_all(&self.folder)?;
-        if self.bytes()? > SPOOL_BYTES_MAX {
+        if spool_files::is_full(&self.folder)? {
             return Ok(purchases.len());
         }
         let mut file = OpenOptions::new()
@@ -46,39 +43,9 @@ impl Spool {
         }
         file.write_all(&lines)?;
         if file.metadata()?.len() >= FILE_BYTES_MAX {
-            self.rotate()?;
+            spool_files::rotate(&self.folder)?;
         }
         Ok(0)
-    }
-
-    fn bytes(&self) -> io::Result<u64> {
-        let files = fs::read_dir(&self.folder)?;
-        files.map(|file| Ok(file?.metadata()?.len())).sum()
-    }
-
-    /// Closes the current file, if there is one.
-    pub(super) fn rotate(&self) -> io::Result<()> {
-        let closed = self.folder.join(format!("{}.jsonl", Uuid::new_v4()));
-        match fs::rename(self.folder.join(CURRENT_FILE), closed) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            renamed => renamed,
-        }
-    }
-
-    pub(super) fn closed_files(&self) -> io::Result<Vec<(Uuid, PathBuf)>> {
-        let mut closed = Vec::new();
-        let files = match fs::read_dir(&self.folder) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(closed),
-            files => files?,
-        };
-        for file in files {
-            let path = file?.path();
-            let name = path.file_stem().and_then(|name| name.to_str());
-            if let Some(id) = name.and_then(|name| Uuid::try_parse(name).ok()) {
-                closed.push((id, path));
-            }
-        }
-        Ok(closed)
     }
 }
 
@@ -108,7 +75,10 @@ impl BatchReader {
             && let Some(line) = self.lines.next()
         {
             self.next_line += 1;
-            if let Ok(purchase) = serde_json::from_slice(&line?) {
+            // The file may come from a standalone gateway, which is the least trusted process.
+            if let Ok(purchase) = serde_json::from_slice::<Purchase>(&line?)
+                && purchase.is_plausible()
+            {
                 purchases.push(purchase);
                 continue;
             }

@@ -5,12 +5,14 @@ use std::fs::{self, OpenOptions};
 use std::io::Write;
 use std::net::IpAddr;
 
+use data_pump::pump::spool_files::{self, CURRENT_FILE};
+use grid::jobs::Jobs;
 use tempfile::TempDir;
 use tokio::sync::watch;
 use uuid::Uuid;
 
 use super::records::RECORDS_MAX;
-use super::spool::{CURRENT_FILE, Spool};
+use super::spool::Spool;
 use super::upload::PERIOD;
 use super::*;
 use crate::tests::fixtures::TestDatabase;
@@ -86,7 +88,13 @@ async fn run(
 ) -> Vec<(u32, Purchase)> {
     let database = FakeDatabase::new(health);
     let (_stop, stopped) = watch::channel(false);
-    let task = spool_and_upload(&database, stopped, spool.folder.clone(), take);
+    let task = spool_and_upload(
+        &database,
+        stopped,
+        spool.folder.clone(),
+        take,
+        Jobs::default(),
+    );
     let ended = tokio::time::timeout(PERIOD * 100 + PERIOD / 2, task).await;
     ended.expect_err("the task runs until it is stopped");
     database.rows.into_inner()
@@ -155,9 +163,13 @@ async fn a_shutdown_uploads_the_last_records_or_keeps_them() {
         let (_directory, spool) = empty_spool();
         let database = FakeDatabase::new(health);
         let (_stop, stopped) = watch::channel(true);
-        spool_and_upload(&database, stopped, spool.folder.clone(), || {
-            vec![purchase(1)]
-        })
+        spool_and_upload(
+            &database,
+            stopped,
+            spool.folder.clone(),
+            || vec![purchase(1)],
+            Jobs::default(),
+        )
         .await;
         assert_eq!(
             (database.rows.borrow().len(), file_count(&spool)),
@@ -172,11 +184,18 @@ async fn a_shutdown_stops_uploading_at_the_first_failure() {
     let (_directory, spool) = empty_spool();
     for person in 0..3 {
         spool.append(&[purchase(person)]).expect("written");
-        spool.rotate().expect("rotated");
+        spool_files::rotate(&spool.folder).expect("rotated");
     }
     let database = FakeDatabase::new(Health::Down);
     let (_stop, stopped) = watch::channel(true);
-    spool_and_upload(&database, stopped, spool.folder.clone(), Vec::new).await;
+    spool_and_upload(
+        &database,
+        stopped,
+        spool.folder.clone(),
+        Vec::new,
+        Jobs::default(),
+    )
+    .await;
     assert_eq!((database.calls.get(), file_count(&spool)), (1, 3));
 }
 
@@ -215,6 +234,41 @@ async fn a_repeated_batch_is_stored_once_with_all_fields() {
             "9 6 2025-10-09 09:00:00.123 check_out 2 2001:db8::1 7 8 sold_out 3",
         ]
     );
+}
+
+#[test]
+fn a_full_batch_of_the_largest_records_is_split_into_deposits_that_a_node_accepts() {
+    let largest = Purchase {
+        operation: "o".repeat(64),
+        outcome: "o".repeat(64),
+        address: IpAddr::from([0xffff_u16; 8]),
+        times: u32::MAX,
+        ..purchase(1)
+    };
+    let records = Records {
+        file: Uuid::nil(),
+        first_line: 7,
+        purchases: vec![largest; RECORDS_MAX],
+    };
+    let mut next_line = 7;
+    for payload in records.to_deposits().expect("encoded") {
+        assert!(payload.len() <= 64 << 10, "{}", payload.len());
+        let part: Records = serde_json::from_slice(&payload).expect("decoded");
+        assert_eq!(part.first_line as usize, next_line);
+        next_line += part.purchases.len();
+    }
+    assert_eq!(next_line, 7 + RECORDS_MAX);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_record_that_the_database_would_reject_does_not_block_the_others() {
+    let (_directory, spool) = empty_spool();
+    let invalid = Purchase {
+        at_ms: i64::MAX,
+        ..purchase(0)
+    };
+    spool.append(&[invalid, purchase(1)]).expect("written");
+    assert_eq!(run(&spool, Health::Up, Vec::new).await, [(1, purchase(1))]);
 }
 
 #[test]

@@ -2,11 +2,13 @@
 //!
 //! Spooling never waits for an upload. Otherwise a slow database or a long backlog would overflow the gateway's buffer.
 
+use std::io;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use std::{fs, io};
 
+use data_pump::pump::spool_files;
+use grid::jobs::{Job, JobSpec, Jobs};
 use tokio::sync::watch;
 use uuid::Uuid;
 
@@ -18,6 +20,13 @@ pub(super) const PERIOD: Duration = Duration::from_secs(1);
 /// How long a shutdown waits for the last records to be written.
 const SHUTDOWN_WAIT: Duration = Duration::from_secs(2);
 
+static SPOOL: JobSpec = JobSpec::new(
+    "purchase_spool",
+    "keeps the purchase log in files until the database has it",
+    "check the free space and permissions of the named folder; if it is full, check the database with `grid pump status`. \
+     A failed write is reported until the next record is written",
+);
+
 /// The receiver of uploads.
 pub(crate) trait Destination {
     /// Returns whether all records were stored.
@@ -27,7 +36,7 @@ pub(crate) trait Destination {
 #[derive(Clone, Copy)]
 enum OnFailure {
     Retry,
-    /// The remaining files stay for the next start.
+    /// The remaining files stay, for a handover or the next start.
     Stop,
 }
 
@@ -37,19 +46,21 @@ pub(crate) async fn spool_and_upload(
     mut stop: watch::Receiver<bool>,
     folder: PathBuf,
     take: impl Fn() -> Vec<Purchase>,
+    jobs: Jobs,
 ) {
+    let [writing, reading] = ["writing", "reading"].map(|part| jobs.register_for(&SPOOL, part));
     let spool = Spool { folder };
     let (spooled, mut awaited) = watch::channel(());
     let spooling = async {
         loop {
             tokio::time::sleep(PERIOD).await;
-            append(&spool, &take());
+            append(&spool, &take(), &writing);
             spooled.send_replace(());
         }
     };
     let uploading = async {
         while awaited.changed().await.is_ok() {
-            upload(&destination, &spool, OnFailure::Retry).await;
+            upload(&destination, &spool, OnFailure::Retry, &reading).await;
         }
     };
     tokio::select! {
@@ -57,43 +68,49 @@ pub(crate) async fn spool_and_upload(
         () = spooling => {}
         () = uploading => {}
     }
-    append(&spool, &take());
-    let flushing = upload(&destination, &spool, OnFailure::Stop);
+    append(&spool, &take(), &writing);
+    let flushing = upload(&destination, &spool, OnFailure::Stop, &reading);
     if tokio::time::timeout(SHUTDOWN_WAIT, flushing).await.is_err() {
-        tracing::debug!("the remaining purchase records will be uploaded after the next start");
+        tracing::debug!("the remaining purchase records stay in their files");
     }
 }
 
-fn append(spool: &Spool, purchases: &[Purchase]) {
+fn append(spool: &Spool, purchases: &[Purchase], job: &Job) {
+    let folder = spool.folder.display();
     match spool.append(purchases) {
-        Ok(0) => {}
-        Ok(lost) => tracing::error!(
-            lost,
-            "the purchase log's spool is full; check the database with `grid pump status`"
-        ),
-        Err(error) => tracing::error!(%error, "the purchase log cannot be written"),
+        Ok(_) if purchases.is_empty() => {}
+        Ok(0) => job.succeeded(),
+        Ok(lost) => job.failed(format!("{folder} is full, and {lost} records are lost")),
+        Err(error) => job.failed(format!(
+            "{} records are lost: {folder}: {error}",
+            purchases.len()
+        )),
+    }
+    if let Ok(files) = spool_files::closed_files(&spool.folder) {
+        job.set_backlog(files.len() as u64);
     }
 }
 
 /// Uploads all records that are in the spool now. An unreadable file does not block the others.
-async fn upload(destination: &impl Destination, spool: &Spool, on_failure: OnFailure) {
+async fn upload(destination: &impl Destination, spool: &Spool, on_failure: OnFailure, job: &Job) {
+    let describe = |path: &Path, error: io::Error| format!("{}: {error}", path.display());
     // A rename can fail on a full disk, where uploading the closed files frees space.
-    if let Err(error) = spool.rotate() {
-        tracing::error!(%error, "the purchase log cannot be rotated");
-    }
-    let files = spool.closed_files().unwrap_or_else(|error| {
-        tracing::error!(%error, "the purchase log's files cannot be listed");
+    let mut outcome =
+        spool_files::rotate(&spool.folder).map_err(|error| describe(&spool.folder, error));
+    let files = spool_files::closed_files(&spool.folder).unwrap_or_else(|error| {
+        outcome = Err(describe(&spool.folder, error));
         Vec::new()
     });
     for (file, path) in files {
         match upload_file(destination, file, &path, on_failure).await {
             Ok(ControlFlow::Continue(())) => {}
-            Ok(ControlFlow::Break(())) => return,
-            Err(error) => {
-                tracing::error!(%error, path = %path.display(), "the purchase log cannot be read");
-            }
+            Ok(ControlFlow::Break(())) => break,
+            // The file was handed to a node meanwhile.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => outcome = Err(describe(&path, error)),
         }
     }
+    job.report(outcome);
 }
 
 /// Deletes the file once all its records are stored.
@@ -116,5 +133,5 @@ async fn upload_file(
         let lines = reader.damaged_lines;
         tracing::warn!(%file, lines, "skipped damaged lines of the purchase log");
     }
-    fs::remove_file(path).map(ControlFlow::Continue)
+    spool_files::remove(path).map(ControlFlow::Continue)
 }

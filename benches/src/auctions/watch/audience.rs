@@ -97,8 +97,7 @@ impl Audience {
 
     async fn open(plan: WatchPlan, (sale_id, first_step): (Uuid, u64)) -> anyhow::Result<Self> {
         let watchers = plan.watchers;
-        let mut workers =
-            plan.start_workers(&plan.addresses()?, (Handshake::Saleroom, sale_id), 0)?;
+        let mut workers = plan.start_workers(&plan.gateways, (Handshake::Saleroom, sale_id), 0)?;
         let opened = workers.connect().await?;
         anyhow::ensure!(
             opened.connected == watchers,

@@ -126,7 +126,11 @@ impl Baseline {
             watchers: sockets,
             ..plan.clone()
         };
-        let mut workers = plan.start_workers(&[at], (handshake, Uuid::nil()), epoch_ms)?;
+        let mut workers = plan.start_workers(
+            &[format!("http://{at}")],
+            (handshake, Uuid::nil()),
+            epoch_ms,
+        )?;
         let opened = workers.connect().await?;
         anyhow::ensure!(
             opened.connected == sockets,

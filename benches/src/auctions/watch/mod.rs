@@ -33,6 +33,7 @@ use uuid::Uuid;
 
 use crate::api::Api;
 use crate::failure::Failure;
+use crate::harness::endpoint::Endpoint;
 use crate::harness::usage::Usage;
 use crate::output::Output;
 use baselines::Baseline;
@@ -96,26 +97,18 @@ impl WatchPlan {
     }
 
     fn addresses(&self) -> Result<Vec<SocketAddr>, Failure> {
-        let address = |url: &String| {
-            let authority = url.trim_start_matches("http://").trim_end_matches('/');
-            authority.parse().map_err(|_| {
-                Failure::Usage(format!(
-                    "{url}: a gateway is given as http://ADDRESS:PORT here"
-                ))
-            })
-        };
+        let address = |url: &String| Endpoint::parse(url)?.ipv4_address();
         self.gateways.iter().map(address).collect()
     }
 
     /// Starts the watcher processes. Each has its own source addresses, from `first_local` on.
     fn start_workers(
         &self,
-        at: &[SocketAddr],
+        gateways: &[String],
         (handshake, auction): (Handshake, Uuid),
         epoch_ms: u64,
     ) -> anyhow::Result<WorkerPool> {
         let processes = self.watchers.div_ceil(WATCHERS_PER_PROCESS_MAX).max(1);
-        let gateways: Vec<String> = at.iter().map(ToString::to_string).collect();
         let workers = (0..processes).map(|number| {
             // The first processes share the remainder.
             let extra = usize::from(number < self.watchers % processes);
@@ -142,14 +135,17 @@ impl WatchPlan {
 /// Finds the local gateway processes by their listening addresses.
 fn gateway_processes(at: &[SocketAddr]) -> Result<Vec<i32>, Failure> {
     let of = |address: &SocketAddr| {
-        let wanted = format!("listen={address}");
+        let wanted = [
+            format!("listen={address}"),
+            format!("listen=0.0.0.0:{}", address.port()),
+        ];
         let processes = std::fs::read_dir("/proc").ok()?;
         processes.flatten().find_map(|entry| {
             let pid: i32 = entry.file_name().to_str()?.parse().ok()?;
             let arguments = std::fs::read(entry.path().join("cmdline")).ok()?;
             let mut arguments = arguments.split(|byte| *byte == 0);
             arguments
-                .any(|argument| argument.ends_with(wanted.as_bytes()))
+                .any(|argument| wanted.iter().any(|end| argument.ends_with(end.as_bytes())))
                 .then_some(pid)
         })
     };
@@ -194,7 +190,7 @@ impl WatchedAuction {
         let publisher = Publisher::create(api).await?;
         let (_, resident_before) = usage(&processes)?;
         let mut workers = plan.start_workers(
-            &at,
+            &plan.gateways,
             (Handshake::Gateway, publisher.auction()),
             publisher.epoch_ms(),
         )?;

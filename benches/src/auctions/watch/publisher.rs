@@ -46,7 +46,7 @@ impl Publisher {
         let target = GatewayAddresses::new(api.gateways())?;
         let mut bidders = Vec::new();
         for _ in 0..2 {
-            let opened = Socket::open(target.authority(0), random_uuid()?).await;
+            let opened = target.open(0, random_uuid()?).await;
             bidders.push(opened.map_err(|error| Failure::Unreachable(error.to_string()))?);
         }
         Ok(Self {

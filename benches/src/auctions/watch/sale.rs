@@ -191,7 +191,7 @@ pub(crate) async fn run(
         sale.register(random_uuid()?).await?,
         sale.register(random_uuid()?).await?,
     ];
-    let mut workers = plan.start_workers(&plan.addresses()?, (Handshake::Saleroom, sale.id), 0)?;
+    let mut workers = plan.start_workers(&plan.gateways, (Handshake::Saleroom, sale.id), 0)?;
     let side = |connected| Side {
         connected,
         ..Side::default()

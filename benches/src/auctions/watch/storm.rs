@@ -10,6 +10,7 @@ use super::{POLL_PAUSE, WatchPlan, WatchedAuction, await_deliveries};
 use crate::api::Api;
 use crate::harness::machine::Machine;
 use crate::output::{Output, with_commas};
+use crate::tls;
 
 /// The target time for all watchers to resume.
 const RESUME_GOAL_MS: u64 = 10_000;
@@ -96,7 +97,7 @@ pub(crate) async fn run(
 
 /// Counts resumed subscriptions by source, over all gateways.
 async fn resumes(gateways: &[String]) -> anyhow::Result<BTreeMap<String, u64>> {
-    let http = http_client::plain();
+    let http = tls::client_builder(gateways)?.build()?;
     let mut all = BTreeMap::new();
     for gateway in gateways {
         let url = format!("{}/metrics", gateway.trim_end_matches('/'));

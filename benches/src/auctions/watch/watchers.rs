@@ -22,12 +22,13 @@ use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use spacegrid_client::{Request, Topic};
-use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
-use tokio::net::{TcpSocket, TcpStream};
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::net::TcpSocket;
 use tokio::sync::watch;
 use uuid::Uuid;
 
 use super::frames::{Frames, WatcherMessage};
+use crate::harness::endpoint::{Connection, Endpoint};
 use crate::output::Output;
 
 /// Watchers that connect from one local address.
@@ -63,7 +64,7 @@ pub(crate) enum Handshake {
 #[derive(Clone, Debug)]
 pub(crate) struct WorkerOptions {
     /// The addresses to connect to, round-robin.
-    pub(crate) gateways: Vec<SocketAddr>,
+    pub(crate) gateways: Vec<(SocketAddr, Endpoint)>,
     /// The first source address. The next one is used after every [`WATCHERS_PER_ADDRESS_MAX`] watchers.
     pub(crate) local: Ipv4Addr,
     /// The handshake that the server expects.
@@ -311,7 +312,7 @@ struct Watcher {
 
 impl Watcher {
     /// Connects and subscribes, with the cursor where there is one.
-    async fn open(&mut self, shared: &Shared) -> io::Result<TcpStream> {
+    async fn open(&mut self, shared: &Shared) -> io::Result<Connection> {
         let mut attempt = 0;
         loop {
             attempt += 1;
@@ -328,13 +329,14 @@ impl Watcher {
         }
     }
 
-    async fn try_open(&mut self, shared: &Shared, attempt: u32) -> io::Result<TcpStream> {
+    async fn try_open(&mut self, shared: &Shared, attempt: u32) -> io::Result<Connection> {
         let options = &shared.options;
         let turn = self.number + attempt as usize - 1;
-        let gateway = options.gateways[turn % options.gateways.len()];
+        let (address, endpoint) = &options.gateways[turn % options.gateways.len()];
+        let gateway = &endpoint.authority;
         let socket = TcpSocket::new_v4()?;
         socket.bind((source_address(options.local, self.number), 0).into())?;
-        let mut stream = socket.connect(gateway).await?;
+        let mut stream = endpoint.establish(socket.connect(*address).await?).await?;
         let (path, first) = match options.handshake {
             Handshake::Nothing => return Ok(stream),
             Handshake::Gateway | Handshake::Saleroom => self.subscription_request(options),
@@ -355,7 +357,7 @@ impl Watcher {
         // The subscription is open only after a snapshot, or the confirmation that a replay follows.
         loop {
             stream.readable().await?;
-            match self.read(shared, &stream) {
+            match self.read(shared, &mut stream) {
                 Ok(true) => return Ok(stream),
                 Ok(false) => {}
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
@@ -394,7 +396,7 @@ impl Watcher {
     async fn watch(
         mut self,
         shared: Arc<Shared>,
-        mut stream: TcpStream,
+        mut stream: Connection,
         mut disconnect: watch::Receiver<u64>,
     ) {
         disconnect.borrow_and_update();
@@ -405,7 +407,7 @@ impl Watcher {
                     Ok(()) => true,
                     Err(_) => return,
                 },
-                ready = stream.readable() => match ready.and_then(|()| self.read(&shared, &stream)) {
+                ready = stream.readable() => match ready.and_then(|()| self.read(&shared, &mut stream)) {
                     Ok(_) => false,
                     Err(error) if error.kind() == io::ErrorKind::WouldBlock => false,
                     Err(_) => {
@@ -430,7 +432,7 @@ impl Watcher {
     }
 
     /// Reads the available bytes. Returns whether they opened a subscription.
-    fn read(&mut self, shared: &Shared, stream: &TcpStream) -> io::Result<bool> {
+    fn read(&mut self, shared: &Shared, stream: &mut Connection) -> io::Result<bool> {
         let mut buffer = [0; READ_BYTES];
         let bytes = stream.try_read(&mut buffer)?;
         if bytes == 0 {

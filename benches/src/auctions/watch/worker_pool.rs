@@ -16,6 +16,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
 pub(super) fn start(arguments: &[String]) -> anyhow::Result<Worker> {
     let program = crate::programs::current_exe()?;
     let mut command = Command::new(program);
+    command.args(crate::tls::arguments());
     Worker::start(command.args(arguments).kill_on_drop(true), RESPONSE_TIMEOUT)
 }
 

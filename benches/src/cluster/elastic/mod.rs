@@ -30,6 +30,7 @@ use crate::seat_map::SeatMap;
 use crate::ticketing::ledger::AcknowledgedWrites;
 use crate::ticketing::onsale::{EventOnSale, PaymentMode, RunningSales, SalePace};
 use crate::ticketing::venue::create;
+use crate::tls;
 use day::{Day, NODES_AT_PEAK, NODES_AT_REST, Observer, SCALE_PATH, Size};
 
 /// The load of a peak and of the steady buyers, in capacities of one node. Together they need six nodes.
@@ -234,7 +235,7 @@ async fn script(
     Ok(event_writes)
 }
 
-/// The gateways that the grid currently advertises.
+/// The gateways that the grid currently advertises. A run over TLS never turns to plain HTTP.
 async fn gateways(api: &Api) -> anyhow::Result<Vec<String>> {
     #[derive(Deserialize)]
     struct Route {
@@ -245,11 +246,21 @@ async fn gateways(api: &Api) -> anyhow::Result<Vec<String>> {
         url: String,
     }
     let route: Route = api.get("/v1/route").await?;
-    Ok(route
+    let mut urls: Vec<String> = route
         .gateways
         .into_iter()
         .map(|gateway| gateway.url)
-        .collect())
+        .collect();
+    if tls::any_https(api.gateways()) {
+        urls.retain(|url| tls::is_https(url));
+        if urls.is_empty() {
+            tracing::warn!(
+                "no gateway advertises an https:// address, so added gateways get no load; set their public_url"
+            );
+            return Ok(api.gateways().to_vec());
+        }
+    }
+    Ok(urls)
 }
 
 /// Buyers who are active for a part of the day.

@@ -91,7 +91,7 @@ impl Connection {
     }
 
     pub(super) async fn open(&mut self) -> Result<(), SocketError> {
-        self.socket = Some(Socket::open(self.target.authority(self.gateway), self.user).await?);
+        self.socket = Some(self.target.open(self.gateway, self.user).await?);
         Ok(())
     }
 

@@ -63,6 +63,7 @@ impl EditsPlan {
         let processes = self.buyers.div_ceil(VISITORS_PER_PROCESS_MAX);
         let start = |first| {
             let mut command = Command::new(&program);
+            command.args(crate::tls::arguments());
             command.args([
                 "visitors".to_owned(),
                 format!("--gateways={}", self.gateways.join(",")),

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use spacegrid_client::{Incoming, Request, Socket, Topic};
 
 use crate::api::random_uuid;
+use crate::harness::session::GatewayAddresses;
 use crate::ticketing::ledger::SoldTicket;
 use crate::ticketing::onsale::EventOnSale;
 use crate::ticketing::venue::seat_indexes;
@@ -67,8 +68,11 @@ pub(super) struct Subscriber {
 }
 
 impl Subscriber {
-    pub(super) async fn open(authority: &str, on_sale: &EventOnSale) -> anyhow::Result<Self> {
-        let mut socket = Socket::open(authority, random_uuid()?).await?;
+    pub(super) async fn open(
+        target: &GatewayAddresses,
+        on_sale: &EventOnSale,
+    ) -> anyhow::Result<Self> {
+        let mut socket = target.open(0, random_uuid()?).await?;
         let request = Request::Subscribe {
             topic: Topic::Event(on_sale.event_id),
             from: None,

@@ -129,7 +129,7 @@ pub(crate) async fn run(
     let mut subscriber = None;
     if plan.watches_seat_map {
         let target = GatewayAddresses::new(&plan.load.gateways)?;
-        subscriber = Some(Subscriber::open(target.authority(0), first).await?);
+        subscriber = Some(Subscriber::open(&target, first).await?);
     }
 
     let pacing = SalePace {

@@ -4,6 +4,7 @@ use clap::Subcommand;
 use cli_shared::context::Context;
 use cli_shared::output::{table, with_commas};
 use data_pump::export::ExportStatus;
+use processing_unit::Moment;
 use serde::Serialize;
 
 use crate::status::cluster::ClusterStatus;
@@ -86,6 +87,21 @@ fn text(document: &Document) -> String {
         ]);
     }
     let mut text = rows.to_string();
+    let statuses = || document.partitions.iter().map(|entry| &entry.status);
+    if let Some(at_ms) = statuses()
+        .filter_map(|status| status.stream_lost_at_ms)
+        .max()
+    {
+        let at = Moment::from_millis(at_ms);
+        text.push_str(&format!(
+            "\nAt {at} the stream had lost its events, and the export started over. Check the stream's limits and consumers."
+        ));
+    }
+    if statuses().any(|status| status.is_pipelined == Some(false)) {
+        text.push_str(
+            "\nThis replicated stream takes one event per round trip. For batches, use NATS 2.12.1 or later, and set the stream's allow_atomic.",
+        );
+    }
     for partition in &document.not_exported {
         text.push_str(&format!(
             "\nPartition {partition} is not exported: it has no leader, or its leader lacks the [export] settings."

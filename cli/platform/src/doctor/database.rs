@@ -195,6 +195,7 @@ mod tests {
             assert!(findings[0].evidence[0].ends_with("no"));
             assert!(findings[0].evidence[1].contains("the server's error"));
             assert!(!findings[0].action.contains("start PostgreSQL"));
+            assert!(data_pump::pump::DATABASE_FINDINGS.contains(&findings[0].code));
             codes.insert(findings[0].code);
         }
         assert_eq!(codes.len(), ACCESS_ERRORS.len(), "{codes:?}");

@@ -1,4 +1,4 @@
-//! Findings about disks that are full, nearly full, slow or losing data, and about logs that cannot be compacted.
+//! Findings about disks that are full, nearly full, filling, slow or losing data, and about logs that cannot be compacted.
 
 use grid::{DiskProblem, WalStatus};
 
@@ -9,6 +9,10 @@ use super::observations::Observations;
 const SEGMENTS_RESERVED: u64 = 4;
 /// A disk is nearly full when its free space is below this multiple of the reserve.
 const RESERVES_LEFT_MIN: u64 = 2;
+/// A disk is reported if it will be full within this many seconds.
+const FULL_WITHIN_S: u64 = 4 * 3_600;
+/// With a larger share of the disk free, a trend is not reported: the log's growth usually ends with the next snapshot.
+const FILLING_FREE_PERCENT_MAX: u64 = 40;
 /// A slower sync, in microseconds, noticeably delays every write that the node leads.
 const SLOW_SYNC_US: u64 = 200_000;
 /// A slower sync comes close to the duration of a leader's lease.
@@ -19,7 +23,8 @@ const LOG_BYTES_MAX: u64 = 8 << 30;
 pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     for (id, status) in observed.statuses() {
         let wal = &status.wal;
-        findings.extend(low_space(id, wal).or_else(|| failed(id, wal)));
+        let urgent = low_space(id, wal).or_else(|| failed(id, wal));
+        findings.extend(urgent.or_else(|| filling(id, wal)));
         findings.extend(slow(id, wal));
         findings.extend(growing(id, wal));
         findings.extend(damaged(id, wal));
@@ -70,6 +75,31 @@ fn low_space(id: u64, wal: &WalStatus) -> Option<Finding> {
             "free space on the disk of node-{id} (`df`, `du`); writes resume automatically, \
              without a restart. If the database is behind, fix that first: the log is retained for it"
         ),
+    })
+}
+
+fn filling(id: u64, wal: &WalStatus) -> Option<Finding> {
+    let seconds = wal
+        .disk_full_in_s
+        .filter(|seconds| *seconds < FULL_WITHIN_S)?;
+    let (free, total) = (wal.disk_free_bytes?, wal.disk_total_bytes?);
+    (free < total / 100 * FILLING_FREE_PERCENT_MAX).then(|| Finding {
+        code: "disk_filling",
+        severity: Severity::Warning,
+        subject: format!("node {id}"),
+        cause: format!(
+            "at the current rate, the disk of its log is full in about {} min",
+            seconds.div_ceil(60)
+        ),
+        evidence: vec![format!(
+            "{} free of {}; the log has {}",
+            mebibytes(free),
+            mebibytes(total),
+            mebibytes(wal.bytes)
+        )],
+        action: "find the files that grow (`du`), or enlarge the disk. If the log grows, see \
+                 `grid pump status`"
+            .to_owned(),
     })
 }
 
@@ -209,6 +239,17 @@ mod tests {
         assert_eq!(by_code(&observed, "disk_full").severity, Severity::Critical);
         node(&mut observed, 1).wal.trouble = None;
         node(&mut observed, 1).wal.disk_reserve_bytes = 64 << 20;
+        assert_eq!(examine(&observed), []);
+    }
+
+    #[test]
+    fn a_disk_that_will_be_full_within_hours_is_reported_before_it_is_low() {
+        let mut observed = healthy();
+        node(&mut observed, 1).wal.disk_full_in_s = Some(3_600);
+        assert_eq!(examine(&observed), [], "half of the disk is free");
+        node(&mut observed, 1).wal.disk_free_bytes = Some(50 << 30);
+        assert!(by_code(&observed, "disk_filling").cause.ends_with("60 min"));
+        node(&mut observed, 1).wal.disk_full_in_s = Some(FULL_WITHIN_S);
         assert_eq!(examine(&observed), []);
     }
 

@@ -93,6 +93,7 @@ fn status(node: u64) -> NodeStatus {
             disk_free_bytes: Some(100 << 30),
             disk_total_bytes: Some(200 << 30),
             disk_reserve_bytes: 256 << 20,
+            disk_full_in_s: None,
             usual_sync_us: Some(900),
             trouble: None,
             scrub: ScrubStatus::default(),
@@ -103,6 +104,8 @@ fn status(node: u64) -> NodeStatus {
         encrypted: false,
         refused_connections: BTreeMap::new(),
         gateways: Vec::new(),
+        jobs: Vec::new(),
+        gateway_jobs: BTreeMap::new(),
         attached: BTreeMap::new(),
     }
 }
@@ -144,6 +147,8 @@ pub(crate) fn healthy() -> Observations {
         suspended: super::suspended::SuspendedWork::default(),
         units: None,
         earlier_units: None,
+        local_jobs: Vec::new(),
+        ignores_grace: false,
     };
     for id in NODES {
         set_writers(&mut observed, id, writers());

@@ -79,6 +79,8 @@ impl SlowObservations {
             suspended: self.suspended,
             units: self.units,
             earlier_units: None,
+            local_jobs: Vec::new(),
+            ignores_grace: false,
         }
     }
 }

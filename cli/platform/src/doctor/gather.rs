@@ -9,6 +9,7 @@ use cli_shared::api::{Api, Problem, RequestError};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::rolling::millis;
+use cli_shared::tls;
 use data_pump::database::AccessError;
 use data_pump::verify::{DatabaseError, Verifier};
 use grid::{NodeReport, NodeStatus, health};
@@ -23,6 +24,7 @@ use super::suspended;
 use crate::application::Application;
 use crate::process::recent_errors::now_ms;
 use crate::status::cluster::{self, ClusterStatus};
+use crate::status::jobs::read_local;
 use crate::supervise::start_failure_in;
 
 /// The timeout of a gateway request. A gateway answers for its own node locally, and waits up to two seconds for the others.
@@ -73,7 +75,7 @@ pub(crate) async fn gather(
         list_units(&api, &probes)
     );
     // Also probe the gateways that were not named but appear in the cluster status.
-    let more = known_gateways(cluster.as_ref(), &probes);
+    let more = known_gateways(context, cluster.as_ref(), &probes);
     probes.extend(probe_all(&api, more).await);
 
     let mut nodes: BTreeMap<u64, NodeObservation> = BTreeMap::new();
@@ -81,11 +83,13 @@ pub(crate) async fn gather(
         let observed = NodeObservation {
             gateway_url: report.status.as_ref().and_then(cluster::gateway_url),
             status: report.status.clone(),
+            clock_ahead_ms: relayed_clock(report, cluster.as_ref(), &probes),
             ..NodeObservation::default()
         };
         nodes.insert(report.node_id, observed);
     }
     let by_file = gateways_of_file(context)?;
+    let mut failures = Vec::new();
     for probe in probes {
         let id = match &probe.node {
             Some(node) => Some(node.node_id),
@@ -94,7 +98,12 @@ pub(crate) async fn gather(
                 .copied()
                 .or_else(|| node_with_gateway(&nodes, &probe.url)),
         };
-        let Some(id) = id else { continue };
+        let Some(id) = id else {
+            if let GatewayAnswer::Refused(why) | GatewayAnswer::Silent(why) = probe.answer {
+                failures.push(format!("{}: {why}", probe.url));
+            }
+            continue;
+        };
         let observed = nodes.entry(id).or_default();
         observed.gateway_url = Some(probe.url);
         observed.gateway = probe.answer;
@@ -102,6 +111,12 @@ pub(crate) async fn gather(
         if let Some(node) = probe.node {
             observed.status = Some(node.status);
         }
+    }
+    if nodes.is_empty() && !failures.is_empty() {
+        return Err(Failure::Unreachable(failures.join("; ")).into());
+    }
+    for failure in failures {
+        tracing::warn!("{failure}");
     }
     let members = members.iter().filter_map(|map| map["nodes"].as_array());
     for removed in members.flatten().filter(|node| node["state"] == "removed") {
@@ -125,6 +140,8 @@ pub(crate) async fn gather(
         suspended: suspended.unwrap_or_default(),
         units,
         earlier_units,
+        local_jobs: read_local(context.data_dir.path()).unwrap_or_default(),
+        ignores_grace: false,
     })
 }
 
@@ -159,16 +176,42 @@ fn gateways_of_file(context: &Context) -> anyhow::Result<BTreeMap<String, u64>> 
 fn node_with_gateway(nodes: &BTreeMap<u64, NodeObservation>, url: &str) -> Option<u64> {
     nodes
         .iter()
-        .find(|(_, observed)| observed.gateway_url.as_deref() == Some(url))
+        .find(|(_, observed)| {
+            let gateway = observed.status.as_ref().and_then(cluster::gateway);
+            let tls_url = gateway.and_then(|gateway| gateway.tls_url);
+            [observed.gateway_url.as_deref(), tls_url.as_deref()].contains(&Some(url))
+        })
         .map(|(id, _)| *id)
 }
 
-fn known_gateways(cluster: Option<&ClusterStatus>, probes: &[GatewayProbe]) -> Vec<String> {
+/// The nodes report their plain listeners. Those are probed only if the operator has named one of them: after TLS they would expose
+/// the token, and behind a tunnel they are out of reach, or some other program's port on this machine.
+fn known_gateways(
+    context: &Context,
+    cluster: Option<&ClusterStatus>,
+    probes: &[GatewayProbe],
+) -> Vec<String> {
     let known = cluster.into_iter().flat_map(ClusterStatus::statuses);
-    known
+    let (named, others): (Vec<String>, Vec<String>) = known
         .filter_map(cluster::gateway_url)
-        .filter(|url| probes.iter().all(|probe| probe.url != *url))
-        .collect()
+        .filter(|url| context.local_data_dir().is_some() || !tls::is_local(url))
+        .partition(|url| probes.iter().any(|probe| probe.url == *url));
+    if named.is_empty() { Vec::new() } else { others }
+}
+
+/// A node's clock against this machine's, by way of a node that was probed directly.
+fn relayed_clock(
+    report: &NodeReport,
+    cluster: Option<&ClusterStatus>,
+    probes: &[GatewayProbe],
+) -> Option<(i64, u64)> {
+    probes.iter().find_map(|probe| {
+        let (id, (ahead, round_trip)) = (probe.node.as_ref()?.node_id, probe.clock_ahead_ms?);
+        let probed = cluster?.nodes.iter().find(|other| other.node_id == id)?;
+        let apart = report.clock_ahead_ms?.checked_sub(probed.clock_ahead_ms?)?;
+        let slowest = report.round_trip_ms.max(probed.round_trip_ms)?;
+        Some((ahead.saturating_add(apart), slowest.max(round_trip)))
+    })
 }
 
 async fn probe_all(api: &Api, urls: Vec<String>) -> Vec<GatewayProbe> {
@@ -196,7 +239,9 @@ async fn probe(api: &Api, url: String) -> GatewayProbe {
             probe.node = Some(node);
         }
         Err(RequestError::TimedOut(why)) => probe.answer = GatewayAnswer::Silent(why),
-        Err(RequestError::Refused(why)) => probe.answer = GatewayAnswer::Refused(why),
+        Err(RequestError::Refused(why) | RequestError::Tls(why)) => {
+            probe.answer = GatewayAnswer::Refused(why);
+        }
         Err(RequestError::Denied { problem, .. }) => probe.denied = Some(problem),
     }
     probe

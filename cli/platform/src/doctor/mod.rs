@@ -10,6 +10,7 @@
 //! Finding codes are stable; docs/operating/operations.md explains each.
 
 mod audit;
+mod backups;
 mod database;
 mod disks;
 mod finding;
@@ -18,6 +19,7 @@ pub(crate) mod fixtures;
 mod from_node;
 mod gather;
 mod growth;
+mod jobs;
 mod messaging;
 mod nodes;
 mod observations;
@@ -50,9 +52,11 @@ pub(crate) fn examine(observed: &Observations) -> Vec<Finding> {
     messaging::check(observed, &mut findings);
     findings.extend(observed.suspended.partitions.iter().map(suspended::finding));
     units::check(observed, &mut findings);
+    backups::check(observed, &mut findings);
     setup::check(observed, &mut findings);
     services::check(observed, &mut findings);
     unexplained(observed, &mut findings);
+    jobs::check(observed, &mut findings);
     findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
     findings
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use data_pump::database::AccessError;
 use grid::NodeStatus;
 use grid::health::GridHealth;
+use grid::jobs::JobStatus;
 use grid_core::PartitionId;
 use processing_unit::messages::UnreadMessages;
 use processing_unit::units::{Progress, UnitStatus};
@@ -108,6 +109,10 @@ pub(crate) struct Observations {
     pub(crate) units: Option<UnitListing>,
     /// A listing from a few seconds earlier, which shows whether unfinished work makes progress.
     pub(crate) earlier_units: Option<UnitListing>,
+    /// The jobs with a problem in a process of this data directory that has no connection to the nodes.
+    pub(crate) local_jobs: Vec<JobStatus>,
+    /// Whether a job's failure is reported within its grace period too.
+    pub(crate) ignores_grace: bool,
 }
 
 impl Observations {

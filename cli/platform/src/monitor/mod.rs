@@ -11,6 +11,7 @@
 mod backups;
 mod database_routes;
 mod history;
+mod job_table;
 mod overview;
 mod pulse;
 mod routes;
@@ -28,6 +29,7 @@ use cli_shared::admin_token::AdminToken;
 use cli_shared::api::Api;
 use gateway::{ConsoleBackend, Gateway};
 use grid::NodeClient;
+use grid::jobs::JobSpec;
 use grid_config::ObjectiveSettings;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, Semaphore, watch};
@@ -36,11 +38,14 @@ use uuid::Uuid;
 
 use crate::application::Application;
 use crate::process::recent_errors::now_ms;
+use crate::recovery::offsite::schedule::Schedule;
 use crate::supervise::DatabaseAddress;
 use backups::Backups;
 use history::History;
 pub(crate) use pulse::keep_sending;
 use showcase_link::ShowcaseLink;
+
+static JOB: JobSpec = JobSpec::internal("console", "computes what the console shows");
 
 const HISTORY: &str = "history";
 /// How long a starting node waits for one peer's history.
@@ -54,6 +59,7 @@ pub(crate) struct MonitorOptions {
     pub(crate) objectives: ObjectiveSettings,
     /// Set once the node knows its database.
     pub(crate) database: Arc<OnceLock<DatabaseAddress>>,
+    pub(crate) schedule: Arc<Schedule>,
     pub(crate) backup_dir: Option<PathBuf>,
     /// The directory of the keys that a backup includes.
     pub(crate) key_dir: PathBuf,
@@ -76,9 +82,9 @@ struct Monitor {
     refresh: Notify,
 }
 
-/// Serves the console at a node's gateway, until the handle is dropped.
+/// Serves the console at a node's gateway and runs the backup schedule, until the handle is dropped.
 pub(crate) fn start(
-    node: NodeClient,
+    node: &NodeClient,
     gateway: &Gateway,
     options: MonitorOptions,
 ) -> anyhow::Result<AbortOnDropHandle<()>> {
@@ -87,6 +93,8 @@ pub(crate) fn start(
         .showcase_url
         .map(|url| ShowcaseLink::new(url, token.clone()));
     let own_url = format!("http://{}", from_this_machine(gateway.address()));
+    let backing_up = options.schedule.start(node);
+    let schedule = backing_up.is_some().then_some(options.schedule);
     let monitor = Arc::new(Monitor {
         apps: options.apps,
         api: Api::new(vec![own_url], Uuid::nil())?.with_admin_token(Some(token)),
@@ -95,7 +103,7 @@ pub(crate) fn start(
         database: options.database,
         queries: Semaphore::new(QUERIES_MAX),
         history: Arc::default(),
-        backups: Backups::new(options.backup_dir, options.key_dir),
+        backups: Backups::new(options.backup_dir, options.key_dir, schedule),
         showcase: showcase.transpose()?,
         overviews: watch::Sender::new("".into()),
         refresh: Notify::new(),
@@ -113,15 +121,17 @@ pub(crate) fn start(
             overviews
         },
     ));
-    let sending = keep_sending(&monitor.node, gateway, Some(node));
-    Ok(AbortOnDropHandle::new(tokio::spawn(async move {
+    let sending = keep_sending(&monitor.node, gateway, Some(node.clone()));
+    let task = node.jobs().start(&JOB, |job| async move {
+        let _backing_up = backing_up;
         let _sending = sending;
         tokio::join!(
             monitor.collect(),
             monitor.copy_history_from_peer(),
-            overview::keep_publishing(&monitor)
+            overview::keep_publishing(&monitor, &job)
         );
-    })))
+    });
+    Ok(AbortOnDropHandle::new(task))
 }
 
 impl Monitor {

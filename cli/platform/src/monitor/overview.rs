@@ -5,15 +5,17 @@
 use std::time::{Duration, Instant};
 
 use futures_util::future::OptionFuture;
+use grid::jobs::Job;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::history::SETTLE_MS;
 use super::pulse::{PERIOD_MS, next_period};
-use super::{Monitor, topology};
+use super::{Monitor, job_table, topology};
 use crate::doctor::{self, SlowObservations};
 use crate::process::recent_errors::now_ms;
 use crate::status::cluster::ClusterStatus;
+use crate::status::jobs::by_process;
 use crate::status::sizes::fullest_first;
 
 /// A node that takes longer counts as down.
@@ -29,7 +31,7 @@ const PERIODS_REPEATED: u64 = 4;
 const LARGEST_MAX: usize = 10;
 const MOVES_MAX: usize = 10;
 
-pub(super) async fn keep_publishing(monitor: &Monitor) {
+pub(super) async fn keep_publishing(monitor: &Monitor, job: &Job) {
     let slow = Mutex::new(SlowObservations::default());
     let is_watched = || monitor.overviews.receiver_count() > 0;
     let publishing = async {
@@ -39,10 +41,14 @@ pub(super) async fn keep_publishing(monitor: &Monitor) {
                 () = next_period(SETTLE_MS + 20) => {}
             }
             if is_watched() {
+                job.working();
                 let slow = slow.lock().clone();
                 let overview = Box::pin(compute(monitor, slow)).await.to_string();
                 monitor.overviews.send_replace(overview.into());
+                job.succeeded();
                 tokio::time::sleep(PAUSE_MIN).await;
+            } else {
+                job.idle();
             }
         }
     };
@@ -122,6 +128,7 @@ pub(super) async fn compute(monitor: &Monitor, slow: SlowObservations) -> Value 
         "backups": monitor.backups.state(),
         "showcase": showcase,
     });
+    overview["jobs"] = json!(job_table::rows(by_process(cluster.statuses())));
     let observed = slow.with_cluster(monitor.apps, cluster, map);
     overview["findings"] = json!(doctor::examine(&observed));
     let (history, at_ms) = (monitor.history.lock(), now_ms());

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use gateway::{Activity, Gateway};
+use grid::jobs::JobSpec;
 use grid::{NodeClient, Router};
 use serde::{Deserialize, Serialize};
 use tokio_util::task::AbortOnDropHandle;
@@ -15,6 +16,12 @@ pub(super) const PERIOD_MS: u64 = 2_000;
 pub(super) const PERIOD: Duration = Duration::from_millis(PERIOD_MS);
 /// Shorter than the period, so that a slow node does not delay the next pulse.
 const SEND_WAIT: Duration = Duration::from_secs(1);
+
+static JOB: JobSpec = JobSpec::internal(
+    "console_pulse",
+    "sends this process's activity to the consoles",
+)
+.every(PERIOD);
 
 /// Counts of one period.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,12 +83,13 @@ pub(crate) fn keep_sending(
     gateway: &Gateway,
     node: Option<NodeClient>,
 ) -> AbortOnDropHandle<()> {
+    let jobs = router.jobs();
     let (router, activity) = (router.clone(), gateway.activity());
     let process = match &node {
         Some(node) => format!("node {}", node.node_id()),
         None => format!("gateway {}", gateway.address()),
     };
-    AbortOnDropHandle::new(tokio::spawn(async move {
+    AbortOnDropHandle::new(jobs.start(&JOB, |job| async move {
         let mut before = Activity::default();
         loop {
             next_period(0).await;
@@ -104,6 +112,7 @@ pub(crate) fn keep_sending(
                 router
                     .broadcast(payload.into(), Instant::now() + SEND_WAIT)
                     .await;
+                job.succeeded();
             }
         }
     }))

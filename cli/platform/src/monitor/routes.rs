@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
+use axum::Json;
 use axum::extract::{Path, State};
-use axum::routing::{get, post};
-use axum::{Json, Router};
-use gateway::AdminError;
+use gateway::{AdminError, AdminRoutes};
 use serde_json::{Value, json};
 
 use super::history::HOUR_MS;
@@ -14,18 +13,18 @@ use crate::process::recent_errors::now_ms;
 
 type Shared = State<Arc<Monitor>>;
 
-pub(super) fn routes(monitor: Arc<Monitor>) -> Router {
-    let mut routes = Router::new()
-        .route("/overview", get(overview))
-        .route("/activity", get(activity))
-        .route("/backups", post(back_up))
-        .route("/reports", get(database::list_reports))
-        .route("/reports/{name}", get(database::report))
-        .route("/reports/{name}/csv", get(database::report_csv))
-        .route("/dead-letters", get(database::dead_letters))
-        .route("/dead-letters/{entity}/retry", post(database::retry));
+pub(super) fn routes(monitor: Arc<Monitor>) -> AdminRoutes {
+    let mut routes = AdminRoutes::default()
+        .read("/overview", overview)
+        .read("/activity", activity)
+        .change("/backups", back_up)
+        .read("/reports", database::list_reports)
+        .export("/reports/{name}", database::report)
+        .export("/reports/{name}/csv", database::report_csv)
+        .read("/dead-letters", database::dead_letters)
+        .change("/dead-letters/{entity}/retry", database::retry);
     if monitor.showcase.is_some() {
-        routes = routes.route("/showcase/{scenario}", post(start_scenario));
+        routes = routes.change("/showcase/{scenario}", start_scenario);
     }
     routes.with_state(monitor)
 }
@@ -41,6 +40,10 @@ async fn activity(State(monitor): Shared) -> Json<Value> {
 }
 
 async fn back_up(State(monitor): Shared) -> Result<Json<Value>, AdminError> {
+    if let Some(destination) = monitor.backups.request_scheduled()? {
+        monitor.refresh.notify_one();
+        return Ok(Json(json!({"directory": destination})));
+    }
     let directory = monitor.backups.begin()?;
     let reply = json!({"directory": directory.display().to_string()});
     monitor.refresh.notify_one();

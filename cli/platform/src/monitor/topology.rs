@@ -5,6 +5,8 @@ use grid::health::{GridHealth, HealthState};
 use grid::{ClusterMap, NodeId, NodeReport, NodeState};
 use serde::Serialize;
 
+use crate::status::cluster;
+
 #[derive(Debug, Serialize)]
 pub(super) struct NodeView<'a> {
     id: NodeId,
@@ -14,7 +16,12 @@ pub(super) struct NodeView<'a> {
     version: Option<&'a str>,
     health: HealthState,
     reasons: &'a [String],
+    /// The address for clients, which nodes may share.
     gateway: &'a str,
+    /// The node's own listeners; `None` if it did not answer.
+    url: Option<String>,
+    tls_url: Option<String>,
+    reports_jobs: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -45,14 +52,18 @@ pub(super) fn nodes<'a>(
     let views = map.members().map(|(id, entry)| {
         let report = reports.iter().find(|report| report.node_id == id);
         let health = health.nodes.iter().find(|health| health.node_id == id);
+        let status = report.and_then(|report| report.status.as_ref());
         NodeView {
             id,
             zone: &entry.zone,
             state: entry.state,
-            version: report.and_then(|report| Some(report.status.as_ref()?.version.as_str())),
+            version: status.map(|status| status.version.as_str()),
             health: health.map_or(HealthState::Unavailable, |health| health.state),
             reasons: health.map_or(&[][..], |health| &health.reasons),
             gateway: &entry.gateway_address,
+            url: status.and_then(cluster::gateway_url),
+            tls_url: status.and_then(|status| cluster::gateway(status)?.tls_url),
+            reports_jobs: status.is_some_and(|status| !status.jobs.is_empty()),
         }
     });
     views.collect()

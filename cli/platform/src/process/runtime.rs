@@ -3,6 +3,7 @@
 use std::io;
 use std::time::Duration;
 
+use grid::jobs::{Job, JobSpec, Jobs};
 use tokio::runtime::{Builder, Runtime};
 
 use super::heap_pages::{HeapPages, SAMPLE_INTERVAL, allow_huge_pages};
@@ -11,7 +12,10 @@ use super::heap_pages::{HeapPages, SAMPLE_INTERVAL, allow_huge_pages};
 const TASKS_BETWEEN_POLLS: u32 = 500;
 const START_TIME: Duration = Duration::from_secs(2);
 
-async fn sample_utilisation() {
+static JOB: JobSpec =
+    JobSpec::internal("utilisation", "samples the threads' utilisation").every(SAMPLE_INTERVAL);
+
+async fn sample_utilisation(job: Job) {
     let mut pages = HeapPages::default();
     let utilisation = grid::Utilisation::default();
     // Starting is busy too, but is no sign of load.
@@ -20,6 +24,7 @@ async fn sample_utilisation() {
         let share = utilisation.share();
         metrics::gauge!("grid_utilisation_ratio").set(share);
         pages = pages.on_sample(share).await;
+        job.succeeded();
         tokio::time::sleep(SAMPLE_INTERVAL).await;
     }
 }
@@ -38,6 +43,6 @@ pub(crate) fn build(threads: Option<usize>) -> io::Result<Runtime> {
         .enable_all()
         .build()?;
     allow_huge_pages(false);
-    runtime.spawn(sample_utilisation());
+    runtime.spawn(Jobs::process().run(&JOB, sample_utilisation));
     Ok(runtime)
 }

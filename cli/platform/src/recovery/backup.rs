@@ -34,7 +34,7 @@ use crate::status::cluster::ClusterStatus;
 
 /// The newest format that this build reads.
 const FORMAT: u32 = 1;
-const MANIFEST: &str = "manifest.json";
+pub(super) const MANIFEST: &str = "manifest.json";
 
 /// The content of `manifest.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,6 +60,31 @@ pub(crate) struct Manifest {
     pub(crate) salvage: Option<Losses>,
 }
 
+impl Manifest {
+    /// The manifest of a backup that has the ticket key, and is not salvaged.
+    /// A restore reports changes after `began` as lost, so it must not be the end of a long copy.
+    pub(super) fn new(
+        grid_id: Uuid,
+        began: jiff::Timestamp,
+        has_apps: bool,
+        files: Vec<BackupFile>,
+        policy: Option<Policy>,
+    ) -> anyhow::Result<Self> {
+        Ok(Self {
+            format: FORMAT,
+            grid_id,
+            partitions: u32::try_from(files.len())?,
+            no_apps: !has_apps,
+            created_at: began.to_string(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            files,
+            ticket_key: true,
+            policy: policy.map(portable),
+            salvage: None,
+        })
+    }
+}
+
 /// One partition's file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct BackupFile {
@@ -75,18 +100,16 @@ pub(crate) struct BackupFile {
     pub(crate) state_hash: String,
 }
 
-/// `grid backup restore`
+/// The grid that `grid backup restore` creates.
 #[derive(Debug, Args)]
-pub(crate) struct RestoreArgs {
-    /// Backup directory
-    directory: PathBuf,
+pub(crate) struct NewGridArgs {
     /// Number of nodes in the new grid
     #[arg(long, value_name = "N", default_value_t = 3,
         value_parser = clap::value_parser!(u32).range(1..=16))]
     nodes: u32,
-    /// Configuration file of the new grid, which sets its replica count
-    #[arg(long, value_name = "FILE")]
-    config: Option<PathBuf>,
+    /// ID of the new grid, which no grid may have had before [default: random]
+    #[arg(long, value_name = "UUID")]
+    grid_id: Option<Uuid>,
 }
 
 /// The result of a restore.
@@ -96,6 +119,9 @@ pub(crate) struct RestoredBackup {
     pub(crate) grid_id: Uuid,
     /// The grid that was backed up.
     pub(crate) from_grid: Uuid,
+    /// When the backup was made.
+    pub(crate) created_at: String,
+    pub(crate) no_apps: bool,
     pub(crate) nodes: u32,
     pub(crate) partitions: u32,
     pub(crate) data_dir: PathBuf,
@@ -103,6 +129,8 @@ pub(crate) struct RestoredBackup {
     pub(crate) policy: Option<Policy>,
     /// Nodes of `--never-lead` that are not restored, because the new grid lacks them or has no others.
     pub(crate) dropped_never_lead: Vec<u64>,
+    /// The restored files that belong into `pump.earlier_ticket_key_files`.
+    pub(crate) earlier_ticket_keys: Vec<PathBuf>,
     /// The step that remains before the grid takes payments.
     pub(crate) notice: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -147,6 +175,7 @@ pub(crate) async fn create(
         let policy = read_policy(api)
             .await
             .context("the placement policy cannot be read")?;
+        let began = jiff::Timestamp::now();
         let copies = copy_all(output, api, directory).await?;
         let bar = output.bar(copies.len() as u64, "partitions checked");
         let mut files = Vec::with_capacity(copies.len());
@@ -155,15 +184,8 @@ pub(crate) async fn create(
             bar.inc(1);
         }
         let keys = restore_keys::read_all(key_dir)?;
-        finish(
-            directory,
-            grid_id,
-            cluster.has_apps(),
-            files,
-            &keys,
-            policy,
-            None,
-        )
+        let manifest = Manifest::new(grid_id, began, cluster.has_apps(), files, policy)?;
+        finish(directory, manifest, &keys)
     };
     // An incomplete backup is useless, and may be the reason for a full disk.
     filling.await.inspect_err(|_| clean_up(directory))
@@ -205,26 +227,11 @@ fn portable(mut policy: Policy) -> Policy {
 /// Completes a backup whose snapshots are written: adds the keys, then the manifest.
 pub(crate) fn finish(
     directory: &Path,
-    grid_id: Uuid,
-    has_apps: bool,
-    files: Vec<BackupFile>,
+    mut manifest: Manifest,
     keys: &[RestoreKey],
-    policy: Option<Policy>,
-    salvage: Option<Losses>,
 ) -> anyhow::Result<Manifest> {
     restore_keys::write_all(directory, keys)?;
-    let manifest = Manifest {
-        format: FORMAT,
-        grid_id,
-        partitions: u32::try_from(files.len())?,
-        no_apps: !has_apps,
-        created_at: jiff::Timestamp::now().to_string(),
-        version: env!("CARGO_PKG_VERSION").to_owned(),
-        files,
-        ticket_key: keys.iter().any(|(name, _)| *name == TICKET_KEY),
-        policy: policy.map(portable),
-        salvage,
-    };
+    manifest.ticket_key = keys.iter().any(|(name, _)| *name == TICKET_KEY);
     write_synced(
         &directory.join(MANIFEST),
         &serde_json::to_vec_pretty(&manifest)?,
@@ -351,48 +358,55 @@ pub(crate) fn verify(build: Build, directory: &Path, output: Output) -> anyhow::
 pub(crate) fn restore(
     build: Build,
     context: &mut Context,
-    options: &RestoreArgs,
+    directory: &Path,
+    config: Option<&Path>,
+    options: &NewGridArgs,
 ) -> anyhow::Result<RestoredBackup> {
-    let manifest = verify(build, &options.directory, context.output)?;
-    let new = NewGrid::begin(
-        context,
-        manifest.partitions,
-        options.nodes,
-        options.config.as_deref(),
-    )?;
+    let manifest = verify(build, directory, context.output)?;
+    if options.grid_id == Some(manifest.grid_id) {
+        let text = "--grid-id is the old grid's ID; choose a new one, so that the old grid's nodes and database are not taken for this one's";
+        return Err(Failure::Usage(text.to_owned()).into());
+    }
+    let mut new = NewGrid::begin(context, manifest.partitions, options.nodes, config)?;
+    new.grid_id = options.grid_id.unwrap_or(new.grid_id);
     let bar = context
         .output
         .bar(manifest.partitions.into(), "partitions restored");
     for file in bar.wrap_iter(manifest.files.iter()) {
-        let source = options.directory.join(&file.file);
+        let source = directory.join(&file.file);
         new.install_snapshot(PartitionId(file.partition), manifest.grid_id, &source)?;
     }
+    new.install_copies(directory)?;
     let (mut policy, mut dropped_never_lead) = (None, Vec::new());
     if let Some(old) = &manifest.policy {
         let planted = policy.insert(new.install_policy(old)?);
         dropped_never_lead.extend(old.leaders.never.difference(&planted.leaders.never));
     }
-    let keys = restore_keys::read_all(&options.directory)?;
+    let keys = restore_keys::read_all(directory)?;
     if manifest.ticket_key && !keys.iter().any(|(name, _)| *name == TICKET_KEY) {
-        return Err(unusable(&options.directory, "lacks its ticket key"));
+        return Err(unusable(directory, "lacks its ticket key"));
     }
     restore_keys::write_all(context.data_dir.path(), &keys)?;
     let (grid_id, path) = (new.grid_id, new.path());
+    let earlier_ticket_keys = restore_keys::copy_earlier(directory, &path)?;
     new.finish(!manifest.no_apps)?;
     Ok(RestoredBackup {
         grid_id,
         from_grid: manifest.grid_id,
+        created_at: manifest.created_at,
+        no_apps: manifest.no_apps,
         nodes: options.nodes,
         partitions: manifest.partitions,
         data_dir: path,
         policy,
         dropped_never_lead,
+        earlier_ticket_keys,
         notice: RESTORE_NOTICE,
         salvage: manifest.salvage,
     })
 }
 
-pub(super) fn create_directory(path: &Path) -> Result<(), Failure> {
+pub(crate) fn create_directory(path: &Path) -> Result<(), Failure> {
     fs::create_dir(path)
         .map_err(|error| Failure::Usage(format!("{} cannot be created: {error}", path.display())))
 }

@@ -2,9 +2,13 @@
 
 pub(crate) mod backup;
 mod backup_download;
+mod backup_sources;
 pub(crate) mod new_grid;
+pub(crate) mod offsite;
 pub(crate) mod outbox_hold;
+mod pack_copies;
 pub(crate) mod restore;
+pub(crate) mod restore_backup;
 pub(crate) mod restore_keys;
 pub(crate) mod restore_partitions;
 pub(crate) mod salvage;

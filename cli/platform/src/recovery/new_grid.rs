@@ -10,6 +10,7 @@ use cli_shared::api::random_uuid;
 use cli_shared::context::Context;
 use cli_shared::data_dir::{DataDir, GridFile, NodeEntry, UpLock};
 use cli_shared::failure::Failure;
+use grid::Founding;
 use grid::backup::{
     Planting, founding_holders, plant_partition, plant_policy, plant_snapshot, remove_planted,
 };
@@ -126,6 +127,17 @@ impl NewGrid {
         first.context("no node holds the partition")
     }
 
+    /// The folder for a partition's copies of archived entities. Its node sends them to the other replicas.
+    pub(super) fn copies_folder(&self, partition: PartitionId) -> PathBuf {
+        let node = self.holders(partition).first().copied().unwrap_or(1);
+        self.data_dir.node(node).join(grid::PACK_COPIES)
+    }
+
+    /// Installs a backup's copies of archived entities. Blocking.
+    pub(super) fn install_copies(&self, backup: &Path) -> anyhow::Result<()> {
+        super::pack_copies::install(backup, &|partition| self.copies_folder(partition))
+    }
+
     /// Removes an installed partition from all its nodes. Blocking.
     pub(crate) fn remove_partition(&self, partition: PartitionId) -> anyhow::Result<()> {
         for node in self.holders(partition) {
@@ -164,6 +176,15 @@ impl NewGrid {
 
     /// Writes `grid.json`, which completes the grid.
     pub(crate) fn finish(mut self, has_apps: bool) -> anyhow::Result<()> {
+        let founding = Founding {
+            grid_id: self.grid_id,
+            nodes: self.nodes.iter().map(|node| node.id).collect(),
+            partitions: self.partitions,
+            apps: has_apps,
+        };
+        for node in &founding.nodes {
+            founding.plant(&self.data_dir.node(*node))?;
+        }
         let mut file = GridFile::new(self.grid_id, self.partitions, self.nodes.clone());
         file.no_apps = !has_apps;
         self.data_dir.write(&file)?;
@@ -173,7 +194,7 @@ impl NewGrid {
 }
 
 /// Removes the directory of a failed backup or restore.
-pub(super) fn clean_up(path: &Path) {
+pub(crate) fn clean_up(path: &Path) {
     if let Err(error) = std::fs::remove_dir_all(path)
         && error.kind() != std::io::ErrorKind::NotFound
     {

@@ -1,4 +1,5 @@
-//! `grid restore`: creates a new grid from the log that the pump has archived in the database.
+//! `grid restore`: creates a new grid from the log that the pump has archived in the database. With `--backup`, a backup
+//! supplies the partitions that it is newer for (see `restore_backup`).
 //!
 //! ```text
 //!   check the archive's extent ─► per partition, several at a time: newest snapshot ─► replay later blocks
@@ -35,8 +36,9 @@ use crate::application::Build;
 use crate::common::to_failure::ToFailure;
 use crate::comparison;
 use crate::recovery::new_grid::NewGrid;
+use crate::recovery::restore_backup::{BackupReport, BackupSource, database_failure};
 use crate::recovery::restore_keys::{RestoreKeys, write_all};
-use crate::recovery::restore_partitions::{Job, RestoredPartition, Restorer};
+use crate::recovery::restore_partitions::{BackupState, Job, RestoredPartition, Restorer};
 use crate::recovery::torn_messages::TornMessages;
 
 /// `grid restore`
@@ -45,7 +47,11 @@ pub(crate) struct RestoreArgs {
     /// URL of the database that the old grid's data pump wrote to (or set DATABASE_URL)
     #[arg(long, value_name = "URL")]
     pub(crate) database_url: Option<String>,
-    /// Number of nodes in the new grid
+    /// Directory with a backup of the same grid, older or newer than the database. Each partition is restored from the newer
+    /// of the two, and the keys from the backup. `grid backup verify --unpack` makes a directory of a scheduled backup
+    #[arg(long, value_name = "DIR", conflicts_with = "until")]
+    backup: Option<PathBuf>,
+    /// Number of nodes in the new grid; further nodes can join it with empty directories
     #[arg(long, value_name = "N", default_value_t = 3,
         value_parser = clap::value_parser!(u32).range(1..=16))]
     nodes: u32,
@@ -94,6 +100,8 @@ pub(crate) struct RestoredGrid {
     pub(crate) partitions: Vec<RestoredPartition>,
     /// `None` if the restored state is consistent.
     pub(crate) torn: Option<TornMessages>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) backup: Option<BackupReport>,
 }
 
 /// The data that may be missing from the database, according to its own records.
@@ -245,25 +253,26 @@ fn check_until(extent: &ArchiveExtent, until: jiff::Timestamp) -> Result<(), Fai
     }
 }
 
-pub(crate) async fn restore(
+/// Finds how far the restore reaches, and checks that it has the keys and the operator's consent. Changes nothing.
+async fn survey(
     build: Build,
-    context: &mut Context,
     database_url: &str,
     options: &RestoreArgs,
-) -> anyhow::Result<RestoredGrid> {
-    let started = Instant::now();
-    let key_files = RestoreKeys {
-        directory: options.keys.clone(),
-        ticket_key: options.ticket_key.clone(),
-    };
-    let keys = key_files.read()?;
-    let archive_keys = key_files.archive_keys()?;
-    let connecting = ArchiveReader::connect(build.apps.sql(), database_url, archive_keys.clone());
-    let mut reader = connecting.await.map_err(ToFailure::failure)?;
+    archive_keys: &[ArchiveKey],
+    backup: &mut Option<BackupSource>,
+) -> Result<(ArchiveExtent, MissingData), Failure> {
+    let connecting = ArchiveReader::connect(build.apps.sql(), database_url, archive_keys.to_vec());
+    let mut reader = connecting.await.map_err(|error| match options.backup {
+        Some(_) => database_failure(error),
+        None => error.failure(),
+    })?;
     if options.until.is_none() {
         reader.wait_for_pumps().await.map_err(ToFailure::failure)?;
     }
-    let extent = reader.extent().await.map_err(ToFailure::failure)?;
+    let extent = match backup.as_mut() {
+        Some(backup) => backup.combine(&mut reader).await?,
+        None => reader.extent().await.map_err(ToFailure::failure)?,
+    };
     let missing_data = match options.until {
         Some(until) => {
             check_until(&extent, until)?;
@@ -273,19 +282,52 @@ pub(crate) async fn restore(
     };
     missing_data.check(options.accept_data_loss)?;
     for found in &extent.by_partition {
+        if backup_state(backup.as_ref(), found).is_some() {
+            continue;
+        }
         let checked = reader.check_keys(found.partition, target(options, found));
         checked.await.map_err(|error| match error {
-            ArchiveError::NoKey { .. } => no_key(&error, &archive_keys),
+            ArchiveError::NoKey { .. } => no_key(&error, archive_keys),
             error => error.failure(),
         })?;
     }
     reader.close().await;
+    Ok((extent, missing_data))
+}
+
+fn backup_state(backup: Option<&BackupSource>, found: &PartitionExtent) -> Option<BackupState> {
+    backup?.states.get(&found.partition).cloned()
+}
+
+pub(crate) async fn restore(
+    build: Build,
+    context: &mut Context,
+    database_url: &str,
+    options: &RestoreArgs,
+) -> anyhow::Result<RestoredGrid> {
+    let started = Instant::now();
+    let mut backup = match options.backup.clone() {
+        Some(directory) => Some(BackupSource::open(build, directory, context.output).await?),
+        None => None,
+    };
+    let backup_keys = backup.as_ref().and_then(BackupSource::key_directory);
+    let key_files = RestoreKeys {
+        directory: options.keys.clone().or(backup_keys),
+        ticket_key: options.ticket_key.clone(),
+    };
+    let keys = key_files.read()?;
+    let archive_keys = key_files.archive_keys()?;
+    let (extent, missing_data) =
+        survey(build, database_url, options, &archive_keys, &mut backup).await?;
     // The choice is permanent, so an unreadable database must not fall back to this build's default.
     let has_apps = data_pump::schema::has_apps(database_url).await;
     let has_apps = has_apps.map_err(|error| comparison::database(&error))?;
     let apps = build.select(has_apps.unwrap_or(build.has_apps()))?;
     let config = options.config.as_deref();
     let new = NewGrid::begin(context, extent.partitions, options.nodes, config)?;
+    if let Some(directory) = &options.backup {
+        new.install_copies(directory)?;
+    }
     let restorer = Restorer {
         sql: apps.sql(),
         database_url: database_url.to_owned(),
@@ -293,13 +335,14 @@ pub(crate) async fn restore(
         new: Arc::new(new),
         output: context.output,
     };
-    let (partitions, cut) = restore_partitions(options, &extent, &restorer).await?;
+    let (partitions, cut) =
+        restore_partitions(options, &extent, backup.as_ref(), &restorer).await?;
     let torn = TornMessages::list(&restorer, &cut).await?;
     let take_over = match options.until {
         Some(_) => TakeOver::Leave,
         None => TakeOver::Continue,
     };
-    let record = RestoreRecord {
+    let mut record = RestoreRecord {
         by: context.user.to_string(),
         from_grid: extent.grid_id,
         to_grid: restorer.new.grid_id,
@@ -315,6 +358,11 @@ pub(crate) async fn restore(
             .filter_map(RestoredPartition::removal)
             .collect(),
     };
+    let mut report = None;
+    if let Some(backup) = backup {
+        report = Some(backup.prepare_takeover(&restorer).await?);
+        record.indexes = backup.checkpoints;
+    }
     let (mut reader, _bar) = restorer.begin_step("updating the database").await?;
     reader
         .record_restore(&record, take_over)
@@ -338,6 +386,7 @@ pub(crate) async fn restore(
         took_ms: millis(started.elapsed()),
         partitions,
         torn,
+        backup: report,
     })
 }
 
@@ -357,11 +406,13 @@ fn target(options: &RestoreArgs, found: &PartitionExtent) -> Target {
 async fn restore_partitions(
     options: &RestoreArgs,
     extent: &ArchiveExtent,
+    backup: Option<&BackupSource>,
     restorer: &Restorer,
 ) -> anyhow::Result<(Vec<RestoredPartition>, Cut)> {
     let jobs = extent.by_partition.iter().map(|found| Job {
         partition: found.partition,
         target: target(options, found),
+        backup: backup_state(backup, found),
         first_pass: None,
     });
     let mut histories = vec![MessageHistory::empty(extent.partitions); extent.partitions as usize];
@@ -388,6 +439,7 @@ async fn restore_partitions(
     let jobs = beyond.map(|(partition, one)| Job {
         partition: *partition,
         target: Target::entry(cut.index(*partition)),
+        backup: None,
         first_pass: Some(one.clone()),
     });
     for (one, _) in restorer

@@ -95,6 +95,26 @@ pub(crate) fn write_all(directory: &Path, keys: &[RestoreKey]) -> anyhow::Result
         .try_for_each(|(name, key)| write_synced(&directory.join(name), key))
 }
 
+/// The name of an earlier ticket key in a scheduled backup. Numbers begin at 1.
+pub(crate) fn earlier_ticket_key(number: usize) -> String {
+    format!("earlier-ticket-{number}.key")
+}
+
+/// Copies a backup's earlier ticket keys, which decrypt older archived entities, and returns the new files.
+pub(crate) fn copy_earlier(backup: &Path, directory: &Path) -> anyhow::Result<Vec<PathBuf>> {
+    let mut copied = Vec::new();
+    loop {
+        let name = earlier_ticket_key(copied.len() + 1);
+        let (source, target) = (backup.join(&name), directory.join(&name));
+        match fs::read(&source) {
+            Ok(key) => write_synced(&target, &key)?,
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(copied),
+            Err(error) => return Err(unreadable(&source, &error).into()),
+        }
+        copied.push(target);
+    }
+}
+
 /// Creates a new file that only its owner may read.
 pub(crate) fn private_file(path: &Path) -> anyhow::Result<File> {
     OpenOptions::new()

@@ -1,5 +1,7 @@
-//! Rebuilds partitions from the log archive, several at a time, and installs them on the nodes of a new grid.
+//! Rebuilds partitions from the log archive or a backup, several at a time, and installs them on the nodes of a new grid.
 
+use std::fs::File;
+use std::io::BufReader;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
@@ -8,11 +10,13 @@ use cli_shared::failure::Failure;
 use cli_shared::output::Output;
 use cli_shared::rolling::millis;
 use data_pump::archive::{ArchiveKey, ArchiveReader, DiscardedTail, MessageHistory, Target};
-use grid_core::PartitionId;
+use grid::backup::read_snapshot_as;
+use grid_core::{Partition, PartitionId};
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
+use uuid::Uuid;
 
 use crate::common::time_format::to_jiff;
 use crate::common::to_failure::ToFailure;
@@ -42,6 +46,9 @@ pub(crate) struct RestoredPartition {
     pub(crate) block_bytes: u64,
     pub(crate) took_ms: u64,
     pub(crate) left_out: Option<LeftOutEntries>,
+    /// Archived entities that neither the database nor the backup has.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) lost_entities: Vec<Uuid>,
     /// The installed state, on one of its nodes.
     #[serde(skip)]
     snapshot: PathBuf,
@@ -72,10 +79,21 @@ impl RestoredPartition {
     }
 }
 
+/// A partition's snapshot in a backup.
+#[derive(Clone)]
+pub(super) struct BackupState {
+    pub(super) path: PathBuf,
+    pub(super) grid_id: Uuid,
+    /// Later entries that the tables have, and the archive cannot replay.
+    pub(super) left_out: Option<LeftOutEntries>,
+}
+
 /// One partition to rebuild.
 pub(super) struct Job {
     pub(super) partition: PartitionId,
     pub(super) target: Target,
+    /// The state at `target`, if it does not come from the archive.
+    pub(super) backup: Option<BackupState>,
     /// The installed state that this job replaces with an earlier one.
     pub(super) first_pass: Option<RestoredPartition>,
 }
@@ -117,7 +135,7 @@ impl Restorer {
         what: &str,
     ) -> anyhow::Result<Vec<(RestoredPartition, MessageHistory)>> {
         let (mut reader, bar) = (self.connect().await?, self.output.bar(0, what));
-        for job in &jobs {
+        for job in jobs.iter().filter(|job| job.backup.is_none()) {
             let bytes = reader.stored_bytes(job.partition, Some(job.target)).await;
             bar.inc_length(bytes.map_err(ToFailure::failure)?);
         }
@@ -150,6 +168,20 @@ impl Restorer {
         Ok(restored)
     }
 
+    async fn load(
+        &self,
+        partition: PartitionId,
+        backup: BackupState,
+    ) -> anyhow::Result<Box<dyn Partition>> {
+        let space = self.sql.kind().space();
+        let reading = tokio::task::spawn_blocking(move || {
+            let mut input = BufReader::new(File::open(&backup.path)?);
+            let (name, grid_id) = (backup.path.to_string_lossy(), backup.grid_id.as_u128());
+            read_snapshot_as(space, &mut input, &name, grid_id, partition)
+        });
+        Ok(reading.await??)
+    }
+
     /// The permit is held until all writes finish, even if the task is cancelled.
     async fn restore(
         self,
@@ -158,13 +190,26 @@ impl Restorer {
         permit: OwnedSemaphorePermit,
     ) -> anyhow::Result<Option<(RestoredPartition, MessageHistory)>> {
         let started = Instant::now();
+        let mut left_out = job.backup.as_ref().and_then(|backup| backup.left_out);
+        let loaded = match job.backup.clone() {
+            Some(backup) => Some(self.load(job.partition, backup).await?),
+            None => None,
+        };
         let mut reader = self
             .connect()
             .await?
             .with_progress(move |bytes| bar.inc(bytes));
-        let rebuilding =
-            reader.rebuild_with_history(job.partition, self.new.partitions, job.target);
+        let rebuilding = match loaded {
+            Some(state) => reader.replay_with_history(state, self.new.partitions, job.target),
+            None => reader.rebuild_with_history(job.partition, self.new.partitions, job.target),
+        };
         let (rebuilt, history) = rebuilding.await.map_err(ToFailure::failure)?;
+        let mut lost_entities = Vec::new();
+        if job.backup.is_some() {
+            let copies = self.new.copies_folder(job.partition);
+            let lost = reader.lost_entities(&*rebuilt.state, copies).await;
+            lost_entities = lost.map_err(ToFailure::failure)?;
+        }
         reader.close().await;
         let (mut state, new) = (rebuilt.state, self.new);
         let (index, at, state_hash) = (
@@ -172,7 +217,7 @@ impl Restorer {
             to_jiff(state.clock()),
             state.hash().to_string(),
         );
-        let (mut left_out, mut proven_index) = (None, rebuilt.proven_index);
+        let mut proven_index = rebuilt.proven_index;
         if let Some(first) = &job.first_pass {
             // The running hash of a later entry also proves the entries before it.
             if first.base_index <= index {
@@ -180,11 +225,13 @@ impl Restorer {
             }
             left_out = Some(LeftOutEntries {
                 first_index: index + 1,
-                last_index: first.index,
+                last_index: first.end_index(),
                 last_at: first.at,
             });
-            (index + 1..=first.index).try_for_each(|blank| state.apply_blank(blank))?;
             new.remove_partition(job.partition)?;
+        }
+        if let Some(entries) = left_out {
+            (index + 1..=entries.last_index).try_for_each(|blank| state.apply_blank(blank))?;
         } else if index == 0 {
             return Ok(None);
         }
@@ -203,6 +250,7 @@ impl Restorer {
             entries: rebuilt.progress.entries,
             block_bytes: rebuilt.progress.block_bytes,
             left_out,
+            lost_entities,
             snapshot: planting.await??,
             took_ms: millis(started.elapsed()) + job.first_pass.map_or(0, |first| first.took_ms),
         };

@@ -187,15 +187,15 @@ impl Draft {
 
     /// Writes the keys and the manifest, which makes it a backup.
     pub(crate) fn finish(mut self) -> anyhow::Result<Manifest> {
-        let manifest = backup::finish(
-            &self.directory,
+        let mut manifest = Manifest::new(
             self.grid_id,
+            jiff::Timestamp::now(),
             self.apps.sql().has_apps(),
             std::mem::take(&mut self.files),
-            &self.keys,
             self.policy.take(),
-            Some(std::mem::take(&mut self.losses)),
         )?;
+        manifest.salvage = Some(std::mem::take(&mut self.losses));
+        let manifest = backup::finish(&self.directory, manifest, &self.keys)?;
         self.is_finished = true;
         Ok(manifest)
     }

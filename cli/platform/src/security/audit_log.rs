@@ -13,10 +13,12 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
+use std::time::Duration;
 
 use data_pump::line_files::end_partial_line;
 use gateway::AUDIT_LOG;
+use grid::jobs::{Job, JobSpec, Jobs};
 use tracing::Subscriber;
 use tracing_subscriber::Layer;
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -28,6 +30,18 @@ const FILE_BYTES_MAX: u64 = 16 << 20;
 const FILES_MAX: u32 = 8;
 /// The capacity of the queue.
 const RECORDS_MAX: usize = 16_384;
+/// How often the count of lost records is written again while that fails and no record arrives.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+/// There is no grace period, because every failure loses records.
+static JOB: JobSpec = JobSpec::new(
+    "audit_log",
+    "writes audit.log",
+    "free space, and make audit.log and its rotated files in the process's directory writable. Records are lost meanwhile, \
+     and their number is logged afterwards",
+)
+.grace(Duration::ZERO)
+.explained_by(&["disk_full"]);
 
 static RECORDS: OnceLock<SyncSender<Vec<u8>>> = OnceLock::new();
 static LOST: AtomicU64 = AtomicU64::new(0);
@@ -80,18 +94,30 @@ pub(crate) fn open(directory: &Path) -> io::Result<()> {
     if RECORDS.set(sender).is_err() {
         return Err(io::Error::other("the audit log is already open"));
     }
+    let job = Jobs::process().register(&JOB);
     std::thread::Builder::new()
         .name("audit-log".to_owned())
-        .spawn(move || write_records(file, &records))
+        .spawn(move || job.run_blocking(|| write_records(file, &records, &job)))
         .map(drop)
 }
 
-fn write_records(mut file: AuditFile, records: &Receiver<Vec<u8>>) {
-    while let Ok(first) = records.recv() {
+fn write_records(mut file: AuditFile, records: &Receiver<Vec<u8>>, job: &Job) {
+    loop {
+        let first = match records.recv_timeout(RETRY_PAUSE) {
+            Ok(record) => record,
+            Err(RecvTimeoutError::Timeout) if job.is_failing() => Vec::new(),
+            Err(RecvTimeoutError::Timeout) => continue,
+            Err(RecvTimeoutError::Disconnected) => return,
+        };
+        job.working();
         let lost = LOST.swap(0, Ordering::Relaxed);
-        if let Err(error) = write(&mut file, &first, records, lost) {
-            tracing::error!(%error, "the audit log cannot be written");
-            LOST.fetch_add(lost + 1, Ordering::Relaxed);
+        // Flushing first keeps each retry from adding another count to the buffer.
+        let written = file
+            .writer
+            .flush()
+            .and_then(|()| write(&mut file, &first, records, lost));
+        if job.report(written).is_none() {
+            LOST.fetch_add(lost + u64::from(!first.is_empty()), Ordering::Relaxed);
         }
     }
 }
@@ -153,13 +179,16 @@ impl AuditFile {
     fn rotate(&mut self) -> io::Result<()> {
         self.writer.flush()?;
         let aside = |number: u32| self.path.with_extension(format!("log.{number}"));
-        for number in (1..FILES_MAX).rev() {
-            match std::fs::rename(aside(number), aside(number + 1)) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-                _ => {}
-            }
+        // Only the files before the first gap move. Otherwise each retry of a failed rotation would delete another old file.
+        let gap = (1..FILES_MAX).find(|number| !aside(*number).exists());
+        for number in (1..gap.unwrap_or(FILES_MAX)).rev() {
+            std::fs::rename(aside(number), aside(number + 1))?;
         }
-        std::fs::rename(&self.path, aside(1))?;
+        match std::fs::rename(&self.path, aside(1)) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+            // An operator may have moved the file away.
+            _ => {}
+        }
         *self = Self::open(self.path.clone(), self.bytes_max)?;
         Ok(())
     }
@@ -184,6 +213,21 @@ mod tests {
         file.line(b"next\n").expect("written");
         drop(file);
         assert_eq!(std::fs::read(path).expect("read"), b"cut sho\nnext\n");
+    }
+
+    #[test]
+    fn a_log_that_was_moved_away_is_created_again_and_no_old_file_is_lost() {
+        let folder = tempfile::tempdir().expect("temporary directory");
+        let path = folder.path().join("audit.log");
+        let mut file = AuditFile::open(path.clone(), 10).expect("a file");
+        file.line(b"old\n").expect("written");
+        file.rotate().expect("rotated");
+        for _ in 0..FILES_MAX {
+            std::fs::remove_file(&path).expect("removed");
+            file.rotate().expect("rotated");
+        }
+        let old = std::fs::read(path.with_extension("log.2"));
+        assert_eq!(old.expect("kept"), b"old\n");
     }
 
     #[test]

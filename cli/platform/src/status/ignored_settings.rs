@@ -5,6 +5,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use grid::jobs::JobSpec;
 use grid::{ClusterMap, NodeClient};
 use grid_config::{IdentityMode, Settings};
 use serde::{Deserialize, Serialize};
@@ -91,20 +92,22 @@ impl IgnoredSettings {
 
     /// Adds them to the node's status, and logs each when it first applies.
     pub(crate) fn report(self, client: &NodeClient) {
+        static JOB: JobSpec = JobSpec::internal("settings_check", "logs settings without effect");
         let (ignored, mut maps) = (Arc::new(self), client.cluster_map());
         let (attached, map) = (Arc::clone(&ignored), maps.clone());
         client.attach(ATTACHED_IGNORED_SETTINGS, move || {
             serde_json::to_value(attached.current(map.borrow().as_deref())).unwrap_or_default()
         });
-        tokio::spawn(async move {
+        client.jobs().start(&JOB, |job| async move {
             let mut logged = Vec::new();
             loop {
                 let current = ignored.current(maps.borrow_and_update().as_deref());
                 let new = current.iter().filter(|one| !logged.contains(*one));
                 new.for_each(IgnoredSetting::warn);
                 logged = current;
+                job.succeeded();
                 if maps.changed().await.is_err() {
-                    return;
+                    return job.finish();
                 }
             }
         });

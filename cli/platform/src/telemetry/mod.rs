@@ -8,6 +8,7 @@
 //! Install the recorder before creating any metric handle, since a handle is bound only once.
 
 mod catalogue;
+mod job_gauges;
 #[cfg(test)]
 mod manual;
 mod node_gauges;
@@ -20,12 +21,14 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use gateway::Gateway;
+use grid::jobs::{Job, JobSpec, Jobs};
 use grid_config::TracingSettings;
 use grid_core::PartitionId;
 use metrics::{Label, counter, gauge, histogram};
 use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
 
 use catalogue::{Kind, Labels, Metric, SECTIONS, Unit};
+use job_gauges::JobGauges;
 pub(crate) use node_gauges::NodeGauges;
 pub(crate) use process_gauges::ProcessGauges;
 
@@ -42,6 +45,9 @@ const COUNTS: [f64; 12] = [
     1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0, 1_024.0, 4_096.0,
 ];
 
+static UPKEEP: JobSpec =
+    JobSpec::internal("metrics", "aggregates histogram samples").every(UPKEEP_INTERVAL);
+
 /// Reads the metrics of this process.
 #[derive(Clone)]
 pub(crate) struct Telemetry {
@@ -52,7 +58,7 @@ impl Telemetry {
     /// Starts metrics and tracing. Call it once per process, before any metric is created. `instance` names the process in spans.
     pub(crate) fn start(tracing: &TracingSettings, instance: &str) -> anyhow::Result<Self> {
         let telemetry = Self::install().context("the metrics cannot be recorded")?;
-        tokio::spawn(telemetry.clone().upkeep());
+        Jobs::process().start(&UPKEEP, |job| telemetry.clone().upkeep(job));
         otlp::install(tracing, instance)?;
         Ok(telemetry)
     }
@@ -79,7 +85,9 @@ impl Telemetry {
         metrics
             .filter(|metric| process.has_apps || !metric.needs_apps)
             .for_each(Metric::register);
+        let jobs = JobGauges::new(gateway.shared().grid.client.jobs().clone());
         gateway.serve_metrics(move || {
+            jobs.publish();
             process.publish();
             match &node {
                 Some(node) => node.publish().retain_current(&self.handle.render()),
@@ -89,12 +97,13 @@ impl Telemetry {
     }
 
     /// Aggregates histogram samples periodically. Never returns, so spawn it.
-    async fn upkeep(self) {
+    async fn upkeep(self, job: Job) {
         let mut ticks = tokio::time::interval(UPKEEP_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
             self.handle.run_upkeep();
+            job.succeeded();
         }
     }
 }

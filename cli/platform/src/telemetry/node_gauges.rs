@@ -26,6 +26,7 @@ impl NodeGauges {
         }
         self.client.publish_gauges();
         (self.publish_apps)();
+        crate::status::backups::publish_gauges(&self.client);
         self.publish_outbox();
         let status = self.client.status();
         let replicas = status.replicas.iter();

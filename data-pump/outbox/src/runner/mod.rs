@@ -1,6 +1,7 @@
 //! Runs the outbox jobs of the partitions that this node leads.
 
 mod batched_results;
+pub(crate) mod health;
 mod ownership;
 pub(crate) mod progress;
 mod queues;
@@ -8,11 +9,14 @@ pub(crate) mod schedule;
 mod webhook_jobs;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
+use grid::jobs::{Job, JobSpec};
 use grid::{GridClient, OpenJobs};
 use grid_core::relay::outbox::{JobUpdate, OutboxJob};
 use grid_core::{PartitionId, Timestamp};
@@ -25,6 +29,7 @@ use crate::job::{JobAttempt, Priority, QueueSpec, Step, WEBHOOK_QUEUE};
 use crate::job_runner::{JobRunner, RunningJob};
 use crate::webhooks::WebhookSender;
 use batched_results::{BatchedResults, RECHECK_AFTER};
+use health::QueueHealth;
 use ownership::RestoreHold;
 use progress::{ExternalServices, Progress};
 use queues::Queues;
@@ -37,6 +42,8 @@ const SCAN_INTERVAL: Duration = Duration::from_secs(1);
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay of a job whose service is rate limiting.
 const BUSY_PAUSE: Duration = Duration::from_secs(1);
+
+static JOB: JobSpec = JobSpec::internal("outbox", "schedules outbox jobs").every(SCAN_INTERVAL);
 
 /// A node's runner of outbox jobs.
 #[derive(Debug)]
@@ -76,7 +83,8 @@ impl Outbox {
 
     /// Runs jobs in a task of its own, until stopped.
     pub fn spawn(self, client: GridClient<Platform>, stop: CancellationToken) {
-        tokio::spawn(run(Arc::new(self), client, stop));
+        let jobs = client.jobs().clone();
+        jobs.start(&JOB, |job| run(Arc::new(self), client, stop, job));
     }
 
     fn classify(&self, body: &[u8]) -> (QueueSpec, JobProfile) {
@@ -94,12 +102,17 @@ impl Outbox {
     }
 }
 
-async fn run(outbox: Arc<Outbox>, client: GridClient<Platform>, stop: CancellationToken) {
-    // Dropping this set aborts the background tasks.
-    let mut background = JoinSet::new();
-    Arc::clone(&outbox.runner).start_background(&client, &mut background);
+async fn run(
+    outbox: Arc<Outbox>,
+    client: GridClient<Platform>,
+    stop: CancellationToken,
+    scheduler: Job,
+) {
     let (batch, committing) = BatchedResults::new(client.clone());
-    background.spawn(committing);
+    let of_runner = Arc::clone(&outbox.runner).background_jobs(&client);
+    // Dropping this set aborts the background jobs.
+    let _background: JoinSet<()> = of_runner.into_iter().chain([committing]).collect();
+    let queue_health = QueueHealth::new(client.jobs(), &*outbox.runner);
     let mut queues = Queues::new(outbox.progress());
     // The highest job number of each partition that is already queued.
     let mut seen: BTreeMap<PartitionId, u64> = BTreeMap::new();
@@ -121,13 +134,18 @@ async fn run(outbox: Arc<Outbox>, client: GridClient<Platform>, stop: Cancellati
                 schedule.lock().restart(partition, receiver, now);
             }
             outbox.runner.share_rate_limits(client.gateways().len());
+            queue_health.refresh(&outbox.progress);
+            scheduler.succeeded();
         }
         scan(&client, &outbox, &mut queues, &mut seen, &mut hold).await;
         queues.set_down(|queue| outbox.runner.is_down(queue), Instant::now());
-        queues.start_due(|job_id, job_state| {
+        queues.start_due(|queue, job_id, job_state| {
             let job = client.job(job_id.0, job_id.1)?;
             let (client, outbox, batch) = (client.clone(), Arc::clone(&outbox), batch.clone());
-            Some(async move { attempt(&client, &outbox, &batch, job_id, &job, job_state).await })
+            let reporter = queue_health.job_of(queue);
+            Some(async move {
+                attempt(&client, &outbox, &batch, job_id, &job, job_state, reporter).await
+            })
         });
         let wakeups = opened.iter_mut().map(|opened| async {
             // A replica that was removed adds no more jobs.
@@ -138,7 +156,7 @@ async fn run(outbox: Arc<Outbox>, client: GridClient<Platform>, stop: Cancellati
         let mut wakeups: FuturesUnordered<_> = wakeups.collect();
         let wake = queues.next().map_or(scan_at, |next| next.min(scan_at));
         tokio::select! {
-            () = stop.cancelled() => return,
+            () = stop.cancelled() => return scheduler.finish(),
             () = queues.join_next() => {}
             Some(()) = wakeups.next() => {}
             () = tokio::time::sleep_until(wake.into()) => {}
@@ -199,6 +217,7 @@ async fn attempt(
     (partition, number): JobId,
     job: &OutboxJob,
     job_state: JobState,
+    reporter: Option<Job>,
 ) -> Option<NextAttempt> {
     let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or_default();
     let job_attempt = JobAttempt {
@@ -216,11 +235,14 @@ async fn attempt(
     };
     let step = match decode_task(&job.body) {
         Some(Task::UnitWebhook(job)) => match running.with_current_url(outbox.kind, &job) {
-            Some(webhook) => running.deliver_webhook(&webhook).await,
+            Some(webhook) => catching_panic(running.deliver_webhook(&webhook)).await,
             None => Step::Busy,
         },
-        None => outbox.runner.attempt(running).await,
+        None => catching_panic(outbox.runner.attempt(running)).await,
     };
+    if let Some(reporter) = reporter {
+        health::report(&reporter, &step);
+    }
     let is_batched = matches!(step, Step::DoneBatched(_));
     let next_attempt = |job_state, pause, error| {
         Some(NextAttempt {
@@ -244,16 +266,11 @@ async fn attempt(
             return next_attempt(JobState::default(), pause, ErrorUpdate::Set(why));
         }
         Step::Busy => return next_attempt(job_state, BUSY_PAUSE, ErrorUpdate::Unchanged),
-        Step::Unreachable(pause, reason) => {
-            tracing::debug!(%partition, number, reason, "an outbox job failed, and will be retried");
-            return failed(pause, reason);
-        }
+        Step::Unreachable(pause, reason) => return failed(pause, reason),
         Step::Refused(reason) if job_state.failures + 1 < FAILURES_MAX => {
-            tracing::debug!(%partition, number, reason, "an outbox job failed, and will be retried");
             return failed(None, reason);
         }
         Step::RetryAfter(delay, reason) if job_state.failures + 1 < FAILURES_MAX => {
-            tracing::debug!(%partition, number, reason, ?delay, "an outbox job is retried");
             return failed(Some(delay.max(job_state.failed().1)), reason);
         }
         Step::Refused(reason) | Step::RetryAfter(_, reason) | Step::GivenUp(reason) => {
@@ -273,6 +290,14 @@ async fn attempt(
     }
 }
 
+/// After an uncaught panic, the job would count as running for ever, and never be retried or reported.
+async fn catching_panic(attempt: BoxFuture<'_, Step>) -> Step {
+    let caught = AssertUnwindSafe(attempt).catch_unwind().await;
+    caught.unwrap_or_else(|_| {
+        Step::Refused("the attempt panicked; report a bug with the node's log".to_owned())
+    })
+}
+
 async fn commit_update(
     client: &GridClient<Platform>,
     partition: PartitionId,
@@ -281,4 +306,18 @@ async fn commit_update(
     let deadline = Instant::now() + COMMIT_TIMEOUT;
     let response = client.update_job(partition, update, deadline).await;
     response.is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn an_attempt_that_panics_counts_as_rejected() {
+        async fn faulty() -> Step {
+            panic!("a bug")
+        }
+        let step = catching_panic(Box::pin(faulty())).await;
+        assert!(matches!(step, Step::Refused(error) if error.contains("panicked")));
+    }
 }

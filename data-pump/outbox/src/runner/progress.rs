@@ -45,6 +45,13 @@ impl Progress {
         found.map_or(0, |(_, schedule)| schedule.lock().len())
     }
 
+    /// Whether a queue has a job whose last attempt failed.
+    pub(super) fn has_failures(&self, queue: QueueSpec) -> bool {
+        let queues = self.0.lock();
+        let mut queues = queues.iter();
+        queues.any(|(spec, schedule)| *spec == queue && schedule.lock().has_failures())
+    }
+
     /// The number of jobs of each kind that have been failing for over a minute.
     #[must_use]
     pub fn stuck(&self) -> BTreeMap<JobKind, u64> {

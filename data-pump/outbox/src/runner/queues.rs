@@ -32,14 +32,17 @@ struct Queue {
 
 impl Queue {
     /// Starts due jobs, up to the concurrency limit.
-    fn start_due<A: RunningAttempt>(&mut self, start: &impl Fn(JobId, JobState) -> Option<A>) {
+    fn start_due<A: RunningAttempt>(
+        &mut self,
+        start: &impl Fn(QueueSpec, JobId, JobState) -> Option<A>,
+    ) {
         let now = Instant::now();
         while self.free() > 0 && self.probe_at.is_none_or(|at| at <= now) {
             let due = self.schedule.lock().take(now, self.free());
             let Some((job_id, job_state)) = due else {
                 return;
             };
-            let Some(attempt) = start(job_id, job_state) else {
+            let Some(attempt) = start(self.spec, job_id, job_state) else {
                 self.schedule.lock().end(job_id);
                 continue;
             };
@@ -61,8 +64,7 @@ impl Queue {
         match ended {
             Ok((job_id, Some(next))) => schedule.reschedule(job_id, next, Instant::now()),
             Ok((job_id, None)) => schedule.end(job_id),
-            // The next scan finds the job again.
-            Err(_) => {}
+            Err(error) => tracing::error!(%error, "an outbox job waits until the node restarts"),
         }
         true
     }
@@ -127,7 +129,7 @@ impl Queues {
     /// Starts the jobs that are due. `start` returns `None` for a job that has ended meanwhile.
     pub(super) fn start_due<A: RunningAttempt>(
         &mut self,
-        start: impl Fn(JobId, JobState) -> Option<A>,
+        start: impl Fn(QueueSpec, JobId, JobState) -> Option<A>,
     ) {
         for queue in &mut self.all {
             queue.start_due(&start);
@@ -178,7 +180,7 @@ mod tests {
         }
         let waiting = || [slow, WEBHOOK_QUEUE].map(|queue| progress.waiting(queue));
         assert_eq!(waiting(), [2, 1]);
-        queues.start_due(|(_, number), _| {
+        queues.start_due(|_, (_, number), _| {
             Some(async move {
                 if number == 1 {
                     std::future::pending::<()>().await;

@@ -255,6 +255,10 @@ impl Schedule {
         self.jobs.len()
     }
 
+    pub(crate) fn has_failures(&self) -> bool {
+        self.jobs.values().any(|job| job.job_state.failures > 0)
+    }
+
     pub(crate) fn attempts(&self, job_id: JobId, now: Instant) -> Option<JobAttempts> {
         let job = self.jobs.get(&job_id)?;
         Some(JobAttempts {

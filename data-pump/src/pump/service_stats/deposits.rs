@@ -1,9 +1,11 @@
 //! Request statistics of standalone gateways. They have no database access, so they send their hourly totals to a node, whose pump
-//! writes them.
+//! writes them. The totals that a process could not deliver before it stopped have the same form, in a spool file.
 //!
-//! A gateway that gets no acknowledgement retries a minute later with the updated totals, so an outage of nodes or the database
+//! A gateway that gets no acknowledgement retries with the updated totals, so an outage of nodes or the database
 //! loses nothing. The node validates the data: a public-facing process is the least trusted, and no input may break the report.
 
+use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,10 +16,12 @@ use processing_unit::Platform;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
+use uuid::Uuid;
 
 use super::hours::{HOUR_MS, HOURS_MAX, RequestStats};
-use super::{DatabaseRoute, Gateway, Uploader, record_request_stats, write_rows};
+use super::{DatabaseRoute, Gateway, Uploader, record_request_stats, spool_files, write_rows};
 use crate::pump::connections::WRITE_WAIT;
+use crate::pump::error::WriterFailure;
 use crate::pump::shared::{PumpContext, wall_clock_ms};
 use crate::pump::tasks::ApplicationTasks;
 
@@ -30,7 +34,7 @@ const KIND_BYTES_MAX: usize = 32;
 /// The largest count in one entry, so that sums over many days do not overflow in the database.
 const REQUESTS_MAX: u64 = 1 << 40;
 /// This bit is set in the IDs of standalone gateways, so that they cannot overwrite a node's totals.
-const STANDALONE_BIT: u64 = 1 << 63;
+pub(super) const STANDALONE_BIT: u64 = 1 << 63;
 
 /// A gateway's statistics for one hour.
 #[derive(Debug, Serialize, Deserialize)]
@@ -42,6 +46,32 @@ struct HourReport {
 }
 
 impl HourReport {
+    /// Groups rows, which are ordered by time, by their hour.
+    fn of(
+        started_ms: u64,
+        objectives: &ObjectiveSettings,
+        rows: &[(u64, RequestStats)],
+    ) -> Vec<Self> {
+        let hours = rows.chunk_by(|one, next| one.0 == next.0).map(|rows| Self {
+            started_ms,
+            objectives: objectives.clone(),
+            begins_ms: rows[0].0,
+            kinds: rows.iter().map(|(_, stats)| stats.clone()).collect(),
+        });
+        hours.collect()
+    }
+
+    async fn write(self, shared: &Arc<PumpContext>, node: u64) -> Result<(), WriterFailure> {
+        let Self {
+            started_ms,
+            objectives,
+            begins_ms,
+            kinds,
+        } = self;
+        let rows: Vec<_> = kinds.into_iter().map(|stats| (begins_ms, stats)).collect();
+        write_rows(shared, Gateway { node, started_ms }, &objectives, &rows).await
+    }
+
     fn is_plausible(&self, now_ms: u64) -> bool {
         let latest_ms = now_ms.saturating_add(HOUR_MS);
         let earliest_ms = now_ms.saturating_sub((HOURS_MAX as u64 + 1) * HOUR_MS);
@@ -67,32 +97,72 @@ impl HourReport {
     }
 }
 
-/// Sends this gateway's rows to the nodes, one hour at a time. Returns whether all were written.
-pub(crate) async fn deposit(
+/// Sends this gateway's rows to the nodes, one hour at a time.
+pub(super) async fn deposit(
     client: &RoutingClient<Platform>,
     started_ms: u64,
     objectives: &ObjectiveSettings,
     rows: &[(u64, RequestStats)],
-) -> bool {
-    for rows in rows.chunk_by(|one, next| one.0 == next.0) {
-        let Some((begins_ms, _)) = rows.first() else {
-            continue;
-        };
-        let hour = HourReport {
-            started_ms,
-            objectives: objectives.clone(),
-            begins_ms: *begins_ms,
-            kinds: rows.iter().map(|(_, stats)| stats.clone()).collect(),
-        };
-        let Ok(payload) = serde_json::to_vec(&hour) else {
-            return false;
-        };
+) -> Result<(), String> {
+    for hour in HourReport::of(started_ms, objectives, rows) {
+        let payload = serde_json::to_vec(&hour).map_err(|error| error.to_string())?;
         if !client.deposit(&payload, DEPOSIT_WAIT).await {
-            tracing::debug!("no node writes service levels now; they are handed over later");
-            return false;
+            return Err("no node can write to the database".to_owned());
         }
     }
-    true
+    Ok(())
+}
+
+/// Saves rows in a new spool file. Each line has the gateway's ID and one hour.
+pub(super) fn spool_hours(
+    folder: &Path,
+    gateway: Gateway,
+    objectives: &ObjectiveSettings,
+    rows: &[(u64, RequestStats)],
+) -> io::Result<()> {
+    let mut lines = Vec::new();
+    for hour in HourReport::of(gateway.started_ms, objectives, rows) {
+        serde_json::to_writer(&mut lines, &(gateway.node, hour))?;
+        lines.push(b'\n');
+    }
+    match lines.is_empty() {
+        true => Ok(()),
+        false => spool_files::create(folder, Uuid::new_v4(), &lines),
+    }
+}
+
+/// A spool file may wait for any length of time, so no hour is too old.
+fn parse_spooled(line: &str, now_ms: u64) -> Option<(u64, HourReport)> {
+    let parsed = serde_json::from_str::<(u64, HourReport)>(line).ok();
+    parsed.filter(|(_, hour)| hour.is_plausible(now_ms.min(hour.begins_ms)))
+}
+
+/// Writes the hours of a spool file, and deletes it.
+pub(super) async fn write_spooled_hours(
+    shared: &Arc<PumpContext>,
+    path: &Path,
+) -> Result<(), String> {
+    let unusable = |error: io::Error| format!("{}: {error}", path.display());
+    let content = std::fs::read(path).map_err(unusable)?;
+    let now_ms = wall_clock_ms();
+    let hours: Vec<_> = String::from_utf8_lossy(&content)
+        .lines()
+        .map(|line| parse_spooled(line, now_ms))
+        .collect();
+    let mut damaged = 0_u64;
+    for parsed in hours {
+        match parsed {
+            Some((node, hour)) => hour
+                .write(shared, node)
+                .await
+                .map_err(|error| error.to_string())?,
+            None => damaged += 1,
+        }
+    }
+    if damaged > 0 {
+        tracing::warn!(path = %path.display(), lines = damaged, "skipped invalid lines of request statistics");
+    }
+    spool_files::remove(path).map_err(unusable)
 }
 
 /// Writes the statistics and other uploads that gateways send to this node, one at a time, until the pump stops.
@@ -114,13 +184,7 @@ pub(in crate::pump) async fn store_deposits(
                 tracing::warn!(gateway, "a gateway's request statistics are invalid");
                 continue;
             };
-            let gateway = Gateway {
-                node: deposit.gateway | STANDALONE_BIT,
-                started_ms: hour.started_ms,
-            };
-            let kinds = hour.kinds.into_iter();
-            let rows: Vec<_> = kinds.map(|stats| (hour.begins_ms, stats)).collect();
-            let writing = write_rows(&shared, gateway, &hour.objectives, &rows);
+            let writing = hour.write(&shared, deposit.gateway | STANDALONE_BIT);
             match tokio::time::timeout(WRITE_WAIT, writing).await {
                 Ok(Ok(())) => deposit.kept(),
                 Ok(Err(error)) => {
@@ -138,6 +202,9 @@ pub(in crate::pump) async fn store_deposits(
 pub struct StatsReporter {
     stop: watch::Sender<bool>,
     tasks: Vec<JoinHandle<()>>,
+    client: RoutingClient<Platform>,
+    /// The gateway's directory.
+    directory: PathBuf,
 }
 
 impl StatsReporter {
@@ -146,13 +213,24 @@ impl StatsReporter {
     #[must_use]
     pub fn start(
         client: RoutingClient<Platform>,
+        directory: &Path,
         objectives: ObjectiveSettings,
         read: impl Fn() -> Vec<RequestStats> + Send + Sync + 'static,
     ) -> Self {
         let (stop, stopped) = watch::channel(false);
-        let task = record_request_stats(DatabaseRoute::Nodes(client), stopped, objectives, read);
-        let tasks = vec![tokio::spawn(task)];
-        Self { stop, tasks }
+        let (route, directory) = (DatabaseRoute::Nodes(client.clone()), directory.to_owned());
+        let recording =
+            record_request_stats(route, directory.clone(), stopped.clone(), objectives, read);
+        let handing_over = client.jobs().start(&spool_files::HANDOVER, |job| {
+            spool_files::keep_handing_over(client.clone(), directory.clone(), stopped, job)
+        });
+        let tasks = vec![tokio::spawn(recording), handing_over];
+        Self {
+            stop,
+            tasks,
+            client,
+            directory,
+        }
     }
 
     /// Also runs an application's uploader.
@@ -161,8 +239,8 @@ impl StatsReporter {
         self.tasks.push(tokio::spawn(task));
     }
 
-    /// Sends the remaining data, for at most two seconds. Call this after the gateway has stopped, while the connection to the
-    /// nodes is still open.
+    /// Sends the remaining data, and hands what the database does not take to a node. That takes a few seconds at most. Call this
+    /// after the gateway has stopped, while the connection to the nodes is still open.
     #[async_recursion]
     pub async fn shutdown(self) {
         self.stop.send_replace(true);
@@ -171,6 +249,7 @@ impl StatsReporter {
                 tracing::error!(%error, "the gateway could not upload its last records before it stopped");
             }
         }
+        spool_files::hand_over_at_stop(&self.client, &self.directory).await;
     }
 }
 
@@ -191,6 +270,31 @@ mod tests {
                 answered: vec![(10, 3), (60_000, 1)],
             }],
         }
+    }
+
+    #[test]
+    fn spooled_hours_keep_their_gateway_and_never_expire() {
+        let directory = tempfile::tempdir().expect("temporary directory");
+        let folder = directory.path().join(spool_files::STATISTICS_DIR);
+        let gateway = Gateway {
+            node: 4,
+            started_ms: NOW_MS,
+        };
+        let rows = [NOW_MS, NOW_MS + HOUR_MS].map(|at_ms| (at_ms, hour().kinds.remove(0)));
+        spool_hours(&folder, gateway, &hour().objectives, &[]).expect("nothing to save");
+        spool_hours(&folder, gateway, &hour().objectives, &rows).expect("saved");
+        let files = spool_files::closed_files(&folder).expect("listed");
+        assert_eq!(files.len(), 1);
+        let text = std::fs::read_to_string(&files[0].1).expect("text");
+        let read = |now_ms| -> Vec<(u64, u64)> {
+            let hours = text.lines().filter_map(|line| parse_spooled(line, now_ms));
+            hours.map(|(node, hour)| (node, hour.begins_ms)).collect()
+        };
+        assert_eq!(
+            read(NOW_MS + 9_000 * HOUR_MS),
+            [(4, NOW_MS), (4, NOW_MS + HOUR_MS)]
+        );
+        assert!(read(NOW_MS - 2 * HOUR_MS).is_empty(), "of the future");
     }
 
     #[test]

@@ -6,18 +6,22 @@
 //! ```
 //!
 //! The statistics bypass the log and the partition writers, because a node that leads no partition serves clients too. During a
-//! database outage the [`hours`] are buffered, and no client waits. A killed process loses its last minute.
+//! database outage the [`hours`] are buffered, and no client waits. A process that stops saves its unwritten hours in
+//! [`spool_files`]. A killed process loses them: usually its last minute.
 //!
 //! Invariant: a row's counts only grow, even if a write is repeated or arrives late.
 
 pub(crate) mod deposits;
 pub(crate) mod hours;
+pub mod spool_files;
 
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
 use grid::RoutingClient;
+use grid::jobs::{Job, JobSpec, Jobs, Task};
 use grid_config::{ObjectiveSettings, Percent};
 use processing_unit::Platform;
 use sqlx::{Connection, PgConnection};
@@ -27,12 +31,23 @@ use uuid::Uuid;
 use super::claim::check_owner;
 use super::connections::WRITE_WAIT;
 use super::error::{WriteError, WriterFailure};
+use super::jobs::{DATABASE_FINDINGS, DATABASE_REMEDY};
 use super::shared::{PumpContext, end_lease, wall_clock_ms};
-use deposits::deposit;
+use deposits::{STANDALONE_BIT, deposit, spool_hours, write_spooled_hours};
 use hours::{HourlyStats, RequestStats};
 
 /// How often the totals are read and written, aligned to full minutes.
 const PERIOD_MS: u64 = 60_000;
+
+/// How often a failed write is retried, and a node looks for spool files.
+const RETRY_MS: u64 = 3_000;
+
+static JOB: JobSpec = JobSpec::new(
+    "request_statistics",
+    "writes the request statistics to the database",
+    DATABASE_REMEDY,
+)
+.explained_by(DATABASE_FINDINGS);
 
 /// How long a shutdown waits for the last totals to be written.
 const STOP_WAIT: Duration = Duration::from_secs(2);
@@ -55,69 +70,144 @@ pub enum DatabaseRoute {
 }
 
 /// Makes a task that sends an application's data from a gateway to the database, until the receiver signals a stop.
-pub type Uploader =
-    Box<dyn FnOnce(DatabaseRoute, watch::Receiver<bool>) -> BoxFuture<'static, ()> + Send + Sync>;
+pub type Uploader = Box<dyn FnOnce(DatabaseRoute, watch::Receiver<bool>) -> Task + Send + Sync>;
 
 impl DatabaseRoute {
-    /// Returns whether all rows were written.
+    /// The process's job registry.
+    #[must_use]
+    pub fn jobs(&self) -> &Jobs {
+        match self {
+            Self::Pump(shared) => shared.client.jobs(),
+            Self::Nodes(client) => client.jobs(),
+        }
+    }
+
+    /// Reports the result of a write, and returns whether it has succeeded.
+    pub fn report(&self, job: &Job, written: Result<(), impl Display>) -> bool {
+        if written.is_err() && !self.has_database(job) {
+            job.idle();
+            return false;
+        }
+        job.report(written).is_some()
+    }
+
+    /// A standalone gateway knows of a database only after its first write. Until then the nodes report an outage.
+    fn has_database(&self, job: &Job) -> bool {
+        matches!(self, Self::Pump(_)) || job.status().last_success_at_ms.is_some()
+    }
+
+    /// Writes all unwritten hours.
     async fn write(
         &self,
-        started_ms: u64,
+        gateway: Gateway,
         objectives: &ObjectiveSettings,
-        rows: &[(u64, RequestStats)],
-    ) -> bool {
+        hours: &mut HourlyStats,
+    ) -> Result<(), String> {
+        let rows: Vec<_> = hours.unwritten().collect();
         match self {
+            _ if rows.is_empty() => {}
             Self::Pump(shared) => {
-                let node = shared.client.node_id();
-                let gateway = Gateway { node, started_ms };
-                let written = write_rows(shared, gateway, objectives, rows).await;
-                if let Err(error) = &written {
-                    tracing::debug!(%error, "cannot write request statistics, and will retry");
-                }
-                written.is_ok()
+                let written = write_rows(shared, gateway, objectives, &rows).await;
+                written.map_err(|error| error.to_string())?;
             }
-            Self::Nodes(client) => deposit(client, started_ms, objectives, rows).await,
+            Self::Nodes(client) => deposit(client, gateway.started_ms, objectives, &rows).await?,
         }
+        hours.mark_written();
+        Ok(())
     }
 }
 
-/// Writes the statistics every minute until `stop`, then flushes the rest.
-pub(super) async fn record_request_stats(
+/// Writes the statistics every minute until `stop`, then flushes the rest. `directory` is that of the process.
+pub(super) fn record_request_stats(
     route: DatabaseRoute,
-    mut stop: watch::Receiver<bool>,
+    directory: PathBuf,
+    stop: watch::Receiver<bool>,
     objectives: ObjectiveSettings,
+    read: impl Fn() -> Vec<RequestStats> + Send + Sync + 'static,
+) -> Task {
+    let jobs = route.jobs().clone();
+    jobs.run(&JOB, |job| async move {
+        let folder = directory.join(spool_files::STATISTICS_DIR);
+        record(&route, &folder, stop, &objectives, read, &job).await;
+        job.finish();
+    })
+}
+
+async fn record(
+    route: &DatabaseRoute,
+    folder: &Path,
+    mut stop: watch::Receiver<bool>,
+    objectives: &ObjectiveSettings,
     read: impl Fn() -> Vec<RequestStats>,
+    job: &Job,
 ) {
+    let node = match route {
+        DatabaseRoute::Pump(shared) => shared.client.node_id(),
+        DatabaseRoute::Nodes(client) => client.sender_id() | STANDALONE_BIT,
+    };
     let started_ms = wall_clock_ms();
+    let gateway = Gateway { node, started_ms };
     let mut hours = HourlyStats::new(started_ms);
-    let mut has_written = false;
-    loop {
-        let pause_ms = PERIOD_MS - wall_clock_ms() % PERIOD_MS;
-        let is_stopping = tokio::select! {
-            _ = stop.wait_for(|stop| *stop) => true,
-            () = tokio::time::sleep(Duration::from_millis(pause_ms)) => false,
-        };
-        let dropped = hours.read(wall_clock_ms(), read());
-        if dropped > 0 {
-            metrics::counter!("pump_served_hours_dropped_total").increment(dropped);
-            // Do not warn on a grid that has never had a database.
-            if has_written {
-                tracing::warn!(
-                    "an hour of request statistics is dropped, because the database has been unreachable for too long"
-                );
+    let recording = async {
+        let mut minute = started_ms / PERIOD_MS;
+        loop {
+            tokio::time::sleep(Duration::from_millis(RETRY_MS - wall_clock_ms() % RETRY_MS)).await;
+            let now_ms = wall_clock_ms();
+            if minute != now_ms / PERIOD_MS {
+                minute = now_ms / PERIOD_MS;
+                count_dropped(hours.read(now_ms, read()), route.has_database(job));
             }
-        }
-        let rows: Vec<_> = hours.unwritten().collect();
-        if !rows.is_empty() {
-            let wait = if is_stopping { STOP_WAIT } else { WRITE_WAIT };
-            let writing = route.write(started_ms, &objectives, &rows);
-            if tokio::time::timeout(wait, writing).await == Ok(true) {
-                hours.mark_written();
-                has_written = true;
+            let files = match route {
+                DatabaseRoute::Pump(_) => spool_files::closed_files(folder),
+                DatabaseRoute::Nodes(_) => Ok(Vec::new()),
+            };
+            let backlog = hours.unwritten().count() + files.as_ref().map_or(1, Vec::len);
+            if backlog == 0 {
+                job.idle();
+                continue;
             }
+            job.set_backlog(backlog as u64);
+            let writing = async {
+                route.write(gateway, objectives, &mut hours).await?;
+                let files = files.map_err(|error| format!("{}: {error}", folder.display()))?;
+                if let DatabaseRoute::Pump(shared) = route {
+                    for (_, path) in files {
+                        write_spooled_hours(shared, &path).await?;
+                    }
+                }
+                Ok::<(), String>(())
+            };
+            let written = tokio::time::timeout(WRITE_WAIT, Box::pin(writing)).await;
+            route.report(
+                job,
+                written.unwrap_or_else(|_| Err("the write has timed out".to_owned())),
+            );
         }
-        if is_stopping {
-            return;
+    };
+    tokio::select! {
+        _ = stop.wait_for(|stop| *stop) => {}
+        () = recording => {}
+    }
+    count_dropped(hours.read(wall_clock_ms(), read()), route.has_database(job));
+    // After a failure the hours are still unwritten.
+    let _ = tokio::time::timeout(
+        STOP_WAIT,
+        Box::pin(route.write(gateway, objectives, &mut hours)),
+    )
+    .await;
+    let rows: Vec<_> = hours.unwritten().collect();
+    if let Err(error) = spool_hours(folder, gateway, objectives, &rows) {
+        tracing::error!(%error, folder = %folder.display(), "the last request statistics can be neither written nor saved, and are lost");
+    }
+}
+
+fn count_dropped(hours: u64, has_database: bool) {
+    if hours > 0 {
+        metrics::counter!("pump_served_hours_dropped_total").increment(hours);
+        if has_database {
+            tracing::warn!(
+                "an hour of request statistics is dropped, because the database has been unreachable for too long"
+            );
         }
     }
 }

@@ -8,15 +8,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Router;
-use axum::extract::Path;
-use axum::routing::{get, post};
+use axum::extract::{Extension, Path};
 use futures_util::future::join_all;
 use processing_unit::LEVEL_UNITS;
 use processing_unit::units::{self, Answer, Description, LogLine, Progress, Query, UnitStatus};
 use serde::Serialize;
 use uuid::Uuid;
 
+use super::access::Operator;
+use super::table::AdminRoutes;
 use crate::connection::http::{HttpResult, ok};
 use crate::failure::Failure;
 use crate::shared::{Shared, SharedState};
@@ -27,17 +27,18 @@ const PARTITION_WAIT: Duration = Duration::from_secs(3);
 /// The log lines in one response, over all partitions.
 const LOG_LINES_MAX: usize = 1_000;
 
-pub(super) fn routes() -> Router<Arc<Shared>> {
-    Router::new()
-        .route("/units", get(list).post(changes::deploy))
-        .route("/units/{unit}", get(describe))
-        .route("/units/{unit}/logs", get(logs))
-        .route("/units/{unit}/entities", get(inspection::entities))
-        .route("/units/{unit}/entity", get(inspection::entity))
-        .route("/units/{unit}/failed", get(inspection::failed))
-        .route("/units/{unit}/entities/{action}", post(repairs::edit))
-        .route("/units/{unit}/failed/{action}", post(repairs::resolve))
-        .route("/units/{unit}/{action}", post(changes::change))
+pub(super) fn routes() -> AdminRoutes<Arc<Shared>> {
+    AdminRoutes::default()
+        .read("/units", list)
+        .change("/units", changes::deploy)
+        .read("/units/{unit}", describe)
+        .export("/units/{unit}/logs", logs)
+        .export("/units/{unit}/entities", inspection::entities)
+        .export("/units/{unit}/entity", inspection::entity)
+        .export("/units/{unit}/failed", inspection::failed)
+        .change("/units/{unit}/entities/{action}", repairs::edit)
+        .change("/units/{unit}/failed/{action}", repairs::resolve)
+        .change("/units/{unit}/{action}", changes::change)
 }
 
 /// Sends a query to every partition. Returns the answers with their partitions' numbers, and the numbers of the others.
@@ -123,8 +124,21 @@ pub(super) async fn list(shared: SharedState) -> HttpResult {
     })
 }
 
-pub(super) async fn describe(shared: SharedState, Path(unit): Path<String>) -> HttpResult {
-    ok(&existing(&shared, &unit).await?)
+pub(super) async fn describe(
+    shared: SharedState,
+    Extension(operator): Extension<Operator>,
+    Path(unit): Path<String>,
+) -> HttpResult {
+    let mut found = existing(&shared, &unit).await?;
+    if operator.read_only {
+        // The URL of a webhook is often its receiver's only credential. An empty one means that the webhook is off.
+        let versions = found.active.iter_mut().chain(&mut found.previous);
+        let urls = versions.flat_map(|version| version.webhooks.values_mut());
+        for url in urls.filter(|url| !url.is_empty()) {
+            "(hidden)".clone_into(url);
+        }
+    }
+    ok(&found)
 }
 
 pub(super) async fn logs(shared: SharedState, Path(unit): Path<String>) -> HttpResult {

@@ -2,10 +2,11 @@
 
 use std::time::Instant;
 
-use axum::extract::Request;
+use axum::extract::{MatchedPath, Request};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use grid::trace::HttpExchange;
 use grid::{CommandClass, REQUEST_LOG};
 use tracing::Instrument;
 
@@ -48,12 +49,13 @@ pub(super) async fn observe(shared: SharedState, mut request: Request, next: Nex
     if matches!(*request.method(), Method::POST | Method::PUT) {
         request.extensions_mut().insert(ignored_fields.clone());
     }
-    let mut response = if shared.identity.admits_origin(peer, request.headers()) {
+    let (uri, headers) = (request.uri(), request.headers());
+    let mut response = if shared.identity.admits_origin(peer, uri, headers) {
         match admit(&shared, &request) {
             Ok(permit) => {
                 let serving = next.run(request).instrument(span);
                 let response = match traced {
-                    Some((traced, _)) => Box::pin(traced.context.scope(serving)).await,
+                    Some((traced, ..)) => Box::pin(traced.context.scope(serving)).await,
                     None => serving.await,
                 };
                 drop(permit);
@@ -64,14 +66,15 @@ pub(super) async fn observe(shared: SharedState, mut request: Request, next: Nex
     } else {
         let failure = Failure::new(
             ErrorCode::Forbidden,
-            "requests from this origin are not allowed",
+            "requests from this origin are not allowed; see gateway.identity.allowed_origins",
         );
         Problem::from(failure).into_response()
     };
     let code = response.extensions().get::<ErrorCode>().copied();
     shared.metrics.count(kind, code, started.elapsed());
-    if let Some((traced, call)) = traced {
-        traced.finish(call, code.map(|code| (code, code.as_str())));
+    if let Some((traced, call, mut http)) = traced {
+        http.status = response.status().as_u16();
+        traced.finish(call, Some(*http), code.map(|code| (code, code.as_str())));
     }
     let headers = response.headers_mut();
     headers.insert(REQUEST_ID, request_id);
@@ -80,20 +83,26 @@ pub(super) async fn observe(shared: SharedState, mut request: Request, next: Nex
     response
 }
 
-/// The span of a sampled request, with the name of its call.
+/// The span of a sampled request, with the name of its call. The exchange gets its status from the response.
 fn start_span(
     shared: &Shared,
     kind: RequestKind,
     request: &Request,
-) -> Option<(RequestSpan, &'static str)> {
+) -> Option<(RequestSpan, &'static str, Box<HttpExchange>)> {
     if kind == RequestKind::HttpOperator {
         return None;
     }
     let traceparent = || request.headers().get("traceparent")?.to_str().ok();
     let span = shared.tracer.start(traceparent, &shared.edge.rng)?;
+    let route = request.extensions().get::<MatchedPath>();
     Some((
         span,
         call_of(shared.calls, request).map_or("other", |call| call.name),
+        Box::new(HttpExchange {
+            method: request.method().to_string(),
+            route: route.map(|route| route.as_str().to_owned()),
+            status: 0,
+        }),
     ))
 }
 

@@ -78,19 +78,22 @@ async fn ready(shared: SharedState) -> HttpResult {
     )
 }
 
-/// In mode `trusted` any local request may read the metrics; otherwise the admin or metrics token is needed.
+/// In mode `trusted` any local request may read the metrics; otherwise the metrics token or any operator's is needed.
 fn may_read_metrics(shared: &Shared, headers: &HeaderMap) -> bool {
-    let admin_token = shared.admin.as_ref().map(|admin| &admin.token);
-    let mut tokens = admin_token.into_iter().chain(&shared.metrics_token);
-    let is_valid = |text| tokens.any(|token| token.matches(text));
-    shared.identity.is_trusted() || Bearer::of(headers).token().is_some_and(is_valid)
+    let token = Bearer::of(headers).token();
+    let (admin, scraper) = (shared.admin.as_ref(), shared.metrics_token.as_ref());
+    shared.identity.is_trusted()
+        || scraper
+            .zip(token)
+            .is_some_and(|(own, text)| own.matches(text))
+        || admin.is_some_and(|admin| admin.authenticate(token).is_ok())
 }
 
 /// Serves the metrics in the Prometheus text format.
 async fn metrics(shared: SharedState, headers: HeaderMap) -> HttpResult {
     if !may_read_metrics(&shared, &headers) {
         let text = "metrics are for operators: header `Authorization: Bearer …`, with the token of \
-                    gateway.metrics_token_file or the admin token";
+                    gateway.metrics_token_file, the admin token or an operator's token";
         return Err(Failure::new(ErrorCode::Unauthenticated, text).into());
     }
     let reading = tokio::task::spawn_blocking(move || shared.metrics_text.read());

@@ -23,9 +23,16 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
     let documented = Arc::new(AdminFields::read(shared.web_files.text("openapi.json")));
     let check_fields = from_fn_with_state((Arc::clone(&shared), documented), admin_fields::check);
     let admin = admin::routes::routes().merge(shared.app.admin_routes());
+    if let Some(access) = &shared.admin {
+        // Each listener builds the same table.
+        access.table.get_or_init(|| admin.table);
+    }
     let observed = Router::new()
         .merge(probes::routes())
-        .nest(admin::routes::PREFIX, admin.route_layer(check_fields))
+        .nest(
+            admin::routes::PREFIX,
+            admin.router.route_layer(check_fields),
+        )
         .route("/v1/route", get(route::route))
         .merge(sessions::routes())
         .merge(calls::routes(shared.calls))

@@ -6,16 +6,30 @@
 //! valid.
 
 use std::path::PathBuf;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::http::Uri;
+use grid::jobs::{Job, JobSpec};
 use jsonwebtoken::Algorithm;
 use parking_lot::RwLock;
 use tokio::time::Instant;
 
 use super::keys::{Key, KeySet, NoKey};
 use super::provider_client::{ProviderClient, ProviderUrlError};
+
+/// The longest pause after a failed fetch.
+const RETRY_PAUSE_MAX: Duration = Duration::from_secs(60);
+/// How often the pause is reconsidered, since a fetch on demand may fail meanwhile.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+pub(crate) static JOB: JobSpec = JobSpec::new(
+    "identity_keys",
+    "fetches the identity provider's keys",
+    "check gateway.identity.jwks_url or jwks_file, the provider and the firewall. The cached keys stay in use, and tokens \
+     with a newer key are rejected",
+);
 
 /// The configured keys cannot be used. The gateway does not start until the operator fixes the settings.
 #[derive(Debug, thiserror::Error)]
@@ -49,6 +63,8 @@ pub(crate) struct KeySource {
     fetching: tokio::sync::Mutex<Option<Instant>>,
     refresh: Duration,
     refresh_min: Duration,
+    /// Set by the periodic refresh. Fetches on demand report to it too.
+    job: OnceLock<Job>,
 }
 
 impl KeySource {
@@ -84,6 +100,7 @@ impl KeySource {
             fetching: tokio::sync::Mutex::new(None),
             refresh,
             refresh_min,
+            job: OnceLock::new(),
         }
     }
 
@@ -104,10 +121,15 @@ impl KeySource {
     }
 
     /// Refetches the keys periodically. Never returns, so spawn it.
-    pub(crate) async fn refresh_periodically(&self) {
+    pub(crate) async fn refresh_periodically(&self, job: &Job) {
+        let job = self.job.get_or_init(|| job.clone());
+        let retry_max = self.refresh.min(RETRY_PAUSE_MAX);
         loop {
             self.fetch_unless_younger(self.refresh_min).await;
-            tokio::time::sleep(self.refresh).await;
+            let fetched_at = Instant::now();
+            while fetched_at.elapsed() < job.retry_pause(retry_max).unwrap_or(self.refresh) {
+                tokio::time::sleep(CHECK_INTERVAL).await;
+            }
         }
     }
 
@@ -121,14 +143,9 @@ impl KeySource {
         let fetched = self.fetch().await;
         let result = if fetched.is_ok() { "ok" } else { "failed" };
         metrics::counter!("gateway_identity_key_fetches_total", "result" => result).increment(1);
-        match fetched {
-            Ok(keys) => *self.cached.write() = Some(keys),
-            Err(error) => {
-                tracing::warn!(
-                    error,
-                    "the identity provider's keys cannot be fetched; the cached keys stay in use"
-                );
-            }
+        let stored = fetched.map(|keys| *self.cached.write() = Some(keys));
+        if let Some(job) = self.job.get() {
+            job.report(stored);
         }
     }
 

@@ -8,6 +8,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use grid::jobs::Job;
 use grid_config::{DefaultRole, IdentitySettings, LoginToken, TokenAlgorithm};
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::{Algorithm, DecodingKey, Validation, decode, decode_header};
@@ -244,9 +245,9 @@ impl Verifier {
     }
 
     /// Refreshes the provider's keys periodically. Returns at once if there is no provider.
-    pub(crate) async fn keep_refreshing_keys(&self) {
+    pub(crate) async fn keep_refreshing_keys(&self, job: &Job) {
         if let Some(provider) = &self.provider {
-            provider.keys.refresh_periodically().await;
+            provider.keys.refresh_periodically(job).await;
         }
     }
 

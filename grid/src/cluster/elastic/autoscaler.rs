@@ -1,7 +1,7 @@
 //! Computes the wanted numbers of nodes and gateways, with reasons. Pure: the caller supplies the load and the time.
 
 use super::hysteresis::{Hysteresis, Periods};
-use super::load::GridLoad;
+use super::load::{GridLoad, PartitionLoad};
 use super::pins::why_needed;
 use super::policy::{Policy, ScaleTarget};
 use super::settings::{ScalingSettings, ms};
@@ -25,6 +25,21 @@ pub(super) struct Observation<'a> {
 
 /// A number of processes, with the reason for it.
 struct Need(u32, String);
+
+impl Need {
+    fn at_most(self, usable: u32) -> Self {
+        match self.0 > usable {
+            true => Self(
+                usable,
+                format!(
+                    "{}; further nodes would get none of the busy partitions' work",
+                    self.1
+                ),
+            ),
+            false => self,
+        }
+    }
+}
 
 /// Remembers for how long the load has been high or low. A new meta leader starts with no such memory.
 #[derive(Debug, Default)]
@@ -59,10 +74,14 @@ impl Autoscaler {
             rise_ms: ms(settings.grow_after_s),
             fall_ms: ms(settings.shrink_after_s),
         };
-        let current = policy.target.unwrap_or(ScaleTarget {
+        let mut current = policy.target.unwrap_or(ScaleTarget {
             nodes: observed.map.eligible().len() as u32,
-            gateways: observed.load.gateways,
+            gateways: 0,
         });
+        // Gateways that were not scaled so far shrink from their actual number, after the usual period.
+        if current.gateways == 0 {
+            current.gateways = observed.load.gateways;
+        }
         let nodes_min = settings.nodes_min.max(observed.map.replicas);
         let nodes = Dimension {
             name: "nodes",
@@ -74,23 +93,7 @@ impl Autoscaler {
                 nodes_for_memory(current.nodes, observed),
             ]),
         };
-        let (users, connections) = (
-            observed.load.sum(|load| load.expected_users),
-            observed.load.connections,
-        );
-        let gateways = Dimension {
-            name: "gateways",
-            current: current.gateways,
-            bounds: (settings.gateways_min, settings.gateways_max),
-            planned: Need(
-                processes_for(users, settings.gateway_connections),
-                format!("{users} users are expected"),
-            ),
-            measured: Need(
-                processes_with_margin(current.gateways, connections, settings.gateway_connections),
-                format!("{connections} clients are connected"),
-            ),
-        };
+        let gateways = gateway_needs(settings, current.gateways, observed.load);
         let (nodes, nodes_reason) = nodes.decide(&mut self.nodes, observed, periods);
         let (gateways, gateways_reason) = gateways.decide(&mut self.gateways, observed, periods);
         let mut assessment = Assessment {
@@ -156,6 +159,56 @@ impl Dimension {
     }
 }
 
+fn gateway_needs(settings: &ScalingSettings, current: u32, load: &GridLoad) -> Dimension {
+    let users = load.sum(|load| load.expected_users);
+    let (connections, requests) = (load.connections, load.requests_per_s);
+    let for_users = processes_for(users, settings.gateway_connections).max(processes_for(
+        settings.commands_of(users),
+        settings.gateway_requests_per_s(),
+    ));
+    Dimension {
+        name: "gateways",
+        current,
+        // Without a gateway no client could cause the load that brings one back.
+        bounds: (
+            settings.gateways_min.max(1).min(settings.gateways_max),
+            settings.gateways_max,
+        ),
+        planned: Need(for_users, format!("{users} users are expected")),
+        measured: largest([
+            Need(
+                processes_with_margin(current, connections, settings.gateway_connections),
+                format!("{connections} clients are connected"),
+            ),
+            Need(
+                processes_with_margin(current, requests, settings.gateway_requests_per_s()),
+                format!("{requests} requests/s arrive"),
+            ),
+        ]),
+    }
+}
+
+/// The most nodes that can share the partitions' commands. A partition works only on its replicas' nodes. For one that
+/// saturates them, further nodes can only take the other partitions away.
+fn usable_nodes(
+    settings: &ScalingSettings,
+    observed: Observation<'_>,
+    rate_of: impl Fn(&PartitionLoad) -> u64,
+) -> u32 {
+    let (replicas, capacity) = (observed.map.replicas, settings.node_commands_per_s);
+    let (mut saturating, mut other_rate) = (0_u32, 0_u64);
+    for rate in observed.load.partitions.values().map(rate_of) {
+        match processes_for(rate, capacity) > replicas {
+            true => saturating += 1,
+            false => other_rate = other_rate.saturating_add(rate),
+        }
+    }
+    let for_others = processes_with_margin(u32::MAX, other_rate, capacity).max(replicas);
+    for_others
+        .saturating_add(saturating * replicas)
+        .min(observed.map.partitions * replicas)
+}
+
 /// The nodes that the schedule needs. Traffic that has already arrived for a peak is not counted twice.
 fn planned_nodes(policy: &Policy, observed: Observation<'_>) -> Need {
     let settings = &policy.scaling;
@@ -179,11 +232,15 @@ fn planned_nodes(policy: &Policy, observed: Observation<'_>) -> Need {
         "{expected} commands/s are expected; the largest peak is the {} of {}, with {} users",
         peak.kind, peak.entity, peak.users
     );
+    let usable = usable_nodes(settings, observed, |load| {
+        settings.commands_of(load.expected_users)
+    });
     largest([
         Need(
             processes_for(expected, settings.node_commands_per_s),
             reason,
-        ),
+        )
+        .at_most(usable),
         isolated,
     ])
 }
@@ -192,17 +249,19 @@ fn planned_nodes(policy: &Policy, observed: Observation<'_>) -> Need {
 fn measured_nodes(settings: &ScalingSettings, current: u32, observed: Observation<'_>) -> Need {
     let load = observed.load;
     let arrived = load.sum(|load| load.commands_per_s);
-    let rate = load.sum(|load| {
+    let rate_of = |load: &PartitionLoad| {
         load.commands_per_s
             .max(settings.commands_of(load.expected_users))
-    });
+    };
+    let rate = load.sum(rate_of);
     let by_rate = Need(
         processes_with_margin(current, rate, settings.node_commands_per_s),
         match rate - arrived {
             0 => format!("{arrived} commands/s arrive"),
             more => format!("{arrived} commands/s arrive, and {more} more are expected"),
         },
-    );
+    )
+    .at_most(usable_nodes(settings, observed, rate_of));
     let (rejections, delay_ms) = (
         load.sum(|load| load.rejections_per_s),
         load.queue_delay_ms(),
@@ -215,9 +274,19 @@ fn measured_nodes(settings: &ScalingSettings, current: u32, observed: Observatio
     // Another node is added only once the previous one has taken its share.
     let has_settled =
         observed.map.eligible().len() as u32 >= current && observed.map.moving().is_none();
+    let usable = usable_nodes(settings, observed, |load| {
+        let is_overloaded =
+            load.rejections_per_s > 0 || load.queue_delay_ms > u64::from(settings.queue_delay_ms);
+        if is_overloaded {
+            u64::MAX
+        } else {
+            rate_of(load)
+        }
+    });
     largest([
         by_rate,
-        Need(current + u32::from(has_settled), overload_reason),
+        // An overloaded grid does not shrink, since moves would add to its load.
+        Need(current + u32::from(has_settled), overload_reason).at_most(usable.max(current)),
     ])
 }
 

@@ -27,7 +27,6 @@ const FREEZING_SHARE: u32 = 10;
 const CREATION_MS_MAX: u64 = 60_000;
 /// The most reservations in the policy, released ones included.
 const RESERVATIONS_MAX: usize = 256;
-const HISTORY_MAX: usize = 32;
 
 /// The controller's memory of recent load.
 #[derive(Debug, Default)]
@@ -59,10 +58,7 @@ impl Controller {
                 .as_ref()
                 .filter(|_| has_same_nodes);
             let reason = gateways_reason.unwrap_or(&assessment.nodes_reason).clone();
-            if next.history.len() >= HISTORY_MAX {
-                next.history.pop_front();
-            }
-            next.history.push_back(ScaleEvent {
+            next.record(ScaleEvent {
                 at: now,
                 target,
                 reason,

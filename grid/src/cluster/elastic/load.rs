@@ -31,6 +31,7 @@ pub(crate) struct LoadReport {
     /// The serial of the sender's policy.
     pub(crate) serial: u64,
     pub(crate) connections: u64,
+    pub(crate) requests_per_s: u64,
     /// The partitions that the sender leads.
     pub(crate) partitions: BTreeMap<PartitionId, PartitionLoad>,
     /// The partitions that the sender leads although it has halted.
@@ -150,6 +151,9 @@ pub struct GridLoad {
     pub partitions: BTreeMap<PartitionId, PartitionLoad>,
     /// The client connections of all gateways.
     pub connections: u64,
+    /// The client requests that all gateways answer, by HTTP or WebSocket.
+    #[serde(default)]
+    pub requests_per_s: u64,
     /// The standalone gateways that have reported.
     pub gateways: u32,
     /// The members that have not reported.
@@ -193,22 +197,42 @@ impl GridLoad {
     }
 }
 
+/// The outcome of a driver's latest round.
+#[derive(Clone, Debug)]
+pub(super) struct DriverReport {
+    pub(super) error: Option<String>,
+    /// Since the start of the receiving node.
+    pub(super) at_ms: u64,
+}
+
+/// The load on one process's gateway.
+#[derive(Clone, Copy, Debug)]
+struct ClientLoad {
+    connections: u64,
+    requests_per_s: u64,
+}
+
 /// The latest reports that a node has received.
 #[derive(Debug, Default)]
 pub(crate) struct LoadTable {
-    connections: BTreeMap<u64, (u64, Instant)>,
+    clients: BTreeMap<u64, (ClientLoad, Instant)>,
     partitions: BTreeMap<PartitionId, (PartitionLoad, Instant)>,
     memory: BTreeMap<NodeId, (MemoryStatus, Instant)>,
     halted: BTreeMap<NodeId, (Vec<PartitionId>, Instant)>,
+    pub(super) driver: Option<DriverReport>,
 }
 
 impl LoadTable {
     pub(super) fn record(&mut self, from: u64, report: LoadReport, map: &ClusterMap, now: Instant) {
-        if self.connections.len() >= PROCESSES_MAX {
-            self.connections.retain(|_, (_, at)| is_fresh(*at, now));
+        if self.clients.len() >= PROCESSES_MAX {
+            self.clients.retain(|_, (_, at)| is_fresh(*at, now));
         }
-        if self.connections.len() < PROCESSES_MAX || self.connections.contains_key(&from) {
-            self.connections.insert(from, (report.connections, now));
+        if self.clients.len() < PROCESSES_MAX || self.clients.contains_key(&from) {
+            let load = ClientLoad {
+                connections: report.connections,
+                requests_per_s: report.requests_per_s,
+            };
+            self.clients.insert(from, (load, now));
         }
         // A gateway leads no partition.
         if map.nodes.contains_key(&from) {
@@ -250,17 +274,20 @@ impl LoadTable {
             .map(|(partition, (load, _))| (*partition, load.clone()))
             .collect();
         let processes = self
-            .connections
+            .clients
             .iter()
             .filter(|(_, (_, at))| is_fresh(*at, now));
-        let processes: BTreeMap<u64, u64> = processes
-            .map(|(id, (connections, _))| (*id, *connections))
-            .collect();
+        let processes: BTreeMap<u64, ClientLoad> =
+            processes.map(|(id, (load, _))| (*id, *load)).collect();
         let members = map.members().map(|(node, _)| node);
+        let sum = |figure: fn(&ClientLoad) -> u64| {
+            processes.values().map(figure).fold(0, u64::saturating_add)
+        };
         GridLoad {
             silent_partitions: map.partitions.saturating_sub(partitions.len() as u32),
             partitions,
-            connections: processes.values().copied().fold(0, u64::saturating_add),
+            connections: sum(|load| load.connections),
+            requests_per_s: sum(|load| load.requests_per_s),
             gateways: processes
                 .keys()
                 .filter(|id| !map.nodes.contains_key(id))

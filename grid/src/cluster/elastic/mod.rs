@@ -13,13 +13,15 @@
 //! Invariants:
 //! * only the meta leader changes the policy, by compare-and-set, so two controllers never act on the same state;
 //! * a missing report never counts as idleness, and a new meta leader observes a full period before it shrinks the grid;
-//! * the controller drains a node before any driver stops it, and never goes below the replica count or loses a needed zone.
+//! * the controller drains a node before any driver stops it, and never goes below the replica count or loses a needed zone;
+//! * while gateways are scaled, their target is at least one.
 //!
 //! This module starts and stops no process.
 
 mod autoscaler;
 mod controller;
 pub(crate) mod coordinator;
+mod health;
 mod hysteresis;
 pub(crate) mod load;
 mod pins;
@@ -31,6 +33,7 @@ pub(crate) mod status;
 #[cfg(test)]
 mod tests;
 
+pub use health::DRIVER_ERROR_CHARS_MAX;
 pub use load::{GridLoad, PartitionLoad, Peak};
 pub use policy::{LeaderPreferences, Pin, Policy, Reservation, ScaleEvent, ScaleTarget};
 pub use settings::ScalingSettings;

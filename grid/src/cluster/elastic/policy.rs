@@ -11,6 +11,8 @@ use crate::cluster::decisions::Decision;
 use crate::cluster::map::ClusterMap;
 use crate::node_id::NodeId;
 
+const HISTORY_MAX: usize = 32;
+
 /// The placement policy of a grid.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -130,6 +132,19 @@ impl LeaderPreferences {
 }
 
 impl Policy {
+    /// Whether the autoscaler is off because an operator has turned it off, and not because it was never on.
+    #[must_use]
+    pub fn was_turned_off(&self) -> bool {
+        !self.scaling.enabled && !self.history.is_empty()
+    }
+
+    pub(super) fn record(&mut self, event: ScaleEvent) {
+        if self.history.len() >= HISTORY_MAX {
+            self.history.pop_front();
+        }
+        self.history.push_back(event);
+    }
+
     /// Whether a new sale must avoid this partition.
     #[must_use]
     pub fn is_reserved(&self, partition: PartitionId) -> bool {

@@ -11,18 +11,21 @@ use super::policy::Policy;
 use crate::cluster::gateways::SERVICE_LOAD;
 use crate::cluster::grid_view::GridView;
 use crate::cluster::map::META;
+use crate::jobs::{Job, JobSpec};
 use crate::node::components::Components;
-use crate::platform::{self, monotonic_now, whole_ms};
+use crate::platform::{monotonic_now, whole_ms};
 use crate::replica::state::Outage;
 use crate::transport::Replier;
 
 const PERIOD: Duration = Duration::from_secs(1);
 const ANSWER_WAIT: Duration = Duration::from_secs(1);
 
+pub(crate) static JOB: JobSpec = JobSpec::internal("load_reports", "reports the node's load");
+
 /// Runs on every node until `stop` is cancelled.
-pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
+pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken, job: Job) {
     let mut sampled_at = monotonic_now();
-    while platform::sleep_unless_stopped(PERIOD, &stop).await {
+    while job.next_round(PERIOD, &stop).await {
         let now = monotonic_now();
         let elapsed = now.saturating_duration_since(std::mem::replace(&mut sampled_at, now));
         let mut report = report_of(&components);
@@ -40,6 +43,7 @@ pub(crate) fn report_of(grid_view: &GridView) -> LoadReport {
     LoadReport {
         serial: grid_view.current_policy().serial,
         connections: grid_view.connections.load(Ordering::Relaxed),
+        requests_per_s: grid_view.requests_per_s.load(Ordering::Relaxed),
         ..LoadReport::default()
     }
 }

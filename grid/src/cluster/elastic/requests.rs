@@ -11,8 +11,10 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::controller::reserve;
-use super::coordinator::{commit, read_as_leader};
-use super::policy::{LeaderPreferences, Policy, Rank};
+use super::coordinator::{commit, driver_reports_level, read_as_leader};
+use super::health::DRIVER_ERROR_CHARS_MAX;
+use super::load::{DriverReport, GridLoad};
+use super::policy::{LeaderPreferences, Policy, Rank, ScaleEvent, ScaleTarget};
 use super::settings::ScalingSettings;
 use super::status::{PartitionPlacement, PlacementStatus, ScaleStatus};
 use crate::client::{NodeClient, Router};
@@ -27,7 +29,7 @@ use crate::error::GridError;
 use crate::leadership::balance::View;
 use crate::leadership::transfers;
 use crate::node::components::Components;
-use crate::platform::{monotonic_now, remaining};
+use crate::platform::{monotonic_now, remaining, since, wall_now, whole_ms};
 use crate::transport::Replier;
 
 /// Timeout of one request to the meta leader.
@@ -56,6 +58,8 @@ enum Request {
         entity: Uuid,
     },
     Decide(PartitionId, u64, Remedy),
+    /// A driver's heartbeat, with its current error.
+    Driver(Option<String>),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -66,6 +70,7 @@ enum Response {
     /// Whether the entity had a reservation.
     Released(bool),
     Decided(Decision),
+    Recorded,
     Rejected(Rejection),
     /// This node does not lead the meta group, or another change came first.
     Retry,
@@ -119,12 +124,13 @@ async fn try_answer(
     let decided = match (&request, now) {
         (Request::Scale | Request::Placement { leaders: None, .. }, _) => None,
         (Request::SetScaling(settings), _) => {
-            if let Some(mistake) = settings.mistake() {
-                return Err(Rejection::Policy { mistake });
-            }
-            policy.scaling = *settings;
-            policy.target = policy.target.filter(|_| settings.enabled);
+            set_scaling(&mut policy, *settings, &map, &load)?;
             None
+        }
+        (Request::Driver(error), _) => {
+            let (error, at_ms) = (error.clone(), whole_ms(since(components.started)));
+            components.local_state.loads.lock().driver = Some(DriverReport { error, at_ms });
+            Some(Response::Recorded)
         }
         (
             Request::Placement {
@@ -190,6 +196,30 @@ async fn try_answer(
     }))
 }
 
+fn set_scaling(
+    policy: &mut Policy,
+    settings: ScalingSettings,
+    map: &ClusterMap,
+    load: &GridLoad,
+) -> Result<(), Rejection> {
+    if let Some(mistake) = settings.mistake() {
+        return Err(Rejection::Policy { mistake });
+    }
+    if policy.scaling.enabled && !settings.enabled {
+        policy.record(ScaleEvent {
+            at: wall_now(),
+            target: ScaleTarget {
+                nodes: map.eligible().len() as u32,
+                gateways: load.gateways,
+            },
+            reason: "an operator has turned the autoscaler off".to_owned(),
+        });
+    }
+    policy.scaling = settings;
+    policy.target = policy.target.filter(|_| settings.enabled);
+    Ok(())
+}
+
 async fn decide_halt(
     components: &Arc<Components>,
     policy: &mut Policy,
@@ -199,7 +229,7 @@ async fn decide_halt(
     let reports = client
         .cluster_status(monotonic_now() + 2 * STATUS_WAIT)
         .await;
-    let decided = decide(policy, request, &reports, crate::platform::wall_now());
+    let decided = decide(policy, request, &reports, wall_now());
     decided
         .map(Response::Decided)
         .map_err(|mistake| Rejection::Policy { mistake })
@@ -335,6 +365,13 @@ impl Router {
             .store(connections, Ordering::Relaxed);
     }
 
+    /// Sets the rate of client requests that this process reports to the autoscaler.
+    pub fn report_requests(&self, per_s: u64) {
+        self.grid_view
+            .requests_per_s
+            .store(per_s, Ordering::Relaxed);
+    }
+
     /// Reserves a partition, and returns an ID in it for the dedicated sale. The same `token` gives the same ID. Returns once
     /// the other processes have had time to learn of the reservation.
     ///
@@ -417,6 +454,32 @@ impl NodeClient {
             Ok(_) => Err(GridError::Unavailable),
             Err(rejection) => Ok(Err(rejection)),
         }
+    }
+
+    /// Records that a driver runs, with its current error. The meta leader keeps the latest report in memory.
+    ///
+    /// # Errors
+    /// As for [`Self::scale`].
+    #[async_recursion]
+    pub async fn report_driver(
+        &self,
+        error: Option<String>,
+        deadline: Instant,
+    ) -> PolicyResult<()> {
+        // An older meta leader would not answer, and no driver is missed before the upgrade is finished.
+        if self.feature_level() < driver_reports_level(&self.components) {
+            return Ok(Ok(()));
+        }
+        let error: Option<String> = error.map(|error| {
+            let printable = error
+                .chars()
+                .map(|letter| if letter.is_control() { ' ' } else { letter });
+            printable.take(DRIVER_ERROR_CHARS_MAX).collect()
+        });
+        let response = self
+            .send_policy_request(Request::Driver(error), deadline)
+            .await?;
+        Ok(response.map(drop))
     }
 
     /// Returns the placement and its plan, after replacing the preferences for leaders if some are given. A dry run only plans.

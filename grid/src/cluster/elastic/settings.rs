@@ -18,13 +18,13 @@ pub struct ScalingSettings {
     pub nodes_min: u32,
     /// The most nodes.
     pub nodes_max: u32,
-    /// The fewest standalone gateways.
+    /// The fewest standalone gateways. While gateways are scaled, one always stays.
     pub gateways_min: u32,
     /// The most standalone gateways. With 0, drivers leave the gateways alone.
     pub gateways_max: u32,
     /// The commands per second that the grid should serve for each of its nodes.
     pub node_commands_per_s: u32,
-    /// The client connections that one gateway should serve.
+    /// The client connections that one gateway should serve. It should serve half as many requests per second.
     pub gateway_connections: u32,
     /// The commands that each expected user sends per minute of a peak.
     pub user_commands_per_min: u32,
@@ -98,6 +98,11 @@ impl ScalingSettings {
         Some(format!(
             "`{name}` must be between {min} and {max}, not {value}"
         ))
+    }
+
+    /// The client requests per second, by HTTP or WebSocket, that one gateway should serve.
+    pub(super) fn gateway_requests_per_s(&self) -> u32 {
+        self.gateway_connections.div_ceil(2)
     }
 
     /// The commands per second that this many expected users send.

@@ -24,6 +24,9 @@ pub struct Assessment {
     pub waiting: Option<String>,
     /// The node whose drain starts now.
     pub drains: Option<NodeId>,
+    /// The driver's current error, or that no driver reports.
+    #[serde(default)]
+    pub driver_problem: Option<String>,
 }
 
 /// The autoscaler's state, from the meta leader.
@@ -53,14 +56,17 @@ impl ScaleStatus {
         )
     }
 
-    /// The number of standalone gateways that must run; `None` if gateways are not scaled.
+    /// The number of standalone gateways that must run, never 0; `None` if gateways are not scaled.
     #[must_use]
     pub fn gateways_to_run(&self) -> Option<u32> {
         let target = self
             .policy
             .target
             .filter(|_| self.policy.scaling.gateways_max > 0);
-        target.map(|target| target.gateways)
+        // A target of 0 is from an older build, or from the moment before gateways were scaled.
+        target
+            .map(|target| target.gateways)
+            .filter(|count| *count > 0)
     }
 }
 

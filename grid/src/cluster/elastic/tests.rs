@@ -1,5 +1,7 @@
 //! The controller and both planners together, on maps alone: a model grid applies every decision at once.
 
+mod sizing;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -9,6 +11,7 @@ use uuid::Uuid;
 
 use super::autoscaler::Observation;
 use super::controller::{Controller, reserve};
+use super::health::Watchdog;
 use super::{
     Assessment, GridLoad, PartitionLoad, Policy, ScaleStatus, ScalingSettings, TransferReason,
 };
@@ -38,7 +41,12 @@ struct Model {
     zones: Vec<&'static str>,
     has_driver: bool,
     lacks_reports: bool,
+    /// Of partition 0.
     rejections: u64,
+    gateways: u32,
+    requests_per_s: u64,
+    watchdog: Watchdog,
+    progress: Result<(), String>,
     down: BTreeSet<NodeId>,
     assessment: Assessment,
     /// Replica moves and leadership transfers so far.
@@ -73,6 +81,10 @@ impl Model {
             has_driver: true,
             lacks_reports: false,
             rejections: 0,
+            gateways: 0,
+            requests_per_s: 0,
+            watchdog: Watchdog::default(),
+            progress: Ok(()),
             down: BTreeSet::new(),
             assessment: Assessment::default(),
             changes: 0,
@@ -130,7 +142,7 @@ impl Model {
         let load_of = |partition: PartitionId| {
             let mut load = PartitionLoad::new(partition, &self.policy);
             load.commands_per_s = self.rates.get(&partition.0).copied().unwrap_or(0);
-            load.rejections_per_s = self.rejections;
+            load.rejections_per_s = self.rejections * u64::from(partition.0 == 0);
             for demand in self
                 .demands
                 .iter()
@@ -147,6 +159,8 @@ impl Model {
                 .map(load_of)
                 .collect(),
             silent_partitions: if self.lacks_reports { PARTITIONS } else { 0 },
+            gateways: self.gateways,
+            requests_per_s: self.requests_per_s,
             ..GridLoad::default()
         }
     }
@@ -174,6 +188,9 @@ impl Model {
                 observed,
                 Timestamp::from_millis(observed.now_ms),
             );
+            self.progress = self
+                .watchdog
+                .check_progress(&self.policy, &self.assessment, observed);
             self.run_driver(&map, load);
             self.changes += settle_all(
                 &mut self.space,
@@ -376,64 +393,6 @@ fn the_grid_grows_ahead_of_an_on_sale_holds_still_while_it_opens_and_shrinks_aft
     );
     model.run(15);
     assert_eq!(model.map().eligible(), [1, 2, 3].into());
-}
-
-#[test]
-fn an_on_sale_that_is_brought_forward_grows_the_grid_at_once() {
-    let mut model = Model::autoscaled(&[""; 3]);
-    model.schedule(Uuid::from_u128(7), 50_000, 50_000);
-    model.run(5);
-    model.schedule(Uuid::from_u128(7), 30, 50_000);
-    model.run(1);
-    assert_eq!(model.size(), 8);
-    assert!(
-        model
-            .assessment
-            .nodes_reason
-            .ends_with("needs 50 nodes, and the maximum is 8")
-    );
-}
-
-#[test]
-fn missing_reports_a_new_controller_and_a_dead_node_each_stop_the_grid_from_shrinking() {
-    let mut model = Model::autoscaled(&[""; 3]);
-    model.set_total_rate(5_000);
-    model.run(10);
-    model.set_total_rate(0);
-    model.lacks_reports = true;
-    model.run(200);
-    model.lacks_reports = false;
-    model.run(50);
-    model.controller = Controller::default();
-    model.run(50);
-    assert_eq!(model.policy.target.map(|target| target.nodes), Some(5));
-    model.down.insert(2);
-    model.run(50);
-    assert_eq!(
-        model.assessment.waiting.as_deref(),
-        Some("node 5 stays for now: node 2 does not answer")
-    );
-    model.down.clear();
-    model.run(5);
-    assert_eq!(model.size(), 3);
-}
-
-#[test]
-fn rejections_add_one_node_at_a_time_and_none_while_the_last_has_not_joined() {
-    let mut model = Model::autoscaled(&[""; 3]);
-    (model.rejections, model.has_driver) = (1, false);
-    model.run(100);
-    assert_eq!(model.policy.target.map(|target| target.nodes), Some(4));
-    assert!(
-        model
-            .assessment
-            .waiting
-            .as_ref()
-            .is_some_and(|text| text.starts_with("3 of 4 nodes have joined"))
-    );
-    model.has_driver = true;
-    model.run(8);
-    assert_eq!(model.size(), 5);
 }
 
 #[test]

@@ -9,22 +9,29 @@ use tokio_util::sync::CancellationToken;
 
 use super::Backlog;
 use crate::health::status::BacklogState;
+use crate::jobs::{Job, JobSpec};
 use crate::node::replica_table::ReplicaTable;
 use crate::platform;
 
 /// Interval between measurements.
 const PERIOD: Duration = Duration::from_millis(500);
 
+pub(crate) static JOB: JobSpec = JobSpec::internal(
+    "backpressure",
+    "measures the log that waits for the database",
+);
+
 /// Measures until `stop` is cancelled. Must not run if no pump reads the changes.
 pub(crate) async fn run(
     backlog: Arc<Backlog>,
     replica_table: Arc<ReplicaTable>,
     stop: CancellationToken,
+    job: Job,
 ) {
     let mut pumped_before: BTreeMap<PartitionId, u64> = BTreeMap::new();
     let mut checked_at = platform::monotonic_now();
     let mut before = BacklogState::Open;
-    while platform::sleep_unless_stopped(PERIOD, &stop).await {
+    while job.next_round(PERIOD, &stop).await {
         let now = platform::monotonic_now();
         let elapsed = now.saturating_duration_since(checked_at);
         checked_at = now;

@@ -1,5 +1,7 @@
 //! The autoscaler under `grid up`, dedicated sales, and preferences for leaders.
 
+use std::path::Path;
+
 use grid_core::SlotLayout;
 use serde_json::{Value, json};
 
@@ -116,9 +118,7 @@ async fn a_dedicated_event_gets_its_own_nodes_when_its_on_sale_is_moved_forward(
             .await;
         assert_ne!(partition_of(&item["item_id"]), own);
     }
-    let status = grid
-        .run(&["scale", "set", "--gateways-min=1", "--gateways-max=1"])
-        .done();
+    let status = grid.run(&["scale", "set", "--gateways-max=1"]).done();
     assert_eq!(
         status["assessment"]["wanted"],
         json!({"nodes": 3, "gateways": 1}),
@@ -151,18 +151,36 @@ async fn a_dedicated_event_gets_its_own_nodes_when_its_on_sale_is_moved_forward(
         },
     )
     .await;
+    await_added_gateway(&grid).await;
+    wait_for("HTTP requests count as load", async || {
+        grid.get(&format!("/v1/events/{}", text(&event_id)), person(1))
+            .await;
+        (grid.run(&["scale"]).json["load"]["requests_per_s"].as_u64() > Some(0)).then_some(())
+    })
+    .await;
+    grid.run(&["scale", "off"]).done();
+    grid.stop().await;
+    the_nodes_the_policy_and_the_driver_outlast_a_restart(folder.path(), text(&event_id)).await;
+}
+
+async fn await_added_gateway(grid: &Grid) {
     wait_for("the added gateway serves", async || {
         (grid.run(&["scale"]).json["load"]["gateways"] == 1).then_some(())
     })
     .await;
+}
 
-    // The added nodes and the policy outlast a restart.
-    grid.stop().await;
-    let grid = Grid::up_with(folder.path(), &["--no-database", "--autoscale"]);
+async fn the_nodes_the_policy_and_the_driver_outlast_a_restart(folder: &Path, event_id: &str) {
+    let grid = Grid::up_with(folder, &["--no-database"]);
+    assert_eq!(
+        grid.run(&["scale"]).done()["policy"]["scaling"]["enabled"],
+        false
+    );
+    grid.run(&["scale", "on"]).done();
+    await_added_gateway(&grid).await;
     assert_eq!(grid.ready["gateways"].as_array().map(Vec::len), Some(6));
-    grid.get(&format!("/v1/events/{}", text(&event_id)), person(1))
-        .await;
-    grid.run(&["placement", "release", text(&event_id)]).done();
+    grid.get(&format!("/v1/events/{event_id}"), person(1)).await;
+    grid.run(&["placement", "release", event_id]).done();
     let released = grid.run(&["placement"]).done()["policy"]["reservations"][0].take();
     assert!(
         released["pin"].is_null() && !released["released_at"].is_null(),

@@ -137,7 +137,7 @@ impl ControlPlane {
             .await
     }
 
-    /// Creates the objects of a shipped manifest that the driver depends on.
+    /// Creates the objects of a shipped manifest, except for services, disruption budgets and the like.
     pub(super) async fn apply(&self, file: &str) {
         let manifest = fs::read_to_string(format!(
             "{}/../deploy/kubernetes/{file}",
@@ -151,12 +151,15 @@ impl ControlPlane {
                 .expect("a kind");
             let group = match kind {
                 "Namespace" => "/api/v1",
-                "ServiceAccount" => CORE,
+                "ServiceAccount" | "PersistentVolumeClaim" => CORE,
+                "Job" => "/apis/batch/v1/namespaces/spacegrid",
+                "NetworkPolicy" => "/apis/networking.k8s.io/v1/namespaces/spacegrid",
                 "StatefulSet" | "Deployment" => APPS,
                 "Role" | "RoleBinding" => RBAC,
                 _ => continue,
             };
-            let path = format!("{group}/{}s?fieldValidation=Strict", kind.to_lowercase());
+            let plural = format!("{}s", kind.to_lowercase()).replace("policys", "policies");
+            let path = format!("{group}/{plural}?fieldValidation=Strict");
             self.send(Method::POST, &path, "application/yaml", object.to_owned())
                 .await;
         }

@@ -1,6 +1,7 @@
 //! A gateway's work follows its clients' interest: filtered feeds, batched lists, cached pages, and sampled traces.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use axum::routing::post;
@@ -8,12 +9,14 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::operations::metrics::Scrape;
-use crate::support::{Grid, person, text, wait_for};
+use crate::support::{Grid, jobs, person, text, wait_for};
 
 const TRACE_ID: &str = "0af7651916cd43dd8448eb211c80319c";
 const PARENT_ID: &str = "b7ad6b7169203331";
 
 type Spans = Arc<Mutex<Vec<Value>>>;
+
+static COLLECTOR_REFUSES: AtomicBool = AtomicBool::new(false);
 
 /// Starts an OTLP collector, which answers its first request with 503.
 async fn collector() -> (String, Spans) {
@@ -24,6 +27,9 @@ async fn collector() -> (String, Spans) {
     let (spans, first) = (Spans::default(), Arc::new(Mutex::new(Some(()))));
     let collected = Arc::clone(&spans);
     let collect = async move |body: String| {
+        if COLLECTOR_REFUSES.load(Ordering::Relaxed) {
+            return axum::http::StatusCode::UNAUTHORIZED;
+        }
         if first.lock().expect("unpoisoned").take().is_some() {
             return axum::http::StatusCode::SERVICE_UNAVAILABLE;
         }
@@ -76,8 +82,8 @@ async fn a_gateway_receives_queries_and_traces_only_as_much_as_its_clients_need(
     let folder = tempfile::tempdir().expect("temporary directory");
     let (otlp_url, spans) = collector().await;
     let environment = [
-        ("SPACEGRID_TRACING__OTLP_URL", otlp_url.as_str()),
-        ("SPACEGRID_TRACING__SAMPLE_ONE_IN", "0"),
+        ("OTEL_EXPORTER_OTLP_ENDPOINT", otlp_url.as_str()),
+        ("OTEL_TRACES_SAMPLER", "parentbased_always_off"),
         ("SPACEGRID_GATEWAY__GATEWAYS_PER_TOPIC", "1"),
     ];
     let grid = Grid::up_with_env(folder.path(), &["--gateways=1"], &environment);
@@ -86,6 +92,7 @@ async fn a_gateway_receives_queries_and_traces_only_as_much_as_its_clients_need(
     lists_are_batched(&grid).await;
     pages_are_cached(&grid).await;
     a_request_is_traced(&grid, &auctions[0], &spans).await;
+    the_doctor_reports_a_collector_that_refuses_spans(&grid).await;
     grid.stop().await;
 }
 
@@ -193,6 +200,22 @@ async fn pages_are_cached(grid: &Grid) {
     assert_eq!(find("read=old").await.0, 400);
 }
 
+async fn the_doctor_reports_a_collector_that_refuses_spans(grid: &Grid) {
+    let send_traced = async || {
+        let request = http_client::plain()
+            .get(format!("{}/v1/auctions", grid.gateway(0)))
+            .header("traceparent", format!("00-{TRACE_ID}-{PARENT_ID}-01"));
+        request.send().await.expect("a response");
+    };
+    COLLECTOR_REFUSES.store(true, Ordering::Relaxed);
+    send_traced().await;
+    let finding = jobs::await_failing(|arguments| grid.run(arguments), "tracing").await;
+    assert!(text(&finding["action"]).contains("otlp_url"), "{finding}");
+    COLLECTOR_REFUSES.store(false, Ordering::Relaxed);
+    send_traced().await;
+    jobs::await_repaired(|arguments| grid.run(arguments), "tracing").await;
+}
+
 async fn a_request_is_traced(grid: &Grid, auction_id: &str, spans: &Spans) {
     let request = http_client::plain()
         .post(format!(
@@ -203,7 +226,8 @@ async fn a_request_is_traced(grid: &Grid, auction_id: &str, spans: &Spans) {
         .header("traceparent", format!("00-{TRACE_ID}-{PARENT_ID}-01"))
         .json(&json!({"amount": "9000.00"}));
     assert_eq!(request.send().await.expect("a response").status(), 201);
-    let names = ["gateway", "queue", "replication", "apply", "pump"];
+    let route = "POST /v1/auctions/{id}/bids";
+    let names = [route, "queue", "replication", "apply", "pump"];
     let names = &names[..4 + usize::from(grid.has_database())];
     let spans = wait_for("every stage has a span", async || {
         let spans = spans.lock().expect("unpoisoned");

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::control_plane::{APPS, CORE, ControlPlane, Process};
 use super::fleet::Fleet;
-use crate::support::{grid_command, text, wait_for};
+use crate::support::{grid_command, jobs, text, wait_for};
 
 struct Kubelet {
     plane: ControlPlane,
@@ -73,6 +73,45 @@ impl Kubelet {
         .await;
     }
 
+    async fn await_size(&self, nodes: u64) {
+        wait_for(&format!("the StatefulSet has size {nodes}"), async || {
+            (self.size("statefulsets/spacegrid-node").await == nodes).then_some(())
+        })
+        .await;
+    }
+
+    async fn failing_job(&self, name: &str) -> String {
+        jobs::await_failing(|arguments| self.fleet.run(arguments), name)
+            .await
+            .to_string()
+    }
+
+    async fn await_repaired(&self, name: &str) {
+        jobs::await_repaired(|arguments| self.fleet.run(arguments), name).await;
+    }
+
+    /// The new pod stays pending, the driver is killed, and the autoscaler is turned off. Another driver withdraws the pod.
+    async fn interrupt_a_growth(&self, account: &Path) {
+        let driver = self.start_driver(account);
+        self.scale_to("4");
+        self.await_size(4).await;
+        let finding = self.failing_job("autoscaler").await;
+        assert!(
+            finding.contains("3 of 4 nodes have joined") && finding.contains("grid scale set"),
+            "{finding}"
+        );
+        drop(driver);
+        self.fleet.run(&["scale", "off"]).done();
+        let _driver = self.start_driver(account);
+        self.await_size(3).await;
+        self.await_repaired("autoscaler").await;
+        wait_for("the pending pod is gone", async || {
+            let pods = self.plane.get(&format!("{CORE}/pods")).await;
+            (pods["items"].as_array()?.len() == 3).then_some(())
+        })
+        .await;
+    }
+
     fn scale_to(&self, nodes: &str) {
         let bounds = ["scale", "on", "--nodes-min", nodes, "--nodes-max", nodes];
         self.fleet.run(&bounds).done();
@@ -107,6 +146,8 @@ async fn the_driver_resizes_a_statefulset_and_never_stops_a_member() {
     };
     for file in [
         "namespace.yaml",
+        "restore.yaml",
+        "network-policy.yaml",
         "nodes.yaml",
         "gateways.yaml",
         "autoscaler.yaml",
@@ -131,26 +172,23 @@ async fn the_driver_resizes_a_statefulset_and_never_stops_a_member() {
         .run(&["auction", "create", "Clock", "--starting-price", "10.00"])
         .done();
 
-    // Two drivers run, and the new pod stays pending at first.
+    kubelet.interrupt_a_growth(&account).await;
+
+    // Two drivers run.
     let drivers = [
         kubelet.start_driver(&account),
         kubelet.start_driver(&account),
     ];
     kubelet
         .fleet
-        .run(&["scale", "set", "--gateways-min=2", "--gateways-max=3"])
+        .run(&["scale", "set", "--gateways-min=3", "--gateways-max=3"])
         .done();
     kubelet.scale_to("4");
     wait_for("both objects have grown", async || {
         let nodes = kubelet.size("statefulsets/spacegrid-node").await;
-        (nodes == 4 && kubelet.size("deployments/spacegrid-gateway").await == 2).then_some(())
+        (nodes == 4 && kubelet.size("deployments/spacegrid-gateway").await == 3).then_some(())
     })
     .await;
-    let status = kubelet.fleet.run(&["scale"]).done();
-    assert!(
-        text(&status["assessment"]["waiting"]).starts_with("3 of 4 nodes have joined"),
-        "{status}"
-    );
     kubelet.capacity = 4;
     kubelet.await_node_count(4).await;
 
@@ -183,17 +221,16 @@ async fn the_driver_resizes_a_statefulset_and_never_stops_a_member() {
     kubelet.scale_to("4");
     std::fs::write(account.join("token"), "expired").expect("written");
     let _driver = kubelet.start_driver(&account);
-    wait_for("the driver reports its rejection", async || {
-        kubelet
-            .fleet
-            .log(5)
-            .contains("401 Unauthorized")
-            .then_some(())
+    // On a slow machine, the doctor may first report that the earlier drivers are gone.
+    wait_for("the doctor reports the driver's rejection", async || {
+        let finding = kubelet.failing_job("autoscaler_driver").await;
+        finding.contains("401 Unauthorized").then_some(())
     })
     .await;
     kubelet.plane.mount_account("spacegrid-autoscaler").await;
     kubelet.await_node_count(4).await;
     assert_ne!(kubelet.pods[&4], old_pod);
+    kubelet.await_repaired("autoscaler_driver").await;
 
     kubelet.scale_to("3");
     kubelet.await_node_count(3).await;

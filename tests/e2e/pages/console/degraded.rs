@@ -89,6 +89,7 @@ async fn the_last_node_of_three_explains_the_outage_only_to_the_admin() {
     assert_accessible(&mut page, "locked").await;
     enter_token(&mut page, &format!(" \"Bearer {ADMIN_TOKEN}\" ")).await;
     page.until(&shows("#health", "Healthy")).await;
+    page.until(&shows("#operator", "admin")).await;
     assert_eq!(
         page.eval("document.getElementById('showcase').childElementCount")
             .await,
@@ -129,6 +130,9 @@ async fn the_last_node_of_three_explains_the_outage_only_to_the_admin() {
         late.until(&shows("#findings", code)).await;
     }
     assert_accessible(&mut late, "no-quorum-problems").await;
+    open_view(&mut late, "jobs").await;
+    late.until(&shows("#view-jobs", "node 1, node 2 are unknown"))
+        .await;
 
     let audit =
         std::fs::read_to_string(nodes.node_directory(3).join("audit.log")).expect("written");
@@ -149,4 +153,6 @@ async fn the_last_node_of_three_explains_the_outage_only_to_the_admin() {
     nodes.kill(3);
     late.until(&shows("#stale", "Node 3 does not answer")).await;
     late.until(&shows("#health", "Unknown")).await;
+    let link = late.eval("document.querySelector('#stale a').href").await;
+    assert_eq!(link, format!("{}/console", nodes.url(1)));
 }

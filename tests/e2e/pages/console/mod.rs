@@ -1,6 +1,7 @@
 //! The console in a browser: the showcase's scenarios, the operator's actions, and a grid without a quorum.
 
 mod degraded;
+mod operators;
 mod readme_pictures;
 mod showcase;
 mod units;
@@ -111,6 +112,7 @@ pub(crate) async fn visit_platform_console(grid: &Grid) {
     enter_token(&mut page, &grid.admin_token()).await;
     let views = [
         ("problems", "No change is dead-lettered"),
+        ("jobs", "console_pulse"),
         ("entities", "Largest entities"),
         ("units", "parking"),
         ("autoscaler", "History"),

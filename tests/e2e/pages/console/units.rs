@@ -54,5 +54,6 @@ async fn the_console_repairs_entities_and_failed_messages_without_rounding() {
     click(&mut page, "[data-action=delete-entity]").await;
     confirm(&mut page, "timers are deleted", "Deleted").await;
     page.until(&shows("#view-units", "No entities")).await;
+    super::operators::visit_as_read_only_operator(&grid, &browser).await;
     grid.stop().await;
 }

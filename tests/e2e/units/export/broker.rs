@@ -59,6 +59,24 @@ impl Broker {
         .await
     }
 
+    /// Three servers of one cluster.
+    pub(super) async fn cluster(folder: &Path) -> Option<Vec<Self>> {
+        let addresses = [free_address(), free_address(), free_address()];
+        let routes = addresses.map(|address| format!("nats://{address}"));
+        let mut servers = Vec::new();
+        for (number, address) in addresses.iter().enumerate() {
+            let folder = folder.join(format!("nats-{number}"));
+            std::fs::create_dir(&folder).expect("created");
+            let config = format!(
+                "server_name: n{number}
+                 authorization {{ token: {SECRET:?} }}
+                 cluster {{ name: export, listen: \"{address}\", routes: {routes:?} }}"
+            );
+            servers.push(Self::new(&folder, &config, None).await?);
+        }
+        Some(servers)
+    }
+
     pub(super) async fn with_tls_and_password(folder: &Path) -> Option<Self> {
         let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("made");
         let (certificate, key) = (folder.join("nats.crt"), folder.join("nats.key"));
@@ -151,6 +169,22 @@ impl Broker {
     pub(super) async fn message_count(&self) -> usize {
         let count = self.stream(STREAM).await.cached_info().state.messages;
         count.try_into().expect("fits")
+    }
+
+    pub(super) async fn replicas(&self) -> usize {
+        self.stream(STREAM).await.cached_info().config.num_replicas
+    }
+
+    pub(super) async fn has_atomic_batches(&self) -> bool {
+        self.connect().await.client().is_server_compatible(2, 12, 1)
+    }
+
+    pub(super) async fn delete_stream(&self) {
+        self.connect()
+            .await
+            .delete_stream(STREAM)
+            .await
+            .expect("deleted");
     }
 
     pub(super) async fn purge(&self) {

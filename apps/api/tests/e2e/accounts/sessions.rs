@@ -146,15 +146,19 @@ async fn an_operator_revokes_sessions() {
     let grid = provider.grid(|_| ()).await;
     let mut anna = connect(&grid, &token(1)).await;
     let path = format!("/admin/v1/sessions/{}/revoke", person(1));
-    let (status, _) = grid.admin_post(&path, json!({})).await;
-    assert_eq!(
-        status,
-        StatusCode::UNAUTHORIZED,
-        "the request names no manager"
-    );
     let secret = bearer(crate::harness::ADMIN_TOKEN);
     let headers = [("authorization", secret.as_str()), ("x-roles", "manager")];
     let by = Some(person(99));
+    let (status, _) = grid
+        .call(Method::POST, &path, by, &headers[..1], None)
+        .await;
+    assert_eq!(
+        status,
+        StatusCode::FORBIDDEN,
+        "the named user is no manager"
+    );
+    let (status, done) = grid.admin_post(&path, json!({})).await;
+    assert_eq!(status, StatusCode::OK, "the token is enough: {done}");
     let (status, done) = grid.call(Method::POST, &path, by, &headers, None).await;
     assert_eq!(status, StatusCode::OK, "{done}");
     assert_eq!(goodbye(&mut anna).await, "session_revoked");

@@ -59,6 +59,8 @@ impl ApiTester<'_> {
         )
         .await;
         self.get(placement, &[]).await;
+        let report = manager(json!({"error": null}));
+        self.post("/admin/v1/scale/driver", &[], report).await;
         let (leader, order) = ("/admin/v1/partitions/{partition}/leader/{node}", || {
             TestRequest {
                 body: None,

@@ -560,6 +560,20 @@ impl ApiTester<'_> {
         self.grid.connect(person(1)).await.assert_alive().await;
     }
 
+    async fn named_operators(&mut self) {
+        let (add, hash) = ("/admin/v1/operators/{name}/add", "7f".repeat(32));
+        for (hash, status) in [("7f", 400), (hash.as_str(), 200), (hash.as_str(), 200)] {
+            let request = with(9, json!({"token_sha256": hash, "read_only": true}));
+            self.request(Method::POST, add, &["ann"], request, status)
+                .await;
+        }
+        let revoke = "/admin/v1/operators/{name}/revoke";
+        self.post(revoke, &["ann"], anonymous()).await;
+        for route in ["operator", "operators", "routes"] {
+            self.get(&format!("/admin/v1/{route}"), &[]).await;
+        }
+    }
+
     async fn operators(&mut self, auction: &str, event: &str) {
         for route in ["/admin/v1/status", "/admin/v1/node", "/admin/v1/members"] {
             self.get(route, &[]).await;
@@ -649,6 +663,7 @@ async fn every_described_address_answers_as_described() {
     api.units().await;
     api.probes_and_pages().await;
     api.operators(&auction, &event).await;
+    api.named_operators().await;
     api.elastic().await;
     let described = api.document.map("/paths").iter();
     let missed: Vec<String> = described

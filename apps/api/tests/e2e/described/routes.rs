@@ -9,9 +9,10 @@ use serde_json::Value;
 
 use super::document::Document;
 
-/// The paths in a file's calls of `.route(`.
+/// The paths in a file's calls of `.route(`, and in its rows of the admin table.
 fn routes_in(source: &str) -> Vec<String> {
-    let calls = source.split(".route(").skip(1);
+    let names = ".route( .read( .export( .change( .heartbeat( .admin_only(".split(' ');
+    let calls = names.flat_map(|name| source.split(name).skip(1));
     calls
         .filter_map(|rest| rest.trim_start().strip_prefix('"')?.split('"').next())
         // Other text that looks like a call, such as a test's.

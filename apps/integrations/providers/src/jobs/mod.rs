@@ -12,10 +12,10 @@ use app_rules::payments::payment;
 use app_rules::{Unit, UserId};
 use futures_util::future::BoxFuture;
 use grid::GridClient;
+use grid::jobs::{self, Job, JobSpec};
 use outbox::outages::MonitoredService;
-use outbox::{JobRunner, Priority, QueueSpec, RunningJob, Step, WEBHOOK_QUEUE};
+use outbox::{JobRunner, Priority, QUEUE_GRACE, QueueSpec, RunningJob, Step, WEBHOOK_QUEUE};
 use processing_unit::Platform;
-use tokio::task::JoinSet;
 
 use crate::mail::{CONNECTIONS_MAX, Mailer, drop_if_stale};
 use crate::net::service::Retry;
@@ -35,6 +35,28 @@ pub const MAIL_QUEUE: QueueSpec = QueueSpec::new("mails", CONNECTIONS_MAX as usi
 const PUSH_QUEUE: QueueSpec = QueueSpec::new("pushes", 64);
 /// The interval of checks for failing, idle services that need a probe.
 const PROBE_INTERVAL: Duration = Duration::from_secs(30);
+
+static PAYMENTS: JobSpec = JobSpec::new(
+    "payments",
+    "runs payments, refunds and their reconciliation",
+    "check the provider's status page, the firewall and its key in [payments]; `grid outbox list` shows the pending jobs, \
+     which resume automatically",
+)
+.grace(QUEUE_GRACE)
+.explained_by(&["provider_away"]);
+static NOTIFICATIONS: JobSpec = JobSpec::new(
+    "notifications",
+    "sends emails and pushes",
+    "check the mail server or push service that the error names, the firewall and [mail]; `grid outbox list` shows the \
+     pending jobs, which resume automatically",
+)
+.grace(QUEUE_GRACE)
+.explained_by(&["mail_server_away"]);
+/// A failed probe prolongs its service's outage, which has its own finding.
+static PROBES: JobSpec = JobSpec::internal(
+    "service_probes",
+    "checks whether idle services have recovered",
+);
 
 /// The outside services that the applications' jobs use.
 #[derive(Clone, Debug, Default)]
@@ -87,13 +109,14 @@ impl AppJobRunner {
     }
 
     /// Periodically probes the services that were failing and have had no requests since. Never returns.
-    async fn probe_idle(&self) {
+    async fn probe_idle(self: Arc<Self>, job: Job) {
         loop {
             tokio::time::sleep(PROBE_INTERVAL).await;
             self.providers.probe_idle().await;
             if let Some(mailer) = &self.mailer {
                 mailer.probe_idle().await;
             }
+            job.succeeded();
         }
     }
 }
@@ -140,12 +163,29 @@ impl JobRunner for AppJobRunner {
         self.providers.monitored().chain(mail).collect()
     }
 
-    fn start_background(self: Arc<Self>, client: &GridClient<Platform>, tasks: &mut JoinSet<()>) {
-        let providers = self.providers.clone();
-        tasks.spawn(async move { providers.poll_open_payments().await });
-        let (providers, client) = (self.providers.clone(), client.for_space());
-        tasks.spawn(async move { reconciliation::run(&client, &providers).await });
-        tasks.spawn(async move { self.probe_idle().await });
+    fn queues(&self) -> Vec<(QueueSpec, &'static JobSpec)> {
+        vec![
+            (CHECKOUT_QUEUE, &PAYMENTS),
+            (WATCH_QUEUE, &PAYMENTS),
+            (REFUND_QUEUE, &PAYMENTS),
+            (MAIL_QUEUE, &NOTIFICATIONS),
+            (PUSH_QUEUE, &NOTIFICATIONS),
+        ]
+    }
+
+    fn background_jobs(self: Arc<Self>, client: &GridClient<Platform>) -> Vec<jobs::Task> {
+        let (jobs, providers) = (client.jobs(), self.providers.clone());
+        let polling = jobs.run_for(&PAYMENTS, "polling", |job| async move {
+            providers.poll_open_payments().await;
+            // No provider lists its open payments.
+            job.finish();
+        });
+        let (providers, client) = (self.providers.clone(), client.for_space::<Unit>());
+        let reconciling = jobs.run_for(&PAYMENTS, "reconciliation", |job| async move {
+            reconciliation::run(&client, &providers, &job).await;
+        });
+        let probing = jobs.run(&PROBES, |job| self.probe_idle(job));
+        vec![polling, reconciling, probing]
     }
 
     fn share_rate_limits(&self, processes: usize) {

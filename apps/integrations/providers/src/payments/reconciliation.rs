@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use app_rules::Unit;
 use app_rules::payments::provider_events::{self, EventOutcome};
 use app_rules::payments::rates::RATES_ID;
+use grid::jobs::Job;
 use grid::{CommandRequest, GridClient};
 use grid_core::IdempotencyKey;
 use uuid::Uuid;
@@ -38,7 +39,7 @@ struct ReportedChanges {
 }
 
 /// Reconciles with the providers once a day. Never returns.
-pub(crate) async fn run(client: &GridClient<Unit>, providers: &Providers) {
+pub(crate) async fn run(client: &GridClient<Unit>, providers: &Providers, job: &Job) {
     let mut all: Vec<_> = providers
         .all
         .iter()
@@ -46,14 +47,25 @@ pub(crate) async fn run(client: &GridClient<Unit>, providers: &Providers) {
         .collect();
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
+        let mut outcomes = Vec::new();
         for (entry, reported, done_at) in &mut all {
             let is_due = done_at.is_none_or(|at| at.elapsed() >= DAY);
             if is_due && is_leader(client) {
                 let began = Instant::now();
                 let done = reconcile(client, entry, reported).await;
                 entry.record("changes", began, &done);
-                *done_at = done.ok().map(|()| Instant::now());
+                *done_at = done.is_ok().then(Instant::now);
+                outcomes.push(done);
             }
+        }
+        // A provider that has failed is due in every round, so one error stands for the round.
+        match outcomes.into_iter().min_by_key(Result::is_ok) {
+            None => job.idle(),
+            Some(Ok(())) => job.succeeded(),
+            Some(Err(RequestError::Rejected { why, .. } | RequestError::Retryable(why))) => {
+                job.failed(why)
+            }
+            Some(Err(RequestError::Busy)) => job.failed("the provider or the grid is too busy"),
         }
     }
 }

@@ -108,6 +108,13 @@ impl ArchiveSpace {
         tombstone.is_away.then(|| tombstone.archive_ref())
     }
 
+    /// The packs of all archived entities.
+    pub fn all_archived(&self) -> impl Iterator<Item = ArchiveRef> {
+        let all = self.tombstones.iter().map(|(_, tombstone)| tombstone);
+        all.filter(|tombstone| tombstone.is_away)
+            .map(Tombstone::archive_ref)
+    }
+
     pub(crate) fn archived_item(&self, item_id: ItemId) -> Option<ArchiveRef> {
         let mut all = self.tombstones.in_slot(Slot::of(item_id.0));
         let found = all.find(|tombstone| tombstone.item == Some(item_id));

@@ -22,6 +22,7 @@ use std::time::{Duration, Instant};
 use app_rules::archive::pump_api::{CopyId, CopyRequest, PumpRequest, PumpResponse};
 use data_pump::pump::wall_clock_ms;
 use grid::NodeId;
+use grid::jobs::Job;
 
 use super::error::PackError;
 use super::shared::Shared;
@@ -32,15 +33,16 @@ pub(crate) use replication::hand_over;
 /// After this long, a nightly database backup includes a pack.
 pub(super) const BACKED_UP_AFTER: Duration = Duration::from_secs(25 * 3_600);
 
-/// Replicates, repairs from and deletes this node's copies until the pump stops.
-pub(super) async fn maintain(shared: Arc<Shared>) {
-    let both = async {
-        tokio::join!(
-            Box::pin(replication::run(&shared)),
-            Box::pin(repair::run(&shared))
-        );
-    };
-    shared.pump.until_stopped(both).await;
+/// Replicates this node's copies until the pump stops.
+pub(super) async fn keep_replicating(shared: Arc<Shared>, job: Job) {
+    let replicating = Box::pin(replication::run(&shared, &job));
+    shared.pump.until_stopped(replicating).await;
+}
+
+/// Repairs the database from this node's copies, and deletes expired ones, until the pump stops.
+pub(super) async fn keep_repairing(shared: Arc<Shared>, job: Job) {
+    let repairing = Box::pin(repair::run(&shared, &job));
+    shared.pump.until_stopped(repairing).await;
 }
 
 /// Serves another pump's request.

@@ -10,6 +10,7 @@ use app_rules::archive::ended::{Answer, ArchiveRef, Query};
 use app_rules::archive::pump_api::{CopyId, CopyRequest, PumpResponse};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
+use grid::jobs::Job;
 
 use super::super::encryption::{self, Part};
 use super::super::error::PackError;
@@ -25,32 +26,52 @@ const REPAIR_WAIT: Duration = Duration::from_secs(5);
 /// A copy is stored before its entities are evicted. For this long, a pack that the grid does not use may still come into use.
 const EVICTION_TIME_MAX: Duration = Duration::from_secs(600);
 
-pub(super) async fn run(shared: &Arc<Shared>) {
+pub(super) async fn run(shared: &Arc<Shared>, job: &Job) {
     let mut last_instance = String::new();
     let mut next_checks: BTreeMap<CopyId, Instant> = BTreeMap::new();
+    let mut errors: BTreeMap<CopyId, String> = BTreeMap::new();
     loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        let copies = shared.copies.wait_for_any().await;
-        // The partition writers report a database that is down or belongs to another grid.
-        let Ok(Some(instance)) = tables::instance(shared).await else {
-            continue;
+        shared
+            .pump
+            .next_run(job, POLL_INTERVAL, POLL_INTERVAL)
+            .await;
+        let copies = shared.copies.wait_for_any(job).await;
+        let instance = match tables::instance(shared).await {
+            Ok(Some(instance)) => instance,
+            // The partition writers report a database that belongs to another grid.
+            Ok(None) => {
+                job.idle();
+                continue;
+            }
+            Err(error) => {
+                job.failed(error);
+                continue;
+            }
         };
         let now = Instant::now();
         next_checks.retain(|_, at| *at > now && instance == last_instance);
         last_instance = instance;
+        errors.retain(|copy, _| copies.contains(copy));
         let mut failed_partitions = BTreeSet::new();
         for copy in copies {
             if next_checks.contains_key(&copy) || failed_partitions.contains(&copy.partition) {
                 continue;
             }
-            let pause = check(shared, copy).await.unwrap_or_else(|error| {
-                tracing::warn!(%error, partition = %copy.partition, "cannot check that the database has its new packs, and will retry");
-                // The partition's other copies would probably wait for the same timeout.
-                failed_partitions.insert(copy.partition);
-                RETRY_INTERVAL
-            });
+            let pause = match check(shared, copy).await {
+                Ok(pause) => {
+                    errors.remove(&copy);
+                    pause
+                }
+                Err(error) => {
+                    errors.insert(copy, format!("partition {}: {error}", copy.partition));
+                    // The partition's other copies would probably wait for the same timeout.
+                    failed_partitions.insert(copy.partition);
+                    RETRY_INTERVAL
+                }
+            };
             next_checks.insert(copy, Instant::now() + pause);
         }
+        job.report(errors.values().next().map_or(Ok(()), Err));
     }
 }
 

@@ -11,6 +11,7 @@ use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use grid::NodeId;
+use grid::jobs::Job;
 use grid_core::PartitionId;
 
 use super::super::tables::PackRow;
@@ -88,13 +89,17 @@ pub(super) async fn append(
     Ok(next)
 }
 
+/// A node that returns with an empty disk has a new incarnation.
+fn confirmation_of(shared: &Shared, copy: CopyId, node: NodeId) -> (CopyId, NodeId, u64) {
+    let map = shared.client.cluster_map().borrow().clone();
+    let incarnation = map.and_then(|map| Some(map.nodes.get(&node)?.incarnation));
+    (copy, node, incarnation.unwrap_or_default())
+}
+
 /// Returns once the node has synced the copy.
 async fn send(shared: &Shared, copy: CopyId, node: NodeId) -> io::Result<()> {
     let copies = &shared.copies;
-    let map = shared.client.cluster_map().borrow().clone();
-    // A node that returns with an empty disk has a new incarnation.
-    let incarnation = map.and_then(|map| Some(map.nodes.get(&node)?.incarnation));
-    let confirmation = (copy, node, incarnation.unwrap_or_default());
+    let confirmation = confirmation_of(shared, copy, node);
     if node == shared.client.node_id() || copies.confirmed.lock().await.contains(&confirmation) {
         return Ok(());
     }
@@ -167,45 +172,54 @@ fn is_holder(shared: &Shared, copy: CopyId) -> bool {
         .contains(&shared.client.node_id())
 }
 
-pub(super) async fn run(shared: &Shared) {
-    let (mut cleared_at, mut reported) = (Instant::now(), BTreeMap::new());
+pub(super) async fn run(shared: &Shared, job: &Job) {
+    let mut cleared_at = Instant::now();
     let mut map = shared.client.cluster_map();
     loop {
-        let mut copies = shared.copies.wait_for_any().await;
+        let mut copies = shared.copies.wait_for_any(job).await;
         // Otherwise the replicas would send each other the expired copies that they have just deleted.
         copies.retain(|copy| age(*copy) < BACKED_UP_AFTER || !is_holder(shared, *copy));
         if cleared_at.elapsed() > RECHECK_INTERVAL {
             cleared_at = Instant::now();
             shared.copies.confirmed.lock().await.clear();
         }
+        job.working();
         let errors = send_all(shared, &copies).await;
-        if !errors.is_empty() && errors != reported {
-            tracing::warn!(
-                ?errors,
-                "some nodes lack copies of archived entities; sending is retried"
-            );
+        // A lost node has its own finding, and nodes of an older build store no copies.
+        let reachable = shared.client.reachable_nodes();
+        let is_upgraded = shared.client.feature_level() >= LEVEL_FAULT_ISOLATION;
+        match errors
+            .iter()
+            .find(|(node, _)| is_upgraded && reachable.contains(node))
+        {
+            Some((node, error)) => job.failed(format!("node {node} lacks a copy: {error}")),
+            None if errors.is_empty() => job.succeeded(),
+            None => job.idle(),
         }
-        reported = errors;
         let _ = tokio::time::timeout(POLL_INTERVAL, map.changed()).await;
     }
 }
 
-/// Finishes sending the copies of partitions that this node no longer holds.
-pub(crate) async fn hand_over(shared: &Shared) {
+/// Sends the copies of partitions that this node no longer holds. Returns whether each is on a majority of its replicas.
+pub(crate) async fn hand_over(shared: &Shared) -> bool {
+    let listing = tokio::time::timeout(HAND_OVER_WAIT, shared.copies.with_store(Store::list));
+    let Ok(Ok(mut copies)) = listing.await else {
+        return false;
+    };
+    copies.retain(|copy| !is_holder(shared, *copy));
     let sending = async {
-        let mut copies = shared.copies.with_store(Store::list).await?;
-        copies.retain(|copy| !is_holder(shared, *copy));
         while !send_all(shared, &copies).await.is_empty() {
             tokio::time::sleep(HAND_OVER_PAUSE).await;
         }
-        io::Result::Ok(())
     };
-    if !matches!(
-        tokio::time::timeout(HAND_OVER_WAIT, sending).await,
-        Ok(Ok(()))
-    ) {
-        tracing::warn!(
-            "some replicas may lack this node's copies of archived entities; back the database up"
-        );
+    if tokio::time::timeout(HAND_OVER_WAIT, sending).await.is_ok() {
+        return true;
     }
+    // A replica that is down gets its copy from the others.
+    let confirmed = shared.copies.confirmed.lock().await;
+    copies.iter().all(|copy| {
+        let holders = shared.client.holders(copy.partition);
+        let has_copy = |node: &&NodeId| confirmed.contains(&confirmation_of(shared, *copy, **node));
+        holders.iter().filter(has_copy).count() > holders.len() / 2
+    })
 }

@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 use super::join::{self, JoinArgs};
 use crate::application::Build;
 use crate::commands::server::node::{self, NodeArgs};
+use crate::commands::server::wipe::{self, Disk};
 use crate::common::confirm;
 
 /// How often the progress of the moves is polled.
@@ -166,6 +167,8 @@ pub(crate) struct Node {
     zone: String,
     pub(crate) peer_address: String,
     gateway_address: String,
+    #[serde(default)]
+    incarnation: String,
     returning: bool,
     remove_when_empty: bool,
     replicas: u32,
@@ -259,6 +262,15 @@ pub(crate) async fn run(
 }
 
 impl Members {
+    fn has_quorums(&self) -> bool {
+        self.groups.iter().all(|group| {
+            let present = |node: &&Node| {
+                node.reachable && !node.returning && group.replicas.contains(&node.node_id)
+            };
+            self.nodes.iter().filter(present).count() > group.replicas.len() / 2
+        })
+    }
+
     fn has_no_moves(&self) -> bool {
         self.moving.is_none() && self.moves.is_empty()
     }
@@ -345,7 +357,14 @@ async fn submit(
     let waits = !args.dry_run && !args.no_wait;
     if waits {
         let progress = StallDetector::new(Duration::from_secs(args.timeout));
-        wait(&api, output, changed.moves.len(), progress, is_done).await?;
+        let members = wait(&api, output, changed.moves.len(), progress, is_done).await?;
+        let node = members
+            .nodes
+            .iter()
+            .find(|node| document["node_id"] == node.node_id);
+        if let Some(node) = node.filter(|node| is_removed(node, &members)) {
+            document["files"] = wipe_if_local(context, node, &members).await.into();
+        }
     }
     document["dry_run"] = args.dry_run.into();
     document["done"] = waits.into();
@@ -359,6 +378,7 @@ async fn submit(
             (false, true) => "The change has started; `grid node list` shows its progress.\n",
             (false, false) => "Done.\n",
         });
+        text.extend(document["files"].as_str().map(|files| format!("{files}\n")));
         text
     })
 }
@@ -438,19 +458,35 @@ fn mark_if_removed(context: &Context, node: NodeId, members: &Members) {
     }
 }
 
+/// Wipes a removed node in the data directory, since `grid up` never starts a dead one again. Says what became of its files.
+async fn wipe_if_local(context: &Context, node: &Node, members: &Members) -> String {
+    let is_removed_disk = |disk: &Disk| {
+        let grid_id = uuid::Uuid::try_parse(&members.grid_id);
+        grid_id.is_ok_and(|id| disk.is_of(id, node.node_id)) && disk.incarnation == node.incarnation
+    };
+    if let Some(data_dir) = context.local_data_dir()
+        && members.has_quorums()
+        && let Some(report) =
+            wipe::wipe_after_exit(&data_dir.node(node.node_id), is_removed_disk).await
+    {
+        return report;
+    }
+    "The node wipes its data as it exits, and logs which files it keeps. If it is down, start it once more or delete its directory.".to_owned()
+}
+
 async fn wait(
     api: &Api,
     output: Output,
     planned: usize,
     mut progress: StallDetector,
     is_done: impl Fn(&Members) -> Result<bool, Failure>,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Members> {
     let bar = output.bar(planned as u64, "moving replicas");
     loop {
         let (members, _) = read(api).await?;
         if is_done(&members)? {
             bar.finish_and_clear();
-            return Ok(());
+            return Ok(members);
         }
         progress.observe(&members, Instant::now())?;
         bar.set_position(planned.saturating_sub(members.moves.len()) as u64);

@@ -158,6 +158,9 @@ async fn rebuild(context: &Context, args: &RebuildArgs) -> anyhow::Result<()> {
 
 async fn settle(context: &Context) -> anyhow::Result<()> {
     let api = context.api()?;
+    if api.gateways().len() < ClusterStatus::fetch(&api).await?.statuses().count() {
+        tracing::warn!("only partitions that the named nodes lead are settled: name all in --url");
+    }
     let mut settled = Vec::new();
     for gateway in api.gateways() {
         // Each gateway reports on the partitions that its node leads. A node that is down leads none, so errors are ignored.

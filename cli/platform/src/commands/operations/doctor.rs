@@ -1,5 +1,6 @@
 //! `grid doctor`: prints the causes of an unhealthy grid, and their remedies.
 
+use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use grid::health::HealthState;
@@ -7,6 +8,14 @@ use serde::Serialize;
 
 use crate::application::Build;
 use crate::doctor::{Finding, Severity, examine, gather};
+
+/// `grid doctor`
+#[derive(Clone, Copy, Debug, Args)]
+pub(crate) struct DoctorArgs {
+    /// Also report background jobs that have only just begun to fail
+    #[arg(long)]
+    no_grace: bool,
+}
 
 #[derive(Debug, Serialize)]
 struct Report {
@@ -17,8 +26,9 @@ struct Report {
 }
 
 /// Prints the findings. Fails if any is more severe than a notice.
-pub(crate) async fn run(build: Build, context: &Context) -> anyhow::Result<()> {
-    let observed = gather(build.apps, context).await?;
+pub(crate) async fn run(build: Build, context: &Context, args: DoctorArgs) -> anyhow::Result<()> {
+    let mut observed = gather(build.apps, context).await?;
+    observed.ignores_grace = args.no_grace;
     let findings = examine(&observed);
     let report = Report {
         ok: findings

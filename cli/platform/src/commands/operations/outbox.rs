@@ -1,5 +1,6 @@
 //! `grid outbox`: lists and controls outbox jobs.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -145,7 +146,7 @@ pub(crate) async fn run(context: &Context, command: OutboxCommand) -> anyhow::Re
     }
 }
 
-/// The open jobs of all partitions, each with the gateway of its partition's leader.
+/// The open jobs of all partitions, each with a gateway that reaches its partition's leader.
 async fn fetch_jobs(api: &Api) -> anyhow::Result<Vec<(String, Job)>> {
     let deadline = Instant::now() + RETRY_TIMEOUT;
     loop {
@@ -168,12 +169,12 @@ async fn fetch_jobs_once(api: &Api) -> anyhow::Result<(Vec<(String, Job)>, Optio
     let mut all = Vec::new();
     let mut missing = None;
     let mut denied = None;
-    let mut has_answered = false;
+    let mut answered = 0;
     for gateway in api.gateways() {
         let listing = api.get_once::<Vec<Job>>(gateway, "/admin/v1/errands", REQUEST_TIMEOUT);
         match listing.await {
             Ok(jobs) => {
-                has_answered = true;
+                answered += 1;
                 all.extend(jobs.into_iter().map(|job| (gateway.clone(), job)));
             }
             // A node that is down leads nothing.
@@ -185,16 +186,36 @@ async fn fetch_jobs_once(api: &Api) -> anyhow::Result<(Vec<(String, Job)>, Optio
             Err(error) => denied = Some(error),
         }
     }
-    if let Some(error) = denied.filter(|_| !has_answered && missing.is_none()) {
+    if let Some(error) = denied.filter(|_| answered == 0 && missing.is_none()) {
         return Err(Failure::from(error).into());
     }
     let view = ClusterView::fetch(api).await?;
+    if answered < view.statuses().count() && !add_jobs_of_other_nodes(api, &mut all).await {
+        tracing::warn!("some outbox jobs may be missing: name every node's gateway in --url");
+    }
     let led = view.applied();
     let mut partitions = view.partitions().into_iter();
     if let Some(partition) = partitions.find(|partition| !led.contains_key(partition)) {
         missing = Some(format!("partition {partition} has no leader just now"));
     }
     Ok((all, missing))
+}
+
+/// Adds the jobs of nodes whose gateways are out of reach, as behind a tunnel. Returns `false` if a node sent no list, as older builds do.
+async fn add_jobs_of_other_nodes(api: &Api, all: &mut Vec<(String, Job)>) -> bool {
+    type Lists = BTreeMap<u64, Option<Vec<Job>>>;
+
+    let gateway = api.current_gateway();
+    let listing = api.get_once::<Lists>(gateway, "/admin/v1/outbox?all=true", REQUEST_TIMEOUT);
+    let Ok(lists) = listing.await else {
+        return false;
+    };
+    let is_complete = lists.values().all(Option::is_some);
+    let jobs = lists.into_values().flatten().flatten();
+    all.extend(jobs.map(|job| (gateway.to_owned(), job)));
+    all.sort_by_key(|(_, job)| (job.partition, job.number));
+    all.dedup_by_key(|(_, job)| (job.partition, job.number));
+    is_complete
 }
 
 async fn retry_all(context: &Context, api: &Api, kind: Option<&str>) -> anyhow::Result<()> {

@@ -55,6 +55,9 @@ fn sizes(status: &ScaleStatus) -> String {
     if let Some(waiting) = &assessment.waiting {
         text.push_str(&format!("\nWaiting: {waiting}."));
     }
+    if let Some(problem) = &assessment.driver_problem {
+        text.push_str(&format!("\nDriver: {problem}."));
+    }
     if status.policy.is_frozen {
         text.push_str("\nA peak is starting, so replicas move only for repairs.");
     }
@@ -64,11 +67,12 @@ fn sizes(status: &ScaleStatus) -> String {
 fn load(status: &ScaleStatus) -> String {
     let load = &status.load;
     let mut text = format!(
-        "Load: {} commands/s, {} rejected, queue delay {} ms, {} connections.",
+        "Load: {} commands/s, {} rejected, queue delay {} ms, {} connections, {} requests/s.",
         with_commas(load.sum(|partition| partition.commands_per_s)),
         with_commas(load.sum(|partition| partition.rejections_per_s)),
         load.queue_delay_ms(),
         with_commas(load.connections),
+        with_commas(load.requests_per_s),
     );
     if !load.is_complete() {
         text.push_str(&format!(

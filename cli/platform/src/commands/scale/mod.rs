@@ -1,6 +1,7 @@
 //! `grid scale`: shows and configures the autoscaler, and runs its driver for Kubernetes.
 
 mod explanation;
+pub(crate) mod heartbeat;
 mod kubernetes;
 
 use std::time::Duration;
@@ -13,6 +14,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 pub(crate) const SCALE_PATH: &str = "/admin/v1/scale";
+/// How long a driver lets a removed node wipe its data and exit, before it stops the process.
+pub(crate) const EXIT_WAIT: Duration = Duration::from_secs(60);
 /// The autoscaler decides once a second. A command waits about three seconds for its first decision.
 const DECISION_PAUSE: Duration = Duration::from_millis(200);
 const DECISION_POLLS: usize = 15;
@@ -28,7 +31,7 @@ pub(crate) struct ScaleCommand {
 enum Action {
     /// Turn the autoscaler on. A driver must run too: `grid up --autoscale` or `grid scale kubernetes`
     On(SettingsArgs),
-    /// Turn the autoscaler off. The grid keeps its size; a drain that has started is completed
+    /// Turn the autoscaler off. A drain that has started is completed, and new nodes that have not joined are withdrawn
     Off,
     /// Change settings, and list all of them
     Set(SettingsArgs),
@@ -56,13 +59,13 @@ settings_args! {
     nodes_min: "N",
     /// Most nodes [initially 9]
     nodes_max: "N",
-    /// Fewest standalone gateways [initially 0]
+    /// Fewest standalone gateways; the last one is never stopped [initially 0]
     gateways_min: "N",
     /// Most standalone gateways; with 0, gateways are not scaled [initially 0]
     gateways_max: "N",
     /// Commands per second that the grid should serve for each node [initially 5000]
     node_commands_per_s: "N",
-    /// Client connections that one gateway should serve [initially 10000]
+    /// Client connections that one gateway should serve, with half as many requests per second [initially 10000]
     gateway_connections: "N",
     /// Commands that each expected user sends per minute of a peak [initially 6]
     user_commands_per_min: "N",
@@ -96,7 +99,7 @@ pub(crate) async fn run(context: &Context, command: ScaleCommand) -> anyhow::Res
     let api = context.api()?;
     let lists_settings = matches!(command.action, Some(Action::On(_) | Action::Set(_)));
     let changes = match command.action {
-        Some(Action::Kubernetes(args)) => return kubernetes::run(&api, args).await,
+        Some(Action::Kubernetes(args)) => return Box::pin(kubernetes::run(&api, args)).await,
         Some(Action::On(args)) => {
             let mut changes = json!(args);
             changes["enabled"] = true.into();

@@ -1,6 +1,6 @@
 //! `grid gateway`: a standalone gateway, which serves clients and holds no replicas.
 //!
-//! Its only state is its audit log, so any number can run, and losing one costs its clients only a reconnect. Its only secret is
+//! Its only state is its audit log and spool files, so any number can run, and losing one costs its clients only a reconnect. Its only secret is
 //! the ticket key, with which it issues ticket codes. It verifies the grid's tokens with their public key. It has no admin token,
 //! audit key or database access: nodes write its request statistics to the database.
 
@@ -41,7 +41,7 @@ const NODES_WAIT: Duration = Duration::from_secs(30);
 /// The polling interval while waiting for every partition to be reachable.
 const READY_PAUSE: Duration = Duration::from_millis(20);
 /// The limit for a graceful shutdown; shorter than the time after which `grid up` kills the process.
-const STOP_TIMEOUT: Duration = Duration::from_secs(12);
+const STOP_TIMEOUT: Duration = Duration::from_secs(16);
 
 /// `grid gateway`
 #[derive(Debug, Args)]
@@ -161,7 +161,7 @@ async fn run_until_end(
         apps.configure_standalone(&gateway, &settings)?;
         let objectives = settings.gateway.objectives.clone();
         let client = connection.client();
-        let mut reporter = StatsReporter::start(client, objectives, served(&gateway));
+        let mut reporter = StatsReporter::start(client, &directory, objectives, served(&gateway));
         if let Some(uploader) = apps.uploader(&gateway, &directory) {
             reporter.spawn_uploader(connection.client(), uploader);
         }

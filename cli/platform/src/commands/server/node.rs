@@ -1,7 +1,7 @@
 //! Runs one node with its gateway and its pump, for `grid up`, `grid node join`, or by itself.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::Context as _;
 use cli_shared::admin_token::{self, AdminToken};
@@ -11,6 +11,7 @@ use cli_shared::failure::Failure;
 use cli_shared::membership;
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
+use data_pump::pump::spool_files;
 use gateway::{Gateway, GatewayOptions, Mode, Topology};
 use grid::{GridClient, GridNode, KeyOperation, NodeOptions, NodeRecord, StartError};
 use grid_config::{IdentityMode, PumpSettings, Settings};
@@ -20,17 +21,21 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::gateway_tls;
 pub(crate) use super::node_args::NodeArgs;
+use super::node_backups;
 use super::node_database;
 use super::node_pump::{NodePump, PURCHASE_LOG_DIR, attach_pump, served, start_exporter};
+use super::node_stop;
 use super::outbox_runner;
 use super::process::{ControlInputs, StopReason, advertised_url, listen, lock, share_secret};
 use super::pump_checkpoints;
 use super::rejoin::{self, Instance};
 use super::shared_keys::{SharedKeys, key_mismatch};
+use super::wipe::{self, Disk};
 use crate::application::{Application, Build, needs_apps};
 use crate::monitor::{self, MonitorOptions};
 use crate::process::container;
 use crate::process::open_files;
+use crate::recovery::offsite::schedule::Schedule;
 use crate::security::audit_log;
 use crate::security::certs::Certificates;
 use crate::security::keys::{read_identity_key, read_ticket_key};
@@ -38,15 +43,8 @@ use crate::status::cluster::{ATTACHED_GATEWAY, ATTACHED_NO_APPS, ATTACHED_SETUP,
 use crate::status::ignored_settings::{IgnoredSettings, SettingsContext};
 use crate::status::placement::Placement;
 use crate::status::setup::Setup;
-use crate::supervise::{DatabaseAddress, Instruction};
+use crate::supervise::Instruction;
 use crate::telemetry::{ProcessGauges, Telemetry};
-
-/// The time limit for leadership transfers at shutdown. The remaining partitions need an election.
-const HANDOVER_TIMEOUT: Duration = Duration::from_secs(8);
-/// How long to wait for the grid to confirm the removal of a drained node.
-const REMOVAL_TIMEOUT: Duration = Duration::from_secs(5);
-/// The limit for a graceful shutdown; shorter than the time after which `grid up` kills the process.
-const STOP_TIMEOUT: Duration = Duration::from_secs(16);
 
 /// The channels between `grid node join` and the node that it runs.
 #[derive(Debug)]
@@ -70,6 +68,8 @@ pub(crate) async fn run(
     let mut outcome = run_until_end(build, context, args, join, &mut control).await;
     if let Err(error) = &outcome
         && let Some(Failure::NodeRemoved(_)) = error.downcast_ref()
+        // A node that has kept its replicas checks again at its next start.
+        && wipe::has_begun(&node_dir)
     {
         if let Some(instance) = instance.filter(Instance::is_new) {
             outcome = instance.rejoin().await;
@@ -103,6 +103,7 @@ async fn run_until_end(
     let pump_keys = (ArchiveKey::of(&ticket_key), audit_key);
     let database_url = node_database::address(&args, started.is_some())?;
     let (mode, keys) = mode(&args, &settings, &ticket_key)?;
+    let schedule = node_backups::schedule(&args, &settings)?;
     let setup = Setup::new(&settings, &ticket_key);
     let _lock = lock(&args.node_dir, "node").await?;
     audit_log::open(&args.node_dir).context("the audit log cannot be written")?;
@@ -116,21 +117,11 @@ async fn run_until_end(
         if let Some(url) = &database_url {
             pump_checkpoints::report_to_replicas(&node.client(), args.grid_id, url).await;
         }
-        let gateway = Gateway::start(GatewayOptions {
-            application: apps.api(),
-            web_files: build.pages(settings.cluster.apps),
-            listener: listen(args.gateway_listen).await?,
-            tls: gateway_tls::options(&settings.gateway.tls, args.gateway_tls_listen).await?,
-            topology: Topology::Node {
-                client: node.client(),
-                admin_token,
-            },
-            settings: open_files::reserve_file_descriptors(settings.gateway.clone()),
-            ticket_key,
-            mode,
-        })?;
-        // Not ready until the grid has verified this node's keys.
-        gateway.set_starting(true);
+        let topology = Topology::Node {
+            client: node.client(),
+            admin_token,
+        };
+        let gateway = start_gateway(build, &args, &settings, topology, ticket_key, mode).await?;
         services.configure(&gateway, &settings)?;
         anyhow::Ok((node, gateway))
     };
@@ -149,11 +140,7 @@ async fn run_until_end(
     attach_pump(&node.client(), !args.no_database, Vec::new);
     attach_setup(&node.client(), setup);
     if let Some(url) = &database_url {
-        pump.start(DatabaseAddress {
-            url: url.clone(),
-            single_connection: false,
-            is_private: false,
-        });
+        pump.start_external(url);
     }
     let runner = services.job_runner(&gateway, &settings, &ticket_key)?;
     let (outbox_runner, gauges) = outbox_runner::start(
@@ -166,7 +153,7 @@ async fn run_until_end(
     );
     let process_gauges = ProcessGauges::new(&settings, args.node_dir.join(PURCHASE_LOG_DIR));
     telemetry.serve(&gateway, process_gauges, Some(gauges));
-    let monitor = start_monitor(apps, &args, &gateway, &pump, own_token)?;
+    let monitor = start_monitor(apps, &args, &gateway, &pump, own_token, schedule)?;
     if let Some(started) = started {
         // The receiver may be gone; the node's own signals end it.
         let _ = started.send(node.client());
@@ -174,21 +161,30 @@ async fn run_until_end(
     let key_mismatch = key_mismatch(node.client(), &gateway, keys);
     let end = serve(&node, &mut pump, control, key_mismatch).await;
     drop((outbox_runner, monitor));
-    let was_removed = node.was_removed();
-    let stopping = stop(&end, node, gateway, pump);
-    let forced_by = tokio::select! {
-        () = stopping => None,
-        signal = control.next_signal() => Some(signal),
-        () = tokio::time::sleep(STOP_TIMEOUT) => Some("the time limit"),
-    };
-    if let Some(by) = forced_by {
-        let text = format!(
-            "node {} was stopped by force, by {by}; nothing that was acknowledged is lost",
-            args.node_id
-        );
-        return Err(Failure::NodeStopped(text).into());
-    }
-    outcome(end, was_removed, args.node_id)
+    node_stop::stop(end, node, gateway, pump, control).await
+}
+
+async fn start_gateway(
+    build: Build,
+    args: &NodeArgs,
+    settings: &Settings,
+    topology: Topology,
+    ticket_key: [u8; SECRET_BYTES],
+    mode: Mode,
+) -> anyhow::Result<Gateway> {
+    let gateway = Gateway::start(GatewayOptions {
+        application: build.select(settings.cluster.apps)?.api(),
+        web_files: build.pages(settings.cluster.apps),
+        listener: listen(args.gateway_listen).await?,
+        tls: gateway_tls::options(&settings.gateway.tls, args.gateway_tls_listen).await?,
+        topology,
+        settings: open_files::reserve_file_descriptors(settings.gateway.clone()),
+        ticket_key,
+        mode,
+    })?;
+    // Not ready until the grid has verified this node's keys.
+    gateway.set_starting(true);
+    Ok(gateway)
 }
 
 /// The token from the flag, else the environment, else the file in the settings, else a directory, where it is generated on
@@ -221,6 +217,7 @@ fn start_monitor(
     gateway: &Gateway,
     pump: &NodePump,
     admin_token: AdminToken,
+    schedule: std::sync::Arc<Schedule>,
 ) -> anyhow::Result<AbortOnDropHandle<()>> {
     // `grid up` passes no flag for it, so that it can still start an older build after a rollback.
     let data_dir = args.node_dir.parent().filter(|_| args.supervised);
@@ -229,6 +226,7 @@ fn start_monitor(
         admin_token,
         objectives: pump.objectives.clone(),
         database: pump.database.clone(),
+        schedule,
         backup_dir: args
             .backup_dir
             .clone()
@@ -240,7 +238,7 @@ fn start_monitor(
             .to_owned(),
         showcase_url: args.showcase_url.clone(),
     };
-    monitor::start(grid::NodeClient::clone(&pump.client), gateway, options)
+    monitor::start(&pump.client, gateway, options)
 }
 
 /// Records `--instance-id` in the background, until the handle is dropped.
@@ -270,6 +268,8 @@ fn prepare_pump(
     (client, gateway): (GridClient<Platform>, &Gateway),
     (archive_key, audit_key): (ArchiveKey, Option<AuditKey>),
 ) -> NodePump {
+    let store: grid::StoreSpoolFile = spool_files::store;
+    client.accept_spool_files((!args.no_database).then_some(store));
     NodePump {
         apps,
         exporter: start_exporter(apps, &client, &settings.export, !args.no_database),
@@ -287,22 +287,6 @@ fn prepare_pump(
         directory: args.node_dir.clone(),
         running: None,
         database: std::sync::Arc::default(),
-    }
-}
-
-/// Maps the stop reason to the command's result.
-fn outcome(end: StopReason, was_removed: bool, node_id: u64) -> anyhow::Result<()> {
-    match end {
-        StopReason::Planned(_) | StopReason::GridStopping(_) => Ok(()),
-        StopReason::Leaving => {
-            let reason = format!("node {} was removed from the grid", node_id);
-            Err(Failure::NodeRemoved(reason).into())
-        }
-        StopReason::Failed(reason) if was_removed => Err(Failure::NodeRemoved(reason).into()),
-        StopReason::Failed(reason) => {
-            let text = format!("node {} stopped: {reason}", node_id);
-            Err(Failure::NodeStopped(text).into())
-        }
     }
 }
 
@@ -401,50 +385,6 @@ fn mode(
     Ok((mode, keys))
 }
 
-/// Hands leaderships over if other nodes keep running, disconnects clients, and shuts down.
-async fn stop(end: &StopReason, node: GridNode<Platform>, gateway: Gateway, pump: NodePump) {
-    gateway.announce_stop();
-    match end {
-        StopReason::Planned(by) => {
-            tracing::info!(by, "the node stops; its leaderships are handed over");
-            let handover = node.hand_over(Instant::now() + HANDOVER_TIMEOUT).await;
-            tracing::info!(
-                handed_over = handover.handed_over,
-                left = handover.left,
-                "the handover has ended"
-            );
-            gateway.disconnect_clients().await;
-        }
-        StopReason::GridStopping(by) => tracing::info!(by, "the node stops"),
-        StopReason::Leaving => {
-            tracing::info!("the node has no replicas left, and disconnects its clients");
-            gateway.disconnect_clients().await;
-        }
-        StopReason::Failed(reason) => tracing::error!(reason, "the node stops"),
-    }
-    gateway.shutdown().await;
-    if let (StopReason::Planned(_) | StopReason::Leaving, Some(pump)) = (end, &pump.running) {
-        pump.hand_over().await;
-    }
-    if matches!(end, StopReason::Leaving) {
-        node.clients_are_gone();
-        if tokio::time::timeout(REMOVAL_TIMEOUT, node.failed())
-            .await
-            .is_err()
-        {
-            tracing::warn!("timed out waiting for the grid to confirm this node's removal");
-        }
-    }
-    let drained = match pump.running {
-        Some(pump) => Some(pump.drain().await),
-        None => None,
-    };
-    node.shutdown().await;
-    if let Some(drained) = drained {
-        drained.mark().await;
-    }
-}
-
 /// The key for the audit trail, from the command line or the configuration.
 fn audit_key(args: &NodeArgs, settings: &PumpSettings) -> anyhow::Result<Option<AuditKey>> {
     let Some(path) = args.audit_key.as_ref().or(settings.audit_key_file.as_ref()) else {
@@ -464,6 +404,13 @@ async fn start_node(
     args: &NodeArgs,
     settings: &Settings,
 ) -> anyhow::Result<GridNode<Platform>> {
+    let removed = || node_stop::removed(args.node_id, &wipe::wipe(&args.node_dir));
+    // Without its log the node would join as a new disk, and so undo its removal.
+    if Disk::read(&args.node_dir).is_some_and(|disk| disk.is_of(args.grid_id, args.node_id))
+        && wipe::has_begun(&args.node_dir)
+    {
+        return Err(removed().into());
+    }
     let options = NodeOptions {
         grid_id: args.grid_id.as_u128(),
         node_id: args.node_id,
@@ -478,7 +425,7 @@ async fn start_node(
     };
     let started = GridNode::start_as(apps.kind().space(), options).await;
     started.map_err(|error| match error {
-        StartError::Removed { .. } => Failure::NodeRemoved(error.to_string()).into(),
+        StartError::Removed { .. } => removed().into(),
         error => {
             let text = format!("node {} did not start: {error}", args.node_id);
             Failure::NodeStopped(text).into()
@@ -500,7 +447,7 @@ async fn serve(
     loop {
         tokio::select! {
             reason = node.failed() => return StopReason::Failed(reason),
-            () = node.leaving() => return StopReason::Leaving,
+            () = node_stop::prepare_to_leave(node, pump) => return StopReason::Leaving,
             reason = &mut key_mismatch => {
                 // A wrong key is reported as a startup failure.
                 control.has_started = false;

@@ -96,7 +96,7 @@ pub(crate) struct NodeArgs {
     #[arg(long, value_name = "URL", hide = true)]
     pub(crate) demo_pages: Option<String>,
     /// Directory for the backups that operators start in the console
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, value_name = "DIR", overrides_with = "backup_dir")]
     pub(crate) backup_dir: Option<PathBuf>,
     /// For the showcase: the server in `grid up` that runs the console's scenarios
     #[arg(long, value_name = "URL", hide = true)]

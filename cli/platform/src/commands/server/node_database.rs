@@ -20,8 +20,8 @@ pub(crate) fn address(args: &NodeArgs, joins: bool) -> Result<Option<String>, Fa
         })?;
         return Ok(Some(text.trim().to_owned()));
     }
-    let is_configured = joins || args.supervised || args.no_database;
-    if is_configured || args.database_url.is_some() {
+    let ignores_environment = joins || args.supervised || args.no_database;
+    if ignores_environment || args.database_url.is_some() {
         return Ok(args.database_url.clone());
     }
     let known = std::env::var(DATABASE_URL_VARIABLE).ok();
@@ -51,7 +51,8 @@ mod tests {
     fn the_database_url_is_read_from_a_file_and_an_unreadable_file_is_named() {
         let folder = tempfile::tempdir().expect("temporary directory");
         let path = folder.path().join("url");
-        let node = line(&["--database-url-file", path.to_str().expect("plain")]).expect("read");
+        let node = line(&["--database-url-file", path.to_str().expect("a UTF-8 path")])
+            .expect("valid flags");
         let error = address(&node, false).expect_err("no file");
         assert!(error.to_string().contains("url"), "{error}");
         std::fs::write(&path, "postgres://me:secret@db/grid\n").expect("written");
@@ -63,7 +64,7 @@ mod tests {
     fn a_node_has_one_database_or_none() {
         assert!(line(&["--database-url=a", "--database-url-file=b"]).is_err());
         assert!(line(&["--no-database", "--database-url-file=b"]).is_err());
-        let none = line(&["--no-database"]).expect("read");
-        assert_eq!(address(&none, false).expect("known"), None);
+        let none = line(&["--no-database"]).expect("valid flags");
+        assert_eq!(address(&none, false).expect("no file to read"), None);
     }
 }

@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
 use data_pump::export::Exporter;
+pub use data_pump::pump::spool_files::PURCHASE_LOG_DIR;
 use data_pump::pump::{Pump, PumpOptions, RequestStats, Uploader, WriterStatus};
 use gateway::Gateway;
 use grid::GridClient;
@@ -19,10 +20,8 @@ use crate::commands::export::ATTACHED_EXPORT;
 use crate::status::cluster::{ATTACHED_PUMP, AttachedPump};
 use crate::supervise::DatabaseAddress;
 
-/// The folder, in a node's or gateway's directory, that buffers purchase records until they are written to the database.
-pub const PURCHASE_LOG_DIR: &str = "purchases";
 /// The folder, in a node's directory, with the copies of newly archived entities.
-const PACK_COPIES: &str = "packs";
+pub(super) const PACK_COPIES: &str = grid::PACK_COPIES;
 
 /// A node's pump and its inputs. The pump starts once the database is known.
 pub(crate) struct NodePump {
@@ -52,6 +51,15 @@ impl NodePump {
     pub(crate) async fn begin(&mut self, database: DatabaseAddress) {
         pump_checkpoints::report_to_replicas(&self.client, self.grid_id, &database.url).await;
         self.start(database);
+    }
+
+    /// Starts the pump for a database that the operator has named.
+    pub(crate) fn start_external(&mut self, url: &str) {
+        self.start(DatabaseAddress {
+            url: url.to_owned(),
+            single_connection: false,
+            is_private: false,
+        });
     }
 
     /// Starts the pump. Later calls are ignored: a node keeps one database for its lifetime.

@@ -2,23 +2,20 @@
 //!
 //! An orchestrator restarts a removed node at once, and that restart must not undo the removal. So the node records the
 //! `--instance-id` (a pod's UID) under which the grid last confirmed it as a member. A removed node with the same ID stays
-//! out. With another ID it was deployed anew: it discards its replicas and joins as a node with an empty disk.
-//!
-//! Data is discarded only by the process that has just learnt of the removal, and the grid removes a node only after all
-//! its replicas are elsewhere.
+//! out. With another ID it was deployed anew: once its directory is [wiped](super::wipe), it joins as a node with an empty disk.
 
 use std::fs;
-use std::io::ErrorKind;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use cli_shared::private_file;
+use cli_shared::{membership, private_file};
 use grid::{NodeClient, NodeRecord, NodeState};
 
 use super::process::lock;
+use super::wipe;
 
 /// Holds the instance ID under which the node was last a member.
 const INSTANCE_FILE: &str = "instance-id";
@@ -58,7 +55,7 @@ impl Instance {
         }
         let recorded =
             private_file::replace(&self.node_dir.join(INSTANCE_FILE), self.id.as_bytes())
-                .and_then(|()| remove(&self.node_dir.join(SEEDS_FILE)));
+                .and_then(|()| Ok(wipe::remove(&self.node_dir.join(SEEDS_FILE))?));
         if let Err(error) = recorded {
             tracing::warn!(
                 "the instance ID was not recorded; if this node is removed, it will join again: {error:#}"
@@ -87,8 +84,7 @@ impl Instance {
     }
 }
 
-/// Removes the log, which makes the node start as a new disk and drop its map and snapshots. The audit log and the
-/// purchase records that wait for the database stay.
+/// Prepares a removed node's directory for a new disk. The files that a wipe keeps stay, and the new member delivers them.
 pub(crate) fn discard(node_dir: &Path) -> anyhow::Result<()> {
     if let Some(record) = NodeRecord::read(node_dir)? {
         let peers = record
@@ -100,26 +96,7 @@ pub(crate) fn discard(node_dir: &Path) -> anyhow::Result<()> {
             .collect();
         private_file::replace(&node_dir.join(SEEDS_FILE), seeds.join("\n").as_bytes())?;
     }
-    for name in ["removed", "forgone-records", "wal.discarded"] {
-        remove(&node_dir.join(name))?;
-    }
-    // Renamed first, so that a crash leaves the whole log or none: part of one would count as damage.
-    let discarded = node_dir.join("wal.discarded");
-    if node_dir.join("wal").exists() {
-        fs::rename(node_dir.join("wal"), &discarded)?;
-    }
-    fs::File::open(node_dir)?.sync_all()?;
-    remove(&discarded)
-}
-
-/// Removes a file or directory, if it exists.
-fn remove(path: &Path) -> anyhow::Result<()> {
-    let removed = match path.is_dir() {
-        true => fs::remove_dir_all(path),
-        false => fs::remove_file(path),
-    };
-    match removed {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(error.into()),
-        _ => Ok(()),
-    }
+    wipe::delete_replicas(node_dir)?;
+    membership::mark_member(node_dir)?;
+    Ok(wipe::allow_new_disk(node_dir)?)
 }

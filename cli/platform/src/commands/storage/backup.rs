@@ -1,15 +1,18 @@
-//! `grid backup`: creates, salvages, verifies and restores backups.
+//! `grid backup`: creates, salvages, lists, verifies and restores backups.
 
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use cli_shared::api::random_uuid;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{table, with_commas};
+use cli_shared::output::{Output, table, with_commas};
 
+use super::backup_store::{self, SourceArgs, StoreArgs};
 use crate::application::Build;
 use crate::common::confirm;
 use crate::recovery::backup;
+use crate::recovery::offsite::encryption;
 use crate::recovery::restore_keys::{self, RestoreKeys};
 use crate::recovery::salvage::{self, Draft, Losses};
 
@@ -20,10 +23,17 @@ pub(crate) enum BackupCommand {
     Create(DirectoryArgs),
     /// Build a backup from the directories of stopped nodes, after most nodes are permanently lost
     Salvage(SalvageArgs),
+    /// Make the key pair for scheduled backups: write the secret key to a file, and print the public key
+    Keygen {
+        /// File to create. Keep it away from the nodes and the store; without it no backup can be read
+        file: PathBuf,
+    },
+    /// List the scheduled backups in a store
+    List(Box<StoreArgs>),
     /// Verify a backup: checksums, structure, and the invariants of events and auctions
-    Verify(DirectoryArgs),
+    Verify(Box<VerifyArgs>),
     /// Restore a backup as a new grid, into an empty data directory (--data-dir)
-    Restore(backup::RestoreArgs),
+    Restore(Box<RestoreArgs>),
 }
 
 /// The location of a backup.
@@ -31,6 +41,25 @@ pub(crate) enum BackupCommand {
 pub(crate) struct DirectoryArgs {
     /// Backup directory
     directory: PathBuf,
+}
+
+/// `grid backup verify`
+#[derive(Debug, Args)]
+pub(crate) struct VerifyArgs {
+    #[command(flatten)]
+    source: SourceArgs,
+    /// Keep the decrypted backup, with the grid's keys, in this new directory [default: work in TMPDIR, and keep nothing]
+    #[arg(long, value_name = "DIR", requires = "secret_key_file")]
+    unpack: Option<PathBuf>,
+}
+
+/// `grid backup restore`
+#[derive(Debug, Args)]
+pub(crate) struct RestoreArgs {
+    #[command(flatten)]
+    source: SourceArgs,
+    #[command(flatten)]
+    new: backup::NewGridArgs,
 }
 
 /// `grid backup salvage`
@@ -57,7 +86,7 @@ pub(crate) struct SalvageArgs {
 
 pub(crate) async fn run(
     build: Build,
-    mut context: Context,
+    context: Context,
     command: BackupCommand,
 ) -> anyhow::Result<()> {
     match command {
@@ -76,10 +105,18 @@ pub(crate) async fn run(
             })
         }
         BackupCommand::Salvage(args) => salvage(build, &context, args).await,
+        BackupCommand::Keygen { file } => {
+            let recipient = encryption::generate(&file)?;
+            let made = serde_json::json!({"recipient": recipient, "secret_key_file": file.display().to_string()});
+            context.output.result(&made, || recipient)
+        }
+        BackupCommand::List(args) => {
+            let output = context.output;
+            tokio::task::spawn_blocking(move || backup_store::list(&args, output)).await?
+        }
         BackupCommand::Verify(args) => {
-            let (directory, output) = (args.directory, context.output);
-            let checking =
-                tokio::task::spawn_blocking(move || backup::verify(build, &directory, output));
+            let output = context.output;
+            let checking = tokio::task::spawn_blocking(move || verify(build, &args, output));
             let manifest = checking.await??;
             context.output.result(&manifest, || {
                 let losses = losses_text(manifest.salvage.as_ref());
@@ -90,8 +127,14 @@ pub(crate) async fn run(
             })
         }
         BackupCommand::Restore(args) => {
-            let restored = backup::restore(build, &mut context, &args)?;
-            context.output.result(&restored, || {
+            let output = context.output;
+            let restoring = tokio::task::spawn_blocking(move || restore(build, context, &args));
+            let restored = restoring.await??;
+            for key in &restored.earlier_ticket_keys {
+                let key = key.display();
+                output.print(&format!("list {key} in pump.earlier_ticket_key_files"))?;
+            }
+            output.result(&restored, || {
                 format!(
                     "{}grid {} with {} nodes and {} partitions was made in {}; start it with \
                      `grid --data-dir {} up`\n{}\n\n{}",
@@ -107,6 +150,46 @@ pub(crate) async fn run(
             })
         }
     }
+}
+
+/// A new directory name for a decrypted backup.
+fn scratch_name() -> anyhow::Result<String> {
+    Ok(format!("decrypted-backup-{}", random_uuid()?))
+}
+
+fn verify(build: Build, args: &VerifyArgs, output: Output) -> anyhow::Result<backup::Manifest> {
+    let mut local = args.source.fetch(output, || match &args.unpack {
+        Some(directory) => Ok(directory.clone()),
+        None => Ok(std::env::temp_dir().join(scratch_name()?)),
+    })?;
+    let manifest = backup::verify(build, &local.directory, output)?;
+    local.is_temporary &= args.unpack.is_none();
+    Ok(manifest)
+}
+
+fn restore(
+    build: Build,
+    mut context: Context,
+    args: &RestoreArgs,
+) -> anyhow::Result<backup::RestoredBackup> {
+    let (output, data_dir) = (context.output, &mut context.data_dir);
+    let local = args.source.fetch(output, || {
+        // Before a download that may take hours.
+        if data_dir.read()?.is_some() {
+            return Err(data_dir
+                .unusable("holds a grid already; choose an empty one")
+                .into());
+        }
+        data_dir.create()?;
+        Ok(data_dir.path().join(scratch_name()?))
+    })?;
+    backup::restore(
+        build,
+        &mut context,
+        &local.directory,
+        args.source.config(),
+        &args.new,
+    )
 }
 
 async fn salvage(build: Build, context: &Context, args: SalvageArgs) -> anyhow::Result<()> {

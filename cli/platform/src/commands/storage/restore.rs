@@ -1,4 +1,4 @@
-//! `grid restore`: restores a new grid from the database alone.
+//! `grid restore`: restores a new grid from the database, alone or with a backup.
 
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
@@ -7,6 +7,7 @@ use cli_shared::output::{table, with_commas};
 use crate::application::Build;
 use crate::recovery::outbox_hold::RESTORE_NOTICE;
 use crate::recovery::restore::{RestoreArgs, RestoredGrid, restore};
+use crate::recovery::restore_backup::BackupReport;
 
 pub(crate) async fn run(
     build: Build,
@@ -46,17 +47,19 @@ fn text(restored: &RestoredGrid) -> String {
     }
     let lost = match (restored.accepted_data_loss, restored.missing_entries) {
         (false, _) => String::new(),
-        (true, 0) => {
-            "; any commands that the old grid accepted after its pump's last write are lost"
-                .to_owned()
-        }
+        (true, 0) => "; any later commands of the old grid are lost".to_owned(),
         (true, entries) => format!("; at least {} log entries are lost", with_commas(entries)),
     };
+    let latest = restored.partitions.iter().map(|one| one.at).max();
+    let latest = latest.map_or_else(String::new, |at| format!(", up to an entry of {at}"));
+    let backup = restored.backup.as_ref();
+    let backup = backup.map_or_else(String::new, BackupReport::text) + &lost_text(restored);
     let directory = restored.data_dir.display();
     let next = if restored.continued {
         format!(
             "the database now belongs to the new grid, and the old one can't write there any more; start it \
-             with `grid --data-dir {directory} up` and the same --database-url"
+             with `grid --data-dir {directory} up` and the same --database-url, or give {directory}/node-N to node N as \
+             its --node-dir, and start all nodes with the new --grid-id"
         )
     } else {
         format!(
@@ -70,12 +73,29 @@ fn text(restored: &RestoredGrid) -> String {
         _ => format!("\nIt has the old grid's {}", restored.keys.join(", ")),
     };
     format!(
-        "{rows}\n\n{}\ngrid {} with {} nodes was made from grid {} in {:.1} s{lost}\n{next}{keys}\n{RESTORE_NOTICE}",
+        "{rows}\n\n{backup}{}\ngrid {} with {} nodes was made from grid {} in {:.1} s{latest}{lost}\n{next}{keys}\n{RESTORE_NOTICE}",
         consistency_text(restored),
         restored.grid_id,
         restored.nodes,
         restored.from_grid,
         restored.took_ms as f64 / 1_000.0
+    )
+}
+
+fn lost_text(restored: &RestoredGrid) -> String {
+    let lost = restored
+        .partitions
+        .iter()
+        .flat_map(|one| &one.lost_entities);
+    let lost: Vec<String> = lost.map(ToString::to_string).collect();
+    if lost.is_empty() {
+        return String::new();
+    }
+    format!(
+        "{}\nThese {} archived entities are lost: neither the database nor the backup has them. Copy the tables `packs` and \
+         `pack_holdings` from a later backup of the database, or start again with a backup of the grid from before they were archived\n",
+        lost.join("\n"),
+        lost.len()
     )
 }
 
@@ -91,7 +111,7 @@ fn consistency_text(restored: &RestoredGrid) -> String {
     }
     if !text.is_empty() {
         text.push_str(
-            "Each range begins with a message or a receipt whose cause is lost or left out\n",
+            "Each range begins with an entry that is lost, or with a message or a receipt whose cause is lost or left out\n",
         );
         if restored.continued {
             text.push_str(

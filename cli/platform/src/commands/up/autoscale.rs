@@ -14,12 +14,14 @@ use cli_shared::data_dir::{GatewayPort, NodeEntry};
 use cli_shared::membership;
 use grid::NodeId;
 use grid::elastic::ScaleStatus;
+use serde_json::json;
 
 use super::processes::Launcher;
 use super::{GATEWAYS_MAX, NODES_MAX};
 use crate::commands::cluster::join_file::{JoinFile, JoinOptions};
 use crate::commands::cluster::members;
-use crate::commands::scale::SCALE_PATH;
+use crate::commands::scale::heartbeat::Heartbeat;
+use crate::commands::scale::{EXIT_WAIT, SCALE_PATH, configure};
 use crate::commands::server::rejoin;
 use crate::security::keys::Keys as _;
 use crate::supervise::{NodeProcess, free_ports};
@@ -28,14 +30,42 @@ const POLL_PAUSE: Duration = Duration::from_millis(500);
 /// A new node that has not joined after this time is started again, on other ports.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// Applies an extension's settings, and turns the autoscaler on unless an operator has turned it off.
+pub(super) async fn turn_on(launcher: &Launcher<'_>) -> anyhow::Result<()> {
+    let api = launcher.context.api()?;
+    let is_off = api
+        .get::<ScaleStatus>(SCALE_PATH)
+        .await?
+        .policy
+        .was_turned_off();
+    if is_off {
+        tracing::warn!(
+            "the autoscaler stays off after `grid scale off`; `grid scale on` turns it on"
+        );
+    }
+    let mut settings = launcher
+        .controls
+        .autoscaler
+        .clone()
+        .unwrap_or_else(|| json!({}));
+    settings["enabled"] = (!is_off).into();
+    configure(&api, settings).await.map(drop)
+}
+
+struct AddedNode {
+    process: NodeProcess,
+    started_at: Instant,
+    /// When the node was last seen as a member.
+    member_at: Option<Instant>,
+}
+
 pub(super) struct LocalDriver<'a> {
     launcher: &'a Launcher<'a>,
     /// The nodes that `grid up` started with.
     initial: &'a [NodeProcess],
     /// The configured TLS address. Added processes use its IP address with a free port.
     tls: Option<SocketAddr>,
-    /// Added nodes, with their start times.
-    nodes: BTreeMap<NodeId, (NodeProcess, Instant)>,
+    nodes: BTreeMap<NodeId, AddedNode>,
     /// Nodes that the driver stopped before they had joined. Such a node may turn out to have joined just then.
     stopped: BTreeSet<NodeId>,
     gateways: Vec<NodeProcess>,
@@ -57,45 +87,45 @@ impl<'a> LocalDriver<'a> {
         }
     }
 
-    /// Follows the autoscaler's target. Errors are logged and retried; while the grid is unreachable, nothing changes.
+    /// Follows the autoscaler's target. Errors are reported and retried; while the grid is unreachable, nothing changes.
     pub(super) async fn run(&mut self) -> anyhow::Result<()> {
         let mut api = self.launcher.context.api()?;
-        let mut last_error = None;
+        let mut heartbeat = Heartbeat::default();
         loop {
-            let error = self
-                .step(&api)
-                .await
-                .err()
-                .map(|error| format!("{error:#}"));
-            if let Some(error) = error.as_ref().filter(|_| error != last_error) {
-                tracing::warn!("the autoscaler's driver cannot act, and keeps trying: {error}");
+            let outcome = self.step(&api).await;
+            if outcome.is_err() {
                 // The nodes may have been replaced.
                 api = self.launcher.context.api().unwrap_or(api);
             }
-            last_error = error;
+            heartbeat.report(&api, outcome).await;
             tokio::time::sleep(POLL_PAUSE).await;
         }
     }
 
     /// The added nodes and gateways, to be stopped with the whole grid.
     pub(super) fn into_processes(self) -> (Vec<NodeProcess>, Vec<NodeProcess>) {
-        let nodes = self.nodes.into_values().map(|(process, _)| process);
+        let nodes = self.nodes.into_values().map(|added| added.process);
         (nodes.collect(), self.gateways)
     }
 
     async fn step(&mut self, api: &Api) -> anyhow::Result<()> {
         let status: ScaleStatus = api.get(SCALE_PATH).await?;
         self.nodes
-            .retain(|_, (process, _)| !process.state().was_removed);
+            .retain(|_, added| !added.process.state().was_removed);
         let wanted = status
             .nodes_to_run()
             .unwrap_or_else(|| status.members.clone());
-        let is_surplus = |node: &NodeId, (_, started): &mut (NodeProcess, Instant)| {
-            !status.members.contains(node)
-                && (!wanted.contains(node) || started.elapsed() > JOIN_TIMEOUT)
+        for (node, added) in &mut self.nodes {
+            if status.members.contains(node) {
+                added.member_at = Some(Instant::now());
+            }
+        }
+        let is_surplus = |node: &NodeId, added: &mut AddedNode| match added.member_at {
+            Some(at) => !status.members.contains(node) && at.elapsed() > EXIT_WAIT,
+            None => !wanted.contains(node) || added.started_at.elapsed() > JOIN_TIMEOUT,
         };
         let surplus = self.nodes.extract_if(.., is_surplus).next();
-        if let Some((node, (process, _))) = surplus {
+        if let Some((node, AddedNode { process, .. })) = surplus {
             if wanted.contains(&node) {
                 tracing::warn!(node, log = %process.log().display(), "a new node has not joined, and is started again");
             }
@@ -116,7 +146,27 @@ impl<'a> LocalDriver<'a> {
                     .with_context(|| format!("node {node}"))?;
             }
         }
-        gateways
+        gateways.and_then(|()| self.check_starts(&status))
+    }
+
+    /// Fails with the cause if an added process does not start.
+    fn check_starts(&self, status: &ScaleStatus) -> anyhow::Result<()> {
+        let joining = self
+            .nodes
+            .values()
+            .filter(|added| added.member_at.is_none());
+        let lacks_gateways = Some(status.load.gateways) < status.gateways_to_run();
+        let gateways = self.gateways.iter().filter(|_| lacks_gateways);
+        for process in joining.map(|added| &added.process).chain(gateways) {
+            if let Some(exit) = process.state().last_exit {
+                anyhow::bail!(
+                    "{} does not start: {exit}; see {}",
+                    process.name(),
+                    process.log().display()
+                );
+            }
+        }
+        Ok(())
     }
 
     fn is_running(&self, node: NodeId) -> bool {
@@ -152,7 +202,14 @@ impl<'a> LocalDriver<'a> {
         let process =
             self.launcher
                 .start_node(&entry, &file.members, self.tls_address()?.as_ref(), None)?;
-        self.nodes.insert(node, (process, Instant::now()));
+        self.nodes.insert(
+            node,
+            AddedNode {
+                process,
+                started_at: Instant::now(),
+                member_at: None,
+            },
+        );
         self.stopped.remove(&node);
         self.print(&format!(
             "autoscaler: node {node} starts, with its gateway at {}",

@@ -27,12 +27,10 @@ use cli_shared::membership::is_running;
 use data_pump::database::DatabaseOptions;
 use futures_util::future::join_all;
 use grid_config::{PARTITIONS_MAX, Settings};
-use serde_json::json;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 
 use super::cluster::join;
-use super::scale;
 use super::server::gateway::public_url;
 use super::server::gateway_tls;
 use crate::application::{Application, Build, needs_apps};
@@ -92,7 +90,7 @@ pub(crate) struct UpArgs {
     /// Configuration file [default: as in the previous start]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Discard the --config, --database-url and --public-url saved from earlier starts
+    /// Discard the --autoscale, --config, --database-url and --public-url saved from earlier starts
     #[arg(long)]
     forget_options: bool,
     /// Continue with new keys if the old ones are lost. Tickets sold so far fail at check-in, and all users must log in
@@ -102,7 +100,8 @@ pub(crate) struct UpArgs {
     /// Use mutual TLS between nodes. Certificates are created in the data directory, and later starts keep using them
     #[arg(long)]
     tls: bool,
-    /// Turn the autoscaler on, and start and stop nodes and gateways on this machine as it decides (see `grid scale`)
+    /// Start and stop nodes and gateways on this machine as the autoscaler decides, and turn it on unless `grid scale off` has
+    /// turned it off [default: as in the previous start]
     #[arg(long)]
     autoscale: bool,
 }
@@ -118,6 +117,7 @@ pub(crate) async fn run(
     let mut signals = StopSignals::listen()?;
     context.data_dir.create()?;
     let _lock = context.data_dir.lock()?;
+    super::server::wipe::finish_interrupted(context.data_dir.path());
     let known = context.data_dir.read()?;
     let is_new = known.is_none();
     let mut saved = saved_options::merge(&context, &mut args, known.as_ref())?;
@@ -415,10 +415,8 @@ async fn serve(
     let (context, grid, extension) = (launcher.context, launcher.grid, launcher.extension);
     let started = Instant::now();
     let absent = await_ready(context, (grid, is_new), nodes, gateways).await?;
-    let scaling = launcher.controls.autoscaler.clone();
-    let scaling = scaling.unwrap_or_else(|| json!({"enabled": true}));
     if driver.is_some()
-        && let Err(error) = scale::configure(&context.api()?, scaling).await
+        && let Err(error) = Box::pin(autoscale::turn_on(launcher)).await
     {
         tracing::warn!("the autoscaler is not on; run `grid scale on` later: {error:#}");
     }

@@ -58,6 +58,8 @@ pub(super) fn merge(
     if let Some(url) = &args.public_url {
         saved.public_url = Some(url.clone());
     }
+    saved.autoscale |= args.autoscale;
+    args.autoscale = saved.autoscale;
     args.config.clone_from(&saved.config);
     args.public_url.clone_from(&saved.public_url);
     args.database_url = saved.database_url.clone().filter(|_| !args.no_database);

@@ -6,6 +6,7 @@ use app_rules::EventId;
 use app_rules::ticketing::waiting_room::{Answer, Query, ROWS_MAX};
 use gateway::Failure;
 use grid::Read;
+use grid::jobs::Job;
 use tickets::TicketSigner;
 
 use super::lobby::Lobby;
@@ -19,15 +20,22 @@ const PLACES_PER_ROUND_MAX: usize = 10_000;
 
 /// Notifies the users who wait on this node, once a round, until the gateway stops. A round costs one query per event, and one per
 /// thousand users whose entry has changed.
-pub(crate) async fn send_positions(grid: &AppGrid, lobby: &Lobby, signer: &TicketSigner) {
+pub(crate) async fn send_positions(
+    grid: &AppGrid,
+    lobby: &Lobby,
+    signer: &TicketSigner,
+    job: &Job,
+) {
     loop {
         tokio::time::sleep(Duration::from_millis(QUEUE_ROUND_MS)).await;
         for event_id in lobby.events() {
+            job.working();
             // The next round makes up for a failed one.
             if let Err(failure) = round(grid, lobby, signer, event_id).await {
                 tracing::debug!(%event_id, ?failure, "a waiting room could not be queried");
             }
         }
+        job.succeeded();
     }
 }
 

@@ -4,23 +4,32 @@
 //! member, so a pod is stopped only after the grid has drained and removed its node. Each write names the version of the object
 //! that was read before the grid's target, so a second or a delayed driver cannot undo a newer decision.
 
+mod client;
+mod planner;
+
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use cli_shared::api::Api;
-use cli_shared::failure::{Failure, NODE_REMOVED};
+use cli_shared::failure::Failure;
 use grid::NodeId;
 use grid::elastic::ScaleStatus;
-use http_client::{BoundedClient, Limits};
-use hyper::header::{AUTHORIZATION, CONTENT_TYPE};
-use hyper::{Method, Request, StatusCode};
+use hyper::Method;
 use serde_json::{Value, json};
 
 use super::SCALE_PATH;
+use super::heartbeat::Heartbeat;
 use crate::commands::server::process::ControlInputs;
+use client::{Client, read_account};
+use planner::{Observation, Planner, Pod};
 
+/// Kubernetes records the last writer of each field. By this name a restarted driver recognises the size that it has set.
+const FIELD_MANAGER: &str = "spacegrid-autoscaler";
+/// The highest ordinal whose pod is read. The cluster map has room for no more nodes.
+const PODS_MAX: u64 = 256;
 const POLL_PAUSE: Duration = Duration::from_secs(1);
 /// Gateways are stopped one at a time, this far apart, because each sends its clients to the others.
 const GATEWAY_STOP_PAUSE: Duration = Duration::from_secs(30);
@@ -47,6 +56,9 @@ pub(super) struct KubernetesArgs {
         default_value = "/var/run/secrets/kubernetes.io/serviceaccount"
     )]
     service_account: PathBuf,
+    /// Withdraw new pods that have not joined the grid after this time, and try again after half of it
+    #[arg(long, value_name = "SECONDS", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    join_timeout_s: u64,
 }
 
 fn name(text: &str) -> Result<String, String> {
@@ -60,34 +72,23 @@ fn name(text: &str) -> Result<String, String> {
 }
 
 struct Driver {
-    client: BoundedClient,
-    server: String,
+    client: Client,
+    planner: Planner,
     namespace: String,
     args: KubernetesArgs,
     gateway_stopped_at: Option<Instant>,
 }
 
-/// Runs until a signal. Errors are logged and retried: while the grid or the API server is unreachable, nothing changes.
+/// Runs until a signal. Errors are reported and retried: while the grid or the API server is unreachable, nothing changes.
 pub(super) async fn run(api: &Api, args: KubernetesArgs) -> anyhow::Result<()> {
     let mut signals = ControlInputs::listen(false)?;
     let mut driver = Driver::new(args).map_err(|error| Failure::Usage(format!("{error:#}")))?;
-    tracing::info!(
-        server = driver.server,
-        namespace = driver.namespace,
-        "the driver has started"
-    );
     let driving = async {
-        let mut last_error = None;
+        let mut heartbeat = Heartbeat::default();
         loop {
             let nodes = driver.resize_nodes(api).await;
             let gateways = driver.resize_gateways(api).await;
-            let error = nodes.and(gateways).err().map(|error| format!("{error:#}"));
-            match &error {
-                _ if error == last_error => {}
-                Some(error) => tracing::warn!("the driver cannot act, and keeps trying: {error}"),
-                None => tracing::info!("the driver works again"),
-            }
-            last_error = error;
+            heartbeat.report(api, nodes.and(gateways)).await;
             tokio::time::sleep(POLL_PAUSE).await;
         }
     };
@@ -111,27 +112,14 @@ fn size_of(object: &Value) -> u64 {
     object["spec"]["replicas"].as_u64().unwrap_or(0)
 }
 
-/// Whether the pod's node has exited because it was removed. It would do so again until the pod is replaced.
-fn has_removed_node(pod: &Value) -> bool {
-    let mut containers = pod["status"]["containerStatuses"]
+fn is_sized_by_others(object: &Value) -> bool {
+    let mut writers = object["metadata"]["managedFields"]
         .as_array()
         .into_iter()
         .flatten();
-    let was_removed = |state: &Value| state["terminated"]["exitCode"] == NODE_REMOVED;
-    pod["metadata"]["deletionTimestamp"].is_null()
-        && containers.any(|container| {
-            was_removed(&container["state"]) || was_removed(&container["lastState"])
-        })
-}
-
-impl KubernetesArgs {
-    fn read(&self, file: &str) -> anyhow::Result<String> {
-        let path = self.service_account.join(file);
-        let text = std::fs::read_to_string(&path);
-        let text = text
-            .with_context(|| format!("{} cannot be read; see --service-account", path.display()))?;
-        Ok(text.trim().to_owned())
-    }
+    writers.any(|writer| {
+        writer["manager"] != FIELD_MANAGER && writer["fieldsV1"]["f:spec"]["f:replicas"].is_object()
+    })
 }
 
 impl Driver {
@@ -143,67 +131,24 @@ impl Driver {
             server.starts_with("https://"),
             "--api-server must begin with https://"
         );
-        args.read("token")?;
+        let client = Client::new(&server, &args.service_account)?;
         let namespace = match &args.namespace {
             Some(namespace) => namespace.clone(),
-            None => name(&args.read("namespace")?).map_err(anyhow::Error::msg)?,
+            None => name(&read_account(&args.service_account, "namespace")?)
+                .map_err(anyhow::Error::msg)?,
         };
+        tracing::info!(server, namespace, "the driver has started");
         Ok(Self {
-            client: BoundedClient::new(
-                &server,
-                Some(&args.service_account.join("ca.crt")),
-                Limits::default(),
-            )?,
-            server: server.trim_end_matches('/').to_owned(),
+            client,
+            planner: Planner::new(Duration::from_secs(args.join_timeout_s)),
             namespace,
             args,
             gateway_stopped_at: None,
         })
     }
 
-    /// Returns `None` if the object does not exist, or has changed since it was read.
-    async fn call(
-        &self,
-        method: Method,
-        path: &str,
-        body: Option<Value>,
-    ) -> anyhow::Result<Option<Value>> {
-        // The token is read each time, because the kubelet replaces it every hour.
-        let request = Request::builder()
-            .method(method)
-            .uri(format!("{}{path}", self.server))
-            .header(
-                AUTHORIZATION,
-                format!("Bearer {}", self.args.read("token")?),
-            )
-            .header(CONTENT_TYPE, "application/json")
-            .body(body.map(|body| body.to_string().into()).unwrap_or_default())?;
-        let response = self
-            .client
-            .send(request)
-            .await
-            .context("the Kubernetes API")?;
-        let (status, bytes) = (response.status(), response.into_body());
-        let answer: Value = serde_json::from_slice(&bytes).unwrap_or_default();
-        match status {
-            StatusCode::NOT_FOUND | StatusCode::CONFLICT => Ok(None),
-            _ if status.is_success() => Ok(Some(answer)),
-            _ => bail!(
-                "Kubernetes answers {status} for {path}: {}",
-                answer["message"]
-            ),
-        }
-    }
-
-    async fn get(&self, path: &str) -> anyhow::Result<Value> {
-        let found = self.call(Method::GET, path, None).await?;
-        found.with_context(|| {
-            format!("{path} does not exist; see --namespace, --statefulset and --deployment")
-        })
-    }
-
     /// Returns whether the size has changed.
-    async fn resize(&self, path: &str, object: &Value, size: u64) -> anyhow::Result<bool> {
+    async fn resize(&mut self, path: &str, object: &Value, size: u64) -> anyhow::Result<bool> {
         if size == size_of(object) {
             return Ok(false);
         }
@@ -215,7 +160,12 @@ impl Driver {
             "spec": {"replicas": size},
         });
         let written = self
-            .call(Method::PUT, &format!("{path}/scale"), Some(scale))
+            .client
+            .call(
+                Method::PUT,
+                &format!("{path}/scale?fieldManager={FIELD_MANAGER}"),
+                Some(scale),
+            )
             .await?;
         if written.is_some() {
             tracing::info!(object = path, from = size_of(object), to = size, "resized");
@@ -223,48 +173,57 @@ impl Driver {
         Ok(written.is_some())
     }
 
-    async fn resize_nodes(&self, api: &Api) -> anyhow::Result<()> {
+    async fn resize_nodes(&mut self, api: &Api) -> anyhow::Result<()> {
         let path = format!(
             "/apis/apps/v1/namespaces/{}/statefulsets/{}",
             self.namespace, self.args.statefulset
         );
-        let set = self.get(&path).await?;
+        let set = self.client.get(&path).await?;
         ensure!(
             set["spec"]["ordinals"]["start"] == 1,
             "the StatefulSet needs `ordinals: {{start: 1}}`, so that its ordinals are the node IDs"
         );
         let status: ScaleStatus = api.get(SCALE_PATH).await?;
-        let Some(nodes) = status.nodes_to_run() else {
-            return Ok(());
+        let (size, mut pods) = (size_of(&set), BTreeMap::new());
+        for node in 1..=size.min(PODS_MAX) {
+            if !status.members.contains(&node) {
+                let pod_path = self.pod_path(node);
+                let pod = self.client.call(Method::GET, &pod_path, None).await?;
+                pods.insert(node, Pod::of(pod.as_ref()));
+            }
+        }
+        let observed = Observation {
+            size,
+            is_sized_by_others: is_sized_by_others(&set),
+            wanted: status.nodes_to_run(),
+            members: status.members,
+            pods,
         };
-        if let Some(highest) = nodes.last() {
-            self.resize(&path, &set, *highest).await?;
+        let plan = self.planner.plan(&observed, Instant::now());
+        if self.resize(&path, &set, plan.size).await? {
+            self.planner.resized(&plan, Instant::now());
         }
-        for node in nodes.difference(&status.members) {
-            self.replace_if_removed(*node).await?;
-        }
-        Ok(())
-    }
-
-    /// A node that is wanted again right after its removal still has its old pod. In a new pod it joins again.
-    async fn replace_if_removed(&self, node: NodeId) -> anyhow::Result<()> {
-        let path = format!(
-            "/api/v1/namespaces/{}/pods/{}-{node}",
-            self.namespace, self.args.statefulset
-        );
-        if let Some(pod) = self
-            .call(Method::GET, &path, None)
-            .await?
-            .filter(has_removed_node)
-        {
-            let options = json!({"preconditions": {"uid": pod["metadata"]["uid"]}});
-            self.call(Method::DELETE, &path, Some(options)).await?;
+        for (node, uid) in plan.replacements {
+            let (pod_path, options) = (self.pod_path(node), json!({"preconditions": {"uid": uid}}));
+            self.client
+                .call(Method::DELETE, &pod_path, Some(options))
+                .await?;
             tracing::info!(
                 node,
                 "deleted the pod of a removed node that is needed again"
             );
         }
-        Ok(())
+        match plan.problem {
+            Some(problem) => bail!("{problem}"),
+            None => Ok(()),
+        }
+    }
+
+    fn pod_path(&self, node: NodeId) -> String {
+        format!(
+            "/api/v1/namespaces/{}/pods/{}-{node}",
+            self.namespace, self.args.statefulset
+        )
     }
 
     async fn resize_gateways(&mut self, api: &Api) -> anyhow::Result<()> {
@@ -278,7 +237,7 @@ impl Driver {
             "/apis/apps/v1/namespaces/{}/deployments/{}",
             self.namespace, self.args.deployment
         );
-        let deployment = self.get(&path).await?;
+        let deployment = self.client.get(&path).await?;
         let before = size_of(&deployment);
         let may_stop = self
             .gateway_stopped_at

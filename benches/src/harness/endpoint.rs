@@ -1,0 +1,120 @@
+//! A server's address and TLS set-up, for the workloads that open their own TCP connections.
+
+use std::io;
+use std::net::{SocketAddr, ToSocketAddrs};
+use std::sync::Arc;
+
+use futures_util::FutureExt;
+use reqwest::Url;
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
+use tokio_rustls::rustls::ClientConfig;
+use tokio_rustls::rustls::pki_types::ServerName;
+
+use crate::failure::Failure;
+use crate::tls;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Endpoint {
+    /// `HOST:PORT`
+    pub(crate) authority: String,
+    tls: Option<(Arc<ClientConfig>, ServerName<'static>)>,
+}
+
+#[derive(Debug)]
+pub(crate) enum Connection {
+    Plain(TcpStream),
+    Tls(Box<TlsStream<TcpStream>>),
+}
+
+impl Endpoint {
+    pub(crate) fn parse(text: &str) -> Result<Self, Failure> {
+        let invalid = || {
+            Failure::Usage(format!(
+                "{text}: a gateway is given as http://HOST:PORT or https://HOST:PORT"
+            ))
+        };
+        let url = match text.contains("://") {
+            true => Url::parse(text),
+            false => Url::parse(&format!("http://{text}")),
+        };
+        let url = url.map_err(|_| invalid())?;
+        let (host, port) = url
+            .host_str()
+            .zip(url.port_or_known_default())
+            .ok_or_else(invalid)?;
+        let tls = match url.scheme() {
+            "http" => None,
+            "https" => {
+                let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned());
+                Some((tls::config()?, name.map_err(|_| invalid())?))
+            }
+            _ => return Err(invalid()),
+        };
+        Ok(Self {
+            authority: format!("{host}:{port}"),
+            tls,
+        })
+    }
+
+    /// Resolves the host. It blocks, so call it before a measurement.
+    pub(crate) fn ipv4_address(&self) -> Result<SocketAddr, Failure> {
+        let mut found = self.authority.to_socket_addrs().into_iter().flatten();
+        found.find(SocketAddr::is_ipv4).ok_or_else(|| {
+            Failure::Usage(format!(
+                "{} has no IPv4 address, which watchers need",
+                self.authority
+            ))
+        })
+    }
+
+    /// Performs the TLS handshake, if the server needs one.
+    pub(crate) async fn establish(&self, stream: TcpStream) -> io::Result<Connection> {
+        let Some((config, name)) = &self.tls else {
+            return Ok(Connection::Plain(stream));
+        };
+        // The handshake's state is large, and would be part of every caller's future.
+        let handshake =
+            Box::pin(TlsConnector::from(Arc::clone(config)).connect(name.clone(), stream));
+        Ok(Connection::Tls(Box::new(handshake.await?)))
+    }
+}
+
+/// The methods of [`TcpStream`] that let thousands of watchers wait without a read buffer each.
+impl Connection {
+    pub(crate) async fn readable(&mut self) -> io::Result<()> {
+        match self {
+            Self::Plain(stream) => stream.readable().await,
+            Self::Tls(stream) => stream.fill_buf().await.map(|_| ()),
+        }
+    }
+
+    pub(crate) fn try_read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        match self {
+            Self::Plain(stream) => stream.try_read(buffer),
+            Self::Tls(stream) => io::Read::read(&mut stream.get_mut().1.reader(), buffer),
+        }
+    }
+
+    pub(crate) fn try_write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        match self {
+            Self::Plain(stream) => stream.try_write(bytes),
+            Self::Tls(stream) => {
+                let written = tokio::task::coop::unconstrained(stream.write(bytes)).now_or_never();
+                written.unwrap_or_else(|| Err(io::ErrorKind::WouldBlock.into()))
+            }
+        }
+    }
+
+    pub(crate) async fn write_all(&mut self, bytes: &[u8]) -> io::Result<()> {
+        match self {
+            Self::Plain(stream) => stream.write_all(bytes).await,
+            Self::Tls(stream) => {
+                stream.write_all(bytes).await?;
+                stream.flush().await
+            }
+        }
+    }
+}

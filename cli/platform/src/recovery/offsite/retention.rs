@@ -1,0 +1,41 @@
+//! The retention rule. It counts backups and not their age, so that a long outage expires nothing.
+
+use std::collections::BTreeSet;
+
+use grid_config::BackupSettings;
+
+use super::catalogue::StoredBackup;
+
+const DAY_S: i64 = 86_400;
+/// The Unix epoch was a Thursday.
+const EPOCH_WEEKDAY: i64 = 3;
+
+/// The backups that `new` makes unnecessary. `backups` are oldest first, and include it.
+pub(super) fn expired<'a>(
+    settings: &BackupSettings,
+    backups: &'a [StoredBackup],
+    new: &StoredBackup,
+) -> Vec<&'a StoredBackup> {
+    let own = backups.iter().rev().filter(|backup| {
+        backup.grid_id == new.grid_id
+            && backup.history() == new.history()
+            && backup.created_at <= new.created_at
+    });
+    let (mut newer, mut days, mut weeks) = (0, BTreeSet::new(), BTreeSet::new());
+    let mut expired = Vec::new();
+    for backup in own {
+        let mut is_kept = newer < settings.keep_last;
+        // A damaged backup must not take the place of a good one.
+        if backup.problem().is_none() {
+            let day = backup.created_at.as_second() / DAY_S;
+            is_kept |= days.len() < settings.keep_daily && days.insert(day);
+            is_kept |=
+                weeks.len() < settings.keep_weekly && weeks.insert((day + EPOCH_WEEKDAY) / 7);
+            newer += 1;
+        }
+        if !is_kept {
+            expired.push(backup);
+        }
+    }
+    expired
+}

@@ -1,0 +1,473 @@
+//! A backup store in an S3 bucket. `rusty-s3` signs the URLs, which are therefore secret, and `http-client` sends the requests.
+
+use std::collections::BTreeMap;
+use std::io::{self, ErrorKind};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use grid_config::BackupSettings;
+use http_client::{BoundedClient, Limits};
+use hyper::body::Bytes;
+use hyper::{Request, Response, header};
+use rusty_s3::actions::{CreateMultipartUpload, ListObjectsV2};
+use rusty_s3::{Bucket, Credentials, Method, UrlStyle};
+use tokio::runtime::Runtime;
+
+use super::store::{PART_BYTES, Store, Upload};
+
+/// Enough for one part at 70 kB a second.
+const OBJECT_TIMEOUT: Duration = Duration::from_secs(120);
+/// Every use of the store begins with a listing, so this is how soon a silent store is noticed.
+const LIST_TIMEOUT: Duration = Duration::from_secs(20);
+const ATTEMPTS_MAX: u32 = 5;
+/// Doubles with each attempt.
+const RETRY_PAUSE_MIN: Duration = Duration::from_millis(250);
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(60);
+const SIGNATURE_LIFE_S: u64 = 900;
+/// A page has up to 1,000 objects.
+const PAGES_MAX: usize = 500;
+const MESSAGE_CHARS_MAX: usize = 200;
+
+pub(super) struct S3 {
+    bucket: Bucket,
+    /// Empty, or ends with a slash.
+    prefix: String,
+    credentials_file: Option<PathBuf>,
+    client: BoundedClient,
+    /// Keeps TLS and copying on the caller's thread.
+    runtime: Runtime,
+}
+
+/// One request.
+struct Call<'a> {
+    method: Method,
+    /// Empty for the bucket itself.
+    key: &'a str,
+    query: BTreeMap<&'a str, &'a str>,
+    range: Option<String>,
+    body: Bytes,
+}
+
+impl<'a> Call<'a> {
+    fn new(method: Method, key: &'a str, query: &[(&'a str, &'a str)]) -> Self {
+        Self {
+            method,
+            key,
+            query: query.iter().copied().collect(),
+            range: None,
+            body: Bytes::new(),
+        }
+    }
+
+    fn with_body(self, body: impl Into<Bytes>) -> Self {
+        Self {
+            body: body.into(),
+            ..self
+        }
+    }
+}
+
+impl S3 {
+    pub(super) fn open(settings: &BackupSettings, bucket: &str, prefix: &str) -> io::Result<Self> {
+        let endpoint = settings.endpoint.as_deref().unwrap_or_default();
+        let style = match settings.path_style {
+            true => UrlStyle::Path,
+            false => UrlStyle::VirtualHost,
+        };
+        let url = url::Url::parse(endpoint).map_err(io::Error::other)?;
+        let bucket = Bucket::new(url, style, bucket.to_owned(), settings.region.clone());
+        let limits = Limits {
+            timeout: OBJECT_TIMEOUT,
+            response_bytes_max: PART_BYTES,
+        };
+        Ok(Self {
+            bucket: bucket.map_err(|error| {
+                io::Error::other(format!(
+                    "{error}; check backup.endpoint and backup.path_style"
+                ))
+            })?,
+            prefix: prefix
+                .split_terminator('/')
+                .flat_map(|segment| [segment, "/"])
+                .collect(),
+            credentials_file: settings.credentials_file.clone(),
+            client: BoundedClient::new(endpoint, settings.ca_file.as_deref(), limits)?,
+            runtime: tokio::runtime::Builder::new_current_thread()
+                .enable_all()
+                .build()?,
+        })
+    }
+
+    fn credentials(&self) -> io::Result<Credentials> {
+        let Some(path) = &self.credentials_file else {
+            let missing = "the store's credentials are missing: set backup.credentials_file, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
+            return credentials_from(|name| std::env::var(name).ok())
+                .ok_or_else(|| io::Error::other(missing));
+        };
+        let unusable = |why: &str| {
+            io::Error::other(format!(
+                "the credentials in {} cannot be used: {why}",
+                path.display()
+            ))
+        };
+        let text = std::fs::read_to_string(path).map_err(|error| unusable(&error.to_string()))?;
+        parse_credentials(&text).ok_or_else(|| {
+            unusable("it needs the lines `aws_access_key_id = …` and `aws_secret_access_key = …`, without a profile or under [default]")
+        })
+    }
+
+    fn sign(&self, call: &Call<'_>, credentials: &Credentials) -> io::Result<Request<Bytes>> {
+        let url = match call.key {
+            "" => self.bucket.base_url().clone(),
+            key => self.bucket.object_url(&format!("{}{key}", self.prefix)),
+        };
+        let url = rusty_s3::signing::sign(
+            &jiff::Timestamp::now(),
+            call.method,
+            url,
+            credentials.key(),
+            credentials.secret(),
+            credentials.token(),
+            self.bucket.region(),
+            SIGNATURE_LIFE_S,
+            call.query.iter().map(|(name, value)| (*name, *value)),
+            std::iter::empty(),
+        );
+        let mut request = Request::builder()
+            .method(call.method.to_str())
+            .uri(url.as_str());
+        if let Some(range) = &call.range {
+            request = request.header(header::RANGE, range);
+        }
+        // Some services want the length of an empty body too.
+        if call.method == Method::Post {
+            request = request.header(header::CONTENT_LENGTH, call.body.len());
+        }
+        request.body(call.body.clone()).map_err(io::Error::other)
+    }
+
+    /// Sends a request, and repeats it after an error that may pass.
+    fn send(&self, call: &Call<'_>) -> io::Result<Response<Bytes>> {
+        let timeout = if call.key.is_empty() {
+            LIST_TIMEOUT
+        } else {
+            OBJECT_TIMEOUT
+        };
+        let unreachable = |why: &str| {
+            io::Error::other(format!(
+                "the store at {} cannot be reached: {why}",
+                self.bucket.base_url()
+            ))
+        };
+        let mut attempt = 1;
+        loop {
+            let credentials = self.credentials()?;
+            let sending = Box::pin(self.client.send(self.sign(call, &credentials)?));
+            let sent = self
+                .runtime
+                .block_on(async { tokio::time::timeout(timeout, sending).await });
+            let mut pause = RETRY_PAUSE_MIN * 2_u32.pow(attempt - 1);
+            let error = match sent {
+                Err(_) => unreachable("it does not answer in time"),
+                Ok(Err(error)) => unreachable(&with_tls_advice(error.to_string())),
+                Ok(Ok(response)) => {
+                    let Some((error, may_pass)) = rejection(call, &response, &credentials) else {
+                        return Ok(response);
+                    };
+                    if !may_pass {
+                        return Err(error);
+                    }
+                    let wanted = outbox::retry_after(response.headers()).unwrap_or_default();
+                    pause = pause.max(wanted.min(RETRY_AFTER_MAX));
+                    error
+                }
+            };
+            if attempt == ATTEMPTS_MAX {
+                return Err(error);
+            }
+            attempt += 1;
+            std::thread::sleep(pause);
+        }
+    }
+
+    fn text(&self, call: &Call<'_>) -> io::Result<String> {
+        Ok(String::from_utf8_lossy(self.send(call)?.body()).into_owned())
+    }
+
+    /// For a request whose repetition finds its object or upload gone, because only the first response was lost.
+    fn send_final(&self, call: &Call<'_>) -> io::Result<()> {
+        match self.send(call) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+            sent => sent.map(drop),
+        }
+    }
+}
+
+/// The text of an XML element, for the two responses that `rusty-s3` does not parse: errors, and lists of uploads.
+fn element<'a>(xml: &'a str, name: &str) -> Option<&'a str> {
+    let (_, rest) = xml.split_once(&format!("<{name}>"))?;
+    rest.split('<').next()
+}
+
+/// The error in a response, and whether a retry may help.
+fn rejection(
+    call: &Call<'_>,
+    response: &Response<Bytes>,
+    credentials: &Credentials,
+) -> Option<(io::Error, bool)> {
+    let status = response.status();
+    let body = || String::from_utf8_lossy(response.body());
+    // Completing an upload can fail after the status 200 has been sent.
+    if status.is_success() && !(call.method == Method::Post && body().contains("<Error")) {
+        return None;
+    }
+    let (body, status) = (body(), status.as_u16());
+    let code = element(&body, "Code").unwrap_or_default();
+    let mut detail = format!(
+        "{status} {code} {}",
+        element(&body, "Message").unwrap_or_default()
+    );
+    for secret in [credentials.key(), credentials.secret()]
+        .into_iter()
+        .chain(credentials.token())
+    {
+        detail = detail.replace(secret, "…");
+    }
+    let detail: String = detail.trim().chars().take(MESSAGE_CHARS_MAX).collect();
+    let is_full = status == 507 || code.contains("Quota") || code.contains("StorageFull");
+    let (advice, may_pass) = match (status, code) {
+        _ if is_full => ("it is full: free space or raise the quota", false),
+        (_, "NoSuchBucket") => ("create the bucket, or correct backup.destination", false),
+        (_, "RequestTimeTooSkewed") => ("correct this machine's clock", false),
+        (_, "NoSuchKey" | "NoSuchUpload" | "InvalidRange") => {
+            ("the object was deleted or truncated meanwhile", false)
+        }
+        (_, "InvalidObjectState") => ("move the object out of cold storage", false),
+        (401 | 403, _) | (_, "ExpiredToken" | "InvalidToken") => (
+            "check the credentials, their permissions and this machine's clock",
+            false,
+        ),
+        (200 | 408 | 429 | 500.., _) | (_, "RequestTimeout") => {
+            ("it may be full or overloaded: see its log", true)
+        }
+        _ => (
+            "check backup.endpoint, backup.region and backup.path_style",
+            false,
+        ),
+    };
+    let kind = match code {
+        "NoSuchKey" | "NoSuchUpload" => ErrorKind::NotFound,
+        _ => ErrorKind::Other,
+    };
+    let text = format!(
+        "the store rejects {} /{} ({detail}); {advice}",
+        call.method, call.key
+    );
+    Some((io::Error::new(kind, text), may_pass))
+}
+
+fn with_tls_advice(mut error: String) -> String {
+    if error.contains("UnknownIssuer") {
+        error.push_str("; name its CA's certificate in backup.ca_file or --store-ca-file");
+    }
+    error
+}
+
+fn not_s3(error: impl std::fmt::Display) -> io::Error {
+    io::Error::other(format!(
+        "the store does not answer like S3 ({error}); check backup.endpoint"
+    ))
+}
+
+fn credentials_from(lookup: impl Fn(&str) -> Option<String>) -> Option<Credentials> {
+    let value = |name: &str| {
+        let value = lookup(name)?.trim().trim_matches(['"', '\'']).to_owned();
+        (!value.is_empty()).then_some(value)
+    };
+    let (key, secret) = (value("AWS_ACCESS_KEY_ID")?, value("AWS_SECRET_ACCESS_KEY")?);
+    Some(match value("AWS_SESSION_TOKEN") {
+        Some(token) => Credentials::new_with_token(key, secret, token),
+        None => Credentials::new(key, secret),
+    })
+}
+
+/// Reads an environment file, or the default profile of an AWS credentials file.
+fn parse_credentials(text: &str) -> Option<Credentials> {
+    let (mut values, mut is_default) = (BTreeMap::new(), true);
+    for line in text.trim_start_matches('\u{feff}').lines().map(str::trim) {
+        if line.starts_with('[') {
+            is_default = line == "[default]";
+        } else if is_default
+            && let Some((name, value)) = line.trim_start_matches("export ").split_once('=')
+        {
+            values.insert(name.trim().to_ascii_uppercase(), value.to_owned());
+        }
+    }
+    credentials_from(|name| values.get(name).cloned())
+}
+
+impl Store for S3 {
+    fn list(&self, folder: &str) -> io::Result<BTreeMap<String, u64>> {
+        let prefix = format!("{}{folder}", self.prefix);
+        let (mut objects, mut next) = (BTreeMap::new(), None::<String>);
+        for _ in 0..PAGES_MAX {
+            let mut query = vec![("list-type", "2"), ("prefix", prefix.as_str())];
+            query.extend(next.as_deref().map(|token| ("continuation-token", token)));
+            let text = self.text(&Call::new(Method::Get, "", &query))?;
+            let page = ListObjectsV2::parse_response(&text).map_err(not_s3)?;
+            for object in page.contents {
+                if let Some(key) = object.key.strip_prefix(&self.prefix) {
+                    objects.insert(key.to_owned(), object.size.unwrap_or_default());
+                }
+            }
+            next = page.next_continuation_token;
+            if next.is_none() {
+                return Ok(objects);
+            }
+        }
+        Err(io::Error::other(
+            "the store has too many objects to list; give the backups a prefix of their own",
+        ))
+    }
+
+    fn read(&self, key: &str, offset: u64, length: u64) -> io::Result<Vec<u8>> {
+        let mut call = Call::new(Method::Get, key, &[]);
+        call.range = Some(format!("bytes={offset}-{}", offset + length - 1));
+        Ok(self.send(&call)?.into_body().into())
+    }
+
+    fn create(&self, key: &str) -> io::Result<Box<dyn Upload + '_>> {
+        Ok(Box::new(S3Upload {
+            store: self,
+            key: key.to_owned(),
+            id: String::new(),
+            etags: Vec::new(),
+        }))
+    }
+
+    fn delete(&self, key: &str) -> io::Result<()> {
+        self.send_final(&Call::new(Method::Delete, key, &[]))
+    }
+
+    /// Reads one page: a failed backup leaves one upload, and every backup calls this.
+    fn abort_uploads(&self, folder: &str) -> io::Result<()> {
+        let prefix = format!("{}{folder}", self.prefix);
+        let text = self.text(&Call::new(
+            Method::Get,
+            "",
+            &[("prefix", prefix.as_str()), ("uploads", "")],
+        ))?;
+        for upload in text.split("<Upload>").skip(1) {
+            if let Some(key) = element(upload, "Key").filter(|key| key.starts_with(&prefix))
+                && let Some(id) = element(upload, "UploadId")
+            {
+                self.send_final(&Call::new(
+                    Method::Delete,
+                    &key[self.prefix.len()..],
+                    &[("uploadId", id)],
+                ))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+struct S3Upload<'a> {
+    store: &'a S3,
+    key: String,
+    /// The multipart upload, from the first part on.
+    id: String,
+    etags: Vec<String>,
+}
+
+impl Upload for S3Upload<'_> {
+    fn append(&mut self, part: Vec<u8>, is_last: bool) -> io::Result<()> {
+        let (store, key) = (self.store, self.key.as_str());
+        if self.etags.is_empty() {
+            if is_last {
+                return store
+                    .send(&Call::new(Method::Put, key, &[]).with_body(part))
+                    .map(drop);
+            }
+            let text = store.text(&Call::new(Method::Post, key, &[("uploads", "")]))?;
+            let created = CreateMultipartUpload::parse_response(&text).map_err(not_s3)?;
+            self.id = created.upload_id().to_owned();
+        }
+        let (upload, number) = (
+            ("uploadId", self.id.as_str()),
+            (self.etags.len() + 1).to_string(),
+        );
+        let response = store.send(
+            &Call::new(Method::Put, key, &[upload, ("partNumber", number.as_str())])
+                .with_body(part),
+        )?;
+        let etag = response
+            .headers()
+            .get(header::ETAG)
+            .and_then(|etag| etag.to_str().ok());
+        self.etags
+            .push(etag.ok_or_else(|| not_s3("a part has no ETag"))?.to_owned());
+        if is_last {
+            let etags = self.etags.iter().map(String::as_str);
+            let parts = store
+                .bucket
+                .complete_multipart_upload(None, key, &self.id, etags)
+                .body();
+            // If the upload is gone, reading the object back shows whether it was completed.
+            store.send_final(&Call::new(Method::Post, key, &[upload]).with_body(parts))?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unknown_authority_names_the_setting() {
+        let text = with_tls_advice("invalid peer certificate: UnknownIssuer".to_owned());
+        assert!(text.contains("backup.ca_file"), "{text}");
+        assert_eq!(with_tls_advice("refused".to_owned()), "refused");
+    }
+
+    #[test]
+    fn credentials_are_read_as_people_save_them() {
+        for text in [
+            "\u{feff}aws_access_key_id = a \r\naws_secret_access_key = b=\r\n",
+            "export AWS_ACCESS_KEY_ID=\"a\"\nAWS_SECRET_ACCESS_KEY='b='\nAWS_SESSION_TOKEN=\n",
+            "[default]\naws_access_key_id=a\naws_secret_access_key=b=\n[other]\naws_access_key_id=c\n",
+        ] {
+            assert_eq!(
+                parse_credentials(text),
+                Some(Credentials::new("a", "b=")),
+                "{text}"
+            );
+        }
+        assert_eq!(parse_credentials("a:b"), None);
+    }
+
+    #[test]
+    fn an_error_has_advice_and_no_secret_even_under_the_status_200() {
+        let credentials = Credentials::new_with_token("AKIA", "hunter2", "hunter3");
+        for (status, code, advice, is_retried) in [
+            (200_u16, "InternalError", "see its log", true),
+            (503, "SlowDown", "overloaded", true),
+            (507, "XMinioStorageFull", "it is full", false),
+            (403, "QuotaExceeded", "it is full", false),
+            (400, "ExpiredToken", "credentials", false),
+            (301, "PermanentRedirect", "backup.region", false),
+        ] {
+            let body = format!(" <Error><Code>{code}</Code><Message>hunter3</Message></Error>");
+            let response = Response::builder()
+                .status(status)
+                .body(Bytes::from(body))
+                .unwrap();
+            let (error, may_pass) =
+                rejection(&Call::new(Method::Post, "a", &[]), &response, &credentials).unwrap();
+            let text = error.to_string();
+            assert!(text.contains(advice) && !text.contains("hunter"), "{text}");
+            assert_eq!(may_pass, is_retried, "{code}");
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! Reports each queue as an instance of a background job. A queue fails while its attempts fail and none succeeds.
+
+use std::time::Duration;
+
+use grid::jobs::{Job, JobSpec, Jobs};
+
+use super::progress::Progress;
+use crate::job::{QueueSpec, Step, WEBHOOK_QUEUE};
+use crate::job_runner::JobRunner;
+
+/// The grace period of a queue. A single email may be deferred for minutes, and a service's outage has its own, earlier finding.
+pub const QUEUE_GRACE: Duration = Duration::from_secs(900);
+
+static WEBHOOKS: JobSpec = JobSpec::new(
+    "webhooks",
+    "delivers outgoing webhooks",
+    "`grid outbox list` shows the pending webhooks; correct the receiver or its URL, and delivery resumes automatically",
+)
+.grace(QUEUE_GRACE)
+.explained_by(&["receiver_away"]);
+
+#[derive(Debug)]
+pub(super) struct QueueHealth(Vec<(QueueSpec, Job)>);
+
+impl QueueHealth {
+    pub(super) fn new(jobs: &Jobs, runner: &dyn JobRunner) -> Self {
+        let mut all = vec![(WEBHOOK_QUEUE, jobs.register(&WEBHOOKS))];
+        for (queue, spec) in runner.queues() {
+            all.push((queue, jobs.register_for(spec, queue.name)));
+        }
+        Self(all)
+    }
+
+    pub(super) fn job_of(&self, queue: QueueSpec) -> Option<Job> {
+        let found = self.0.iter().find(|(spec, _)| *spec == queue);
+        found.map(|(_, job)| job.clone())
+    }
+
+    /// Updates the backlogs, and clears the error of a queue whose failed jobs were dropped or have moved to another node.
+    pub(super) fn refresh(&self, progress: &Progress) {
+        for (queue, job) in &self.0 {
+            let waiting = progress.waiting(*queue);
+            if waiting == 0 || (job.is_failing() && !progress.has_failures(*queue)) {
+                job.idle();
+            }
+            job.set_backlog(waiting as u64);
+        }
+    }
+}
+
+pub(super) fn report(job: &Job, step: &Step) {
+    match step {
+        Step::Done(_) | Step::DoneBatched(_) | Step::Again(_) => job.succeeded(),
+        Step::Unreachable(_, error) | Step::Refused(error) | Step::RetryAfter(_, error) => {
+            job.failed(error)
+        }
+        // A job that is given up has its own finding.
+        Step::Waits(..) | Step::Busy | Step::GivenUp(_) => {}
+    }
+}

@@ -1,0 +1,116 @@
+//! The list of a process's jobs.
+
+use std::fmt::Display;
+use std::sync::{Arc, LazyLock};
+
+use parking_lot::Mutex;
+use tokio::task::JoinHandle;
+
+use super::job::{Job, Task};
+use super::spec::JobSpec;
+use super::status::JobStatus;
+
+/// Room for 16 jobs on each of 256 partitions. A further instance runs without being listed, and an error is logged.
+pub(super) const INSTANCES_MAX: usize = 4_096;
+
+/// A registry of jobs. It is cheap to clone. [`Router::jobs`](crate::Router::jobs) returns that of a node or a gateway.
+#[derive(Clone, Debug, Default)]
+pub struct Jobs(Arc<Mutex<Vec<Job>>>);
+
+impl Jobs {
+    /// The registry for jobs that start before the process has a grid client. Every node and gateway in the process reports them.
+    #[must_use]
+    pub fn process() -> &'static Self {
+        static PROCESS: LazyLock<Jobs> = LazyLock::new(Jobs::default);
+        &PROCESS
+    }
+
+    /// Lists a job until the last clone of its handle is dropped. Pass its loop to [`Job::run`] or [`Job::run_blocking`].
+    #[must_use]
+    pub fn register(&self, spec: &'static JobSpec) -> Job {
+        self.insert(spec, String::new())
+    }
+
+    /// Like [`Self::register`], for one of several instances, such as `partition 3`.
+    #[must_use]
+    pub fn register_for(&self, spec: &'static JobSpec, instance: impl Display) -> Job {
+        self.insert(spec, instance.to_string())
+    }
+
+    /// Registers a job, and returns its task for the caller to spawn.
+    pub fn run<F>(&self, spec: &'static JobSpec, work: impl FnOnce(Job) -> F) -> Task
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        self.run_for(spec, "", work)
+    }
+
+    /// Like [`Self::run`], for one of several instances, such as `partition 3`.
+    pub fn run_for<F>(
+        &self,
+        spec: &'static JobSpec,
+        instance: impl Display,
+        work: impl FnOnce(Job) -> F,
+    ) -> Task
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        let job = self.register_for(spec, instance);
+        job.run(work(job.clone()))
+    }
+
+    /// Registers a job, and spawns it on the current runtime.
+    pub fn start<F>(&self, spec: &'static JobSpec, work: impl FnOnce(Job) -> F) -> JoinHandle<()>
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        tokio::spawn(self.run(spec, work))
+    }
+
+    /// One status for each job, ordered by name.
+    #[must_use]
+    pub fn statuses(&self) -> Vec<JobStatus> {
+        merged(self.instances())
+    }
+
+    /// Like [`Self::statuses`], together with the jobs of [`Self::process`].
+    #[must_use]
+    pub fn statuses_with_process(&self) -> Vec<JobStatus> {
+        let mut instances = self.instances();
+        instances.extend(Self::process().instances());
+        merged(instances)
+    }
+
+    fn instances(&self) -> Vec<JobStatus> {
+        let mut jobs = self.0.lock();
+        jobs.retain(|job| job.is_listed(None));
+        jobs.iter().map(Job::status).collect()
+    }
+
+    fn insert(&self, spec: &'static JobSpec, label: String) -> Job {
+        let job = Job::new(spec, label);
+        let mut jobs = self.0.lock();
+        jobs.retain(|other| other.is_listed(Some(&job)));
+        if jobs.len() < INSTANCES_MAX {
+            jobs.push(job.clone());
+        } else {
+            tracing::error!(
+                job = spec.name,
+                "too many jobs run, so this one's health is not listed; report this as a bug"
+            );
+        }
+        job
+    }
+}
+
+fn merged(mut instances: Vec<JobStatus>) -> Vec<JobStatus> {
+    instances.sort_by(|one, other| one.name.cmp(&other.name));
+    let mut jobs: Vec<JobStatus> = Vec::new();
+    for instance in instances {
+        match jobs.last_mut() {
+            Some(job) if job.name == instance.name => job.merge(instance),
+            _ => jobs.push(instance),
+        }
+    }
+    jobs
+}
