@@ -6,8 +6,31 @@ wanted_packages=()
 wanted_names=()
 wanted_commands=()
 
+install_seconds_max="${INSTALL_SECONDS_MAX:-240}"
+install_attempts_max=3
+
 have() {
     command -v "$1" >/dev/null
+}
+
+# download COMMAND...: a package manager can wait for ever on a stalled connection, so each attempt has a time limit.
+download() {
+    local attempt status limit=()
+    ! have timeout || limit=(timeout --foreground --kill-after=10 "$install_seconds_max")
+    for ((attempt = 1; attempt <= install_attempts_max; attempt++)); do
+        ${limit[@]+"${limit[@]}"} "$@" && return || status=$?
+        ((status == 124 || status == 137)) || break
+        echo "A download did not finish in $install_seconds_max s (attempt $attempt of $install_attempts_max)." \
+            "On a slow network, raise INSTALL_SECONDS_MAX." >&2
+    done
+    return "$status"
+}
+
+# install_from_conda FOLDER PACKAGE...
+install_from_conda() {
+    # An interrupted attempt leaves a folder that micromamba would refuse.
+    # shellcheck disable=SC2016
+    download sh -c 'rm -rf "$0" && exec micromamba create -q -y -p "$0" -c conda-forge "$@"' "$PWD/target/${1:?}" "${@:2}"
 }
 
 want_package() {
@@ -23,7 +46,7 @@ want() {
 # want_from_conda NAME ADVICE FOLDER PACKAGE...
 want_from_conda() {
     if have micromamba; then
-        want "$1, from conda-forge into target/$3" micromamba create -q -y -p "$PWD/target/$3" -c conda-forge "${@:4}"
+        want "$1, from conda-forge into target/$3" install_from_conda "${@:3}"
     else
         echo "Missing: $1. $2, or install micromamba (https://mamba.readthedocs.io) and run this again." >&2
     fi

@@ -12,7 +12,7 @@ wasm_target=wasm32-unknown-unknown
 # Where rustup cannot add the target, conda-forge's Rust builds the examples.
 install_wasm_target() {
     rustup target add "$wasm_target" 2>/dev/null && return
-    have micromamba && micromamba create -q -y -p "$PWD/target/wasm-rust" -c conda-forge rust=1.96 "rust-std-$wasm_target=1.96" &&
+    have micromamba && install_from_conda wasm-rust rust=1.96 "rust-std-$wasm_target=1.96" &&
         have_wasm_target
 }
 
@@ -34,7 +34,7 @@ want_promtool() {
 # install_npm_packages SOURCE FOLDER: installs the lock file of SOURCE into FOLDER.
 install_npm_packages() {
     [[ "$1" == "$2" ]] || { mkdir -p "$2" && cp "$1"/package*.json "$2"; } || return
-    npm ci --prefix "$2" --ignore-scripts --no-audit --no-fund --loglevel=error >/dev/null &&
+    download npm ci --prefix "$2" --prefer-offline --ignore-scripts --no-audit --no-fund --loglevel=error >/dev/null &&
         cp "$1/package-lock.json" "$2/node_modules/.installed"
 }
 
@@ -73,7 +73,7 @@ want_s3_server() {
 # Debian has no package of Bun, so this is its makers' build.
 install_bun() (
     mkdir -p target/bun && cd target/bun &&
-        tar -xzf "$(npm pack --silent "@oven/bun-linux-$(uname -m | sed s/x86_64/x64/)@$bun_version")"
+        tar -xzf "$(download npm pack --silent "@oven/bun-linux-$(uname -m | sed s/x86_64/x64/)@$bun_version")"
 )
 
 # Everything that benches/drivers/microservices needs. Fails, and names the tool, if one cannot be installed.
