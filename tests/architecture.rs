@@ -196,6 +196,7 @@ fn the_pure_crates_have_no_way_to_the_outside() {
         "deployed",
         "grid-core",
         "hashbrown",
+        "imbl",
         "processing-unit",
         "rmp-serde",
         "rustc-hash",
@@ -240,7 +241,15 @@ fn the_pure_crates_have_no_way_to_the_outside() {
             let text = text
                 .replace("serialize_f64(f64)", "")
                 .replace("fn deserialize_f64", "")
-                .replace("visit_f64(f64::from_le_bytes", "");
+                .replace("visit_f64(f64::from_le_bytes", "")
+                // A unit's floats are converted to and from text, which is exactly specified.
+                .replace("digits.parse::<f64>()", "")
+                .replace("float(f64::from_le_bytes", "")
+                .replace("f64::DIGITS", "")
+                // These name WebAssembly instructions.
+                .replace("i64_reinterpret_f64", "")
+                .replace("f64_reinterpret_i64", "")
+                .replace("f64_const", "");
             for word in forbidden {
                 assert!(!text.contains(word), "{} names {word}", path.display());
             }

@@ -61,6 +61,7 @@ mod backoff;
 mod client;
 mod code;
 mod error;
+mod find;
 #[path = "../../sdk/src/finite.rs"]
 mod finite;
 mod gateways;
@@ -76,6 +77,7 @@ mod update;
 pub use client::{AnyUpdate, Client, PartialList};
 pub use code::Code;
 pub use error::Error;
+pub use find::{Find, Found, FoundItem};
 pub use gateways::{BadAddress, Gateways};
 pub use identity::Identity;
 pub use message::{Incoming, Request, Topic, read};

@@ -21,6 +21,7 @@ mod payments;
 mod pump;
 mod quotas;
 mod secret;
+mod services;
 mod settings;
 mod tracing;
 mod video;
@@ -44,6 +45,7 @@ pub use payments::{PaymentSettings, ReceiptSettings, StripeSettings, YooKassaSet
 pub use pump::PumpSettings;
 pub use quotas::{QuotaLimits, QuotaSettings};
 pub use secret::SharedSecret;
+pub use services::ServiceSettings;
 pub use settings::{
     ClusterSettings, GatewaySettings, NodeSettings, PARTITIONS_MAX, Settings, WalSync,
     is_gateway_url,

@@ -155,6 +155,14 @@ mod tests {
             ("[node]\ntls_ca_file = \"ca.crt\"\n", "tls_key_file"),
             ("[cluster]\nreplicas = 2\n", "cluster.replicas"),
             ("[webhooks]\nallow_http = 7\n", "webhooks.allow_http"),
+            (
+                "[services.pay]\norigin = 'https://pay.example/v1'\n",
+                "services.pay.origin",
+            ),
+            (
+                "[services]\na.origin = 'https://A.example'\nb.origin = 'https://a.example:443/'\n",
+                "services.b.units",
+            ),
             ("[webhooks]\nunknown = 7\n", "unknown"),
             ("[gateway.branding]\nname = ' '\n", "gateway.branding.name"),
             ("[gateway.house]\nname = ' '\n", "gateway.house.name"),

@@ -1,5 +1,6 @@
 //! The settings, each with its unit, default and bounds.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use jiff::tz::TimeZone;
@@ -19,6 +20,7 @@ use crate::payments::PaymentSettings;
 use crate::pump::PumpSettings;
 use crate::quotas::QuotaSettings;
 use crate::secret::SharedSecret;
+use crate::services::{self, ServiceSettings};
 use crate::tracing::TracingSettings;
 use crate::video::{VideoOrigins, VideoSettings};
 use crate::wallets::WalletSettings;
@@ -57,6 +59,9 @@ pub struct Settings {
     pub wallets: WalletSettings,
     /// Outgoing webhooks: the section `[webhooks]`.
     pub signals: WebhookSettings,
+    /// The outside services of deployed units, by any label.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub services: BTreeMap<String, ServiceSettings>,
     /// The media server of live sales.
     pub video: VideoSettings,
     /// Distributed tracing.
@@ -414,6 +419,9 @@ impl Settings {
         let violation = violation.or_else(|| self.signals.violation());
         if let Some((setting, rule)) = violation.or_else(|| gateway.tls.violation()) {
             let setting = setting.to_owned();
+            return Err(ConfigError::Invalid { setting, rule });
+        }
+        if let Some((setting, rule)) = services::violation(&self.services) {
             return Err(ConfigError::Invalid { setting, rule });
         }
         self.validate_bounds()

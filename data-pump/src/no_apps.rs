@@ -70,8 +70,12 @@ impl Application for NoApps {
     }
 
     fn refill(&self, state: Box<dyn Partition>) -> Box<dyn Refill> {
-        let next = Slot::new(0);
-        Box::new(UnitRecords { state, next })
+        Box::new(UnitRecords {
+            state,
+            has_begun: false,
+            last_row: None,
+            rows_done: 0,
+        })
     }
 
     /// Deletes the records that were written after `kept`. Units are never archived, so the state can supply all the others.
@@ -147,37 +151,50 @@ impl Rows for PlatformRows {
 
 struct UnitRecords {
     state: Box<dyn Partition>,
-    next: Option<Slot>,
+    has_begun: bool,
+    last_row: Option<(Uuid, String)>,
+    rows_done: u64,
+}
+
+fn units_of(state: &dyn Partition) -> &units::UnitsSpace {
+    NoApps.units(state).expect("a state of the platform")
 }
 
 impl Refill for UnitRecords {
-    /// Records do not count as progress.
     fn total(&self) -> u64 {
-        0
+        units_of(&*self.state).row_count()
     }
 
     fn next_batch(&mut self, rows_max: usize) -> Option<RefillBatch> {
-        self.next?;
-        let units = NoApps.units(&*self.state).expect("a state of the platform");
-        let mut page = RecordPage::new(0, u64::MAX);
-        while let Some(slot) = self.next
-            && page.records.len() < rows_max
-        {
-            units.records(slot, &mut page);
-            self.next = Slot::new(slot.number() + 1);
-        }
-        let mut rows = PlatformRows::default();
+        let units = units_of(&*self.state);
         let version = log_index(self.state.applied_index());
-        for record in &page.records {
-            match record {
-                Record::UnitRow(row) => rows.add(row, version),
-                Record::Deployment(deployment) => rows.add(deployment, version),
+        let mut rows = PlatformRows::default();
+        if !std::mem::replace(&mut self.has_begun, true) {
+            let mut page = RecordPage::<Record>::without_unit_rows();
+            for slot in (0..).map_while(Slot::new) {
+                units.records(slot, &mut page);
             }
+            for record in &page.records {
+                if let Record::Deployment(deployment) = record {
+                    rows.add(deployment, version);
+                }
+            }
+        }
+        while rows.records.len() < rows_max
+            && let Some(page) = units.next_rows(&mut self.last_row)
+        {
+            self.rows_done += page.len() as u64;
+            for row in &page {
+                rows.add(row, version);
+            }
+        }
+        if rows.records.is_empty() {
+            return None;
         }
         Some(RefillBatch {
             rows: Box::new(rows),
             cleanups: Vec::new(),
-            rows_done: 0,
+            rows_done: self.rows_done,
         })
     }
 }

@@ -58,6 +58,8 @@ pub const LEVEL_FAULT_ISOLATION: u16 = 25;
 pub const LEVEL_REPAIRS: u16 = 26;
 /// The meta group stores named operators, and nodes take scheduled backups.
 pub const LEVEL_OPERATORS: u16 = 27;
+/// Deployed units have large entities, operators' limits, and module interface 2 with indexes, groups and requests.
+pub const LEVEL_LARGE_UNITS: u16 = 28;
 
 /// The newest level that this build knows.
-pub const LEVEL_NEWEST: u16 = LEVEL_OPERATORS;
+pub const LEVEL_NEWEST: u16 = LEVEL_LARGE_UNITS;

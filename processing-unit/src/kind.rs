@@ -73,7 +73,11 @@ impl UnitKind for NoApps {
     }
 
     fn job_kind(&self, body: &[u8]) -> JobKind {
-        decode_task(body).map_or(JobKind::Unknown, |Task::UnitWebhook(task)| task.kind())
+        match decode_task(body) {
+            Some(Task::UnitWebhook(task)) => task.kind(),
+            Some(Task::UnitRequest(task)) => task.kind(),
+            None => JobKind::Unknown,
+        }
     }
 }
 

@@ -79,6 +79,7 @@ pub enum Answer {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Task {
     UnitWebhook(units::UnitWebhook),
+    UnitRequest(units::ServiceRequest),
 }
 
 /// `None` if the job is not the platform's.

@@ -84,9 +84,15 @@ impl DomainSet<Change> for Platform {
     }
 
     fn finish_job(&mut self, context: Context, job: &OutboxJob, result: Option<&[u8]>) {
-        if let Some(Task::UnitWebhook(task)) = messages::decode_task(&job.body) {
-            self.units
-                .finish_webhook(context, job, &task, decode_result(result).as_ref());
+        let units = &mut self.units;
+        match messages::decode_task(&job.body) {
+            Some(Task::UnitWebhook(task)) => {
+                units.finish_webhook(context, job, &task, decode_result(result).as_ref());
+            }
+            Some(Task::UnitRequest(task)) => {
+                units.finish_request(context, job, &task, decode_result(result).as_ref());
+            }
+            None => {}
         }
     }
 }

@@ -1,134 +1,126 @@
-//! A handler's access to its caller, the time, its entity's collections, and effects.
+//! A handler's access to its caller, the time, and effects. Rows, groups and requests have their own files.
+
+use std::cell::{Cell, OnceCell};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::codec;
 use crate::error::{Error, Result};
 use crate::host::Host;
-use crate::types::{Event, Message, Role, Row, Time, Timer, Webhook};
+use crate::types::{Event, Message, OwnRole, Role, Time, Timer, Webhook};
+
+/// The part that the contexts of one call share.
+pub(crate) struct Call<'a> {
+    pub(crate) host: &'a dyn Host,
+    /// The number of the context whose entity the host has selected.
+    pub(crate) selected: Cell<u32>,
+    /// The highest number of a context so far.
+    pub(crate) opened: Cell<u32>,
+    /// The first error from the update of a member.
+    pub(crate) rejection: OnceCell<Error>,
+    pub(crate) is_late: Cell<bool>,
+}
+
+impl<'a> Call<'a> {
+    pub(crate) fn new(host: &'a dyn Host) -> Self {
+        Self {
+            host,
+            selected: Cell::new(0),
+            opened: Cell::new(0),
+            rejection: OnceCell::new(),
+            is_late: Cell::new(false),
+        }
+    }
+}
 
 /// The context of one call to one entity. A query gets it read-only.
 pub struct Context<'a> {
-    pub(crate) host: &'a mut dyn Host,
-    /// Whether the call has stored a row or a timer. The entity's state is then stored too, even if it has its default value.
+    pub(crate) call: &'a Call<'a>,
+    /// 0 for the called entity. Members of its group count up from there.
+    pub(crate) number: u32,
+    /// The context that opened this member.
+    pub(crate) parent: Option<&'a Context<'a>>,
+    pub(crate) entity_type: &'static str,
+    /// Set before the host selects another entity.
+    pub(crate) id: OnceCell<String>,
+    /// Whether the call has stored a row or a timer, or made a request. The entity's state is then stored too, even if it has its
+    /// default value.
     pub(crate) has_written: bool,
     pub(crate) is_deleted: bool,
 }
 
 impl<'a> Context<'a> {
-    pub(crate) fn new(host: &'a mut dyn Host) -> Self {
+    pub(crate) const fn new(call: &'a Call<'a>, entity_type: &'static str) -> Self {
         Self {
-            host,
+            call,
+            number: 0,
+            parent: None,
+            entity_type,
+            id: OnceCell::new(),
             has_written: false,
             is_deleted: false,
         }
     }
 
+    /// The host, with this context's entity selected. A handler may read through several contexts in turn.
+    pub(crate) fn host(&self) -> &'a dyn Host {
+        if let Some(id) = self.id.get()
+            && self.call.selected.replace(self.number) != self.number
+        {
+            self.call.host.select(self.entity_type, id);
+        }
+        self.call.host
+    }
+
     /// The entity's ID, as callers write it.
     #[must_use]
     pub fn id(&self) -> String {
-        self.host.entity_id()
+        self.host().entity_id()
     }
 
     /// The time of the log entry. It is the same on all replicas, and never goes back between an entity's commands.
     #[must_use]
     pub fn now(&self) -> Time {
-        self.host.now()
+        self.call.host.now()
     }
 
     /// The caller's user ID.
     ///
     /// # Errors
-    /// `forbidden` for an anonymous caller. Timers, messages and migrations have no caller either.
+    /// `forbidden` for an anonymous caller. Only commands and queries have a caller.
     pub fn caller(&self) -> Result<String> {
-        let caller = self.host.caller();
+        let caller = self.call.host.caller();
         caller.ok_or_else(|| Error::forbidden("log in first"))
     }
 
     /// Whether the caller has a role.
     #[must_use]
     pub fn has_role(&self, role: Role) -> bool {
-        self.host.has_role(role.name())
+        self.call.host.has_role(role.name())
     }
 
-    /// In a message handler, the ID of the sending entity.
+    /// Whether the caller has one of the unit's own roles, declared as `role referee = REFEREE;`.
+    #[must_use]
+    pub fn has_own_role(&self, role: OwnRole) -> bool {
+        self.call.host.has_role(role.0)
+    }
+
+    /// In a message or request handler, the ID of the sending entity.
     #[must_use]
     pub fn sender(&self) -> Option<String> {
-        let sender = self.host.sender()?;
+        let sender = self.call.host.sender()?;
         sender.split_once('/').map(|(_, id)| id.to_owned())
     }
 
     /// Returns 32 new random bytes, which are the same on all replicas.
     pub fn random(&mut self) -> [u8; 32] {
-        self.host.random()
+        self.call.host.random()
     }
 
     /// Returns a new random UUID.
     pub fn new_id(&mut self) -> String {
-        let mut bytes = self.random();
-        bytes[6] = bytes[6] & 0x0f | 0x40;
-        bytes[8] = bytes[8] & 0x3f | 0x80;
-        let mut id = String::with_capacity(36);
-        for (index, byte) in bytes[..16].iter().enumerate() {
-            if matches!(index, 4 | 6 | 8 | 10) {
-                id.push('-');
-            }
-            for digit in [byte >> 4, byte & 0x0f] {
-                id.push(char::from(b"0123456789abcdef"[usize::from(digit)]));
-            }
-        }
-        id
-    }
-
-    /// Reads a row of the collection that is declared for `R`.
-    #[must_use]
-    pub fn get<R: Row>(&self, key: &str) -> Option<R> {
-        self.read(&row_key(R::COLLECTION, key))
-    }
-
-    /// Inserts or replaces a row.
-    pub fn put<R: Row>(&mut self, key: &str, row: &R) {
-        self.has_written = true;
-        self.host.put(&row_key(R::COLLECTION, key), &to_json(row));
-    }
-
-    /// Deletes a row, and returns it if it existed.
-    pub fn remove<R: Row>(&mut self, key: &str) -> Option<R> {
-        let key = row_key(R::COLLECTION, key);
-        let row = self.read(&key)?;
-        self.host.delete(&key);
-        Some(row)
-    }
-
-    /// The rows whose keys come after `after`, in the byte order of their keys. Pass `""` for all rows. Each row costs fuel, so
-    /// use `take` on large collections.
-    pub fn rows<R: Row>(&self, after: &str) -> impl Iterator<Item = (String, R)> {
-        let prefix = row_key(R::COLLECTION, "");
-        let mut last = row_key(R::COLLECTION, after);
-        std::iter::from_fn(move || {
-            last = self.host.next_key(&last)?;
-            let key = last.strip_prefix(&prefix)?.to_owned();
-            Some((key, self.read(&last)?))
-        })
-    }
-
-    /// For migrations: converts each row of a collection. `None` deletes the row.
-    pub fn convert_rows<Old: DeserializeOwned, New: Serialize>(
-        &mut self,
-        collection: &str,
-        mut convert: impl FnMut(Old) -> Option<New>,
-    ) {
-        let prefix = row_key(collection, "");
-        let mut last = prefix.clone();
-        while let Some(key) = self.host.next_key(&last)
-            && key.starts_with(&prefix)
-        {
-            match self.read(&key).and_then(&mut convert) {
-                Some(row) => self.host.put(&key, &to_json(&row)),
-                None => self.host.delete(&key),
-            }
-            last = key;
-        }
+        self.call.host.new_id()
     }
 
     /// Deletes the entity's state, rows and timers when the handler returns.
@@ -138,52 +130,53 @@ impl<'a> Context<'a> {
 
     /// Emits an event, which goes to the entity's watchers, to SQL and into the audit trail.
     pub fn emit<E: Event>(&mut self, event: &E) {
-        self.host.emit(E::NAME, &to_json(event));
+        self.host().emit(E::NAME, &encode(event));
     }
 
     /// Calls the timer handler of `T` on this entity, at `at` or later. It replaces a timer with the same type and key.
     pub fn set_timer<T: Timer>(&mut self, key: &str, at: Time, input: &T) {
         self.has_written = true;
-        self.host.set_timer(T::NAME, key, at, &to_json(input));
+        self.host().set_timer(T::NAME, key, at, &encode(input));
     }
 
     /// Cancels a timer, if it exists.
     pub fn cancel_timer<T: Timer>(&mut self, key: &str) {
-        self.host.cancel_timer(T::NAME, key);
+        self.host().cancel_timer(T::NAME, key);
     }
 
     /// Sends a message to an entity of this unit. It is delivered exactly once, after this entity's earlier messages to it. If its
     /// handler fails or returns `Err`, the grid keeps it for a retry, and later messages go ahead.
     pub fn send<M: Message>(&mut self, id: &str, message: &M) {
-        self.host.send(M::ENTITY, id, M::NAME, &to_json(message));
+        self.host().send(M::ENTITY, id, M::NAME, &encode(message));
     }
 
     /// Posts a signed webhook to the URL that the operator has assigned. It is delivered at least once, in any order.
     pub fn webhook<W: Webhook>(&mut self, data: &W) {
-        self.host.webhook(W::NAME, &to_json(data));
+        self.host().webhook(W::NAME, &encode(data));
     }
 
     /// Writes a line for `grid unit logs`. The line is kept even if the call fails.
     pub fn log(&mut self, text: &str) {
-        self.host.log(text);
+        self.call.host.log(text);
     }
 
-    /// Unreadable state is a bug of the unit, so it panics instead of rejecting the call.
-    pub(crate) fn read<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
-        Some(from_stored(key, &self.host.get(key)?))
+    pub(crate) fn read<T: DeserializeOwned>(&self, collection: &str, key: &str) -> Option<T> {
+        Some(from_stored(
+            collection,
+            key,
+            &self.host().get(collection, key)?,
+        ))
     }
 }
 
-fn row_key(collection: &str, key: &str) -> String {
-    [collection, "/", key].concat()
-}
-
-pub(crate) fn from_stored<T: DeserializeOwned>(key: &str, json: &[u8]) -> T {
-    serde_json::from_slice(json).unwrap_or_else(|error| {
-        panic!("the stored value at {key:?} does not fit its type ({error}): add a migration")
+/// Unreadable state is a bug of the unit, so this panics instead of rejecting the call.
+pub(crate) fn from_stored<T: DeserializeOwned>(collection: &str, key: &str, bytes: &[u8]) -> T {
+    codec::from_slice(bytes).unwrap_or_else(|error| {
+        let slash = if collection.is_empty() { "" } else { "/" };
+        panic!("the stored value at \"{collection}{slash}{key}\" does not fit its type ({error}): add a migration")
     })
 }
 
-pub(crate) fn to_json<T: Serialize>(value: &T) -> Vec<u8> {
-    crate::finite::to_vec(value).unwrap_or_else(|error| panic!("cannot write JSON: {error}"))
+pub(crate) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
+    codec::to_vec(value).unwrap_or_else(|error| panic!("cannot write JSON: {error}"))
 }

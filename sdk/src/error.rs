@@ -2,11 +2,13 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
+
 /// The result of a handler.
 pub type Result<T = (), E = Error> = std::result::Result<T, E>;
 
 /// Rejects a call. The grid discards the call's effects and sends the code and the message to the caller.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Error {
     /// A stable name for programs, such as `garage_full`: at most 31 lower-case letters, digits and underscores.
     pub code: String,

@@ -3,58 +3,58 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::context::{Context, from_stored, to_json};
+use crate::answers::{Answer, ReplyInput};
+use crate::codec;
+use crate::context::{Context, encode, from_stored};
 use crate::error::{Error, Result};
 
-/// The key of the entity's state in its map.
-const STATE: &str = "";
-
-fn input<I: DeserializeOwned>(context: &Context<'_>) -> serde_json::Result<I> {
-    let json = context.host.input();
+fn input<I: DeserializeOwned>(context: &Context<'_>) -> Result<I, codec::Error> {
+    let bytes = context.call.host.input();
     // Callers send an empty object to a handler that takes `()`.
-    serde_json::from_slice(&json).or_else(|error| match &json[..] {
-        b"{}" => serde_json::from_slice(b"null").map_err(|_| error),
-        _ => Err(error),
+    codec::from_slice(&bytes).or_else(|error| match bytes == codec::EMPTY_OBJECT {
+        true => codec::from_slice(codec::NULL).map_err(|_| error),
+        false => Err(error),
     })
+}
+
+/// Unreadable input panics, so that the grid keeps it for a fixed version of the unit.
+fn stored_input<I: DeserializeOwned>(context: &Context<'_>) -> I {
+    input(context).unwrap_or_else(|error| panic!("unreadable input: {error}"))
 }
 
 fn callers_input<I: DeserializeOwned>(context: &Context<'_>) -> Result<I> {
     input(context).map_err(|error| Error::bad_request(error.to_string()))
 }
 
-fn update<S, O>(
+pub(crate) fn update<S, O>(
     context: &mut Context<'_>,
     change: impl FnOnce(&mut S, &mut Context<'_>) -> Result<O>,
 ) -> Result<O>
 where
     S: Default + Serialize + DeserializeOwned,
 {
-    let stored = context.host.get(STATE);
+    let stored = context.host().get("", "");
     let mut state = stored
         .as_ref()
-        .map_or_else(S::default, |json| from_stored(STATE, json));
+        .map_or_else(S::default, |bytes| from_stored("", "", bytes));
     let output = change(&mut state, context)?;
     if context.is_deleted {
-        while let Some(key) = context.host.next_key(STATE) {
-            context.host.delete(&key);
-        }
-        context.host.delete(STATE);
+        context.host().delete_entity();
         return Ok(output);
     }
-    let json = to_json(&state);
+    let bytes = encode(&state);
     let is_changed = match stored {
-        Some(stored) => stored != json,
-        None => {
-            context.has_written || crate::finite::to_vec(&S::default()).ok().as_ref() != Some(&json)
-        }
+        // Comparing costs fuel, and with interface 2 the grid drops an unchanged state itself.
+        Some(stored) => codec::IS_BINARY || stored != bytes,
+        None => context.has_written || codec::to_vec(&S::default()).ok().as_ref() != Some(&bytes),
     };
     if is_changed {
-        context.host.put(STATE, &json);
+        context.host().put("", "", &bytes);
     }
     Ok(output)
 }
 
-/// Runs a command handler.
+/// Runs a command or request handler.
 pub fn command<S, I, O>(
     context: &mut Context<'_>,
     handler: fn(&mut S, &mut Context<'_>, I) -> Result<O>,
@@ -66,7 +66,7 @@ where
 {
     let input = callers_input(context)?;
     let output = update(context, |state, context| handler(state, context, input))?;
-    context.host.reply(&to_json(&output));
+    context.call.host.reply(&encode(&output));
     Ok(())
 }
 
@@ -81,13 +81,13 @@ where
     O: Serialize,
 {
     let input = callers_input(context)?;
-    let state = context.read(STATE).unwrap_or_default();
+    let state = context.read("", "").unwrap_or_default();
     let output = handler(&state, context, input)?;
-    context.host.reply(&to_json(&output));
+    context.call.host.reply(&encode(&output));
     Ok(())
 }
 
-/// Runs a timer or message handler. Unreadable input panics, so that the grid keeps it for a fixed version of the unit.
+/// Runs a timer or message handler.
 pub fn task<S, I>(
     context: &mut Context<'_>,
     handler: fn(&mut S, &mut Context<'_>, I) -> Result,
@@ -96,8 +96,35 @@ where
     S: Default + Serialize + DeserializeOwned,
     I: DeserializeOwned,
 {
-    let input = input(context).unwrap_or_else(|error| panic!("unreadable input: {error}"));
+    let input = stored_input(context);
     update(context, |state, context| handler(state, context, input))
+}
+
+/// Runs a reply handler.
+pub fn reply<S, C, O>(
+    context: &mut Context<'_>,
+    handler: fn(&mut S, &mut Context<'_>, C, Answer<O>) -> Result,
+) -> Result
+where
+    S: Default + Serialize + DeserializeOwned,
+    C: DeserializeOwned,
+    O: DeserializeOwned,
+{
+    let input: ReplyInput<C, O> = stored_input(context);
+    context.call.is_late.set(input.late);
+    update(context, |state, context| {
+        handler(state, context, input.context, input.answer)
+    })
+}
+
+/// Runs the migration of one row.
+pub fn row_migration<Old: DeserializeOwned, New: Serialize>(
+    context: &mut Context<'_>,
+    handler: fn(&str, Old) -> Result<New>,
+) -> Result {
+    let (key, old): (String, Old) = stored_input(context);
+    context.call.host.reply(&encode(&handler(&key, old)?));
+    Ok(())
 }
 
 /// Runs a migration.
@@ -109,9 +136,9 @@ where
     Old: DeserializeOwned,
     New: Serialize,
 {
-    if let Some(old) = context.read(STATE) {
+    if let Some(old) = context.read("", "") {
         let new = handler(old, context)?;
-        context.host.put(STATE, &to_json(&new));
+        context.host().put("", "", &encode(&new));
     }
     Ok(())
 }

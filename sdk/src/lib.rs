@@ -32,25 +32,37 @@
 //!
 //! A handler runs on every replica, so it must be deterministic: it takes time and random numbers from its [`Context`]. The grid
 //! buffers its writes, events, timers, messages and webhooks, and commits them only if the handler returns `Ok`. Global variables
-//! are reset before each call. [`unit!`] lists the kinds of handler.
+//! are reset before each call, to their values after `init`. [`unit!`] lists the kinds of handler.
 
+pub mod answers;
+#[doc(hidden)]
+pub mod codec;
 mod context;
 mod declare;
 mod error;
-mod finite;
+mod groups;
 mod handlers;
 mod host;
+#[cfg(not(target_family = "wasm"))]
+mod limits;
 mod manifest;
 #[cfg(target_family = "wasm")]
 mod module;
+pub mod scans;
 #[cfg(not(target_family = "wasm"))]
 pub mod testing;
 mod types;
 
+// Units import this list and the prelude with `*`, where a further name could clash with one of theirs.
 pub use context::Context;
 pub use declare::Unit;
 pub use error::{Error, Result};
 pub use types::{Event, Message, Personal, Role, Row, Time, Timer, Webhook};
+
+/// The types behind own roles and groups. [`unit!`] defines and implements them.
+pub mod declared {
+    pub use crate::types::{Member, OwnRole};
+}
 
 /// The names that most units use.
 pub mod prelude {
@@ -63,13 +75,13 @@ pub mod prelude {
 /// The items that [`unit!`] expands to.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::declare::{EntityType, Item, Kind};
-    pub use crate::handlers::{command, migration, query, task};
+    pub use crate::declare::{EntityType, Item, Kind, StandardRoles};
+    pub use crate::handlers::{command, migration, query, reply, row_migration, task};
     pub use crate::manifest::{
-        Schemas, describe_command, describe_data, describe_query, describe_state,
+        Schemas, describe_command, describe_data, describe_query, describe_service, describe_state,
     };
     #[cfg(target_family = "wasm")]
-    pub use crate::module::{call, describe};
+    pub use crate::module::{call, describe, init};
 }
 
 /// A native build exports nothing.

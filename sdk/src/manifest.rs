@@ -1,7 +1,8 @@
 //! Builds the manifest: the JSON description that the grid reads from a module at deployment.
 
-use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
+use schemars::transform::RecursiveTransform;
+use schemars::{JsonSchema, Schema};
 use serde_json::{Value, json};
 
 use crate::context::Context;
@@ -11,9 +12,27 @@ use crate::error::Result;
 /// JSON Schemas, each with the name of its field in the manifest.
 pub type Schemas = Vec<(&'static str, Value)>;
 
+const IS_INTERFACE_2: bool = !cfg!(feature = "interface-1");
+
+/// The patterns that schemars gives decimal types, as written and as accepted. It gives them no format.
+const DECIMAL_PATTERNS: [&str; 2] = [r"^-?\d+(\.\d+)?$", r"^-?\d+(\.\d+)?([eE]\d+)?$"];
+
+/// The format gives a decimal its SQL type, and its order in an index.
+fn mark_decimal(schema: &mut Schema) {
+    let pattern = schema.get("pattern").and_then(Value::as_str);
+    if pattern.is_some_and(|pattern| DECIMAL_PATTERNS.contains(&pattern))
+        && schema.get("format").is_none()
+    {
+        schema.insert("format".to_owned(), "decimal".into());
+    }
+}
+
 fn schema<T: JsonSchema>(mut settings: SchemaSettings) -> Value {
     settings.inline_subschemas = true;
     settings.meta_schema = None;
+    if IS_INTERFACE_2 {
+        settings = settings.with_transform(RecursiveTransform(mark_decimal));
+    }
     settings.into_generator().into_root_schema_for::<T>().into()
 }
 
@@ -53,21 +72,36 @@ pub fn describe_query<S, I: JsonSchema, O: JsonSchema>(
     vec![("input", accepted::<I>()), ("output", written::<O>())]
 }
 
+/// Describes the body that a service gets, and its answer.
+#[must_use]
+pub fn describe_service<I: JsonSchema, O: JsonSchema>() -> Schemas {
+    vec![("input", written::<I>()), ("output", accepted::<O>())]
+}
+
 fn description(doc: &str) -> String {
     let lines: Vec<_> = doc.lines().map(str::trim).collect();
     lines.join("\n")
 }
 
 fn item(item: &Item) -> Value {
-    let roles: Vec<_> = item.roles.iter().map(|role| role.name()).collect();
     let mut described = json!({
         "kind": item.kind.name,
         "name": item.name,
         "description": description(item.description),
-        "roles": roles,
+        "roles": item.roles,
         "audience": item.audience,
         "versions": item.versions,
     });
+    if let Some(collection) = item.collection {
+        described["collection"] = collection.into();
+    }
+    if !item.fields.is_empty() {
+        described["fields"] = item.paths().collect();
+    }
+    if item.audience == "own" {
+        described["own"] = true.into();
+        described["audience"] = "watchers".into();
+    }
     for (field, schema) in (item.kind.schemas)() {
         described[field] = schema;
     }
@@ -75,13 +109,17 @@ fn item(item: &Item) -> Value {
 }
 
 fn entity(entity: &EntityType) -> Value {
-    json!({
+    let mut described = json!({
         "name": entity.name,
         "description": description(entity.description),
         "state_version": entity.state_version,
         "state": (entity.state)().pop().map(|(_, schema)| schema),
         "items": entity.items.iter().map(item).collect::<Vec<_>>(),
-    })
+    });
+    if entity.is_grouped {
+        described["grouped"] = true.into();
+    }
+    described
 }
 
 impl Unit {
@@ -89,6 +127,13 @@ impl Unit {
     #[must_use]
     pub fn manifest(&self) -> Value {
         let entities: Vec<_> = self.entities.iter().map(entity).collect();
-        json!({"name": self.name, "entities": entities})
+        let mut described = json!({"name": self.name, "entities": entities});
+        if IS_INTERFACE_2 {
+            described["interface"] = 2.into();
+        }
+        if !self.roles.is_empty() {
+            described["roles"] = self.roles.into();
+        }
+        described
     }
 }

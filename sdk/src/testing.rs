@@ -1,26 +1,57 @@
 //! A test harness that runs a unit natively, with a clock that the test controls.
 //!
-//! It checks roles, discards the effects of rejected calls, delivers messages and fires timers as the grid does. It does not count
-//! fuel or bytes, and a panic in the unit fails the test. A [`Value`] rounds integers beyond 64 bits, so compare those with
-//! [`TestGrid::stored_as`].
+//! It checks roles, discards the effects of rejected calls, keeps indexes, delivers messages and requests, and fires timers as the
+//! grid does. A panic in the unit fails the test, and so does a call beyond the grid's limits on sizes and counts. It does not count
+//! fuel. A [`Value`] rounds integers beyond 64 bits, so compare those with [`TestGrid::stored_as`].
 
 mod call;
+mod find;
+mod indexes;
+mod requests;
+mod store;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 pub use serde_json::{Value, json};
 
-use crate::context::{Context, from_stored, to_json};
-use crate::declare::{EntityType, Item, Unit};
+use crate::context::{encode, from_stored};
+use crate::declare::{Item, Unit};
 use crate::error::{Error, Result};
+use crate::limits::{
+    CHAIN_MAX, ENTITY_BYTES_MAX, LARGE_ENTITY_BYTES_MAX, NAME_BYTES_MAX, PAYLOAD_BYTES_MAX,
+};
 use crate::types::{Role, Time};
-use call::{Call, Entity, Outputs, Task, TimerId};
+use call::{Call, Outputs, Task, check_id, check_json, parse};
+use requests::Requests;
+pub use requests::ServiceCall;
+use store::{Store, TimerId, split, text};
 
-/// The grid's limit for timers and messages that one call causes without a pause.
-const CHAIN_MAX: usize = 4_096;
+/// Runs a unit's `init` once in the process, because all tests share its global variables.
+fn initialise(unit: &'static Unit) {
+    static DONE: Mutex<Vec<&Unit>> = Mutex::new(Vec::new());
+    let mut done = DONE.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(init) = unit.init
+        && !done.iter().any(|other| std::ptr::eq(*other, unit))
+    {
+        init();
+        done.push(unit);
+    }
+}
+
+fn check_code(Error { code, .. }: &Error) {
+    let is_allowed = |byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_');
+    assert!(
+        code.starts_with(char::is_lowercase)
+            && code.len() <= NAME_BYTES_MAX
+            && code.bytes().all(is_allowed),
+        "the error code {code:?} must have up to {NAME_BYTES_MAX} lower-case letters, digits and underscores, starting with a letter"
+    );
+}
 
 /// An event, webhook, timer or message that a unit has produced.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,8 +69,12 @@ pub struct TestGrid {
     unit: &'static Unit,
     now: Time,
     caller: Option<String>,
-    roles: Vec<Role>,
-    entities: BTreeMap<String, Entity>,
+    roles: Vec<&'static str>,
+    store: Store,
+    entity_bytes_max: u64,
+    requests: Requests,
+    is_paused: bool,
+    /// Messages, requests and replies.
     messages: VecDeque<Task>,
     failed_messages: Vec<Task>,
     outputs: Outputs,
@@ -50,12 +85,16 @@ impl TestGrid {
     /// Starts on 1 January 2030, with the user `tester` as the caller.
     #[must_use]
     pub fn new(unit: &'static Unit) -> Self {
+        initialise(unit);
         Self {
             unit,
             now: Time(1_893_456_000_000),
             caller: Some("tester".to_owned()),
-            roles: vec![Role::Anyone, Role::User],
-            entities: BTreeMap::new(),
+            roles: vec![Role::Anyone.name(), Role::User.name()],
+            store: Store::new(unit),
+            entity_bytes_max: LARGE_ENTITY_BYTES_MAX,
+            requests: Requests::default(),
+            is_paused: false,
             messages: VecDeque::new(),
             failed_messages: Vec::new(),
             outputs: Outputs::default(),
@@ -66,17 +105,46 @@ impl TestGrid {
     /// Makes the following calls as this user.
     pub fn log_in(&mut self, user: &str, roles: &[Role]) -> &mut Self {
         self.caller = Some(user.to_owned());
-        self.roles = [&[Role::Anyone, Role::User], roles].concat();
+        self.roles = [Role::Anyone, Role::User]
+            .iter()
+            .chain(roles)
+            .map(|role| role.name())
+            .collect();
         if roles.contains(&Role::Admin) {
-            self.roles.push(Role::Manager);
+            self.roles.push(Role::Manager.name());
         }
         self
     }
 
     /// Makes the following calls anonymously.
     pub fn log_out(&mut self) -> &mut Self {
-        (self.caller, self.roles) = (None, vec![Role::Anyone]);
+        (self.caller, self.roles) = (None, vec![Role::Anyone.name()]);
         self
+    }
+
+    /// Gives the caller one of the unit's own roles, until the next login.
+    pub fn grant(&mut self, role: &str) -> &mut Self {
+        let declared = self.unit.roles.iter().find(|own| **own == role);
+        self.roles
+            .push(declared.unwrap_or_else(|| panic!("the unit declares no role {role}")));
+        self
+    }
+
+    /// Lowers the size limit of an entity, as `grid unit limits --entity-bytes` does.
+    pub fn limit_entity_bytes(&mut self, bytes_max: u64) -> &mut Self {
+        self.entity_bytes_max = bytes_max.min(LARGE_ENTITY_BYTES_MAX);
+        self
+    }
+
+    /// Holds back messages and requests between entities, as a partition without a leader would. Timeouts still happen.
+    pub fn pause_delivery(&mut self) {
+        self.is_paused = true;
+    }
+
+    /// Delivers them.
+    pub fn resume_delivery(&mut self) {
+        self.is_paused = false;
+        self.settle();
     }
 
     /// The current time.
@@ -103,10 +171,10 @@ impl TestGrid {
         self.call(&["query", "watch"], entity, name, &input)
     }
 
-    /// Moves the clock forward, and fires each timer at its time.
+    /// Moves the clock forward, and fires each timer and timeout at its time.
     pub fn advance(&mut self, duration: Duration) {
         let end = self.now + duration;
-        while let Some((at, _)) = self.next_timer().filter(|(at, _)| *at <= end) {
+        while let Some(at) = self.next_deadline().filter(|at| *at <= end) {
             self.now = self.now.max(at);
             self.settle();
         }
@@ -122,23 +190,50 @@ impl TestGrid {
     /// Like [`Self::stored`], as the unit's own type.
     #[must_use]
     pub fn stored_as<T: DeserializeOwned>(&self, entity: &str, key: &str) -> Option<T> {
-        Some(from_stored(key, self.entities.get(entity)?.map.get(key)?))
+        let (collection, key) = split(key);
+        let json = self.store.rows(entity, collection).get(key.as_bytes())?;
+        Some(from_stored(collection, key, json.as_bytes()))
     }
 
     /// Sets a stored value, for example one of an earlier version before [`Self::migrate`].
     pub fn store(&mut self, entity: &str, key: &str, value: impl Serialize) {
-        let entity = self.entities.entry(entity.to_owned()).or_default();
-        entity.map.insert(key.to_owned(), to_json(&value));
+        let (collection, key) = split(key);
+        self.store
+            .write(entity, collection, key, Some(text(&encode(&value))));
     }
 
-    /// Runs one migration on an entity.
+    /// Runs the migration and the row migrations of one version step on an entity.
     ///
     /// # Errors
     /// The migration's rejection, or `not_found`.
     pub fn migrate(&mut self, entity: &str, from: u32, to: u32) -> Result {
-        let (entity_type, item) = self.find(entity, |item| item.versions == Some((from, to)))?;
-        let task = Task::new(entity, item.name, b"null");
-        self.run(entity_type, item, task, false).map(drop)
+        let is_step = |item: &Item| item.versions == Some((from, to));
+        let (entity_type, _) = self.locate(entity, is_step)?;
+        let items = self.unit.entities[entity_type]
+            .items
+            .iter()
+            .filter(|item| is_step(item));
+        let bytes = self
+            .store
+            .entities
+            .get(entity)
+            .map_or(0, |entity| entity.bytes);
+        let is_whole =
+            bytes <= ENTITY_BYTES_MAX && items.clone().all(|item| item.collection.is_none());
+        self.transact(|grid| {
+            for item in items {
+                let task = |input: &str| Task::new(entity, item.kind.name, item.name, input);
+                let Some(collection) = item.collection else {
+                    grid.run(&task("null"), is_whole)?;
+                    continue;
+                };
+                for (key, old) in grid.store.rows(entity, collection).clone() {
+                    let new = grid.run(&task(&format!("[{},{old}]", json!(text(&key)))), false)?;
+                    grid.store.write(entity, collection, text(&key), Some(&new));
+                }
+            }
+            Ok(())
+        })
     }
 
     /// Takes the events that were emitted since the last call of this method.
@@ -156,21 +251,21 @@ impl TestGrid {
         std::mem::take(&mut self.outputs.logs)
     }
 
-    /// The messages and timers whose handlers have returned `Err`, each with the entity that handles it.
+    /// The messages, replies and timers whose handlers have returned `Err`, each with the entity that handles it.
     #[must_use]
     pub fn failed(&self) -> Vec<Emitted> {
         let messages = self
             .failed_messages
             .iter()
             .map(|task| (&task.entity, &task.name, &task.input));
-        let timers = self.entities.iter().flat_map(|(name, entity)| {
+        let timers = self.store.entities.iter().flat_map(|(name, entity)| {
             let failed = entity.timers.iter().filter(|(_, (at, _))| at.is_none());
             failed.map(move |(id, (_, input))| (name, &id.0, input))
         });
         let all = messages.chain(timers).map(|(entity, name, input)| Emitted {
             entity: entity.clone(),
             name: name.clone(),
-            data: from_stored(name, input),
+            data: parse(input),
         });
         all.collect()
     }
@@ -178,29 +273,40 @@ impl TestGrid {
     /// Runs them again, as `grid unit retry` does.
     pub fn retry_failed(&mut self) {
         self.messages.extend(self.failed_messages.drain(..));
-        for (at, _) in self
-            .entities
-            .values_mut()
-            .flat_map(|entity| entity.timers.values_mut())
-        {
-            at.get_or_insert(self.now);
+        for (name, entity) in &mut self.store.entities {
+            for (id, (at, _)) in &mut entity.timers {
+                self.store
+                    .schedule
+                    .insert((*at.get_or_insert(self.now), name.clone(), id.clone()));
+            }
         }
         self.settle();
     }
 
-    fn find(
-        &self,
-        entity: &str,
-        is_wanted: impl Fn(&Item) -> bool,
-    ) -> Result<(&'static EntityType, &'static Item)> {
+    /// The positions of an entity's type and of one of its items.
+    fn locate(&self, entity: &str, is_wanted: impl Fn(&Item) -> bool) -> Result<(usize, usize)> {
         let type_name = entity.split_once('/').map(|(name, _)| name);
         let mut types = self.unit.entities.iter();
         let entity_type = types
-            .find(|known| Some(known.name) == type_name)
+            .position(|known| Some(known.name) == type_name)
             .ok_or_else(|| Error::not_found(format!("{entity} is not `type/id` of this unit")))?;
-        let item = entity_type.items.iter().find(|item| is_wanted(item));
+        let item = self.unit.entities[entity_type]
+            .items
+            .iter()
+            .position(is_wanted);
         let missing = || Error::not_found(format!("{entity} has no such handler"));
         Ok((entity_type, item.ok_or_else(missing)?))
+    }
+
+    fn admit(&self, entity: &str, kinds: &[&str], name: &str) -> Result<&'static Item> {
+        let (entity_type, item) = self.locate(entity, |item| {
+            item.name == name && kinds.contains(&item.kind.name)
+        })?;
+        let item = &self.unit.entities[entity_type].items[item];
+        match item.roles.iter().any(|role| self.roles.contains(role)) {
+            true => Ok(item),
+            false => Err(Error::forbidden(format!("{name} needs {:?}", item.roles))),
+        }
     }
 
     fn call(
@@ -210,77 +316,116 @@ impl TestGrid {
         name: &str,
         input: &impl Serialize,
     ) -> Result<Value> {
-        let is_wanted = |item: &Item| item.name == name && kinds.contains(&item.kind.name);
-        let (entity_type, item) = self.find(entity, is_wanted)?;
-        if !item.roles.iter().any(|role| self.roles.contains(role)) {
-            return Err(Error::forbidden(format!("{name} needs {:?}", item.roles)));
-        }
-        let task = Task::new(entity, name, &to_json(input));
-        self.run(entity_type, item, task, true)
+        let (item, input) = (self.admit(entity, kinds, name)?, encode(input));
+        let input =
+            check_id(split(entity).1).and(check_json("the input", &input, PAYLOAD_BYTES_MAX));
+        let task = Task::new(
+            entity,
+            item.kind.name,
+            name,
+            input.map_err(Error::bad_request)?,
+        );
+        Ok(parse(&self.transact(|grid| grid.run(&task, true))?))
     }
 
-    fn run(
-        &mut self,
-        entity_type: &'static EntityType,
-        item: &Item,
-        task: Task,
-        has_caller: bool,
-    ) -> Result<Value> {
+    fn transact<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        self.store.begin();
+        work(self).inspect_err(|_| self.store.roll_back())
+    }
+
+    /// Returns the output as JSON.
+    fn run(&mut self, task: &Task, sees_rows: bool) -> Result<String> {
+        let (entity_type, item) = self.locate(&task.entity, |item| {
+            item.kind.name == task.kind && item.name == task.name
+        })?;
+        let has_caller = matches!(task.kind, "command" | "query" | "watch");
         self.calls += 1;
-        let mut call = Call {
-            entity_type,
-            entity: self.entities.get(&task.entity).cloned().unwrap_or_default(),
+        let call = Call {
+            unit: self.unit,
+            store: RefCell::new(&mut self.store),
             task,
+            selected: task.entity.clone().into(),
+            members: RefCell::default(),
+            sees_rows,
             now: self.now,
             caller: self.caller.clone().filter(|_| has_caller),
             roles: if has_caller { &self.roles } else { &[] },
-            seed: self.calls << 32,
-            outputs: Outputs::default(),
-            messages: Vec::new(),
-            reply: Value::Null,
+            seed: (self.calls << 32).into(),
+            outputs: RefCell::default(),
         };
-        let run = item.kind.run.unwrap_or(|_| Ok(()));
-        let result = run(&mut Context::new(&mut call));
-        self.outputs.logs.append(&mut call.outputs.logs);
-        result?;
-        self.outputs.events.append(&mut call.outputs.events);
-        self.outputs.webhooks.append(&mut call.outputs.webhooks);
-        self.messages.extend(call.messages);
-        self.entities.insert(call.task.entity, call.entity);
-        Ok(call.reply)
+        let result = self.unit.run(&call, entity_type, item);
+        let outputs = call.outputs.into_inner();
+        self.outputs.logs.extend(outputs.logs);
+        outputs
+            .rejection
+            .map_or(result, Err)
+            .inspect_err(check_code)?;
+        let factor = if task.kind.ends_with("migration") {
+            2
+        } else {
+            1
+        };
+        self.store.check_growth(factor * self.entity_bytes_max);
+        self.outputs.events.extend(outputs.events);
+        self.outputs.webhooks.extend(outputs.webhooks);
+        self.messages.extend(outputs.messages);
+        for request in outputs.requests {
+            self.open_request(request);
+        }
+        Ok(outputs.reply.unwrap_or_else(|| "null".to_owned()))
     }
 
-    fn next_timer(&self) -> Option<(Time, (String, TimerId))> {
-        let timers = self.entities.iter().flat_map(|(name, entity)| {
-            let timers = entity.timers.iter();
-            timers.filter_map(|(id, (at, _))| Some(((*at)?, (name.clone(), id.clone()))))
-        });
-        timers.min()
+    fn next_deadline(&self) -> Option<Time> {
+        let timer = self.store.schedule.first().map(|(at, ..)| *at);
+        timer
+            .into_iter()
+            .chain(self.requests.deadlines.first().map(|(at, _)| *at))
+            .min()
     }
 
     fn next_task(&mut self) -> Option<(Option<TimerId>, Task)> {
-        if let Some(message) = self.messages.pop_front() {
-            return Some((None, message));
+        if let Some(at) = self
+            .messages
+            .iter()
+            .position(|task| !self.is_paused || task.kind == "reply")
+        {
+            return Some((None, self.messages.remove(at)?));
         }
-        let (_, (entity, id)) = self.next_timer().filter(|(at, _)| *at <= self.now)?;
-        let (_, input) = self.entities.get_mut(&entity)?.timers.remove(&id)?;
-        Some((Some(id.clone()), Task::new(&entity, &id.0, &input)))
+        let (_, entity, id) = self
+            .store
+            .schedule
+            .first()
+            .filter(|(at, ..)| *at <= self.now)?
+            .clone();
+        let (_, input) = self.store.set_timer(&entity, id.clone(), None)?;
+        Some((Some(id.clone()), Task::new(&entity, "timer", &id.0, &input)))
     }
 
     fn settle(&mut self) {
-        for _ in 0..=CHAIN_MAX {
+        self.time_out_requests();
+        // Each task that is due may start a chain of its own, and thousands of holds may expire together.
+        let due = self
+            .store
+            .schedule
+            .iter()
+            .take_while(|(at, ..)| *at <= self.now)
+            .count();
+        for _ in 0..=(due + self.messages.len()) * CHAIN_MAX as usize {
             let Some((timer, task)) = self.next_task() else {
                 return;
             };
-            let kind = if timer.is_some() { "timer" } else { "message" };
-            let label = format!("{} {}", task.entity, task.name);
-            let is_wanted = |item: &Item| item.kind.name == kind && item.name == task.name;
-            let found = self.find(&task.entity, is_wanted);
-            let done = found.and_then(|(entity, item)| self.run(entity, item, task.clone(), false));
-            if let Err(error) = done {
-                self.outputs.logs.push(format!("{label}: {error}"));
-                match timer.zip(self.entities.get_mut(&task.entity)) {
-                    Some((id, entity)) => drop(entity.timers.insert(id, (None, task.input))),
+            if let Some(id) = task.request {
+                self.run_request(id, &task);
+            } else if let Err(error) = self.transact(|grid| grid.run(&task, true)) {
+                self.outputs
+                    .logs
+                    .push(format!("{} {}: {error}", task.entity, task.name));
+                match timer {
+                    Some(id) => drop(self.store.set_timer(
+                        &task.entity,
+                        id,
+                        Some((None, task.input)),
+                    )),
                     None => self.failed_messages.push(task),
                 }
             }

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::ops::Add;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::DeserializeOwned;
@@ -18,6 +18,23 @@ impl Add<Duration> for Time {
     fn add(self, duration: Duration) -> Self {
         let millis = u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
         Self(self.0.saturating_add(millis))
+    }
+}
+
+/// Date libraries convert from `SystemTime`: `DateTime::<Utc>::from(SystemTime::from(context.now()))`.
+impl From<Time> for SystemTime {
+    fn from(time: Time) -> Self {
+        Self::UNIX_EPOCH + Duration::from_millis(time.0)
+    }
+}
+
+/// Rounds down to milliseconds. Times before 1970 become 0.
+impl From<SystemTime> for Time {
+    fn from(time: SystemTime) -> Self {
+        Self(0)
+            + time
+                .duration_since(SystemTime::UNIX_EPOCH)
+                .unwrap_or_default()
     }
 }
 
@@ -92,6 +109,17 @@ impl Role {
     }
 }
 
+/// A role that the unit declares. A token grants it as `UNIT:NAME`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OwnRole(#[doc(hidden)] pub &'static str);
+
+/// The state of an entity type that is declared `as grouped`.
+#[diagnostic::on_unimplemented(note = "declare it in `unit!` as `entity NAME({Self}) as grouped`")]
+pub trait Member: Default + Serialize + DeserializeOwned {
+    /// The entity type.
+    const ENTITY: &'static str;
+}
+
 /// A type that is declared as an `event`.
 pub trait Event: Serialize {
     /// The declared name.
@@ -119,6 +147,9 @@ pub trait Webhook: Serialize {
 }
 
 /// A type that is declared as the row of a `collection`.
+#[diagnostic::on_unimplemented(
+    note = "declare it in `unit!` as `collection NAME({Self});`, or use the collection's constant"
+)]
 pub trait Row: Serialize + DeserializeOwned {
     /// The collection's name.
     const COLLECTION: &'static str;

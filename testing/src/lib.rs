@@ -36,8 +36,8 @@ pub fn report_skipped(reason: Arguments<'_>) {
     }
 }
 
-/// Modules that were built once from `examples/`. Tests deploy them without a WebAssembly toolchain, and pin their fuel, so do
-/// not rebuild them.
+/// Built modules, which tests deploy without a WebAssembly toolchain. Tests pin the fuel of the first three, which have
+/// interface 1, so do not rebuild those. `testing/modules/build` makes the others.
 pub mod modules {
     /// `examples/counter`.
     pub const COUNTER: &[u8] = include_bytes!("../modules/counter.wasm");
@@ -45,4 +45,12 @@ pub mod modules {
     pub const PARKING_1: &[u8] = include_bytes!("../modules/parking-1.wasm");
     /// `examples/parking` with the feature `v2`.
     pub const PARKING_2: &[u8] = include_bytes!("../modules/parking-2.wasm");
+    /// `examples/counter` with interface 2.
+    pub const COUNTER_2: &[u8] = include_bytes!("../modules/counter-2.wasm");
+    /// `examples/seats`.
+    pub const SEATS: &[u8] = include_bytes!("../modules/seats.wasm");
+    /// `testing/modules/features`.
+    pub const FEATURES_1: &[u8] = include_bytes!("../modules/features-1.wasm");
+    /// `testing/modules/features` with the feature `v2`.
+    pub const FEATURES_2: &[u8] = include_bytes!("../modules/features-2.wasm");
 }

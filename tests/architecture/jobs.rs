@@ -84,6 +84,10 @@ const BROKEN_IN: &[(&str, &str)] = &[
         "webhooks",
     ),
     (
+        "a_request_gets_its_late_answer_once_the_secret_is_corrected",
+        "unit_requests",
+    ),
+    (
         "a_node_and_a_gateway_that_leave_during_a_database_outage_lose_no_record",
         "purchase_upload purchase_spool request_statistics handover",
     ),

@@ -5593,8 +5593,58 @@ export type UnitCall = {
   name: string;
 };
 
+/** A request for a page of a unit's listing or index. */
+export type UnitFind = {
+  /** Like `from`, without the value itself. */
+  above?: unknown;
+  /** The `next` of the previous page. */
+  after?: string | null;
+  /** Like `to`, without the value itself. */
+  below?: unknown;
+  /** The entity type, as `unit/type`. */
+  entity_type: string;
+  /** The values of the index's leading fields; in a URL, a JSON list or one value. An `own` index adds the caller's ID before them. */
+  equal?: Array<unknown> | null;
+  /** The lowest value of the next field, or of a listing's IDs. */
+  from?: unknown;
+  /** The most items in the page: 100 by default, and up to 1,000. */
+  limit?: number | null;
+  /** The name of the listing or index. */
+  name: string;
+  /** Answer within 3 s, without the partitions that are down or late. See `is_partial`. */
+  partial?: boolean;
+  /** The start of the next field's text, or of a listing's IDs. */
+  prefix?: string | null;
+  /** Whether the highest value comes first. */
+  reverse?: boolean | null;
+  /** The highest value of the next field, or of a listing's IDs. */
+  to?: unknown;
+};
+
 /** The handler's output: any JSON value, as the unit's own document describes it. */
 export type UnitOutput = unknown;
+
+/** A page of a unit's listing or index. */
+export type UnitPage = {
+  /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
+  is_partial?: boolean;
+  /** In the order of the indexed values, then of IDs and keys. */
+  items: Array<UnitPageItem>;
+  /** How many partitions did not answer. Only with `partial`. */
+  missing_partitions?: number;
+  /** Pass it as `after`. It is null on the last page; an earlier page may be short. */
+  next: string | null;
+};
+
+/** An entity's state, or a row of its collection. */
+export type UnitPageItem = {
+  /** The entity's ID. */
+  id: string;
+  /** The row's key. */
+  key?: string;
+  /** The stored value. */
+  value: unknown;
+};
 
 /** Count the buyer's deposit towards an open invoice. The rest of the deposit is returned. */
 export type UseDeposit = {
@@ -6184,6 +6234,7 @@ export interface Calls {
   transfer: { sent: Transfer; answer: Moved };
   undo_let_in: { sent: UndoLetIn; answer: Admission };
   unit_command: { sent: UnitCall; answer: UnitOutput };
+  unit_find: { sent: UnitFind; answer: UnitPage };
   unit_query: { sent: UnitCall; answer: UnitOutput };
   use_deposit: { sent: UseDeposit; answer: InvoiceStands };
   video: { sent: SaleRing; answer: Video };

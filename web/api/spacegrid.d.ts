@@ -113,7 +113,7 @@ export interface Identity {
   /** Query parameters for the WebSocket URL. Called again for each connection. */
   query(baseUrl: string): Promise<Record<string, string>>;
 }
-export function trusted(userId: string): Identity;
+export function trusted(userId: string, unitRoles?: string[]): Identity;
 /** For mode `token`: a fixed token, or a function that is called for each connection and each HTTP request. */
 export function bearer(token: string | (() => Promise<string>), fetchFunction?: typeof fetch): Identity;
 export function newKey(): string;
@@ -511,7 +511,7 @@ export interface SaleEvents {
 /** See `watchSale`. */
 export type SaleHandlers = Handlers<SaleHead, SaleEvents>;
 
-/** The types of a deployed unit's entity. Pass your own description to `Spacegrid.entity` to have calls and events checked. */
+/** The types of a deployed unit's entity. `grid unit types` generates them; pass them to `Spacegrid.entity` to have calls and events checked. */
 export interface EntityTypes {
   commands: Record<string, { input: any; output: any }>;
   queries: Record<string, { input: any; output: any }>;
@@ -540,7 +540,48 @@ export interface Entity<Types extends EntityTypes = EntityTypes> {
   query<Name extends keyof Types["queries"] & string>(
     name: Name, input: Types["queries"][Name]["input"], options?: RequestOptions,
   ): Promise<Types["queries"][Name]["output"]>;
+  /** An entity may have several watchers. Each starts with a current snapshot. */
   watch(handlers: EntityHandlers<Types>): Subscription;
+}
+
+/** The listings and indexes of an entity type, as `grid unit types` generates them. */
+export interface FindTypes {
+  finds: Record<string, { range: Range; item: { id: string; key?: string; value: any } }>;
+}
+/** The part of a listing or an index to read. */
+export interface Range {
+  /** The start of a listing's IDs, or of the text in the field after those in `equal`. */
+  prefix?: string;
+  /** The values of an index's leading fields. For an index of the caller's own rows, they begin at the second field. */
+  equal?: readonly unknown[];
+  /** The bounds apply to the field after those in `equal`. `from` and `to` include their value; `above` and `below` exclude it. */
+  from?: unknown;
+  above?: unknown;
+  to?: unknown;
+  below?: unknown;
+  reverse?: boolean;
+}
+export interface Paging {
+  /** The most items in a page, from 1 to 1,000. The default is 100. */
+  limit?: number;
+  /** The `next` of the previous page. */
+  after?: string | null;
+}
+/** A page may be short although more items follow. The last one has no `next`. */
+export interface FoundPage<Item> extends Omit<Page<Item>, "next"> {
+  next: string | null;
+}
+
+/** All entities of one type. */
+export interface Entities<Types extends FindTypes = FindTypes> {
+  /** Reads one page of a listing or an index. */
+  find<Name extends keyof Types["finds"] & string>(
+    name: Name, range?: Types["finds"][Name]["range"] & Paging, options?: RequestOptions,
+  ): Promise<FoundPage<Types["finds"][Name]["item"]>>;
+  /** Yields every item, and fetches pages as they are needed. The deadline applies to each page. */
+  findAll<Name extends keyof Types["finds"] & string>(
+    name: Name, range?: Types["finds"][Name]["range"] & Paging, options?: Omit<RequestOptions, "partial">,
+  ): AsyncIterable<Types["finds"][Name]["item"]>;
 }
 
 export class Spacegrid {
@@ -576,6 +617,8 @@ export class Spacegrid {
   watchSale(saleId: string, handlers: SaleHandlers): Subscription;
   /** Gets a handle for an entity of a deployed unit, such as `counter/counter/visits`. It sends no request. */
   entity<Types extends EntityTypes = EntityTypes>(entity: string): Entity<Types>;
+  /** Gets a handle for the listings and indexes of an entity type, such as `bank/account`. It sends no request. */
+  entities<Types extends FindTypes = FindTypes>(type: string): Entities<Types>;
   /** Makes one of the calls that calls.d.ts lists. */
   call<Name extends keyof Calls>(name: Name, data: Calls[Name]["sent"], options?: CommandOptions): Promise<Calls[Name]["answer"]>;
   placeBid(auctionId: string, amount: string | Money, options?: CommandOptions): Promise<BidReply>;

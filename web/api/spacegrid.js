@@ -23,7 +23,7 @@
  */
 /**
  * @import { ClientEvents, Detail, Identity, Spacegrid as Declared, SpacegridOptions, Status } from "./spacegrid.js"
- * @import { errorOf as ErrorOf, CommandOptions, Handlers, More, RequestOptions } from "./spacegrid.js"
+ * @import { errorOf as ErrorOf, CommandOptions, EntityHandlers, Handlers, Message, More, RequestOptions } from "./spacegrid.js"
  */
 /**
  * What the server sends. What `data` is follows from the `type`, or from what was asked; errors have what comes after it.
@@ -188,11 +188,15 @@ function tooLate(key) {
   return errorOf("deadline_exceeded", "no answer in time; ask again with the same key", { key });
 }
 
-/** An identity for mode `trusted`: the gateway believes the id. @param {string} userId @returns {Identity} */
-export function trusted(userId) {
+/**
+ * An identity for mode `trusted`: the gateway believes the id.
+ * @param {string} userId @param {string[]} [unitRoles] roles of deployed units, as `UNIT:NAME` @returns {Identity}
+ */
+export function trusted(userId, unitRoles = []) {
+  const roles = unitRoles.join();
   return {
-    headers: async () => ({ "X-User-Id": userId }),
-    query: async () => ({ user_id: userId }),
+    headers: async () => ({ "X-User-Id": userId, ...(roles && { "X-Roles": roles }) }),
+    query: async () => ({ user_id: userId, ...(roles && { unit_roles: roles }) }),
   };
 }
 
@@ -327,6 +331,108 @@ class Subscription {
   /** Who is to be told, until it has ended. */
   get listener() {
     return this.isOpen ? this.handlers : null;
+  }
+}
+
+/** Orders two cursors of one partition. @param {string} first @param {string} second */
+function compareCursors(first, second) {
+  const [a, b] = [first, second].map((cursor) => cursor.split(":").map(Number));
+  return a[1] - b[1] || a[2] - b[2];
+}
+
+/**
+ * The watchers of one entity. A connection has only one subscription to it, so a new watcher reopens that for a snapshot. The
+ * subscription then resumes from the oldest cursor, and each watcher skips the events that it already has.
+ * @typedef {{handlers: EntityHandlers<any>, cursor: string | null, isOpen: boolean, close: () => void}} Watcher
+ */
+class Watchers {
+  /** @param {Spacegrid} client @param {Topic} topic */
+  constructor(client, topic) {
+    /** @type {Watcher[]} */
+    this.all = [];
+    /** Set while the awaited snapshot is only for new watchers: the epoch of the others' cursors. @type {string | null | undefined} */
+    this.joinEpoch = null;
+    /** @type {Subscription} */
+    this.subscription = client._subscribe(topic, this);
+  }
+
+  /** @param {EntityHandlers<any>} handlers */
+  add(handlers) {
+    const close = () => {
+      watcher.isOpen = false;
+      this.all = this.all.filter((one) => one.isOpen);
+      if (this.all.length === 0) {
+        this.subscription.close();
+      }
+    };
+    /** @type {Watcher} */
+    const watcher = { handlers, cursor: null, isOpen: true, close };
+    this.all.push(watcher);
+    if (this.subscription.cursor !== null) {
+      this.joinEpoch = this.subscription.epoch;
+      this.reopen(null);
+    }
+    return watcher;
+  }
+
+  /** @param {string | null} cursor */
+  reopen(cursor) {
+    // Without a topic ID, events are dropped until the response arrives.
+    this.subscription.topicId = undefined;
+    this.subscription.cursor = cursor;
+    this.subscription.client._open(this.subscription);
+  }
+
+  /**
+   * A watcher that changes its data or throws does not affect the others.
+   * @param {Watcher[]} watchers @param {(handlers: EntityHandlers<any>, data: any) => void} call @param {unknown} [data]
+   */
+  notify(watchers, call, data) {
+    for (const watcher of [...watchers]) {
+      try {
+        if (watcher.isOpen) {
+          call(watcher.handlers, watchers.length > 1 ? structuredClone(data) : data);
+        }
+      } catch (error) {
+        setTimeout(() => {
+          throw error;
+        });
+      }
+    }
+  }
+
+  /** @param {unknown} state @param {Message} message */
+  onSnapshot(state, message) {
+    const { cursor, epoch } = this.subscription;
+    const due = this.all.filter((one) => one.cursor === null || this.joinEpoch !== epoch);
+    this.joinEpoch = null;
+    due.forEach((one) => (one.cursor = cursor));
+    if (this.all.some((one) => one.cursor !== cursor)) {
+      this.reopen(this.all.map((one) => String(one.cursor)).sort(compareCursors)[0]);
+    }
+    this.notify(due, (handlers, data) => handlers.onSnapshot?.(data, message), state);
+  }
+
+  /** @param {string} type @param {unknown} event @param {Message} message */
+  onEvent(type, event, message) {
+    const cursor = String(this.subscription.cursor);
+    const due = this.all.filter((one) => type === "unit_event" && one.cursor && compareCursors(one.cursor, cursor) < 0);
+    due.forEach((one) => (one.cursor = cursor));
+    this.notify(due, (handlers, data) => handlers.onEvent?.(data, message), event);
+  }
+
+  /** @param {"replayed" | "snapshot"} mode */
+  onResumed(mode) {
+    if (mode === "snapshot" || !this.subscription.isCurrent) {
+      this.notify(this.all, (handlers) => handlers.onResumed?.(mode));
+    }
+  }
+
+  /** @param {any} error */
+  onError(error) {
+    this.subscription.isOpen = false;
+    this.notify(this.all, (handlers) => handlers.onError?.(error));
+    this.all.forEach((one) => one.close());
   }
 }
 
@@ -515,13 +621,28 @@ export class Spacegrid {
     return {
       command: (name, input, options) => this._command({ type: "unit_command", data: { entity, name, input } }, options),
       query: (name, input, options) => this._command({ type: "unit_query", data: { entity, name, input } }, options),
-      watch: (handlers) =>
-        this._subscribe({ topic: "unit", entity }, {
-          onSnapshot: (state, message) => handlers.onSnapshot?.(state, message),
-          onEvent: (type, event, message) => type === "unit_event" && handlers.onEvent?.(event, message),
-          onResumed: (mode) => handlers.onResumed?.(mode),
-          onError: (error) => handlers.onError?.(error),
-        }),
+      watch: (handlers) => {
+        const topic = { topic: "unit", entity };
+        const watchers = this._subscriptions.get(nameOf(topic))?.handlers;
+        return (watchers instanceof Watchers ? watchers : new Watchers(this, topic)).add(handlers);
+      },
+    };
+  }
+
+  /** Gets a handle for the listings and indexes of an entity type. @type {Declared["entities"]} */
+  entities(type) {
+    /** @param {string} name @param {object} [range] @param {RequestOptions} [options] */
+    const find = (name, range, options) => this._command({ type: "unit_find", data: { ...range, entity_type: type, name, partial: options?.partial } }, options);
+    return {
+      find,
+      async *findAll(name, range, options) {
+        let after = range?.after;
+        do {
+          const page = await find(name, { ...range, after }, { ...options, partial: undefined });
+          yield* page.items;
+          after = page.next;
+        } while (after);
+      },
     };
   }
 

@@ -52,13 +52,19 @@ export interface Overview {
 export interface Job { partition: number; number: number; entity: string; opened_at: string; given_up?: string; kind: string; tries: number; last_error?: string }
 export interface DeadLetter { place: string; at_ms: number; kind: string; entity: string; error: string; attempts: number }
 export interface Unit {
-  status: { unit: string; version: number | null; entities: number; bytes: number; calls: number; failures: number; fuel: number; failed: number };
+  status: {
+    unit: string; version: number | null; entities: number; bytes: number; calls: number; failures: number; fuel: number; failed: number;
+    unmigrated: number; unmigrated_rows?: number; deleting?: number; requests?: number;
+    indexes?: Record<string, { entries: number; unfilled: number; skipped: number }>;
+    limits?: { unit_bytes: number | null };
+  };
+  fullest_partition_bytes: number;
   pending: { action: string; activated: number; partitions: number } | null;
 }
 export interface Page<T> { items: T[]; next: string | null; unreachable: number[] }
 export interface FailedTask { entity: string; key: string; task: string; kind: string; name: string; sender: string | null; input: string; error: string; failed_at: number | null }
 export interface UnitEntity { entity: string; state_version: number; bytes: number; values: number; timers: number }
-export interface UnitEntityDetails { values: Record<string, string>; timers: { name: string; key: string; at: number | null; input: string }[] }
+export interface UnitEntityDetails { values: Record<string, string>; timers: { name: string; key: string; at: number | null; input: string }[]; next?: string }
 export interface UnitDetails {
   history: { at: number; action: string; version: number; digest: string }[];
   lines: [number, { at: number; version: number; entity: string; handler: string; is_error: boolean; text: string }][];

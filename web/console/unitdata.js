@@ -8,21 +8,32 @@ import { Source, sourceEvents } from "./source.js";
 
 /** Tables show this much of a value; its dialog shows all of it. */
 const PREVIEW_CHARS = 300;
+const PAGE_VALUES = 100;
 
-/** @template T */
+/** @template {{next?: string | null, unreachable?: number[]}} T */
 class Pages {
-  /** @param {string} path */
-  constructor(path) {
+  /** @param {string} path @param {Record<string, string>} [parameters] */
+  constructor(path, parameters = {}) {
     this.path = path;
+    this.parameters = parameters;
     /** The cursors of the pages up to the shown one. @type {string[]} */
     this.cursors = [];
     this.source = this.open();
   }
 
-  /** @returns {Source<Page<T>>} */
+  /** @returns {Source<T>} */
   open() {
     const after = this.cursors.at(-1);
-    return new Source(() => get(after ? `${this.path}?${new URLSearchParams({ after })}` : this.path));
+    const query = new URLSearchParams({ ...this.parameters, ...(after && { after }) });
+    const read = () => get(query.size > 0 ? `${this.path}?${query}` : this.path);
+    return new Source(() => read().catch((error) => {
+      // Until an upgrade is finished, the grid refuses `limit`. Its entities then fit into one page.
+      if (!query.has("limit") || ![400, 409].includes(error.cause)) {
+        throw error;
+      }
+      query.delete("limit");
+      return read();
+    }));
   }
 
   /** @param {string} cursor empty for the previous page */
@@ -49,9 +60,9 @@ function load(name) {
   return {
     name,
     path,
-    tasks: /** @type {Pages<FailedTask>} */ (new Pages(`${path}/failed`)),
-    entities: /** @type {Pages<UnitEntity>} */ (new Pages(`${path}/entities`)),
-    opened: /** @type {{entity: string, source: Source<UnitEntityDetails>} | null} */ (null),
+    tasks: /** @type {Pages<Page<FailedTask>>} */ (new Pages(`${path}/failed`)),
+    entities: /** @type {Pages<Page<UnitEntity>>} */ (new Pages(`${path}/entities`)),
+    opened: /** @type {Pages<UnitEntityDetails> | null} */ (null),
   };
 }
 
@@ -117,7 +128,7 @@ function retryAll() {
 
 /** @param {string} key empty for the state @param {"repair" | "delete"} action */
 function editValue(key, action) {
-  const [path, entity, expected] = [`${unit.path}/entities/${action}`, unit.opened?.entity, unit.opened?.source.value?.values[key]];
+  const [path, entity, expected] = [`${unit.path}/entities/${action}`, unit.opened?.parameters.entity, unit.opened?.source.value?.values[key]];
   const isRepair = action === "repair";
   const [verb, { area, label }] = [isRepair ? "Repair" : "Delete", jsonField("Value", expected ?? "", !isRepair)];
   confirmAction({
@@ -148,13 +159,14 @@ function deleteEntity(entity) {
   });
 }
 
-/** @param {string} [entity] by default the one in the search field */
-function openEntity(entity = fieldById("entity-name").value) {
-  const path = `${unit.path}/entity?${new URLSearchParams({ entity })}`;
-  unit.opened = { entity, source: new Source(() => get(path)) };
+/** @param {string} [entity] by default the one in the search field @param {string} [prefix] of the rows' keys */
+function openEntity(entity = fieldById("entity-name").value, prefix = "") {
+  unit.opened = new Pages(`${unit.path}/entity`, { entity, limit: String(PAGE_VALUES), ...(prefix && { prefix }) });
   redraw();
   document.getElementById("opened-entity")?.focus();
 }
+
+const filterValues = () => openEntity(unit.opened?.parameters.entity, fieldById("key-prefix").value);
 
 /** @type {Record<string, (target: string | undefined) => void>} */
 export const UNIT_ACTIONS = {
@@ -163,7 +175,9 @@ export const UNIT_ACTIONS = {
   "retry-tasks": retryAll,
   "page-tasks": (cursor = "") => unit.tasks.turn(cursor),
   "page-entities": (cursor = "") => unit.entities.turn(cursor),
-  "open-entity": openEntity,
+  "page-values": (cursor = "") => unit.opened?.turn(cursor),
+  "open-entity": (entity) => openEntity(entity),
+  "filter-values": filterValues,
   "repair-value": (key = "") => editValue(key, "repair"),
   "delete-row": (key = "") => editValue(key, "delete"),
   "delete-entity": deleteEntity,
@@ -203,8 +217,12 @@ function entitiesCard() {
 }
 
 /** @param {NonNullable<typeof unit.opened>} opened */
-function entityCard({ entity, source }) {
+function entityCard(opened) {
+  const { parameters: { entity, prefix }, source } = opened;
   const details = source.read();
+  const isPart = Boolean(details?.next || prefix) || opened.cursors.length > 0;
+  const filter = h("input", { id: "key-prefix", placeholder: "collection/key", autocomplete: "off", value: prefix });
+  filter.addEventListener("keydown", ({ key }) => key === "Enter" && filterValues());
   const values = Object.entries(details?.values ?? {}).map(([key, value]) => [
     key || "state",
     [button("Repair", "repair-value", key, `Repair ${key || "the state"}`), " ", key && button("Delete", "delete-row", key, `Delete ${key}`)],
@@ -212,8 +230,10 @@ function entityCard({ entity, source }) {
   ]);
   const timers = (details?.timers ?? []).map(({ name, key, at, input }) => [`${name}/${key}`, at === null ? badge("bad", "failed") : moment(at), preview(input)]);
   return h("section", { class: "card" }, h("h2", { id: "opened-entity", tabindex: -1 }, `Entity ${entity}`), source.status(), details && [
-    table("Values", [["Key"], ["Actions"], ["Value", "prose"]], values, "No values."),
-    table("Timers", [["Timer"], ["Due"], ["Input", "prose"]], timers, "No timers."),
+    isPart && h("div", { class: "fields" }, h("label", {}, "Keys that start with", filter), button("Filter", "filter-values")),
+    table("Values", [["Key"], ["Actions"], ["Value", "prose"]], values, isPart ? "No values on this page." : "No values."),
+    table("Timers", [["Timer"], ["Due"], ["Input", "prose"]], timers, isPart ? "No timers on this page." : "No timers."),
+    ...opened.footer("page-values"),
     h("div", { class: "buttons" }, button("Delete entity", "delete-entity", entity)),
   ]);
 }

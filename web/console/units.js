@@ -7,6 +7,8 @@ import { Source } from "./source.js";
 import { dataCards } from "./unitdata.js";
 
 const LINES_MAX = 200;
+/** The budget in a partition of a unit whose operator has set none. */
+const UNIT_BYTES_DEFAULT = 128 * 2 ** 20;
 
 /** @type {Source<{units: Unit[], unreachable: number[]}>} */
 const listing = new Source(() => get("/units"));
@@ -25,6 +27,21 @@ function unitRow({ status, pending }) {
   const change = pending && badge("warn", `${pending.action}: ${pending.activated} of ${pending.partitions} partitions`);
   const figures = [count(entities), bytes(status.bytes), count(calls), count(failures), calls > 0 ? count(fuel / calls) : "–", count(failed)];
   return [button(unit, "choose-unit", unit, `${unit}: show its data, versions and log`), [`${version ?? "none"} `, change], ...figures];
+}
+
+/** @param {Unit} unit */
+function workCard({ status, fullest_partition_bytes }) {
+  const { unit, unmigrated, unmigrated_rows = 0, deleting = 0, requests = 0 } = status;
+  const figures = [`${bytes(fullest_partition_bytes)} of ${bytes(status.limits?.unit_bytes ?? UNIT_BYTES_DEFAULT)}`, ...[unmigrated, unmigrated_rows, deleting, requests].map(count)];
+  const indexes = Object.entries(status.indexes ?? {}).map(([name, { entries, unfilled, skipped }]) => [
+    name, unfilled > 0 ? badge("warn", `filling in ${counted(unfilled, "partition")}`) : "ready", count(entries), count(skipped),
+  ]);
+  return card(
+    `Budget and pending work of ${unit}`,
+    table("Budget and pending work", [["Fullest partition"], ["Entities to migrate", "number"], ["Rows to migrate", "number"], ["Rows to free", "number"], ["Open requests", "number"]], [figures], ""),
+    indexes.length > 0 && table("Indexes", [["Index"], ["State"], ["Rows", "number"], ["Rows left out", "number"]], indexes, ""),
+    hint(`\`grid unit limits ${unit}\` shows and changes its limits.`),
+  );
 }
 
 /** @param {NonNullable<typeof chosen>} unit */
@@ -57,6 +74,7 @@ export function showUnits() {
       units && table("Deployed units", columns, units.map(unitRow), "No unit is deployed. `grid unit new` starts one, and `grid unit deploy` deploys it."),
       unreachable.length > 0 && hint(`The figures lack ${counted(unreachable.length, "partition")} that did not answer.`),
     ),
+    (units ?? []).filter(({ status }) => status.unit === chosen?.name).map(workCard),
     chosen ? detailCards(chosen) : null,
   );
 }

@@ -148,8 +148,10 @@ macro_rules! states {
                 }
             }
 
-            fn add_table_records(&self, slot: Slot, page: &mut RecordPage<Record>) {
-                $(if_any!([$($Kind)*] self.$field.records(slot, page));)*
+            fn add_built_in_records(&self, slot: Slot, page: &mut RecordPage<Record>) {
+                $(if stringify!($field) != "units" {
+                    if_any!([$($Kind)*] self.$field.records(slot, page));
+                })*
             }
 
             pub(crate) fn query(&self, query: &DomainQuery) -> Answer {
@@ -326,19 +328,27 @@ impl Domains {
         }
     }
 
-    /// The current state of all entities in a slot, as records.
+    /// The deployed units.
+    #[must_use]
+    pub const fn units(&self) -> &UnitsSpace {
+        &self.units
+    }
+
+    /// The current state of a slot as records, apart from [`UnitsSpace::next_rows`].
     #[must_use]
     pub fn records(&self, slot: Slot) -> Vec<Record> {
-        let mut page = RecordPage::new(0, u64::MAX);
+        let mut page = RecordPage::without_unit_rows();
         self.add_records(slot, &mut page);
         page.records
     }
 
     fn add_records(&self, slot: Slot, page: &mut RecordPage<Record>) {
-        self.add_table_records(slot, page);
+        self.add_built_in_records(slot, page);
         for terms in self.sales.box_office.terms_in(slot) {
             page.add(|| Record::Show(terms));
         }
+        // The rows of units must end the slot, because gateways continue them by key.
+        self.units.records(slot, page);
     }
 
     fn record_page(

@@ -143,6 +143,7 @@ macro_rules! domains {
                 change units::Change,
                 message Units(units::Notice) => deliver(),
                 job UnitWebhook(units::UnitWebhook) => finish_webhook(),
+                job UnitRequest(units::ServiceRequest) => finish_request(),
                 record UnitRow(units::Row),
                 record Deployment(units::Deployment),
                 due next_deadline => fire_next(),

@@ -1,5 +1,5 @@
 //! Converts a partition's state to rows in batches: items, auctions with their bids, events with their holds and tickets, then the
-//! records of all other domains.
+//! records of all other domains, and the rows of deployed units.
 //!
 //! The rows come from the usual planner, fed with synthetic changes that lead to the state, so a column added there is filled here
 //! too. The state has no creation times or log positions. Times stay null, and a bid or ticket gets the state's log index with a
@@ -10,6 +10,7 @@ use std::sync::Arc;
 use app_projections::planner::{plan_record, project};
 use app_projections::rows::{BidRow, PriceColumns, RowSets};
 use app_rules::auctions::auction::{self, AuctionView, Status};
+use app_rules::domains::Record;
 use app_rules::ticketing::box_office::{self, EventView, HoldRow, HoldState, SeatIndex, SeatUse};
 use app_rules::{Answer, AuctionId, Change, EventId, ItemId, Query, Unit};
 use data_pump::columns::log_index;
@@ -73,17 +74,19 @@ enum Stage {
     Records {
         slot: Slot,
     },
+    UnitRows,
 }
 
 /// A partition's state, with the progress of its conversion to rows.
 pub(crate) struct StateRows {
     state: PartitionState<Unit>,
     next: Option<Stage>,
+    last_unit_row: Option<(Uuid, String)>,
     rows_done: u64,
 }
 
 impl Refill for StateRows {
-    /// How many auctions, bids and seats there are.
+    /// How many auctions, bids, seats and rows of units there are.
     fn total(&self) -> u64 {
         let auctions = match self.query_auctions(auction::Query::Totals) {
             Some(auction::Answer::Totals { auctions, bids }) => auctions + bids,
@@ -95,7 +98,7 @@ impl Refill for StateRows {
             seats += u64::from(event.seats);
             after = Some(event.event_id);
         }
-        auctions + seats
+        auctions + seats + self.state.space().domains().units().row_count()
     }
 
     /// An event and all its seats are in the same batch.
@@ -123,6 +126,7 @@ impl StateRows {
         Self {
             state,
             next: Some(Stage::Items { after: None }),
+            last_unit_row: None,
             rows_done: 0,
         }
     }
@@ -197,8 +201,16 @@ impl StateRows {
                 for record in self.state.space().domains().records(slot) {
                     plan_record(&mut batch.rows, &record, self.version());
                 }
-                let slot = Slot::new(slot.number() + 1)?;
-                Some(Stage::Records { slot })
+                let slot = Slot::new(slot.number() + 1);
+                Some(slot.map_or(Stage::UnitRows, |slot| Stage::Records { slot }))
+            }
+            Stage::UnitRows => {
+                let units = self.state.space().domains().units();
+                for row in units.next_rows(&mut self.last_unit_row)? {
+                    self.rows_done += 1;
+                    plan_record(&mut batch.rows, &Record::from(row), self.version());
+                }
+                Some(Stage::UnitRows)
             }
         }
     }

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use app_projections::planner::{downcast, kind_and_entity, plan_record, project};
 use app_projections::rows::{HostedTable, RowSets};
-use app_rules::domains::RecordKey;
+use app_rules::domains::{Record, RecordKey};
 use app_rules::{Change, Unit};
 use data_pump::history::EncodedChange;
 use data_pump::projections::records::{self, UNIT_RECORD_KINDS};
@@ -60,8 +60,16 @@ pub(crate) async fn revert_rows(
         .await?;
     let mut touched = delete_touched(connection, partition, kept).await?;
     let mut rows = RowSets::default();
-    for slot in (0..SLOT_COUNT).filter_map(Slot::new) {
-        for record in state.domains().records(slot) {
+    let (mut slots, mut last_row) = (0..SLOT_COUNT, None);
+    loop {
+        let page = match slots.next().and_then(Slot::new) {
+            Some(slot) => state.domains().records(slot),
+            None => match state.domains().units().next_rows(&mut last_row) {
+                Some(unit_rows) => unit_rows.into_iter().map(Record::from).collect(),
+                None => break,
+            },
+        };
+        for record in page {
             if touched.records.remove(&record.key()) {
                 plan_record(&mut rows, &record, kept);
             }

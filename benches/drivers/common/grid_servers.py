@@ -93,12 +93,18 @@ class Grid:
 
 @contextmanager
 def running_grid(
-    program: str, directory: Path, partitions: int | None, has_database: bool, takes_payments: bool = False
+    program: str,
+    directory: Path,
+    partitions: int | None,
+    has_database: bool,
+    takes_payments: bool = False,
+    *,
+    nodes: int = NODES,
 ) -> Iterator[Grid]:
     """Starts a grid on free ports, and ends it."""
     # Every build gets the same load generator, so that only the servers differ.
     grid = Grid(os.environ.get("GRID", program), directory / "grid", has_database)
-    words = ["up", "--nodes", str(NODES), "--port", "0"]
+    words = ["up", "--nodes", str(nodes), "--port", "0"]
     words += ["--partitions", str(partitions)] if partitions else []
     # The demonstration has a sandbox for them.
     words += ["--demo", "--demo-pictures=0"] if takes_payments else []

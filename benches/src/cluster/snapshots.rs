@@ -138,7 +138,7 @@ struct TargetPartition {
 }
 
 /// Triggers a snapshot and waits until it is written.
-async fn take_snapshot(api: &Api, partition: u32, node: NodeId) -> anyhow::Result<()> {
+pub(crate) async fn take_snapshot(api: &Api, partition: u32, node: NodeId) -> anyhow::Result<()> {
     let path = format!("/admin/v1/partitions/{partition}/snapshot");
     let _: Value = api.admin_request(&path, &json!({"node": node})).await?;
     Ok(())

@@ -1,6 +1,7 @@
 //! Reads from /proc the CPU time, memory and wake-ups of a local node's process, and the machine's CPU utilisation.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use nix::unistd::{SysconfVar, sysconf};
@@ -45,6 +46,19 @@ impl Usage {
         };
         self.wakeups.iter().map(since).sum()
     }
+}
+
+/// The processor time of each running thread of these nodes, without the threads that write snapshots.
+pub(crate) fn foreground_times(pids: &[i32]) -> BTreeMap<PathBuf, Duration> {
+    let folders = pids
+        .iter()
+        .filter_map(|pid| std::fs::read_dir(format!("/proc/{pid}/task")).ok());
+    let times = folders.flatten().flatten().filter_map(|thread| {
+        let stat = std::fs::read_to_string(thread.path().join("stat")).ok()?;
+        let time = cpu_time(&stat, ticks_per_second()?)?;
+        (!stat.contains("(background)")).then(|| (thread.path(), time))
+    });
+    times.collect()
 }
 
 /// The machine's cumulative busy and idle CPU time, in ticks.

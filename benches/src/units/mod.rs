@@ -2,9 +2,14 @@
 //!
 //! Each round has four phases: holds and counter commands in a closed loop, for the nodes' processor time per request; then a
 //! ticket sale at a fixed rate, alone and beside a unit in the sale's partition that exhausts its fuel on every call.
+//! `--part` chooses one of the measurements in [`parts`] instead.
 
+mod board;
 mod modules;
+pub(crate) mod parts;
 mod phases;
+
+use std::path::PathBuf;
 
 use serde::Serialize;
 use uuid::Uuid;
@@ -26,6 +31,10 @@ pub(crate) struct UnitsPlan {
     pub(crate) sale_rate: u32,
     /// Calls per second to the unit that exhausts its fuel.
     pub(crate) spin_rate: u32,
+    /// The rows or counters of a part, in place of its default.
+    pub(crate) size: Option<u64>,
+    /// The folder with the parts' modules.
+    pub(crate) modules: PathBuf,
 }
 
 #[derive(Debug, Serialize)]
@@ -55,12 +64,17 @@ pub(crate) async fn run(
     event_id: Uuid,
 ) -> anyhow::Result<Report> {
     let phases = Phases::prepare(context, plan, event_id).await?;
+    for module in [modules::COUNTER, &modules::spin()] {
+        phases.deploy(module, "").await?;
+    }
     let mut rounds = Vec::new();
     for round in 0..plan.rounds {
-        let (hold_us, holds_per_s) = phases.holds(round).await?;
+        let (hold_us, holds_per_s) = phases.holds().await?;
         let (counter_us, counters_per_s) = phases.counters(round).await?;
-        let (sale_p50_ms, _) = phases.sale(round, 0).await?;
-        let (sale_beside_p50_ms, spun) = phases.sale(round, plan.spin_rate).await?;
+        let alone = phases.copy_event(round).await?;
+        let (sale_p50_ms, _) = phases.sale(alone, 0).await?;
+        let beside = phases.copy_event(round).await?;
+        let (sale_beside_p50_ms, spun) = phases.sale(beside, plan.spin_rate).await?;
         rounds.push(Round {
             hold_us,
             counter_us,

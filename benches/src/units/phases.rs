@@ -7,12 +7,13 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, ensure};
 use grid_core::SlotLayout;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use spacegrid_client::{Code, Incoming, Request, Socket, read};
 use tokio::task::JoinSet;
 use uuid::Uuid;
 
-use super::{UnitsPlan, modules};
+use super::UnitsPlan;
 use crate::api::{Api, random_uuid};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -26,7 +27,8 @@ use crate::ticketing::closed_loop;
 use crate::ticketing::onsale::{self, EventOnSale};
 use crate::ticketing::venue::{EventView, create};
 
-const UNITS: [&str; 2] = ["counter", "load_spin"];
+const UNITS: [&str; 4] = ["counter", "load_spin", "seats", "features"];
+const STALL_MAX: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The connections that share the calls to the faulty unit. A gateway limits each connection's rate.
 const SPIN_CONNECTIONS: u32 = 60;
@@ -40,16 +42,17 @@ pub(super) struct FaultyUnitCalls {
 
 pub(super) struct Phases<'a> {
     context: &'a Context,
-    plan: &'a UnitsPlan,
-    api: Api,
-    layout: SlotLayout,
-    pids: Vec<i32>,
+    pub(super) plan: &'a UnitsPlan,
+    pub(super) api: Api,
+    pub(super) layout: SlotLayout,
+    pub(super) pids: Vec<i32>,
+    next_seed: AtomicU64,
     event: EventView,
     map: SeatMap,
 }
 
 impl<'a> Phases<'a> {
-    /// Deploys the units.
+    /// Checks that the grid has none of the benchmark's units.
     pub(super) async fn prepare(
         context: &'a Context,
         plan: &'a UnitsPlan,
@@ -66,6 +69,7 @@ impl<'a> Phases<'a> {
             pids: pids.context("every node must run on this machine")?,
             event: EventView::read(&api, event_id).await?,
             map: SeatMap::read(&api, event_id).await?,
+            next_seed: AtomicU64::new(plan.phase.seed),
             context,
             plan,
             api,
@@ -77,18 +81,62 @@ impl<'a> Phases<'a> {
             ))
             .into());
         }
-        for module in [modules::COUNTER, &modules::spin()] {
-            let _: Value = phases.api.send("/admin/v1/units", module).await?;
-        }
-        while phases
-            .deployed_units()
-            .await?
-            .iter()
-            .any(|unit| !unit["pending"].is_null())
-        {
+        Ok(phases)
+    }
+
+    /// Polls until the entries of all the benchmark's units satisfy `is_done`.
+    pub(super) async fn wait_until(
+        &self,
+        what: &str,
+        is_done: impl Fn(&Value) -> bool,
+    ) -> anyhow::Result<()> {
+        let (mut last, mut changed_at) = (Vec::new(), Instant::now());
+        loop {
+            let units = self.deployed_units().await?;
+            if units.iter().all(&is_done) {
+                return Ok(());
+            }
+            if units != last {
+                (last, changed_at) = (units, Instant::now());
+            }
+            ensure!(
+                changed_at.elapsed() < STALL_MAX,
+                "{what} makes no progress: see `grid unit list` and `grid doctor`"
+            );
             tokio::time::sleep(POLL_INTERVAL).await;
         }
-        Ok(phases)
+    }
+
+    /// A figure of the units' status, summed over all of them.
+    pub(super) async fn status(&self, name: &str) -> anyhow::Result<u64> {
+        let units = self.deployed_units().await?;
+        Ok(units
+            .iter()
+            .filter_map(|unit| unit["status"][name].as_u64())
+            .sum())
+    }
+
+    /// `query` is empty, or the query string of the deployment.
+    pub(super) async fn deploy(&self, module: &[u8], query: &str) -> anyhow::Result<()> {
+        let _: Value = self
+            .api
+            .send(&format!("/admin/v1/units{query}"), module)
+            .await?;
+        self.wait_until("the deployment", |unit| unit["pending"].is_null())
+            .await
+    }
+
+    /// Completes an operator's action, such as `rollback`.
+    pub(super) async fn change(
+        &self,
+        unit: &str,
+        action: &str,
+        body: &Value,
+    ) -> anyhow::Result<()> {
+        let path = format!("/admin/v1/units/{unit}/{action}");
+        let _: Value = self.api.post(&path, body, None).await?;
+        self.wait_until(action, |unit| unit["pending"].is_null())
+            .await
     }
 
     /// The grid's entries for the benchmark's units.
@@ -102,16 +150,14 @@ impl<'a> Phases<'a> {
     }
 
     pub(super) async fn remove_units(&self) -> anyhow::Result<()> {
-        for unit in UNITS {
-            let _: Value = self
-                .api
-                .post(&format!("/admin/v1/units/{unit}/remove"), &json!({}), None)
-                .await?;
+        for unit in self.deployed_units().await? {
+            let name = unit["status"]["unit"].as_str().unwrap_or_default();
+            self.change(name, "remove", &json!({})).await?;
         }
         Ok(())
     }
 
-    fn processor_time(&self) -> Duration {
+    pub(super) fn processor_time(&self) -> Duration {
         self.pids
             .iter()
             .filter_map(|pid| Usage::read(*pid))
@@ -119,8 +165,9 @@ impl<'a> Phases<'a> {
             .sum()
     }
 
-    fn phase(&self, number: u32, rate: Option<u32>) -> Plan {
-        let seed = self.plan.phase.seed.wrapping_add(number.into());
+    /// Each phase has users of its own, because their idempotency keys start again at 1.
+    pub(super) fn phase(&self, rate: Option<u32>) -> Plan {
+        let seed = self.next_seed.fetch_add(1, Ordering::Relaxed);
         Plan {
             seed,
             rate: rate.map(f64::from),
@@ -129,7 +176,7 @@ impl<'a> Phases<'a> {
     }
 
     /// The processor time per request in µs, and the requests per second.
-    fn cost(&self, before: Duration, recorder: &Recorder) -> anyhow::Result<(f64, f64)> {
+    pub(super) fn cost(&self, before: Duration, recorder: &Recorder) -> anyhow::Result<(f64, f64)> {
         let (used, figures) = (
             self.processor_time().saturating_sub(before),
             recorder.figures()?,
@@ -138,8 +185,8 @@ impl<'a> Phases<'a> {
         Ok((used.as_secs_f64() * 1e6 / done, done / figures.seconds))
     }
 
-    pub(super) async fn holds(&self, round: u32) -> anyhow::Result<(f64, f64)> {
-        let (plan, mut before) = (self.phase(round, None), Duration::ZERO);
+    pub(super) async fn holds(&self) -> anyhow::Result<(f64, f64)> {
+        let (plan, mut before) = (self.phase(None), Duration::ZERO);
         let on_start = || before = self.processor_time();
         let (recorder, _) = closed_loop::run(
             self.context.output,
@@ -152,66 +199,90 @@ impl<'a> Phases<'a> {
         self.cost(before, &recorder)
     }
 
-    /// Each connection adds to a counter of its own. Each reply must equal the number of the connection's acknowledged commands.
-    pub(super) async fn counters(&self, round: u32) -> anyhow::Result<(f64, f64)> {
-        let plan = self.phase(round, None);
-        let sessions = plan
-            .connect(&Arc::new(Recorder::new(Instant::now(), plan.duration, 1)?))
-            .await?;
+    /// Runs a closed loop of unit calls. `data` gets a connection's number and its count of replies so far, and may end the
+    /// connection's work. `is_right` gets that count with the next reply. `on_start` runs once all connections are open.
+    pub(super) async fn unit_calls<T: DeserializeOwned + Send + 'static>(
+        &self,
+        plan: &Plan,
+        name: &'static str,
+        data: impl Fn(u64, u64) -> Option<String> + Clone + Send + Sync + 'static,
+        is_right: fn(u64, &T) -> bool,
+        on_start: impl FnOnce(),
+    ) -> anyhow::Result<Arc<Recorder>> {
+        let warm_up = Arc::new(Recorder::new(Instant::now(), plan.duration, 1)?);
+        let sessions = plan.connect(&warm_up).await?;
+        on_start();
         let start = Instant::now() + START_PAUSE;
         let recorder = Arc::new(Recorder::new(start, plan.duration, 1)?);
-        let (mut tasks, wrong, before) = (
-            JoinSet::new(),
-            Arc::new(AtomicU64::new(0)),
-            self.processor_time(),
-        );
+        let (mut tasks, wrong) = (JoinSet::new(), Arc::new(AtomicU64::new(0)));
         for (number, session) in sessions.into_iter().enumerate() {
-            let (mut session, mut pace) = (
-                session.with_recorder(Arc::clone(&recorder)),
-                plan.pace(number, start),
-            );
-            let entity = format!("counter/counter/{round}-{number}");
-            let data = json!({"entity": entity, "name": "add", "input": {"amount": 1}}).to_string();
-            let wrong = Arc::clone(&wrong);
+            let mut session = session.with_recorder(Arc::clone(&recorder));
+            let (mut pace, wrong, data) =
+                (plan.pace(number, start), Arc::clone(&wrong), data.clone());
             tasks.spawn(async move {
-                let mut expected = 0;
+                let mut replies = 0;
                 while let Some(due) = session.next_due(&mut pace).await {
-                    let request = Request::Call {
-                        name: "unit_command",
-                        data: &data,
+                    let Some(data) = data(number as u64, replies) else {
+                        return;
                     };
-                    if let Outcome::Reply(CounterReply { value }) =
-                        session.request(Kind::Unit, request, due).await
-                    {
-                        expected += 1;
-                        wrong.fetch_add(u64::from(value != expected), Ordering::Relaxed);
+                    let request = Request::Call { name, data: &data };
+                    match session.request::<T>(Kind::Unit, request, due).await {
+                        Outcome::Reply(reply) if is_right(replies, &reply) => replies += 1,
+                        _ => {
+                            wrong.fetch_add(1, Ordering::Relaxed);
+                            return;
+                        }
                     }
                 }
             });
         }
-        plan.watch(self.context.output, "counters, seconds", start, tasks)
+        plan.watch(self.context.output, "unit calls, seconds", start, tasks)
             .await?;
+        let RunStats {
+            refusals, errors, ..
+        } = recorder.figures()?;
         ensure!(
             wrong.load(Ordering::Relaxed) == 0,
-            "a counter differs from its acknowledged commands"
+            "a unit call failed or got a wrong reply (rejections: {refusals:?}, errors: {errors:?})"
         );
+        Ok(recorder)
+    }
+
+    /// Each connection adds to a counter of its own. Each reply must equal the number of the connection's acknowledged commands.
+    pub(super) async fn counters(&self, round: u32) -> anyhow::Result<(f64, f64)> {
+        let (plan, mut before) = (self.phase(None), Duration::ZERO);
+        let data = move |number: u64, _: u64| {
+            Some(call_data(
+                &format!("counter/counter/{round}-{number}"),
+                "add",
+                r#"{"amount":1}"#,
+            ))
+        };
+        let is_right = |replies: u64, reply: &CounterReply| reply.value == replies + 1;
+        let on_start = || before = self.processor_time();
+        let recorder = self
+            .unit_calls::<CounterReply>(&plan, "unit_command", data, is_right, on_start)
+            .await?;
         self.cost(before, &recorder)
+    }
+
+    pub(super) async fn copy_event(&self, round: u32) -> anyhow::Result<Uuid> {
+        create(&self.api, &self.event.copy(&self.map, round, true)).await
     }
 
     /// Sells a copy of the event, and returns the median latency in ms.
     pub(super) async fn sale(
         &self,
-        round: u32,
+        event_id: Uuid,
         spin_rate: u32,
     ) -> anyhow::Result<(f64, FaultyUnitCalls)> {
-        let event_id = create(&self.api, &self.event.copy(&self.map, round, true)).await?;
         let on_sale = EventOnSale {
             event_id,
             limit: self.event.max_seats_per_buyer,
             map: SeatMap::read(&self.api, event_id).await?,
         };
         let (entity, target) = (
-            self.entity_beside(event_id)?,
+            self.entity_beside("load_spin/thing/", event_id)?,
             GatewayAddresses::new(self.api.gateways())?,
         );
         let stop = tokio_util::sync::CancellationToken::new();
@@ -227,7 +298,7 @@ impl<'a> Phases<'a> {
         }
         let (recorder, _) = onsale::run(
             self.context.output,
-            &self.phase(round, Some(self.plan.sale_rate)),
+            &self.phase(Some(self.plan.sale_rate)),
             on_sale,
         )
         .await?;
@@ -243,9 +314,9 @@ impl<'a> Phases<'a> {
         Ok((figures.latency.p50_ms, total))
     }
 
-    /// An entity of the faulty unit in the event's partition.
-    fn entity_beside(&self, event_id: Uuid) -> anyhow::Result<String> {
-        let mut ids = (0_u32..).map(|id| format!("load_spin/thing/{id}"));
+    /// The entity `prefix` + a number, in the event's partition.
+    pub(super) fn entity_beside(&self, prefix: &str, event_id: Uuid) -> anyhow::Result<String> {
+        let mut ids = (0_u32..).map(|id| format!("{prefix}{id}"));
         let found = ids.find(|entity| {
             self.layout.partition_of(key_of(entity)) == self.layout.partition_of(event_id)
         });
@@ -254,7 +325,7 @@ impl<'a> Phases<'a> {
 }
 
 /// Counts a phase's successful requests. A phase without any has no cost and no median, so it fails.
-fn successes(figures: &RunStats) -> anyhow::Result<u64> {
+pub(super) fn successes(figures: &RunStats) -> anyhow::Result<u64> {
     let count = figures.succeeded.values().sum();
     ensure!(
         count > 0,
@@ -263,6 +334,11 @@ fn successes(figures: &RunStats) -> anyhow::Result<u64> {
         figures.errors
     );
     Ok(count)
+}
+
+/// The `data` of a unit call. It is formatted by hand, to leave the processors to the grid.
+pub(super) fn call_data(entity: &str, name: &str, input: &str) -> String {
+    format!(r#"{{"entity":"{entity}","name":"{name}","input":{input}}}"#)
 }
 
 #[derive(serde::Deserialize)]
@@ -312,7 +388,10 @@ mod tests {
         let entity = "load_spin/thing/7";
         assert_eq!(super::key_of(entity), Address::parse(entity).unwrap().key);
         assert_eq!(
-            module::prepare(&super::modules::spin()).unwrap().1.name,
+            module::prepare(&crate::units::modules::spin())
+                .unwrap()
+                .1
+                .name,
             "load_spin"
         );
     }

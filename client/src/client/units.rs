@@ -7,6 +7,7 @@ use serde_json::json;
 use super::Client;
 use crate::code::Code;
 use crate::error::Error;
+use crate::find::{Find, Found};
 use crate::finite;
 use crate::message::Request;
 use crate::unit_subscriptions::UnitUpdate;
@@ -29,16 +30,20 @@ struct UnitCall<'a, I> {
     input: &'a I,
 }
 
+fn unsendable(reason: &str) -> Error {
+    Error::Refused {
+        code: Code::BadRequest,
+        message: format!("the input cannot be sent: {reason}"),
+        detail: json!(null),
+        retry_after: None,
+    }
+}
+
 /// Rejects NaN and the infinities, which the unit would receive as `null`.
 fn check_input(input: &impl Serialize) -> Result<(), Error> {
     finite::to_vec(input)
         .map(drop)
-        .map_err(|error| Error::Refused {
-            code: Code::BadRequest,
-            message: format!("the input cannot be sent: {error}"),
-            detail: json!(null),
-            retry_after: None,
-        })
+        .map_err(|error| unsendable(&error.to_string()))
 }
 
 impl Client {
@@ -72,11 +77,24 @@ impl Client {
             name,
             input,
         };
-        let data = serde_json::to_string(&call).map_err(|_| Error::Nonsense)?;
-        let request = Request::Call {
-            name: "unit_query",
-            data: &data,
-        };
+        self.query_units("unit_query", &call).await
+    }
+
+    /// Reads one page of a listing or an index. `T` is the type of the state or the row.
+    pub async fn unit_find<T: DeserializeOwned>(&mut self, find: &Find) -> Result<Found<T>, Error> {
+        match &find.error {
+            Some(reason) => Err(unsendable(reason)),
+            None => self.query_units("unit_find", find).await,
+        }
+    }
+
+    async fn query_units<T: DeserializeOwned>(
+        &mut self,
+        name: &str,
+        call: &impl Serialize,
+    ) -> Result<T, Error> {
+        let data = serde_json::to_string(call).map_err(|_| Error::Nonsense)?;
+        let request = Request::Call { name, data: &data };
         let id = self.new_id();
         let reply = self.send_with_retries(id, request.write(id), false).await?;
         serde_json::from_str(&reply).map_err(|_| Error::Nonsense)

@@ -21,6 +21,9 @@ impl QueueSpec {
 /// Each delivery occupies a connection, and a thread during DNS lookup. Receivers that hang are retried with backoff.
 pub const WEBHOOK_QUEUE: QueueSpec = QueueSpec::new("webhooks", 128);
 
+/// The requests of deployed units. One service gets at most half of the free places.
+pub(crate) const REQUEST_QUEUE: QueueSpec = QueueSpec::new("unit_requests", 256);
+
 /// The order in which the due jobs of one queue run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Priority {

@@ -24,7 +24,7 @@ pub struct RunningJob<'a> {
     pub(crate) webhooks: Option<&'a WebhookSender>,
 }
 
-/// Runs every job that is not the webhook of a deployed unit. The defaults are those of a grid without applications.
+/// Runs every job that is not a webhook or request of a deployed unit. The defaults are those of a grid without applications.
 pub trait JobRunner: Debug + Send + Sync {
     /// The queue of the job with this body. A queue is created with its first job.
     fn queue_of(&self, _body: &[u8]) -> (QueueSpec, Priority) {

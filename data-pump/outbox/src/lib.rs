@@ -1,7 +1,7 @@
 //! Runs the grid's outbox jobs against outside services.
 //!
 //! ```text
-//!   outbox job in the grid's state ─► Outbox, on its leader's node ─┬─► WebhookSender: the webhooks of deployed units
+//!   outbox job in the grid's state ─► Outbox, on its leader's node ─┬─► WebhookSender: the webhooks and requests of deployed units
 //!                    ▲                   │                          └─► JobRunner: the jobs of an application
 //!                    └── the outcome ────┘
 //! ```
@@ -17,6 +17,7 @@ mod job_runner;
 pub mod outages;
 mod retry_after;
 mod runner;
+mod services;
 pub mod webhooks;
 
 pub use job::{JobAttempt, Priority, QueueSpec, Step, WEBHOOK_QUEUE};

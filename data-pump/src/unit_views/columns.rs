@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use processing_unit::units::manifest::schema::{is_decimal, parts, subschemas};
 use serde_json::Value;
 
 use crate::audit::sha256;
@@ -13,8 +14,6 @@ use crate::audit::sha256;
 const FIELDS_MAX: usize = 1_500;
 /// PostgreSQL truncates longer identifiers, which could make two names equal.
 const IDENTIFIER_BYTES_MAX: usize = 63;
-/// The subschemas that are visited for one value. This also ends a cycle of references.
-const SUBSCHEMAS_MAX: usize = 256;
 /// The bytes of the hash that distinguishes a shortened name.
 const NAME_HASH_BYTES: usize = 6;
 /// The columns that are not fields. A field gets the same column name in a collection as in a state.
@@ -25,6 +24,17 @@ const BIGINT_FORMATS: [&str; 7] = [
 ];
 /// The years 1 to 9999, in milliseconds since the Unix epoch.
 const TIME_RANGE: (i64, i64) = (-62_135_596_800_000, 253_402_300_799_999);
+/// PostgreSQL can test a cast only from version 16 on, so these patterns match only texts that it accepts.
+const DECIMAL: &str = "-?[0-9]+(?:[.][0-9]+)?(?:[eE][+-]?[0-9]{1,3})?";
+const UUID: &str = "[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}";
+/// The days that every year has, or 29 February of a leap year.
+const DATE: &str = "(?!0000)(?:[0-9]{4}-(?:(?:0[1-9]|1[0-2])-(?:0[1-9]|1[0-9]|2[0-8])\
+    |(?:0[13-9]|1[0-2])-(?:29|30)|(?:0[13578]|1[02])-31)\
+    |(?:[0-9]{2}(?:0[48]|[2468][048]|[13579][26])|(?:[02468][048]|[13579][26])00)-02-29)";
+const CLOCK: &str = "[Tt ](?:[01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](?:[.][0-9]{1,9})?\
+    (?:[Zz]|[+-](?:0[0-9]|1[0-5]):[0-5][0-9])";
+/// A longer text is not cast. This keeps decimals within the range of `numeric`.
+const CAST_BYTES_MAX: usize = 1_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ColumnType {
@@ -34,6 +44,11 @@ pub(super) enum ColumnType {
     Text,
     Time,
     Json,
+    /// This type and the following are read from strings, from module interface 2 on.
+    Decimal,
+    DateTime,
+    Date,
+    Uuid,
 }
 
 impl ColumnType {
@@ -41,10 +56,12 @@ impl ColumnType {
     pub(super) const fn sql_name(self) -> &'static str {
         match self {
             Self::Bigint => "bigint",
-            Self::Numeric => "numeric",
+            Self::Numeric | Self::Decimal => "numeric",
             Self::Boolean => "boolean",
             Self::Text => "text",
-            Self::Time => "timestamp with time zone",
+            Self::Date => "date",
+            Self::Uuid => "uuid",
+            Self::Time | Self::DateTime => "timestamp with time zone",
             Self::Json => "jsonb",
         }
     }
@@ -54,6 +71,10 @@ impl ColumnType {
         match (self, other) {
             _ if self == other => self,
             (Self::Bigint | Self::Numeric, Self::Bigint | Self::Numeric) => Self::Numeric,
+            (
+                Self::Text | Self::DateTime | Self::Date | Self::Uuid,
+                Self::Text | Self::DateTime | Self::Date | Self::Uuid,
+            ) => Self::Text,
             _ => Self::Json,
         }
     }
@@ -71,7 +92,21 @@ impl ColumnType {
                 &format!("CASE WHEN {fits} THEN {number}::bigint END"),
             )
         };
+        let text = format!("(({json}) #>> '{{}}')");
+        let if_matches = |text: &str, pattern: &str| {
+            let fits =
+                format!("octet_length({text}) <= {CAST_BYTES_MAX} AND {text} ~ '^{pattern}$'");
+            format!("CASE WHEN {fits} THEN {text}::{} END", self.sql_name())
+        };
         match self {
+            Self::Decimal => if_matches(&text, DECIMAL),
+            Self::Date => if_matches(&text, DATE),
+            Self::Uuid => if_matches(&text, UUID),
+            // A zone's name may follow the offset, in brackets.
+            Self::DateTime => if_matches(
+                &format!("split_part({text}, '[', 1)"),
+                &[DATE, CLOCK].concat(),
+            ),
             Self::Bigint => integer((i64::MIN, i64::MAX)),
             Self::Numeric => if_is("number", &number),
             Self::Boolean => if_is("boolean", &format!("({json})::boolean")),
@@ -96,7 +131,7 @@ pub(super) struct Column {
 }
 
 /// The fixed columns, followed by one for each top-level property of `schema`.
-pub(super) fn columns(collection: Option<&str>, schema: &Value) -> Vec<Column> {
+pub(super) fn columns(collection: Option<&str>, schema: &Value, interface: u32) -> Vec<Column> {
     let column = |name: &str, sql_type, expression: &str| Column {
         name: name.to_owned(),
         sql_type,
@@ -111,7 +146,7 @@ pub(super) fn columns(collection: Option<&str>, schema: &Value) -> Vec<Column> {
     columns.push(column("state_version", ColumnType::Bigint, &version));
     columns.push(column("data", ColumnType::Json, "data -> 'value'"));
 
-    let fields = fields(schema);
+    let fields = fields(schema, interface);
     let mut taken: BTreeSet<String> = fields.keys().map(|&field| field.to_owned()).collect();
     for (field, sql_type) in fields.into_iter().take(FIELDS_MAX) {
         if let Some(name) = column_name(field, &mut taken) {
@@ -136,55 +171,32 @@ fn column_name(field: &str, taken: &mut BTreeSet<String>) -> Option<String> {
 }
 
 /// The properties of the schema and of its alternatives, such as the variants of a tagged enum.
-fn fields(root: &Value) -> BTreeMap<&str, ColumnType> {
+fn fields(root: &Value, interface: u32) -> BTreeMap<&str, ColumnType> {
     let mut fields = BTreeMap::new();
     let objects = subschemas(root, root).unwrap_or_else(|| vec![root]);
     let properties = objects
         .into_iter()
         .filter_map(|object| object["properties"].as_object());
     for (name, schema) in properties.flatten() {
-        let found = column_type(root, schema);
+        let found = column_type(root, schema, interface);
         let known = fields.entry(name.as_str()).or_insert(found);
         *known = known.or(found);
     }
     fields
 }
 
-/// The schemas that `schema` refers to or combines. A reference that cannot be resolved allows any value.
-fn parts<'a>(root: &'a Value, schema: &'a Value) -> impl Iterator<Item = &'a Value> {
-    const ANY: &Value = &Value::Bool(true);
-    let target = schema["$ref"].as_str().map(|reference| {
-        let pointer = reference.strip_prefix('#');
-        pointer.and_then(|to| root.pointer(to)).unwrap_or(ANY)
-    });
-    let lists = ["allOf", "anyOf", "oneOf"].map(|keyword| schema[keyword].as_array());
-    target
-        .into_iter()
-        .chain(lists.into_iter().flatten().flatten())
-}
-
-/// The schema with its parts, recursively. `None` if there are more than [`SUBSCHEMAS_MAX`].
-fn subschemas<'a>(root: &'a Value, schema: &'a Value) -> Option<Vec<&'a Value>> {
-    let mut found = vec![schema];
-    let mut next = 0;
-    while let Some(&schema) = found.get(next) {
-        found.extend(parts(root, schema).take(SUBSCHEMAS_MAX));
-        if found.len() > SUBSCHEMAS_MAX {
-            return None;
-        }
-        next += 1;
-    }
-    Some(found)
-}
-
-fn column_type(root: &Value, schema: &Value) -> ColumnType {
+fn column_type(root: &Value, schema: &Value, interface: u32) -> ColumnType {
     let mut types = Vec::new();
     for one in subschemas(root, schema).into_iter().flatten() {
         match (&one["type"], one["enum"].as_array(), one.get("const")) {
             (Value::Array(names), ..) => {
-                types.extend(names.iter().filter_map(|name| named_type(name, one)));
+                types.extend(
+                    names
+                        .iter()
+                        .filter_map(|name| named_type(name, one, interface)),
+                );
             }
-            (name @ Value::String(_), ..) => types.extend(named_type(name, one)),
+            (name @ Value::String(_), ..) => types.extend(named_type(name, one, interface)),
             (_, Some(values), _) => types.extend(values.iter().filter_map(type_of_value)),
             (_, _, Some(value)) => types.extend(type_of_value(value)),
             _ if parts(root, one).next().is_some() => {}
@@ -196,12 +208,20 @@ fn column_type(root: &Value, schema: &Value) -> ColumnType {
 }
 
 /// `None` for `null`, which every column can hold.
-fn named_type(name: &Value, schema: &Value) -> Option<ColumnType> {
+fn named_type(name: &Value, schema: &Value, interface: u32) -> Option<ColumnType> {
     let format = schema["format"].as_str().unwrap_or_default();
     let is_bounded = schema["minimum"].is_i64() && schema["maximum"].is_i64();
     Some(match name.as_str()? {
         "null" => return None,
         "boolean" => ColumnType::Boolean,
+        // Users' queries rely on the types that the views of interface 1 were released with.
+        "string" | "number" if interface > 1 && is_decimal(schema) => ColumnType::Decimal,
+        "string" if interface > 1 => match format {
+            "date-time" | "zoned-date-time" => ColumnType::DateTime,
+            "date" => ColumnType::Date,
+            "uuid" => ColumnType::Uuid,
+            _ => ColumnType::Text,
+        },
         "string" => ColumnType::Text,
         "integer" if format == "unix-millis" => ColumnType::Time,
         "integer" if is_bounded || BIGINT_FORMATS.contains(&format) => ColumnType::Bigint,

@@ -157,7 +157,7 @@ pub(crate) async fn plan(connection: &mut PgConnection) -> Result<Vec<Step>, sql
             for (name, collection, schema) in entity.views() {
                 let definition = Definition {
                     source: format!("{unit}/{}/{}", entity.name, collection.unwrap_or_default()),
-                    columns: columns(collection, schema),
+                    columns: columns(collection, schema, manifest.version),
                     has_reader,
                 };
                 let current = existing.remove(&(unit.clone(), name.clone())).flatten();

@@ -6,7 +6,7 @@ use sqlx::PgConnection;
 use super::{StepError, execute, plan};
 use crate::pump::WritePosition;
 use crate::pump::tests::fixtures::{TestDatabase, open};
-use crate::pump::tests::units::{deployed, stored, texts, write_next};
+use crate::pump::tests::units::{deployed, deployed_with_interface, stored, texts, write_next};
 
 fn object(properties: &Value) -> Value {
     json!({"type": "object", "properties": properties})
@@ -145,6 +145,57 @@ async fn every_schema_gets_columns_and_no_value_fails_a_cast() {
         explained.concat().contains("records_of_units"),
         "{explained:?}"
     );
+}
+
+#[tokio::test]
+async fn decimals_times_and_uuids_get_their_types_only_from_interface_2() {
+    let Some(database) = TestDatabase::start().await else {
+        return;
+    };
+    let sql = &mut database.migrated().await;
+    let position = &mut open(sql, 1).await.expect("opened");
+    let state = object(&json!({
+        "a": {"type": ["string", "number"], "format": "decimal"},
+        "b": {"type": ["string", "null"], "format": "date-time"},
+        "c": {"type": "string", "format": "date"},
+        "d": {"type": "string", "format": "uuid"},
+    }));
+    for (interface, columns) in [
+        (1, "a jsonb, b text, c text, d text"),
+        (2, "a numeric, b timestamp with time zone, c date, d uuid"),
+    ] {
+        let deployment = deployed_with_interface(Some(&state), interface);
+        write_next(position, sql, vec![deployment]).await;
+        settle(sql).await;
+        assert_eq!(field_columns(sql).await.join(", "), columns);
+    }
+    let (id, long) = (
+        "01234567-89ab-cdef-0123-456789abcdef",
+        format!("0.{}", "1".repeat(20_000)),
+    );
+    let fitting = [
+        ("-19.90", "-19.90"),
+        ("1970-01-01T01:00:01.5+01:00[Europe/Paris]", "1.5"),
+        ("2000-02-29", "2000-02-29"),
+        (id, id),
+    ];
+    let others = [
+        "",
+        "NaN",
+        "now",
+        "1e999999",
+        "1900-02-29",
+        "0000-01-01",
+        "2030-04-31T00:00:00Z",
+        "2030-01-01T00:00:00+16:00",
+        long.as_str(),
+    ];
+    let select = "SELECT concat(a, extract(epoch FROM b)::float8, c, d) FROM unit_shop.cart";
+    for (text, expected) in fitting.into_iter().chain(others.map(|text| (text, ""))) {
+        let value = json!({"a": text, "b": text, "c": text, "d": text}).to_string();
+        write_next(position, sql, vec![stored("", Some(&value))]).await;
+        assert_eq!(texts(sql, select).await, [expected], "{text}");
+    }
 }
 
 #[tokio::test]

@@ -4,8 +4,11 @@ use std::sync::Arc;
 
 use axum::extract::Path;
 use grid::Read;
+use grid_core::Slot;
+use processing_unit::LEVEL_LARGE_UNITS;
 use processing_unit::domain::message::Record as _;
 use processing_unit::messages::{Answer, DomainQuery, Record, RecordKey};
+use processing_unit::units::{self, ROW_RECORD, ordering};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use uuid::Uuid;
@@ -38,7 +41,42 @@ impl std::str::FromStr for RecordCursor {
     }
 }
 
+/// The row of a unit at which a page has ended: the entity's key, and after a dot the row's key in hexadecimal. A slot may have
+/// millions of such rows, which are too many to skip for each page.
+pub struct RowCursor(Uuid, String);
+
+impl std::str::FromStr for RowCursor {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        let (entity, key) = text.split_once('.').ok_or(())?;
+        let key = String::from_utf8(ordering::entry_of(key).ok_or(())?);
+        Ok(Self(entity.parse().map_err(drop)?, key.map_err(drop)?))
+    }
+}
+
+/// Continues the rows of units, which are the last records of their slot.
+pub async fn unit_row_page(shared: &Shared, RowCursor(entity, key): RowCursor) -> HttpResult {
+    let grid = &shared.grid;
+    if grid.client.feature_level() < LEVEL_LARGE_UNITS {
+        return Err(Failure::bad_request("`after` is not a cursor of this list").into());
+    }
+    let (partition, after) = (grid.layout.partition_of(entity), (entity, key));
+    let query = DomainQuery::Units(units::Query::Rows { after });
+    let response = grid.query(partition, query, Read::Linearizable, grid.deadline());
+    let (Answer::Units(units::Answer::Rows(rows)), read_position) = response.await? else {
+        return Err(Failure::unexpected("expected rows").into());
+    };
+    let slot = Slot::of(entity).number() + u16::from(rows.is_empty());
+    let next = Some((slot, rows.len() as u64));
+    let rows = rows
+        .iter()
+        .map(|row| (row.key(), to_raw_value(&row.data())));
+    record_page(shared, rows.collect(), next, read_position)
+}
+
 pub fn record_page(
+    shared: &Shared,
     rows: Vec<(RecordKey, serde_json::Result<Box<RawValue>>)>,
     next: Option<(u16, u64)>,
     read_position: ReadPosition,
@@ -52,8 +90,12 @@ pub fn record_page(
             data: data.map_err(|_| Failure::unexpected("a record is not valid JSON"))?,
         });
     }
-    let next = next.map(|(slot, skip)| match skip {
-        0 => slot.to_string(),
+    let can_seek = shared.grid.client.feature_level() >= LEVEL_LARGE_UNITS;
+    let next = next.map(|(slot, skip)| match items.last() {
+        _ if skip == 0 => slot.to_string(),
+        Some(row) if can_seek && row.kind == ROW_RECORD => {
+            format!("{}.{}", row.entity, ordering::cursor(row.part.as_bytes()))
+        }
         _ => format!("{slot}.{skip}"),
     });
     ok_at(&Page { items, next }, read_position)
@@ -69,6 +111,9 @@ async fn records(
     Path(partition): Path<String>,
     Listing(list): Listing,
 ) -> HttpResult {
+    if let Ok(Some(cursor)) = list.after.get() {
+        return unit_row_page(&shared, cursor).await;
+    }
     let RecordCursor(first, skip) = list.after.get()?.unwrap_or(RecordCursor(0, 0));
     let (grid, partition) = (&shared.grid, http::partition(&partition)?);
     let query = DomainQuery::RecordPage { first, skip };
@@ -81,5 +126,5 @@ async fn records(
         Record::UnitRow(row) => (record.key(), to_raw_value(&row.data())),
         Record::Deployment(unit) => (record.key(), to_raw_value(&unit.data())),
     });
-    record_page(rows.collect(), next, read_position)
+    record_page(&shared, rows.collect(), next, read_position)
 }

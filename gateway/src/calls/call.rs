@@ -503,10 +503,13 @@ impl Call {
                 .map(|done| done.map_err(second_factor::explain))
                 .boxed();
         }
-        if !self.is_command() || !quotas::apply_to(shared, &by.caller) {
+        let quota = self.quota.unwrap_or(Quota::Commands);
+        if !self.is_command()
+            || matches!(quota, Quota::OfUnit)
+            || !quotas::apply_to(shared, &by.caller)
+        {
             return Ok(work);
         }
-        let quota = self.quota.unwrap_or(Quota::Commands);
         Ok(quotas::metered(
             (shared, by.caller),
             (quota, original),

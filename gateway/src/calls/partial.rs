@@ -4,9 +4,12 @@
 //! The parameter is removed before the call's own fields are
 //! parsed, because those types are also queries to the grid, and many reject unknown fields.
 
+use std::collections::BTreeMap;
+
 use axum::http::Uri;
 use serde::Deserialize;
-use serde_json::{Map, Value, json};
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
 
 use super::raw_request::RawRequest;
 use crate::failure::Failure;
@@ -44,12 +47,13 @@ pub(super) fn without(
         let uri = format!("/?{}", others.join("&")).parse();
         OtherFields::Query(uri.map_err(|_| Failure::bad_request("the query string is malformed"))?)
     } else {
-        // The call's own parser reports malformed JSON.
-        let mut fields: Map<String, Value> = serde_json::from_str(raw.json()).unwrap_or_default();
+        // The call's own parser reports malformed JSON. Values stay text, so that no number is rounded.
+        let mut fields: BTreeMap<String, &RawValue> =
+            serde_json::from_str(raw.json()).unwrap_or_default();
         if fields.remove(parameter).is_none() {
             return Ok(None);
         }
-        OtherFields::Data(Value::from(fields).to_string())
+        OtherFields::Data(serde_json::to_string(&fields).unwrap_or_default())
     };
     Ok(Some(rest))
 }

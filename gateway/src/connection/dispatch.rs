@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use grid::CommandClass;
-use processing_unit::units;
+use processing_unit::units::{self, Address};
 use serde::Serialize;
 use serde_json::json;
 
@@ -29,8 +29,20 @@ use crate::units::subscription;
 pub(super) struct TopicRequest {
     id: Option<Box<str>>,
     topic: Topic,
+    /// For a unit's entity: its topics in a plain and in a grouped type. The gateway may not know yet which applies.
+    candidates: Vec<Topic>,
     /// `None` to unsubscribe.
     options: Option<(Pace, Option<Box<units::Call>>, ResumeRequest)>,
+}
+
+fn unit_topic(of: &Address) -> Topic {
+    Topic::Declared(units::TOPIC, of.key)
+}
+
+fn candidates(plain: Option<&Address>) -> Vec<Topic> {
+    let both =
+        plain.map(|plain| vec![unit_topic(plain), unit_topic(&plain.clone().into_grouped())]);
+    both.unwrap_or_default()
 }
 
 impl Session {
@@ -69,16 +81,24 @@ impl Session {
                 entity,
             } => {
                 let past = ResumeRequest { from, epoch };
-                let watch = entity.map(|entity| Box::new(subscription(*entity, &self.caller)));
+                let candidates = candidates(entity.as_deref());
+                let watch = entity.map(|entity| subscription(&self.shared, *entity, &self.caller));
+                let watch = match watch.transpose() {
+                    Ok(watch) => watch,
+                    Err(failure) => return self.refuse(kind, envelope.id, failure),
+                };
+                let topic = watch.as_ref().map_or(topic, |watch| unit_topic(&watch.to));
                 self.take_topic_request(TopicRequest {
                     id: envelope.id.map(Box::from),
                     topic: topic.of(self.caller.user.0),
+                    candidates,
                     options: Some((pace, watch, past)),
                 });
             }
-            Request::Unsubscribe { topic } => self.take_topic_request(TopicRequest {
+            Request::Unsubscribe { topic, entity } => self.take_topic_request(TopicRequest {
                 id: envelope.id.map(Box::from),
                 topic: topic.of(self.caller.user.0),
+                candidates: candidates(entity.as_deref()),
                 options: None,
             }),
             Request::Call(call_message) => {
@@ -180,6 +200,18 @@ impl Session {
         }
     }
 
+    /// Opens a unit's subscription again, under the key that its entity has turned out to have.
+    pub(super) fn move_subscription(&mut self, moved: work::Moved) {
+        self.unsubscribe(moved.from);
+        self.take_topic_request(TopicRequest {
+            id: moved.id,
+            topic: unit_topic(&moved.watch.to),
+            candidates: Vec::new(),
+            options: Some((moved.pace, Some(moved.watch), moved.past)),
+        });
+        self.resume_topic_requests();
+    }
+
     /// Continues with the requests that have waited for a subscription to open.
     pub(super) fn resume_topic_requests(&mut self) {
         for request in std::mem::take(&mut self.deferred) {
@@ -189,13 +221,21 @@ impl Session {
 
     /// A topic's requests run one after another, so that each gets its own answer and the last one decides.
     fn take_topic_request(&mut self, request: TopicRequest) {
-        if self.outlet.is_opening(request.topic) {
+        let is_opening = |topic: &Topic| self.outlet.is_opening(*topic);
+        if is_opening(&request.topic) || request.candidates.iter().any(is_opening) {
             return self.deferred.push(request);
         }
-        let TopicRequest { id, topic, options } = request;
+        let TopicRequest {
+            id,
+            topic,
+            candidates,
+            options,
+        } = request;
         let Some((pace, watch, past)) = options else {
-            if self.outlet.contains(topic) {
-                self.unsubscribe(topic);
+            for topic in candidates.into_iter().chain([topic]) {
+                if self.outlet.contains(topic) {
+                    self.unsubscribe(topic);
+                }
             }
             // Events that are already queued for the topic must precede the reply.
             self.drain_queue();

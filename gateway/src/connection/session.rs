@@ -377,7 +377,9 @@ impl Session {
 
     /// Applies a refreshed token.
     fn renewed(&mut self, caller: Caller) {
-        let has_lost_roles = caller.roles.and(self.caller.roles) != caller.roles;
+        let sets = &self.shared.identity.unit_roles;
+        let has_lost_roles = caller.roles.and(self.caller.roles) != caller.roles
+            || !sets.includes(caller.unit_roles, self.caller.unit_roles);
         self.caller = caller;
         self.outlet.set_viewer(caller.actor());
         self.end = end_of(&caller, Instant::now());
@@ -400,6 +402,7 @@ impl Session {
                 }
                 return self.socket.push_text(&reply);
             }
+            WorkOutcome::Moved(moved) => return self.move_subscription(*moved),
             WorkOutcome::Opened { topic, result } => (topic, result),
         };
         match result {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use grid::{REQUEST_LOG, Read};
+use processing_unit::units::{self, Address};
 use tokio::time::Instant;
 use tracing::Instrument;
 
@@ -19,6 +20,7 @@ use crate::protocol::code::ErrorCode;
 use crate::protocol::frame::Frame;
 use crate::protocol::message::{self, Empty};
 use crate::protocol::owned_call::OwnedCall;
+use crate::protocol::pace::Pace;
 use crate::protocol::request::{CallMessage, Request, Token};
 use crate::protocol::topic::Topic;
 use crate::quotas::has_staff_role;
@@ -37,11 +39,23 @@ pub(crate) enum WorkOutcome {
         topic: Topic,
         result: Result<Opening, Bytes>,
     },
+    Moved(Box<Moved>),
     /// A token refresh finished. `caller` is `None` if it failed.
     Renewed {
         caller: Option<Caller>,
         reply: Bytes,
     },
+}
+
+/// A subscription that was tried under the wrong key, because the gateway did not know whether the entity's type is grouped.
+#[derive(Debug)]
+pub(crate) struct Moved {
+    pub(super) from: Topic,
+    pub(super) id: Option<Box<str>>,
+    pub(super) pace: Pace,
+    /// With the right key.
+    pub(super) watch: Box<units::Call>,
+    pub(super) past: ResumeRequest,
 }
 
 pub(crate) fn kind_of(request: &Request<'_>) -> RequestKind {
@@ -227,6 +241,14 @@ pub(crate) async fn renew(
     }
 }
 
+/// The entity's address by the current manifest, if that differs.
+async fn corrected(shared: &Shared, to: &Address, since: Instant) -> Option<Address> {
+    let grouped = shared.units.is_grouped(&shared.grid, to, since.into_std());
+    let grouped = grouped.await.ok()??;
+    let current = Address::of(&to.unit, &to.entity, &to.id, grouped).ok()?;
+    (current.key != to.key).then_some(current)
+}
+
 pub(crate) async fn subscribe(
     shared: Arc<Shared>,
     subscriber: Subscriber,
@@ -235,6 +257,23 @@ pub(crate) async fn subscribe(
 ) -> WorkOutcome {
     let started = Instant::now();
     let result = shared.hub.open(&subscriber, topic, &past).await;
+    if let Err(failure) = &result
+        && !matches!(
+            failure.code,
+            ErrorCode::Forbidden | ErrorCode::Unauthenticated
+        )
+        && let Some(mut watch) = subscriber.watch
+        && let Some(to) = corrected(&shared, &watch.to, started).await
+    {
+        watch.to = to;
+        return WorkOutcome::Moved(Box::new(Moved {
+            from: topic,
+            id: subscriber.request_id,
+            pace: subscriber.pace,
+            watch,
+            past,
+        }));
+    }
     shared
         .metrics
         .finished(RequestKind::Subscribe, &result, started.elapsed());

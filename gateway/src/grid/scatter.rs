@@ -91,7 +91,7 @@ pub struct Partial<T> {
 }
 
 impl<T> Partial<T> {
-    fn new(list: T, missing: usize) -> Self {
+    pub(crate) fn new(list: T, missing: usize) -> Self {
         Self {
             list,
             is_partial: missing > 0,

@@ -7,11 +7,12 @@ use processing_unit::{Actor, UserId};
 use uuid::Uuid;
 
 use super::roles::{Role, Roles};
+use super::unit_roles::UnitRoles;
 
 /// Header that names the caller.
 const USER_HEADER: &str = "x-user-id";
 /// Header with the caller's roles, separated by commas.
-const ROLES_HEADER: &str = "x-roles";
+pub(super) const ROLES_HEADER: &str = "x-roles";
 
 /// The sender of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,6 +22,7 @@ pub struct Caller {
     /// Role `manager` or `admin`.
     pub is_manager: bool,
     pub roles: Roles,
+    pub unit_roles: UnitRoles,
     /// Whether the caller is anonymous.
     pub is_guest: bool,
     /// When the token was issued, in seconds since the Unix epoch.
@@ -97,6 +99,7 @@ impl Caller {
             user,
             is_manager: roles.has(Role::Manager) || roles.has(Role::Admin),
             roles,
+            unit_roles: UnitRoles::default(),
             is_guest: false,
             issued_at_s,
             expires_at_s,

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use axum::http::{HeaderMap, Uri, header};
+use axum::http::{HeaderMap, HeaderValue, Uri, header};
 use grid::jobs::Job;
 use grid_config::{GatewaySettings, Network};
 use processing_unit::UserId;
@@ -14,7 +14,7 @@ use super::address::{self, PeerAddress};
 use super::audit::{Audit, record_login};
 use super::authorisation::{self, Action};
 use super::bearer::Bearer;
-use super::caller::Caller;
+use super::caller::{Caller, ROLES_HEADER};
 use super::login::{Login, Mode};
 use super::profile_claims::ProfileClaims;
 use super::revocation::RevocationList;
@@ -24,6 +24,7 @@ use super::tokens::confidential_client::{ConfidentialClient, Grant, ProviderToke
 use super::tokens::issuers::{SessionTokens, TokenIssuers};
 use super::tokens::jwks::KeysError;
 use super::tokens::verifier::{TokenError, Verifier};
+use super::unit_roles::UnitRoleSets;
 use super::ws_tickets::{IssuedTicket, WsTickets};
 use super::{loopback, origin};
 use crate::failure::{Detail, Failure};
@@ -42,6 +43,7 @@ pub struct Identity {
     sessions: Option<Arc<dyn SessionTokens>>,
     /// Empty in mode `trusted`, where callers name their own roles.
     pub second_factor: Policy,
+    pub(crate) unit_roles: UnitRoleSets,
     tickets: WsTickets,
     revocations: RevocationList,
     login: Login,
@@ -92,6 +94,7 @@ impl Identity {
             verifier,
             client,
             sessions: issuers.sessions,
+            unit_roles: UnitRoleSets::default(),
             tickets: WsTickets::new(settings.ticket_life_s),
             revocations: RevocationList::new(grid, settings),
             login,
@@ -195,6 +198,31 @@ impl Identity {
         origin::is_listed(origin, self.origins(), self.is_loopback)
     }
 
+    /// The request's `Origin`, if it has one that may use the client API.
+    pub(crate) fn allowed_origin<'a>(&self, headers: &'a HeaderMap) -> Option<&'a HeaderValue> {
+        let sent = headers.get(header::ORIGIN)?;
+        origin::is_allowed(headers, self.origins(), self.is_loopback).then_some(sent)
+    }
+
+    /// Adds the unit roles that a caller claims in mode `trusted`. Browsers cannot set a WebSocket's headers, and use its URL.
+    fn with_unit_roles(
+        &self,
+        mut caller: Caller,
+        headers: &HeaderMap,
+        in_url: Option<&str>,
+    ) -> Caller {
+        let in_url =
+            in_url.map(|text| percent_encoding::percent_decode_str(text).decode_utf8_lossy());
+        let in_header = headers
+            .get(ROLES_HEADER)
+            .and_then(|value| value.to_str().ok());
+        let lists = in_header.into_iter().chain(in_url.as_deref());
+        let names = lists.flat_map(|list| list.split(',')).map(str::trim);
+        // A claim never expires.
+        caller.unit_roles = self.unit_roles.store(names, (0, u64::MAX));
+        caller
+    }
+
     fn origins(&self) -> &[String] {
         match self.verifier {
             Some(_) => &self.allowed_origins,
@@ -212,14 +240,15 @@ impl Identity {
         address: IpAddr,
     ) -> Result<Option<Caller>, Failure> {
         if self.trusts_headers(headers) {
-            return Ok(Caller::from_trusted(headers, None, address));
+            let caller = Caller::from_trusted(headers, None, address);
+            return Ok(caller.map(|caller| self.with_unit_roles(caller, headers, None)));
         }
         match Bearer::of(headers) {
             Bearer::None => Ok(None),
             Bearer::Token(token) => {
                 let caller = self.authenticate_token(token, address).await?;
                 Ok(Some(match self.is_trusted() {
-                    true => caller.with_claimed_roles(headers),
+                    true => self.with_unit_roles(caller.with_claimed_roles(headers), headers, None),
                     false => caller,
                 }))
             }
@@ -246,7 +275,7 @@ impl Identity {
         if !self.trusts_headers(headers) {
             by_header = self.authenticate(headers, address).await?;
         } else if let Some(caller) = Caller::from_trusted(headers, parameter("user_id"), address) {
-            return Ok(caller);
+            return Ok(self.with_unit_roles(caller, headers, parameter("unit_roles")));
         } else if parameter("ticket").is_none() {
             return Err(self.unauthenticated());
         }
@@ -284,7 +313,7 @@ impl Identity {
     ) -> Result<Caller, Failure> {
         let verified = match &self.verifier {
             _ if let Some(issuer) = self.session_issuer(token) => issuer.verify(token, address),
-            Some(verifier) => verifier.verify(token, now_s()).await,
+            Some(verifier) => verifier.verify(token, now_s(), &self.unit_roles).await,
             None => {
                 let text = "this gateway runs in mode `trusted`, which has no tokens";
                 return Err(Failure::bad_request(text));

@@ -31,6 +31,7 @@ pub mod roles;
 pub mod second_factor;
 pub(crate) mod sessions;
 pub mod tokens;
+pub mod unit_roles;
 mod ws_tickets;
 
 pub(crate) use address::PeerAddress;

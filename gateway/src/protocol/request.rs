@@ -51,6 +51,7 @@ pub enum Request<'a> {
     },
     Unsubscribe {
         topic: Topic,
+        entity: Option<Box<Address>>,
     },
     Ping,
     /// Refreshes the connection's token before it expires. The user must stay the same.
@@ -204,6 +205,7 @@ impl<'a> Fields<'a> {
             },
             "unsubscribe" => Request::Unsubscribe {
                 topic: self.checked_topic(message, table)?,
+                entity: self.entity()?.map(Box::new),
             },
             "ping" => Request::Ping,
             "authenticate" => Request::Authenticate {
@@ -294,7 +296,10 @@ impl<'a> Fields<'a> {
         }
         let topic = self.topic(table)?;
         let is_named_twice = self.topic.is_none() || self.entity.is_some();
-        if is_named_twice && self.topic_id.is_some_and(|id| id != topic.id()) {
+        if is_named_twice
+            && self.topic_id.is_some_and(|id| id != topic.id())
+            && self.entity()?.map(|entity| entity.into_grouped().key) != self.topic_id
+        {
             return Err(
                 "`topic_id` names another entity than the rest of the message: leave it out"
                     .to_owned(),

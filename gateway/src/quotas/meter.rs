@@ -10,9 +10,9 @@ use crate::shared::Shared;
 
 /// The part of a command that `command_bytes` does not count. Ordinary commands fit into it, so a flood of long
 /// commands does not block them.
-const FREE_BYTES: usize = 2 << 10;
+pub(crate) const FREE_BYTES: usize = 2 << 10;
 
-/// The quota that a call names. Every command also counts for `commands` and `command_bytes`.
+/// The quota that a call names. Every built-in command also counts for `commands` and `command_bytes`.
 #[derive(Clone, Copy, Debug)]
 pub enum Quota {
     /// A query stores nothing, and counts only for the edge's request rates.
@@ -20,7 +20,6 @@ pub enum Quota {
     /// No further quota, for a command that is bounded in another way:
     /// - logins: the edge and the grid limit wrong passwords and codes;
     /// - frequent writes, and steps that finish or undo earlier ones: the entity's byte budget;
-    /// - a unit's commands: its share of time and its byte limits;
     /// - commands for an entity's staff: a stranger's attempt leaves only one rejected log entry.
     Commands,
     /// One unit per call that succeeds.
@@ -29,6 +28,8 @@ pub enum Quota {
     Custom(for<'a> fn(&'a Shared, Caller, RawRequest<'a>, Work<'a>) -> Work<'a>),
     /// `mails` or `texts`, which the handler charges when it knows the recipient.
     Messages,
+    /// The quotas of a deployed unit, which the handler charges when it knows the unit.
+    OfUnit,
 }
 
 /// Runs a command's work, which has not started yet, within the caller's quotas.
@@ -44,7 +45,7 @@ pub(crate) fn metered<'a>(
         let bytes = charge(shared, caller, Usage::of(Meter::CommandBytes, bytes));
         let bytes = command.settle(bytes.await)?;
         let result = match quota {
-            Quota::Requests | Quota::Commands | Quota::Messages => work.await,
+            Quota::Requests | Quota::Commands | Quota::Messages | Quota::OfUnit => work.await,
             Quota::Each(meter) => match charge(shared, caller, Usage::one(meter)).await {
                 Ok(charge) => charge.settle(work.await),
                 Err(failure) => Err(failure),

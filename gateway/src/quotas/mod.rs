@@ -26,7 +26,11 @@ use crate::protocol::code::{ErrorCode, QUOTA_EXCEEDED};
 use crate::shared::Shared;
 use counters::{Counters, Debit, Exhausted, Scope};
 pub use meter::Quota;
-pub(crate) use meter::metered;
+pub(crate) use meter::{FREE_BYTES, metered};
+
+const HOUR_S: u64 = 3_600;
+/// With a unit's own quota, one address may use as much as this many accounts.
+const ACCOUNTS_PER_ADDRESS: u64 = 10;
 
 /// A counted resource; see the setting of the same name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,10 +47,13 @@ pub enum Meter {
     WrongCodes,
     Pictures,
     Drafts,
+    /// Counted for each deployed unit by itself, as is the next.
+    UnitCommands,
+    UnitCommandBytes,
 }
 
 impl Meter {
-    const COUNT: usize = Self::Drafts as usize + 1;
+    const COUNT: usize = Self::UnitCommandBytes as usize + 1;
 
     /// The setting's name and value.
     const fn setting(self, settings: &QuotaSettings) -> (&'static str, QuotaLimits) {
@@ -63,14 +70,36 @@ impl Meter {
             Self::WrongCodes => ("wrong_codes", settings.wrong_codes),
             Self::Pictures => ("pictures", settings.pictures),
             Self::Drafts => ("drafts", settings.drafts),
+            Self::UnitCommands => ("unit_commands", settings.commands),
+            // Long commands are rare in the shop, but usual in a unit that saves documents.
+            Self::UnitCommandBytes => {
+                let mut limits = settings.command_bytes;
+                limits.account = limits.account.saturating_mul(64);
+                limits.address = limits.address.saturating_mul(128);
+                limits.total = limits.total.saturating_mul(1_024);
+                ("unit_command_bytes", limits)
+            }
         }
+    }
+
+    pub(crate) fn hourly_for_account(self, settings: &QuotaSettings) -> u64 {
+        let (_, limits) = self.setting(settings);
+        limits
+            .account
+            .saturating_mul(HOUR_S)
+            .div_ceil(limits.period_s)
     }
 
     /// Whether staff skip it, because their work needs more of it than any customer does.
     const fn is_free_for_staff(self) -> bool {
         matches!(
             self,
-            Self::Commands | Self::CommandBytes | Self::Mails | Self::Transfers
+            Self::Commands
+                | Self::CommandBytes
+                | Self::Mails
+                | Self::Transfers
+                | Self::UnitCommands
+                | Self::UnitCommandBytes
         )
     }
 }
@@ -115,6 +144,22 @@ pub(crate) fn apply_to(shared: &Shared, caller: &Caller) -> bool {
     !shared.identity.is_trusted() && !caller.is_manager && !shared.edge.is_exempt(caller.address)
 }
 
+/// Selects a deployed unit's buckets. The default selects the gateway's own.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct UnitQuota {
+    salt: u64,
+    /// An operator's limit for one account, in place of the settings.
+    hourly: Option<u64>,
+}
+
+impl UnitQuota {
+    /// A changed limit begins with full buckets.
+    pub(crate) fn new(unit: &str, hourly: Option<u64>) -> Self {
+        let salt = xxh3_64_with_seed(unit.as_bytes(), hourly.unwrap_or(0));
+        Self { salt, hourly }
+    }
+}
+
 /// One use of a resource.
 #[derive(Clone, Copy, Debug)]
 pub struct Usage {
@@ -122,6 +167,7 @@ pub struct Usage {
     pub amount: u64,
     /// The keyed hash of a message's canonical recipient.
     pub recipient: Option<Uuid>,
+    pub unit: UnitQuota,
 }
 
 impl Usage {
@@ -134,6 +180,10 @@ impl Usage {
             meter,
             amount: amount as u64,
             recipient: None,
+            unit: UnitQuota {
+                salt: 0,
+                hourly: None,
+            },
         }
     }
 }
@@ -185,10 +235,18 @@ impl Quotas {
         if usage.amount == 0 || (class == Class::Staff && usage.meter.is_free_for_staff()) {
             return Ok(Charge::default());
         }
-        let (_, limits) = usage.meter.setting(settings);
+        let limits = match usage.unit.hourly {
+            None => usage.meter.setting(settings).1,
+            Some(account) => QuotaLimits {
+                account,
+                address: account.saturating_mul(ACCOUNTS_PER_ADDRESS),
+                total: 0,
+                period_s: HOUR_S,
+            },
+        };
         let period_ns = limits.period_s * 1_000_000_000;
         let draw = |scope, id: u128, salt: u64, limit| {
-            let key = xxh3_64_with_seed(&id.to_le_bytes(), self.seed ^ salt);
+            let key = xxh3_64_with_seed(&id.to_le_bytes(), self.seed ^ salt ^ usage.unit.salt);
             Debit::new((scope, key), usage.amount, (limit, period_ns))
         };
         let per_recipient = match usage.meter {
@@ -306,6 +364,26 @@ pub const UNKNOWN_STATUS_TTL: Duration = Duration::from_secs(3);
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_unit_has_its_own_quota_with_room_for_thousands_of_long_commands() {
+        let (quotas, settings) = (Quotas::new(7), QuotaSettings::default());
+        let mut caller = Caller::guest(Uuid::nil(), IpAddr::from([192, 0, 2, 1]));
+        caller.is_guest = false;
+        let saves = |unit, hourly| {
+            let usage = Usage {
+                unit: UnitQuota::new(unit, hourly),
+                ..Usage::of(Meter::UnitCommandBytes, 14 << 10)
+            };
+            let save = || quotas.take(&settings, (caller, Class::Account), usage).ok();
+            std::iter::from_fn(save).take(9_000).count()
+        };
+        assert!((4_600..9_000).contains(&saves("notes", None)));
+        assert_eq!(saves("notes", Some(30 << 10)), 2);
+        assert_eq!(saves("chat", Some(30 << 10)), 2);
+        assert_eq!(saves("chat", Some(30 << 10)), 0);
+        assert_eq!(saves("chat", Some(0)), 9_000);
+    }
 
     #[test]
     fn a_household_is_one_network() {

@@ -114,7 +114,7 @@ impl Hub {
         );
         // A resuming client is admitted again, too.
         let (called, position) = run_watch(&self.grid, watch, registered).await?;
-        let data = output_of(called, &watch.to, watch.roles)?;
+        let data = output_of(called, &watch.to.unit, watch.roles)?;
         self.registry_of(topic.id())
             .add_watcher(topic, subscriber.key, watch, position);
         let head = self.head(subscriber, topic, Pace::Immediate);

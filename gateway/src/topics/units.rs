@@ -26,7 +26,7 @@ const CHECK_PERIOD: Duration = Duration::from_secs(20);
 pub(super) struct Watchers {
     /// The first subscriber's call. The others differ only in their callers.
     call: units::Call,
-    pub(super) callers: BTreeMap<SubscriberKey, (Option<Uuid>, Roles)>,
+    pub(super) callers: BTreeMap<SubscriberKey, (Option<Uuid>, Roles, Vec<String>)>,
     /// All of them were admitted on a state that includes this position.
     checked: Cursor,
     checked_at: Instant,
@@ -49,7 +49,8 @@ impl Watchers {
     }
 
     pub(super) fn add(&mut self, key: SubscriberKey, call: &units::Call, admitted: Cursor) {
-        self.callers.insert(key, (call.caller, call.roles));
+        self.callers
+            .insert(key, (call.caller, call.roles, call.own_roles.clone()));
         self.checked = self.checked.min(admitted);
     }
 
@@ -61,14 +62,15 @@ impl Watchers {
         (self.checked, self.checked_at) = (changed, Instant::now());
         let mut by_caller: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
         for (key, caller) in &self.callers {
-            by_caller.entry(*caller).or_default().insert(*key);
+            by_caller.entry(caller.clone()).or_default().insert(*key);
         }
         let checks = by_caller
             .into_iter()
-            .map(|((caller, roles), subscribers)| Check {
+            .map(|((caller, roles, own_roles), subscribers)| Check {
                 call: units::Call {
                     caller,
                     roles,
+                    own_roles,
                     ..self.call.clone()
                 },
                 subscribers,

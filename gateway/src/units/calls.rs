@@ -1,9 +1,9 @@
 //! The calls `unit_command` and `unit_query`, which carry the calls of all deployed units.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::http::Method;
+use grid_core::PartitionId;
 use processing_unit::messages::Done;
 use processing_unit::units::limits::PAYLOAD_BYTES_MAX;
 use processing_unit::units::{self, Address, Called, Json, Kind, Outcome, Reply, Roles};
@@ -12,37 +12,35 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
-use uuid::Uuid;
 
+use super::callers::{charge, identity, refresh_quotas};
 use super::catalog::{KnownUnit, query_latest};
+use super::find;
+use super::input::{fingerprint, unknown_fields};
 use super::outcomes::{busy, denied, output_of};
 use crate::calls::{Call, CallContext, CallResponse, Operation, Permission, RawRequest, Requester};
 use crate::convert::now;
 use crate::failure::Failure;
-use crate::people::{Caller, Role};
+use crate::people::Caller;
 use crate::protocol::misplaced::{EffectiveRequest, KnownFields, Place};
 use crate::protocol::{shape, type_errors};
-use crate::quotas::Quota;
+use crate::quotas::{self, Quota};
 use crate::shared::Shared;
 
 pub(super) const COMMAND: &str = "unit_command";
 pub(super) const QUERY: &str = "unit_query";
 
-/// A call with unknown fields or a query string refreshes the cached manifest if it is older than this.
-pub(super) const MANIFEST_AGE_MAX: Duration = Duration::from_secs(1);
-/// The most unknown fields that a response lists.
-const IGNORED_FIELDS_MAX: usize = 16;
-
 pub fn calls() -> Vec<Call> {
     let bytes_max = PAYLOAD_BYTES_MAX + (1 << 10);
     vec![
-        Call::with_reader(COMMAND, (Method::POST, "/v1/unit-commands"), Permission::Watcher, command, read)
-            .quota(Quota::Commands)
+        Call::with_reader(COMMAND, (Method::POST, "/v1/unit-commands"), Permission::Watcher, run_command, read)
+            .quota(Quota::OfUnit)
             .described_as("Run a command of a deployed unit. The unit decides who may, and the form of input and output.")
             .body_limit(bytes_max),
         Call::with_reader(QUERY, (Method::GET, "/v1/unit-queries"), Permission::Watcher, run_query, read)
             .described_as("Run a query of a deployed unit. The unit decides who may, and the form of input and output.")
             .body_limit(bytes_max),
+        find::call(),
     ]
 }
 
@@ -108,78 +106,59 @@ impl CallResponse for Output {
     }
 }
 
-/// The caller as units know them. A guest who came by an emailed link counts as anonymous.
-fn identity(caller: &Caller) -> (Option<Uuid>, Roles) {
-    use units::Role as UnitRole;
-
-    if caller.is_guest || caller.roles.has(Role::Holder) {
-        return (None, Roles::from_iter([UnitRole::Anyone]));
-    }
-    let is_granted = |role: &UnitRole| match role {
-        UnitRole::Anyone | UnitRole::User => true,
-        UnitRole::Bidder => caller.roles.has(Role::Bidder),
-        UnitRole::Buyer => caller.roles.has(Role::Buyer),
-        UnitRole::Host => caller.roles.has(Role::Host),
-        UnitRole::Manager => caller.is_manager,
-        UnitRole::Admin => caller.roles.has(Role::Admin),
-        UnitRole::Cashier => caller.roles.has(Role::Cashier),
-        UnitRole::Steward => caller.roles.has(Role::Steward),
-    };
-    (
-        Some(caller.user.0),
-        UnitRole::ALL.into_iter().filter(is_granted).collect(),
-    )
-}
-
-/// The call to an entity's watch handler that admits a subscriber.
-pub(crate) fn subscription(to: Address, caller: &Caller) -> units::Call {
-    let (caller, roles) = identity(caller);
-    units::Call {
-        to,
+/// The call to an entity's watch handler that admits a subscriber. Its key follows the cached manifest, if there is one.
+pub(crate) fn subscription(
+    shared: &Shared,
+    to: Address,
+    caller: &Caller,
+) -> Result<Box<units::Call>, Failure> {
+    let (caller, roles, own_roles) = identity(shared, caller, &to.unit)?;
+    Ok(Box::new(units::Call {
+        to: shared.units.place(to),
         name: String::new(),
         input: "{}".to_owned(),
         caller,
         roles,
-    }
+        own_roles,
+    }))
 }
 
-/// A call that has passed the gateway's checks.
+/// The parts of a checked call that its response needs. The call itself moves to the grid.
 struct Admitted {
-    call: units::Call,
     unit: Arc<KnownUnit>,
-    /// The input with its fields in a fixed order.
-    input: Value,
+    handler: (usize, usize),
+    roles: Roles,
+    input: Json,
+    /// The input's fields that the handler does not declare.
     ignored: Vec<String>,
 }
 
-/// Checks the handler and the roles, and returns the input's fields that the handler does not declare.
-fn check(
-    unit: &KnownUnit,
-    kind: Kind,
-    call: &units::Call,
-    input: &Value,
-) -> Result<Vec<String>, Failure> {
-    let handler = unit.handler(&call.to, kind, &call.name)?;
-    handler
-        .item
-        .admit(call.roles)
-        .map_err(|message| denied(message, call.roles))?;
-    let is_open = ["additionalProperties", "oneOf", "anyOf", "allOf", "$ref"]
-        .iter()
-        .any(|keyword| handler.input.get(keyword).is_some());
-    let declared = handler.input["properties"].as_object().filter(|_| !is_open);
-    let fields = declared.zip(input.as_object()).into_iter();
-    let unknown = fields
-        .flat_map(|(declared, sent)| sent.keys().filter(|name| !declared.contains_key(*name)));
-    Ok(unknown.take(IGNORED_FIELDS_MAX).cloned().collect())
-}
-
 impl Admitted {
-    fn input_schema(&self, kind: Kind) -> Result<&Value, Failure> {
-        Ok(&self
-            .unit
-            .handler(&self.call.to, kind, &self.call.name)?
-            .input)
+    /// Checks the handler and the roles.
+    fn new(
+        unit: Arc<KnownUnit>,
+        kind: Kind,
+        call: &units::Call,
+        input: &Json,
+    ) -> Result<Self, Failure> {
+        let handler = unit.handler(&call.to, kind, &call.name)?;
+        let declared = unit.item(handler);
+        if let Err(message) = declared.item.admit(call.roles, &call.own_roles) {
+            let own = declared.item.own_roles.first();
+            let advice = own.map(|role| format!(" (in a token: `{}:{role}`)", call.to.unit));
+            return Err(denied(message + &advice.unwrap_or_default(), call.roles));
+        }
+        Ok(Self {
+            ignored: unknown_fields(&declared.input, input.as_str()),
+            unit,
+            handler,
+            roles: call.roles,
+            input: input.clone(),
+        })
+    }
+
+    fn input_schema(&self) -> &Value {
+        &self.unit.item(self.handler).input
     }
 }
 
@@ -194,9 +173,10 @@ pub(crate) async fn check_stray(
         QUERY => Kind::Query,
         _ => return Ok(()),
     };
-    let admitted = admit(shared, &by.caller, kind, read(call, sent)?.0).await?;
-    let known = KnownFields::of(admitted.input_schema(kind)?);
-    let input = EffectiveRequest::new(&known, Place::Input, &admitted.call.input);
+    let (sent, _) = read(call, sent)?;
+    let (admitted, _) = admit(shared, &by.caller, kind, &sent).await?;
+    let known = KnownFields::of(admitted.input_schema());
+    let input = EffectiveRequest::new(&known, Place::Input, admitted.input.as_str());
     input.check(stray).map_err(Failure::bad_request)
 }
 
@@ -204,92 +184,100 @@ async fn admit(
     shared: &Shared,
     caller: &Caller,
     kind: Kind,
-    sent: UnitCall,
-) -> Result<Admitted, Failure> {
+    sent: &UnitCall,
+) -> Result<(Admitted, units::Call), Failure> {
     let to = Address::parse(&sent.entity).map_err(Failure::bad_request)?;
     units::check_name(&sent.name).map_err(Failure::bad_request)?;
     let text = sent.input.as_deref().map_or("{}", RawValue::get);
-    let json = Json::parse(text.as_bytes(), PAYLOAD_BYTES_MAX);
-    let json = json.map_err(|reason| Failure::bad_request(format!("the input {reason}")))?;
-    let input = serde_json::from_str(json.as_str())
-        .map_err(|error| Failure::bad_request(shape::reason(&error)))?;
-    let (caller, roles) = identity(caller);
-    let call = units::Call {
+    let input = Json::parse(text.as_bytes(), PAYLOAD_BYTES_MAX)
+        .map_err(|reason| Failure::bad_request(format!("the input {reason}")))?;
+    let (caller, roles, own_roles) = identity(shared, caller, &to.unit)?;
+    let mut call = units::Call {
         to,
-        name: sent.name,
-        input: json.as_str().to_owned(),
+        name: sent.name.clone(),
+        input: input.as_str().to_owned(),
         caller,
         roles,
+        own_roles,
     };
-
-    let (unit, ignored) = if let Some(unit) = shared.units.cached(&call.to.unit)
-        && let Ok(ignored) = check(&unit, kind, &call, &input)
-        && (ignored.is_empty() || unit.checked_at.lock().elapsed() < MANIFEST_AGE_MAX)
+    let admitted = if let Some(unit) = shared.units.cached(&call.to.unit)
+        && let Ok(admitted) = Admitted::new(unit, kind, &call, &input)
+        && (admitted.ignored.is_empty() || admitted.unit.is_recent())
     {
-        (unit, ignored)
+        admitted
     } else {
         // A rejection needs the current version.
-        let partition = shared.grid.layout.partition_of(call.to.key);
-        let unit = Box::pin(shared.units.fetch(&shared.grid, &call.to.unit, partition)).await?;
-        let ignored = check(&unit, kind, &call, &input)?;
-        (unit, ignored)
+        let unit = shared.units.fetch_for(&shared.grid, &call.to).await?;
+        Admitted::new(unit, kind, &call, &input)?
     };
-    Ok(Admitted {
-        call,
-        unit,
-        input,
-        ignored,
-    })
+    call.to = admitted.unit.place(call.to);
+    Ok((admitted, call))
 }
 
-fn finish(
-    shared: &Shared,
-    admitted: Admitted,
-    kind: Kind,
-    mut called: Called,
-) -> Result<Output, Failure> {
+fn run_command(
+    context: CallContext<'_>,
+    (): (),
+    sent: UnitCall,
+) -> impl Future<Output = Result<Output, Failure>> {
+    run(context, Kind::Command, sent)
+}
+
+fn run_query(
+    context: CallContext<'_>,
+    (): (),
+    sent: UnitCall,
+) -> impl Future<Output = Result<Output, Failure>> {
+    run(context, Kind::Query, sent)
+}
+
+async fn run(context: CallContext<'_>, kind: Kind, sent: UnitCall) -> Result<Output, Failure> {
+    let (shared, mut is_retry) = (context.shared, false);
+    loop {
+        let (admitted, call) = admit(shared, &context.by.caller, kind, &sent).await?;
+        let called = match kind {
+            Kind::Command => command(&context, &admitted, call).await?,
+            _ => Box::pin(query(shared, call)).await?,
+        };
+        let is_unknown = matches!(called.outcome, Outcome::Unknown(_));
+        // The partition has refused the call without running the module, so the cached version is out of date.
+        if called.fuel == 0 && (is_unknown || matches!(called.outcome, Outcome::Rejected { .. })) {
+            shared.units.forget(&admitted.unit.manifest.name);
+            // A unit that was removed and deployed again may group its entities differently.
+            if is_unknown && !is_retry {
+                is_retry = true;
+                continue;
+            }
+        }
+        return finish(admitted, kind, called);
+    }
+}
+
+fn finish(admitted: Admitted, kind: Kind, mut called: Called) -> Result<Output, Failure> {
     // The SDK reports an unreadable input with the parser's message.
     if let Outcome::Rejected { code, message } = &mut called.outcome
         && code == "bad_request"
         && type_errors::is_serde_message(message)
     {
-        let input = (admitted.call.input.as_str(), admitted.input_schema(kind)?);
+        let input = (admitted.input.as_str(), admitted.input_schema());
         *message = type_errors::in_json(message, input, &|_| false);
     }
-    let (call, ignored) = (admitted.call, admitted.ignored);
     admitted.unit.count(kind, &called.outcome, called.fuel);
-    // The partition has refused the call without running the module, so the cached version is out of date.
-    if called.fuel == 0
-        && matches!(
-            called.outcome,
-            Outcome::Unknown(_) | Outcome::Rejected { .. }
-        )
-    {
-        shared.units.forget(&call.to.unit);
-    }
-    let json = output_of(called, &call.to, call.roles)?;
-    Ok(Output { json, ignored })
+    Ok(Output {
+        json: output_of(called, &admitted.unit.manifest.name, admitted.roles)?,
+        ignored: admitted.ignored,
+    })
 }
 
-/// The input with its fields in a fixed order. `parsed` may have rounded long numbers, so those are appended from the text.
-fn fingerprint(parsed: &Value, text: &str) -> String {
-    let canonical = parsed.to_string();
-    let numbers = text.split(|c: char| !c.is_ascii_digit() && c != '.');
-    let mut rounded: Vec<_> = numbers
-        .filter(|digits| digits.len() > f64::DIGITS as usize && !canonical.contains(digits))
-        .collect();
-    rounded.sort_unstable();
-    canonical + &rounded.join(" ")
-}
-
-async fn command(context: CallContext<'_>, (): (), sent: UnitCall) -> Result<Output, Failure> {
-    let (shared, grid) = (context.shared, &context.shared.grid);
-    let admitted = admit(shared, &context.by.caller, Kind::Command, sent).await?;
-    let Admitted {
-        call, unit, input, ..
-    } = &admitted;
+/// Makes the last checks before the log.
+fn prepare(
+    context: &CallContext<'_>,
+    admitted: &Admitted,
+    call: &units::Call,
+    (user, partition): (UserId, PartitionId),
+) -> Result<Operation, Failure> {
+    let (grid, unit) = (&context.shared.grid, &admitted.unit);
     if !admitted.ignored.is_empty() {
-        let known = KnownFields::of(admitted.input_schema(Kind::Command)?);
+        let known = KnownFields::of(admitted.input_schema());
         let effective = EffectiveRequest {
             is_command: true,
             key: context.by.key,
@@ -297,7 +285,6 @@ async fn command(context: CallContext<'_>, (): (), sent: UnitCall) -> Result<Out
         };
         effective.check(&call.input).map_err(Failure::bad_request)?;
     }
-    let partition = grid.layout.partition_of(call.to.key);
     if let Some(wait_ms) = unit.throttled_ms(partition) {
         unit.count(Kind::Command, &Outcome::Busy(String::new()), 0);
         return Err(busy(
@@ -305,35 +292,56 @@ async fn command(context: CallContext<'_>, (): (), sent: UnitCall) -> Result<Out
             wait_ms,
         ));
     }
-    // Anonymous callers share one user ID, so that their keys survive a reconnection.
-    let user = UserId(call.caller.unwrap_or_default());
     let key = grid.command_key(user, context.by.key)?;
-    let operation = Operation::create(
-        grid,
-        key,
-        COMMAND,
-        call.to.key,
-        &fingerprint(input, &call.input),
-    );
-    let command = units::Command::Call(call.clone()).into();
-    let operation = operation.id(call.to.key).text(&call.name);
-    let executing = operation.execute(grid, Actor::new(user, false), command);
-    let Done::Units(Reply::Called(called)) = executing.await? else {
-        return Err(Failure::unexpected("a unit's reply was expected"));
-    };
-    unit.throttle(partition, called.wait_ms);
-    finish(shared, admitted, Kind::Command, called)
+    // A key that the gateway has made up belongs to no other request.
+    let input = context
+        .by
+        .key
+        .map(|_| fingerprint(&call.input))
+        .transpose()?;
+    let operation = Operation::create(grid, key, COMMAND, call.to.key, &input.unwrap_or_default());
+    Ok(operation.id(call.to.key).text(&call.name))
 }
 
-async fn run_query(context: CallContext<'_>, (): (), sent: UnitCall) -> Result<Output, Failure> {
-    let admitted = admit(context.shared, &context.by.caller, Kind::Query, sent).await?;
-    let request = units::Query::Call {
-        call: admitted.call.clone(),
-        kind: Kind::Query,
-        now: now(),
+async fn command(
+    context: &CallContext<'_>,
+    admitted: &Admitted,
+    call: units::Call,
+) -> Result<Called, Failure> {
+    let (shared, unit) = (context.shared, &*admitted.unit);
+    let partition = shared.grid.layout.partition_of(call.to.key);
+    // Anonymous callers share one user ID, so that their keys survive a reconnection.
+    let user = UserId(call.caller.unwrap_or_default());
+    let operation = prepare(context, admitted, &call, (user, partition))?;
+    let is_metered = quotas::apply_to(shared, &context.by.caller);
+    let charged = match is_metered {
+        true => charge(shared, context.by.caller, unit, call.input.len()).await,
+        false => Ok(()),
     };
-    let units::Answer::Call(called) = query_latest(&context.shared.grid, request).await? else {
-        return Err(Failure::unexpected("a unit's output was expected"));
+    let result = match charged {
+        Ok(()) => {
+            let (by, command) = (Actor::new(user, false), units::Command::Call(call).into());
+            let Done::Units(Reply::Called(called)) =
+                operation.execute(&shared.grid, by, command).await?
+            else {
+                return Err(Failure::unexpected("a unit's reply was expected"));
+            };
+            unit.throttle(partition, called.wait_ms);
+            Ok(called)
+        }
+        Err(exceeded) => Err(exceeded),
     };
-    finish(context.shared, admitted, Kind::Query, called)
+    // Not before the command, which a connection's later commands would then overtake.
+    if is_metered && !unit.is_recent() {
+        Box::pin(refresh_quotas(shared, unit, partition)).await;
+    }
+    result
+}
+
+async fn query(shared: &Shared, call: units::Call) -> Result<Called, Failure> {
+    let (kind, now) = (Kind::Query, now());
+    match query_latest(&shared.grid, units::Query::Call { call, kind, now }).await? {
+        units::Answer::Call(called) => Ok(called),
+        _ => Err(Failure::unexpected("a unit's output was expected")),
+    }
 }

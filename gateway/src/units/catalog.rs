@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures_util::future::select_ok;
 use grid::Read;
 use grid_core::{Cursor, PartitionId, SlotLayout};
 use metrics::Counter;
@@ -13,15 +14,23 @@ use processing_unit::LEVEL_UNITS;
 use processing_unit::messages::{Answer, DomainQuery};
 use processing_unit::units::limits::UNITS_MAX;
 use processing_unit::units::manifest::{ItemManifest, Manifest};
-use processing_unit::units::{self, Address, Interface, Json, Kind, Outcome, Query, VersionInfo};
+use processing_unit::units::{
+    self, Address, Interface, Json, Kind, Limits, Outcome, Query, VersionInfo,
+};
 use uuid::Uuid;
 
 use super::outcomes::{OUTCOMES, outcome_index};
 use crate::failure::Failure;
 use crate::grid::Grid;
+use crate::protocol::code::ErrorCode;
 
 /// While a unit is throttled, one command at a time tests whether it still is. The next may follow after this long.
 const PROBE_INTERVAL: Duration = Duration::from_millis(100);
+/// Where the partition cannot check the gateway's work, as with quotas and query strings, an older entry is read again.
+const RECENT: Duration = Duration::from_secs(1);
+/// A lookup that any partition can answer turns to the next one after this long.
+const LOOKUP_STAGGER: Duration = Duration::from_millis(250);
+const LOOKUP_PARTITIONS_MAX: u32 = 8;
 
 /// Sends a query to the partition of its key.
 pub(crate) async fn query(
@@ -62,8 +71,9 @@ pub(super) struct KnownUnit {
     pub(super) manifest_json: Json,
     pub(super) manifest: Manifest,
     pub(super) interface: Interface,
+    pub(super) limits: Limits,
     /// When the query for it began.
-    pub(super) checked_at: Mutex<Instant>,
+    checked_at: Mutex<Instant>,
     /// For each partition, the time until which commands are refused.
     throttles: Vec<Mutex<Option<Instant>>>,
     /// By outcome, for commands and for queries.
@@ -72,7 +82,12 @@ pub(super) struct KnownUnit {
 }
 
 impl KnownUnit {
-    fn new(active: VersionInfo, layout: SlotLayout, checked_at: Instant) -> Result<Self, Failure> {
+    fn new(
+        active: VersionInfo,
+        limits: Limits,
+        layout: SlotLayout,
+        checked_at: Instant,
+    ) -> Result<Self, Failure> {
         let manifest = manifest_of(&active)?;
         let unit = &manifest.name;
         let counter = |kind: Kind, outcome| metrics::counter!("grid_unit_calls_total", "unit" => unit.clone(), "kind" => kind.name(), "outcome" => outcome);
@@ -80,6 +95,7 @@ impl KnownUnit {
             version: active.version,
             manifest_json: active.manifest,
             interface: manifest.interface(),
+            limits,
             checked_at: Mutex::new(checked_at),
             throttles: layout.iter().map(|_| Mutex::default()).collect(),
             calls: [Kind::Command, Kind::Query]
@@ -89,19 +105,35 @@ impl KnownUnit {
         })
     }
 
-    /// The handler that a call names.
+    pub(super) fn is_recent(&self) -> bool {
+        self.checked_at.lock().elapsed() < RECENT
+    }
+
+    /// Gives a plain address the key that its type needs.
+    pub(super) fn place(&self, to: Address) -> Address {
+        match self.manifest.entity(&to.entity) {
+            Some(entity) if entity.grouped => to.into_grouped(),
+            _ => to,
+        }
+    }
+
+    /// The position of the handler that a call names, for [`Self::item`].
     pub(super) fn handler(
         &self,
         to: &Address,
         kind: Kind,
         name: &str,
-    ) -> Result<&ItemManifest, Failure> {
+    ) -> Result<(usize, usize), Failure> {
         let (entity, declared) = self
             .interface
             .entity(&to.entity)
             .map_err(Failure::not_found)?;
         let (item, _) = declared.handler(kind, name).map_err(Failure::not_found)?;
-        Ok(&self.manifest.entities[entity].items[item])
+        Ok((entity, item))
+    }
+
+    pub(super) fn item(&self, (entity, item): (usize, usize)) -> &ItemManifest {
+        &self.manifest.entities[entity].items[item]
     }
 
     /// The time for which the partition's commands are still refused, in ms.
@@ -156,6 +188,71 @@ impl Catalog {
         self.known.write().remove(unit);
     }
 
+    /// Gives a plain address the key that it has by the cached manifest.
+    pub(crate) fn place(&self, to: Address) -> Address {
+        match self.cached(&to.unit) {
+            Some(unit) => unit.place(to),
+            None => to,
+        }
+    }
+
+    /// Whether an entity's type is grouped, by a manifest that was read after `since`. `None` if no such type is deployed.
+    pub(crate) async fn is_grouped(
+        &self,
+        grid: &Grid,
+        of: &Address,
+        since: Instant,
+    ) -> Result<Option<bool>, Failure> {
+        let cached = self
+            .cached(&of.unit)
+            .filter(|unit| *unit.checked_at.lock() > since);
+        let found = match cached {
+            Some(unit) => Ok(unit),
+            None => self.fetch_for(grid, of).await,
+        };
+        match found {
+            Ok(unit) => Ok(unit
+                .manifest
+                .entity(&of.entity)
+                .map(|entity| entity.grouped)),
+            Err(failure) if failure.code == ErrorCode::NotFound => Ok(None),
+            Err(failure) => Err(failure),
+        }
+    }
+
+    /// The current unit, preferably from the entity's partition. Without a manifest that partition is only a guess.
+    pub(super) async fn fetch_for(
+        &self,
+        grid: &Grid,
+        of: &Address,
+    ) -> Result<Arc<KnownUnit>, Failure> {
+        let partition = grid.layout.partition_of(self.place(of.clone()).key);
+        self.fetch_any(grid, &of.unit, partition).await
+    }
+
+    /// Like [`Self::fetch`], from a following partition if `first` does not answer.
+    pub(super) async fn fetch_any(
+        &self,
+        grid: &Grid,
+        unit: &str,
+        first: PartitionId,
+    ) -> Result<Arc<KnownUnit>, Failure> {
+        let (partitions, mut lookups) = (self.homes.len() as u32, Vec::new());
+        for step in 0..partitions.min(LOOKUP_PARTITIONS_MAX) {
+            lookups.push(Box::pin(async move {
+                if step > 0 {
+                    tokio::time::sleep(LOOKUP_STAGGER * step).await;
+                }
+                let partition = PartitionId((first.0 + step) % partitions);
+                match Box::pin(self.fetch(grid, unit, partition)).await {
+                    Err(failure) if failure.code != ErrorCode::NotFound => Err(failure),
+                    answer => Ok(answer),
+                }
+            }));
+        }
+        select_ok(lookups).await?.0
+    }
+
     /// The unit as a partition has it now.
     pub(super) async fn fetch(
         &self,
@@ -182,18 +279,21 @@ impl Catalog {
         let units::Answer::Describe(found) = query_latest(grid, describe).await? else {
             return Err(Failure::unexpected("a unit's description was expected"));
         };
+        let limits = found.as_ref().map(|found| found.limits).unwrap_or_default();
         let Some(active) = found.and_then(|found| found.active) else {
             self.forget(unit);
             return Err(Failure::not_found(format!("no unit `{unit}` is deployed")));
         };
         let is_same = |known: &Arc<KnownUnit>| {
-            known.version == active.version && known.manifest_json == active.manifest
+            known.version == active.version
+                && known.manifest_json == active.manifest
+                && known.limits == limits
         };
         if let Some(known) = cached.filter(is_same) {
             *known.checked_at.lock() = began;
             return Ok(known);
         }
-        let known = Arc::new(KnownUnit::new(active, grid.layout, began)?);
+        let known = Arc::new(KnownUnit::new(active, limits, grid.layout, began)?);
         let mut all = self.known.write();
         // Only removed units can make it this long.
         if all.len() >= 2 * UNITS_MAX {

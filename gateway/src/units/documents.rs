@@ -4,6 +4,7 @@
 //! operations, messages and schemas join the manifest's names with dots. Those names contain no dots, so they cannot collide.
 
 mod http;
+mod pages;
 mod schemas;
 mod socket;
 #[cfg(test)]
@@ -20,6 +21,17 @@ const IDEMPOTENCY_KEY: &str =
     "Repeating a command with the same key returns the first response, and changes nothing.";
 
 fn info(manifest: &Manifest, version: u32, api: &str, description: &str) -> Value {
+    let roles = manifest.roles.iter();
+    let roles: Vec<_> = roles
+        .map(|role| format!("`{}:{role}`", manifest.name))
+        .collect();
+    let description = match roles.is_empty() {
+        true => description.to_owned(),
+        false => format!(
+            "{description} A token grants the unit's own roles as {}.",
+            roles.join(", ")
+        ),
+    };
     json!({
         "title": format!("Spacegrid unit {}: {api}", manifest.name),
         "version": version.to_string(),
@@ -50,8 +62,8 @@ fn summary(item: &ItemManifest) -> String {
     }
 }
 
-fn role_names(handler: &ItemManifest) -> Vec<&'static str> {
-    handler.item.roles.iter().map(|role| role.name()).collect()
+fn role_names(handler: &ItemManifest) -> Vec<&str> {
+    handler.item.role_names().collect()
 }
 
 fn is_public(handler: &ItemManifest) -> bool {

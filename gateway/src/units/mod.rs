@@ -1,8 +1,11 @@
-//! The API of deployed units: their commands and queries, and their descriptions. `admin/units` deploys them.
+//! The API of deployed units: their commands, queries and indexes, and their descriptions. `admin/units` deploys them.
 
+mod callers;
 mod calls;
 mod catalog;
 mod documents;
+mod find;
+mod input;
 mod outcomes;
 pub(crate) mod routes;
 

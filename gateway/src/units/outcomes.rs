@@ -1,6 +1,6 @@
 //! Converts the outcome of a unit's handler into a response or an error.
 
-use processing_unit::units::{Address, Called, Json, Outcome, Role, Roles};
+use processing_unit::units::{Called, Json, Outcome, Role, Roles};
 use serde_json::json;
 
 use crate::failure::{Detail, Failure};
@@ -27,13 +27,20 @@ pub(super) fn denied(message: String, roles: Roles) -> Failure {
 }
 
 /// The handler's output, or the error for a caller with these roles.
-pub(crate) fn output_of(called: Called, to: &Address, roles: Roles) -> Result<Json, Failure> {
+pub(crate) fn output_of(called: Called, unit: &str, roles: Roles) -> Result<Json, Failure> {
+    match called.outcome {
+        Outcome::Done(output) => Ok(output),
+        other => Err(failure_of(other, called.wait_ms, unit, roles)),
+    }
+}
+
+pub(super) fn failure_of(outcome: Outcome, wait_ms: u64, unit: &str, roles: Roles) -> Failure {
     let with_reason = |code, message, reason| {
         Failure::refused(code, message).with(Detail::OfDomain(json!({"reason": reason})))
     };
-    Err(match called.outcome {
-        Outcome::Done(output) => return Ok(output),
-        Outcome::Busy(reason) => busy(&reason, called.wait_ms),
+    match outcome {
+        Outcome::Done(_) => Failure::unexpected("a unit's error was expected"),
+        Outcome::Busy(reason) => busy(&reason, wait_ms),
         Outcome::Unknown(message) => Failure::not_found(message),
         Outcome::Rejected { code, message } => match code.as_str() {
             "bad_request" => Failure::bad_request(message),
@@ -45,15 +52,12 @@ pub(crate) fn output_of(called: Called, to: &Address, roles: Roles) -> Result<Js
         Outcome::Failed(failure) => {
             let advice = match roles.has(Role::Manager) {
                 true => failure.message,
-                false => format!(
-                    "an operator finds the cause with `grid unit logs {}`",
-                    to.unit
-                ),
+                false => format!("an operator finds the cause with `grid unit logs {unit}`"),
             };
             let text = format!("the unit failed, and changed nothing: {advice}");
             with_reason(UNIT_FAILED, text, json!(failure.cause))
         }
-    })
+    }
 }
 
 /// The `outcome` label of `grid_unit_calls_total`.

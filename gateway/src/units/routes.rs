@@ -15,9 +15,10 @@ use serde::Serialize;
 use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
 
-use super::calls::{COMMAND, MANIFEST_AGE_MAX, QUERY, UnitCall};
+use super::calls::{COMMAND, QUERY, UnitCall};
 use super::catalog::{KnownUnit, query_latest};
 use super::documents::{self, takes_text};
+use super::find::FIND;
 use crate::calls::{Call, CallTable};
 use crate::connection::http::{HttpResult, ok};
 use crate::failure::Failure;
@@ -26,6 +27,8 @@ use crate::shared::{Shared, SharedState};
 
 /// The path of every unit's commands (`POST`) and queries (`GET`). The call table's routes serve it.
 pub(crate) const HANDLER_PATH: &str = "/v1/units/{unit}/{entity}/{entity_id}/{name}";
+/// The path of every unit's listings and indexes.
+pub(crate) const FIND_PATH: &str = "/v1/units/{unit}/{entity}/{name}";
 
 /// The name of a unit. One that is not UTF-8 is rejected like any other invalid name.
 type UnitPath = Result<Path<String>, PathRejection>;
@@ -38,26 +41,47 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
         .route("/v1/units/{unit}/asyncapi.json", get(asyncapi))
 }
 
-/// The call that a request to [`HANDLER_PATH`] stands for.
-pub(crate) fn call_of(table: &'static CallTable, method: &Method) -> Option<&'static Call> {
+/// The call that a request to [`HANDLER_PATH`] or [`FIND_PATH`] stands for.
+pub(crate) fn call_of(
+    table: &'static CallTable,
+    pattern: &str,
+    method: &Method,
+) -> Option<&'static Call> {
     match *method {
-        Method::POST => table.named(COMMAND),
+        Method::POST if pattern == HANDLER_PATH => table.named(COMMAND),
+        Method::GET | Method::HEAD if pattern == FIND_PATH => table.named(FIND),
         Method::GET | Method::HEAD => table.named(QUERY),
         _ => None,
     }
 }
 
-/// The JSON of that call. `path` has the parameters of [`HANDLER_PATH`]; a query has no `body`.
+/// The URL of a request to [`FIND_PATH`], with the path's parameters in its query string.
+pub(crate) fn find_uri(path: &[&str], uri: &Uri) -> Result<Uri, Failure> {
+    let [unit, entity, name] = path else {
+        return Err(Failure::unexpected("an index's path has three parameters"));
+    };
+    for part in path {
+        units::check_name(part).map_err(Failure::bad_request)?;
+    }
+    let rest = uri.query().unwrap_or_default();
+    let uri = format!("/?entity_type={unit}/{entity}&name={name}&{rest}").parse();
+    uri.map_err(|_| Failure::bad_request("the query string is malformed"))
+}
+
+/// The JSON of a handler's call. `path` has the parameters of [`HANDLER_PATH`]; a query has no `body`.
 pub(crate) async fn request_of(
     shared: &Shared,
-    path: &[String],
+    path: &[&str],
     uri: &Uri,
     body: Option<String>,
 ) -> Result<String, Failure> {
-    let [unit, entity, id, name] = path else {
+    let &[unit, entity, id, name] = path else {
         return Err(Failure::unexpected("a unit's path has four parameters"));
     };
-    let to = Address::new(unit, entity, id).map_err(Failure::bad_request)?;
+    // An encoded slash would shift the parts of the address.
+    for part in [unit, entity] {
+        units::check_name(part).map_err(Failure::bad_request)?;
+    }
     let input = match (body, uri.query()) {
         (Some(_), Some(_)) => {
             return Err(Failure::bad_request(
@@ -66,14 +90,15 @@ pub(crate) async fn request_of(
         }
         (Some(body), None) if !body.trim().is_empty() => RawValue::from_string(body).map(Some),
         (None, Some(fields)) => {
+            let to = Address::new(unit, entity, id).map_err(Failure::bad_request)?;
             to_raw_value(&typed_fields(shared, (&to, name), fields).await?).map(Some)
         }
         _ => Ok(None),
     };
     let input = input.map_err(|error| Failure::bad_request(shape::reason(&error)))?;
     let call = UnitCall {
-        entity: to.to_string(),
-        name: name.clone(),
+        entity: [unit, entity, id].join("/"),
+        name: name.to_owned(),
         input,
     };
     serde_json::to_string(&call).map_err(|error| Failure::bad_request(shape::reason(&error)))
@@ -85,21 +110,13 @@ async fn typed_fields(
     (to, name): (&Address, &str),
     fields: &str,
 ) -> Result<BTreeMap<String, Box<RawValue>>, Failure> {
-    let is_usable = |unit: &Arc<KnownUnit>| {
-        unit.checked_at.lock().elapsed() < MANIFEST_AGE_MAX
-            && unit.handler(to, Kind::Query, name).is_ok()
-    };
-    let partition = shared.grid.layout.partition_of(to.key);
+    let is_usable =
+        |unit: &Arc<KnownUnit>| unit.is_recent() && unit.handler(to, Kind::Query, name).is_ok();
     let unit = match shared.units.cached(&to.unit).filter(is_usable) {
         Some(unit) => unit,
-        None => {
-            shared
-                .units
-                .fetch(&shared.grid, &to.unit, partition)
-                .await?
-        }
+        None => shared.units.fetch_for(&shared.grid, to).await?,
     };
-    let properties = &unit.handler(to, Kind::Query, name)?.input["properties"];
+    let properties = &unit.item(unit.handler(to, Kind::Query, name)?).input["properties"];
     let mut input = BTreeMap::new();
     for (field, text) in form_urlencoded::parse(fields.as_bytes()) {
         let parsed = (!takes_text(&properties[&*field])).then(|| serde_json::from_str(&text).ok());
@@ -135,7 +152,7 @@ async fn current(shared: &Shared, unit: UnitPath) -> Result<Arc<KnownUnit>, Fail
     units::check_name(&unit).map_err(Failure::bad_request)?;
     shared
         .units
-        .fetch(&shared.grid, &unit, PartitionId(0))
+        .fetch_any(&shared.grid, &unit, PartitionId(0))
         .await
 }
 

@@ -1,6 +1,11 @@
 //! The part of a manifest that the state machine needs: names, kinds and roles, without schemas.
+//!
+//! The fields that module interface 2 has added are left out while they are empty, so that interface 1 keeps its stored bytes.
+//! Snapshots therefore hold these types only within a [`Release`](crate::Release).
 
 use serde::{Deserialize, Serialize};
+
+use crate::ordering::Index;
 
 /// A class of callers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -91,6 +96,18 @@ pub enum Kind {
     Event,
     /// An outgoing webhook.
     Webhook,
+    /// Orders a collection's rows, or the entities' states, by some of their fields.
+    Index,
+    /// Lets callers list the IDs and states of the type's entities.
+    Listing,
+    /// Converts one row of a collection between two state versions.
+    RowMigration,
+    /// The handler that answers another entity's request.
+    Request,
+    /// An outside HTTP service.
+    Service,
+    /// The handler that receives a request's answer or failure.
+    Reply,
 }
 
 impl Kind {
@@ -107,10 +124,25 @@ impl Kind {
             Self::Collection => "collection",
             Self::Event => "event",
             Self::Webhook => "webhook",
+            Self::Index => "index",
+            Self::Listing => "listing",
+            Self::RowMigration => "row_migration",
+            Self::Request => "request",
+            Self::Service => "service",
+            Self::Reply => "reply",
         }
     }
 
-    /// Whether clients call it.
+    /// The first module interface that has this kind.
+    pub(crate) const fn since(self) -> u32 {
+        if self as u8 <= Self::Webhook as u8 {
+            1
+        } else {
+            2
+        }
+    }
+
+    /// Whether it is a handler that clients call.
     #[must_use]
     pub const fn has_callers(self) -> bool {
         matches!(self, Self::Command | Self::Query | Self::Watch)
@@ -146,18 +178,41 @@ pub struct Item {
     /// For a migration: the state versions from and to.
     #[serde(default)]
     pub versions: Option<(u32, u32)>,
+    /// The unit's own roles that admit a caller, besides `roles`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub own_roles: Vec<String>,
+    /// For a row migration, and for an index that is not on the state.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub collection: Option<String>,
+    /// For an index.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub index: Option<Index>,
 }
 
 impl Item {
+    /// Whether any caller may use the item.
+    #[must_use]
+    pub const fn has_roles(&self) -> bool {
+        !self.roles.is_empty() || !self.own_roles.is_empty()
+    }
+
+    /// The built-in roles that admit a caller, then the unit's own.
+    pub fn role_names(&self) -> impl Iterator<Item = &str> {
+        let built_in = self.roles.iter().map(|role| role.name());
+        built_in.chain(self.own_roles.iter().map(String::as_str))
+    }
+
     /// Whether a caller with these roles may call the item.
     ///
     /// # Errors
     /// A message that names the needed roles.
-    pub fn admit(&self, caller_roles: Roles) -> Result<(), String> {
-        if self.roles.iter().any(|role| caller_roles.has(*role)) {
+    pub fn admit(&self, caller_roles: Roles, own_roles: &[String]) -> Result<(), String> {
+        if self.roles.iter().any(|role| caller_roles.has(*role))
+            || self.own_roles.iter().any(|role| own_roles.contains(role))
+        {
             return Ok(());
         }
-        let needed: Vec<_> = self.roles.iter().map(|role| role.name()).collect();
+        let needed: Vec<_> = self.role_names().collect();
         Err(format!(
             "`{}` needs the role {}",
             self.name,
@@ -175,9 +230,18 @@ pub struct EntityType {
     pub state_version: u32,
     /// The module is called with an index into this list.
     pub items: Vec<Item>,
+    /// Whether its entities are members of groups; see [`Address::grouped`](crate::Address::grouped).
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub grouped: bool,
 }
 
 impl EntityType {
+    /// The declared indexes, each with its position in `items`.
+    pub fn indexes(&self) -> impl Iterator<Item = (usize, &Item, &Index)> {
+        let items = self.items.iter().enumerate();
+        items.filter_map(|(at, item)| Some((at, item, item.index.as_ref()?)))
+    }
+
     /// An item with its index.
     #[must_use]
     pub fn item(&self, kind: Kind, name: &str) -> Option<(usize, &Item)> {
@@ -209,14 +273,21 @@ impl EntityType {
         })
     }
 
-    /// The indexes of the migrations that lead from one state version to another, or `None` if a step is missing.
+    /// The indexes of the migrations that lead from one state version to another, or `None` if a step is missing. Within
+    /// a step, the row migrations come last.
     #[must_use]
     pub fn migrations(&self, mut from: u32, to: u32) -> Option<Vec<usize>> {
         let mut steps = Vec::new();
         while from != to {
             let next = if from < to { from + 1 } else { from - 1 };
-            let mut items = self.items.iter();
-            steps.push(items.position(|item| item.versions == Some((from, next)))?);
+            let mut step: Vec<_> = (0..self.items.len())
+                .filter(|at| self.items[*at].versions == Some((from, next)))
+                .collect();
+            if step.is_empty() {
+                return None;
+            }
+            step.sort_by_key(|at| self.items[*at].kind == Kind::RowMigration);
+            steps.append(&mut step);
             from = next;
         }
         Some(steps)
@@ -230,6 +301,20 @@ pub struct Interface {
     pub name: String,
     /// The module is called with an index into this list.
     pub entities: Vec<EntityType>,
+    /// The version of the module interface: 1 or 2.
+    #[serde(default = "first_version", skip_serializing_if = "is_first_version")]
+    pub version: u32,
+    /// The unit's own role names. A token grants one as `UNIT:NAME`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub roles: Vec<String>,
+}
+
+pub(crate) const fn first_version() -> u32 {
+    1
+}
+
+const fn is_first_version(version: &u32) -> bool {
+    *version == first_version()
 }
 
 impl Interface {
@@ -257,7 +342,7 @@ impl Interface {
     }
 }
 
-fn quoted_list<'a>(names: impl Iterator<Item = &'a str>) -> String {
+pub(crate) fn quoted_list<'a>(names: impl Iterator<Item = &'a str>) -> String {
     let names: Vec<_> = names.map(|name| format!("`{name}`")).collect();
     match names.is_empty() {
         true => "none".to_owned(),

@@ -4,6 +4,8 @@
 //! duplicate fields and rewrites exponents, so the first three are errors here and exponents are written out. The scanner is our
 //! own because its output is replicated state, which must not change with a library's version.
 
+pub(crate) mod binary;
+
 use std::borrow::Cow;
 use std::sync::Arc;
 
@@ -98,8 +100,34 @@ impl<'de> Deserialize<'de> for Json {
 }
 
 const INVALID: &str = "is not valid JSON";
+const TOO_DEEP: &str = "is nested more than 32 levels deep";
+const DUPLICATE_FIELD: &str = "has an object with the same field twice";
+const HAS_NUL: &str = "has a NUL character, which PostgreSQL cannot store";
 
 type Scanned<T = ()> = Result<T, &'static str>;
+
+/// The string at the start of `text`, with its quotes, and whether it has escapes.
+fn quoted_prefix(text: &str) -> Scanned<(&str, bool)> {
+    if !text.starts_with('"') {
+        return Err(INVALID);
+    }
+    let (mut end, mut has_escapes) = (1, false);
+    loop {
+        match text.as_bytes().get(end).ok_or(INVALID)? {
+            b'"' => return Ok((&text[..=end], has_escapes)),
+            b'\\' => (end, has_escapes) = (end + 2, true),
+            0..0x20 => return Err(INVALID),
+            _ => end += 1,
+        }
+    }
+}
+
+fn unquote(quoted: &str, has_escapes: bool) -> Scanned<Cow<'_, str>> {
+    Ok(match has_escapes {
+        true => Cow::Owned(serde_json::from_str(quoted).map_err(|_| INVALID)?),
+        false => Cow::Borrowed(&quoted[1..quoted.len() - 1]),
+    })
+}
 
 struct Scanner<'a> {
     rest: &'a str,
@@ -133,7 +161,7 @@ impl<'a> Scanner<'a> {
             return Err(INVALID);
         }
         match self.peek().ok_or(INVALID)? {
-            b'{' | b'[' if depth == JSON_DEPTH_MAX => Err("is nested more than 32 levels deep"),
+            b'{' | b'[' if depth == JSON_DEPTH_MAX => Err(TOO_DEEP),
             b'{' => self.object(depth + 1),
             b'[' => self.list(("[", "]"), |scanner| scanner.value(depth + 1)),
             b'"' => self.string().map(drop),
@@ -170,34 +198,20 @@ impl<'a> Scanner<'a> {
         })?;
         names.sort_unstable();
         match names.windows(2).any(|pair| pair[0] == pair[1]) {
-            true => Err("has an object with the same field twice"),
+            true => Err(DUPLICATE_FIELD),
             false => Ok(()),
         }
     }
 
     fn string(&mut self) -> Scanned<Cow<'a, str>> {
-        if self.peek() != Some(b'"') {
-            return Err(INVALID);
-        }
-        let (mut end, mut has_escapes) = (1, false);
-        loop {
-            match self.rest.as_bytes().get(end).ok_or(INVALID)? {
-                b'"' => break,
-                b'\\' => (end, has_escapes) = (end + 2, true),
-                0..0x20 => return Err(INVALID),
-                _ => end += 1,
-            }
-        }
-        let quoted;
-        (quoted, self.rest) = self.rest.split_at(end + 1);
+        self.peek();
+        let (quoted, has_escapes) = quoted_prefix(self.rest)?;
+        self.rest = &self.rest[quoted.len()..];
         self.out.push_str(quoted);
-        if !has_escapes {
-            return Ok(Cow::Borrowed(&quoted[1..end]));
-        }
-        let text: String = serde_json::from_str(quoted).map_err(|_| INVALID)?;
-        match text.contains('\0') {
-            true => Err("has a NUL character, which PostgreSQL cannot store"),
-            false => Ok(Cow::Owned(text)),
+        let text = unquote(quoted, has_escapes)?;
+        match has_escapes && text.contains('\0') {
+            true => Err(HAS_NUL),
+            false => Ok(text),
         }
     }
 

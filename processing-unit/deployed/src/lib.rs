@@ -9,6 +9,7 @@
 //! |---|---|
 //! | [`module`] | validates a module, and adds the code that counts fuel and stack depth |
 //! | [`manifest`], [`compatibility`] | a module's description with JSON Schemas, and the check of a new version against the last |
+//! | [`ordering`] | the keys and ranges of indexes |
 //! | `runtime` | runs one handler, and buffers its effects |
 //! | `state` | a partition's units and entities: deployment, migration, timers, messages and shares of time |
 //!
@@ -17,6 +18,7 @@
 //! new feature level.
 
 pub mod compatibility;
+mod find;
 mod interface;
 mod json;
 pub mod limits;
@@ -24,14 +26,21 @@ pub mod manifest;
 mod messages;
 pub mod module;
 mod names;
+pub mod ordering;
+mod outcome;
+mod release;
+pub mod requests;
 mod runtime;
 mod state;
 mod status;
+mod store;
 
+pub use find::{Find, Found, FoundRow};
 pub use interface::{Audience, EntityType, Interface, Item, Kind, Role, Roles};
 pub use json::Json;
+pub use limits::Limits;
 pub use messages::*;
-pub use names::{Address, check_name, home_keys, webhook_receiver};
+pub use names::{Address, check_name, group_of, home_keys, webhook_receiver};
 pub use runtime::Program;
 pub use state::{Entry, Units, View};
 pub use status::*;

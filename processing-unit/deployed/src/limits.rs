@@ -1,5 +1,7 @@
 //! The limits of deployed units. `docs/reference/units.md` lists them for users.
 
+use serde::{Deserialize, Serialize};
+
 /// The size of an uploaded module file, with debug information.
 pub const FILE_BYTES_MAX: usize = 8 << 20;
 /// The size of a stored module: without debug information, with the metering code.
@@ -12,6 +14,14 @@ pub const UNITS_MAX: usize = 32;
 pub const ENTITY_TYPES_MAX: usize = 32;
 /// The number of handlers and data types in an entity type.
 pub const ITEMS_MAX: usize = 128;
+/// A unit's own role names.
+pub const OWN_ROLES_MAX: usize = 32;
+/// The indexes of an entity type.
+pub const INDEXES_MAX: usize = 16;
+/// The fields of an index.
+pub const INDEX_FIELDS_MAX: usize = 4;
+/// The length of an indexed text, the significant digits of an indexed number, and the length of a field's path.
+pub const INDEX_FIELD_BYTES_MAX: usize = 256;
 /// The number of consecutive rollbacks for which modules are kept.
 pub const ROLLBACKS_MAX: usize = 3;
 /// The number of a unit's modules that a partition may hold before further deployments are refused.
@@ -41,10 +51,12 @@ pub const TASK_BYTES_MAX: usize = 4 << 10;
 /// The nesting of the JSON that a unit writes.
 pub const JSON_DEPTH_MAX: usize = 32;
 /// An entity's values and timers together, with [`ENTRY_OVERHEAD_BYTES`] for each.
+pub const LARGE_ENTITY_BYTES_MAX: u64 = 128 << 20;
+/// The largest entity that is migrated as a whole, and the largest of all below `LEVEL_LARGE_UNITS`.
 pub const ENTITY_BYTES_MAX: u64 = 256 << 10;
 /// The logical size of a value, timer or entity without its texts.
 pub const ENTRY_OVERHEAD_BYTES: u64 = 64;
-/// All entities of a unit in one partition.
+/// All entities of a unit in one partition, unless [`Limits`] has another value.
 pub const UNIT_BYTES_MAX: u64 = 128 << 20;
 
 /// The events of one call.
@@ -78,6 +90,12 @@ pub const BACKLOG_BYTES_MAX_WHEN_FULL: u64 = 1 << 20;
 pub const BLOCKING_MESSAGES_MAX: u32 = 8_192;
 /// The entities or failed tasks in one page of a listing, and the tasks that one command resolves.
 pub const PAGE_ITEMS_MAX: usize = 100;
+/// The rows in one page of a caller's listing or index query.
+pub const FIND_ROWS_MAX: u32 = 1_000;
+/// The values and timers in one page of an entity. An entity within [`ENTITY_BYTES_MAX`] needs only one page.
+pub const ENTITY_PAGE_ITEMS_MAX: usize = 4_096;
+/// A page of rows ends once it has reached this size.
+pub const PAGE_BYTES_MAX: usize = 512 << 10;
 
 /// The fuel per ms that a unit's commands may use in one partition, and likewise its queries on one replica. This is
 /// less than two thirds of a core.
@@ -92,3 +110,77 @@ pub const BACKGROUND_FUEL_PER_MS: u64 = 50_000;
 pub const BURST_MS: u64 = 200;
 /// No further timer, message or migration starts in a log entry that has spent this much fuel on them.
 pub const ENTRY_BACKGROUND_FUEL_MAX: u64 = 2_000_000;
+
+/// The lowest byte limit that an operator may set. A lower number has probably lost its unit.
+pub const LIMIT_BYTES_MIN: u64 = 1 << 10;
+/// The highest limit that an operator may set for a unit's bytes in one partition.
+pub const LIMIT_UNIT_BYTES_MAX: u64 = 64 << 30;
+/// The lowest share that an operator may set, in fuel per ms.
+pub const SHARE_FUEL_PER_MS_MIN: u64 = 1_000;
+/// The highest share that an operator may set, in fuel per ms. No core reaches it.
+pub const SHARE_FUEL_PER_MS_MAX: u64 = 10_000_000;
+/// The highest hourly quota that an operator may set.
+pub const QUOTA_MAX: u64 = 1 << 40;
+
+/// The limits that an operator has set for one unit. `None` means the default. Snapshots store the fields by position.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Limits {
+    /// The logical size of one entity.
+    pub entity_bytes: Option<u64>,
+    /// The logical size of all entities in one partition.
+    pub unit_bytes: Option<u64>,
+    /// The fuel per ms for commands in one partition, and likewise for queries on one replica.
+    pub call_share: Option<u64>,
+    /// The fuel per ms for background work in one partition.
+    pub background_share: Option<u64>,
+    /// One caller's commands in an hour, in place of the gateway's quota. 0 means no limit.
+    pub quota_commands: Option<u64>,
+    /// Likewise for the bytes of those commands.
+    pub quota_bytes: Option<u64>,
+}
+
+impl Limits {
+    /// The operator's value, or [`LARGE_ENTITY_BYTES_MAX`].
+    #[must_use]
+    pub fn entity_bytes(&self) -> u64 {
+        self.entity_bytes.unwrap_or(LARGE_ENTITY_BYTES_MAX)
+    }
+
+    /// The operator's value, or [`UNIT_BYTES_MAX`].
+    #[must_use]
+    pub fn unit_bytes(&self) -> u64 {
+        self.unit_bytes.unwrap_or(UNIT_BYTES_MAX)
+    }
+
+    /// The operator's value, or [`CALLS_FUEL_PER_MS`].
+    #[must_use]
+    pub fn call_share(&self) -> u64 {
+        self.call_share.unwrap_or(CALLS_FUEL_PER_MS)
+    }
+
+    /// The operator's value, or [`BACKGROUND_FUEL_PER_MS`].
+    #[must_use]
+    pub fn background_share(&self) -> u64 {
+        self.background_share.unwrap_or(BACKGROUND_FUEL_PER_MS)
+    }
+
+    /// # Errors
+    /// A message that names a limit and its range.
+    pub fn check(&self) -> Result<(), String> {
+        let check = |name, value: Option<u64>, (low, high)| match value {
+            Some(value) if !(low..=high).contains(&value) => Err(format!(
+                "`{name}` is {value}: choose a value from {low} to {high}"
+            )),
+            _ => Ok(()),
+        };
+        let entity = (LIMIT_BYTES_MIN, LARGE_ENTITY_BYTES_MAX);
+        let unit = (LIMIT_BYTES_MIN, LIMIT_UNIT_BYTES_MAX);
+        let share = (SHARE_FUEL_PER_MS_MIN, SHARE_FUEL_PER_MS_MAX);
+        check("entity_bytes", self.entity_bytes, entity)?;
+        check("unit_bytes", self.unit_bytes, unit)?;
+        check("call_share", self.call_share, share)?;
+        check("background_share", self.background_share, share)?;
+        check("quota_commands", self.quota_commands, (0, QUOTA_MAX))?;
+        check("quota_bytes", self.quota_bytes, (0, QUOTA_MAX))
+    }
+}

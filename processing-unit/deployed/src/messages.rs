@@ -1,16 +1,19 @@
 //! The commands, queries, cross-partition messages and change events of deployed units. Their field names are stored.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::interface::{Audience, Interface, Kind, Roles};
+use crate::find::{Find, Found};
+use crate::interface::{Audience, Kind, Roles};
 use crate::json::Json;
+use crate::limits::Limits;
 use crate::names::Address;
-use crate::runtime::Program;
+pub use crate::outcome::{Cause, Failure, Outcome};
+pub use crate::release::Release;
+use crate::requests::{Response, Terms};
 use crate::status::{
     Description, EntityDetails, EntitySummary, FailedTask, LogLine, TaskId, UnitStatus,
 };
@@ -83,6 +86,17 @@ pub enum Edit {
 }
 
 impl Command {
+    /// Whether builds below `LEVEL_LARGE_UNITS` would misread the command.
+    #[must_use]
+    pub fn needs_large_units(&self) -> bool {
+        match self {
+            Self::Call(call) => !call.own_roles.is_empty() || call.to.is_grouped(),
+            Self::Change(request) => request.action.needs_large_units(),
+            Self::Edit { to, .. } => to.is_grouped(),
+            Self::Failed { .. } | Self::Resolve { .. } => false,
+        }
+    }
+
     /// The key whose partition applies the command.
     #[must_use]
     pub fn key(&self) -> Uuid {
@@ -108,6 +122,9 @@ pub struct Call {
     pub caller: Option<Uuid>,
     /// The caller's roles.
     pub roles: Roles,
+    /// The unit's own roles that the caller has, without the unit's name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub own_roles: Vec<String>,
 }
 
 /// An operator's request to change a unit's active version.
@@ -125,7 +142,7 @@ pub struct ChangeRequest {
     pub by: Uuid,
 }
 
-/// A change of a unit's active version.
+/// A change of a unit in all partitions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Action {
     /// Activates a new version.
@@ -134,9 +151,21 @@ pub enum Action {
     Rollback,
     /// Deletes the unit with all its entities.
     Remove,
+    /// Replaces the unit's limits. They outlast deployments and rollbacks.
+    Limit(Limits),
 }
 
 impl Action {
+    /// Whether builds below `LEVEL_LARGE_UNITS` would misread the action.
+    #[must_use]
+    pub fn needs_large_units(&self) -> bool {
+        match self {
+            Self::Deploy(release) => release.interface.version > 1,
+            Self::Rollback | Self::Remove => false,
+            Self::Limit(_) => true,
+        }
+    }
+
     /// The name in listings.
     #[must_use]
     pub const fn name(&self) -> &'static str {
@@ -144,30 +173,8 @@ impl Action {
             Self::Deploy(_) => "deploy",
             Self::Rollback => "rollback",
             Self::Remove => "remove",
+            Self::Limit(_) => "limits",
         }
-    }
-}
-
-/// A module that is ready for deployment; see [`prepare`](crate::module::prepare).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Release {
-    /// The module with its metering code.
-    pub program: Arc<Program>,
-    /// The SHA-256 of the uploaded file, in hexadecimal.
-    pub digest: String,
-    /// See [`Manifest`](crate::manifest::Manifest).
-    pub manifest: Json,
-    /// The manifest without schemas.
-    pub interface: Interface,
-    /// The URL of each webhook, by its name.
-    pub webhooks: BTreeMap<String, String>,
-}
-
-impl Release {
-    /// `None` if the webhook is not declared, or an operator has turned it off with an empty URL.
-    pub(crate) fn webhook_url(&self, name: &str) -> Option<&str> {
-        let url = self.webhooks.get(name)?;
-        (!url.is_empty()).then_some(url)
     }
 }
 
@@ -226,77 +233,6 @@ pub struct Called {
     pub wait_ms: u64,
 }
 
-/// The result of a handler. Only [`Self::Done`] changes state.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Outcome {
-    /// The handler's output.
-    Done(Json),
-    /// The handler has rejected the call, or the caller lacks the role.
-    Rejected {
-        /// The unit's error code.
-        code: String,
-        /// The unit's message for the caller.
-        message: String,
-    },
-    /// The handler has trapped, panicked or reached a limit.
-    Failed(Failure),
-    /// The unit, the entity type or the handler does not exist.
-    Unknown(String),
-    /// The unit's share of time, or one of its queues, is used up.
-    Busy(String),
-}
-
-impl Outcome {
-    /// The reason for logs and operators; empty after a success.
-    pub(crate) fn error_text(&self) -> String {
-        match self {
-            Self::Done(_) => String::new(),
-            Self::Rejected { code, message } => format!("rejected: {code}: {message}"),
-            Self::Failed(Failure { message, .. })
-            | Self::Unknown(message)
-            | Self::Busy(message) => message.clone(),
-        }
-    }
-}
-
-/// A fault of a unit.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Failure {
-    /// The class of fault.
-    pub cause: Cause,
-    /// The details, for the unit's author.
-    pub message: String,
-}
-
-impl Failure {
-    pub(crate) fn new(cause: Cause, message: impl Into<String>) -> Self {
-        let message = message.into();
-        Self { cause, message }
-    }
-}
-
-/// The classes of [`Failure`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Cause {
-    /// The module has reported a panic.
-    Panic,
-    /// An invalid instruction or memory access.
-    Trap,
-    /// The call has used all its fuel.
-    Fuel,
-    /// The module has asked for too much memory.
-    Memory,
-    /// The call stack is too deep.
-    Stack,
-    /// Too much state, or too many or too large effects.
-    Limit,
-    /// The module has used the module interface wrongly.
-    Interface,
-    /// The entity cannot be migrated to the active version.
-    Migration,
-}
-
 /// A read request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "`home` is the partition's key in `home_keys`")]
@@ -319,7 +255,7 @@ pub enum Query {
         unit: String,
         after: Option<Uuid>,
     },
-    /// An entity's stored values and timers.
+    /// The first page of an entity's stored values and timers.
     Entity { key: Uuid },
     /// A page of a unit's failed tasks in the partition, from an entity's key and a task on.
     Failed {
@@ -327,6 +263,22 @@ pub enum Query {
         unit: String,
         first: (Uuid, TaskId),
     },
+    /// The partition's part of a page of a listing or an index. `now` is the gateway's time.
+    Find {
+        home: Uuid,
+        find: Box<Find>,
+        now: Timestamp,
+    },
+    /// A page of an entity's values, followed by its timers, as [`Answer::Entity`]. In `prefix` and `after`, a value is named
+    /// by [`Row::key`], and a timer as `@name/key`.
+    EntityPage {
+        key: Uuid,
+        prefix: String,
+        after: Option<String>,
+        limit: u32,
+    },
+    /// The records that follow an entity's key and a [`Row::key`] in that entity's slot. An empty page ends the slot.
+    Rows { after: (Uuid, String) },
 }
 
 impl Query {
@@ -339,8 +291,10 @@ impl Query {
             | Self::Describe { home, .. }
             | Self::Logs { home, .. }
             | Self::Entities { home, .. }
-            | Self::Failed { home, .. } => *home,
-            Self::Entity { key } => *key,
+            | Self::Failed { home, .. }
+            | Self::Find { home, .. } => *home,
+            Self::Entity { key } | Self::EntityPage { key, .. } => *key,
+            Self::Rows { after } => after.0,
         }
     }
 }
@@ -356,6 +310,8 @@ pub enum Answer {
     Entities(Vec<EntitySummary>),
     Entity(Option<Box<EntityDetails>>),
     Failed(Vec<FailedTask>),
+    Find(Result<Found, Outcome>),
+    Rows(Vec<Row>),
 }
 
 /// A cross-partition message about a unit.
@@ -367,6 +323,18 @@ pub struct Notice {
     pub epoch: u64,
     /// The content.
     pub body: NoticeBody,
+}
+
+impl Notice {
+    /// Whether builds below `LEVEL_LARGE_UNITS` would misread the notice.
+    #[must_use]
+    pub fn needs_large_units(&self) -> bool {
+        match &self.body {
+            NoticeBody::Stage(action) => action.needs_large_units(),
+            NoticeBody::Request(..) | NoticeBody::Answer(..) => true,
+            _ => false,
+        }
+    }
 }
 
 /// The content of a [`Notice`].
@@ -388,6 +356,10 @@ pub enum NoticeBody {
     Blocked(String),
     /// Such a message has left the backlog.
     Unblocked(String),
+    /// A message whose sender waits for an answer.
+    Request(Arc<UnitMessage>, Terms),
+    /// The answer to the request with this ID.
+    Answer(Uuid, Response),
 }
 
 /// A message between two entities of a unit.

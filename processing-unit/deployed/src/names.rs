@@ -1,8 +1,9 @@
 //! The names of units and entities, and the partition keys that follow from them.
 
+use std::cell::RefCell;
 use std::fmt;
 
-use grid_core::SlotLayout;
+use grid_core::{Slot, SlotLayout};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
@@ -11,6 +12,15 @@ use crate::limits::ID_BYTES_MAX;
 
 /// Two names and a separator must fit into a PostgreSQL identifier of 63 bytes.
 const NAME_BYTES_MAX: usize = 31;
+/// The UUID version that marks the key of a group's member. Other entities' keys have version 8.
+const MEMBER_VERSION: uuid::Version = uuid::Version::Sha1;
+/// The members' keys that one thread caches.
+const CACHED_KEYS_MAX: usize = 4_096;
+
+thread_local! {
+    /// Pairs of a plain key and the member's key, placed by the former. A search takes about 10 µs.
+    static MEMBER_KEYS: RefCell<Vec<(Uuid, Uuid)>> = RefCell::new(vec![Default::default(); CACHED_KEYS_MAX]);
+}
 
 /// Checks the name of a unit, an entity type, a handler or an error code.
 ///
@@ -67,13 +77,55 @@ impl Address {
         })
     }
 
+    /// The address of an entity of a grouped type. All members of a [group](group_of) have keys in one slot.
+    ///
+    /// # Errors
+    /// As [`Self::new`].
+    pub fn grouped(unit: &str, entity: &str, id: &str) -> Result<Self, String> {
+        Self::new(unit, entity, id).map(Self::into_grouped)
+    }
+
+    /// [`Self::grouped`] or [`Self::new`], as the entity type declares.
+    ///
+    /// # Errors
+    /// As [`Self::new`].
+    pub fn of(unit: &str, entity: &str, id: &str, grouped: bool) -> Result<Self, String> {
+        match grouped {
+            true => Self::grouped(unit, entity, id),
+            false => Self::new(unit, entity, id),
+        }
+    }
+
+    /// The same names with the key that they have in a grouped type.
+    #[must_use]
+    pub fn into_grouped(self) -> Self {
+        if self.is_grouped() {
+            return self;
+        }
+        let key = MEMBER_KEYS.with_borrow_mut(|cache| {
+            let cached = &mut cache[self.key.as_u128() as usize % CACHED_KEYS_MAX];
+            if cached.0 != self.key {
+                let group = key_of(&["spacegrid-group", &self.unit, group_of(&self.id)]);
+                *cached = (self.key, member_key(self.key, Slot::of(group)));
+            }
+            cached.1
+        });
+        Self { key, ..self }
+    }
+
+    /// Whether the key is that of a group's member.
+    #[must_use]
+    pub const fn is_grouped(&self) -> bool {
+        self.key.get_version_num() == MEMBER_VERSION as usize
+    }
+
     /// The name within its unit: `type/id`.
     #[must_use]
     pub fn local_name(&self) -> String {
         format!("{}/{}", self.entity, self.id)
     }
 
-    /// Parses `unit/type/id`.
+    /// Parses `unit/type/id`. For a grouped type, continue with [`Self::into_grouped`].
     pub fn parse(text: &str) -> Result<Self, String> {
         match text.splitn(3, '/').collect::<Vec<_>>()[..] {
             [unit, entity, id] => Self::new(unit, entity, id),
@@ -86,6 +138,22 @@ impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/{}/{}", self.unit, self.entity, self.id)
     }
+}
+
+/// The group of an entity of a grouped type: its ID up to the first colon, or all of it.
+#[must_use]
+pub fn group_of(id: &str) -> &str {
+    id.split_once(':').map_or(id, |(group, _)| group)
+}
+
+/// Counts up from the plain key until the result lies in `slot`. Stored keys depend on this formula.
+fn member_key(plain: Uuid, slot: Slot) -> Uuid {
+    let marked = uuid::Builder::from_bytes(plain.into_bytes()).with_version(MEMBER_VERSION);
+    let mut candidate = marked.into_uuid().as_u128();
+    while Slot::of(Uuid::from_bytes(candidate.to_be_bytes())) != slot {
+        candidate += 1;
+    }
+    Uuid::from_u128(candidate)
 }
 
 /// A version 8 UUID from the SHA-256 of the parts, each followed by a slash.
@@ -123,4 +191,27 @@ pub fn home_keys(layout: SlotLayout) -> Vec<Uuid> {
         }
     }
     homes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_members_of_a_group_share_a_slot_and_keep_their_keys() {
+        let branch = Address::grouped("bank", "branch", "north").unwrap();
+        assert_eq!(
+            branch.key.to_string(),
+            "2a4450eb-53fa-52df-b268-80e5d314cb7a"
+        );
+        for id in ["north", "north:", "north:ann", "north:ann:2", "north:ann"] {
+            let plain = Address::new("bank", "account", id).unwrap();
+            let member = plain.clone().into_grouped();
+            assert!(member.is_grouped() && !plain.is_grouped() && member.key != branch.key);
+            assert_eq!(Slot::of(member.key), Slot::of(branch.key));
+            assert_eq!(member.clone().into_grouped(), member);
+        }
+        let other = Address::grouped("bank", "account", "south:ann").unwrap();
+        assert_ne!(Slot::of(other.key), Slot::of(branch.key));
+    }
 }

@@ -9,6 +9,7 @@ use uuid::Uuid;
 
 use crate::interface::Kind;
 use crate::json::Json;
+use crate::limits::Limits;
 
 /// The length of [`UnitStatus::blocked`].
 pub(crate) const BLOCKED_LISTED_MAX: usize = 10;
@@ -45,12 +46,55 @@ pub struct UnitStatus {
     /// Some of the receivers whose senders must wait: `type/id`, or `webhook NAME`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub blocked: BTreeSet<String>,
+    /// The rows that still need a row migration.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub unmigrated_rows: u64,
+    /// The rows of deleted entities that are not freed yet. SQL still has them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub deleting: u64,
+    /// The requests to entities and services that wait for their answers.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub requests: u64,
+    /// By `type/name`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub indexes: BTreeMap<String, IndexStatus>,
+    /// 0 except in a sum over partitions; see [`Self::fullest`].
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub largest_partition_bytes: u64,
+    /// The limits that an operator has set.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub limits: Limits,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+/// The figures of one index.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IndexStatus {
+    /// The rows that it has so far.
+    pub entries: u64,
+    /// The partitions that are still filling it. It is usable at 0.
+    pub unfilled: u64,
+    /// The rows that it lacks, because a field is too long, a list or an object.
+    pub skipped: u64,
 }
 
 impl UnitStatus {
+    /// The logical size in the fullest partition, to which [`Limits::unit_bytes()`] applies.
+    #[must_use]
+    pub const fn fullest(&self) -> u64 {
+        match self.largest_partition_bytes {
+            0 => self.bytes,
+            largest => largest,
+        }
+    }
+
     /// Adds another partition's figures. `modules` becomes the higher of the two.
     pub fn add(&mut self, other: &Self) {
         self.modules = self.modules.max(other.modules);
+        self.largest_partition_bytes = self.fullest().max(other.fullest());
         self.entities += other.entities;
         self.bytes += other.bytes;
         self.unmigrated += other.unmigrated;
@@ -61,6 +105,18 @@ impl UnitStatus {
         self.calls += other.calls;
         self.failures += other.failures;
         self.fuel += other.fuel;
+        self.unmigrated_rows += other.unmigrated_rows;
+        self.deleting += other.deleting;
+        self.requests += other.requests;
+        for (name, index) in &other.indexes {
+            let sum = self.indexes.entry(name.clone()).or_default();
+            sum.entries += index.entries;
+            sum.unfilled += index.unfilled;
+            sum.skipped += index.skipped;
+        }
+        if is_default(&self.limits) {
+            self.limits = other.limits;
+        }
         let blocked = self.blocked.union(&other.blocked);
         self.blocked = blocked.take(BLOCKED_LISTED_MAX).cloned().collect();
     }
@@ -79,6 +135,9 @@ pub struct Description {
     pub pending: Option<Progress>,
     /// The last completed changes, oldest first.
     pub history: Vec<HistoryEntry>,
+    /// The limits that an operator has set.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub limits: Limits,
 }
 
 /// One version of a unit.
@@ -94,6 +153,9 @@ pub struct VersionInfo {
     pub manifest: Json,
     /// The URL of each webhook, by its name.
     pub webhooks: BTreeMap<String, String>,
+    /// The URL of each outside service, by its name.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub services: BTreeMap<String, String>,
 }
 
 /// The progress of a deployment, rollback or removal.
@@ -177,7 +239,7 @@ pub struct EntitySummary {
     pub timers: u64,
 }
 
-/// An entity as it is stored. Values and inputs are JSON in strings, so that no reader rounds their numbers.
+/// A page of a stored entity. Values and inputs are JSON in strings, so that no reader rounds their numbers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EntityDetails {
     /// Its name and figures.
@@ -186,6 +248,9 @@ pub struct EntityDetails {
     pub values: BTreeMap<String, String>,
     /// In the order of their names and keys.
     pub timers: Vec<StoredTimer>,
+    /// The cursor of the next page, if there is one.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub next: Option<String>,
 }
 
 /// A timer of an entity.

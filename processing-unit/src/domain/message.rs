@@ -303,4 +303,6 @@ job_kinds! {
     Signal "signal",
     /// A job that this build cannot decode.
     Unknown "unknown",
+    /// A deployed unit's request to an outside service.
+    Request "request",
 }

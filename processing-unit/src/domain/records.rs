@@ -21,6 +21,7 @@ pub struct RecordPage<Record> {
     is_cut: bool,
     skip: u64,
     bytes_left: u64,
+    has_unit_rows: bool,
 }
 
 impl<Record: Serialize> RecordPage<Record> {
@@ -32,7 +33,19 @@ impl<Record: Serialize> RecordPage<Record> {
             is_cut: false,
             skip,
             bytes_left: bytes_max,
+            has_unit_rows: true,
         }
+    }
+
+    /// A page without a size limit. It leaves out the rows of deployed units, of which one slot may have millions.
+    pub const fn without_unit_rows() -> Self {
+        let mut page = Self::new(0, u64::MAX);
+        page.has_unit_rows = false;
+        page
+    }
+
+    pub(crate) const fn takes_unit_rows(&self) -> bool {
+        self.has_unit_rows && !self.is_cut
     }
 
     /// Fills the page, starting at slot `first`. Returns its records, and the slot and skip count of the next page.

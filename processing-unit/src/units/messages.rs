@@ -1,5 +1,6 @@
 //! Declares the messages of deployed units to the table of domains.
 
+pub use deployed::requests::ServiceRequest;
 use deployed::{Address, Audience, NoticeBody};
 pub use deployed::{Answer, Change, Command, Deployment, Notice, Query, Reply, Row};
 use grid_core::FeedKey;
@@ -7,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::domain::message::{self, ChangeKind, JobKind, RecordKey};
-use crate::feature_level::{LEVEL_FAULT_ISOLATION, LEVEL_UNITS};
+use crate::feature_level::{LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_UNITS};
 use crate::ids::UserId;
 use crate::webhook::Webhook;
 
@@ -37,6 +38,12 @@ impl message::Task for UnitWebhook {
     }
 }
 
+impl message::Task for ServiceRequest {
+    fn kind(&self) -> JobKind {
+        JobKind::Request
+    }
+}
+
 impl message::Command for Command {
     fn entity(&self, _: UserId) -> Uuid {
         self.key()
@@ -44,6 +51,7 @@ impl message::Command for Command {
 
     fn since(&self) -> u16 {
         match self {
+            _ if self.needs_large_units() => LEVEL_LARGE_UNITS,
             Self::Call(_) | Self::Change(_) | Self::Failed { .. } => LEVEL_UNITS,
             Self::Resolve { .. } | Self::Edit { .. } => LEVEL_FAULT_ISOLATION,
         }
@@ -64,6 +72,7 @@ impl message::Query for Query {
 impl message::Notice for Notice {
     fn since(&self) -> u16 {
         match self.body {
+            _ if self.needs_large_units() => LEVEL_LARGE_UNITS,
             NoticeBody::Blocked(_) | NoticeBody::Unblocked(_) => LEVEL_FAULT_ISOLATION,
             _ => LEVEL_UNITS,
         }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use deployed::requests::{ServiceRequest, ServiceResult};
 use deployed::{
     Answer, Change, Command, Deployment, Entry, Notice, Program, Query, Release, Reply, Row, Units,
     View, WebhookResult,
@@ -16,7 +17,7 @@ use crate::budget;
 use crate::common::slots::SlotsView;
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
-use crate::feature_level::LEVEL_FAULT_ISOLATION;
+use crate::feature_level::{LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS};
 use crate::ids::Actor;
 use crate::jobs::{JobClass, encode_body};
 use crate::messages::{self, Task};
@@ -39,6 +40,10 @@ impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
 
     fn has_containment(&self) -> bool {
         self.0.feature_level() >= LEVEL_FAULT_ISOLATION
+    }
+
+    fn has_large_units(&self) -> bool {
+        self.0.feature_level() >= LEVEL_LARGE_UNITS
     }
 
     fn is_memory_full(&self) -> bool {
@@ -88,6 +93,12 @@ impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
             webhook,
         };
         self.0.open_job(key, encode_body(&Task::UnitWebhook(job)));
+    }
+
+    fn call_service(&mut self, request: ServiceRequest) {
+        let key = request.from.key;
+        self.0
+            .open_job(key, encode_body(&Task::UnitRequest(request)));
     }
 
     fn warm_up(&mut self, program: Arc<Program>) {
@@ -147,6 +158,24 @@ impl UnitsSpace {
             .finish_webhook(&mut CurrentEntry(context), &sent, result);
     }
 
+    pub fn finish_request(
+        &mut self,
+        context: &mut ApplyContext<impl From<Change>>,
+        _: &OutboxJob,
+        request: &ServiceRequest,
+        result: Option<&ServiceResult>,
+    ) {
+        let result = result.cloned().unwrap_or(ServiceResult::Dropped);
+        self.0
+            .finish_request(&mut CurrentEntry(context), request, result);
+    }
+
+    /// See [`Units::service_url`].
+    #[must_use]
+    pub fn service_url(&self, request: &ServiceRequest) -> Option<&str> {
+        self.0.service_url(request)
+    }
+
     /// See [`Units::releases`].
     pub fn releases(&self) -> impl Iterator<Item = (u64, &Release)> {
         self.0.releases()
@@ -190,8 +219,35 @@ impl UnitsSpace {
             page.add(|| R::from(deployment.clone()));
         }
         for row in self.0.rows(slot) {
+            if !page.takes_unit_rows() {
+                break;
+            }
             page.add(|| R::from(row()));
         }
+    }
+
+    /// Counts the rows of all slots, one by one.
+    #[must_use]
+    pub fn row_count(&self) -> u64 {
+        let slots = (0..).map_while(Slot::new);
+        slots.map(|slot| self.0.rows(slot).count() as u64).sum()
+    }
+
+    /// The rows after `last`, which then names the last of them. Start with `None`; the result is `None` after all slots.
+    pub fn next_rows(&self, last: &mut Option<(Uuid, String)>) -> Option<Vec<Row>> {
+        let rest_of_slot = last.clone().map(|after| self.query(&Query::Rows { after }));
+        let rows = match rest_of_slot {
+            Some(Answer::Rows(rows)) if !rows.is_empty() => rows,
+            _ => {
+                let first = last.as_ref().map_or(0, |at| Slot::of(at.0).number() + 1);
+                let slots = (first..).map_while(Slot::new);
+                let rows = slots.flat_map(|slot| self.0.rows(slot)).map(|row| row());
+                rows.take(deployed::limits::PAGE_ITEMS_MAX).collect()
+            }
+        };
+        let end = rows.last()?;
+        *last = Some((end.of.key, end.key.clone()));
+        Some(rows)
     }
 }
 

@@ -86,9 +86,16 @@ async fn a_new_project_and_the_examples_build_pass_their_tests_and_deploy() {
     // The new project is the counter example under another name, here that of one of its dependencies.
     let (project, parking) = (folder.path().join("serde"), root().join("examples/parking"));
     let counter = build(&project, "serde_unit", &[]);
-    let first = build(&parking, "parking", &["--locked"]);
+    // The upgrade below also goes from one module interface to the other.
+    let first = build(
+        &parking,
+        "parking",
+        &["--locked", "--features=spacegrid-sdk/interface-1"],
+    );
     let second = build(&parking, "parking", &["--locked", "--features=v2"]);
-    cargo(&root().join("examples/counter"), &["test", "--locked"]);
+    // It shares its built dependencies with parking. `sdk/tests/guide.rs` runs its tests.
+    let seats = build(&root().join("examples/seats"), "seats", &["--locked"]);
+    cargo(&project, &["test"]);
     cargo(&parking, &["test", "--locked", "--features=v2"]);
 
     let grid = Grid::up_with(&folder.path().join("data"), &["--nodes=1", "--no-database"]);
@@ -123,5 +130,8 @@ async fn a_new_project_and_the_examples_build_pass_their_tests_and_deploy() {
     call(&["parking/garage/a", "hold", "--with", r#"{"plate": "B 1"}"#]);
     assert_eq!(deploy(&grid, &second, &[])["version"], 2);
     assert_eq!(call(&["parking/garage/a", "overview"])["free"], 2);
+
+    deploy(&grid, &seats, &["--service=payments="]);
+    assert_eq!(call(&["seats/show/a", "terms"])["seats"], 0);
     grid.stop().await;
 }

@@ -10,11 +10,11 @@ use axum::routing::get;
 use serde_json::{Value, json};
 use spacegrid_client::{AnyUpdate, Client, Code, Error, Gateways, Identity, Topic, UnitUpdate};
 use tempfile::TempDir;
-use test_support::modules::{COUNTER, PARKING_1};
+use test_support::modules::{COUNTER, FEATURES_1, PARKING_1};
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use super::deploy;
+use super::{deploy, module_file};
 use crate::support::browser::{Browser, Page, chromium};
 use crate::support::link::{Link, LinkState};
 use crate::support::{Grid, TIMEOUT, grid, person, sigkill, text, wait_for};
@@ -296,11 +296,28 @@ async fn the_npm_package_installs_type_checks_and_runs_in_node() {
     assert_eq!(manifest["version"], env!("CARGO_PKG_VERSION"));
 
     std::fs::write(app.join("main.ts"), include_str!("npm_user.ts")).expect("written");
-    let options = "main.ts --strict --skipLibCheck --module nodenext --target es2022 --lib es2022 --types node --typeRoots";
+    for (module, file) in [
+        (COUNTER, "counter.ts"),
+        (FEATURES_1, "features.ts"),
+        (PARKING_1, "parking.ts"),
+    ] {
+        // Not `.d.ts` files, which the compiler would skip.
+        let (module, file) = (module_file(module), app.join(file));
+        grid(&[
+            "unit",
+            "types",
+            path_str(module.path()),
+            "--out",
+            path_str(&file),
+        ])
+        .done();
+    }
+    let options = "main.ts parking.ts --strict --skipLibCheck --module nodenext --target es2022 --lib es2022 --types node --typeRoots";
     let mut tsc = Command::new(tools.join(".bin/tsc"));
     run(tsc.args(options.split(' ')).arg(tools.join("@types")), app).await;
 
     let secure = SecureGrid::start();
+    deploy(&secure.grid, FEATURES_1, &["--service=payments="]);
     let mut node = Command::new("node");
     node.env("NODE_EXTRA_CA_CERTS", secure.path("certs/ca.crt"))
         .args(["main.js", secure.url()])
@@ -335,13 +352,13 @@ async fn serve_parking_page(grid: &Grid) -> String {
     format!("http://{address}/?gateway={}", grid.gateway(0))
 }
 
-async fn shows(page: &mut Page, selector: &str, text: &str) {
+pub(super) async fn shows(page: &mut Page, selector: &str, text: &str) {
     let shown = format!("document.querySelector({selector:?}).innerText.includes({text:?})");
     page.until(&shown).await;
 }
 
 /// Presses a button with the keyboard, once it is visible and idle.
-async fn press(page: &mut Page, selector: &str) {
+pub(super) async fn press(page: &mut Page, selector: &str) {
     let button = format!("document.querySelector({selector:?})");
     let is_ready = format!("{button}.checkVisibility() && !{button}.ariaDisabled");
     page.until(&is_ready).await;

@@ -6,7 +6,10 @@ mod clients;
 mod export;
 mod no_apps;
 pub(crate) mod repairs;
+mod seats;
+mod services;
 mod sql;
+mod tools;
 mod upgrades;
 
 use std::io::Write as _;

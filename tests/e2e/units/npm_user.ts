@@ -2,20 +2,15 @@
 import assert from "node:assert/strict";
 import { bearer, type EntityEvent, NotFound, Spacegrid, Unauthenticated } from "spacegrid-client";
 import type { Calls } from "spacegrid-client/calls";
-
-type Count = { value: number };
-interface Counter {
-  commands: { add: { input: { amount: number }; output: Count } };
-  queries: { get: { input: Record<string, never>; output: Count } };
-  state: Count;
-  events: { changed: Count };
-}
+import type { Counter } from "./counter.js";
+import type { Account, Board } from "./features.js";
 
 const [url, token, shortToken] = process.argv.slice(2);
 let tokenRequests = 0;
 const grid = new Spacegrid({ url, deadlineMs: 60_000, identity: bearer(async () => (tokenRequests++, token)) });
 const other = new Spacegrid({ url, deadlineMs: 60_000, identity: bearer(token) });
 const visits = grid.entity<Counter>("counter/counter/visits");
+const boards = grid.entities<Board>("features/board");
 
 /** Never called. The compiler fails if it accepts one of these lines. */
 export async function wrongCalls(wallets: Calls["wallets"]["answer"]) {
@@ -25,6 +20,12 @@ export async function wrongCalls(wallets: Calls["wallets"]["answer"]) {
   await visits.command("add", { amount: "1" });
   // @ts-expect-error: an unknown field of an event
   visits.watch({ onEvent: (event) => event.data.total });
+  // @ts-expect-error: an unknown index
+  await boards.find("by_colour");
+  // @ts-expect-error: a bound of the wrong type
+  await boards.find("by_points", { from: "1" });
+  // @ts-expect-error: an unknown field of a row
+  (await boards.find("by_points")).items[0].value.colour;
   // @ts-expect-error: an unknown built-in call
   await grid.call("no_such_call", {});
   // @ts-expect-error: an unknown field of a built-in response
@@ -75,6 +76,41 @@ assert.deepEqual(await exact.command("add", { amount: 2n ** 53n + 1n }), { value
 assert.deepEqual(await grid.post("/v1/units/counter/counter/exact/add", { amount: 2n }), { value: 9007199254740995n });
 await assert.rejects(exact.command("add", { amount: 2 ** 53 + 1 }), /pass a bigint/);
 await assert.rejects(exact.command("add", { amount: NaN }), /JSON cannot hold/);
+
+// Watchers join and leave while events flow. Each gets one snapshot, and then every later event once.
+const shared = "counter/counter/shared";
+const ADDITIONS = 12;
+const watchers: Promise<number[]>[] = [];
+for (let count = 0; count < ADDITIONS; count++) {
+  const added = other.entity(shared).command("add", { amount: 1 });
+  watchers.push(new Promise((resolve, onError) => {
+    const values: number[] = [];
+    const record = ({ value }: Counter["state"]) => (values.push(Number(value)), value === ADDITIONS && resolve(values));
+    const onSnapshot = (state: Counter["state"]) => (assert.deepEqual(values, []), record(state));
+    grid.entity<Counter>(shared).watch({ onSnapshot, onEvent: ({ data }) => record(data), onError });
+  }));
+  grid.entity(shared).watch({ onSnapshot: () => assert.fail("closed") }).close();
+  await added;
+}
+for (const values of await Promise.all(watchers)) {
+  assert.deepEqual(values, values.map((_, at) => values[0] + at));
+}
+
+for (const [id, points] of [["a", 2n ** 60n], ["b", 1], ["c", 2]] as const) {
+  await grid.entity<Board>(`features/board/${id}`).command("set", { player: "ann", points });
+}
+const ranked = [];
+for await (const { id, key, value } of boards.findAll("mine", { above: 1, limit: 1 })) ranked.push([id, key, value.points]);
+assert.deepEqual(ranked, [["c", "ann", 2], ["a", "ann", 2n ** 60n]]);
+assert.deepEqual((await boards.find("all")).items.map(({ id }) => id), ["a", "b", "c"]);
+
+const member = grid.entity<Account>("features/account/bank:ann");
+let deposit: Promise<unknown> | undefined;
+const deposited = new Promise((resolve, onError) => {
+  member.watch({ onSnapshot: () => (deposit = member.command("deposit", { amount: 4 })), onEvent: ({ name }) => resolve(name), onError });
+});
+assert.equal(await deposited, "changed");
+await deposit;
 
 const stranger = new Spacegrid({ url, deadlineMs: 60_000, identity: bearer("wrong") });
 await assert.rejects(stranger.entity("counter/counter/visits").query("get", {}), Unauthenticated);

@@ -74,7 +74,7 @@ async fn drive(gateways: Vec<String>, driver: usize, load: Arc<Load>) -> (String
     }
 }
 
-async fn admin(grid: &Grid, path: &str) -> Option<Value> {
+pub(super) async fn admin(grid: &Grid, path: &str) -> Option<Value> {
     let request = http_client::plain().get(format!("{}/admin/v1/{path}", grid.last_gateway()));
     request
         .bearer_auth(grid.admin_token())
@@ -104,7 +104,7 @@ async fn change_under_a_kill(grid: &Grid, arguments: &[&str], partition: u32) {
     // A tight loop, because a deployment takes only a fraction of a second.
     while admin(grid, "units/parking")
         .await
-        .is_none_or(|now| now == before)
+        .is_none_or(|now| now["epoch"] == before["epoch"] && now["pending"].is_null())
     {
         assert!(
             change

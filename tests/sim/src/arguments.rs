@@ -57,6 +57,9 @@ pub(crate) struct Run {
     /// Plant panics in every seed, which a simulated operator skips.
     #[arg(long)]
     pub(crate) panics: bool,
+    /// Run the unit with groups, requests and row migrations in every seed.
+    #[arg(long, conflicts_with = "panics")]
+    pub(crate) bank: bool,
     /// Write a trace of every step to this file (requires --seed).
     #[arg(long, requires = "seed")]
     pub(crate) trace: Option<PathBuf>,
@@ -83,7 +86,12 @@ impl Run {
         let partitions = partitions.map(|count| format!("--partitions={count}"));
         let elastic = self.elastic.then(|| "--elastic".to_owned());
         let panics = self.panics.then(|| "--panics".to_owned());
-        bug.chain(partitions).chain(elastic).chain(panics).collect()
+        let bank = self.bank.then(|| "--bank".to_owned());
+        bug.chain(partitions)
+            .chain(elastic)
+            .chain(panics)
+            .chain(bank)
+            .collect()
     }
 }
 

@@ -29,6 +29,9 @@ pub(crate) fn run_in_process(arguments: &Run, seed: u64) -> io::Result<bool> {
     if arguments.elastic && !plan.is_elastic {
         plan = plan.elastic();
     }
+    if arguments.bank {
+        plan = plan.with_bank();
+    }
     if arguments.panics {
         plan = plan.with_panics();
     }
@@ -37,7 +40,7 @@ pub(crate) fn run_in_process(arguments: &Run, seed: u64) -> io::Result<bool> {
         plant(bug)?;
         // The planted bugs are in consensus and messaging, which the basic workload exercises harder.
         plan.has_market = false;
-        plan.has_unit = false;
+        plan.unit = None;
         plan.has_panics = arguments.panics;
         plan.faults.full_memory = false;
     }

@@ -15,18 +15,22 @@ use uuid::Uuid;
 use crate::cluster::Cluster;
 use crate::history::History;
 use crate::invariants::{RunEvent, Violation};
-use crate::plan::Plan;
+use crate::plan::{Plan, TestUnit};
 use crate::random::Random;
 use crate::requests::{Operation, Request, RequestId, Response};
 
+mod bank;
 mod halls;
 mod live;
 mod market;
+pub(crate) mod operator;
 pub(crate) mod parking;
 mod shows;
 
+use bank::Bank;
 use market::Market;
 pub use market::OutcomeCounts;
+use operator::{Operator, Workload};
 use parking::Parking;
 use shows::{HeldSeats, OwedRefund, Shows};
 
@@ -122,7 +126,7 @@ pub(crate) struct Clients {
     random: Random,
     shows: Shows,
     market: Option<Market>,
-    parking: Option<Parking>,
+    unit: Option<(Operator, Box<dyn Workload>)>,
     clients: Vec<Client>,
     waiting: BTreeMap<RequestId, usize>,
     /// Duplicate requests sent to a second node. No client waits for their replies, but the replies are still checked.
@@ -171,7 +175,10 @@ impl Clients {
             counts: Counts::default(),
             shows,
             market,
-            parking: plan.has_unit.then(|| Parking::new(plan, layout)),
+            unit: plan.unit.map(|unit| match unit {
+                TestUnit::Parking => Parking::start(plan, layout),
+                TestUnit::Bank => Bank::start(plan, layout),
+            }),
         };
         for (key, command) in creations {
             let partition = layout.partition_of(key);
@@ -215,7 +222,8 @@ impl Clients {
 
     /// Describes the deployed unit's unfinished work, if the run has a unit.
     pub(crate) fn unsettled_unit(&self, history: &History) -> Option<String> {
-        self.parking.as_ref()?.unsettled(history)
+        let (operator, _) = self.unit.as_ref()?;
+        operator.unsettled(history)
     }
 
     fn command(&mut self, partition: PartitionId, command: Command, floor: u64) -> Job {
@@ -297,11 +305,11 @@ impl Clients {
 
     /// The operator's changes go on after the faults are healed, so that every run completes all of them.
     fn next_unit_job(&mut self, number: usize, history: &History, now_ms: u64) -> Option<Job> {
-        let parking = self.parking.as_mut()?;
-        let (key, command) = match parking.change(history, now_ms) {
+        let (operator, workload) = self.unit.as_mut()?;
+        let (key, command) = match operator.change(history, now_ms) {
             Some(change) => change,
             None if self.is_closing => return None,
-            None => parking.call(self.clients[number].user)?,
+            None => workload.call(self.clients[number].user)?,
         };
         let partition = self.layout.partition_of(key);
         let floor = history.get(partition).map_or(0, |log| log.acknowledged);
@@ -454,10 +462,10 @@ impl Clients {
         check(history, &run_event)?;
         self.record_position(number, history, executed.position);
         self.remember_hold(number, &job, &executed.reply);
-        if let (Some(parking), Operation::Execute(request)) = (&mut self.parking, &job.operation)
+        if let (Some((_, workload)), Operation::Execute(request)) = (&mut self.unit, &job.operation)
             && !job.is_repeat
         {
-            parking.note_reply(&request.command, &executed.reply);
+            workload.note_reply(&request.command, &executed.reply);
         }
         if !job.is_repeat && !self.is_closing && self.random.chance(REPEAT_PERCENT) {
             job.is_repeat = true;

@@ -42,7 +42,7 @@ pub(crate) struct Cluster<'a> {
 impl Cluster<'_> {
     pub(crate) fn start(plan: &Plan) -> Self {
         simulation::begin(plan.seed);
-        if plan.has_unit {
+        if plan.unit.is_some() {
             simulation::set_segment_bytes(UNIT_SEGMENT_BYTES);
         }
         let sim = turmoil::Builder::new()

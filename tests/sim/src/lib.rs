@@ -40,8 +40,9 @@ mod provider;
 mod random;
 mod requests;
 mod run;
+mod service;
 
 pub use clients::OutcomeCounts;
 pub use invariants::UnitCounts;
-pub use plan::Plan;
+pub use plan::{Plan, TestUnit};
 pub use run::{Outcome, Summary, run};

@@ -236,6 +236,12 @@ async fn run_outbox_jobs(client: GridClient<Unit>, provider: Rc<RefCell<Provider
                     Some(Task::Signal(_) | Task::UnitWebhook(_)) => {
                         encode_result(&WebhookOutcome::Taken { status: 200 })
                     }
+                    Some(Task::UnitRequest(request)) => {
+                        let Some(result) = provider.borrow_mut().service.answer(&request) else {
+                            continue;
+                        };
+                        encode_result(&result)
+                    }
                     None => continue,
                 };
                 let number = job.number;

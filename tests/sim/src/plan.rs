@@ -23,8 +23,8 @@ pub struct Plan {
     pub has_pump: bool,
     /// Whether clients also use timed and live sales, accounts, archiving and small byte budgets. Every fifth seed does.
     pub has_market: bool,
-    /// Whether clients also deploy and call the parking example. Every seed that ends in 3 does.
-    pub has_unit: bool,
+    /// The unit that clients also deploy and call.
+    pub unit: Option<TestUnit>,
     /// Whether the autoscaler and the placement policy change the grid. Every seed that ends in 7 does, unless it has a scenario.
     pub is_elastic: bool,
     /// Whether some steps panic until an operator skips them. Every seed that ends in 1 does, unless it has a scenario.
@@ -33,6 +33,15 @@ pub struct Plan {
     pub scenario: Option<Scenario>,
     /// The kinds of faults to inject. Each run has only a subset, because together they would mask each other.
     pub faults: FaultMix,
+}
+
+/// A deployed unit with its workload.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TestUnit {
+    /// Timers, messages and whole migrations, in every seed that ends in 3.
+    Parking,
+    /// Groups, indexes, requests and row migrations, in seed 18 and every twentieth after it.
+    Bank,
 }
 
 /// A scripted sequence of faults.
@@ -118,9 +127,13 @@ impl Plan {
         if faults.membership || faults.wiped_disks {
             faults.bit_flips = false;
         }
-        let has_unit = seed % 10 == 3;
-        // Transfers between garages should cross partitions.
-        let partitions_min = if has_unit { 2 } else { 1 };
+        let unit = match seed % 20 {
+            3 | 13 => Some(TestUnit::Parking),
+            18 => Some(TestUnit::Bank),
+            _ => None,
+        };
+        // A unit's messages should cross partitions.
+        let partitions_min = if unit.is_some() { 2 } else { 1 };
         let plan = Self {
             seed,
             scenario: None,
@@ -134,7 +147,7 @@ impl Plan {
             feed_bytes_max: random.between(1_000, 60_000) as usize,
             has_pump: random.chance(50),
             has_market: seed.is_multiple_of(5),
-            has_unit,
+            unit,
             faults,
         };
         match Scenario::of(seed) {
@@ -150,7 +163,18 @@ impl Plan {
     pub fn with_panics(self) -> Self {
         Self {
             has_panics: true,
-            has_unit: false,
+            unit: None,
+            ..self
+        }
+    }
+
+    /// Runs [`TestUnit::Bank`], without planted panics.
+    #[must_use]
+    pub fn with_bank(self) -> Self {
+        Self {
+            unit: Some(TestUnit::Bank),
+            has_panics: false,
+            partitions: self.partitions.max(2),
             ..self
         }
     }

@@ -9,6 +9,8 @@ use app_rules::payments::payment::{
 };
 use uuid::Uuid;
 
+use crate::service::Service;
+
 /// The behaviour of the buyer and the bank, drawn once per payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum PayerBehaviour {
@@ -289,12 +291,16 @@ impl Payment {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Provider(BTreeMap<Uuid, Payment>);
+pub(crate) struct Provider {
+    payments: BTreeMap<Uuid, Payment>,
+    /// Its API for deployed units.
+    pub(crate) service: Service,
+}
 
 impl Provider {
     /// All payments that were opened for one of the grid's payment IDs.
     pub(crate) fn payments_of(&self, payment_id: Uuid) -> impl Iterator<Item = &Payment> {
-        let payments = self.0.values();
+        let payments = self.payments.values();
         payments.filter(move |payment| payment.payment_id == payment_id)
     }
 
@@ -307,7 +313,7 @@ impl Provider {
             ..
         } = task
         {
-            self.0.entry(job_key).or_insert(Payment {
+            self.payments.entry(job_key).or_insert(Payment {
                 payment_id: *payment_id,
                 money: *money,
                 is_hold: *is_hold,
@@ -336,7 +342,7 @@ impl Provider {
         };
         // An unknown payment is reported as declined.
         let reference = Uuid::try_parse(reference).unwrap_or_default();
-        let Some(payment) = self.0.get_mut(&reference) else {
+        let Some(payment) = self.payments.get_mut(&reference) else {
             return TaskResult::Declined;
         };
         if let Some(job_result) = payment.job_results.get(&job_key) {

@@ -39,6 +39,14 @@ pub(crate) fn outcome(outcome: &Outcome, plan: &Plan, flags: &[String], json: bo
                 "repeat": repeat_command(plan.seed, flags),
             })
         });
+        let bank = serde_json::json!({
+            "group_commands": summary.unit.group_commands,
+            "aborted_commands": summary.unit.aborted_commands,
+            "converted_rows": summary.unit.converted_rows,
+            "mixed_entries": summary.unit.mixed_entries,
+            "answers": summary.unit.answers,
+            "late_answers": summary.unit.late_answers,
+        });
         let line = serde_json::json!({
             "seed": plan.seed,
             "trace": format!("{:016x}", summary.trace),
@@ -67,6 +75,7 @@ pub(crate) fn outcome(outcome: &Outcome, plan: &Plan, flags: &[String], json: bo
             "unit_migrations": summary.unit.migrations,
             "unit_expiries": summary.unit.expiries,
             "unit_transfers": summary.unit.transfers,
+            "bank": bank,
             "nodes_started": summary.scaling.started,
             "nodes_removed": summary.scaling.removed,
             "has_weighed": summary.scaling.has_weighed,

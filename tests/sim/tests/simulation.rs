@@ -84,6 +84,17 @@ fn a_deployed_unit_runs_through_an_upgrade_and_a_rollback() {
 }
 
 #[test]
+fn groups_requests_and_row_migrations_keep_their_books_under_faults() {
+    let (passed, text) = simulate(&["run", "--seed", "18", "--json"]);
+    assert!(passed, "{text}");
+    let run: serde_json::Value = serde_json::from_str(&text).expect("one line of JSON");
+    assert_eq!(run["unit_deployments"], 3, "{run}");
+    for (figure, count) in run["bank"].as_object().expect("the bank's figures") {
+        assert!(count.as_u64() > Some(0), "no {figure}: {run}");
+    }
+}
+
+#[test]
 fn the_autoscaler_grows_and_shrinks_the_grid_under_faults() {
     let (passed, text) = simulate(&["run", "--seed", "3", "--elastic", "--json"]);
     assert!(passed, "{text}");

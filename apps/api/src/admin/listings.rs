@@ -12,7 +12,7 @@ use app_rules::domains::{self, DomainQuery, Record};
 use app_rules::ticketing::box_office::{self, HoldState, SeatIndex};
 use app_rules::{AuctionId, EventId, ItemId};
 use axum::extract::{Path, State};
-use gateway::admin::records::{RecordCursor, record_page};
+use gateway::admin::records::{RecordCursor, record_page, unit_row_page};
 use gateway::connection::http::{self, HttpResult, Listing, ok_at};
 use gateway::convert::time;
 use gateway::protocol::page::Page;
@@ -169,6 +169,9 @@ pub(super) async fn records(
     Path(partition): Path<String>,
     Listing(list): Listing,
 ) -> HttpResult {
+    if let Ok(Some(cursor)) = list.after.get() {
+        return unit_row_page(&shared, cursor).await;
+    }
     let RecordCursor(first, skip) = list.after.get()?.unwrap_or(RecordCursor(0, 0));
     let grid = shared.app_grid();
     let query = match grid.client.feature_level() >= app_rules::LEVEL_BUDGETS {
@@ -189,5 +192,5 @@ pub(super) async fn records(
         Record::UnitRow(_) | Record::Deployment(_) => (record.key(), to_raw_value(&record.data())),
         _ => (record.key(), Ok(calls::client_json(&record.data()))),
     });
-    record_page(rows.collect(), next, read_position)
+    record_page(&shared, rows.collect(), next, read_position)
 }

@@ -19,7 +19,7 @@ use gateway::admin::elastic::{DriverBody, PlacementBody, ScaleBody};
 use gateway::admin::members::{MemberBody, ReplicasBody};
 use gateway::admin::operate::Target;
 use gateway::admin::operators::NewOperator;
-use gateway::admin::units::{changes, repairs};
+use gateway::admin::units::{changes, limits, repairs};
 use gateway::people::Grant;
 use gateway::protocol::shape::checked_text;
 use gateway::protocol::unknown_fields::{self, Purpose};
@@ -53,7 +53,7 @@ fn parse<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<(), Failure> 
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
 
 /// The decoders, each with the name of its corpus folder.
-pub(crate) const BODIES: [(&str, Decoder); 36] = [
+pub(crate) const BODIES: [(&str, Decoder); 37] = [
     ("item", |bytes| {
         let body = read::<ItemBody>(bytes, Purpose::Create(misplaced_term))?;
         drop(new_item(Uuid::nil(), body));
@@ -113,6 +113,7 @@ pub(crate) const BODIES: [(&str, Decoder); 36] = [
     ("unit_edit", parse::<repairs::EditRequest>),
     ("unit_resolve", parse::<repairs::ResolveRequest>),
     ("unit_change", parse::<changes::Options>),
+    ("unit_limits", parse::<limits::LimitsRequest>),
 ];
 
 #[cfg(test)]

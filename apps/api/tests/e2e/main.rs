@@ -15,3 +15,4 @@ mod replicas;
 mod rust_client;
 mod ticketing;
 mod topics;
+mod units;

@@ -400,7 +400,9 @@ impl Life {
                 let result = encode_result(&self.provider_says(number, &task));
                 JobUpdate::Done { number, result }
             }
-            Task::Signal(_) | Task::Push(_) | Task::UnitWebhook(_) => JobUpdate::Drop { number },
+            Task::Signal(_) | Task::Push(_) | Task::UnitWebhook(_) | Task::UnitRequest(_) => {
+                JobUpdate::Drop { number }
+            }
             Task::Mail(_) | Task::Passes(_) => {
                 let outcomes = [
                     MailOutcome::Sent,

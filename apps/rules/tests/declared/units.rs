@@ -72,6 +72,7 @@ fn call(garage: &str, name: &str, input: &Value) -> units::Command {
         input: input.to_string(),
         caller: Some(Uuid::from_u128(1)),
         roles: Role::ALL.into_iter().collect(),
+        own_roles: Vec::new(),
     })
 }
 

@@ -71,11 +71,15 @@ fn visit_canonical(visit: Visitor<'_>, key: Key, json: &str) {
     }
 }
 
-/// A partition's records of deployed units in the grid, each as one field.
-pub(crate) async fn units_in_grid(api: &Api, partition: u32) -> anyhow::Result<Fields> {
+/// A partition's records of deployed units in the grid, each as one field. Only those in the sorted `buckets` are loaded.
+pub(crate) async fn units_in_grid(
+    api: &Api,
+    partition: u32,
+    buckets: &[usize],
+) -> anyhow::Result<Fields> {
     let mut fields = Fields::new();
     scan_grid(api, partition, &mut |key, json| {
-        fields.extend(unit_field(key, json))
+        fields.extend(unit_field(&key, json, buckets))
     })
     .await?;
     Ok(fields)
@@ -86,19 +90,24 @@ pub(crate) async fn units_in_sql(
     apps: &dyn Application,
     verifier: &mut Verifier,
     partition: u32,
+    buckets: &[usize],
 ) -> anyhow::Result<Fields> {
     let mut fields = Fields::new();
     scan_sql(apps, verifier, partition, Vec::new(), &mut |key, json| {
-        fields.extend(unit_field(key, json))
+        fields.extend(unit_field(&key, json, buckets))
     })
     .await?;
     Ok(fields)
 }
 
-fn unit_field((kind, entity, part): Key, json: String) -> Option<(String, String)> {
-    UNIT_RECORD_KINDS
-        .contains(&kind.as_str())
-        .then(|| (format!("{kind} {entity} {part}"), json))
+pub(crate) fn is_of_unit(kind: &str) -> bool {
+    UNIT_RECORD_KINDS.contains(&kind)
+}
+
+fn unit_field(key: &Key, json: String, buckets: &[usize]) -> Option<(String, String)> {
+    let (kind, entity, part) = key;
+    let is_wanted = is_of_unit(kind) && buckets.binary_search(&bucket_of(key)).is_ok();
+    is_wanted.then(|| (format!("{kind} {entity} {part}"), json))
 }
 
 /// Shortens a record's JSON for a message.
@@ -120,13 +129,16 @@ pub(crate) async fn compare_records(
         .output
         .bar(partitions.len() as u64, "records, by partition");
     for partition in partitions {
-        let mut unequal =
-            with_deadline_paused(deadline, unequal_buckets(apps, api, verifier, partition)).await?;
+        let mut unequal = with_deadline_paused(
+            deadline,
+            unequal_buckets(apps, api, verifier, partition, |_| true),
+        )
+        .await?;
         while !unequal.is_empty() && Instant::now() < *deadline {
             verifier.pause().await;
             tokio::time::sleep(RETRY_PAUSE).await;
             // A bucket needs to match only once, so that writes to other records do not keep the comparison from ending.
-            unequal = &unequal & &unequal_buckets(apps, api, verifier, partition).await?;
+            unequal = &unequal & &unequal_buckets(apps, api, verifier, partition, |_| true).await?;
         }
         if !unequal.is_empty() {
             run.differences
@@ -146,16 +158,20 @@ fn bucket_of(key: &Key) -> usize {
     hash(key) as usize % BUCKETS
 }
 
-async fn unequal_buckets(
+/// The buckets in which the records of the wanted kinds differ.
+pub(crate) async fn unequal_buckets(
     apps: &dyn Application,
     api: &Api,
     verifier: &mut Verifier,
     partition: u32,
+    is_wanted: fn(&str) -> bool,
 ) -> anyhow::Result<BTreeSet<usize>> {
     let (mut grid, mut sql) = (vec![0; BUCKETS], vec![0; BUCKETS]);
     let add = |sums: &mut [u64], key: Key, json: String| {
-        let sum = &mut sums[bucket_of(&key)];
-        *sum = sum.wrapping_add(hash((key, json)));
+        if is_wanted(&key.0) {
+            let sum = &mut sums[bucket_of(&key)];
+            *sum = sum.wrapping_add(hash((key, json)));
+        }
     };
     let requests = scan_grid(api, partition, &mut |key, json| add(&mut grid, key, json)).await?;
     scan_sql(apps, verifier, partition, requests, &mut |key, json| {

@@ -78,6 +78,20 @@ pub(crate) struct ListedUnit {
     pub(crate) pending: Option<Progress>,
 }
 
+impl ListedUnit {
+    /// How much of its budget the unit has used in its fullest partition.
+    pub(crate) fn budget_percent(&self) -> u64 {
+        self.fullest_partition_bytes.saturating_mul(100) / self.status.limits.unit_bytes().max(1)
+    }
+
+    /// Whether it is migrating, filling an index or deleting.
+    fn has_passes(&self) -> bool {
+        let status = &self.status;
+        let is_filling = status.indexes.values().any(|index| index.unfilled > 0);
+        is_filling || status.unmigrated > 0 || status.unmigrated_rows > 0 || status.deleting > 0
+    }
+}
+
 /// The response of `GET /admin/v1/units`.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) struct UnitListing {
@@ -87,10 +101,10 @@ pub(crate) struct UnitListing {
 }
 
 impl UnitListing {
-    /// Whether a change or a migration is unfinished.
+    /// Whether a change or a background pass is unfinished.
     pub(crate) fn has_unfinished_work(&self) -> bool {
         let mut units = self.units.iter();
-        units.any(|unit| unit.pending.is_some() || unit.status.unmigrated > 0)
+        units.any(|unit| unit.pending.is_some() || unit.has_passes())
     }
 }
 

@@ -21,7 +21,7 @@ struct Section {
     impact: &'static str,
 }
 
-const SECTIONS: [Section; 3] = [
+const SECTIONS: [Section; 4] = [
     Section {
         name: "[payments]",
         digest: |setup| &setup.payments,
@@ -36,6 +36,11 @@ const SECTIONS: [Section; 3] = [
         name: "[signals]",
         digest: |setup| &setup.signals,
         impact: "webhooks from the partitions that they lead are sent differently, or not at all",
+    },
+    Section {
+        name: "[services]",
+        digest: |setup| &setup.services,
+        impact: "units' requests from the partitions that they lead are sent differently, or not at all",
     },
 ];
 
@@ -184,6 +189,7 @@ mod tests {
             mail: "m".to_owned(),
             // An older build has no such section.
             signals: payments.replace("none", ""),
+            services: String::new(),
             certificates: certificates
                 .map(|(purpose, days_left)| CertificateExpiry {
                     purpose: *purpose,

@@ -1,7 +1,6 @@
-//! Findings about deployed units: failed tasks, blocked receivers, changes and migrations that make no progress, and size.
+//! Findings about deployed units: failed tasks, blocked receivers, work that makes no progress, indexes and size.
 
 use cli_shared::output::with_commas;
-use processing_unit::units::limits::UNIT_BYTES_MAX;
 
 use super::finding::{Finding, Severity};
 use super::observations::{ListedUnit, Observations};
@@ -21,10 +20,12 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
         findings.extend(failed_tasks(unit));
         findings.extend(blocked_receivers(unit));
         findings.extend(near_limit(unit));
+        findings.extend(incomplete_indexes(unit));
         let mut before = earlier.clone().flat_map(|earlier| &earlier.units);
         if let Some(before) = before.find(|before| before.status.unit == unit.status.unit) {
             findings.extend(waiting_change(unit, before, &listing.unreachable));
             findings.extend(stuck_migration(unit, before));
+            findings.extend(waiting_passes(unit, before));
         }
     }
 }
@@ -36,7 +37,7 @@ fn failed_tasks(ListedUnit { status, .. }: &ListedUnit) -> Option<Finding> {
         severity: Severity::Warning,
         subject: format!("unit {name}"),
         cause: format!(
-            "{} of its timers, messages and webhooks have failed, and wait for a deployment or an operator",
+            "{} of its timers, messages, requests and webhooks have failed, and wait for a deployment or an operator",
             with_commas(status.failed)
         ),
         evidence: Vec::new(),
@@ -55,14 +56,14 @@ fn blocked_receivers(ListedUnit { status, .. }: &ListedUnit) -> Option<Finding> 
         cause: "some receivers have too much failed or waiting work, so commands that send to them get `overloaded`".to_owned(),
         evidence: status.blocked.iter().cloned().collect(),
         action: format!(
-            "see `grid unit failed {name}` and `grid outbox list`; repair the entity or correct the webhook's URL, then run `grid unit retry {name}`"
+            "see `grid unit failed {name}` and `grid outbox list`; repair the entity, bring the service back or correct its URL, then run `grid unit retry {name}`"
         ),
     })
 }
 
 fn near_limit(unit: &ListedUnit) -> Option<Finding> {
     let bytes = unit.fullest_partition_bytes;
-    let (code, severity, cause) = match bytes.saturating_mul(100) / UNIT_BYTES_MAX {
+    let (code, severity, cause) = match unit.budget_percent() {
         FULL_PERCENT.. => (
             "unit_full",
             Severity::Critical,
@@ -86,17 +87,21 @@ fn near_limit(unit: &ListedUnit) -> Option<Finding> {
         evidence: vec![format!(
             "{} of {} bytes in its fullest partition",
             with_commas(bytes),
-            with_commas(UNIT_BYTES_MAX)
+            with_commas(unit.status.limits.unit_bytes())
         )],
-        action: "have the unit delete rows that it no longer needs, for example with a timer, or use `grid unit delete`"
-            .to_owned(),
+        action: format!(
+            "if the nodes have the memory, raise the limit with `grid unit limits {} --unit-bytes SIZE`; or have the unit delete rows, or use `grid unit delete`",
+            unit.status.unit
+        ),
     })
 }
 
 fn waiting_change(unit: &ListedUnit, before: &ListedUnit, unreachable: &[u32]) -> Option<Finding> {
     let pending = unit.pending.as_ref()?;
     // A partition confirms a removal only after it has deleted its entities.
-    let is_deleting = pending.action == "remove" && unit.status.entities < before.status.entities;
+    let left =
+        |ListedUnit { status, .. }: &ListedUnit| (status.entities, status.bytes, status.deleting);
+    let is_deleting = pending.action == "remove" && left(unit) < left(before);
     if unit.pending != before.pending || is_deleting {
         return None;
     }
@@ -126,14 +131,16 @@ fn waiting_change(unit: &ListedUnit, before: &ListedUnit, unreachable: &[u32]) -
 
 fn stuck_migration(unit: &ListedUnit, before: &ListedUnit) -> Option<Finding> {
     let (name, unmigrated) = (&unit.status.unit, unit.status.unmigrated);
-    let is_stuck = unmigrated > 0 && unmigrated == before.status.unmigrated;
+    let rows = unit.status.unmigrated_rows;
+    let earlier = (before.status.unmigrated, before.status.unmigrated_rows);
+    let is_stuck = (unmigrated > 0 || rows > 0) && (unmigrated, rows) == earlier;
     (is_stuck && unit.pending.is_none()).then(|| Finding {
         code: "unit_migration_stuck",
         severity: Severity::Warning,
         subject: format!("unit {name}"),
         cause: format!(
-            "{} of its entities stay unmigrated; if their migration fails, so do their calls",
-            with_commas(unmigrated)
+            "{} of its entities and {} rows stay unmigrated; if their migration fails, so do the calls that read them",
+            with_commas(unmigrated), with_commas(rows)
         ),
         evidence: Vec::new(),
         action: format!(
@@ -142,9 +149,59 @@ fn stuck_migration(unit: &ListedUnit, before: &ListedUnit) -> Option<Finding> {
     })
 }
 
+fn incomplete_indexes(ListedUnit { status, .. }: &ListedUnit) -> Option<Finding> {
+    let incomplete = status.indexes.iter().filter(|(_, index)| index.skipped > 0);
+    let evidence: Vec<String> = incomplete
+        .map(|(name, index)| format!("{name} lacks {} rows", with_commas(index.skipped)))
+        .collect();
+    (!evidence.is_empty()).then(|| Finding {
+        code: "unit_index_incomplete",
+        severity: Severity::Warning,
+        subject: format!("unit {}", status.unit),
+        cause: "queries miss some rows, because an indexed field is too long, a list or an object".to_owned(),
+        evidence,
+        action: "find the rows in the unit's SQL views, and correct them with a command or `grid unit repair`".to_owned(),
+    })
+}
+
+/// Index fills and deletions, unless they advance or wait behind a migration that does.
+fn waiting_passes(unit: &ListedUnit, before: &ListedUnit) -> Option<Finding> {
+    let remaining = |ListedUnit { status, .. }: &ListedUnit| {
+        let unfilled = status
+            .indexes
+            .iter()
+            .filter(|(_, index)| index.unfilled > 0);
+        let mut lines: Vec<String> = unfilled
+            .map(|(name, index)| {
+                let (rows, partitions) = (with_commas(index.entries), index.unfilled);
+                format!("the index {name} has {rows} rows, and waits for {partitions} partitions")
+            })
+            .collect();
+        if status.deleting > 0 {
+            lines.push(format!(
+                "{} deleted rows are not freed",
+                with_commas(status.deleting)
+            ));
+        }
+        (lines, status.unmigrated, status.unmigrated_rows)
+    };
+    let (name, now) = (&unit.status.unit, remaining(unit));
+    (!now.0.is_empty() && now == remaining(before) && unit.pending.is_none()).then(|| Finding {
+        code: "unit_background_waits",
+        severity: Severity::Warning,
+        subject: format!("unit {name}"),
+        cause: "an index fill or a deletion shows no progress; calls that need an unfilled index get `overloaded`".to_owned(),
+        evidence: now.0,
+        action: format!(
+            "check again with `grid unit describe {name}`; if it stays, see `grid unit logs {name}`, free memory, or raise the budgets or --background-share with `grid unit limits {name}`"
+        ),
+    })
+}
+
 #[cfg(test)]
 mod tests {
-    use processing_unit::units::{Progress, UnitStatus};
+    use processing_unit::units::limits::UNIT_BYTES_MAX;
+    use processing_unit::units::{IndexStatus, Progress, UnitStatus};
 
     use super::super::examine;
     use super::super::fixtures::{by_code, healthy};
@@ -222,6 +279,31 @@ mod tests {
         assert!(near.cause.contains("75 %"), "{near:?}");
         let full = by_code(&filled(UNIT_BYTES_MAX - 100), "unit_full");
         assert_eq!(full.severity, Severity::Critical);
+
+        let mut raised = filled(UNIT_BYTES_MAX);
+        latest(&mut raised).units[0].status.limits.unit_bytes = Some(2 * UNIT_BYTES_MAX);
+        assert_eq!(examine(&raised), []);
+    }
+
+    #[test]
+    fn an_index_is_reported_if_it_stalls_or_lacks_rows() {
+        let set = |unit: &mut ListedUnit, entries: u64, unfilled: u64, skipped: u64| {
+            let index = IndexStatus {
+                entries,
+                unfilled,
+                skipped,
+            };
+            unit.status
+                .indexes
+                .insert("garage/by_plate".to_owned(), index);
+        };
+        let mut observed = with_unit(|unit| set(unit, 5, 1, 0));
+        by_code(&observed, "unit_background_waits");
+        set(&mut latest(&mut observed).units[0], 6, 1, 0);
+        assert_eq!(examine(&observed), []);
+        set(&mut latest(&mut observed).units[0], 6, 0, 2);
+        let finding = by_code(&observed, "unit_index_incomplete");
+        assert_eq!(finding.evidence, ["garage/by_plate lacks 2 rows"]);
     }
 
     #[test]
@@ -250,6 +332,11 @@ mod tests {
         let mut observed = with_unit(|unit| unit.status.unmigrated = 5);
         by_code(&observed, "unit_migration_stuck");
         latest(&mut observed).units[0].status.unmigrated = 4;
+        assert_eq!(examine(&observed), []);
+
+        let mut observed =
+            with_unit(|unit| (unit.status.unmigrated, unit.status.unmigrated_rows) = (1, 9));
+        latest(&mut observed).units[0].status.unmigrated_rows = 8;
         assert_eq!(examine(&observed), []);
     }
 }

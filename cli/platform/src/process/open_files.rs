@@ -4,8 +4,8 @@
 use grid_config::GatewaySettings;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
-/// Descriptors reserved for the log, snapshots, peer connections and the database.
-const OWN_FILES: u64 = 512;
+/// Descriptors reserved for the log, snapshots, peer connections, the database and units' requests to services.
+const OWN_FILES: u64 = 768;
 
 /// Raises the open file limit to the hard limit, and caps the gateway's connections so that the reserve stays free.
 pub(crate) fn reserve_file_descriptors(mut settings: GatewaySettings) -> GatewaySettings {

@@ -86,7 +86,7 @@ impl<W: Write> UnitHistory<W> {
         format!(
             r#"{{"type":"unit_event","topic":"{}","topic_id":"{}","data":{{"entity":{},"name":{},"data":{}}},"cursor":"{cursor}","timestamp":{}}}"#,
             units::TOPIC,
-            self.entity.key,
+            event.of.key,
             Value::from(self.entity.to_string()),
             Value::from(event.name.as_str()),
             canonical(&event.data),

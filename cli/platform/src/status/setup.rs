@@ -31,6 +31,9 @@ pub(crate) struct SetupStatus {
     /// The digest of the section `[signals]` (outgoing webhooks); empty from a node of an older build.
     #[serde(default)]
     pub(crate) signals: String,
+    /// Likewise for the sections `[services]`.
+    #[serde(default)]
+    pub(crate) services: String,
     /// The certificates that the node presents or trusts.
     pub(crate) certificates: Vec<CertificateExpiry>,
 }
@@ -94,6 +97,7 @@ impl Setup {
                 payments: digest(serde_json::to_value(&settings.payments)),
                 mail: digest(serde_json::to_value(&settings.mail)),
                 signals: digest(serde_json::to_value(&settings.signals)),
+                services: digest(serde_json::to_value(&settings.services)),
                 certificates: Vec::new(),
             },
             files: files

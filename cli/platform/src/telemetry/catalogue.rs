@@ -101,7 +101,7 @@ pub(super) const SECTIONS: &[Section] = &[
         metrics: metrics! {
             Gauge Seconds grid_outside_trouble_seconds [service: stripe yookassa provider mail signal] "duration of an external service's current outage, or 0; for webhook receivers (`signal`), the longest"
             Gauge Count grid_errands_open [partition] "open outbox jobs, such as payments in progress; on the leader and its followers"
-            Gauge Count grid_errands_stuck [kind: payment refund receipt payout mail phone signal unknown] "outbox jobs that have been failing on the node for over a minute"
+            Gauge Count grid_errands_stuck [kind: payment refund receipt payout mail phone signal unknown request] "outbox jobs that have been failing on the node for over a minute"
             Gauge Count grid_errands_given_up [partition] "failed outbox jobs, no longer retried"
             Counter Count grid_mails_total [outcome: sent refused] +apps "emails that the mail server accepted or rejected"
             Gauge Count grid_mails_waiting [] +apps "emails queued on the node"
@@ -116,12 +116,18 @@ pub(super) const SECTIONS: &[Section] = &[
         metrics: metrics! {
             Gauge Count grid_unit_version [each partition unit] "the unit's active version; 0 before its first activation and during its removal"
             Gauge Count grid_unit_entities [each partition unit] "entities that have a value or a timer"
-            Gauge Bytes grid_unit_bytes [each partition unit] "logical size of the unit's entities; at most 128 MiB per partition"
+            Gauge Bytes grid_unit_bytes [each partition unit] "logical size of the unit's entities"
             Gauge Count grid_unit_unmigrated_entities [each partition unit] "entities that still need a migration"
             Gauge Count grid_unit_timers [each partition unit] "pending timers"
             Gauge Count grid_unit_waiting_messages [each partition unit] "received messages that wait for their handler"
             Gauge Count grid_unit_failed_tasks [each partition unit] "failed timers, messages and webhooks; they wait for a deployment or an operator"
             Gauge Count grid_unit_waiting_webhooks [each partition unit] "undelivered webhooks"
+            Gauge Bytes grid_unit_budget_bytes [each partition unit] "the limit of `grid_unit_bytes`, which `grid unit limits` sets"
+            Gauge Count grid_unit_unmigrated_rows [each partition unit] "rows that still need a row migration"
+            Gauge Count grid_unit_deleting_rows [each partition unit] "rows of deleted entities that are not freed yet"
+            Gauge Count grid_unit_open_requests [each partition unit] "requests to entities and services that wait for their answers"
+            Gauge Count grid_unit_unfilled_indexes [each partition unit] "new indexes that are not usable yet"
+            Gauge Count grid_unit_unindexed_rows [each partition unit] "rows that an index lacks, because a field is too long, a list or an object"
         },
     },
     Section {

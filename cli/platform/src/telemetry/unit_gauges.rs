@@ -46,4 +46,17 @@ fn publish_unit(partition: PartitionId, status: &UnitStatus) {
     set("grid_unit_waiting_messages", status.messages);
     set("grid_unit_failed_tasks", status.failed);
     set("grid_unit_waiting_webhooks", status.webhooks);
+    let indexes = || status.indexes.values();
+    set("grid_unit_budget_bytes", status.limits.unit_bytes());
+    set("grid_unit_unmigrated_rows", status.unmigrated_rows);
+    set("grid_unit_deleting_rows", status.deleting);
+    set("grid_unit_open_requests", status.requests);
+    set(
+        "grid_unit_unfilled_indexes",
+        indexes().map(|index| index.unfilled).sum(),
+    );
+    set(
+        "grid_unit_unindexed_rows",
+        indexes().map(|index| index.skipped).sum(),
+    );
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use grid::jobs::{Job, JobSpec, Jobs};
 
 use super::progress::Progress;
-use crate::job::{QueueSpec, Step, WEBHOOK_QUEUE};
+use crate::job::{QueueSpec, REQUEST_QUEUE, Step, WEBHOOK_QUEUE};
 use crate::job_runner::JobRunner;
 
 /// The grace period of a queue. A single email may be deferred for minutes, and a service's outage has its own, earlier finding.
@@ -19,12 +19,22 @@ static WEBHOOKS: JobSpec = JobSpec::new(
 .grace(QUEUE_GRACE)
 .explained_by(&["receiver_away"]);
 
+static REQUESTS: JobSpec = JobSpec::new(
+    "unit_requests",
+    "sends units' requests to outside services",
+    "`grid outbox list` shows the pending requests; correct the service, its URL or its section in [services], and they resume automatically",
+)
+.grace(Duration::from_secs(60));
+
 #[derive(Debug)]
 pub(super) struct QueueHealth(Vec<(QueueSpec, Job)>);
 
 impl QueueHealth {
     pub(super) fn new(jobs: &Jobs, runner: &dyn JobRunner) -> Self {
-        let mut all = vec![(WEBHOOK_QUEUE, jobs.register(&WEBHOOKS))];
+        let mut all = vec![
+            (WEBHOOK_QUEUE, jobs.register(&WEBHOOKS)),
+            (REQUEST_QUEUE, jobs.register(&REQUESTS)),
+        ];
         for (queue, spec) in runner.queues() {
             all.push((queue, jobs.register_for(spec, queue.name)));
         }

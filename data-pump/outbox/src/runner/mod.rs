@@ -21,11 +21,12 @@ use grid::{GridClient, OpenJobs};
 use grid_core::relay::outbox::{JobUpdate, OutboxJob};
 use grid_core::{PartitionId, Timestamp};
 use processing_unit::messages::{Task, decode_task};
+use processing_unit::units::requests::service_receiver;
 use processing_unit::{Platform, UnitKind};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use crate::job::{JobAttempt, Priority, QueueSpec, Step, WEBHOOK_QUEUE};
+use crate::job::{JobAttempt, Priority, QueueSpec, REQUEST_QUEUE, Step, WEBHOOK_QUEUE};
 use crate::job_runner::{JobRunner, RunningJob};
 use crate::webhooks::WebhookSender;
 use batched_results::{BatchedResults, RECHECK_AFTER};
@@ -50,7 +51,7 @@ static JOB: JobSpec = JobSpec::internal("outbox", "schedules outbox jobs").every
 pub struct Outbox {
     kind: &'static dyn UnitKind,
     runner: Arc<dyn JobRunner>,
-    /// Without it, no webhook is sent.
+    /// Without it, no webhook and no request of a unit is sent.
     webhooks: Option<WebhookSender>,
     progress: Progress,
 }
@@ -88,10 +89,16 @@ impl Outbox {
     }
 
     fn classify(&self, body: &[u8]) -> (QueueSpec, JobProfile) {
-        let receiver = decode_task(body).map(|Task::UnitWebhook(job)| job.webhook.receiver);
-        let (queue, priority) = match receiver {
-            Some(_) => (WEBHOOK_QUEUE, Priority::Normal),
-            None => self.runner.queue_of(body),
+        let (receiver, (queue, priority)) = match decode_task(body) {
+            Some(Task::UnitWebhook(job)) => (
+                Some(job.webhook.receiver),
+                (WEBHOOK_QUEUE, Priority::Normal),
+            ),
+            Some(Task::UnitRequest(job)) => (
+                Some(service_receiver(&job.from.unit, &job.service)),
+                (REQUEST_QUEUE, Priority::Normal),
+            ),
+            None => (None, self.runner.queue_of(body)),
         };
         let profile = JobProfile {
             kind: self.kind.job_kind(body),
@@ -130,8 +137,12 @@ async fn run(
             scan_at = now + SCAN_INTERVAL;
             seen.clear();
             for (partition, receiver) in urls.refresh(&client, outbox.kind) {
-                let schedule = queues.schedule(WEBHOOK_QUEUE);
-                schedule.lock().restart(partition, receiver, now);
+                for queue in [WEBHOOK_QUEUE, REQUEST_QUEUE] {
+                    queues
+                        .schedule(queue)
+                        .lock()
+                        .restart(partition, receiver, now);
+                }
             }
             outbox.runner.share_rate_limits(client.gateways().len());
             queue_health.refresh(&outbox.progress);
@@ -233,14 +244,20 @@ async fn attempt(
         attempt: job_attempt,
         webhooks: outbox.webhooks.as_ref(),
     };
-    let step = match decode_task(&job.body) {
+    let task = decode_task(&job.body);
+    let is_probe = matches!(&task, Some(Task::UnitRequest(request)) if !request.may_send);
+    let step = match task {
+        Some(Task::UnitRequest(request)) => {
+            catching_panic(running.send_request(outbox.kind, &request)).await
+        }
         Some(Task::UnitWebhook(job)) => match running.with_current_url(outbox.kind, &job) {
             Some(webhook) => catching_panic(running.deliver_webhook(&webhook)).await,
             None => Step::Busy,
         },
         None => catching_panic(outbox.runner.attempt(running)).await,
     };
-    if let Some(reporter) = reporter {
+    // The end of a probe does not show that the service works.
+    if let Some(reporter) = reporter.filter(|_| !(is_probe && matches!(step, Step::Done(_)))) {
         health::report(&reporter, &step);
     }
     let is_batched = matches!(step, Step::DoneBatched(_));

@@ -1,4 +1,4 @@
-//! Attempts webhooks. A unit's webhook goes to the URL that is assigned now, which may not be the one in its job.
+//! Attempts webhooks and units' requests. A unit's job goes to the URL that is assigned now, which may not be the one of its call.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -7,6 +7,7 @@ use futures_util::future::BoxFuture;
 use grid::GridClient;
 use grid_core::PartitionId;
 use processing_unit::jobs::encode_result;
+use processing_unit::units::requests::{ServiceRequest, service_receiver};
 use processing_unit::units::{UnitWebhook, UnitsSpace, webhook_receiver};
 use processing_unit::webhook::{Webhook, WebhookOutcome};
 use processing_unit::{Platform, UnitKind};
@@ -16,7 +17,7 @@ use crate::job::Step;
 use crate::job_runner::RunningJob;
 use crate::webhooks::DeliveryOutcome;
 
-/// The URLs of units' webhooks at the last scan, by partition and receiver ID.
+/// The URLs of units' webhooks and services at the last scan, by partition and receiver ID.
 #[derive(Default)]
 pub(super) struct AssignedUrls(BTreeMap<(PartitionId, Uuid), String>);
 
@@ -33,6 +34,10 @@ impl AssignedUrls {
                 for (_, release) in kind.units(state).into_iter().flat_map(UnitsSpace::releases) {
                     for (name, url) in &release.webhooks {
                         let receiver = webhook_receiver(&release.interface.name, name);
+                        self.0.insert((partition, receiver), url.clone());
+                    }
+                    for (name, url) in &release.services {
+                        let receiver = service_receiver(&release.interface.name, name);
                         self.0.insert((partition, receiver), url.clone());
                     }
                 }
@@ -66,6 +71,28 @@ impl<'a> RunningJob<'a> {
             }
             Some(webhook)
         })?
+    }
+
+    pub(super) fn send_request(
+        self,
+        kind: &dyn UnitKind,
+        request: &'a ServiceRequest,
+    ) -> BoxFuture<'a, Step> {
+        let url = self.client.inspect_if_leader(self.partition, |state| {
+            kind.units(state)?.service_url(request).map(str::to_owned)
+        });
+        Box::pin(async move {
+            match (self.webhooks, url) {
+                (Some(sender), Some(url)) => {
+                    sender
+                        .services
+                        .attempt(self.attempt, url.as_deref(), request)
+                        .await
+                }
+                (Some(_), None) => Step::Busy,
+                (None, _) => Step::Refused("this node sends no requests".to_owned()),
+            }
+        })
     }
 
     /// Makes one attempt to deliver the job's webhook.

@@ -13,32 +13,31 @@
 //! - The connection goes to the address that was checked.
 //! - A receiver that hangs delays no other receiver.
 
+pub(crate) mod connection;
 mod failing_receivers;
-mod receivers;
+pub(crate) mod receivers;
 mod secrets;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use axum::body::Bytes;
-use axum::http::{Request, StatusCode, Uri, header, response};
-use grid_config::WebhookSettings;
+use axum::http::{Request, Response, StatusCode, Uri, header, response};
+use grid_config::{ServiceSettings, WebhookSettings};
 use grid_core::Timestamp;
 use http_body_util::{BodyExt, Full};
-use http_client::{cause, tls};
-use hyper::client::conn::http1;
-use hyper_util::rt::TokioIo;
+use http_client::tls;
+use hyper::body::Incoming;
 use processing_unit::webhook::{Webhook, WebhookOutcome};
 use rustls::RootCertStore;
-use rustls::pki_types::ServerName;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use crate::job::JobAttempt;
 use crate::retry_after::retry_after;
+use crate::services::ServiceCaller;
+use connection::{connect, exchange};
 pub(crate) use failing_receivers::FailingReceivers;
 use receivers::{AddressGuard, Receiver};
 pub use secrets::Secrets;
@@ -114,6 +113,7 @@ pub struct WebhookSender {
     secrets: Secrets,
     tls: TlsConnector,
     pub(crate) failing: FailingReceivers,
+    pub(crate) services: ServiceCaller,
     /// The timeout of one delivery.
     timeout: Duration,
 }
@@ -140,13 +140,22 @@ fn connector(roots: RootCertStore) -> TlsConnector {
 impl WebhookSender {
     /// On a system without certificate authorities, only deliveries to HTTPS receivers fail.
     pub fn new(settings: &WebhookSettings, secrets: Secrets) -> Self {
+        let tls = connector(tls::system_roots().unwrap_or_else(|_| RootCertStore::empty()));
         Self {
+            services: ServiceCaller::new(AddressGuard::new(settings), tls.clone()),
             guard: AddressGuard::new(settings),
             secrets,
-            tls: connector(tls::system_roots().unwrap_or_else(|_| RootCertStore::empty())),
+            tls,
             failing: FailingReceivers::default(),
             timeout: RESPONSE_TIMEOUT,
         }
+    }
+
+    /// Adds the sections `[services.LABEL]`, for the requests of deployed units.
+    #[must_use]
+    pub fn with_services(mut self, services: &BTreeMap<String, ServiceSettings>) -> Self {
+        self.services.sections = services.values().cloned().collect();
+        self
     }
 
     /// Makes one attempt to deliver a webhook that has been pending from `since` on.
@@ -210,47 +219,18 @@ impl WebhookSender {
             .body(Full::from(webhook.body.clone()));
         let request = request.map_err(|error| error.to_string())?;
         let addresses = self.guard.addresses(receiver).await?;
-        let stream = TcpStream::connect(&addresses[..]).await;
-        let stream = stream.map_err(|error| cause(&error))?;
-        let head = match receiver.is_https {
-            false => exchange(stream, request).await?,
-            true => {
-                let name = ServerName::try_from(receiver.host.clone());
-                let name = name.map_err(|error| error.to_string())?;
-                let stream = self.tls.connect(name, stream).await;
-                exchange(stream.map_err(|error| cause(&error))?, request).await?
-            }
-        };
+        let stream = connect(&self.tls, receiver, &addresses).await?;
+        let head = exchange(stream, request, RESPONSE_BYTES_MAX, head_of).await?;
         classify(&head)
     }
 }
 
-/// Sends a request, and returns the response's head.
-async fn exchange(
-    stream: impl AsyncRead + AsyncWrite,
-    request: Request<Full<Bytes>>,
-) -> Result<response::Parts, String> {
-    let (read, write) = tokio::io::split(stream);
-    let stream = TokioIo::new(tokio::io::join(read.take(RESPONSE_BYTES_MAX), write));
-    let connected = http1::handshake(stream).await;
-    let (mut requests, connection) = connected.map_err(|error| cause(&error))?;
-    let sending = async {
-        let response = requests.send_request(request).await;
-        let (head, mut body) = response.map_err(|error| cause(&error))?.into_parts();
-        // The status is enough, but some servers log an error if their response is not read.
-        let rest = async { while let Some(Ok(_)) = body.frame().await {} };
-        let _ = tokio::time::timeout(REST_TIMEOUT, rest).await;
-        Ok(head)
-    };
-    let driving = async {
-        // The request reports the same error.
-        let _ = connection.await;
-        std::future::pending().await
-    };
-    tokio::select! {
-        head = sending => head,
-        never = driving => never,
-    }
+/// The status is enough, but some servers log an error if their response is not read.
+async fn head_of(response: Response<Incoming>) -> response::Parts {
+    let (head, mut body) = response.into_parts();
+    let rest = async { while let Some(Ok(_)) = body.frame().await {} };
+    let _ = tokio::time::timeout(REST_TIMEOUT, rest).await;
+    head
 }
 
 fn classify(head: &response::Parts) -> Result<StatusCode, DeliveryFailure> {

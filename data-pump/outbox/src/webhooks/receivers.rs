@@ -48,18 +48,18 @@ fn is_public(address: IpAddr) -> bool {
 
 /// A receiver's parsed URL.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Receiver {
-    pub(super) is_https: bool,
-    pub(super) host: String,
-    port: u16,
+pub(crate) struct Receiver {
+    pub(crate) is_https: bool,
+    pub(crate) host: String,
+    pub(crate) port: u16,
     /// The `Host` header, with the port if the URL has one.
-    pub(super) authority: String,
-    pub(super) path: PathAndQuery,
+    pub(crate) authority: String,
+    pub(crate) path: PathAndQuery,
 }
 
 impl Receiver {
     /// Returns `None` for a URL that can never be used. Passwords in URLs are not supported: the signature authenticates.
-    pub(super) fn parse(url: &str) -> Option<Self> {
+    pub(crate) fn parse(url: &str) -> Option<Self> {
         let parts = url.trim().parse::<Uri>().ok()?.into_parts();
         let is_https = match parts.scheme?.as_str() {
             "https" => true,
@@ -83,20 +83,20 @@ impl Receiver {
 }
 
 /// Finds the addresses of a name.
-pub(super) type Resolver =
+pub(crate) type Resolver =
     dyn Fn(String, u16) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>> + Send + Sync;
 
 /// The receivers that the operator allows.
 #[derive(Clone)]
-pub(super) struct AddressGuard {
+pub(crate) struct AddressGuard {
     hosts: Vec<String>,
     networks: Vec<Network>,
     allows_http: bool,
-    pub(super) resolve: Arc<Resolver>,
+    pub(crate) resolve: Arc<Resolver>,
 }
 
 impl AddressGuard {
-    pub(super) fn new(settings: &WebhookSettings) -> Self {
+    pub(crate) fn new(settings: &WebhookSettings) -> Self {
         let allowed = settings.allowed.iter();
         Self {
             networks: allowed
@@ -111,8 +111,17 @@ impl AddressGuard {
         }
     }
 
+    /// A guard for a host that the operator has named elsewhere.
+    pub(crate) fn allowing(&self, host: &str) -> Self {
+        Self {
+            hosts: vec![host.to_owned()],
+            allows_http: true,
+            ..self.clone()
+        }
+    }
+
     /// The allowed addresses of a receiver. An error may be temporary, because DNS records and settings change.
-    pub(super) async fn addresses(&self, receiver: &Receiver) -> Result<Vec<SocketAddr>, String> {
+    pub(crate) async fn addresses(&self, receiver: &Receiver) -> Result<Vec<SocketAddr>, String> {
         if !receiver.is_https && !self.allows_http {
             let text = "its address begins with http://, and signals go out encrypted: use https://, or have the operator \
                         set webhooks.allow_http";

@@ -31,9 +31,13 @@ pub(crate) fn stored(key: &str, value: Option<&str>) -> Change {
 
 /// Deploys the unit `shop` with this schema for the state of `cart`, or removes the unit.
 pub(crate) fn deployed(state: Option<&Value>) -> Change {
+    deployed_with_interface(state, 1)
+}
+
+pub(crate) fn deployed_with_interface(state: Option<&Value>, interface: u32) -> Change {
     let manifest = state.map(|state| {
         let cart = json!({"name": "cart", "state_version": 1, "state": state, "items": []});
-        json!({"name": "shop", "entities": [cart]})
+        json!({"name": "shop", "interface": interface, "entities": [cart]})
     });
     Change::from(units::Change::Deployed(Deployment {
         home: id(9),

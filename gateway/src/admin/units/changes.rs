@@ -9,16 +9,16 @@ use axum::http::Uri;
 use futures_util::future::try_join_all;
 use processing_unit::LEVEL_UNITS;
 use processing_unit::messages::Done;
-use processing_unit::units::compatibility::{deployment_breaks, rollback_breaks};
+use processing_unit::units::compatibility::{Break, Class, deployment_breaks, rollback_breaks};
 use processing_unit::units::limits::{FILE_BYTES_MAX, MODULES_MAX};
 use processing_unit::units::manifest::Manifest;
 use processing_unit::units::{
-    self, Action, ChangeRequest, Command, Kind, Release, Reply, VersionInfo,
+    self, Action, ChangeRequest, Command, Interface, Kind, Reply, VersionInfo,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::{description, existing, statuses};
+use super::{description, existing, has_large_units, statuses};
 use crate::calls::Operation;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
@@ -49,37 +49,58 @@ pub(super) fn check_operator(
 }
 
 #[derive(Serialize)]
-struct Started {
-    unit: String,
+pub(super) struct Started {
+    pub(super) unit: String,
     /// The change is complete once the unit's description has this epoch and no pending change.
-    epoch: u64,
-    /// False if this module with these webhooks was active already.
-    changed: bool,
-    /// The breaking changes that `force` has overridden.
-    forced: Vec<String>,
+    pub(super) epoch: u64,
+    /// False if the unit was already as requested.
+    pub(super) changed: bool,
+    /// The breaking changes that `force` or `allow` has waived.
+    pub(super) forced: Vec<String>,
 }
 
-/// Rejects a deployment or rollback that has breaking changes, unless it is forced.
-fn check_breaks(mut breaks: Vec<String>, force: bool) -> Result<Vec<String>, Failure> {
-    if breaks.len() > BREAKS_LISTED_MAX {
-        let more = breaks.split_off(BREAKS_LISTED_MAX).len();
-        breaks.push(format!("and {more} more"));
+/// Rejects a deployment or rollback that has breaking changes, unless all are waived. Returns the waived ones.
+fn check_breaks(breaks: Vec<Break>, force: bool, allow: &[Class]) -> Result<Vec<String>, Failure> {
+    let (waived, open): (Vec<_>, Vec<_>) = breaks
+        .into_iter()
+        .partition(|one| one.is_waived(force, allow));
+    if open.is_empty() {
+        return Ok(listed(&waived));
     }
-    match breaks.is_empty() || force {
-        true => Ok(breaks),
-        false => Err(refused(format!(
-            "this would break existing callers or state; fix it, or repeat with --force:\n- {}",
-            breaks.join("\n- ")
-        ))),
-    }
+    let flags: BTreeSet<_> = open
+        .iter()
+        .map(|one| format!("--allow {}", one.class.name()))
+        .collect();
+    let advice = match open.iter().all(|one| one.is_waived(true, &[])) {
+        true => format!(
+            "fix it, or repeat with {} (--force allows all)",
+            Vec::from_iter(flags).join(" ")
+        ),
+        false => "fix it, since no flag allows a change of grouping".to_owned(),
+    };
+    Err(refused(format!(
+        "this would break existing callers or state; {advice}:\n- {}",
+        listed(&open).join("\n- ")
+    )))
+}
+
+fn listed(breaks: &[Break]) -> Vec<String> {
+    let first = breaks.iter().take(BREAKS_LISTED_MAX);
+    let more = breaks.len().saturating_sub(BREAKS_LISTED_MAX);
+    let more = (more > 0).then(|| format!("and {more} more"));
+    first.map(ToString::to_string).chain(more).collect()
+}
+
+fn waivable(name: &str) -> Result<Class, Failure> {
+    name.parse::<Class>().map_err(Failure::bad_request)
 }
 
 /// Compares two manifests off the gateway's own threads, since large schemas take a while.
 async fn compare(
     old: &VersionInfo,
     new: Manifest,
-    check: fn(&Manifest, &Manifest) -> Vec<String>,
-) -> Result<Vec<String>, Failure> {
+    check: fn(&Manifest, &Manifest) -> Vec<Break>,
+) -> Result<Vec<Break>, Failure> {
     let old = manifest_of(old)?;
     off_thread(move || check(&old, &new)).await
 }
@@ -107,15 +128,16 @@ pub(super) async fn execute(
 }
 
 /// Returns the change's epoch.
-async fn start(
+pub(super) async fn start(
     shared: &Shared,
     operator: &AuthenticatedCaller,
     (unit, expected_epoch): (&str, u64),
     action: Action,
 ) -> Result<u64, Failure> {
     let digest = match &action {
-        Action::Deploy(release) => &release.digest,
-        Action::Rollback | Action::Remove => "",
+        Action::Deploy(release) => release.digest.clone(),
+        Action::Limit(limits) => format!("{limits:?}"),
+        Action::Rollback | Action::Remove => String::new(),
     };
     let fingerprint = format!("{unit} {expected_epoch} {} {digest}", action.name());
     let request = ChangeRequest {
@@ -135,60 +157,87 @@ async fn start(
     }
 }
 
-/// Reads `force=true` and each `webhook=NAME=URL` from a query string.
-fn deploy_options(uri: &Uri) -> Result<(bool, BTreeMap<String, String>), Failure> {
-    let (mut force, mut webhooks) = (false, BTreeMap::new());
+/// URLs by the name of a webhook or a service. An empty one turns it off.
+type Urls = BTreeMap<String, String>;
+
+#[derive(Default)]
+struct DeployOptions {
+    force: bool,
+    allow: Vec<Class>,
+    webhooks: Urls,
+    services: Urls,
+}
+
+fn deploy_options(uri: &Uri) -> Result<DeployOptions, Failure> {
+    let mut options = DeployOptions::default();
     for (option, value) in form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes()) {
         match (&*option, value.split_once('=')) {
-            ("force", None) if matches!(&*value, "true" | "false") => force = value == "true",
+            ("force", None) if matches!(&*value, "true" | "false") => {
+                options.force = value == "true"
+            }
+            ("allow", None) => options.allow.push(waivable(&value)?),
             ("webhook", Some((name, url))) => {
-                let is_web = |url: Uri| matches!(url.scheme_str(), Some("http" | "https"));
-                if !url.is_empty() && (url.len() > URL_BYTES_MAX || !url.parse().is_ok_and(is_web))
-                {
-                    return Err(Failure::bad_request(format!(
-                        "the webhook `{name}` needs a URL such as https://example.com/hook"
-                    )));
-                }
-                webhooks.insert(name.to_owned(), url.to_owned());
+                check_url(Kind::Webhook, name, url)?;
+                options.webhooks.insert(name.to_owned(), url.to_owned());
+            }
+            ("service", Some((name, url))) => {
+                check_url(Kind::Service, name, url)?;
+                options.services.insert(name.to_owned(), url.to_owned());
             }
             _ => {
                 return Err(Failure::bad_request(
-                    "the options are force=true and webhook=NAME=URL",
+                    "the options are force=true, allow=CLASS, webhook=NAME=URL and service=NAME=URL",
                 ));
             }
         }
     }
-    Ok((force, webhooks))
+    Ok(options)
 }
 
-/// Assigns each declared webhook its given URL, or else the URL that it has had.
-fn assign_webhooks(
-    release: &mut Release,
-    mut given: BTreeMap<String, String>,
-    active: Option<&VersionInfo>,
-) -> Result<(), Failure> {
-    let declared: BTreeSet<_> = release
-        .interface
-        .items(Kind::Webhook)
-        .map(|(_, item)| &item.name)
-        .collect();
-    if let Some(name) = given.keys().find(|name| !declared.contains(name)) {
-        return Err(refused(format!("the unit declares no webhook `{name}`")));
+fn check_url(kind: Kind, name: &str, url: &str) -> Result<(), Failure> {
+    if url.is_empty() {
+        return Ok(());
+    }
+    let parsed = url.parse::<Uri>().unwrap_or_default();
+    let has_login = parsed
+        .authority()
+        .is_some_and(|host| host.as_str().contains('@'));
+    let rule = if url.len() > URL_BYTES_MAX
+        || !matches!(parsed.scheme_str(), Some("http" | "https"))
+    {
+        "such as https://example.com/hook"
+    } else if kind == Kind::Service && (has_login || url.contains('#')) {
+        // The URL enters the log.
+        "without a login or a fragment: put secrets into the `headers_file` of a section [services.LABEL]"
+    } else {
+        return Ok(());
+    };
+    let text = format!("the {} `{name}` needs a URL {rule}", kind.name());
+    Err(Failure::bad_request(text))
+}
+
+/// Assigns each declared webhook or service its given URL, or else the URL that it has had.
+fn assign_urls(
+    interface: &Interface,
+    kind: Kind,
+    mut urls: Urls,
+    old: Option<&Urls>,
+) -> Result<Urls, Failure> {
+    let declared: BTreeSet<_> = interface.items(kind).map(|(_, item)| &item.name).collect();
+    let kind = kind.name();
+    if let Some(name) = urls.keys().find(|name| !declared.contains(name)) {
+        return Err(refused(format!("the unit declares no {kind} `{name}`")));
     }
     for name in declared {
-        let url = given
-            .remove(name)
-            .or_else(|| active?.webhooks.get(name).cloned());
+        let url = urls.remove(name).or_else(|| old?.get(name).cloned());
         let missing = || {
             refused(format!(
-                "the webhook `{name}` has no URL: add --webhook {name}=URL, or --webhook {name}= to send none"
+                "the {kind} `{name}` has no URL: add --{kind} {name}=URL, or --{kind} {name}= to send none"
             ))
         };
-        release
-            .webhooks
-            .insert(name.clone(), url.ok_or_else(missing)?);
+        urls.insert(name.clone(), url.ok_or_else(missing)?);
     }
-    Ok(())
+    Ok(urls)
 }
 
 /// Repeating a deployment is harmless: the same module is recognised while it is pending, and once it is active.
@@ -199,20 +248,40 @@ pub(crate) async fn deploy(
     body: Body,
 ) -> HttpResult {
     check_operator(&shared, &operator)?;
-    let (force, webhooks) = deploy_options(&uri)?;
+    let options = deploy_options(&uri)?;
     let upload_lock = Arc::clone(&shared.units.uploads).lock_owned().await;
     let file = body.bytes(FILE_BYTES_MAX).await?;
     let prepared = off_thread(move || (units::module::prepare(&file), upload_lock))
         .await?
         .0;
     let (mut release, manifest) = prepared.map_err(refused)?;
+    if manifest.version > 1 && !has_large_units(&shared) {
+        let advice = "this module uses interface 2, which needs a newer feature level: upgrade every node, then run \
+                      `grid upgrade finish`; or build the module with the SDK's feature `interface-1`";
+        return Err(refused(advice).into());
+    }
     let unit = manifest.name.clone();
     let (epoch, active, pending) = description(&shared, &unit)
         .await?
         .map_or((0, None, None), |current| {
             (current.epoch, current.active, current.pending)
         });
-    assign_webhooks(&mut release, webhooks, active.as_ref())?;
+    let (webhooks, services) = active
+        .as_ref()
+        .map(|old| (&old.webhooks, &old.services))
+        .unzip();
+    release.webhooks = assign_urls(
+        &release.interface,
+        Kind::Webhook,
+        options.webhooks,
+        webhooks,
+    )?;
+    release.services = assign_urls(
+        &release.interface,
+        Kind::Service,
+        options.services,
+        services,
+    )?;
     let mut started = Started {
         unit,
         epoch,
@@ -229,7 +298,9 @@ pub(crate) async fn deploy(
         // The coordinator rejects a second concurrent change, and gives the reason.
         (Some(_), _) | (None, None) => {}
         (None, Some(active))
-            if active.digest == release.digest && active.webhooks == release.webhooks =>
+            if active.digest == release.digest
+                && active.webhooks == release.webhooks
+                && active.services == release.services =>
         {
             return ok(&Started {
                 changed: false,
@@ -237,8 +308,8 @@ pub(crate) async fn deploy(
             });
         }
         (None, Some(active)) => {
-            started.forced =
-                check_breaks(compare(active, manifest, deployment_breaks).await?, force)?;
+            let breaks = compare(active, manifest, deployment_breaks).await?;
+            started.forced = check_breaks(breaks, options.force, &options.allow)?;
             check_module_limit(&shared, &started.unit).await?;
         }
     }
@@ -271,6 +342,9 @@ pub struct Options {
     epoch: Option<u64>,
     #[serde(default)]
     force: bool,
+    /// The classes of breaking changes that a rollback may have.
+    #[serde(default)]
+    allow: Vec<String>,
 }
 
 pub(crate) async fn change(
@@ -280,7 +354,15 @@ pub(crate) async fn change(
     body: Body,
 ) -> HttpResult {
     check_operator(&shared, &operator)?;
-    let Options { epoch, force } = body.json().await?;
+    let Options {
+        epoch,
+        force,
+        allow,
+    } = body.json().await?;
+    let allow = allow
+        .iter()
+        .map(|name| waivable(name))
+        .collect::<Result<Vec<_>, _>>()?;
     let action = match action.as_str() {
         "rollback" => Action::Rollback,
         "remove" => Action::Remove,
@@ -308,6 +390,7 @@ pub(crate) async fn change(
         forced = check_breaks(
             compare(&active, manifest_of(&previous)?, rollback_breaks).await?,
             force,
+            &allow,
         )?;
     }
     let epoch = start(&shared, &operator, (&unit, expected), action).await?;

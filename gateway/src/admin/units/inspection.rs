@@ -1,15 +1,16 @@
-//! Lists a unit's entities and failed tasks page by page, and reads one entity.
+//! Lists a unit's entities and failed tasks page by page, and likewise one entity's values.
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use axum::extract::Path;
 use axum::http::Uri;
 use processing_unit::LEVEL_FAULT_ISOLATION;
-use processing_unit::units::limits::PAGE_ITEMS_MAX;
+use processing_unit::units::limits::{ENTITY_PAGE_ITEMS_MAX, PAGE_ITEMS_MAX};
 use processing_unit::units::{Address, Answer, EntityDetails, FailedTask, Page, Query, TaskId};
 use uuid::Uuid;
 
-use super::{existing, query_all};
+use super::{existing, has_large_units, query_all};
 use crate::connection::http::{HttpResult, ok};
 use crate::failure::Failure;
 use crate::shared::{Shared, SharedState};
@@ -24,11 +25,26 @@ pub(super) fn check_level(shared: &Shared) -> Result<(), Failure> {
     }
 }
 
-/// `entity` is `type/id`.
-pub(super) fn address(unit: &str, entity: &str) -> Result<Address, Failure> {
+/// `entity` is `type/id`. Its key follows a manifest that was read after `since`.
+pub(super) async fn address(
+    shared: &Shared,
+    unit: &str,
+    entity: &str,
+    since: Instant,
+) -> Result<Address, Failure> {
     let parts = entity.split_once('/');
     let (entity, id) = parts.ok_or_else(|| Failure::bad_request("write `entity` as TYPE/ID"))?;
-    Address::new(unit, entity, id).map_err(Failure::bad_request)
+    let plain = Address::new(unit, entity, id).map_err(Failure::bad_request)?;
+    if !has_large_units(shared) {
+        return Ok(plain);
+    }
+    let member = plain.clone().into_grouped();
+    let is_grouped = match shared.units.is_grouped(&shared.grid, &plain, since).await? {
+        Some(is_grouped) => is_grouped,
+        // A forced deployment may have dropped the type, and left its entities.
+        None => stored(shared, &member).await?.is_some(),
+    };
+    Ok(if is_grouped { member } else { plain })
 }
 
 fn parameters<const N: usize>(uri: &Uri, names: [&str; N]) -> Result<[Option<String>; N], Failure> {
@@ -88,11 +104,16 @@ pub(super) async fn entities(
     ok(&page(found, unreachable, |last| last.key.to_string()))
 }
 
+/// The first page of an entity.
 pub(super) async fn stored(
     shared: &Shared,
     of: &Address,
 ) -> Result<Option<Box<EntityDetails>>, Failure> {
-    match query_latest(&shared.grid, Query::Entity { key: of.key }).await? {
+    details(shared, Query::Entity { key: of.key }).await
+}
+
+async fn details(shared: &Shared, query: Query) -> Result<Option<Box<EntityDetails>>, Failure> {
+    match query_latest(&shared.grid, query).await? {
         Answer::Entity(found) => Ok(found),
         _ => Err(Failure::unexpected("a unit's entity was expected")),
     }
@@ -100,14 +121,36 @@ pub(super) async fn stored(
 
 pub(super) async fn entity(shared: SharedState, Path(unit): Path<String>, uri: Uri) -> HttpResult {
     check_level(&shared)?;
-    let [entity] = parameters(&uri, ["entity"])?;
-    let of = address(&unit, &entity.unwrap_or_default())?;
+    let [entity, paging @ ..] = parameters(&uri, ["entity", "prefix", "after", "limit"])?;
+    let of = address(&shared, &unit, &entity.unwrap_or_default(), Instant::now()).await?;
+    let query = match paging {
+        [None, None, None] => Query::Entity { key: of.key },
+        // Until then every entity fits into one page.
+        [None, None, _] if !has_large_units(&shared) => Query::Entity { key: of.key },
+        _ if !has_large_units(&shared) => {
+            let advice = "`prefix` and `after` need a newer feature level: leave them out, or run `grid upgrade finish`";
+            return Err(Failure::refused(DEPLOYMENT_REFUSED, advice.to_owned()).into());
+        }
+        [prefix, after, limit] => Query::EntityPage {
+            key: of.key,
+            prefix: prefix.unwrap_or_default(),
+            after,
+            limit: page_limit(limit.as_deref())?,
+        },
+    };
     let missing = || {
         Failure::not_found(format!(
             "{of} does not exist: see `grid unit entities {unit}`"
         ))
     };
-    ok(&stored(&shared, &of).await?.ok_or_else(missing)?)
+    ok(&details(&shared, query).await?.ok_or_else(missing)?)
+}
+
+fn page_limit(text: Option<&str>) -> Result<u32, Failure> {
+    let most = ENTITY_PAGE_ITEMS_MAX as u32;
+    let limit = text.map_or(Some(most), |text| text.parse().ok());
+    let limit = limit.filter(|limit| (1..=most).contains(limit));
+    limit.ok_or_else(|| Failure::bad_request(format!("`limit` is a number from 1 to {most}")))
 }
 
 /// The lowest position after a cursor.
@@ -123,10 +166,10 @@ fn successor(cursor: &str) -> Option<(Uuid, TaskId)> {
 pub(super) async fn failed(shared: SharedState, Path(unit): Path<String>, uri: Uri) -> HttpResult {
     check_level(&shared)?;
     let [entity, after] = parameters(&uri, ["entity", "after"])?;
-    let only = entity
-        .map(|entity| address(&unit, &entity))
-        .transpose()?
-        .map(|only| only.key);
+    let only = match entity {
+        Some(entity) => Some(address(&shared, &unit, &entity, Instant::now()).await?.key),
+        None => None,
+    };
     let first = match after {
         Some(cursor) => successor(&cursor).ok_or_else(bad_cursor)?,
         None => (only.unwrap_or_default(), TaskId::Number(0)),

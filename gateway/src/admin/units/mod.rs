@@ -2,6 +2,7 @@
 
 pub mod changes;
 mod inspection;
+pub mod limits;
 pub mod repairs;
 
 use std::collections::BTreeMap;
@@ -10,8 +11,8 @@ use std::time::Duration;
 
 use axum::extract::{Extension, Path};
 use futures_util::future::join_all;
-use processing_unit::LEVEL_UNITS;
 use processing_unit::units::{self, Answer, Description, LogLine, Progress, Query, UnitStatus};
+use processing_unit::{LEVEL_LARGE_UNITS, LEVEL_UNITS};
 use serde::Serialize;
 use uuid::Uuid;
 
@@ -32,6 +33,8 @@ pub(super) fn routes() -> AdminRoutes<Arc<Shared>> {
         .read("/units", list)
         .change("/units", changes::deploy)
         .read("/units/{unit}", describe)
+        .read("/units/{unit}/limits", limits::show)
+        .change("/units/{unit}/limits", limits::set)
         .export("/units/{unit}/logs", logs)
         .export("/units/{unit}/entities", inspection::entities)
         .export("/units/{unit}/entity", inspection::entity)
@@ -39,6 +42,10 @@ pub(super) fn routes() -> AdminRoutes<Arc<Shared>> {
         .change("/units/{unit}/entities/{action}", repairs::edit)
         .change("/units/{unit}/failed/{action}", repairs::resolve)
         .change("/units/{unit}/{action}", changes::change)
+}
+
+fn has_large_units(shared: &Shared) -> bool {
+    shared.grid.client.feature_level() >= LEVEL_LARGE_UNITS
 }
 
 /// Sends a query to every partition. Returns the answers with their partitions' numbers, and the numbers of the others.
@@ -133,7 +140,12 @@ pub(super) async fn describe(
     if operator.read_only {
         // The URL of a webhook is often its receiver's only credential. An empty one means that the webhook is off.
         let versions = found.active.iter_mut().chain(&mut found.previous);
-        let urls = versions.flat_map(|version| version.webhooks.values_mut());
+        let urls = versions.flat_map(|version| {
+            version
+                .webhooks
+                .values_mut()
+                .chain(version.services.values_mut())
+        });
         for url in urls.filter(|url| !url.is_empty()) {
             "(hidden)".clone_into(url);
         }

@@ -2,6 +2,7 @@
 //! schema first, so that a typo does not make an entity unreadable.
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use axum::extract::Path;
 use futures_util::future::try_join_all;
@@ -9,13 +10,13 @@ use processing_unit::units::compatibility::check_value;
 use processing_unit::units::limits::{
     KEY_BYTES_MAX, PAGE_ITEMS_MAX, PAYLOAD_BYTES_MAX, TASK_BYTES_MAX, VALUE_BYTES_MAX,
 };
-use processing_unit::units::manifest::EntityManifest;
+use processing_unit::units::manifest::{EntityManifest, ItemManifest};
 use processing_unit::units::{
     Address, Answer, Command, Edit, Json, Kind, Query, Reply, Resolution, TaskId,
 };
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::changes::{check_operator, execute, refused};
 use super::existing;
@@ -133,7 +134,7 @@ pub(super) async fn edit(
         expected,
         force,
     } = body.json().await?;
-    let to = address(&unit, &entity)?;
+    let to = address(&shared, &unit, &entity, Instant::now()).await?;
     if row.as_ref().is_some_and(|row| {
         !(1..=KEY_BYTES_MAX).contains(&row.len()) || row.contains(char::is_control)
     }) {
@@ -178,6 +179,19 @@ pub(super) async fn edit(
     ok(&json!({"unit": unit, "entity": entity}))
 }
 
+fn input_schema(handler: &ItemManifest) -> Value {
+    match handler.item.kind {
+        Kind::Request => handler.input.clone(),
+        // The manifest does not say whose answers a reply handler gets.
+        Kind::Reply => json!({
+            "type": "object",
+            "required": ["context", "answer", "late"],
+            "properties": {"context": true, "answer": true, "late": {"type": "boolean"}},
+        }),
+        _ => handler.data.clone(),
+    }
+}
+
 async fn checked_input(
     shared: &Shared,
     of: &Address,
@@ -195,16 +209,17 @@ async fn checked_input(
     let failed = tasks
         .first()
         .filter(|first| first.key == of.key && first.task == *task);
-    let is_webhook = failed.is_some_and(|failed| failed.kind == Kind::Webhook);
-    let input = parse(
-        "input",
-        text,
-        if is_webhook {
-            PAYLOAD_BYTES_MAX
-        } else {
-            TASK_BYTES_MAX
-        },
-    )?;
+    let bytes_max = match failed.map(|failed| failed.kind) {
+        Some(Kind::Service) => {
+            let text = "the service may have seen this request, so its input cannot change: retry it as it is";
+            return Err(Failure::bad_request(text));
+        }
+        Some(Kind::Webhook) => PAYLOAD_BYTES_MAX,
+        // An answer with its context.
+        Some(Kind::Reply) | None => VALUE_BYTES_MAX + 2 * TASK_BYTES_MAX,
+        Some(_) => TASK_BYTES_MAX,
+    };
+    let input = parse("input", text, bytes_max)?;
     // A repeated request finds no task here, and gets its first reply from the partition.
     if let Some(failed) = failed.filter(|_| !force) {
         let items = declaration(shared, of).await?.items;
@@ -212,7 +227,7 @@ async fn checked_input(
             .iter()
             .find(|one| one.item.kind == failed.kind && one.item.name == failed.name);
         declared
-            .map_or(Ok(()), |one| check_value(&one.data, &input))
+            .map_or(Ok(()), |one| check_value(&input_schema(one), &input))
             .map_err(|reason| needs_force(&reason))?;
     }
     Ok(input)
@@ -237,12 +252,13 @@ pub(super) async fn resolve(
         ))
         .into());
     }
+    let began = Instant::now();
     let resolution =
         match (action.as_str(), input, &tasks[..]) {
             ("discard", None, _) => Resolution::Discard,
             ("retry", None, _) => Resolution::Retry(None),
             ("retry", Some(text), [only]) => {
-                let of = address(&unit, &only.entity)?;
+                let of = address(&shared, &unit, &only.entity, began).await?;
                 Resolution::Retry(Some(
                     checked_input(&shared, &of, &only.task, (&text, force)).await?,
                 ))
@@ -254,7 +270,7 @@ pub(super) async fn resolve(
         };
     let mut by_home: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for TaskName { entity, task } in tasks {
-        let key = address(&unit, &entity)?.key;
+        let key = address(&shared, &unit, &entity, began).await?.key;
         let home = shared.units.homes[shared.grid.layout.partition_of(key).0 as usize];
         by_home.entry(home).or_default().push((key, task));
     }

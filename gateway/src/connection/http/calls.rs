@@ -24,11 +24,13 @@ use crate::protocol::shape::checked_text;
 use crate::protocol::text::Text;
 use crate::shared::Shared;
 use crate::units::check_stray;
-use crate::units::routes::{self, HANDLER_PATH, request_of};
+use crate::units::routes::{self, FIND_PATH, HANDLER_PATH, find_uri, request_of};
 
 pub(super) fn routes(table: &'static CallTable) -> Router<Arc<Shared>> {
     let of_units = on(MethodFilter::GET.or(MethodFilter::POST), serve_unit);
-    let router = Router::new().route(HANDLER_PATH, of_units);
+    let router = Router::new()
+        .route(HANDLER_PATH, of_units)
+        .route(FIND_PATH, on(MethodFilter::GET, serve_find));
     table.iter().fold(router, |router, call| {
         let method = MethodFilter::try_from(call.method.clone()).unwrap_or(MethodFilter::POST);
         let methods = match call.takes_put {
@@ -45,8 +47,8 @@ pub(super) fn routes(table: &'static CallTable) -> Router<Arc<Shared>> {
 /// Looks up the call of a request that has been routed.
 pub(super) fn call_of(table: &'static CallTable, request: &Request) -> Option<&'static Call> {
     let pattern = request.extensions().get::<MatchedPath>()?.as_str();
-    if pattern == HANDLER_PATH {
-        return routes::call_of(table, request.method());
+    if matches!(pattern, HANDLER_PATH | FIND_PATH) {
+        return routes::call_of(table, pattern, request.method());
     }
     let has_method = |call: &&Call| match *request.method() {
         Method::HEAD => call.method == Method::GET,
@@ -94,7 +96,7 @@ async fn serve_unit(
     let (caller, key) = caller_and_key(&shared, call, &parts)?;
     let path = RawPathParams::from_request_parts(&mut parts, &()).await;
     let path = path.map_err(|_| Failure::bad_request("the path is not UTF-8"))?;
-    let path: Vec<_> = path.iter().map(|(_, part)| part.to_owned()).collect();
+    let path: Vec<_> = path.iter().map(|(_, part)| part).collect();
     let uri = parts.uri.clone();
     let Ok(body) = Body::from_request(Request::from_parts(parts, body), &shared).await;
     let ignored_fields = body.ignored_fields();
@@ -122,6 +124,20 @@ async fn serve_unit(
     let done = call.begin((&shared, by), raw, Read::Linearizable)?.await?;
     ignored_fields.note(done.ignored_fields);
     Ok(json_response(call.status, done.json, None))
+}
+
+/// Serves a unit's listing or index at its own path.
+async fn serve_find(
+    State(shared): State<Arc<Shared>>,
+    request: Request,
+) -> Result<Response, Problem> {
+    let call = call_of(shared.calls, &request).ok_or_else(no_method)?;
+    let (mut parts, body) = request.into_parts();
+    let path = RawPathParams::from_request_parts(&mut parts, &()).await;
+    let path = path.map_err(|_| Failure::bad_request("the path is not UTF-8"))?;
+    let path: Vec<_> = path.iter().map(|(_, part)| part).collect();
+    parts.uri = find_uri(&path, &parts.uri)?;
+    Box::pin(serve(shared, call, Request::from_parts(parts, body))).await
 }
 
 async fn serve(

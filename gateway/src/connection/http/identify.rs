@@ -15,7 +15,7 @@ use crate::people::authorisation::{self, RoutePermission};
 use crate::people::{Caller, Identified, PeerAddress};
 use crate::protocol::code::ErrorCode;
 use crate::shared::{Shared, SharedState};
-use crate::units::routes::HANDLER_PATH;
+use crate::units::routes::{FIND_PATH, HANDLER_PATH};
 
 /// Forwards the request with its [`Identified`] caller, or responds with the rejection.
 pub(super) async fn identify(shared: SharedState, request: Request, next: Next) -> HttpResult {
@@ -51,7 +51,7 @@ async fn identified(
     let route_permission = match call {
         Some(call) => RoutePermission::For(call.action),
         None if shared.calls.iter().any(|call| call.has_path(pattern)) => RoutePermission::NoMethod,
-        None if pattern == HANDLER_PATH => RoutePermission::NoMethod,
+        None if matches!(pattern, HANDLER_PATH | FIND_PATH) => RoutePermission::NoMethod,
         None => authorisation::route_permission(&request.method, pattern, shared.app.route_rules()),
     };
     let action = match route_permission {

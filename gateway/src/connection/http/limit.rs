@@ -1,5 +1,5 @@
-//! The outermost middleware: checks the host name and proxy headers, rate-limits by IP address, and adds default security
-//! headers.
+//! The outermost middleware: checks the host name and proxy headers, rate-limits by IP address, and adds the CORS and
+//! default security headers.
 
 use axum::extract::Request;
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
@@ -7,11 +7,13 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
 use super::calls::{call_of, cost};
+use super::cors::Cors;
 use super::discard;
 use super::problem::Problem;
 use crate::edge::Peer;
 use crate::failure::Failure;
 use crate::people::PeerAddress;
+use crate::protocol::code::ErrorCode;
 use crate::shared::{Shared, SharedState};
 
 /// Defaults for every response: browsers must treat it as data, not as a page, and must not frame it.
@@ -38,14 +40,22 @@ const HEADERS: [(HeaderName, HeaderValue); 5] = [
 /// Forwards the request, or responds with `forbidden` or `rate_limited`.
 pub(super) async fn limit(shared: SharedState, request: Request, next: Next) -> Response {
     let request = discard::on_rejection(request);
-    let mut response = match admit(&shared, &request) {
-        Ok(()) => next.run(request).await,
-        Err(failure) => Problem::from(failure).into_response(),
+    let cors = Cors::of(&shared.identity, &request);
+    let preflight = cors.as_ref().and_then(|cors| cors.preflight(&request));
+    let mut response = match (admit(&shared, &request), preflight) {
+        (Ok(()), None) => next.run(request).await,
+        (Ok(()), Some(passed)) => passed,
+        // A page cannot read a failed preflight, so the real request gets the 429.
+        (Err(failure), Some(passed)) if failure.code != ErrorCode::Forbidden => passed,
+        (Err(failure), _) => Problem::from(failure).into_response(),
     };
     if response.status() != StatusCode::SWITCHING_PROTOCOLS {
         let headers = response.headers_mut();
         for (name, value) in HEADERS {
             headers.entry(name).or_insert(value);
+        }
+        if let Some(cors) = cors {
+            cors.add_to(headers);
         }
     }
     response

@@ -4,6 +4,7 @@
 mod admin_fields;
 mod answer;
 pub mod calls;
+mod cors;
 mod discard;
 mod extract;
 mod identify;

@@ -73,8 +73,13 @@ impl Claims {
         methods.any(|method| wanted.iter().any(|one| one == method))
     }
 
-    /// The roles in `claim`, and Keycloak's roles for the realm and for `client`.
+    /// The built-in roles among [`Self::role_names`].
     pub(crate) fn roles(&self, claim: &str, client: &str) -> Roles {
+        Roles::of(self.role_names(claim, client))
+    }
+
+    /// The roles in `claim`, and Keycloak's roles for the realm and for `client`.
+    pub(crate) fn role_names(&self, claim: &str, client: &str) -> impl Iterator<Item = &str> {
         let named = match self.others.get(claim) {
             Some(Value::Array(names)) => names.as_slice(),
             Some(one) => std::slice::from_ref(one),
@@ -84,7 +89,7 @@ impl Claims {
         let client = self.resource_access.get(client);
         let client = client.into_iter().flat_map(|access| &access.roles);
         let keycloaks = realm.chain(client).map(String::as_str);
-        Roles::of(named.iter().filter_map(Value::as_str).chain(keycloaks))
+        named.iter().filter_map(Value::as_str).chain(keycloaks)
     }
 }
 

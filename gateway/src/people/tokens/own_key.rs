@@ -66,7 +66,7 @@ impl IdentityPublicKey {
 pub struct TokenSpec<'a> {
     /// The token's subject.
     pub user: Uuid,
-    /// Names of roles: `bidder`, `host`, `manager`, `admin`.
+    /// Names of roles: `bidder`, `host`, `manager`, `admin`, or a unit's as `UNIT:NAME`.
     pub roles: &'a [String],
     /// When it is issued, in seconds since the Unix epoch.
     pub issued_at_s: u64,

@@ -22,6 +22,7 @@ use crate::failure::{Detail, Failure};
 use crate::people::caller::Caller;
 use crate::people::profile_claims::ProfileClaimsCache;
 use crate::people::roles::{Role, Roles};
+use crate::people::unit_roles::UnitRoleSets;
 use crate::protocol::code::ErrorCode;
 
 const TOKEN_BYTES_MAX: usize = 16 << 10;
@@ -252,7 +253,12 @@ impl Verifier {
     }
 
     /// Verifies a token and returns its caller, with an unspecified IP address.
-    pub(crate) async fn verify(&self, token: &str, now_s: u64) -> Result<Caller, TokenError> {
+    pub(crate) async fn verify(
+        &self,
+        token: &str,
+        now_s: u64,
+        sets: &UnitRoleSets,
+    ) -> Result<Caller, TokenError> {
         if token.len() > TOKEN_BYTES_MAX {
             return Err(TokenError::Malformed);
         }
@@ -265,6 +271,10 @@ impl Verifier {
         if header.crit.is_some() || key_id.is_some_and(|id| id.len() > KEY_ID_BYTES_MAX) {
             return Err(TokenError::Malformed);
         }
+        let unit_roles = |claims: &Claims, rules: &ClaimRules| {
+            let names = claims.role_names(&rules.roles_claim, &rules.client);
+            sets.store(names, (now_s, claims.exp))
+        };
         let own = self
             .own
             .iter()
@@ -277,9 +287,11 @@ impl Verifier {
             let caller = caller(&claims, &own.rules);
             return match &own.restricted {
                 Some(restricted) if !restricted.may_sign_for(&caller) => Err(TokenError::Claims),
+                Some(_) => Ok(caller),
                 // The operator issues tokens of the grid's own key, mostly to machines and door scanners.
-                _ => Ok(Caller {
-                    has_second_factor: own.restricted.is_none(),
+                None => Ok(Caller {
+                    has_second_factor: true,
+                    unit_roles: unit_roles(&claims, &own.rules),
                     ..caller
                 }),
             };
@@ -301,6 +313,7 @@ impl Verifier {
         }
         let mut caller = caller(&claims, rules);
         caller.has_second_factor = claims.has_method(&provider.second_factor_amr);
+        caller.unit_roles = unit_roles(&claims, rules);
         self.profile_claims.remember(caller.user, claims.others());
         Ok(caller)
     }

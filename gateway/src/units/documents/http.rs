@@ -1,4 +1,4 @@
-//! The OpenAPI document: a path for each command and query, and the unit's webhooks.
+//! The OpenAPI document: a path for each command, query, listing and index, and the unit's webhooks.
 
 use processing_unit::units::Kind;
 use processing_unit::units::limits::ID_BYTES_MAX;
@@ -8,11 +8,11 @@ use serde_json::{Map, Value, json};
 use super::schemas::{Schemas, reference};
 use super::{
     IDEMPOTENCY_KEY, description, error_code, error_detail, handlers, has_input, info, is_public,
-    items, role_names, summary,
+    items, pages, role_names, summary,
 };
 
 /// The status, the name in `components.responses`, and the description of the errors of all calls.
-const ERRORS: [[&str; 3]; 8] = [
+const ERRORS: [[&str; 3]; 9] = [
     ["400", "BadRequest", "The input is invalid."],
     ["401", "Unauthenticated", "The token is missing or invalid."],
     ["403", "Forbidden", "The caller may not make this call."],
@@ -25,6 +25,11 @@ const ERRORS: [[&str; 3]; 8] = [
         "409",
         "Rejected",
         "`unit_rejected` or `unit_failed`, with the cause in `data.reason`. Nothing has changed.",
+    ],
+    [
+        "429",
+        "TooManyRequests",
+        "The caller's request rate, or their quota in this unit, is used up.",
     ],
     [
         "503",
@@ -52,6 +57,10 @@ pub(crate) fn openapi(manifest: &Manifest, version: u32) -> Value {
             let operation = operation(entity, handler, &mut schemas);
             paths.insert(path, json!({method: operation}));
         }
+        for item in pages::of(entity) {
+            let path = format!("/v1/units/{unit}/{}/{}", entity.name, item.item.name);
+            paths.insert(path, json!({"get": find(entity, item, &mut schemas)}));
+        }
         for item in items(entity, Kind::Webhook) {
             let kind = format!("{unit}.{}.{}", entity.name, item.item.name);
             let operation = webhook(&kind, entity, item, &mut schemas);
@@ -59,7 +68,13 @@ pub(crate) fn openapi(manifest: &Manifest, version: u32) -> Value {
         }
     }
     let tags = manifest.entities.iter();
-    let tags = tags.map(|entity| json!({"name": entity.name, "description": entity.description}));
+    let tags = tags.map(|entity| {
+        let groups = match entity.grouped {
+            true => "\n\nAn ID is `GROUP` or `GROUP:MEMBER`. One command can change several entities of a group.",
+            false => "",
+        };
+        json!({"name": entity.name, "description": format!("{}{groups}", entity.description).trim_start()})
+    });
     let about = format!(
         "The commands and queries of the unit `{unit}`. Live updates use the WebSocket API: see /v1/units/{unit}/asyncapi.json."
     );
@@ -82,10 +97,8 @@ fn parameter(name: &str) -> Value {
     json!({"$ref": format!("#/components/parameters/{name}")})
 }
 
-fn operation(entity: &EntityManifest, handler: &ItemManifest, schemas: &mut Schemas) -> Value {
-    let id = format!("{}.{}", entity.name, handler.item.name);
-    let input = has_input(handler).then(|| schemas.add(&format!("{id}.input"), &handler.input));
-    let output = schemas.add(&format!("{id}.output"), &handler.output);
+/// The parts of an operation that do not depend on its input.
+fn outline(id: &str, entity: &EntityManifest, handler: &ItemManifest, output: &Value) -> Value {
     let mut security = vec![json!({"trusted": []}), json!({"token": []})];
     security.extend(is_public(handler).then(|| json!({})));
     let mut operation = json!({
@@ -95,11 +108,28 @@ fn operation(entity: &EntityManifest, handler: &ItemManifest, schemas: &mut Sche
         "description": description(handler),
         "security": security,
         "x-roles": role_names(handler),
-        "responses": {"200": {"description": "Success.", "content": content(&output)}},
+        "responses": {"200": {"description": "Success.", "content": content(output)}},
     });
     for [status, name, _] in ERRORS {
         operation["responses"][status] = json!({"$ref": format!("#/components/responses/{name}")});
     }
+    operation
+}
+
+fn find(entity: &EntityManifest, item: &ItemManifest, schemas: &mut Schemas) -> Value {
+    let id = format!("{}.{}.find", entity.name, item.item.name);
+    let mut operation = outline(&id, entity, item, &pages::page(entity, item, schemas));
+    let input = json!({"properties": pages::conditions(item)});
+    operation["description"] = format!("{} {}", description(item), pages::order(item)).into();
+    operation["parameters"] = query_parameters(&input, schemas).into();
+    operation
+}
+
+fn operation(entity: &EntityManifest, handler: &ItemManifest, schemas: &mut Schemas) -> Value {
+    let id = format!("{}.{}", entity.name, handler.item.name);
+    let input = has_input(handler).then(|| schemas.add(&format!("{id}.input"), &handler.input));
+    let output = schemas.add(&format!("{id}.output"), &handler.output);
+    let mut operation = outline(&id, entity, handler, &output);
     let mut parameters = vec![parameter("EntityId")];
     let is_command = handler.item.kind == Kind::Command;
     parameters.extend(is_command.then(|| parameter("IdempotencyKey")));

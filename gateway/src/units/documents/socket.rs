@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 use super::schemas::Schemas;
 use super::{
     IDEMPOTENCY_KEY, description, error_code, error_detail, handlers, has_input, info, items,
-    permission, role_names, summary,
+    pages, permission, role_names, summary,
 };
 
 /// The parts of the document that depend on the manifest.
@@ -39,6 +39,9 @@ pub(crate) fn asyncapi(manifest: &Manifest, version: u32) -> Value {
         });
         for handler in handlers(entity) {
             parts.add_call(entity, handler, &address);
+        }
+        for item in pages::of(entity) {
+            parts.add_find(unit, entity, item);
         }
         // Without a watch handler, clients cannot subscribe to the entity's events.
         for watch in items(entity, Kind::Watch) {
@@ -112,6 +115,25 @@ impl Parts {
         }
         let name = format!("{base}.{kind}");
         self.outputs.insert(name.clone(), output);
+        self.requests.insert(name, message);
+    }
+
+    fn add_find(&mut self, unit: &str, entity: &EntityManifest, item: &ItemManifest) {
+        let mut data = pages::conditions(item);
+        data["entity_type"] = json!({"const": format!("{unit}/{}", entity.name)});
+        data["name"] = json!({"const": item.item.name});
+        let data =
+            json!({"type": "object", "required": ["entity_type", "name"], "properties": data});
+        let fields = json!({"type": {"const": "unit_find"}, "id": id(), "data": data});
+        let message = json!({
+            "summary": summary(item),
+            "description": format!("{} {}", description(item), pages::order(item)),
+            "x-roles": role_names(item),
+            "payload": object(fields, &["id"]),
+        });
+        let name = format!("{}.{}.find", entity.name, item.item.name);
+        let page = pages::page(entity, item, &mut self.schemas);
+        self.outputs.insert(name.clone(), page);
         self.requests.insert(name, message);
     }
 

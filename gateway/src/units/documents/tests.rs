@@ -30,8 +30,7 @@ fn of_module(bytes: &[u8]) -> (Value, Value) {
 }
 
 fn of_items(items: &Value) -> (Value, Value) {
-    let manifest =
-        json!({"name": "shop", "entities": [{"name": "cart", "state_version": 1, "items": items}]});
+    let manifest = json!({"name": "shop", "interface": 2, "roles": ["clerk"], "entities": [{"name": "cart", "state_version": 1, "items": items}]});
     let json = Json::parse(manifest.to_string().as_bytes(), usize::MAX).expect("JSON");
     documents(&Manifest::parse(&json).expect("a valid manifest"))
 }
@@ -205,6 +204,29 @@ fn lists_and_objects_in_a_query_string_are_json() {
         {"name": "tags", "in": "query", "required": false, "content": {"application/json": {"schema": properties["tags"]}}},
     ]);
     assert_eq!(*parameters, expected);
+}
+
+#[test]
+fn only_indexes_with_roles_are_described_and_their_pages_are_typed() {
+    let line = json!({"type": "object", "properties": {"price": {"type": "integer"}}});
+    let (http, socket) = of_items(&json!([
+        {"kind": "collection", "name": "lines", "data": line},
+        {"kind": "index", "name": "by_price", "collection": "lines", "fields": ["price"], "roles": ["clerk"]},
+        {"kind": "index", "name": "inner", "collection": "lines", "fields": ["price"]},
+        {"kind": "listing", "name": "all", "roles": ["user"]},
+    ]));
+    let paths = ["/v1/units/shop/cart/all", "/v1/units/shop/cart/by_price"];
+    assert_eq!(keys(&http["paths"]), paths);
+    assert_eq!(http["paths"][paths[1]]["get"]["x-roles"], json!(["clerk"]));
+    assert!(http["info"].to_string().contains("shop:clerk"));
+    let find = json!({"type": "unit_find", "data": {"entity_type": "shop/cart", "name": "by_price", "from": 5}});
+    assert_eq!(matching(&socket, &find), ["cart.by_price.find"]);
+    let schema = &socket["x-reply-data"]["cart.by_price.find"];
+    for (price, is_valid) in [(json!(5), true), (json!("5"), false)] {
+        let page =
+            json!({"items": [{"id": "a", "key": "k", "value": {"price": price}}], "next": null});
+        assert_eq!(accepts(&socket, schema, &page), is_valid);
+    }
 }
 
 #[test]

@@ -1,25 +1,29 @@
 //! Finds the changes between two versions of a unit that would break its callers or its stored state.
 
+mod finding;
 mod schema;
 
 use serde_json::Value;
 
 use crate::interface::{Audience, Item, Kind, Role};
 use crate::manifest::{EntityManifest, ItemManifest, Manifest};
+pub use finding::{Break, Class};
 pub use schema::check_value;
 use schema::{UnknownField, accepts};
 
 /// The reasons why `new` cannot replace `old` safely; empty if it can.
 #[must_use]
-pub fn deployment_breaks(old: &Manifest, new: &Manifest) -> Vec<String> {
+pub fn deployment_breaks(old: &Manifest, new: &Manifest) -> Vec<Break> {
     entity_breaks(old, new, |before, after| {
-        let mut found = state_breaks(before, after);
-        found.extend(
-            before
-                .items
-                .iter()
-                .filter_map(|item| item_break(item, after)),
-        );
+        let (from, to) = (before.state_version, after.state_version);
+        let mut found = match migrations(after, from, to) {
+            Some(steps) => state_breaks(before, after, &steps),
+            None => vec![Class::Data.because(format!(
+                "the state version changes from {from} to {to}, but a migration is missing"
+            ))],
+        };
+        let items = before.items.iter();
+        found.extend(items.flat_map(|item| item_breaks(item, before, after)));
         found
     })
 }
@@ -27,104 +31,180 @@ pub fn deployment_breaks(old: &Manifest, new: &Manifest) -> Vec<String> {
 fn entity_breaks(
     old: &Manifest,
     new: &Manifest,
-    check: fn(&EntityManifest, &EntityManifest) -> Vec<String>,
-) -> Vec<String> {
+    check: fn(&EntityManifest, &EntityManifest) -> Vec<Break>,
+) -> Vec<Break> {
     let mut breaks = Vec::new();
     for before in &old.entities {
-        let Some(after) = new.entity(&before.name) else {
-            breaks.push(format!("the entity type `{}` is removed", before.name));
+        let name = &before.name;
+        let Some(after) = new.entity(name) else {
+            breaks.push(Class::Data.because(format!("the entity type `{name}` is removed")));
             continue;
         };
-        let found = check(before, after);
-        breaks.extend(found.iter().map(|one| format!("{}: {one}", before.name)));
+        let mut found = check(before, after);
+        if before.grouped != after.grouped {
+            found.push(Class::Grouping.because(
+                "its grouping cannot change, even by force: declare a type with another name",
+            ));
+        }
+        breaks.extend(found.into_iter().map(|one| one.within(name)));
     }
     breaks
 }
 
-/// The reasons why `target` may lose, or be unable to read, the state, timers and messages that `active` has written. Callers are
-/// not considered, because a rollback is meant to take new features away. The state machine checks the reverse migrations.
+/// The reasons why `target` may lose, or be unable to read, the state and the tasks that `active` has written. Callers are not
+/// considered, because a rollback is meant to take new features away. The state machine checks that no reverse step is missing.
 #[must_use]
-pub fn rollback_breaks(active: &Manifest, target: &Manifest) -> Vec<String> {
+pub fn rollback_breaks(active: &Manifest, target: &Manifest) -> Vec<Break> {
     entity_breaks(active, target, |writer, reader| {
-        let mut found = match writer.state_version == reader.state_version {
-            true => state_breaks(writer, reader),
-            false => Vec::new(),
-        };
-        let tasks = writer
-            .items
-            .iter()
-            .filter(|one| matches!(one.item.kind, Kind::Timer | Kind::Message));
-        found.extend(tasks.filter_map(|item| item_break(item, reader)));
+        let (from, to) = (writer.state_version, reader.state_version);
+        let mut found = Vec::new();
+        if let Some(back) = migrations(writer, from, to) {
+            found = state_breaks(writer, reader, &back);
+            // Equal schemas prove nothing here: a migration may have turned euros into cents.
+            let forward = migrations(writer, to, from).unwrap_or_default();
+            let one_way = forward
+                .iter()
+                .filter(|step| !converts(&back, step.collection.as_deref()));
+            found.extend(one_way.map(|Item { kind, name, .. }| {
+                Class::Data.because(format!("{} `{name}` has no reverse", kind.name()))
+            }));
+        }
+        let tasks = writer.items.iter().filter(|one| is_task(one.item.kind));
+        found.extend(tasks.flat_map(|item| item_breaks(item, writer, reader)));
         found
     })
 }
 
-fn state_breaks(old: &EntityManifest, new: &EntityManifest) -> Vec<String> {
-    let (from, to) = (old.state_version, new.state_version);
-    if from != to {
-        let is_missing = new.interface().migrations(from, to).is_none();
-        let reason =
-            format!("the state version changes from {from} to {to}, but a migration is missing");
-        return is_missing.then_some(reason).into_iter().collect();
-    }
-    let check = |(view, collection, schema): (String, Option<&str>, &Value)| {
+const fn is_task(kind: Kind) -> bool {
+    matches!(
+        kind,
+        Kind::Timer | Kind::Message | Kind::Request | Kind::Reply
+    )
+}
+
+fn migrations(entity: &EntityManifest, from: u32, to: u32) -> Option<Vec<&Item>> {
+    let steps = entity.interface().migrations(from, to)?;
+    Some(steps.iter().map(|at| &entity.items[*at].item).collect())
+}
+
+/// Whether any of the migrations can change a collection, or the state. Beside row migrations, a migration sees only the state.
+fn converts(steps: &[&Item], collection: Option<&str>) -> bool {
+    steps.iter().any(|step| {
+        let is_by_row =
+            |other: &&Item| other.kind == Kind::RowMigration && other.versions == step.versions;
+        step.collection.as_deref() == collection || !steps.iter().any(is_by_row)
+    })
+}
+
+fn state_breaks(old: &EntityManifest, new: &EntityManifest, steps: &[&Item]) -> Vec<Break> {
+    let check = |(_, collection, schema): (String, Option<&str>, &Value)| {
         let label = collection.map_or("the state".to_owned(), |c| format!("the collection `{c}`"));
-        let reason = match new.views().find(|(other, _, _)| *other == view) {
-            Some((_, _, reader)) => accepts(reader, schema, UnknownField::Lost).err()?,
+        let reason = match new.row_schema(collection) {
+            _ if converts(steps, collection) => return None,
+            Some(reader) => accepts(reader, schema, UnknownField::Lost).err()?,
             None => "it is removed".to_owned(),
         };
-        Some(format!("{label} changes without a migration: {reason}"))
+        Some(Class::Data.because(format!("{label} changes without a migration: {reason}")))
     };
     old.views().filter_map(check).collect()
 }
 
-fn item_break(old: &ItemManifest, entity: &EntityManifest) -> Option<String> {
+fn item_breaks(old: &ItemManifest, before: &EntityManifest, after: &EntityManifest) -> Vec<Break> {
     let Item { kind, name, .. } = &old.item;
-    if matches!(kind, Kind::Collection | Kind::Migration) {
-        return None;
-    }
+    let class = match kind {
+        // An outside service has its own contract, and open requests need only their reply handlers.
+        Kind::Collection | Kind::Migration | Kind::RowMigration | Kind::Service => {
+            return Vec::new();
+        }
+        Kind::Index if !old.item.has_roles() => return Vec::new(),
+        _ if is_task(*kind) => Class::Tasks,
+        _ => Class::Api,
+    };
     let is_successor = |new: &&ItemManifest| {
         let is_kind =
             new.item.kind == *kind || (*kind, new.item.kind) == (Kind::Query, Kind::Watch);
         is_kind && new.item.name == *name
     };
-    let reason = match entity.items.iter().find(is_successor) {
-        Some(new) => compare(old, new).err()?,
-        None => "it is removed".to_owned(),
+    let successor = after.items.iter().find(is_successor);
+    let access = successor.and_then(|new| lost_access(&old.item, &new.item));
+    let form = match (successor, kind) {
+        (None, _) => Err("it is removed".to_owned()),
+        (Some(new), Kind::Index | Kind::Listing) => {
+            compare_pages((&old.item, before), (&new.item, after))
+        }
+        (Some(new), _) => compare_payloads(old, new),
     };
-    Some(format!("{} `{name}`: {reason}", kind.name()))
+    let place = format!("{} `{name}`", kind.name());
+    let found = [(Class::Access, access), (class, form.err())].into_iter();
+    found
+        .filter_map(|(class, reason)| Some(class.because(reason?).within(&place)))
+        .collect()
 }
 
-fn compare(old: &ItemManifest, new: &ItemManifest) -> Result<(), String> {
-    let keeps_access = |role: &&Role| {
-        let covers = |by: &Role| {
-            by == *role
+fn lost_access(old: &Item, new: &Item) -> Option<String> {
+    let admits = |role: Role| {
+        new.roles.iter().any(|by| {
+            *by == role
                 || *by == Role::Anyone
-                || (*by == Role::User && **role != Role::Anyone)
-                || (*by, **role) == (Role::Manager, Role::Admin)
-        };
-        new.item.roles.iter().any(covers)
+                || (*by == Role::User && role != Role::Anyone)
+                || (*by, role) == (Role::Manager, Role::Admin)
+        })
     };
-    if let Some(role) = old.item.roles.iter().find(|role| !keeps_access(role)) {
-        return Err(format!("the role {} loses access", role.name()));
+    let built_in = old.roles.iter().find(|role| !admits(**role));
+    let own = old
+        .own_roles
+        .iter()
+        .find(|role| !admits(Role::User) && !new.own_roles.contains(role));
+    if let Some(role) = built_in.map(|role| role.name()).or(own.map(String::as_str)) {
+        return Some(format!("the role {role} loses access"));
     }
-    match (old.item.audience, new.item.audience) {
-        (Audience::Exported, Audience::Watchers) => {
-            return Err("it is no longer exported".to_owned());
-        }
+    match (old.audience, new.audience) {
+        (Audience::Exported, Audience::Watchers) => Some("it is no longer exported".to_owned()),
         (Audience::Exported | Audience::Watchers, Audience::Private) => {
-            return Err("it becomes private".to_owned());
+            Some("it becomes private".to_owned())
         }
-        _ => {}
+        _ => None,
     }
-    let input = |reason| format!("existing input would be rejected or ignored: {reason}");
-    let output = |reason| format!("its readers would get values that they do not expect: {reason}");
-    accepts(&new.input, &old.input, UnknownField::Lost).map_err(input)?;
-    accepts(&old.output, &new.output, UnknownField::Ignored).map_err(output)?;
-    match old.item.kind {
-        Kind::Timer | Kind::Message => {
-            accepts(&new.data, &old.data, UnknownField::Lost).map_err(input)
+}
+
+fn check_input(reader: &Value, writer: &Value) -> Result<(), String> {
+    accepts(reader, writer, UnknownField::Lost)
+        .map_err(|reason| format!("existing input would be rejected or ignored: {reason}"))
+}
+
+fn check_output(reader: &Value, writer: &Value) -> Result<(), String> {
+    accepts(reader, writer, UnknownField::Ignored)
+        .map_err(|reason| format!("its readers would get values that they do not expect: {reason}"))
+}
+
+fn compare_payloads(old: &ItemManifest, new: &ItemManifest) -> Result<(), String> {
+    check_input(&new.input, &old.input)?;
+    if is_task(old.item.kind) {
+        // The new version reads the answers and tasks that the old one has left.
+        check_output(&new.output, &old.output)?;
+        return check_input(&new.data, &old.data);
+    }
+    check_output(&old.output, &new.output)?;
+    check_output(&old.data, &new.data)
+}
+
+/// Callers get the stored values themselves from a listing or an index, so even a migration can break them.
+fn compare_pages(
+    (old, before): (&Item, &EntityManifest),
+    (new, after): (&Item, &EntityManifest),
+) -> Result<(), String> {
+    if let (Some(earlier), Some(later)) = (&old.index, &new.index) {
+        if old.collection != new.collection || earlier.fields != later.fields {
+            return Err(
+                "its collection, fields or order change: add an index with another name".to_owned(),
+            );
         }
-        _ => accepts(&old.data, &new.data, UnknownField::Ignored).map_err(output),
+        if earlier.own != later.own {
+            return Err("its restriction to the caller's own rows changes".to_owned());
+        }
+    }
+    match [before, after].map(|entity| entity.row_schema(old.collection.as_deref())) {
+        [Some(reader), Some(writer)] => check_output(reader, writer),
+        _ => Ok(()),
     }
 }

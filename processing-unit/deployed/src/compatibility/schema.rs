@@ -4,6 +4,7 @@
 use serde_json::{Map, Number, Value};
 
 use crate::json::Json;
+use crate::manifest::schema::is_decimal;
 
 /// Nested alternatives can take exponential time, so the check gives up after this many comparisons.
 const STEPS_MAX: u32 = 100_000;
@@ -268,6 +269,14 @@ impl Check<'_> {
                 let fits = low <= from && to <= high;
                 fits.then_some(())
                     .ok_or_else(|| error_at(path, "may be out of range"))
+            }
+            // The SDK and `schemars` mark the same decimals in different ways.
+            "string"
+                if [reader, writer]
+                    .into_iter()
+                    .all(|one| is_decimal(&Value::Object(one.clone()))) =>
+            {
+                Ok(())
             }
             "string" => compare_keywords(
                 reader,

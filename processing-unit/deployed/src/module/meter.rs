@@ -8,6 +8,7 @@ use wasm_encoder::{BlockType, Encode as _, InstructionSink, ValType};
 use wasmparser::{FuncToValidate, FunctionBody, Operator, ValidatorResources};
 
 use super::rewrite::invalid;
+use super::writes::{Mark, Tracker};
 use crate::limits::{MEMORY_PAGES_MAX, STACK_VALUES_MAX};
 
 pub(crate) const STOP_STACK: i32 = 1;
@@ -16,6 +17,8 @@ pub(crate) const STOP_MEMORY: i32 = 2;
 const CHARGE_FUEL_MIN: u64 = 48;
 /// The cost of a charge point itself.
 const CHARGE_FUEL: u64 = 4;
+/// The interpreter folds locals and constants into the instruction that uses them. In interface 2, this many in a row are free.
+const FREE_OPERANDS_MAX: u32 = 2;
 /// The cost of growing the memory by one page.
 const GROW_FUEL: i64 = 10_000;
 /// Copying or filling memory costs one unit of fuel for 2^4 bytes.
@@ -38,6 +41,7 @@ enum Insertion {
     BeforeCall,
     BeforeCopy,
     BeforeGrow,
+    BeforeWrite(Mark),
 }
 
 /// The insertions with their offsets in the file, in ascending order.
@@ -50,6 +54,9 @@ struct Plan {
     enclosing: Vec<usize>,
     is_after_branch: bool,
     has_calls: bool,
+    is_v2: bool,
+    /// The number of directly preceding instructions that only name an operand.
+    operands: u32,
 }
 
 impl Plan {
@@ -79,7 +86,13 @@ impl Plan {
         {
             self.add_charge_point(offset);
         }
-        self.charge(fuel_of(operator));
+        self.operands = match operator {
+            O::LocalGet { .. } | O::I32Const { .. } | O::I64Const { .. } => self.operands + 1,
+            _ => 0,
+        };
+        if !(self.is_v2 && (1..=FREE_OPERANDS_MAX).contains(&self.operands)) {
+            self.charge(fuel_of(operator));
+        }
         match operator {
             O::Block { .. } | O::If { .. } => self.enclosing.push(self.current),
             O::Loop { .. } => {
@@ -146,22 +159,38 @@ pub(super) fn meter(
     function: FuncToValidate<ValidatorResources>,
     body: &FunctionBody<'_>,
     counters: Counters,
+    is_v2: bool,
 ) -> Result<Vec<u8>, String> {
     let mut validator = function.into_validator(Default::default());
     let mut reader = body.get_binary_reader();
     validator.read_locals(&mut reader).map_err(invalid)?;
     reader.set_features(*validator.features());
     let (locals, code_start) = (validator.len_locals(), reader.original_position());
-    let (mut plan, mut operands) = (Plan::default(), 0);
+    let (mut plan, mut operands) = (
+        Plan {
+            is_v2,
+            ..Plan::default()
+        },
+        0,
+    );
     plan.add_charge_point(code_start);
     // The interpreter clears the locals.
     plan.charge(u64::from(locals / 4));
+    let tracker = is_v2.then(|| Tracker::new(body));
+    let mut tracker = tracker.transpose().map_err(invalid)?;
     while !reader.eof() {
         let offset = reader.original_position();
         let operator = reader.read_operator().map_err(invalid)?;
+        let height = validator.operand_stack_height();
         validator.op(offset, &operator).map_err(invalid)?;
         operands = validator.operand_stack_height().max(operands);
         plan.add(&operator, offset, reader.original_position())?;
+        if let Some(tracker) = &mut tracker
+            && let Some(mark) = tracker.add(&operator, (height, validator.operand_stack_height()))
+        {
+            plan.charge(mark.fuel());
+            plan.insertions.push((offset, Insertion::BeforeWrite(mark)));
+        }
     }
     validator
         .finish(reader.original_position())
@@ -179,7 +208,8 @@ pub(super) fn meter(
     let mut out = Vec::with_capacity(body.as_bytes().len() * 3 / 2);
     (groups.get_count() + 2).encode(&mut out);
     out.extend(part(groups.original_position(), code_start));
-    for (count, added) in [(1_u32, ValType::I64), (2, ValType::I32)] {
+    let narrow = if is_v2 { 4 } else { 2 };
+    for (count, added) in [(1_u32, ValType::I64), (narrow, ValType::I32)] {
         count.encode(&mut out);
         added.encode(&mut out);
     }
@@ -203,7 +233,7 @@ pub(super) fn meter(
     Ok(out)
 }
 
-/// Writes metering code. Its numbers are the indexes of three added locals.
+/// Writes metering code. Its numbers are the indexes of added locals.
 struct Writer {
     counters: Counters,
     fuel: u32,
@@ -232,6 +262,7 @@ impl Writer {
                 code.local_get(self.depth).global_set(self.counters.depth);
                 return;
             }
+            Insertion::BeforeWrite(mark) => return mark.write(&mut code, self.fuel, self.operand),
             Insertion::Charge(cost) => code.global_get(fuel).i64_const(cost.cast_signed()),
             Insertion::BeforeCopy => {
                 code.local_tee(self.operand).global_get(fuel);

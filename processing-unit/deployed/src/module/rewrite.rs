@@ -1,9 +1,9 @@
 //! Validates a module and rewrites its sections. The result has no custom sections, counts its own fuel and stack depth, and
-//! exports every mutable global so that the host can reset it.
+//! exports every mutable global so that the host can reset it. A module of interface 2 also records its writes to memory.
 
 use wasm_encoder::{
-    CodeSection, ConstExpr, ExportKind, ExportSection, GlobalSection, GlobalType, RawSection,
-    ValType,
+    CodeSection, ConstExpr, ExportKind, ExportSection, GlobalSection, GlobalType, MemorySection,
+    MemoryType, RawSection, ValType,
 };
 use wasmparser::{
     BinaryReaderError, Encoding, ExportSectionReader, ExternalKind, GlobalSectionReader,
@@ -14,8 +14,12 @@ use super::meter::{self, Counters};
 use crate::limits::MEMORY_PAGES_MAX;
 use crate::names::truncate;
 
-/// The import module of version 1 of the module interface.
-pub(crate) const IMPORT_MODULE: &str = "spacegrid_v1";
+/// The import modules of the two versions of the module interface.
+pub(crate) const IMPORTS_V1: &str = "spacegrid_v1";
+pub(crate) const IMPORTS_V2: &str = "spacegrid_v2";
+pub(crate) const INIT: &str = "spacegrid_init";
+/// The added memory, with a byte for each [`BLOCK_BYTES`] of the module's own.
+pub(crate) const MARKS: &str = "marks";
 pub(crate) const MEMORY: &str = "memory";
 pub(crate) const CALL: &str = "spacegrid_call";
 pub(crate) const DESCRIBE: &str = "spacegrid_describe";
@@ -23,6 +27,7 @@ pub(crate) const DESCRIBE: &str = "spacegrid_describe";
 pub(crate) const FUEL: &str = "fuel";
 /// The global that says why the metering code has trapped: [`STOP_STACK`], [`STOP_MEMORY`], or 0.
 pub(crate) const STOP: &str = "stop";
+pub(crate) use super::writes::BLOCK_BYTES;
 pub(crate) use meter::{STOP_MEMORY, STOP_STACK};
 
 const FUNCTIONS_MAX: u32 = 20_000;
@@ -61,9 +66,33 @@ struct Rewriter {
     counters: Option<Counters>,
     code: CodeSection,
     functions_left: u32,
+    is_v2: bool,
+    has_initialiser: bool,
 }
 
-pub(super) fn rewrite(file: &[u8]) -> Result<Vec<u8>, String> {
+pub(super) struct Rewritten {
+    pub(super) module: Vec<u8>,
+    /// The version of the module interface that it imports.
+    pub(super) interface: u32,
+    pub(super) has_initialiser: bool,
+}
+
+/// The name under which a mutable global is exported.
+pub(super) fn global_name(index: u32) -> String {
+    format!("global{index}")
+}
+
+pub(super) const fn memory_type(minimum: u64, maximum: Option<u64>) -> MemoryType {
+    MemoryType {
+        minimum,
+        maximum,
+        memory64: false,
+        shared: false,
+        page_size_log2: None,
+    }
+}
+
+pub(super) fn rewrite(file: &[u8]) -> Result<Rewritten, String> {
     if !file.starts_with(b"\0asm") {
         return Err("the file is not a WebAssembly module: deploy the .wasm file that `cargo build --release --target \
                     wasm32-unknown-unknown` writes"
@@ -83,7 +112,9 @@ pub(super) fn rewrite(file: &[u8]) -> Result<Vec<u8>, String> {
         match validator.payload(&payload).map_err(invalid)? {
             ValidPayload::Func(function, body) => {
                 let counters = rewriter.counters.ok_or_else(|| missing_export(CALL))?;
-                rewriter.code.raw(&meter::meter(function, &body, counters)?);
+                rewriter
+                    .code
+                    .raw(&meter::meter(function, &body, counters, rewriter.is_v2)?);
                 rewriter.functions_left -= 1;
                 if rewriter.functions_left == 0 {
                     rewriter.out.section(&rewriter.code);
@@ -93,7 +124,11 @@ pub(super) fn rewrite(file: &[u8]) -> Result<Vec<u8>, String> {
         }
     }
     rewriter.counters.ok_or_else(|| missing_export(CALL))?;
-    Ok(rewriter.out.finish())
+    Ok(Rewritten {
+        module: rewriter.out.finish(),
+        interface: if rewriter.is_v2 { 2 } else { 1 },
+        has_initialiser: rewriter.has_initialiser,
+    })
 }
 
 fn missing_export(name: &str) -> String {
@@ -115,7 +150,7 @@ impl Rewriter {
             Payload::StartSection { .. } => {
                 return Err("the module has a start function, which units cannot have".to_owned());
             }
-            Payload::ImportSection(imports) => check_imports(imports)?,
+            Payload::ImportSection(imports) => self.is_v2 = check_imports(imports)?,
             Payload::FunctionSection(functions) => {
                 check_limit(functions.count(), FUNCTIONS_MAX, "functions")?
             }
@@ -146,13 +181,19 @@ impl Rewriter {
                 }
             }
             Payload::MemorySection(memories) => {
+                let mut with_marks = MemorySection::new();
                 for memory in memories.clone() {
-                    let pages = memory.map_err(invalid)?.initial;
+                    let memory = memory.map_err(invalid)?;
+                    with_marks.memory(memory_type(memory.initial, memory.maximum));
                     check_limit(
-                        pages * 64,
+                        memory.initial * 64,
                         MEMORY_PAGES_MAX * 64,
                         "KiB of memory at its start",
                     )?;
+                }
+                if self.is_v2 {
+                    self.out.section(with_marks.memory(memory_type(1, Some(1))));
+                    return Ok(());
                 }
             }
             _ => {}
@@ -205,19 +246,33 @@ impl Rewriter {
             (DESCRIBE, ExternalKind::Func, ExportKind::Func),
             (MEMORY, ExternalKind::Memory, ExportKind::Memory),
         ];
-        for (name, kind, export_kind) in needed {
+        let find = |name, kind| {
             let mut all = original.clone().into_iter().flatten();
-            let found = all.find(|export| export.name == name && export.kind == kind);
-            exports.export(
-                name,
-                export_kind,
-                found.ok_or_else(|| missing_export(name))?.index,
-            );
+            all.find(|export| export.name == name && export.kind == kind)
+        };
+        for (name, kind, export_kind) in needed {
+            let found = find(name, kind).ok_or_else(|| missing_export(name))?;
+            exports.export(name, export_kind, found.index);
         }
         exports.export(FUEL, ExportKind::Global, counters.fuel);
         exports.export(STOP, ExportKind::Global, counters.stop);
-        for index in self.mutable_globals.iter().chain([&counters.depth]) {
-            exports.export(&format!("global{index}"), ExportKind::Global, *index);
+        for index in &self.mutable_globals {
+            exports.export(&global_name(*index), ExportKind::Global, *index);
+        }
+        if self.is_v2 {
+            // Under this name, the depth that the initialiser leaves is not stored.
+            exports.export("depth", ExportKind::Global, counters.depth);
+            exports.export(MARKS, ExportKind::Memory, 1);
+            if let Some(init) = find(INIT, ExternalKind::Func) {
+                exports.export(INIT, ExportKind::Func, init.index);
+                self.has_initialiser = true;
+            }
+        } else {
+            exports.export(
+                &global_name(counters.depth),
+                ExportKind::Global,
+                counters.depth,
+            );
         }
         self.out.section(&self.globals).section(&exports);
         self.counters = Some(counters);
@@ -225,19 +280,29 @@ impl Rewriter {
     }
 }
 
-fn check_imports(imports: &ImportSectionReader<'_>) -> Result<(), String> {
+/// Returns whether the module uses interface 2.
+fn check_imports(imports: &ImportSectionReader<'_>) -> Result<bool, String> {
+    let mut interface = None;
     for import in imports.clone() {
         let import = import.map_err(invalid)?;
         let advice = match import.module {
-            IMPORT_MODULE if matches!(import.ty, TypeRef::Func(_)) => continue,
+            IMPORTS_V1 | IMPORTS_V2 if *interface.get_or_insert(import.module) != import.module => {
+                "A unit uses one version of the module interface: build all of it with the same SDK"
+            }
+            IMPORTS_V1 | IMPORTS_V2 if matches!(import.ty, TypeRef::Func(_)) => continue,
             module if module.starts_with("wasi") => {
                 "Units have no WASI, because files, clocks and the network differ between replicas: build for wasm32-unknown-unknown"
             }
-            module if module.starts_with("spacegrid_") && module != IMPORT_MODULE => {
-                "This grid supports version 1 of the module interface: upgrade the grid, or use its SDK"
+            module if module.contains("wbindgen") || import.name.starts_with("__wb") => {
+                "A library expects a browser, usually for the time or for random numbers; `cargo tree --target \
+                 wasm32-unknown-unknown -i wasm-bindgen` names it. Use chrono with `default-features = false`, and uuid without \
+                 `v4`, `v7` and `js`. Take the time from `context.now()`, and new IDs from `context.new_id()`"
+            }
+            module if module.starts_with("spacegrid_") && interface != Some(module) => {
+                "This grid supports versions 1 and 2 of the module interface: upgrade the grid, or use its SDK"
             }
             _ => {
-                "A unit may import only the functions of `spacegrid_v1`: remove the library that needs this import"
+                "A unit may import only the functions of the module interface: remove the library that needs this import"
             }
         };
         let (module, name) = (truncate(import.module, 64), truncate(import.name, 64));
@@ -245,5 +310,6 @@ fn check_imports(imports: &ImportSectionReader<'_>) -> Result<(), String> {
             "the module imports {name:?} from {module:?}. {advice}"
         ));
     }
-    check_limit(imports.count(), 64_u32, "imports")
+    check_limit(imports.count(), 64_u32, "imports")?;
+    Ok(interface == Some(IMPORTS_V2))
 }

@@ -1,29 +1,24 @@
-//! The state of one call: its inputs, its private view of the entity's values, and its buffered effects. Each import is a method.
+//! The state of one call: its inputs, its drafts of entities, and its buffered effects. Each import is a method.
 
-use std::collections::BTreeMap;
-use std::ops::Bound;
+mod rows;
+mod sends;
+
 use std::sync::Arc;
 
 use grid_core::Timestamp;
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
-use crate::interface::{Audience, Item, Kind, Role, Roles};
+use crate::interface::{Audience, Kind, Role, Roles};
 use crate::json::Json;
 use crate::limits::{
-    CALL_EVENTS_MAX, CALL_LOGS_MAX, CALL_SENDS_MAX, KEY_BYTES_MAX, MANIFEST_BYTES_MAX,
-    PAYLOAD_BYTES_MAX, TASK_BYTES_MAX, TEXT_BYTES_MAX, VALUE_BYTES_MAX,
+    CALL_LOGS_MAX, KEY_BYTES_MAX, MANIFEST_BYTES_MAX, TEXT_BYTES_MAX, VALUE_BYTES_MAX,
 };
-use crate::messages::{Cause, Failure, Outcome, Release};
 use crate::names::{Address, check_name, truncate};
-
-/// The end of the year 9999. Later timers are set to this time, so that sums of times cannot overflow.
-const TIME_MS_MAX: u64 = 253_402_300_799_999;
-/// The cost of copying one key of the entity's map.
-const COPY_FUEL: u64 = 20;
-
-/// An entity's ordered map.
-pub(crate) type Values = BTreeMap<Arc<str>, Json>;
+use crate::outcome::{Cause, Failure, Outcome};
+use crate::release::Release;
+use crate::requests::Outgoing;
+use crate::store::{Access, Cost, Member, Scope};
 
 /// Ends the call early, with this outcome.
 pub(super) type Stop = Outcome;
@@ -31,13 +26,17 @@ pub(super) type Stop = Outcome;
 /// The effects of a call, which the host commits only if the call succeeds.
 #[derive(Debug, Default)]
 pub(crate) struct Effects {
-    /// `None` deletes the key.
-    pub(crate) writes: BTreeMap<Arc<str>, Option<Json>>,
-    pub(crate) events: Vec<(String, Audience, Json)>,
-    /// By handler name and key. `None` cancels the timer.
-    pub(crate) timers: BTreeMap<(String, String), Option<(Timestamp, Json)>>,
-    pub(crate) messages: Vec<(Address, String, Json)>,
-    pub(crate) webhooks: Vec<(String, Json)>,
+    /// The called entity comes first. Each event, message, webhook and request names its sender by a position in this list.
+    pub(crate) members: Vec<Member>,
+    pub(crate) events: Vec<(usize, String, Audience, Json)>,
+    pub(crate) messages: Vec<(usize, Address, String, Json)>,
+    pub(crate) webhooks: Vec<(usize, String, Json)>,
+    pub(crate) requests: Vec<Outgoing>,
+    pub(crate) request_senders: Vec<usize>,
+    /// The migrations of the rows and members that the call has read.
+    pub(crate) migration: Cost,
+    /// Whether the call has failed because of [`Access::StateOnly`].
+    pub(crate) needs_rows: bool,
     pub(crate) logs: Vec<String>,
     pub(super) reply: Option<Json>,
     /// The host's work beyond the fixed prices of the imports.
@@ -50,6 +49,7 @@ pub(crate) struct Inputs {
     pub(crate) input: Arc<str>,
     pub(crate) caller: Option<Uuid>,
     pub(crate) roles: Roles,
+    pub(crate) own_roles: Vec<String>,
     /// A message's sender, as `type/id`.
     pub(crate) sender: Option<String>,
     pub(crate) now: Timestamp,
@@ -61,13 +61,19 @@ pub(crate) struct Inputs {
 pub(crate) struct Frame {
     /// `None` while the module describes itself.
     handler: Option<(Arc<Release>, Kind)>,
-    /// The index of the entity type.
+    /// The index of the called entity's type.
     pub(super) entity: usize,
-    id: Arc<str>,
+    /// The position of the member that the imports apply to.
+    selected: usize,
     inputs: Inputs,
-    /// The entity's own map, until `next_key` needs a copy with this call's writes.
-    values: Arc<Values>,
-    has_copy: bool,
+    access: Access,
+    /// `None` in migrations.
+    scope: Option<Scope>,
+    /// This field and the next serve the price of `next_key` with [`Access::Small`].
+    has_written: bool,
+    uncopied_rows: u64,
+    /// See [`Self::take_fuel`].
+    fuel: u64,
     drawn: u64,
     /// The bytes that the import `read` copies next.
     pending: Option<Pending>,
@@ -107,33 +113,102 @@ fn checked_key(bytes: &[u8]) -> Result<&str, Stop> {
     }
 }
 
-fn json(label: &str, bytes: &[u8], bytes_max: usize) -> Result<Json, Stop> {
-    Json::parse(bytes, bytes_max).map_err(|reason| limit_error(format!("{label} {reason}")))
+/// A value from a module: JSON text, or a value that is already decoded.
+pub(crate) trait Argument {
+    /// `label` names the value in an error.
+    fn checked(self, label: &str, bytes_max: usize) -> Result<Json, Stop>;
 }
 
-fn check_count(count: usize, count_max: usize, label: &str) -> Result<(), Stop> {
-    match count < count_max {
-        true => Ok(()),
-        false => Err(limit_error(format!(
-            "one call may produce at most {count_max} {label}"
-        ))),
+impl Argument for &[u8] {
+    fn checked(self, label: &str, bytes_max: usize) -> Result<Json, Stop> {
+        Json::parse(self, bytes_max).map_err(|reason| limit_error(format!("{label} {reason}")))
     }
+}
+
+impl Argument for Json {
+    fn checked(self, label: &str, bytes_max: usize) -> Result<Json, Stop> {
+        match self.as_str().len() <= bytes_max {
+            true => Ok(self),
+            false => Err(limit_error(format!(
+                "{label} is longer than {bytes_max} bytes"
+            ))),
+        }
+    }
+}
+
+fn no_entity() -> Stop {
+    interface_error("a row migration or an initialiser cannot use stored data")
 }
 
 impl Frame {
     pub(crate) fn new(
-        (release, entity, kind): (&Arc<Release>, usize, Kind),
-        (id, values): (&str, Arc<Values>),
+        (release, kind): (&Arc<Release>, Kind),
+        member: Member,
+        (access, scope): (Access, Option<Scope>),
         inputs: Inputs,
     ) -> Self {
         Self {
             handler: Some((Arc::clone(release), kind)),
-            entity,
-            id: id.into(),
+            entity: member.entity,
             inputs,
-            values,
+            access,
+            scope,
+            uncopied_rows: member.draft.totals().rows,
+            effects: Effects {
+                members: vec![member],
+                ..Effects::default()
+            },
             ..Self::default()
         }
+    }
+
+    /// A row migration sees only its input, so its result is the same whenever it runs.
+    pub(crate) fn for_row(release: &Arc<Release>, entity: usize, input: Arc<str>) -> Self {
+        Self {
+            handler: Some((Arc::clone(release), Kind::RowMigration)),
+            entity,
+            inputs: Inputs {
+                input,
+                ..Inputs::default()
+            },
+            ..Self::default()
+        }
+    }
+
+    /// The host's work for the last import, beyond its fixed price.
+    pub(super) fn take_fuel(&mut self) -> u64 {
+        match self.access {
+            Access::Small => 0,
+            Access::Full | Access::StateOnly => std::mem::take(&mut self.fuel),
+        }
+    }
+
+    pub(super) const fn inputs(&self) -> &Inputs {
+        &self.inputs
+    }
+
+    pub(super) fn kind(&self) -> Option<Kind> {
+        self.handler.as_ref().map(|(_, kind)| *kind)
+    }
+
+    /// The selected entity's ID.
+    pub(super) fn id(&self) -> &str {
+        self.member()
+            .map_or("", |member| &member.draft.address().id)
+    }
+
+    fn member(&self) -> Result<&Member, Stop> {
+        self.effects
+            .members
+            .get(self.selected)
+            .ok_or_else(no_entity)
+    }
+
+    fn member_mut(&mut self) -> Result<&mut Member, Stop> {
+        self.effects
+            .members
+            .get_mut(self.selected)
+            .ok_or_else(no_entity)
     }
 
     pub(super) fn result(&self) -> &[u8] {
@@ -154,50 +229,22 @@ impl Frame {
             .map_or(-1, |_| self.result().len() as i32))
     }
 
+    /// `None` unless the handler may have effects beyond its writes.
+    fn release_for_effects(&self) -> Option<&Release> {
+        match &self.handler {
+            Some((
+                release,
+                Kind::Command | Kind::Timer | Kind::Message | Kind::Request | Kind::Reply,
+            )) => Some(release),
+            _ => None,
+        }
+    }
+
     fn check_may_write(&self) -> Result<(), Stop> {
-        match self.handler {
-            Some((_, Kind::Command | Kind::Timer | Kind::Message | Kind::Migration)) => Ok(()),
-            _ => Err(interface_error("a query cannot write")),
+        match self.kind() {
+            Some(Kind::Query | Kind::Watch) => Err(interface_error("a query cannot write")),
+            _ => self.member().map(drop),
         }
-    }
-
-    /// Checks that the handler may have effects, and that an entity type (its own by default) declares the item.
-    fn declared(&self, entity: Option<&str>, kind: Kind, name: &[u8]) -> Result<&Item, Stop> {
-        let Some((release, Kind::Command | Kind::Timer | Kind::Message)) = &self.handler else {
-            return Err(interface_error(format!(
-                "a query or a migration cannot use a {}",
-                kind.name()
-            )));
-        };
-        let entity = match entity {
-            Some(name) => {
-                release
-                    .interface
-                    .entity(truncate(name, KEY_BYTES_MAX))
-                    .map_err(interface_error)?
-                    .1
-            }
-            None => &release.interface.entities[self.entity],
-        };
-        let name = truncate(text(name)?, KEY_BYTES_MAX);
-        let missing = || {
-            interface_error(format!(
-                "`{}` declares no {} `{name}`",
-                entity.name,
-                kind.name()
-            ))
-        };
-        Ok(entity.item(kind, name).ok_or_else(missing)?.1)
-    }
-
-    fn write(&mut self, key: &[u8], value: Option<Json>) -> Result<(), Stop> {
-        self.check_may_write()?;
-        let key: Arc<str> = checked_key(key)?.into();
-        if self.has_copy {
-            write_to(Arc::make_mut(&mut self.values), &key, value.as_ref());
-        }
-        self.effects.writes.insert(key, value);
-        Ok(())
     }
 
     pub(super) fn input(&mut self) -> Result<i32, Stop> {
@@ -205,7 +252,7 @@ impl Frame {
     }
 
     pub(super) fn entity_id(&mut self) -> Result<i32, Stop> {
-        self.set_pending(Some(Pending::Text(Arc::clone(&self.id))))
+        self.set_pending(Some(Pending::Text(self.id().into())))
     }
 
     pub(super) fn caller(&mut self) -> Result<i32, Stop> {
@@ -231,116 +278,32 @@ impl Frame {
 
     pub(super) fn has_role(&self, name: &[u8]) -> Result<i32, Stop> {
         let is_held = |role: Role| role.name().as_bytes() == name && self.inputs.roles.has(role);
-        Ok(Role::ALL.into_iter().any(is_held).into())
+        let is_in = |roles: &[String]| roles.iter().any(|role| role.as_bytes() == name);
+        // A token's `UNIT:admin` must not pass for the built-in role, so only declared names count.
+        let is_own = is_in(&self.inputs.own_roles)
+            && self
+                .handler
+                .as_ref()
+                .is_some_and(|(release, _)| is_in(&release.interface.roles));
+        Ok((is_own || Role::ALL.into_iter().any(is_held)).into())
     }
 
     pub(super) fn random(&mut self) -> Result<i32, Stop> {
+        let bytes = self.random_bytes()?;
+        self.set_pending(Some(Pending::Random(bytes)))
+    }
+
+    pub(super) fn random_bytes(&mut self) -> Result<[u8; 32], Stop> {
+        self.member().map_err(|_| {
+            interface_error("a row migration or an initialiser has no random numbers")
+        })?;
         self.check_may_write()
             .map_err(|_| interface_error("a query has no random numbers"))?;
         self.drawn += 1;
         let hash = Sha256::new_with_prefix("spacegrid-unit-random")
             .chain_update(self.inputs.entropy.to_le_bytes())
             .chain_update(self.drawn.to_le_bytes());
-        self.set_pending(Some(Pending::Random(hash.finalize().into())))
-    }
-
-    pub(super) fn get(&mut self, key: &[u8]) -> Result<i32, Stop> {
-        let key = text(key)?;
-        let written = self.effects.writes.get(key).cloned();
-        let value = written.unwrap_or_else(|| self.values.get(key).cloned());
-        self.set_pending(value.map(Pending::Value))
-    }
-
-    pub(super) fn next_key(&mut self, key: &[u8]) -> Result<i32, Stop> {
-        if !self.has_copy && !self.effects.writes.is_empty() {
-            self.has_copy = true;
-            self.effects.extra_fuel += COPY_FUEL * self.values.len() as u64;
-            let values = Arc::make_mut(&mut self.values);
-            for (key, value) in &self.effects.writes {
-                write_to(values, key, value.as_ref());
-            }
-        }
-        let above = (Bound::Excluded(text(key)?), Bound::Unbounded);
-        let next = self.values.range::<str, _>(above).next();
-        self.set_pending(next.map(|(key, _)| Pending::Text(Arc::clone(key))))
-    }
-
-    pub(super) fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), Stop> {
-        self.write(key, Some(json("a stored value", value, VALUE_BYTES_MAX)?))
-    }
-
-    pub(super) fn delete(&mut self, key: &[u8]) -> Result<(), Stop> {
-        self.write(key, None)
-    }
-
-    pub(super) fn emit(&mut self, name: &[u8], data: &[u8]) -> Result<(), Stop> {
-        check_count(self.effects.events.len(), CALL_EVENTS_MAX, "events")?;
-        let item = self.declared(None, Kind::Event, name)?;
-        let event = (
-            item.name.clone(),
-            item.audience,
-            json("an event", data, PAYLOAD_BYTES_MAX)?,
-        );
-        self.effects.events.push(event);
-        Ok(())
-    }
-
-    fn timer_id(&self, name: &[u8], key: &[u8]) -> Result<(String, String), Stop> {
-        let item = self.declared(None, Kind::Timer, name)?;
-        Ok((item.name.clone(), checked_key(key)?.to_owned()))
-    }
-
-    pub(super) fn set_timer(
-        &mut self,
-        name: &[u8],
-        key: &[u8],
-        input: &[u8],
-        at: u64,
-    ) -> Result<(), Stop> {
-        let at = Timestamp::from_millis(at.min(TIME_MS_MAX));
-        let timer = (at, json("a timer's input", input, TASK_BYTES_MAX)?);
-        self.effects
-            .timers
-            .insert(self.timer_id(name, key)?, Some(timer));
-        Ok(())
-    }
-
-    pub(super) fn cancel_timer(&mut self, name: &[u8], key: &[u8]) -> Result<(), Stop> {
-        self.effects.timers.insert(self.timer_id(name, key)?, None);
-        Ok(())
-    }
-
-    pub(super) fn send(
-        &mut self,
-        entity: &[u8],
-        id: &[u8],
-        name: &[u8],
-        input: &[u8],
-    ) -> Result<(), Stop> {
-        check_count(self.effects.messages.len(), CALL_SENDS_MAX, "messages")?;
-        let entity = text(entity)?;
-        let name = self
-            .declared(Some(entity), Kind::Message, name)?
-            .name
-            .clone();
-        let unit = self
-            .handler
-            .as_ref()
-            .map_or("", |(release, _)| &release.interface.name);
-        let to = Address::new(unit, entity, text(id)?).map_err(limit_error)?;
-        self.effects
-            .messages
-            .push((to, name, json("a message", input, TASK_BYTES_MAX)?));
-        Ok(())
-    }
-
-    pub(super) fn webhook(&mut self, name: &[u8], data: &[u8]) -> Result<(), Stop> {
-        check_count(self.effects.webhooks.len(), CALL_SENDS_MAX, "webhooks")?;
-        let name = self.declared(None, Kind::Webhook, name)?.name.clone();
-        self.effects
-            .webhooks
-            .push((name, json("a webhook", data, PAYLOAD_BYTES_MAX)?));
-        Ok(())
+        Ok(hash.finalize().into())
     }
 
     pub(super) fn write_log(&mut self, text: &[u8]) -> Result<(), Stop> {
@@ -350,10 +313,10 @@ impl Frame {
         Ok(())
     }
 
-    pub(super) fn reply(&mut self, output: &[u8]) -> Result<(), Stop> {
+    pub(super) fn reply(&mut self, output: impl Argument) -> Result<(), Stop> {
         self.effects.reply = Some(match self.handler {
-            Some(_) => json("the output", output, VALUE_BYTES_MAX)?,
-            None => json("the manifest", output, MANIFEST_BYTES_MAX)?,
+            Some(_) => output.checked("the output", VALUE_BYTES_MAX)?,
+            None => output.checked("the manifest", MANIFEST_BYTES_MAX)?,
         });
         Ok(())
     }
@@ -368,12 +331,4 @@ impl Frame {
     pub(super) fn fail(&self, text: &[u8]) -> Result<(), Stop> {
         Err(Outcome::Failed(Failure::new(Cause::Panic, message(text))))
     }
-}
-
-/// Inserts or deletes a key.
-pub(crate) fn write_to(values: &mut Values, key: &Arc<str>, value: Option<&Json>) {
-    match value {
-        Some(value) => values.insert(Arc::clone(key), value.clone()),
-        None => values.remove(key),
-    };
 }

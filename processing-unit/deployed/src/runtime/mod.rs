@@ -1,11 +1,13 @@
 //! Runs one handler of a module on wasmi.
 
 mod frame;
-mod imports;
+mod host;
+mod imports_v1;
+mod imports_v2;
 mod memory_image;
 mod program;
 mod slices;
 
-pub(crate) use frame::{Effects, Frame, Inputs, Values, write_to};
+pub(crate) use frame::{Effects, Frame, Inputs};
 pub use program::Program;
-pub(crate) use program::Run;
+pub(crate) use program::{Initialised, Run};

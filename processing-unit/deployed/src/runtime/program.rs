@@ -1,7 +1,8 @@
 //! A stored module, with its compiled form and idle instances as caches. No outcome depends on those caches.
 
+use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Mutex, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use wasmi::{
@@ -10,23 +11,28 @@ use wasmi::{
 };
 
 use super::frame::{Effects, Frame};
-use super::imports::{self, Host};
+use super::host::Host;
 use super::memory_image::MemoryImage;
 use super::slices::call_in_slices;
+use super::{imports_v1, imports_v2};
 use crate::json::Json;
 use crate::limits::{DESCRIBE_FUEL_MAX, MEMORY_PAGES_MAX, STACK_VALUES_MAX};
-use crate::messages::{Cause, Failure, Outcome};
-use crate::module::rewrite::{CALL, DESCRIBE, FUEL, MEMORY, STOP, STOP_MEMORY, STOP_STACK};
+use crate::module::rewrite::{
+    CALL, DESCRIBE, FUEL, INIT, MARKS, MEMORY, STOP, STOP_MEMORY, STOP_STACK,
+};
+use crate::outcome::{Cause, Failure, Outcome};
 
 /// The host's own work for a call.
 const CALL_FUEL: u64 = 3_000;
+/// The fuel of `spacegrid_init`.
+const INIT_FUEL_MAX: u64 = 1_000_000_000;
 /// Resetting the memory costs one unit of fuel for this many bytes.
 const RESET_BYTES_PER_FUEL: usize = 32;
 /// Memory cannot shrink, so a call that has grown it pays for a new instance: one unit for this many bytes of the module.
 const INSTANCE_BYTES_PER_FUEL: usize = 8;
-/// One for the log, one for queries.
-const IDLE_INSTANCES_MAX: usize = 2;
-/// Instances with a larger initial memory are not kept.
+/// One for the log, one for queries, and for each a row migration inside a call.
+const IDLE_INSTANCES_MAX: usize = 4;
+/// Instances of interface 1 with a larger initial memory are not kept.
 const IDLE_MEMORY_BYTES_MAX: usize = 2 << 20;
 
 /// A module with its metering code.
@@ -38,7 +44,12 @@ pub struct Program {
 struct Compiled {
     module: Module,
     linker: Linker<Host>,
-    idle: Mutex<Vec<Instance>>,
+    initial_memory: OnceLock<Arc<MemoryImage>>,
+    #[expect(
+        clippy::vec_box,
+        reason = "an instance is large, and moves in every call"
+    )]
+    idle: Mutex<Vec<Box<Instance>>>,
 }
 
 struct Instance {
@@ -49,7 +60,37 @@ struct Instance {
     fuel: Global,
     stop: Global,
     initial_globals: Vec<(Global, Val)>,
-    initial_memory: MemoryImage,
+    initial_memory: Arc<MemoryImage>,
+    exports: wasmi::Instance,
+    /// Where a module of interface 2 records its writes.
+    marks: Option<Memory>,
+    /// A buffer for the marked blocks.
+    marked: Vec<usize>,
+}
+
+#[derive(Clone, Copy)]
+enum Export {
+    Init,
+    Describe,
+    /// The indexes of an entity type and an item.
+    Call(u32, u32),
+}
+
+/// The state that `spacegrid_init` leaves.
+pub(crate) struct Initialised {
+    pub(crate) memory: Vec<u8>,
+    /// By the names of their exports.
+    pub(crate) globals: BTreeMap<String, Val>,
+}
+
+fn output(outcome: Outcome) -> Result<Json, String> {
+    match outcome {
+        Outcome::Done(output) => Ok(output),
+        Outcome::Failed(Failure { message, .. })
+        | Outcome::Rejected { message, .. }
+        | Outcome::Unknown(message)
+        | Outcome::Busy(message) => Err(message),
+    }
 }
 
 /// The result of running a handler. The effects count only if the outcome is [`Outcome::Done`], except for the log lines.
@@ -88,24 +129,44 @@ impl Program {
 
     /// Returns the module's manifest.
     pub(crate) fn describe(&self) -> Result<Json, String> {
-        let run = self.execute(None, Frame::default(), DESCRIBE_FUEL_MAX);
-        match run.outcome {
-            Outcome::Done(manifest) => Ok(manifest),
-            Outcome::Failed(Failure { message, .. })
-            | Outcome::Rejected { message, .. }
-            | Outcome::Unknown(message)
-            | Outcome::Busy(message) => {
-                Err(format!("the module cannot describe itself: {message}"))
-            }
-        }
+        let run = self.execute(Export::Describe, Frame::default(), DESCRIBE_FUEL_MAX);
+        output(run.outcome).map_err(|reason| format!("the module cannot describe itself: {reason}"))
+    }
+
+    /// Runs the initialiser of a metered module.
+    pub(crate) fn initialise(module: &[u8]) -> Result<Initialised, String> {
+        let loaded = Compiled::new(module).and_then(|compiled| {
+            let instance = compiled.instantiate()?;
+            instance
+                .exports
+                .get_typed_func::<(), ()>(&instance.store, INIT)?;
+            Ok(instance)
+        });
+        let mut instance = loaded.map_err(|error| format!("the module does not load: {error}"))?;
+        let run = instance.run(Export::Init, Frame::default(), INIT_FUEL_MAX);
+        output(run.outcome)
+            .map_err(|reason| format!("the module's initialiser failed: {reason}"))?;
+        let store = &instance.store;
+        let globals = instance
+            .exports
+            .exports(store)
+            .filter_map(|one| Some((one.name().to_owned(), one.into_global()?.get(store))));
+        Ok(Initialised {
+            memory: instance.memory.data(store).to_vec(),
+            globals: globals.collect(),
+        })
     }
 
     /// Runs an item of the frame's entity type.
     pub(crate) fn run(&self, item: usize, frame: Frame, fuel_max: u64) -> Run {
-        self.execute(Some((frame.entity as u32, item as u32)), frame, fuel_max)
+        self.execute(
+            Export::Call(frame.entity as u32, item as u32),
+            frame,
+            fuel_max,
+        )
     }
 
-    fn execute(&self, handler: Option<(u32, u32)>, frame: Frame, fuel_max: u64) -> Run {
+    fn execute(&self, export: Export, frame: Frame, fuel_max: u64) -> Run {
         let started = self
             .compiled()
             .and_then(|compiled| Ok((compiled, compiled.instance()?)));
@@ -120,9 +181,11 @@ impl Program {
                 };
             }
         };
-        let mut run = instance.run(handler, frame, fuel_max);
-        run.fuel += CALL_FUEL + (instance.initial_memory.size() / RESET_BYTES_PER_FUEL) as u64;
-        if !instance.reset() {
+        let mut run = instance.run(export, frame, fuel_max);
+        let restored = instance.reset();
+        let reset_bytes = restored.unwrap_or(instance.initial_memory.size());
+        run.fuel += CALL_FUEL + (reset_bytes / RESET_BYTES_PER_FUEL) as u64;
+        if restored.is_none() {
             let bytes = self.bytes.len() + 4 * instance.initial_memory.size();
             run.fuel += (bytes / INSTANCE_BYTES_PER_FUEL) as u64;
         } else if let Ok(mut idle) = compiled.idle.lock()
@@ -146,19 +209,23 @@ impl Compiled {
             .set_max_stack_height(values * 256);
         // An engine never frees compiled code, so each module has its own.
         let engine = Engine::new(&config);
+        let mut linker = Linker::new(&engine);
+        imports_v1::define(&mut linker)?;
+        imports_v2::define(&mut linker)?;
         Ok(Self {
             module: Module::new(&engine, bytes)?,
-            linker: imports::linker(&engine)?,
+            linker,
+            initial_memory: OnceLock::new(),
             idle: Mutex::default(),
         })
     }
 
-    fn instance(&self) -> Result<Instance, String> {
+    fn instance(&self) -> Result<Box<Instance>, String> {
         let idle = self.idle.lock().ok().and_then(|mut idle| idle.pop());
         idle.map_or_else(|| self.instantiate().map_err(|e| e.to_string()), Ok)
     }
 
-    fn instantiate(&self) -> Result<Instance, wasmi::Error> {
+    fn instantiate(&self) -> Result<Box<Instance>, wasmi::Error> {
         let mut store = Store::new(self.linker.engine(), Host::default());
         let instance = self
             .linker
@@ -175,29 +242,39 @@ impl Compiled {
             .ok_or_else(|| missing(MEMORY))?;
         store.data_mut().exports = Some((memory, fuel));
         let globals = instance.exports(&store).filter_map(|one| one.into_global());
-        Ok(Instance {
+        Ok(Box::new(Instance {
+            exports: instance,
+            marks: instance.get_memory(&store, MARKS),
+            marked: Vec::new(),
             call: instance.get_typed_func(&store, CALL)?,
             describe: instance.get_typed_func(&store, DESCRIBE)?,
             initial_globals: globals.map(|one| (one, one.get(&store))).collect(),
-            initial_memory: MemoryImage::of(memory.data(&store)),
+            initial_memory: Arc::clone(
+                self.initial_memory
+                    .get_or_init(|| Arc::new(MemoryImage::of(memory.data(&store)))),
+            ),
             store,
             memory,
             fuel,
             stop,
-        })
+        }))
     }
 }
 
 impl Instance {
-    fn run(&mut self, handler: Option<(u32, u32)>, frame: Frame, fuel_max: u64) -> Run {
+    fn run(&mut self, export: Export, frame: Frame, fuel_max: u64) -> Run {
         let store = &mut self.store;
         store.data_mut().frame = Some(frame);
         let fuel_set = self.fuel.set(&mut *store, Val::I64(fuel_max.cast_signed()));
         let result = fuel_set
             .map_err(wasmi::Error::from)
-            .and_then(|()| match handler {
-                Some(handler) => call_in_slices(store, self.call, handler),
-                None => call_in_slices(store, self.describe, ()),
+            .and_then(|()| match export {
+                Export::Call(entity, item) => call_in_slices(store, self.call, (entity, item)),
+                Export::Init => {
+                    let init = self.exports.get_typed_func(&*store, INIT)?;
+                    call_in_slices(store, init, ())
+                }
+                Export::Describe => call_in_slices(store, self.describe, ()),
             });
         let left = self.fuel.get(&*store).i64().unwrap_or(-1);
         let frame = store.data_mut().frame.take();
@@ -208,8 +285,14 @@ impl Instance {
             (_, Some(outcome)) => outcome,
             (Ok(()), None) => Outcome::Done(effects.reply.take().unwrap_or_else(Json::null)),
             (Err(_), None) if left < 0 => {
+                let advice = match (export, self.marks) {
+                    (Export::Call(..), Some(_)) => {
+                        ". Give each scan a limit, and build costly statics, such as a Regex, in the unit's `init` function"
+                    }
+                    _ => "",
+                };
                 let text = format!(
-                    "the call used all of its {fuel_max} units of fuel: look for an endless loop, or split the work"
+                    "the call used all of its {fuel_max} units of fuel: look for an endless loop, or split the work{advice}"
                 );
                 Outcome::Failed(Failure::new(Cause::Fuel, text))
             }
@@ -249,15 +332,28 @@ impl Instance {
         Failure::new(Cause::Trap, text)
     }
 
-    /// Restores the state of a new instance. Returns false if the instance cannot be used again.
-    fn reset(&mut self) -> bool {
-        let memory = self.memory.data_mut(&mut self.store);
-        if memory.len() != self.initial_memory.size() || memory.len() > IDLE_MEMORY_BYTES_MAX {
-            return false;
+    /// Restores the state of a new instance. Returns the number of restored bytes, or `None` if the instance cannot be used again.
+    fn reset(&mut self) -> Option<usize> {
+        let (image, store) = (&self.initial_memory, &mut self.store);
+        let size = self.memory.data_size(&*store);
+        let restored = match self.marks {
+            _ if size != image.size() => return None,
+            Some(marks) => {
+                let (marks, host) = marks.data_and_store_mut(&mut *store);
+                host.buffers.finish_call(marks);
+                image.take_marks(marks, &mut self.marked);
+                image.restore_marked(self.memory.data_mut(&mut *store), &self.marked)
+            }
+            None if size > IDLE_MEMORY_BYTES_MAX => return None,
+            None => {
+                image.restore(self.memory.data_mut(&mut *store), 0..size);
+                size
+            }
+        };
+        for (global, value) in &self.initial_globals {
+            global.set(&mut *store, value.clone()).ok()?;
         }
-        self.initial_memory.restore(memory);
-        let mut globals = self.initial_globals.iter();
-        globals.all(|(global, value)| global.set(&mut self.store, value.clone()).is_ok())
+        Some(restored)
     }
 }
 

@@ -6,7 +6,7 @@
 
 use wasmi::{Error, Store, TypedFunc, TypedResumableCall, WasmParams};
 
-use super::imports::Host;
+use super::host::Host;
 
 /// A call is suspended after about this many instructions. A frame has a few hundred bytes, and a thread's stack has 2 MiB.
 const SLICE_INSTRUCTIONS: u64 = 2_000;

@@ -4,25 +4,26 @@
 //! operator retries it.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use grid_core::Timestamp;
 use uuid::Uuid;
 
 use super::backlog::{Attempt, Wait};
-use super::calls::{PAUSE_MS, ROW_FUEL, Task};
-use super::entities::{Entity, Index, TaskError, Timer};
+use super::calls::{PAUSE_MS, Task};
+use super::census::Census;
 use super::quotas::MESSAGES_FULL;
 use super::registry::{LogSource, Purpose, Sweep, Unit};
+use super::share::STEP_FUEL;
 use super::{Entry, UnitContext, Units};
 use crate::interface::Kind;
-use crate::limits::{BACKGROUND_FUEL_PER_MS, ENTRY_BACKGROUND_FUEL_MAX};
-use crate::messages::{Change, MEMORY_FULL, Outcome, Resolution};
+use crate::limits::ENTRY_BACKGROUND_FUEL_MAX;
+use crate::messages::{MEMORY_FULL, Outcome};
 use crate::names::Address;
 use crate::runtime::Inputs;
+use crate::store::{TaskError, Timer, TimerId, cell};
 
-/// The cost of a step apart from any handler that it runs.
-const STEP_FUEL: u64 = 1_000;
+/// The part of the background share that the sweep may use, and likewise the freeing of deleted entities.
+const MAINTENANCE_SHARE_PERCENT: u64 = 40;
 
 #[derive(Clone, Copy)]
 enum Action {
@@ -35,6 +36,9 @@ enum Action {
     /// The sweep's next entity, or its end.
     Sweep(Option<Uuid>),
     SweepAgain,
+    /// A slice of the remains of a deleted entity.
+    Free(Uuid),
+    RequestTimeout,
 }
 
 #[derive(Clone, Copy)]
@@ -49,14 +53,14 @@ impl Unit {
     /// The next steps of the three lanes that take turns: timers, messages and maintenance. Within a lane the first due step runs.
     fn lanes(
         &self,
-        index: &Index,
+        census: &Census,
         home: Uuid,
         suspended: &BTreeSet<Uuid>,
-    ) -> [[Option<Step>; 2]; 3] {
+    ) -> [[Option<Step>; 3]; 3] {
         let step = |at, entity, action| {
             (!suspended.contains(&entity)).then_some(Step { at, entity, action })
         };
-        let timer = index
+        let timer = census
             .due
             .iter()
             .find_map(|(at, key)| step(*at, *key, Action::Timer));
@@ -75,18 +79,31 @@ impl Unit {
             let (at, _, (receiver, _)) = attempt;
             step(at, receiver, Action::WaitingMessage(attempt))
         });
+        let (sweep_at, deleted) = (self.maintenance.sweeping.paced_at(), census.deleted.first());
+        let free = deleted.and_then(|key| {
+            step(
+                self.maintenance.freeing.paced_at(),
+                home,
+                Action::Free(*key),
+            )
+        });
+        let timeout = self
+            .requests
+            .next_timeout()
+            .and_then(|at| step(at, home, Action::RequestTimeout));
         let sweep = match self.sweep {
             Some(Sweep {
                 purpose: Purpose::Remove { .. },
                 after,
-            }) => step(
-                Timestamp::ZERO,
-                home,
-                Action::Sweep(index.keys_after(after).next()),
-            ),
+            }) => match census.keys_after(after).next() {
+                None if deleted.is_some() => None,
+                key => step(sweep_at, home, Action::Sweep(key)),
+            },
             Some(Sweep { after, .. }) => {
-                let key = index.keys_after(after).find(|key| !suspended.contains(key));
-                step(Timestamp::ZERO, key.unwrap_or(home), Action::Sweep(key))
+                let key = census
+                    .keys_after(after)
+                    .find(|key| !suspended.contains(key));
+                step(sweep_at, key.unwrap_or(home), Action::Sweep(key))
             }
             None => self
                 .backlog
@@ -98,12 +115,16 @@ impl Unit {
             .pass
             .and_then(|_| step(Timestamp::ZERO, home, Action::Pass));
         [
-            [timer.filter(|_| self.versions.active().is_some()), None],
+            [
+                timeout,
+                timer.filter(|_| self.versions.active().is_some()),
+                None,
+            ],
             match self.backlog.inbox_credit {
-                0 => [waiting, message],
-                _ => [message, waiting],
+                0 => [waiting, message, None],
+                _ => [message, waiting, None],
             },
-            [pass, sweep],
+            [pass, free, sweep],
         ]
     }
 
@@ -139,7 +160,7 @@ impl Units {
     /// A unit's next steps, in the order of their turns.
     fn steps(&self, name: &str, unit: &Unit) -> impl Iterator<Item = Step> + use<> {
         let home = self.registry.home.unwrap_or_default();
-        let mut lanes = unit.lanes(self.entities.index(name), home, &self.suspended);
+        let mut lanes = unit.lanes(self.entities.census(name), home, &self.suspended);
         lanes.rotate_left(unit.next_turn().into());
         lanes.into_iter().flatten().flatten()
     }
@@ -183,9 +204,16 @@ impl Units {
         }
         let fuel = self.with_unit(entry, &name, |work| {
             let fuel = STEP_FUEL + work.step(step).unwrap_or(0);
-            work.unit
-                .background
-                .spend(now, fuel, BACKGROUND_FUEL_PER_MS, busy_shares);
+            let rate = work.unit.limits.background_share();
+            work.unit.background.spend(now, fuel, rate, busy_shares);
+            let pace = match step.action {
+                Action::Sweep(_) if work.entry.has_large_units() => {
+                    &mut work.unit.maintenance.sweeping
+                }
+                Action::Free(_) => &mut work.unit.maintenance.freeing,
+                _ => return fuel,
+            };
+            pace.spend(now, fuel, rate * MAINTENANCE_SHARE_PERCENT / 100, 0);
             fuel
         });
         let (last, before) = self.registry.background;
@@ -206,6 +234,8 @@ impl UnitContext<'_> {
             Action::Timer => self.fire_timer(step.entity),
             Action::Message(position) => self.handle_message(position),
             Action::WaitingMessage(attempt) => self.handle_waiting(attempt),
+            Action::Free(key) => self.free_remains(key),
+            Action::RequestTimeout => self.time_out_request(),
             Action::Pass => self.continue_pass(),
             Action::Sweep(key) => self.sweep(key),
             Action::SweepAgain if self.entry.is_memory_full() => {
@@ -214,10 +244,7 @@ impl UnitContext<'_> {
             }
             Action::SweepAgain => {
                 self.unit.backlog.sweep_again_at = None;
-                self.unit.sweep = Some(Sweep {
-                    purpose: Purpose::Upgrade,
-                    after: None,
-                });
+                self.unit.reset_sweep(Some(Purpose::Upgrade));
                 None
             }
         }
@@ -262,8 +289,7 @@ impl UnitContext<'_> {
 
     fn fire_timer(&mut self, key: Uuid) -> Option<u64> {
         let entity = self.entities.get(key)?;
-        let (address, id) = (entity.address.clone(), entity.next_timer()?.1.clone());
-        let timer = entity.timer(&id)?.clone();
+        let (address, (id, timer)) = (entity.address(key), entity.timers(cell::SCHEDULED).next()?);
         let (outcome, fuel) = self.run_logged(Task {
             to: &address,
             kind: Kind::Timer,
@@ -290,88 +316,37 @@ impl UnitContext<'_> {
                 ..timer
             }),
         };
-        self.entities.update(&address, (0, 0), |entity| {
-            entity.set_timer(&id, remaining_timer)
-        });
+        self.set_timer(&address, &id, remaining_timer.as_ref());
         Some(fuel)
     }
 
-    fn sweep(&mut self, key: Option<Uuid>) -> Option<u64> {
-        let purpose = self.unit.sweep?.purpose;
-        let index = self.entities.index(self.name);
-        let Some(key) = key else {
-            // `Units::finish_removal` ends a removal.
-            if !matches!(purpose, Purpose::Remove { .. }) {
-                self.unit.sweep = None;
-                self.unit.versions.prune(index.shapes.keys());
-            }
-            return None;
-        };
-        self.unit.sweep = Some(Sweep {
-            purpose,
-            after: Some(key),
-        });
-        match purpose {
-            Purpose::Remove { .. } => self.delete(key),
-            Purpose::Upgrade => self.upgrade(key, &Resolution::Retry(None)),
-            Purpose::Discard => self.upgrade(key, &Resolution::Discard),
-        }
-    }
-
-    pub(super) fn delete(&mut self, key: Uuid) -> Option<u64> {
-        let entity = Arc::clone(self.entities.get(key)?);
-        for key in entity.values.keys() {
-            self.entry.emit(Change::Stored(entity.row(key, None)));
-        }
-        self.entities
-            .put(Entity::new(entity.address.clone(), (0, 0)));
-        Some(ROW_FUEL * entity.values.len() as u64)
-    }
-
-    fn upgrade(&mut self, key: Uuid, resolution: &Resolution) -> Option<u64> {
-        let entity = Arc::clone(self.entities.get(key)?);
-        let mut fuel = self.migrate_in_background(&entity.address);
-        for (id, _) in entity.failed_timers() {
-            self.resolve_timer(key, id, resolution);
-            fuel += STEP_FUEL;
-        }
-        Some(fuel)
-    }
-
-    /// Returns the fuel used.
-    pub(super) fn migrate_in_background(&mut self, address: &Address) -> u64 {
-        let mut fuel = 0;
-        let shape = self.unit.versions.active_shape(&address.entity);
-        match shape.map(|shape| self.migrate(address, shape, &mut fuel)) {
-            None | Some(Ok(None)) => {}
-            Some(Ok(Some(_))) => self.unit.backlog.sweep_again_at = Some(self.entry.now()),
-            Some(Err(failure)) => {
-                self.unit.failures += 1;
-                self.log_error(address, "migration", &failure.message);
-            }
-        }
-        self.unit.fuel += fuel;
-        fuel
+    pub(super) fn set_timer(&mut self, of: &Address, id: &TimerId, timer: Option<&Timer>) {
+        let mut draft = self.draft(of);
+        draft.set_timer(id, timer);
+        self.store(draft.finish());
     }
 }
 
 impl Unit {
-    pub(super) fn failed_count(&self, index: &Index) -> u64 {
-        index.failed_timers + (self.failed.len() + self.backlog.failed.len()) as u64
+    pub(super) fn failed_count(&self, census: &Census) -> u64 {
+        census.failed_timers + (self.failed.len() + self.backlog.failed.len()) as u64
     }
 
-    /// The number of entities whose shape is not the active one of their type.
-    pub(super) fn unmigrated(&self, index: &Index) -> u64 {
-        let is_behind = |((entity, shape), _): &(&(String, u32), &u64)| {
+    /// The number of entities whose state or rows do not have the active shape of their type.
+    pub(super) fn unmigrated(&self, census: &Census) -> u64 {
+        census.count_entities(|stage| {
             self.versions
-                .active_shape(entity)
-                .is_some_and(|(active, _)| active != *shape)
-        };
-        index
-            .shapes
-            .iter()
-            .filter(is_behind)
-            .map(|(_, count)| count)
-            .sum()
+                .active_shape(&stage.entity)
+                .is_some_and(|(active, _)| stage.shapes != [active])
+        })
+    }
+
+    pub(super) fn needs_sweep(&self, census: &Census) -> bool {
+        let unindexed = census.count_entities(|stage| {
+            self.versions
+                .indexes(&stage.entity)
+                .is_some_and(|indexes| indexes.generation != stage.generation)
+        });
+        census.failed_timers + self.unmigrated(census) + unindexed > 0
     }
 }

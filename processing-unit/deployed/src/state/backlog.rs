@@ -1,4 +1,5 @@
-//! The messages and webhooks that a unit has set aside, because they have failed or must wait.
+//! The messages and webhooks that a unit has set aside, because they have failed or must wait. Received requests and replies
+//! always pass through here.
 //!
 //! A message that enters the backlog frees its place in the sender's quota, so it delays no message to another entity. Beyond the
 //! backlog's limits it is still stored, but blocks further messages to its receiver until it leaves. Nothing is dropped.
@@ -13,11 +14,14 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::entities::TaskError;
+use crate::interface::Kind;
+use crate::json::Json;
 use crate::limits::{
     BACKGROUND_FUEL_PER_MS, BACKLOG_BYTES_MAX, BACKLOG_BYTES_MAX_WHEN_FULL, RECEIVER_BACKLOG_MAX,
 };
 use crate::messages::{UnitMessage, Webhook};
 use crate::names::{Address, webhook_receiver};
+use crate::requests::{ServiceRequest, Terms};
 
 /// A task's logical size beyond its input: its addresses, its error and the nodes of the maps.
 const TASK_OVERHEAD_BYTES: u64 = 768;
@@ -35,34 +39,93 @@ pub(super) struct Received {
 pub(super) enum Payload {
     Message(Received),
     Webhook(Arc<Webhook>),
+    /// It only waits: its failure is an answer.
+    Request(Received, Terms),
+    Reply(Arc<ReplyTask>),
+    /// A request whose attempts have ended without a usable answer.
+    Service(Arc<ServiceRequest>),
+}
+
+/// A call of a reply handler.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct ReplyTask {
+    /// The request's ID.
+    pub(super) id: Uuid,
+    pub(super) to: Address,
+    /// The entity that got the request, as `type/id`.
+    pub(super) sender: Option<String>,
+    pub(super) name: String,
+    pub(super) input: Json,
+    pub(super) allowance: u32,
 }
 
 impl Payload {
     /// The entity in this partition that the task belongs to.
     pub(super) fn entity(&self) -> &Address {
         match self {
-            Self::Message(received) => &received.message.to,
+            Self::Message(received) | Self::Request(received, _) => &received.message.to,
             Self::Webhook(webhook) => &webhook.from,
+            Self::Reply(reply) => &reply.to,
+            Self::Service(request) => &request.from,
         }
     }
 
     fn receiver(&self) -> Uuid {
         match self {
-            Self::Message(received) => received.message.to.key,
+            Self::Message(received) | Self::Request(received, _) => received.message.to.key,
             Self::Webhook(webhook) => webhook_receiver(&webhook.from.unit, &webhook.name),
+            // These block no sender. New requests wait instead.
+            Self::Reply(_) | Self::Service(_) => Uuid::nil(),
         }
     }
 
-    pub(super) fn bytes(&self) -> u64 {
-        let input = match self {
-            Self::Message(received) => &received.message.input,
+    fn input(&self) -> &Json {
+        match self {
+            Self::Message(received) | Self::Request(received, _) => &received.message.input,
             Self::Webhook(webhook) => &webhook.data,
+            Self::Reply(reply) => &reply.input,
+            Self::Service(request) => &request.input,
+        }
+    }
+
+    /// `None` for a request to a service: under the same idempotency key, another input would be rejected or ignored.
+    pub(super) fn input_mut(&mut self) -> Option<&mut Json> {
+        match self {
+            Self::Message(received) | Self::Request(received, _) => {
+                Some(&mut Arc::make_mut(&mut received.message).input)
+            }
+            Self::Webhook(webhook) => Some(&mut Arc::make_mut(webhook).data),
+            Self::Reply(reply) => Some(&mut Arc::make_mut(reply).input),
+            Self::Service(_) => None,
+        }
+    }
+
+    /// The kind, the declared name, the sender as `type/id`, and the input.
+    pub(super) fn parts(&self) -> (Kind, &String, Option<String>, &Json) {
+        let (kind, name, sender) = match self {
+            Self::Message(Received { message, .. }) => (
+                Kind::Message,
+                &message.name,
+                Some(message.from.local_name()),
+            ),
+            Self::Request(Received { message, .. }, _) => (
+                Kind::Request,
+                &message.name,
+                Some(message.from.local_name()),
+            ),
+            Self::Webhook(webhook) => (Kind::Webhook, &webhook.name, None),
+            Self::Reply(reply) => (Kind::Reply, &reply.name, reply.sender.clone()),
+            Self::Service(request) => (Kind::Service, &request.service, None),
         };
-        TASK_OVERHEAD_BYTES + input.as_str().len() as u64
+        (kind, name, sender, self.input())
+    }
+
+    pub(super) fn bytes(&self) -> u64 {
+        TASK_OVERHEAD_BYTES + self.input().as_str().len() as u64
     }
 }
 
-/// A message or webhook that counts towards the backlog.
+/// A task that counts towards the backlog.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct BacklogTask {
     pub(super) number: u64,
@@ -71,7 +134,7 @@ pub(super) struct BacklogTask {
     pub(super) is_blocking: bool,
 }
 
-/// The keys of a message's receiver and sender.
+/// The keys of a message's receiver and sender. A reply has its request's ID as the sender, so it delays no other reply.
 pub(super) type Channel = (Uuid, Uuid);
 /// The time of a channel's next attempt, and a task number that keeps the order of arrival among equal times.
 pub(super) type Attempt = (Timestamp, u64, Channel);
@@ -181,6 +244,23 @@ impl Backlog {
             .first_of(channel)
             .map(|next| (now, next.number, channel));
         self.attempts.extend(next);
+    }
+
+    /// Whether the task is waiting or has failed.
+    pub(super) fn contains(&self, channel: Channel, number: u64) -> bool {
+        self.waiting.contains_key(&(channel, number))
+            || self.failed.contains_key(&(channel.0, number))
+    }
+
+    /// Drops a reply. A later one must be waiting in its channel, and takes over the attempt.
+    pub(super) fn withdraw(&mut self, channel: Channel, number: u64) {
+        let failed = self
+            .failed
+            .remove(&(channel.0, number))
+            .map(|(task, _)| task);
+        if let Some(task) = failed.or_else(|| self.waiting.remove(&(channel, number))) {
+            self.release(&task);
+        }
     }
 
     /// The next attempt of a task that has used `fuel` and must wait. Times are rounded up, so that attempts share log entries.

@@ -1,18 +1,27 @@
-//! Hands received messages to their handlers, and webhooks to the outbox. Those that fail or must wait go to the backlog.
+//! Hands messages, requests and replies to their handlers, and webhooks to the outbox. Those that fail or must wait go to the backlog.
 
 use std::sync::Arc;
+
+use uuid::Uuid;
 
 use super::backlog::{Attempt, BacklogTask, Channel, Payload, Received};
 use super::calls::{PAUSE_MS, Task};
 use super::entities::TaskError;
+use super::inspection::describe_payload;
 use super::quotas::MESSAGES_FULL;
 use super::{Entry, UnitContext, Units};
 use crate::interface::Kind;
-use crate::messages::{Notice, NoticeBody, Outcome, UnitMessage, Webhook, WebhookResult};
+use crate::limits::CHAIN_MAX;
+use crate::messages::{
+    Notice, NoticeBody, Outcome, Resolution, UnitMessage, Webhook, WebhookResult,
+};
+use crate::requests::{KEY_EXPIRED, RETRY_PERIOD_MS, Response, ServiceRequest, Terms};
 use crate::runtime::Inputs;
 
 /// Below `LEVEL_FAULT_ISOLATION`: after this many pauses in which the message quota has stayed full, messages that need it count as failed.
 const PAUSES_MAX: u32 = 150;
+const EXPIRED: &str = "the request expired before its receiver could handle it";
+const OUTBOX_FULL: &str = "the outbox was full: retry it later";
 
 impl Received {
     pub(super) fn channel(&self) -> Channel {
@@ -38,9 +47,34 @@ impl Units {
 }
 
 impl UnitContext<'_> {
+    /// Whether the unit that has sent something in `epoch` is removed.
+    fn is_removed(&self, epoch: u64) -> bool {
+        epoch < self.unit.first_epoch
+            || (self.unit.epoch > 0 && self.unit.versions.active().is_none())
+    }
+
+    pub(super) fn receive_request(&mut self, epoch: u64, message: Arc<UnitMessage>, terms: Terms) {
+        if self.is_removed(epoch) {
+            return;
+        }
+        let (to, received) = (message.to.key, Received { epoch, message });
+        // Earlier messages keep their place before the request.
+        if self
+            .unit
+            .inbox
+            .iter()
+            .any(|earlier| earlier.message.to.key == to)
+        {
+            self.divert_inbox(Some(to));
+        }
+        let task = self.admit_as(Payload::Request(received.clone(), terms), &received);
+        self.unit
+            .backlog
+            .wait(received.channel(), task, self.entry.now());
+    }
+
     pub(super) fn receive(&mut self, epoch: u64, message: Arc<UnitMessage>) {
-        let is_removed = self.unit.epoch > 0 && self.unit.versions.active().is_none();
-        if epoch < self.unit.first_epoch || is_removed {
+        if self.is_removed(epoch) {
             return;
         }
         let (to, received) = (message.to.key, Received { epoch, message });
@@ -49,15 +83,18 @@ impl UnitContext<'_> {
         }
         self.unit.inbox.push_back(received);
         if self.entry.has_containment() && self.suspended.contains(&to) {
-            self.divert_inbox();
+            self.divert_inbox(None);
         }
     }
 
-    /// Moves the messages for suspended entities, and for those with a backlog, from the inbox to the backlog.
-    fn divert_inbox(&mut self) {
+    /// Moves the messages for suspended entities, for those with a backlog, and for `also` from the inbox to the backlog.
+    fn divert_inbox(&mut self, also: Option<Uuid>) {
         for received in std::mem::take(&mut self.unit.inbox) {
             let to = received.message.to.key;
-            match self.unit.backlog.has_tasks_for(to) || self.suspended.contains(&to) {
+            match also == Some(to)
+                || self.unit.backlog.has_tasks_for(to)
+                || self.suspended.contains(&to)
+            {
                 true => self.queue_in_backlog(&received),
                 false => self.unit.inbox.push_back(received),
             }
@@ -75,11 +112,14 @@ impl UnitContext<'_> {
             let task = self.admit_to_backlog(&received);
             self.unit.backlog.fail(task, TaskError::unrecorded());
         }
-        self.divert_inbox();
+        self.divert_inbox(None);
     }
 
     fn admit_to_backlog(&mut self, received: &Received) -> BacklogTask {
-        let payload = Payload::Message(received.clone());
+        self.admit_as(Payload::Message(received.clone()), received)
+    }
+
+    fn admit_as(&mut self, payload: Payload, received: &Received) -> BacklogTask {
         let task = self
             .unit
             .backlog
@@ -98,8 +138,10 @@ impl UnitContext<'_> {
     pub(super) fn release(&mut self, task: &BacklogTask) {
         self.unit.backlog.release(task);
         match &task.payload {
+            Payload::Service(request) => self.unit.requests.close(request.key),
+            Payload::Reply(_) => {}
             _ if !task.is_blocking => {}
-            Payload::Message(received) => {
+            Payload::Message(received) | Payload::Request(received, _) => {
                 self.notify_sender(
                     received,
                     NoticeBody::Unblocked(received.message.to.local_name()),
@@ -122,25 +164,35 @@ impl UnitContext<'_> {
         self.entry.send(message.to.key, message.from.key, notice);
     }
 
-    fn run_message(&mut self, message: &UnitMessage) -> (Outcome, u64) {
-        self.run_logged(Task {
-            to: &message.to,
-            kind: Kind::Message,
-            name: &message.name,
+    fn run_handler(&mut self, payload: &Payload, allowance: u32) -> (Outcome, u64) {
+        let (kind, name, sender, input) = payload.parts();
+        let task = Task {
+            to: payload.entity(),
+            kind,
+            name,
             inputs: Inputs {
-                input: message.input.as_str().into(),
-                sender: Some(message.from.local_name()),
+                input: input.as_str().into(),
+                sender,
                 ..Inputs::default()
             },
-            allowance: message.allowance,
+            allowance,
             timer: None,
-        })
+        };
+        // A request's rejection is an ordinary answer.
+        if kind == Kind::Request {
+            let (outcome, fuel) = self.run(task);
+            return (outcome, fuel.total());
+        }
+        self.run_logged(task)
     }
 
     /// Runs the message at a position of the inbox, and returns the fuel.
     pub(super) fn handle_message(&mut self, position: usize) -> Option<u64> {
         let received = self.unit.inbox.remove(position)?;
-        let (outcome, fuel) = self.run_message(&received.message);
+        let (outcome, fuel) = self.run_handler(
+            &Payload::Message(received.clone()),
+            received.message.allowance,
+        );
         let credit = &mut self.unit.backlog.inbox_credit;
         *credit = credit.saturating_sub(fuel);
         match outcome {
@@ -152,7 +204,7 @@ impl UnitContext<'_> {
                     self.retry_at(&reason, fuel),
                 );
                 self.unit.backlog.wait(received.channel(), task, at);
-                self.divert_inbox();
+                self.divert_inbox(None);
             }
             _ => {
                 let task = self.admit_to_backlog(&received);
@@ -160,7 +212,7 @@ impl UnitContext<'_> {
                     task,
                     TaskError::new(self.entry.now(), &outcome.error_text()),
                 );
-                self.divert_inbox();
+                self.divert_inbox(None);
             }
         }
         Some(fuel)
@@ -185,13 +237,19 @@ impl UnitContext<'_> {
         }
     }
 
-    /// Runs the first message of a waiting channel, and returns the fuel.
+    /// Runs the first task of a waiting channel, and returns the fuel.
     pub(super) fn handle_waiting(&mut self, attempt: Attempt) -> Option<u64> {
         let (task, now) = (self.unit.backlog.begin(attempt)?, self.entry.now());
         let (outcome, fuel) = match &task.payload {
-            Payload::Message(received) if received.epoch <= self.unit.epoch => {
-                self.run_message(&received.message)
+            Payload::Request(_, terms) if terms.deadline < now => {
+                (Outcome::Unknown(EXPIRED.to_owned()), 0)
             }
+            Payload::Message(received) | Payload::Request(received, _)
+                if received.epoch <= self.unit.epoch =>
+            {
+                self.run_handler(&task.payload, received.message.allowance)
+            }
+            Payload::Reply(reply) => self.run_handler(&task.payload, reply.allowance),
             _ => (
                 Outcome::Busy("the sender's version is not active yet".to_owned()),
                 0,
@@ -199,11 +257,24 @@ impl UnitContext<'_> {
         };
         self.unit.backlog.inbox_credit = fuel;
         if let Outcome::Busy(reason) = &outcome {
-            let at = self.retry_at(reason, fuel);
+            let mut at = self.retry_at(reason, fuel);
+            if let Payload::Request(_, terms) = &task.payload {
+                at = at.min(terms.deadline + 1);
+            }
             self.unit.backlog.postpone(attempt, at);
             return Some(fuel);
         }
         self.unit.backlog.advance(attempt.2, task.number, now);
+        if let Payload::Request(received, terms) = &task.payload {
+            let response = match outcome {
+                Outcome::Done(output) => Response::Ok(output),
+                Outcome::Rejected { code, message } => Response::Rejected { code, message },
+                _ => Response::NotDone(outcome.error_text()),
+            };
+            self.notify_sender(received, NoticeBody::Answer(terms.id, response));
+            self.release(&task);
+            return Some(fuel);
+        }
         match outcome {
             Outcome::Done(_) => self.release(&task),
             _ => self
@@ -212,6 +283,88 @@ impl UnitContext<'_> {
                 .fail(task, TaskError::new(now, &outcome.error_text())),
         }
         Some(fuel)
+    }
+
+    /// Retries or discards a failed task. `is_pass` is false if an operator has named the task.
+    pub(super) fn resolve_task(
+        &mut self,
+        key: (Uuid, u64),
+        resolution: &Resolution,
+        is_pass: bool,
+    ) -> Option<()> {
+        let (mut failed, error) = self.unit.backlog.failed.remove(&key)?;
+        let Resolution::Retry(input) = resolution else {
+            self.discard_task(&failed, &error);
+            return Some(());
+        };
+        let now = self.entry.now();
+        let mut retried = Ok(());
+        if let Some(input) = input {
+            let original = describe_payload(failed.number, &failed.payload, &error);
+            self.unit.backlog.bytes -= failed.payload.bytes();
+            if let Some(stored) = failed.payload.input_mut() {
+                stored.clone_from(input);
+                self.record_task(failed.payload.entity(), &original, Some(input));
+            } else {
+                retried = Err("its input cannot change: retry it as it is");
+            }
+            self.unit.backlog.bytes += failed.payload.bytes();
+        }
+        if let Err(reason) = retried.and_then(|()| self.retry(failed.clone(), is_pass)) {
+            let error = match &failed.payload {
+                Payload::Service(request) => TaskError::new(now, &request.failure(reason)),
+                _ => TaskError::new(now, reason),
+            };
+            self.unit.backlog.fail(failed, error);
+        }
+        Some(())
+    }
+
+    /// Returns the reason if the task remains a failed one.
+    fn retry(&mut self, mut task: BacklogTask, is_pass: bool) -> Result<(), &'static str> {
+        let now = self.entry.now();
+        let channel = match &mut task.payload {
+            Payload::Message(received) | Payload::Request(received, _) => {
+                Arc::make_mut(&mut received.message).allowance = CHAIN_MAX;
+                received.channel()
+            }
+            Payload::Reply(reply) => {
+                Arc::make_mut(reply).allowance = CHAIN_MAX;
+                (reply.to.key, reply.id)
+            }
+            Payload::Webhook(webhook) => {
+                let active = self.unit.versions.active();
+                let url = active.and_then(|(_, release)| release.webhook_url(&webhook.name));
+                let url = url.ok_or("the webhook has no URL: deploy with --webhook NAME=URL")?;
+                if !self.entry.may_enqueue() {
+                    return Err(OUTBOX_FULL);
+                }
+                let webhook = Webhook {
+                    url: url.to_owned(),
+                    ..Webhook::clone(webhook)
+                };
+                self.release(&task);
+                self.enqueue(webhook);
+                return Ok(());
+            }
+            Payload::Service(request) => {
+                let at = match now.millis_since(request.at) > RETRY_PERIOD_MS {
+                    _ if !self.entry.may_enqueue() => return Err(OUTBOX_FULL),
+                    true if is_pass => return Err(KEY_EXPIRED),
+                    true => now,
+                    false => request.at,
+                };
+                self.entry.call_service(ServiceRequest {
+                    at,
+                    may_send: true,
+                    ..ServiceRequest::clone(request)
+                });
+                self.unit.backlog.release(&task);
+                return Ok(());
+            }
+        };
+        self.unit.backlog.wait(channel, task, now);
+        Ok(())
     }
 
     pub(super) fn enqueue(&mut self, webhook: Webhook) {

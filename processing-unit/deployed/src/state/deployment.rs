@@ -18,9 +18,10 @@ use uuid::Uuid;
 
 use super::backlog::Backlog;
 use super::registry::{Purpose, Sweep, Unit};
+use super::requests::Requests;
 use super::versions::Versions;
 use super::{Entry, UnitContext, Units};
-use crate::interface::{Kind, Role};
+use crate::interface::Kind;
 use crate::json::Json;
 use crate::limits::UNITS_MAX;
 use crate::messages::{
@@ -70,7 +71,7 @@ impl Coordination {
             action: pending.action.name().to_owned(),
             digest: match &pending.action {
                 Action::Deploy(release) => Some(release.digest.clone()),
-                Action::Rollback | Action::Remove => None,
+                Action::Rollback | Action::Remove | Action::Limit(_) => None,
             },
             partitions: pending.homes.len() as u32,
             staged: pending.staged as u32,
@@ -102,11 +103,16 @@ fn send(
 }
 
 /// The roles that may watch each entity type.
-fn watchers(versions: &Versions) -> Vec<(String, Vec<Role>)> {
+fn watchers(versions: &Versions) -> Vec<(String, Vec<String>)> {
     let active = versions.active().into_iter();
     let handlers = active.flat_map(|(_, release)| release.interface.items(Kind::Watch));
     handlers
-        .map(|(entity, item)| (entity.to_owned(), item.roles.clone()))
+        .map(|(entity, item)| {
+            (
+                entity.to_owned(),
+                item.role_names().map(str::to_owned).collect(),
+            )
+        })
         .collect()
 }
 
@@ -171,9 +177,11 @@ impl Units {
             (Action::Deploy(_), None) if self.registry.units.len() >= UNITS_MAX => Err(format!(
                 "a grid has at most {UNITS_MAX} units: remove one first"
             )),
-            (Action::Deploy(_), _) | (Action::Remove, Some(_)) => Ok(()),
+            (Action::Deploy(release), Some(unit)) => unit.versions.check_grouping(release),
+            (Action::Limit(limits), Some(_)) => limits.check(),
+            (Action::Deploy(_), None) | (Action::Remove, Some(_)) => Ok(()),
             (Action::Rollback, Some(unit)) => unit.versions.check_rollback(),
-            (Action::Rollback | Action::Remove, None) => {
+            (Action::Rollback | Action::Remove | Action::Limit(_), None) => {
                 Err(format!("no unit `{name}` is deployed"))
             }
         }
@@ -251,7 +259,7 @@ impl Units {
                 ..
             }) = unit.sweep
             && let Some(home) = self.registry.home
-            && self.entities.index(name).len() == 0
+            && self.entities.census(name).is_empty()
         {
             send(
                 entry,
@@ -320,23 +328,33 @@ impl UnitContext<'_> {
     fn switch_version(&mut self, action: Action, (coordinator, home): (Uuid, Uuid)) {
         let unit = &mut *self.unit;
         let watchers_before = watchers(&unit.versions);
-        unit.sweep = None;
+        let changes_version = !matches!(action, Action::Limit(_));
+        if changes_version {
+            unit.reset_sweep(None);
+        }
         match action {
-            Action::Deploy(release) => unit.versions.deploy(release),
-            Action::Rollback => unit.versions.roll_back(),
+            Action::Deploy(release) => unit.versions_mut().deploy(release),
+            Action::Rollback => unit.versions_mut().roll_back(),
             Action::Remove => {
-                unit.versions = Versions::default();
+                unit.versions = Arc::default();
                 unit.inbox.clear();
                 unit.failed.clear();
                 unit.backlog = Backlog::default();
-                unit.sweep = Some(Sweep {
-                    purpose: Purpose::Remove { coordinator },
-                    after: None,
-                });
+                unit.requests = Requests::default();
+                unit.reset_sweep(Some(Purpose::Remove { coordinator }));
+            }
+            Action::Limit(limits) => {
+                unit.limits = limits;
+                // The waits that a mistaken share has caused must not outlast its correction.
+                (unit.commands, unit.background) = Default::default();
+                (unit.maintenance.sweeping, unit.maintenance.freeing) = Default::default();
             }
         }
-        unit.versions
-            .prune(self.entities.index(self.name).shapes.keys());
+        if self.entry.has_large_units() {
+            unit.versions_mut().update_catalog();
+        }
+        unit.versions_mut()
+            .prune(self.entities.census(self.name).shapes());
         let watchers_now = watchers(&unit.versions);
         self.entry.emit(Change::Activated(Activation {
             home,
@@ -346,7 +364,9 @@ impl UnitContext<'_> {
                 .iter()
                 .any(|rule| !watchers_now.contains(rule)),
         }));
-        self.resolve_failed(false);
+        if changes_version {
+            self.resolve_failed(false);
+        }
     }
 
     /// In the coordinator: counts an activation, and returns the action if it was the last.

@@ -3,25 +3,32 @@
 //! ```text
 //!   Units ─┬─ Registry (in the home slot) ── Unit ─┬─ Versions: modules, and the shapes of stored state
 //!          │                                       └─ shares, inbox, backlog, quotas, logs
-//!          └─ Entities (in their own slots): values and timers, with an index for each unit
+//!          └─ Entities (in their own slots): rows, timers and index entries, with a Census for each unit
 //! ```
 //!
-//! Invariants: a handler's effects are committed together or not at all; an entity is migrated before any handler sees it; a
+//! Invariants: a handler's effects are committed together or not at all; a state or row is migrated before any handler sees it; a
 //! message is stored until its handler has succeeded or an operator has discarded it.
 
 mod background;
 mod backlog;
 mod calls;
+mod census;
+mod commit;
 mod delivery;
 mod deployment;
 mod entities;
 mod inspection;
+mod listing;
+mod migration;
 mod queries;
 mod quotas;
+mod records;
 mod registry;
 mod repairs;
+mod requests;
 mod share;
 mod snapshot;
+mod sweep;
 mod versions;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,6 +38,7 @@ use grid_core::Timestamp;
 use uuid::Uuid;
 
 use crate::messages::{Change, Command, Notice, NoticeBody, Reply, Webhook};
+use crate::requests::ServiceRequest;
 use crate::runtime::Program;
 use entities::Entities;
 use queries::LocalState;
@@ -43,6 +51,8 @@ pub trait Entry {
     fn now(&self) -> Timestamp;
     /// Whether the entry's feature level is at least `LEVEL_FAULT_ISOLATION`, which adds the backlog, quotas for each receiver, and the newer rules for timers.
     fn has_containment(&self) -> bool;
+    /// Whether the entry's feature level is at least `LEVEL_LARGE_UNITS`, which adds large entities and module interface 2.
+    fn has_large_units(&self) -> bool;
     /// Whether work that adds data must be rejected or wait.
     fn is_memory_full(&self) -> bool;
     /// The entry's next random number.
@@ -59,6 +69,8 @@ pub trait Entry {
     fn may_enqueue(&self) -> bool;
     /// Adds a webhook to the outbox. Report its result with [`Units::finish_webhook`].
     fn enqueue(&mut self, webhook: Webhook);
+    /// Adds a request for an outside service to the outbox. Report its result with [`Units::finish_request`].
+    fn call_service(&mut self, request: ServiceRequest);
     /// Calls [`Program::warm_up`] on another thread, or does nothing.
     fn warm_up(&mut self, program: Arc<Program>);
 }
@@ -112,7 +124,7 @@ impl Units {
                 match self.with_unit(entry, &to.unit, |work| work.edit(&to, edit, by)) {
                     Some(Ok(())) => Reply::Found(1),
                     Some(Err(reason)) => Reply::Refused(reason),
-                    None => Reply::Refused(calls::unknown_unit(&to.unit).error_text()),
+                    None => Reply::Refused(versions::unknown_unit(&to.unit).error_text()),
                 }
             }
         };
@@ -123,7 +135,10 @@ impl Units {
     /// Handles a cross-partition message from the key `from` to the key `to`.
     pub fn deliver(&mut self, entry: &mut dyn Entry, (from, to): (Uuid, Uuid), notice: Notice) {
         let Notice { unit, epoch, body } = notice;
-        let is_message = matches!(body, NoticeBody::Message(_));
+        let is_message = matches!(
+            body,
+            NoticeBody::Message(_) | NoticeBody::Request(..) | NoticeBody::Answer(..)
+        );
         match body {
             NoticeBody::Stage(action) => self.stage(entry, (from, to), (&unit, epoch), action),
             NoticeBody::Activate => self.activate(entry, (from, to), (&unit, epoch)),
@@ -133,6 +148,14 @@ impl Units {
             NoticeBody::Activated => self.note_activated(entry, from, (&unit, epoch)),
             NoticeBody::Message(message) => {
                 self.with_unit(entry, &unit, |work| work.receive(epoch, message));
+            }
+            NoticeBody::Request(message, terms) => {
+                self.with_unit(entry, &unit, |work| {
+                    work.receive_request(epoch, message, terms)
+                });
+            }
+            NoticeBody::Answer(id, response) => {
+                self.with_unit(entry, &unit, |work| work.receive_answer(id, &response));
             }
             NoticeBody::Handled | NoticeBody::Blocked(_) | NoticeBody::Unblocked(_) => {
                 self.with_unit(entry, &unit, |work| {
@@ -155,6 +178,9 @@ impl Units {
         work: impl FnOnce(&mut UnitContext<'_>) -> T,
     ) -> Option<T> {
         let unit = Arc::make_mut(self.registry.units.get_mut(name)?);
+        if unit.versions.catalog.is_none() && entry.has_large_units() {
+            unit.versions_mut().update_catalog();
+        }
         let mut current = UnitContext {
             entry,
             name,
@@ -174,10 +200,27 @@ impl Units {
     /// The first violated invariant.
     pub fn check_invariants(&self) -> Result<(), String> {
         let mut units = self.registry.units.iter();
-        if let Some((name, _)) = units.find(|(_, unit)| !unit.backlog.is_consistent()) {
-            return Err(format!("the backlog of `{name}` differs from its totals"));
+        if let Some((name, _)) =
+            units.find(|(_, unit)| !unit.backlog.is_consistent() || !unit.requests.is_consistent())
+        {
+            return Err(format!(
+                "the backlog or the requests of `{name}` differ from their totals"
+            ));
         }
-        self.entities
-            .check(|unit| self.registry.units.contains_key(unit))
+        self.entities.check(|key, entity| {
+            let unit = self
+                .registry
+                .units
+                .get(entity.names().unit)
+                .ok_or("has no unit")?;
+            // A unit that is being removed has lost the definitions of its indexes.
+            match unit.versions.active() {
+                Some(_) => unit
+                    .versions
+                    .draft(entity.address(key), Some(entity))
+                    .check(),
+                None => Ok(()),
+            }
+        })
     }
 }

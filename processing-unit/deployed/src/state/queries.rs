@@ -1,21 +1,27 @@
-//! Answers the queries of clients and operators, and lists the current records for SQL.
+//! Answers the queries of clients and operators.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use grid_core::{Slot, SlowAnswer, Timestamp};
 
 use super::Units;
-use super::calls::{Handler, SHARE_USED, Task, migrated, unknown_unit};
-use super::entities::Entity;
+use super::calls::{Handler, Task, scope};
+use super::census::Census;
+use super::listing::CapturedPage;
 use super::registry::{LogSource, Logs, Unit};
-use super::share::Share;
-use super::versions::Step;
+use super::share::{SHARE_USED, Share};
+use super::versions::unknown_unit;
+use crate::find::{Find, Found};
 use crate::interface::Kind;
-use crate::limits::CALLS_FUEL_PER_MS;
-use crate::messages::{Answer, Call, Called, Deployment, Outcome, Query, Release, Row};
+use crate::limits::ENTITY_PAGE_ITEMS_MAX;
+use crate::messages::{Answer, Call, Called, Deployment, Outcome, Query, Release};
 use crate::names::Address;
 use crate::runtime::Inputs;
-use crate::status::{BLOCKED_LISTED_MAX, Description, LogLine, UnitStatus, VersionInfo};
+use crate::status::{
+    BLOCKED_LISTED_MAX, Description, IndexStatus, LogLine, UnitStatus, VersionInfo,
+};
+use crate::store::{Cost, Entity, Scope};
 
 /// A longer wait can only come from a gateway whose clock is ahead, and resets the share.
 const WAIT_MS_MAX: u64 = 10_000;
@@ -28,6 +34,14 @@ impl LocalState {
     fn lock(&self) -> MutexGuard<'_, (Share, Logs)> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+
+    fn wait_ms(&self, now: Timestamp) -> u64 {
+        let share = &mut self.lock().0;
+        if share.wait_ms(now) > WAIT_MS_MAX {
+            *share = Share::default();
+        }
+        share.wait_ms(now)
+    }
 }
 
 /// A client's query with the state that it needs, so that it runs without holding up the partition.
@@ -35,8 +49,9 @@ struct CapturedQuery {
     to: Address,
     handler: Handler,
     inputs: Inputs,
-    entity: Option<Arc<Entity>>,
-    migrations: Vec<Step>,
+    entity: Option<Entity>,
+    scope: Scope,
+    fuel_per_ms: u64,
     local: Arc<LocalState>,
 }
 
@@ -47,40 +62,33 @@ impl CapturedQuery {
             handler,
             inputs,
             entity,
-            migrations,
+            scope,
+            fuel_per_ms,
             local,
         } = self;
         let now = inputs.now;
-        let wait_ms = local.lock().0.wait_ms(now);
-        match wait_ms {
-            0 => {}
-            1..=WAIT_MS_MAX => {
-                return Called {
-                    outcome: Outcome::Busy(SHARE_USED.to_owned()),
-                    fuel: 0,
-                    wait_ms,
-                };
-            }
-            _ => local.lock().0 = Share::default(),
+        if let wait_ms @ 1.. = local.wait_ms(now) {
+            return Called {
+                outcome: Outcome::Busy(SHARE_USED.to_owned()),
+                fuel: 0,
+                wait_ms,
+            };
         }
-        let mut fuel = 0;
-        let current = match entity {
-            Some(old) if old.shape != handler.shape.0 => migrated(
-                &old,
-                (&migrations, handler.shape),
-                &inputs,
-                (&mut fuel, &mut Vec::new()),
-            )
-            .map(|new| Some(Arc::new(new))),
-            entity => Ok(entity),
-        };
-        let outcome = current.map_or_else(Outcome::Failed, |entity| {
-            let run = handler.run(Kind::Query, &to.id, entity.as_deref(), inputs);
-            fuel += run.fuel;
+        let mut cost = Cost::default();
+        let member = scope.migrator.open(
+            (handler.entity, to.clone()),
+            entity.as_ref(),
+            (now, 0),
+            &mut cost,
+        );
+        let mut fuel = cost.fuel;
+        let outcome = member.map_or_else(Outcome::Failed, |member| {
+            let run = handler.run(Kind::Query, member, scope, inputs);
+            fuel += run.fuel + run.effects.migration.fuel;
             run.outcome
         });
         let (share, logs) = &mut *local.lock();
-        share.spend(now, fuel, CALLS_FUEL_PER_MS, 0);
+        share.spend(now, fuel, fuel_per_ms, 0);
         if let Outcome::Failed(failure) = &outcome {
             let name = &handler.release.interface.entities[handler.entity].items[handler.item].name;
             let source = LogSource {
@@ -106,6 +114,7 @@ fn version_info((version, release): (u32, &Arc<Release>)) -> VersionInfo {
         module_bytes: release.program.size() as u64,
         manifest: release.manifest.clone(),
         webhooks: release.webhooks.clone(),
+        services: release.services.clone(),
     }
 }
 
@@ -113,6 +122,7 @@ fn describe(unit: &Unit) -> Description {
     let coordination = unit.coordination.as_ref();
     Description {
         epoch: unit.epoch,
+        limits: unit.limits,
         active: unit.versions.active().map(version_info),
         previous: unit.versions.previous().map(version_info),
         pending: coordination.and_then(|state| state.progress()),
@@ -121,6 +131,38 @@ fn describe(unit: &Unit) -> Description {
             .flat_map(|state| state.history.iter().cloned())
             .collect(),
     }
+}
+
+fn index_status(unit: &Unit, census: &Census) -> BTreeMap<String, IndexStatus> {
+    let mut all = BTreeMap::new();
+    for entity in unit
+        .versions
+        .active()
+        .iter()
+        .flat_map(|(_, release)| &release.interface.entities)
+    {
+        for index in unit
+            .versions
+            .indexes(&entity.name)
+            .iter()
+            .flat_map(|indexes| &indexes.all)
+        {
+            let count = |is_skipped| {
+                census
+                    .entries
+                    .get(&(index.number, is_skipped))
+                    .copied()
+                    .unwrap_or(0)
+            };
+            let status = IndexStatus {
+                entries: count(false),
+                unfilled: census.is_filling(&entity.name, index.number).into(),
+                skipped: count(true),
+            };
+            all.insert(format!("{}/{}", entity.name, index.name), status);
+        }
+    }
+    all
 }
 
 impl Units {
@@ -155,19 +197,64 @@ impl Units {
             Query::Entities { unit, after, .. } => {
                 Answer::Entities(self.list_entities(unit, *after))
             }
-            Query::Entity { key } => Answer::Entity(self.read_entity(*key)),
+            // Older gateways read no second page, and a migration may have doubled their entity.
+            Query::Entity { key } => {
+                Answer::Entity(self.read_entity(*key, "", None, 2 * ENTITY_PAGE_ITEMS_MAX))
+            }
+            Query::EntityPage {
+                key,
+                prefix,
+                after,
+                limit,
+            } => {
+                let limit = (*limit as usize).clamp(1, ENTITY_PAGE_ITEMS_MAX);
+                Answer::Entity(self.read_entity(*key, prefix, after.as_deref(), limit))
+            }
+            Query::Find { find, now, .. } => {
+                Answer::Find(self.capture_page(find, *now).and_then(|read| read()))
+            }
+            Query::Rows { after } => Answer::Rows(self.rows_after(after)),
             Query::Failed { unit, first, .. } => Answer::Failed(self.list_failed(unit, first)),
         }
     }
 
-    /// For a query that runs a module: captures its entity, so that it can run on another thread.
+    /// For a query that may run a module: captures its entities, so that it can run on another thread.
     #[must_use]
     pub fn slow_answer(&self, query: &Query) -> Option<SlowAnswer<Answer>> {
-        let Query::Call { call, kind, now } = query else {
-            return None;
-        };
-        let captured = self.capture(call, *kind, *now).ok()?;
-        Some(Box::new(move || Answer::Call(captured.run())))
+        match query {
+            Query::Call { call, kind, now } => {
+                let captured = self.capture(call, *kind, *now).ok()?;
+                Some(Box::new(move || Answer::Call(captured.run())))
+            }
+            Query::Find { find, now, .. } => {
+                let read = self.capture_page(find, *now).ok()?;
+                Some(Box::new(move || Answer::Find(read())))
+            }
+            _ => None,
+        }
+    }
+
+    fn capture_page(
+        &self,
+        find: &Find,
+        now: Timestamp,
+    ) -> Result<impl FnOnce() -> Result<Found, Outcome> + use<>, Outcome> {
+        let unit = self
+            .registry
+            .units
+            .get(&find.unit)
+            .ok_or_else(|| unknown_unit(&find.unit))?;
+        let local = self.local.get(&find.unit).cloned().unwrap_or_default();
+        if local.wait_ms(now) > 0 {
+            return Err(Outcome::Busy(SHARE_USED.to_owned()));
+        }
+        let page = CapturedPage::new(&unit.versions, &self.entities, find)?;
+        let fuel_per_ms = unit.limits.call_share();
+        Ok(move || {
+            let (found, fuel) = page.read(now);
+            local.lock().0.spend(now, fuel, fuel_per_ms, 0);
+            found
+        })
     }
 
     fn capture(&self, call: &Call, kind: Kind, now: Timestamp) -> Result<CapturedQuery, Outcome> {
@@ -181,6 +268,7 @@ impl Units {
             input: call.input.as_str().into(),
             caller: call.caller,
             roles: call.roles,
+            own_roles: call.own_roles.clone(),
             now,
             ..Inputs::default()
         };
@@ -199,14 +287,10 @@ impl Units {
         };
         let handler = Handler::find(&unit.versions, &task)?;
         let entity = self.entities.get(to.key).cloned();
-        let unmigrated = entity
-            .iter()
-            .filter(|entity| entity.shape != handler.shape.0);
         Ok(CapturedQuery {
             to: to.clone(),
-            migrations: unmigrated
-                .flat_map(|entity| unit.versions.steps(&to.entity, entity.shape))
-                .collect(),
+            scope: scope(&unit.versions, &self.entities, to),
+            fuel_per_ms: unit.limits.call_share(),
             handler,
             inputs: task.inputs,
             entity,
@@ -215,22 +299,33 @@ impl Units {
     }
 
     fn status(&self, name: &str, unit: &Unit) -> UnitStatus {
-        let index = self.entities.index(name);
+        let census = self.entities.census(name);
         UnitStatus {
             unit: name.to_owned(),
             version: unit.versions.active().map(|(version, _)| version),
             modules: unit.versions.module_count() as u64,
-            entities: index.len(),
-            bytes: index.bytes,
-            unmigrated: unit.unmigrated(index),
-            timers: index.timers,
+            entities: census.len(),
+            bytes: census.bytes(unit.versions.catalog.is_some()),
+            unmigrated: unit.unmigrated(census),
+            timers: census.timers,
             messages: unit.inbox.len() as u64 + unit.backlog.waiting_count(),
-            blocked: unit.quotas.blocked().take(BLOCKED_LISTED_MAX).collect(),
-            failed: unit.failed_count(index),
+            blocked: unit
+                .quotas
+                .blocked()
+                .chain(unit.requests.blocked())
+                .take(BLOCKED_LISTED_MAX)
+                .collect(),
+            failed: unit.failed_count(census),
             webhooks: unit.open_webhooks.into(),
             calls: unit.calls,
             failures: unit.failures,
             fuel: unit.fuel,
+            unmigrated_rows: census.unconverted,
+            deleting: census.deleted_rows,
+            requests: unit.requests.count(),
+            indexes: index_status(unit, census),
+            largest_partition_bytes: 0,
+            limits: unit.limits,
         }
     }
 
@@ -256,15 +351,6 @@ impl Units {
     pub fn releases(&self) -> impl Iterator<Item = (u64, &Release)> {
         let units = self.registry.units.values();
         units.filter_map(|unit| Some((unit.first_epoch, &**unit.versions.active()?.1)))
-    }
-
-    /// A function for each value in a slot, which builds its record. The order is deterministic.
-    pub fn rows(&self, slot: Slot) -> impl Iterator<Item = impl FnOnce() -> Row> {
-        let entities = self.entities.slots().get(slot).into_iter().flatten();
-        entities.flat_map(|(_, entity)| {
-            let values = entity.values.iter();
-            values.map(move |(key, value)| move || entity.row(key, Some(value)))
-        })
     }
 
     /// The last completed change of each unit, if this is the coordinator's home slot.

@@ -45,8 +45,8 @@ fn range_of(key: Uuid) -> u16 {
 pub(super) const fn in_flight_max(kind: Kind, count: u32) -> u32 {
     match kind {
         // Passing one message on adds none to the grid's total. Without this, two full partitions could block each other.
-        Kind::Message if count == 1 => u32::MAX,
-        Kind::Message => OPEN_MESSAGES_MAX,
+        Kind::Message | Kind::Request | Kind::Reply if count == 1 => u32::MAX,
+        Kind::Message | Kind::Request | Kind::Reply => OPEN_MESSAGES_MAX,
         _ => OPEN_MESSAGES_MAX / 2,
     }
 }
@@ -59,7 +59,7 @@ impl Quotas {
         }
         // Message handlers may go further, so that two entities with full backlogs can still answer each other.
         let tolerated = match kind {
-            Kind::Message => BLOCKING_MESSAGES_MAX / 2,
+            Kind::Message | Kind::Request | Kind::Reply => BLOCKING_MESSAGES_MAX / 2,
             _ => 0,
         };
         if self.blocking_total > tolerated && self.blocking.contains_key(&to.local_name()) {

@@ -10,12 +10,14 @@ use uuid::Uuid;
 use super::backlog::{Backlog, Received};
 use super::deployment::Coordination;
 use super::quotas::Quotas;
+use super::requests::Requests;
 use super::share::Share;
 use super::versions::Versions;
-use crate::limits::{LOG_LINES_MAX, TEXT_BYTES_MAX};
+use crate::limits::{LOG_LINES_MAX, Limits, TEXT_BYTES_MAX};
 use crate::messages::{Action, NoticeBody};
 use crate::names::{Address, truncate};
 use crate::status::LogLine;
+use crate::store::TimerId;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Registry {
@@ -46,7 +48,7 @@ pub(super) struct Unit {
     pub(super) epoch: u64,
     /// The change that waits for its activation.
     pub(super) staged: Option<(u64, Action)>,
-    pub(super) versions: Versions,
+    pub(super) versions: Arc<Versions>,
     /// Only in the coordinator.
     pub(super) coordination: Option<Coordination>,
     pub(super) commands: Share,
@@ -75,9 +77,29 @@ pub(super) struct Unit {
     pub(super) backlog: Backlog,
     #[serde(skip)]
     pub(super) quotas: Quotas,
+    /// The remaining fields are empty below `LEVEL_LARGE_UNITS`, and likewise stored apart.
+    #[serde(skip)]
+    pub(super) limits: Limits,
+    #[serde(skip)]
+    pub(super) maintenance: Maintenance,
+    #[serde(skip)]
+    pub(super) requests: Requests,
 }
 
 impl Unit {
+    pub(super) fn versions_mut(&mut self) -> &mut Versions {
+        Arc::make_mut(&mut self.versions)
+    }
+
+    /// Starts a sweep from the beginning, or ends it.
+    pub(super) fn reset_sweep(&mut self, purpose: Option<Purpose>) {
+        self.sweep = purpose.map(|purpose| Sweep {
+            purpose,
+            after: None,
+        });
+        self.maintenance.phase = None;
+    }
+
     /// Applies a receiver's notice about a message that was sent from here in `epoch`.
     pub(super) fn note_receipt(&mut self, receiver: Uuid, epoch: u64, receipt: NoticeBody) {
         match receipt {
@@ -102,12 +124,29 @@ pub(super) struct Sweep {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Purpose {
-    /// Migrates each entity, and retries its failed timers.
+    /// Migrates and indexes each entity, and retries its failed timers.
     Upgrade,
-    /// Migrates each entity, and drops its failed timers.
+    /// Migrates and indexes each entity, and drops its failed timers.
     Discard,
     /// Deletes each entity, then reports to the coordinator.
     Remove { coordinator: Uuid },
+}
+
+/// The progress and pace of the passes over stored data.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Maintenance {
+    /// The entity that the sweep has begun, but not finished.
+    pub(super) phase: Option<(Uuid, Phase)>,
+    pub(super) sweeping: Share,
+    pub(super) freeing: Share,
+}
+
+/// The parts of an entity in the order of the sweep, each with the last visited key.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) enum Phase {
+    Timers(Option<TimerId>),
+    Rows(Option<String>),
+    Entries,
 }
 
 /// The newest log lines.

@@ -3,23 +3,21 @@
 //! Each discarded task and each edit leaves a private event, so that it reaches SQL and the audit trail. The events' names have a
 //! dot, which no unit's own event can have.
 
-use std::sync::Arc;
-
 use uuid::Uuid;
 
 use super::UnitContext;
-use super::backlog::{BacklogTask, Pass, Payload};
-use super::calls::ROW_FUEL;
-use super::entities::{TaskError, Timer, TimerId};
+use super::backlog::{BacklogTask, Pass};
+use super::calls::check_form;
 use super::inspection::{describe_payload, describe_timer};
-use super::registry::{Purpose, Sweep};
+use super::registry::Purpose;
+use super::share::ROW_FUEL;
 use crate::interface::Audience;
 use crate::json::Json;
 use crate::limits::CHAIN_MAX;
-use crate::messages::{Change, Edit, Event, Resolution, Webhook};
+use crate::messages::{Change, Edit, Event, Resolution};
 use crate::names::Address;
-use crate::runtime::Effects;
 use crate::status::{FailedTask, TaskId};
+use crate::store::{TaskError, Timer, TimerId};
 
 /// The cost of each byte of a task that a pass records or sends again, as for a handler's writes.
 const BYTE_FUEL: u64 = 12;
@@ -30,18 +28,15 @@ impl UnitContext<'_> {
         if self.unit.versions.active().is_none() {
             return 0;
         }
-        let index = self.entities.index(self.name);
-        let found = self.unit.failed_count(index);
-        if index.failed_timers > 0 || self.unit.unmigrated(index) > 0 {
+        let census = self.entities.census(self.name);
+        let found = self.unit.failed_count(census);
+        if self.unit.needs_sweep(census) {
             let purpose = if discard {
                 Purpose::Discard
             } else {
                 Purpose::Upgrade
             };
-            self.unit.sweep = Some(Sweep {
-                purpose,
-                after: None,
-            });
+            self.unit.reset_sweep(Some(purpose));
         }
         for received in std::mem::take(&mut self.unit.failed).into_iter().rev() {
             match discard {
@@ -70,59 +65,17 @@ impl UnitContext<'_> {
             true => Resolution::Discard,
             false => Resolution::Retry(None),
         };
-        self.resolve_task((key, number), &resolution).map(|()| fuel)
+        self.resolve_task((key, number), &resolution, true)
+            .map(|()| fuel)
     }
 
     /// Returns how many of the tasks were resolved.
     pub(super) fn resolve(&mut self, tasks: &[(Uuid, TaskId)], resolution: &Resolution) -> u64 {
         let resolved = tasks.iter().filter_map(|(key, task)| match task {
-            TaskId::Number(number) => self.resolve_task((*key, *number), resolution),
+            TaskId::Number(number) => self.resolve_task((*key, *number), resolution, false),
             TaskId::Timer(id) => self.resolve_timer(*key, id, resolution),
         });
         resolved.count() as u64
-    }
-
-    fn resolve_task(&mut self, key: (Uuid, u64), resolution: &Resolution) -> Option<()> {
-        let (mut failed, error) = self.unit.backlog.failed.remove(&key)?;
-        let Resolution::Retry(input) = resolution else {
-            self.discard_task(&failed, &error);
-            return Some(());
-        };
-        if let Some(input) = input {
-            let original = describe_payload(failed.number, &failed.payload, &error);
-            self.record_task(failed.payload.entity(), &original, Some(input));
-            self.unit.backlog.bytes -= failed.payload.bytes();
-            match &mut failed.payload {
-                Payload::Message(received) => {
-                    Arc::make_mut(&mut received.message).input = input.clone()
-                }
-                Payload::Webhook(webhook) => Arc::make_mut(webhook).data = input.clone(),
-            }
-            self.unit.backlog.bytes += failed.payload.bytes();
-        }
-        let now = self.entry.now();
-        let webhook = match &mut failed.payload {
-            Payload::Message(received) => {
-                Arc::make_mut(&mut received.message).allowance = CHAIN_MAX;
-                let channel = received.channel();
-                self.unit.backlog.wait(channel, failed, now);
-                return Some(());
-            }
-            Payload::Webhook(webhook) => Webhook::clone(webhook),
-        };
-        let active = self.unit.versions.active();
-        let reason = match active.and_then(|(_, release)| release.webhook_url(&webhook.name)) {
-            None => "the webhook has no URL: deploy with --webhook NAME=URL",
-            Some(_) if !self.entry.may_enqueue() => "the outbox was full: retry it later",
-            Some(url) => {
-                let url = url.to_owned();
-                self.release(&failed);
-                self.enqueue(Webhook { url, ..webhook });
-                return Some(());
-            }
-        };
-        self.unit.backlog.fail(failed, TaskError::new(now, reason));
-        Some(())
     }
 
     pub(super) fn discard_task(&mut self, failed: &BacklogTask, error: &TaskError) {
@@ -140,9 +93,9 @@ impl UnitContext<'_> {
         let entity = self
             .entities
             .get(key)
-            .filter(|entity| entity.address.unit == self.name)?;
-        let mut timer = entity.timer(id).filter(|timer| timer.at.is_none())?.clone();
-        let address = entity.address.clone();
+            .filter(|entity| entity.names().unit == self.name)?;
+        let mut timer = entity.timer(id).filter(|timer| timer.at.is_none())?;
+        let address = entity.address(key);
         if self.entry.has_containment() {
             timer.allowance = CHAIN_MAX;
             let task = describe_timer(&address, id, &timer);
@@ -161,13 +114,17 @@ impl UnitContext<'_> {
                 error: None,
             }),
         };
-        self.entities
-            .update(&address, (0, 0), |entity| entity.set_timer(id, timer));
+        self.set_timer(&address, id, timer.as_ref());
         Some(())
     }
 
     /// Records a task that is discarded, or whose input is replaced.
-    fn record_task(&mut self, of: &Address, task: &FailedTask, new_input: Option<&Json>) {
+    pub(super) fn record_task(
+        &mut self,
+        of: &Address,
+        task: &FailedTask,
+        new_input: Option<&Json>,
+    ) {
         let mut fields = vec![
             ("kind", Json::text(task.kind.name())),
             ("name", Json::text(&task.name)),
@@ -208,29 +165,22 @@ impl UnitContext<'_> {
             return Ok(());
         };
         let shape = self.unit.versions.active_shape(&to.entity);
-        let shape =
-            shape.ok_or_else(|| format!("`{}` has no entity type `{}`", to.unit, to.entity))?;
-        let key: Arc<str> = key.into();
-        let stored = self
-            .entities
-            .get(to.key)
-            .and_then(|entity| entity.values.get(&key));
-        if expected.is_some() && expected.as_ref() != stored {
+        shape.ok_or_else(|| format!("`{}` has no entity type `{}`", to.unit, to.entity))?;
+        check_form(to, self.unit.versions.is_grouped(&to.entity) == Some(true))?;
+        let mut draft = self.draft(to);
+        let stored = draft.row(&key).map(|row| row.value);
+        if expected.is_some_and(|expected| Some(expected.as_str()) != stored) {
             return Err("the stored value differs from the expected one: read it again".to_owned());
         }
         if value.is_none() && stored.is_none() {
             return Err(format!("{to} has no row `{key}`"));
         }
-        let mut effects = Effects::default();
-        effects.writes.insert(Arc::clone(&key), value.clone());
-        self.check_size(to, None, &effects)
+        if let Some(reason) = draft.write(&key, value.as_ref().map(Json::as_str)) {
+            return Err(reason);
+        }
+        self.check_size([&draft].into_iter())
             .map_err(|outcome| outcome.error_text())?;
-        let entry = &mut *self.entry;
-        self.entities.update(to, shape, |entity| {
-            if entity.write(&key, value.as_ref()) {
-                entry.emit(Change::Stored(entity.row(&key, value.as_ref())));
-            }
-        });
+        self.store(draft.finish());
         self.record(to, "grid.entity_repaired", &[("key", Json::text(&key)), by]);
         // The old value may have been the reason why its migration failed.
         let fuel = self.migrate_in_background(to);

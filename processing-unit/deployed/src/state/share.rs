@@ -8,6 +8,15 @@ use crate::limits::{BURST_MS, LONG_COMMAND_FUEL, LONG_COMMAND_WEIGHT};
 /// This many busy shares get their full rates. More of them divide the same total.
 const BUSY_SHARES_MAX: u64 = 3;
 
+/// Sweeps run at multiples of this period, so that their steps share log entries.
+const SWEEP_PERIOD_MS: u64 = 10;
+
+/// The cost of a change event that the host emits by itself, for a migrated or removed value.
+pub(super) const ROW_FUEL: u64 = 1_000;
+/// The cost of a background step apart from any handler that it runs.
+pub(super) const STEP_FUEL: u64 = 1_000;
+pub(super) const SHARE_USED: &str = "the unit has used up its share of the partition's time";
+
 /// The fuel that a task has used.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Fuel {
@@ -27,7 +36,7 @@ impl Fuel {
 }
 
 /// Holds the time by which all fuel that was spent so far is paid off.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Share {
     paid_until_us: u64,
 }
@@ -36,6 +45,11 @@ impl Share {
     /// The time from which the next call may start.
     pub(super) const fn ready_at(self) -> Timestamp {
         Timestamp::from_millis((self.paid_until_us / 1_000).saturating_sub(BURST_MS))
+    }
+
+    /// The time of a sweep's next step. A sweep gets no burst, which would delay the partition's requests.
+    pub(super) const fn paced_at(self) -> Timestamp {
+        Timestamp::from_millis(self.paid_until_us / 1_000 / SWEEP_PERIOD_MS * SWEEP_PERIOD_MS)
     }
 
     pub(super) const fn wait_ms(self, now: Timestamp) -> u64 {

@@ -1,26 +1,52 @@
 //! The units' part of a slot's snapshot: the format version, the registry if this is the home slot, and the slot's entities.
 //!
 //! Format 2 appends the state that `LEVEL_FAULT_ISOLATION` has added. A slot without any keeps format 1, which older builds read.
+//! Format 3 likewise appends that of `LEVEL_LARGE_UNITS`: further fields of the units, the entities that format 1 cannot hold, and
+//! the remains of deleted entities.
 
 use std::sync::Arc;
 
 use grid_core::{CodecError, Slot, SlotMap, codec};
+use uuid::Uuid;
 
 use super::Units;
 use super::backlog::Backlog;
-use super::entities::{SlotEntities, TaskError, Timer, TimerId};
+use super::entities::SlotEntities;
 use super::quotas::Quotas;
-use super::registry::Registry;
+use super::registry::{Maintenance, Registry};
+use super::requests::Requests;
+use super::versions::Catalog;
+use crate::limits::Limits;
 use crate::names::Address;
+use crate::store::{Decoded, Draft, Entity, TaskError, Timer, TimerId, cell};
 
 const FORMAT_FIRST: u16 = 1;
-const FORMAT: u16 = 2;
+const FORMAT_BACKLOGS: u16 = 2;
+const FORMAT: u16 = 3;
 
 /// The end of a slot in format 2: the backlogs by unit, and the errors of failed timers.
 type Appendix = (
     Vec<(String, Backlog, Quotas)>,
     Vec<(Address, TimerId, Arc<TaskError>)>,
 );
+
+/// The fields that format 3 adds to the unit with this name.
+type Extension = (String, Catalog, Limits, Maintenance, Requests);
+
+/// Decodes a count and that many entities, and advances `bytes`.
+fn decode_entities(
+    bytes: &mut &[u8],
+    decode: fn(&[u8]) -> Decoded<'_>,
+) -> Result<Vec<(Uuid, Entity)>, CodecError> {
+    let count: u64;
+    (count, *bytes) = codec::decode_prefix(bytes)?;
+    let entities = (0..count).map(|_| {
+        let entity;
+        (entity, *bytes) = decode(bytes)?;
+        Ok(entity)
+    });
+    entities.collect()
+}
 
 /// An immutable view of a partition's units.
 #[derive(Debug)]
@@ -61,28 +87,61 @@ impl View {
     pub fn encode_slot(&self, slot: Slot, out: &mut Vec<u8>) -> Result<(), CodecError> {
         let registry = (self.home() == Some(slot)).then_some(&self.registry);
         let entities = self.entities.get(slot);
-        let count = entities.map_or(0, |all| all.len() as u64);
-        let entities = || entities.into_iter().flat_map(|all| all.values());
+        let live = entities.into_iter().flat_map(|all| &all.live);
+        let (plain, extended): (Vec<_>, Vec<_>) = live.partition(|(_, entity)| entity.is_plain());
+        let remains: Vec<_> = entities
+            .into_iter()
+            .flat_map(SlotEntities::all_remains)
+            .collect();
         let units = registry.into_iter().flat_map(|registry| &registry.units);
         let backlogs: Vec<_> = units
+            .clone()
             .filter(|(_, unit)| {
                 unit.backlog != Backlog::default() || unit.quotas != Quotas::default()
             })
             .map(|(name, unit)| (name, &unit.backlog, &unit.quotas))
             .collect();
-        let errors = entities().flat_map(|entity| {
-            let failed = entity.failed_timers();
-            failed.filter_map(|(id, timer)| Some((&entity.address, id, timer.error.as_ref()?)))
+        let extensions: Vec<_> = units
+            .filter_map(|(name, unit)| {
+                Some((
+                    name,
+                    unit.versions.catalog.as_ref()?,
+                    unit.limits,
+                    &unit.maintenance,
+                    &unit.requests,
+                ))
+            })
+            .collect();
+        let errors = plain.iter().flat_map(|&(key, entity)| {
+            let failed = entity.timers(cell::FAILURES);
+            failed.filter_map(move |(id, timer)| Some((entity.address(*key), id, timer.error?)))
         });
         let errors: Vec<_> = errors.collect();
-        let has_appendix = !backlogs.is_empty() || !errors.is_empty();
-        let format = if has_appendix { FORMAT } else { FORMAT_FIRST };
-        codec::encode_into(&(format, registry, count), out)?;
-        entities().try_for_each(|entity| codec::encode_into(entity, out))?;
-        match has_appendix {
-            true => codec::encode_into(&(backlogs, errors), out),
-            false => Ok(()),
+        let format = match (
+            extensions.len() + extended.len() + remains.len(),
+            backlogs.len() + errors.len(),
+        ) {
+            (0, 0) => FORMAT_FIRST,
+            (0, _) => FORMAT_BACKLOGS,
+            _ => FORMAT,
+        };
+        codec::encode_into(&(format, registry, plain.len() as u64), out)?;
+        plain
+            .iter()
+            .try_for_each(|(key, entity)| entity.encode_plain(**key, out))?;
+        if format >= FORMAT_BACKLOGS {
+            codec::encode_into(&(backlogs, errors), out)?;
         }
+        if format == FORMAT {
+            codec::encode_into(&extensions, out)?;
+            for entities in [extended, remains] {
+                codec::encode_into(&(entities.len() as u64), out)?;
+                entities
+                    .iter()
+                    .try_for_each(|(key, entity)| entity.encode_cells(**key, out))?;
+            }
+        }
+        Ok(())
     }
 }
 
@@ -108,8 +167,7 @@ impl Units {
                 supported: FORMAT,
             });
         }
-        let ((registry, count), mut rest): ((Option<Registry>, u64), _) =
-            codec::decode_prefix(rest)?;
+        let (registry, mut rest): (Option<Registry>, _) = codec::decode_prefix(rest)?;
         if let Some(registry) = registry {
             self.local = registry
                 .units
@@ -118,33 +176,48 @@ impl Units {
                 .collect();
             self.registry = registry;
         }
-        for _ in 0..count {
-            let entity;
-            (entity, rest) = codec::decode_prefix(rest)?;
-            self.entities.put(entity);
+        let mut live = decode_entities(&mut rest, Entity::decode_plain)?;
+        let (mut appendix, mut extensions, mut remains) =
+            (Appendix::default(), Vec::new(), Vec::new());
+        if found >= FORMAT_BACKLOGS {
+            (appendix, rest) = codec::decode_prefix(rest)?;
         }
         if found == FORMAT {
-            let appendix;
-            (appendix, rest) = codec::decode_prefix(rest)?;
-            let orphan = || CodecError::Decode("a failed task has no unit or timer".to_owned());
-            self.restore_appendix(appendix).ok_or_else(orphan)?;
+            (extensions, rest) = codec::decode_prefix(rest)?;
+            live.extend(decode_entities(&mut rest, Entity::decode_cells)?);
+            remains = decode_entities(&mut rest, Entity::decode_cells)?;
         }
+        self.entities.restore(live, remains);
+        let orphan = || CodecError::Decode("appended state has no unit or timer".to_owned());
+        self.restore_appendix(appendix, extensions)
+            .ok_or_else(orphan)?;
         self.schedule();
         Ok(rest)
     }
 
-    fn restore_appendix(&mut self, (backlogs, errors): Appendix) -> Option<()> {
+    fn restore_appendix(
+        &mut self,
+        (backlogs, errors): Appendix,
+        extensions: Vec<Extension>,
+    ) -> Option<()> {
+        for (name, catalog, limits, maintenance, requests) in extensions {
+            let unit = Arc::make_mut(self.registry.units.get_mut(&name)?);
+            unit.versions_mut().catalog = Some(catalog);
+            (unit.limits, unit.maintenance, unit.requests) = (limits, maintenance, requests);
+        }
         for (name, backlog, quotas) in backlogs {
             let unit = Arc::make_mut(self.registry.units.get_mut(&name)?);
             (unit.backlog, unit.quotas) = (backlog, quotas);
         }
         for (address, id, error) in errors {
-            let timer = Some(Timer {
+            let entity = self.entities.get(address.key)?;
+            let timer = Timer {
                 error: Some(error),
-                ..self.entities.get(address.key)?.timer(&id)?.clone()
-            });
-            self.entities
-                .update(&address, (0, 0), |entity| entity.set_timer(&id, timer));
+                ..entity.timer(&id)?
+            };
+            let mut draft = Draft::new(address, Some(entity), (0, 0), None);
+            draft.set_timer(&id, Some(&timer));
+            self.entities.apply(draft.finish());
         }
         Some(())
     }

@@ -9,8 +9,15 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::interface::Item;
 use crate::limits::ROLLBACKS_MAX;
-use crate::messages::Release;
+use crate::messages::{Outcome, Release};
+use crate::names::Address;
+use crate::store::{Access, Draft, Entity, Indexes, ShapeId};
+
+pub(super) fn unknown_unit(name: &str) -> Outcome {
+    Outcome::Unknown(format!("no unit `{name}` is deployed"))
+}
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Versions {
@@ -21,6 +28,18 @@ pub(super) struct Versions {
     modules: BTreeMap<u32, Arc<Release>>,
     /// By entity type, then by name.
     shapes: BTreeMap<String, BTreeMap<u32, Shape>>,
+    /// `None` until the unit's first entry at `LEVEL_LARGE_UNITS`. Stored apart; see [`super::snapshot`].
+    #[serde(skip)]
+    pub(super) catalog: Option<Catalog>,
+}
+
+/// How each entity type is stored. A type that the active version lacks stays here, as its entities do.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Catalog {
+    last_index_number: u32,
+    /// Only for types that have had an index.
+    indexes: BTreeMap<String, Arc<Indexes>>,
+    is_grouped: BTreeMap<String, bool>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -44,6 +63,12 @@ pub(super) struct Step {
     pub(super) release: Arc<Release>,
     pub(super) entity: usize,
     pub(super) item: usize,
+}
+
+impl Step {
+    pub(super) fn declared(&self) -> &Item {
+        &self.release.interface.entities[self.entity].items[self.item]
+    }
 }
 
 /// A move between a shape and its parent: the version that migrates, and the state versions from and to.
@@ -74,6 +99,75 @@ impl Versions {
             name,
             self.shapes.get(entity_type)?.get(&name)?.state_version,
         ))
+    }
+
+    /// The active shape, if the entity has another.
+    pub(super) fn pending_shape(&self, entity: &Draft) -> Option<ShapeId> {
+        self.active_shape(&entity.address().entity)
+            .filter(|(name, _)| *name != entity.totals().shape.0)
+    }
+
+    pub(super) const fn access(&self) -> Access {
+        match self.catalog {
+            Some(_) => Access::Full,
+            None => Access::Small,
+        }
+    }
+
+    pub(super) fn indexes(&self, entity_type: &str) -> Option<&Arc<Indexes>> {
+        self.catalog.as_ref()?.indexes.get(entity_type)
+    }
+
+    /// Begins to change an entity as it is stored. A new entity has the active shape.
+    pub(super) fn draft(&self, address: Address, stored: Option<&Entity>) -> Draft {
+        let shape = self.active_shape(&address.entity).unwrap_or_default();
+        let indexes = self.indexes(&address.entity).cloned();
+        Draft::new(address, stored, shape, indexes)
+    }
+
+    /// `None` for a type that was never deployed.
+    pub(super) fn is_grouped(&self, entity_type: &str) -> Option<bool> {
+        let listed = self
+            .catalog
+            .as_ref()
+            .and_then(|catalog| catalog.is_grouped.get(entity_type));
+        listed
+            .copied()
+            .or_else(|| self.shapes.contains_key(entity_type).then_some(false))
+    }
+
+    /// An entity's key depends on its type's grouping, so another grouping would hide the stored entities.
+    pub(super) fn check_grouping(&self, release: &Release) -> Result<(), String> {
+        let mut types = release.interface.entities.iter();
+        match types.find(|entity| self.is_grouped(&entity.name) == Some(!entity.grouped)) {
+            Some(entity) => Err(format!(
+                "whether `{}` is grouped was fixed by its first deployment: use another name for the type",
+                entity.name
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// Adopts the active version's indexes and grouping.
+    pub(super) fn update_catalog(&mut self) {
+        let release = self.active().map(|(_, release)| Arc::clone(release));
+        let catalog = self.catalog.get_or_insert_default();
+        for entity in release
+            .iter()
+            .flat_map(|release| &release.interface.entities)
+        {
+            catalog
+                .is_grouped
+                .insert(entity.name.clone(), entity.grouped);
+            let earlier = catalog.indexes.remove(&entity.name).unwrap_or_default();
+            let indexes =
+                Arc::unwrap_or_clone(earlier).updated(entity, &mut catalog.last_index_number);
+            if indexes.generation > 0 {
+                catalog
+                    .indexes
+                    .insert(entity.name.clone(), Arc::new(indexes));
+            }
+        }
     }
 
     pub(super) fn deploy(&mut self, release: Arc<Release>) {
@@ -179,9 +273,8 @@ impl Versions {
             .collect()
     }
 
-    /// The migrations from a shape to the active one. Those that a forced deployment has left out are skipped.
-    pub(super) fn steps(&self, entity: &str, from: u32) -> Vec<Step> {
-        let to = self.active_shape(entity).map_or(from, |(name, _)| name);
+    /// The migrations from one shape to another. Those that a forced deployment has left out are skipped.
+    pub(super) fn steps(&self, entity: &str, from: u32, to: u32) -> Vec<Step> {
         let steps = |(by, from, to): Edge| {
             let release = self.modules.get(&by?)?;
             let (entity, declared) = release.interface.entity(entity).ok()?;
@@ -199,9 +292,9 @@ impl Versions {
             .collect()
     }
 
-    /// Drops the shapes and modules that no entity and no rollback needs. `stored` lists the shapes that entities have.
-    pub(super) fn prune<'a>(&mut self, stored: impl Iterator<Item = &'a (String, u32)>) {
-        let mut ends: Vec<(String, u32)> = stored.cloned().collect();
+    /// Drops the shapes and modules that no entity and no rollback needs. `stored` lists the shapes of entities and rows.
+    pub(super) fn prune(&mut self, stored: impl Iterator<Item = (String, u32)>) {
+        let mut ends: Vec<(String, u32)> = stored.collect();
         ends.extend(self.line.iter().flat_map(|version| version.shapes.clone()));
         let mut shapes: BTreeSet<_> = ends.iter().cloned().collect();
         let mut modules: BTreeSet<_> = self.line.iter().map(|version| version.number).collect();

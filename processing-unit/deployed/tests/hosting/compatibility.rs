@@ -1,11 +1,24 @@
 //! The check of a new version against the active one.
 
-use deployed_units::Json;
-use deployed_units::compatibility::{check_value, deployment_breaks, rollback_breaks};
+use deployed_units::compatibility::{self, Class, check_value};
 use deployed_units::manifest::Manifest;
 use deployed_units::module::prepare;
+use deployed_units::ordering::{Order, cursor};
+use deployed_units::{Find, Json, Outcome, Release, Role};
+use grid_core::codec;
 use serde_json::{Value, json};
 use test_support::modules::{PARKING_1, PARKING_2};
+use uuid::Uuid;
+
+fn deployment_breaks(old: &Manifest, new: &Manifest) -> Vec<String> {
+    let found = compatibility::deployment_breaks(old, new);
+    found.into_iter().map(|one| one.reason).collect()
+}
+
+fn rollback_breaks(old: &Manifest, new: &Manifest) -> Vec<String> {
+    let found = compatibility::rollback_breaks(old, new);
+    found.into_iter().map(|one| one.reason).collect()
+}
 
 fn parse(manifest: &Value) -> Result<Manifest, String> {
     Manifest::parse(&Json::parse(manifest.to_string().as_bytes(), 1 << 20).unwrap())
@@ -229,4 +242,177 @@ fn a_repaired_value_must_fit_its_schema() {
     ] {
         assert_eq!(check(text).unwrap_err(), reason);
     }
+}
+
+/// A manifest of interface 2, after replacing the values at these pointers into its entity type. `/items/-` adds an item.
+fn shop(edits: &[(&str, Value)]) -> Result<Manifest, String> {
+    let fields = json!({
+        "owner": {"type": "string"},
+        "price": {"type": "string", "format": "decimal"},
+        "tags": {"type": "array"},
+        "parent": {"anyOf": [{"$ref": "#"}, {"type": "null"}]},
+    });
+    let items = json!([
+        {"kind": "collection", "name": "rows", "data": object(&fields, &[])},
+        {"kind": "index", "name": "mine", "collection": "rows", "fields": ["owner", "parent.price"], "roles": ["clerk"], "own": true},
+        {"kind": "reply", "name": "paid", "data": true},
+        {"kind": "listing", "name": "all", "roles": ["anyone"]},
+    ]);
+    let mut entity = json!({"name": "thing", "state_version": 1, "grouped": true, "items": items});
+    for (pointer, value) in edits.iter().cloned() {
+        match pointer {
+            "/items/-" => entity["items"].as_array_mut().unwrap().push(value),
+            _ => *entity.pointer_mut(pointer).unwrap() = value,
+        }
+    }
+    parse(&json!({"name": "shop", "interface": 2, "roles": ["clerk"], "entities": [entity]}))
+}
+
+#[test]
+fn an_index_is_checked_against_its_rows_at_deployment() {
+    let interface = shop(&[]).unwrap().interface();
+    let (_, _, index) = interface.entities[0].indexes().next().unwrap();
+    assert_eq!(index.fields[1].order, Order::Decimal);
+    for (pointer, value, reason) in [
+        ("/items/1/fields/1", json!("parent.prize"), "values lack"),
+        ("/items/1/fields/1", json!("tags"), "is a list"),
+        (
+            "/items/1/fields/0",
+            json!("price"),
+            "cannot hold the caller",
+        ),
+        ("/items/1/fields", json!([]), "1 to 4 fields"),
+        ("/items/1/collection", json!("row"), "does not declare"),
+        ("/items/1/roles/0", json!("clark"), "the unit's roles"),
+        ("/items/3/name", json!("mine"), "more than one"),
+    ] {
+        let error = shop(&[(pointer, value)]).unwrap_err();
+        assert!(error.contains(reason), "{error}");
+    }
+    let mut first = manifest_with(
+        &json!(true),
+        &json!([{"kind": "timer", "name": "a", "collection": 7}]),
+    );
+    first["entities"][0]["grouped"] = json!(true);
+    assert!(!parse(&first).unwrap().entities[0].grouped);
+    first["entities"][0]["items"][0]["kind"] = json!("reply");
+    assert!(parse(&first).unwrap_err().contains("interface 2"));
+}
+
+#[test]
+fn each_risk_has_its_class_and_grouping_is_never_waived() {
+    let old = shop(&[]).unwrap();
+    let price = "/items/0/data/properties/price";
+    let other_index = json!({"kind": "index", "name": "mine", "fields": ["a"]});
+    for (pointer, value, expected) in [
+        ("/grouped", json!(false), &[Class::Grouping][..]),
+        ("/items/1/roles/0", json!("user"), &[]),
+        ("/items/1/own", json!(false), &[Class::Api]),
+        ("/items/1", other_index, &[Class::Access, Class::Api]),
+        ("/items/2/data", json!({"type": "null"}), &[Class::Tasks]),
+        (
+            price,
+            json!({"type": "boolean"}),
+            &[Class::Data, Class::Api],
+        ),
+        (
+            price,
+            json!({"type": "string", "pattern": r"^-?\d+(\.\d+)?$"}),
+            &[],
+        ),
+    ] {
+        let found = compatibility::deployment_breaks(&old, &shop(&[(pointer, value)]).unwrap());
+        let classes: Vec<_> = found.iter().map(|one| one.class).collect();
+        assert_eq!(classes, expected, "{found:?}");
+        for one in found {
+            assert_eq!(one.is_waived(true, &classes), one.class != Class::Grouping);
+            assert_eq!(one.is_waived(false, &[Class::Api]), one.class == Class::Api);
+        }
+    }
+}
+
+#[test]
+fn a_row_migration_covers_only_its_collection_and_direction() {
+    let old = shop(&[]).unwrap();
+    let with = |[up, down]: [&str; 2], required: &[&str]| {
+        let step = |name, collection, versions| json!({"kind": "row_migration", "name": name, "collection": collection, "versions": versions});
+        shop(&[
+            ("/state_version", json!(2)),
+            ("/items/0/data/required", json!(required)),
+            ("/items/-", step("up", up, [1, 2])),
+            ("/items/-", step("down", down, [2, 1])),
+        ])
+        .unwrap()
+    };
+    let complete = with(["rows", "rows"], &["price"]);
+    assert_eq!(deployment_breaks(&old, &complete), [""; 0]);
+    assert_eq!(rollback_breaks(&complete, &old), [""; 0]);
+    let found = deployment_breaks(&old, &with(["other", "other"], &["price"]));
+    assert!(found[0].contains("`rows` changes without a migration"));
+    let found = rollback_breaks(&with(["rows", "other"], &[]), &old);
+    assert_eq!(found, ["thing: row_migration `up` has no reverse"]);
+}
+
+#[test]
+fn an_index_of_own_rows_admits_no_other_value_or_cursor() {
+    let entity = &shop(&[]).unwrap().interface().entities[0];
+    let plan = |edit: &dyn Fn(&mut Find)| {
+        let mut find = Find {
+            name: "mine".to_owned(),
+            caller: Some(Uuid::nil()),
+            roles: [Role::Anyone].into_iter().collect(),
+            own_roles: vec!["clerk".to_owned()],
+            ..Find::default()
+        };
+        find.range.limit = 1;
+        edit(&mut find);
+        match find.plan(entity) {
+            Ok((_, _, bounds)) => Ok(bounds),
+            Err(Outcome::Rejected { code, .. }) => Err(code),
+            Err(other) => panic!("{other:?}"),
+        }
+    };
+    let others = plan(&|find| find.caller = Some(Uuid::max())).unwrap();
+    assert!(plan(&|_| {}).unwrap().end < others.start);
+    let code = |edit: &dyn Fn(&mut Find)| plan(edit).unwrap_err();
+    assert_eq!(code(&|find| find.own_roles.clear()), "forbidden");
+    assert_eq!(code(&|find| find.caller = None), "forbidden");
+    assert_eq!(
+        code(&|find| find.range.equal.push(Json::null())),
+        "forbidden"
+    );
+    assert_eq!(
+        code(&|find| find.range.after = Some(cursor(&others.start))),
+        "bad_request"
+    );
+    let listing = plan(&|find| (find.name, find.prefix) = ("all".to_owned(), "a:".to_owned()));
+    assert_eq!(listing, Ok(b"a:".to_vec()..b"a:\xff".to_vec()));
+}
+
+#[test]
+fn a_release_of_interface_1_keeps_its_bytes_in_snapshots() {
+    let first = prepare(PARKING_2).unwrap().0;
+    let entities = first.interface.entities.iter().map(|entity| {
+        let items = entity
+            .items
+            .iter()
+            .map(|one| (one.kind, &one.name, &one.roles, one.audience, one.versions));
+        (&entity.name, entity.state_version, Vec::from_iter(items))
+    });
+    let interface = (&first.interface.name, Vec::from_iter(entities));
+    let released = (
+        &first.program,
+        &first.digest,
+        &first.manifest,
+        interface,
+        &first.webhooks,
+    );
+    assert!(codec::encode(&first).unwrap() == codec::encode(&released).unwrap());
+    let second = Release {
+        interface: shop(&[]).unwrap().interface(),
+        services: [("pay".to_owned(), "https://pay.example".to_owned())].into(),
+        ..first.clone()
+    };
+    let both = (first, second);
+    assert!(both == codec::decode(&codec::encode(&both).unwrap()).unwrap());
 }

@@ -4,10 +4,11 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use deployed_units::requests::ServiceRequest;
 use deployed_units::{
     Action, Address, Answer, Call, Called, Cause, Change, ChangeRequest, Command, Description,
-    Entry, FailedTask, Kind, LogLine, Notice, Outcome, Program, Query, Reply, Role, Roles, TaskId,
-    UnitStatus, Units, Webhook, WebhookResult, home_keys, module,
+    Entry, FailedTask, Find, Found, Kind, LogLine, Notice, Outcome, Program, Query, Reply, Role,
+    Roles, Row, TaskId, UnitStatus, Units, View, Webhook, WebhookResult, home_keys, module,
 };
 use grid_core::{SlotLayout, Timestamp};
 use serde_json::Value;
@@ -18,12 +19,14 @@ pub(crate) const USER: Uuid = Uuid::from_u128(7);
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Outputs {
     has_containment: bool,
+    has_large_units: bool,
     is_memory_full: bool,
     now: Timestamp,
     drawn: u128,
     changes: Vec<Change>,
     sent: Vec<(Uuid, Uuid, Notice)>,
     webhooks: Vec<Webhook>,
+    service_requests: Vec<ServiceRequest>,
 }
 
 impl Entry for Outputs {
@@ -33,6 +36,10 @@ impl Entry for Outputs {
 
     fn has_containment(&self) -> bool {
         self.has_containment
+    }
+
+    fn has_large_units(&self) -> bool {
+        self.has_large_units
     }
 
     fn is_memory_full(&self) -> bool {
@@ -66,6 +73,10 @@ impl Entry for Outputs {
         self.webhooks.push(webhook);
     }
 
+    fn call_service(&mut self, request: ServiceRequest) {
+        self.service_requests.push(request);
+    }
+
     fn warm_up(&mut self, _: Arc<Program>) {}
 }
 
@@ -75,18 +86,24 @@ pub(crate) struct Grid {
     partitions: Vec<[Units; 2]>,
     relay: VecDeque<(Uuid, Uuid, Notice)>,
     drawn: u128,
+    /// The grouped types, as `unit/type/`.
+    grouped: Vec<String>,
     /// A partition that gets no messages.
     pub(crate) cut_off: Option<usize>,
     pub(crate) has_containment: bool,
+    /// Counts only with `has_containment`, which is the lower feature level.
+    pub(crate) has_large_units: bool,
     pub(crate) is_memory_full: bool,
     pub(crate) now: Timestamp,
     pub(crate) roles: Roles,
     pub(crate) changes: Vec<Change>,
     pub(crate) webhooks: Vec<Webhook>,
+    pub(crate) service_requests: Vec<ServiceRequest>,
+    /// The most change events of one step.
+    pub(crate) step_changes_max: usize,
 }
 
-fn encoded(units: &Units) -> Vec<Vec<u8>> {
-    let view = units.view();
+pub(crate) fn encoded(view: &View) -> Vec<Vec<u8>> {
     let encode = |slot| {
         let mut bytes = Vec::new();
         view.encode_slot(slot, &mut bytes).unwrap();
@@ -100,6 +117,15 @@ pub(crate) fn release(file: &[u8]) -> Action {
     release.webhooks = ["full", "other"]
         .map(|name| (name.to_owned(), "https://example.com/".to_owned()))
         .into();
+    let items = release
+        .interface
+        .entities
+        .iter()
+        .flat_map(|entity| &entity.items);
+    release.services = items
+        .filter(|item| item.kind == Kind::Service)
+        .map(|item| (item.name.clone(), "https://example.com/".to_owned()))
+        .collect();
     Action::Deploy(Arc::new(release))
 }
 
@@ -137,11 +163,15 @@ impl Grid {
             drawn: 0,
             cut_off: None,
             has_containment: true,
+            has_large_units: true,
+            grouped: Vec::new(),
             is_memory_full: false,
             now: Timestamp::from_millis(1_000_000),
             roles: Role::ALL.into_iter().collect(),
             changes: Vec::new(),
             webhooks: Vec::new(),
+            service_requests: Vec::new(),
+            step_changes_max: 0,
         }
     }
 
@@ -155,11 +185,20 @@ impl Grid {
         self.layout.partition_of(key).0 as usize
     }
 
+    /// The address as a gateway forms it.
+    pub(crate) fn address(&self, entity: &str) -> Address {
+        let address = Address::parse(entity).unwrap();
+        match self.grouped.iter().any(|prefix| entity.starts_with(prefix)) {
+            true => address.into_grouped(),
+            false => address,
+        }
+    }
+
     /// The entity `prefix` + a number, in this partition.
     pub(crate) fn entity_in(&self, prefix: &str, partition: usize) -> String {
         let mut names = (0..).map(|number| format!("{prefix}{number}"));
         names
-            .find(|name| self.partition_of(Address::parse(name).unwrap().key) == partition)
+            .find(|name| self.partition_of(self.address(name).key) == partition)
             .unwrap()
     }
 
@@ -171,6 +210,7 @@ impl Grid {
         let partition = self.partition_of(key);
         let start = Outputs {
             has_containment: self.has_containment,
+            has_large_units: self.has_containment && self.has_large_units,
             is_memory_full: self.is_memory_full,
             now: self.now,
             drawn: self.drawn,
@@ -182,6 +222,8 @@ impl Grid {
         });
         assert_eq!((&result, &outputs, due), (&twin.0, &twin.1, twin.2));
         self.drawn = outputs.drawn;
+        self.step_changes_max = self.step_changes_max.max(outputs.changes.len());
+        self.service_requests.extend(outputs.service_requests);
         self.changes.extend(outputs.changes);
         self.relay.extend(outputs.sent);
         self.webhooks.extend(outputs.webhooks);
@@ -192,12 +234,13 @@ impl Grid {
     pub(crate) fn check(&mut self) {
         for [units, twin] in &mut self.partitions {
             units.check_invariants().unwrap();
-            let snapshot = encoded(units);
-            assert!(snapshot == encoded(twin));
+            let snapshot = encoded(&units.view());
+            assert!(snapshot == encoded(&twin.view()));
             *twin = Units::default();
             for slot in snapshot.iter().rev() {
                 assert!(twin.restore_slot(slot).unwrap().is_empty());
             }
+            twin.check_invariants().unwrap();
             assert_eq!(twin.next_deadline(), units.next_deadline());
         }
     }
@@ -222,19 +265,23 @@ impl Grid {
     /// Delivers messages and fires deadlines for this long.
     pub(crate) fn run_for(&mut self, ms: u64) {
         let end = self.now + ms;
-        loop {
-            while self.deliver_one() {}
-            let deadlines = self.partitions.iter().zip(&self.homes);
-            let next = deadlines
-                .filter_map(|([units, _], home)| Some((units.next_deadline()?, *home)))
-                .min();
-            let Some((at, home)) = next.filter(|(at, _)| *at <= end) else {
-                break;
-            };
-            self.now = self.now.max(at);
-            self.apply(home, |units, entry| units.fire_next(entry));
-        }
+        while self.step_until(end) {}
         self.now = end;
+    }
+
+    /// Runs the earliest background step. Returns false if there is none until `end`.
+    pub(crate) fn step_until(&mut self, end: Timestamp) -> bool {
+        while self.deliver_one() {}
+        let deadlines = self.partitions.iter().zip(&self.homes);
+        let next = deadlines
+            .filter_map(|([units, _], home)| Some((units.next_deadline()?, *home)))
+            .min();
+        let Some((at, home)) = next.filter(|(at, _)| *at <= end) else {
+            return false;
+        };
+        self.now = self.now.max(at);
+        self.apply(home, |units, entry| units.fire_next(entry));
+        true
     }
 
     pub(crate) fn begin(&mut self, unit: &str, action: Action) -> Result<(), String> {
@@ -250,6 +297,15 @@ impl Grid {
         expected_epoch: u64,
         action: Action,
     ) -> Result<(), String> {
+        if let Action::Deploy(release) = &action {
+            let grouped = release
+                .interface
+                .entities
+                .iter()
+                .filter(|entity| entity.grouped);
+            self.grouped
+                .extend(grouped.map(|entity| format!("{unit}/{}/", entity.name)));
+        }
         let (unit, homes) = (unit.to_owned(), self.homes.clone());
         match self.send(&Command::Change(Box::new(ChangeRequest {
             unit,
@@ -285,13 +341,14 @@ impl Grid {
         })
     }
 
-    fn call(&self, entity: &str, name: &str, input: &Value) -> Call {
+    pub(crate) fn call(&self, entity: &str, name: &str, input: &Value) -> Call {
         Call {
-            to: Address::parse(entity).unwrap(),
+            to: self.address(entity),
             name: name.to_owned(),
             input: input.to_string(),
             caller: Some(USER),
             roles: self.roles,
+            own_roles: Vec::new(),
         }
     }
 
@@ -325,7 +382,50 @@ impl Grid {
         }
     }
 
-    fn run_query(&self, query: &Query) -> Answer {
+    pub(crate) fn views(&self) -> Vec<View> {
+        self.partitions
+            .iter()
+            .map(|[units, _]| units.view())
+            .collect()
+    }
+
+    /// The records that the database must have.
+    pub(crate) fn records(&self) -> Vec<Row> {
+        let mut records = Vec::new();
+        for [_, twin] in &self.partitions {
+            for slot in twin.view().slots() {
+                records.extend(twin.rows(slot).map(|row| row()));
+            }
+        }
+        records
+    }
+
+    /// One page over all partitions. The twins must agree.
+    pub(crate) fn find(&self, find: &Find) -> Result<Found, Outcome> {
+        let pages = self
+            .partitions
+            .iter()
+            .zip(&self.homes)
+            .map(|([units, twin], home)| {
+                let query = Query::Find {
+                    home: *home,
+                    find: Box::new(find.clone()),
+                    now: self.now,
+                };
+                let answer = units.query(&query);
+                assert_eq!(answer, twin.query(&query));
+                match answer {
+                    Answer::Find(page) => page,
+                    other => panic!("{other:?}"),
+                }
+            });
+        Ok(Found::merge(
+            pages.collect::<Result<Vec<_>, _>>()?,
+            &find.range,
+        ))
+    }
+
+    pub(crate) fn run_query(&self, query: &Query) -> Answer {
         self.partitions[self.partition_of(query.key())][0].query(query)
     }
 
@@ -398,7 +498,7 @@ impl Grid {
 
     /// A stored value; `Null` if there is none.
     pub(crate) fn stored(&self, entity: &str, key: &str) -> Value {
-        let address = Address::parse(entity).unwrap();
+        let address = self.address(entity);
         let units = &self.partitions[self.partition_of(address.key)][0];
         let mut rows = units
             .rows(grid_core::Slot::of(address.key))

@@ -176,7 +176,9 @@ fn a_full_entity_rejects_growth_and_can_still_shrink() {
         "shrink",
         "(call $put 'p' '1')",
     );
-    let mut grid = Grid::with(&script.build());
+    let mut grid = Grid::new();
+    grid.has_large_units = false;
+    grid.deploy(&script.build());
     for _ in 0..ENTITY_BYTES_MAX / 20_070 {
         grid.run_for(1);
         grid.command(THING, "add", json!({})).done();
@@ -189,6 +191,12 @@ fn a_full_entity_rejects_growth_and_can_still_shrink() {
     );
     grid.command(THING, "shrink", json!({})).done();
     grid.command(THING, "add", json!({})).done();
+    grid.check();
+
+    grid.has_large_units = true;
+    grid.run_for(1);
+    grid.command(THING, "add", json!({})).done();
+    assert!(grid.status().bytes > ENTITY_BYTES_MAX);
     grid.check();
 }
 

@@ -1,4 +1,4 @@
-//! Files that cannot be deployed, and the bound that metering puts on real work.
+//! Files that cannot be deployed, the bound that metering puts on real work, and the state in which each call starts.
 
 use deployed_units::module::prepare;
 use proptest::prelude::*;
@@ -42,8 +42,8 @@ fn an_invalid_module_is_rejected_with_its_cause() {
             "remove the library",
         ),
         (
-            text(r#"(module (import "spacegrid_v2" "get" (func)))"#),
-            "version 1 of the module interface",
+            text(r#"(module (import "spacegrid_v3" "get" (func)))"#),
+            "versions 1 and 2 of the module interface",
         ),
         (
             text(r#"(module (import "spacegrid_v1" "memory" (memory 1)))"#),
@@ -150,5 +150,123 @@ proptest! {
             grid.command("test/thing/a", "run", json!({}));
             grid.check();
         }
+    }
+}
+
+/// A module of interface 2. `run` executes `code`, and `sum` returns a checksum of the global `$g` and 16 KiB of memory.
+fn resetting(init: &str, code: &str) -> String {
+    let items =
+        ["run", "sum"].map(|name| json!({"kind": "command", "name": name, "roles": ["anyone"]}));
+    let entity = json!({"name": "thing", "state_version": 1, "items": items});
+    let manifest = json!({"name": "test", "interface": 2, "entities": [entity]}).to_string();
+    let length = manifest.len();
+    format!(
+        r#"(module (import "spacegrid_v2" "reply" (func $reply (param i32 i32)))
+        (import "spacegrid_v2" "input" (func $input (result i32))) (import "spacegrid_v2" "read" (func $read (param i32)))
+        (memory (export "memory") 1) (global $g (mut i64) (i64.const 0)) (data (i32.const 60000) {manifest:?})
+        (func (export "spacegrid_init") {init})
+        (func (export "spacegrid_describe") (call $reply (i32.const 60000) (i32.const {length})))
+        (func (export "spacegrid_call") (param i32 i32) (local $a i32) (local $b i32) (local $i i32)
+            (if (i32.eqz (local.get 1)) (then {code} return))
+            (loop (global.set $g (i64.add (global.get $g) (i64.load (local.get $i))))
+                (br_if 0 (i32.lt_u (local.tee $i (i32.add (local.get $i) (i32.const 8))) (i32.const 16384))))
+            (i32.store (i32.const 50000) (i32.const 0x803)) (i64.store (i32.const 50004) (global.get $g))
+            (call $reply (i32.const 50000) (i32.const 12))))"#
+    )
+}
+
+#[test]
+fn calls_start_from_the_initialisers_state_and_pay_only_for_their_own_writes() {
+    let costs = [0, 200].map(|pages| {
+        // Counting takes more fuel than a call has.
+        let init = format!(
+            "(drop (memory.grow (i32.const {pages}))) (i32.store (i32.const 800) (i32.const 7))
+            (loop (global.set $g (i64.add (global.get $g) (i64.const 1))) (br_if 0 (i64.lt_u (global.get $g) (i64.const 600000))))"
+        );
+        let code = format!("(i32.store (i32.const 800) (i32.const 9)) (i32.store (i32.const {}) (i32.const 9))", pages << 16 | 9_000);
+        let mut grid = Grid::with(&wat::parse_str(resetting(&init, &code)).unwrap());
+        let called = grid.command("test/thing/a", "run", json!({}));
+        grid.check();
+        assert_eq!(grid.command("test/thing/a", "sum", json!({})).done(), 600_007);
+        (called.fuel, called.done())
+    });
+    assert_eq!(costs[0], costs[1]);
+}
+
+#[test]
+fn an_invalid_module_of_interface_2_is_rejected_with_advice() {
+    let changed = |from, to| resetting("", "").replacen(from, to, 1);
+    let large = "(drop (memory.grow (i32.const 40))) (memory.fill (i32.const 65536) (i32.const 1) (i32.const 2200000))";
+    for (text, expected) in [
+        (resetting("unreachable", ""), "initialiser failed"),
+        (resetting("(param i32)", ""), "does not load"),
+        (resetting(large, ""), "build less there"),
+        (
+            resetting("", "(i32.store8 1 (i32.const 0) (i32.const 0))"),
+            "invalid",
+        ),
+        (
+            changed(r#"interface\":2"#, r#"interface\":1"#),
+            "its manifest needs",
+        ),
+        (changed("spacegrid_v2", "spacegrid_v1"), "the same SDK"),
+        (
+            changed("spacegrid_v2", "__wbindgen_placeholder__"),
+            "chrono with `default-features = false`",
+        ),
+    ] {
+        let reason = prepare(&wat::parse_str(text).unwrap())
+            .map(drop)
+            .expect_err(expected);
+        assert!(reason.contains(expected), "{expected}: {reason}");
+    }
+}
+
+/// Every kind of write, through pointers that change in branches and loops.
+fn writes() -> impl Strategy<Value = String> {
+    let number = prop_oneof![0..16, 1_010..1_030, 0..3_000];
+    let write = ("[aab]", number, 0..13).prop_map(|(local, number, form)| {
+        let (at, constant) = (
+            format!("(local.get ${local})"),
+            format!("(i32.const {number})"),
+        );
+        let moved = format!("(i32.rem_u (i32.add {at} (i32.const 3071)) (i32.const 9216))");
+        match form {
+            0 | 1 => format!("(local.set ${local} {moved})"),
+            2 => format!("(i32.store {at} (local.tee ${local} {moved}))"),
+            3 => format!("(f64.store offset={number} (i32.add {at} {constant}) (f64.const 0.1))"),
+            4 => format!("(f32.store {moved} (f32.const 0.1))"),
+            5 => format!("(i32.store16 offset={number} {constant} (i32.const -1))"),
+            6 => format!("(memory.fill {at} (i32.const 1) {constant})"),
+            7 => format!("(memory.copy {at} (i32.const 60000) {constant})"),
+            8 => format!("(drop (call $input)) (call $read {at})"),
+            _ => format!("(i64.store offset={number} {at} (i64.const -1))"),
+        }
+    });
+    write.prop_recursive(3, 16, 4, |inner| {
+        let sequence = prop::collection::vec(inner, 1..3).prop_map(|parts| parts.concat());
+        ([sequence.clone(), sequence.clone(), sequence], 0..5, 0..2).prop_map(|([first, second, third], form, taken)| {
+            let condition = format!("(i32.const {taken})");
+            let again = "(i32.lt_u (local.tee $i (i32.add (local.get $i) (i32.const 1))) (i32.const 2))";
+            match form {
+                0 => format!("(if {condition} (then {first}) (else {second})) {third}"),
+                1 => format!("{first} (if {condition} (then {second})) {third}"),
+                2 => format!("(block {first} (br_if 0 {condition}) {second}) {third}"),
+                3 => format!("(block (block (br_table 0 1 {condition}) {first}) {second} (br 0)) {third}"),
+                _ => format!("{first} (loop {second} {third} (br_if 0 {again}))"),
+            }
+        })
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(100))]
+
+    #[test]
+    fn no_write_outlasts_its_call(code in writes(), end in "|unreachable") {
+        let code = format!("(local.set $a (i32.const 4095)) {code} {end}");
+        let mut grid = Grid::with(&wat::parse_str(resetting("", &code)).unwrap());
+        grid.command("test/thing/a", "run", json!({"text": "x".repeat(3_000)}));
+        prop_assert_eq!(grid.command("test/thing/a", "sum", json!({})).done(), 0);
     }
 }

@@ -3,6 +3,7 @@
 //! Each invariant receives every [`RunEvent`] as it happens, together with the [`History`] so far, and reports violations.
 //! Invariants are independent of each other and do not know which faults are active.
 
+mod bank;
 mod change_feed;
 mod check;
 mod domain_state;
@@ -58,6 +59,10 @@ impl Invariants {
             Box::new(one_leader::OneLeader::default()),
             Box::new(one_owner::OneOwner::default()),
             Box::new(money::Money { layout }),
+            Box::new(bank::Bank::new(
+                Rc::clone(&provider),
+                Rc::clone(&unit_counts),
+            )),
             Box::new(tickets::Tickets { layout, provider }),
             Box::new(parking::Parking::new(unit_counts)),
             Box::new(domain_state::DomainState),

@@ -16,7 +16,8 @@ use grid_core::{Entry, Outcome, PartitionId, codec};
 use serde_json::Value;
 
 use super::check::{Invariant, RunEvent};
-use crate::clients::parking::{HOLD_SECONDS, as_call, reservation_id};
+use crate::clients::operator::as_call;
+use crate::clients::parking::{HOLD_SECONDS, reservation_id};
 use crate::history::{Committed, History};
 
 /// The work that the deployed unit has done in a run. A test checks that no figure is 0.
@@ -30,6 +31,18 @@ pub struct UnitCounts {
     pub expiries: u64,
     /// Reservations that have reached a garage in another partition.
     pub transfers: u64,
+    /// Commands that have changed several members of a group.
+    pub group_commands: u64,
+    /// Such commands that were rejected half way.
+    pub aborted_commands: u64,
+    /// Rows whose state version has changed.
+    pub converted_rows: u64,
+    /// Log entries that have left an entity with rows of both versions.
+    pub mixed_entries: u64,
+    /// Answers to requests between entities.
+    pub answers: u64,
+    /// Answers of the outside service that came after `unknown`.
+    pub late_answers: u64,
 }
 
 struct Garage {
@@ -81,18 +94,8 @@ impl Parking {
     }
 
     fn note_calls(&mut self, committed: &Committed) -> Result<(), String> {
-        let bytes = committed.entry.as_deref().unwrap_or_default();
-        let entry = Entry::decode(bytes).map_err(|error| error.to_string())?;
-        for (record, (_, outcome)) in entry.commands.iter().zip(&committed.outcomes) {
-            let Outcome::Reply {
-                reply,
-                replayed: false,
-            } = outcome
-            else {
-                continue;
-            };
-            let command: Command = codec::decode(record.body).map_err(|error| error.to_string())?;
-            let Some((call, units::Outcome::Done(output))) = as_call(&command, reply) else {
+        for (call, outcome) in executed_calls(committed)? {
+            let units::Outcome::Done(output) = outcome else {
                 continue;
             };
             match call.name.as_str() {
@@ -190,9 +193,11 @@ impl Parking {
         self.note_calls(committed)?;
         for change in changes {
             match change {
-                units::Change::Stored(row) => self.store(committed, row)?,
+                units::Change::Stored(row) if row.of.entity == "garage" => {
+                    self.store(committed, row)?
+                }
                 units::Change::Deployed(_) => self.count(|counts| &mut counts.deployments),
-                units::Change::Event(_) | units::Change::Activated(_) => {}
+                _ => {}
             }
         }
         self.garages.values().try_for_each(Garage::check_counts)?;
@@ -200,7 +205,31 @@ impl Parking {
     }
 }
 
-fn unit_change(change: &Change) -> Option<&units::Change> {
+/// An entry's calls to units with their outcomes, without repeated ones.
+pub(super) fn executed_calls(
+    committed: &Committed,
+) -> Result<Vec<(units::Call, units::Outcome)>, String> {
+    let mut calls = Vec::new();
+    let Some(bytes) = committed.entry.as_deref() else {
+        return Ok(calls);
+    };
+    let entry = Entry::decode(bytes).map_err(|error| error.to_string())?;
+    for (record, (_, outcome)) in entry.commands.iter().zip(&committed.outcomes) {
+        if let Outcome::Reply {
+            reply,
+            replayed: false,
+        } = outcome
+        {
+            let command: Command = codec::decode(record.body).map_err(|error| error.to_string())?;
+            calls.extend(
+                as_call(&command, reply).map(|(call, outcome)| (call.clone(), outcome.clone())),
+            );
+        }
+    }
+    Ok(calls)
+}
+
+pub(super) fn unit_change(change: &Change) -> Option<&units::Change> {
     let Change::Domain(Named(change)) = change else {
         return None;
     };

@@ -290,6 +290,17 @@ async fn a23_requests_of_one_address_are_bounded() {
         }
         assert!(limited > 0, "{path} has no limit");
     }
+    // A page can read the 429 only if its preflight passes.
+    let of_page = get(
+        "/v1/auctions",
+        "origin: http://localhost:5173\r\naccess-control-request-method: GET\r\n",
+    );
+    for _ in 0..5 {
+        let preflight = send_raw(&grid, CLIENT_IP, &of_page.replacen("GET", "OPTIONS", 1)).await;
+        assert!(preflight.starts_with("HTTP/1.1 204 "), "{preflight}");
+        let answer = send_raw(&grid, CLIENT_IP, &of_page).await;
+        assert!(answer.contains("access-control-allow-origin"), "{answer}");
+    }
     let other = send_raw(&grid, OTHER_IP, &get("/v1/auctions", "")).await;
     assert!(other.starts_with("HTTP/1.1 200 "), "{other}");
     grid.stop().await;

@@ -7,11 +7,12 @@ use test_support::modules::{COUNTER, PARKING_1, PARKING_2};
 use super::api_tester::{ApiTester, TestRequest, by, with};
 use super::socket::SchemaChecker;
 use crate::harness::{ADMIN_TOKEN, Grid, person, with_timeout};
+use crate::units::board;
 
 const ENTITY: &str = "counter/counter/a";
 
 /// Waits until a unit has no pending change.
-async fn settle(grid: &Grid, unit: &str) {
+pub(crate) async fn settle(grid: &Grid, unit: &str) {
     let url = grid.url(&format!("/admin/v1/units/{unit}"));
     with_timeout("the change ends", async {
         loop {
@@ -26,7 +27,7 @@ async fn settle(grid: &Grid, unit: &str) {
 }
 
 /// Returns the response to the deployment, once that is complete.
-pub(crate) async fn deploy(grid: &Grid, module: &'static [u8], options: &str) -> Value {
+pub(crate) async fn deploy(grid: &Grid, module: &[u8], options: &str) -> Value {
     let request = grid
         .http
         .post(grid.url(&format!("/admin/v1/units{options}")));
@@ -35,7 +36,7 @@ pub(crate) async fn deploy(grid: &Grid, module: &'static [u8], options: &str) ->
         .header("x-roles", "manager");
     let response = request
         .header("x-user-id", person(1).to_string())
-        .body(module)
+        .body(module.to_vec())
         .send()
         .await;
     let started: Value = response.expect("a response").json().await.expect("JSON");
@@ -87,6 +88,45 @@ impl ApiTester<'_> {
             whole,
         )
         .await;
+    }
+
+    async fn unit_pages_and_limits(&mut self) {
+        deploy(self.grid, &board(true, "anyone"), "").await;
+        let with_roles = |body| TestRequest {
+            roles: "manager, board:editor",
+            ..with(1, body)
+        };
+        let handler = "/v1/units/{unit}/{entity}/{entity_id}/{name}";
+        self.post(
+            handler,
+            &["board", "post", "a", "save"],
+            with_roles(json!({"rank": 1})),
+        )
+        .await;
+        let page = self
+            .get(
+                "/v1/units/{unit}/{entity}/{name}",
+                &["board", "post", "all"],
+            )
+            .await;
+        assert_eq!(page["items"][0]["id"], "a");
+        let all = json!({"entity_type": "board/post", "name": "all"});
+        assert_eq!(self.call(by(1), "unit_find", all).await, page);
+
+        let limits = "/admin/v1/units/{unit}/limits";
+        for (body, status) in [
+            (json!({"entity_bytes": 4_096}), 200),
+            (json!({"quota_commands": 5}), 200),
+            (json!({"entity_bytes": 64}), 400),
+        ] {
+            self.request(Method::POST, limits, &["board"], with_roles(body), status)
+                .await;
+            settle(self.grid, "board").await;
+        }
+        let shown = self.get(limits, &["board"]).await;
+        assert_eq!(shown["limits"]["entity_bytes"], 4_096);
+        assert_eq!(shown["limits"]["quota_commands"], 5);
+        self.get("/admin/v1/units/{unit}", &["board"]).await;
     }
 
     async fn misplaced_unit_input(&self) {
@@ -178,6 +218,7 @@ impl ApiTester<'_> {
         }
 
         self.unit_repairs().await;
+        Box::pin(self.unit_pages_and_limits()).await;
 
         deploy(self.grid, PARKING_1, "?webhook=full=").await;
         let epoch = deploy(self.grid, PARKING_2, "").await["epoch"].clone();
@@ -222,6 +263,7 @@ impl ApiTester<'_> {
 
 impl SchemaChecker {
     pub(super) async fn units(&mut self, grid: &Grid) {
+        deploy(grid, &board(false, "anyone"), "").await;
         deploy(grid, COUNTER, "").await;
         let (mut watcher, mut caller) =
             (grid.connect(person(1)).await, grid.connect(person(2)).await);
@@ -239,6 +281,13 @@ impl SchemaChecker {
         assert_eq!(
             self.send(&mut watcher, topic("unsubscribe")).await["type"],
             "reply"
+        );
+
+        let find =
+            json!({"type": "unit_find", "data": {"entity_type": "board/post", "name": "all"}});
+        assert_eq!(
+            self.send(&mut caller, find).await["data"]["items"],
+            json!([])
         );
 
         // A removal ends the subscriptions, so that no later unit of this name inherits them.

@@ -79,7 +79,7 @@ impl AppJobRunner {
         let task = decode_task(&job.body);
         match &task {
             // The platform delivers a unit's webhook itself.
-            None | Some(Task::UnitWebhook(_)) => Step::unknown_job(),
+            None | Some(Task::UnitWebhook(_) | Task::UnitRequest(_)) => Step::unknown_job(),
             Some(Task::Wallet(task)) => pay((PaymentDomain::Wallet, task)).await,
             Some(Task::Order(task)) => pay((PaymentDomain::Order, task)).await,
             Some(Task::Saleroom(task)) => pay((PaymentDomain::Sale, task)).await,
@@ -134,7 +134,7 @@ impl JobRunner for AppJobRunner {
         let queue = match decode_task(body) {
             Some(Task::Mail(mail)) => return (MAIL_QUEUE, priority(mail.kind)),
             Some(Task::Push(push)) => return (PUSH_QUEUE, priority(push.says.kind)),
-            Some(Task::Signal(_) | Task::UnitWebhook(_)) => WEBHOOK_QUEUE,
+            Some(Task::Signal(_) | Task::UnitWebhook(_) | Task::UnitRequest(_)) => WEBHOOK_QUEUE,
             Some(Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task)) => match task {
                 payment::Task::Watch { .. } => WATCH_QUEUE,
                 payment::Task::Refund { .. }

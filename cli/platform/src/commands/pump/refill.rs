@@ -63,7 +63,7 @@ pub(super) async fn request_and_wait(
         .await
         .map_err(ToFailure::failure)?;
     operator.close().await;
-    let bar = output.bar(0, "auctions, bids and seats into SQL");
+    let bar = output.bar(0, "rows into SQL");
     let mut last = BTreeMap::new();
     let mut moved_at = Instant::now();
     loop {

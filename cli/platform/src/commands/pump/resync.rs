@@ -30,7 +30,7 @@ use super::resync_units::UnitDifference;
 use crate::application::{Application, Build};
 use crate::commands::sql::database::DatabaseArgs;
 use crate::common::to_failure::ToFailure;
-use crate::comparison::records::{units_in_grid, units_in_sql};
+use crate::comparison::records::{is_of_unit, unequal_buckets, units_in_grid, units_in_sql};
 use crate::comparison::{
     ComparedCounts, Differences, EXAMPLES_MAX, Entity, Fields, RebuildCounts,
     await_database_caught_up, database, describe_scope, diff_fields,
@@ -39,6 +39,8 @@ use crate::status::cluster::ClusterStatus;
 
 /// Maximum number of times that a mismatched entity is compared again.
 const ROUNDS: usize = 3;
+/// The rows of units may not fit into memory, so only those of this many unequal buckets are loaded at a time.
+const LOADED_BUCKETS_MAX: usize = 8_192;
 /// How often a repair that waits for the database checks for partitions that need a refill.
 const REFILL_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -101,8 +103,8 @@ struct Document {
 #[derive(Clone, Copy)]
 enum Subject<'a> {
     Entity(&'a dyn Entity),
-    /// All rows of deployed units in this partition.
-    Units(u32),
+    /// The rows of deployed units in this partition that fall into these buckets.
+    Units(u32, &'a [usize]),
 }
 
 /// The result of comparing one entity.
@@ -268,7 +270,7 @@ impl Comparison<'_> {
         partition: u32,
         document: &mut Document,
     ) -> anyhow::Result<()> {
-        let compared = self.compare(Subject::Units(partition)).await?;
+        let (compared, is_partial) = self.compare_units(partition).await?;
         document.busy += compared.busy.len();
         if compared.found.is_empty() {
             return Ok(());
@@ -281,13 +283,31 @@ impl Comparison<'_> {
         self.release().await;
         let is_blocked = !blocked.map_err(ToFailure::failure)?.is_empty();
         let mut difference = UnitDifference::new(partition, &compared.found, is_blocked);
+        difference.is_partial = is_partial;
         if self.args.repair && !is_blocked {
             self.fill_partitions(&[partition]).await?;
-            difference.left = Some(self.compare(Subject::Units(partition)).await?.found.len());
+            difference.left = Some(self.compare_units(partition).await?.0.found.len());
         }
         document.ok &= difference.left == Some(0);
         document.unit_differences.push(difference);
         Ok(())
+    }
+
+    /// Stops after the first buckets that have a lasting difference. The flag says whether further unequal buckets were left.
+    async fn compare_units(&mut self, partition: u32) -> anyhow::Result<(EntityComparison, bool)> {
+        let verifier = &mut self.verifier;
+        let unequal = unequal_buckets(self.apps, &self.api, verifier, partition, is_of_unit);
+        let unequal = Vec::from_iter(unequal.await?);
+        let mut parts = unequal.chunks(LOADED_BUCKETS_MAX);
+        let mut all = EntityComparison::default();
+        while all.found.is_empty()
+            && let Some(buckets) = parts.next()
+        {
+            let compared = self.compare(Subject::Units(partition, buckets)).await?;
+            all.busy.extend(compared.busy);
+            all.found = compared.found;
+        }
+        Ok((all, parts.next().is_some()))
     }
 
     async fn compare(&mut self, subject: Subject<'_>) -> anyhow::Result<EntityComparison> {
@@ -395,7 +415,9 @@ impl Comparison<'_> {
     async fn in_grid(&self, subject: Subject<'_>) -> anyhow::Result<Fields> {
         match subject {
             Subject::Entity(entity) => entity.in_grid(&self.api).await,
-            Subject::Units(partition) => units_in_grid(&self.api, partition).await,
+            Subject::Units(partition, buckets) => {
+                units_in_grid(&self.api, partition, buckets).await
+            }
         }
     }
 
@@ -403,7 +425,9 @@ impl Comparison<'_> {
         let verifier = &mut self.verifier;
         match subject {
             Subject::Entity(entity) => entity.in_sql(verifier).await,
-            Subject::Units(partition) => units_in_sql(self.apps, verifier, partition).await,
+            Subject::Units(partition, buckets) => {
+                units_in_sql(self.apps, verifier, partition, buckets).await
+            }
         }
     }
 }

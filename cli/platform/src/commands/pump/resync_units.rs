@@ -12,6 +12,9 @@ use crate::comparison::{Differences, EXAMPLES_MAX};
 pub(super) struct UnitDifference {
     partition: u32,
     rows: usize,
+    /// Whether so many rows differ that not all were counted.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_partial: bool,
     examples: Vec<String>,
     /// Whether the partition has dead letters. It is then not refilled, because the database might reject the same rows again.
     dead_lettered: bool,
@@ -28,6 +31,7 @@ impl UnitDifference {
         Self {
             partition,
             rows: found.len(),
+            is_partial: false,
             examples: examples.collect(),
             dead_lettered,
             left: None,
@@ -42,7 +46,9 @@ impl UnitDifference {
             (_, Some(left)) => format!("refilled, and {left} rows still differ"),
         };
         let (partition, rows) = (self.partition, self.rows);
-        let mut text = format!("partition {partition}: {rows} rows of units differ; {outcome}\n");
+        let at_least = if self.is_partial { "at least " } else { "" };
+        let mut text =
+            format!("partition {partition}: {at_least}{rows} rows of units differ; {outcome}\n");
         for example in &self.examples {
             let _ = writeln!(text, "  {example}");
         }

@@ -3,11 +3,11 @@
 
 use std::path::PathBuf;
 
-use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use gateway::TokenSpec;
+use gateway::people::unit_roles::is_unit_role;
 
 use crate::security::keys::{Keys as _, now_s, read_identity_key};
 
@@ -25,8 +25,8 @@ pub(crate) enum TokenCommand {
 /// `grid token issue`
 #[derive(Debug, Args)]
 pub(crate) struct IssueArgs {
-    /// Comma-separated roles of the user
-    #[arg(long, value_name = "ROLES", value_delimiter = ',', default_value = "bidder", value_parser = PossibleValuesParser::new(ROLES))]
+    /// Comma-separated roles: bidder, host, manager, admin, cashier, steward, or UNIT:NAME
+    #[arg(long, value_name = "ROLES", value_delimiter = ',', default_value = "bidder", value_parser = role)]
     roles: Vec<String>,
     /// Lifetime of the token, such as 90s, 30m or 12h
     #[arg(long, value_name = "TIME", default_value = "1h", value_parser = life_s)]
@@ -34,6 +34,16 @@ pub(crate) struct IssueArgs {
     /// File with the secret key that signs tokens issued by the grid [default: the key in the data directory]
     #[arg(long, value_name = "FILE")]
     identity_key: Option<PathBuf>,
+}
+
+fn role(text: &str) -> Result<String, String> {
+    match ROLES.contains(&text) || is_unit_role(text) {
+        true => Ok(text.to_owned()),
+        false => Err(format!(
+            "the roles are {}, and a unit's own as UNIT:NAME, such as chat:moderator",
+            ROLES.join(", ")
+        )),
+    }
 }
 
 fn life_s(text: &str) -> Result<u64, String> {
@@ -86,6 +96,14 @@ pub(crate) fn run(context: &Context, command: TokenCommand) -> anyhow::Result<()
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_units_role_needs_its_units_name() {
+        assert!(role("host").is_ok() && role("chat:moderator").is_ok());
+        for text in ["moderator", "chat:", "chat:Moderator", "a:b:c"] {
+            assert!(role(text).is_err(), "{text}");
+        }
+    }
 
     #[test]
     fn lifetimes_are_parsed_with_their_unit() {

@@ -24,7 +24,8 @@ pub(crate) fn start(
     runner: Arc<dyn JobRunner>,
     client: GridClient<Platform>,
 ) -> (DropGuard, NodeGauges) {
-    let webhooks = WebhookSender::new(&settings.signals, Secrets::new(ticket_key));
+    let webhooks = WebhookSender::new(&settings.signals, Secrets::new(ticket_key))
+        .with_services(&settings.services);
     let outbox = Outbox::new(apps.kind(), runner, Some(webhooks));
     let (services, progress) = (outbox.services(), outbox.progress());
     let stop = CancellationToken::new();

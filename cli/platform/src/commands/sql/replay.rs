@@ -6,6 +6,7 @@ use std::io::{BufWriter, IsTerminal, Write};
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
+use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use cli_shared::context::Context;
@@ -18,12 +19,16 @@ use uuid::Uuid;
 
 use super::database;
 use crate::application::Application;
+use crate::commands::tools::call_unit::deployed_manifest;
 use crate::common::moment::Moment;
 use crate::common::time_format::to_jiff;
 use crate::replay::{Entry, HistorySources, Renderer, SourceChoice, UnitFormat, UnitHistory};
 
+/// A replay also works without a grid, so it waits only this long for a unit's manifest.
+const MANIFEST_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// `grid replay`
-#[derive(Debug, Args)]
+#[derive(Clone, Debug, Args)]
 pub struct ReplayArgs {
     /// ID of the auction, event or sale with lots; or UNIT/TYPE/ID for an entity of a deployed unit
     #[arg(value_name = "ID", value_parser = Subject::parse)]
@@ -167,7 +172,42 @@ impl ReplayArgs {
     }
 }
 
+/// Whether the entity's type is grouped; `None` if no running grid has that type.
+async fn is_grouped(context: &Context, entity: &Address) -> Option<bool> {
+    let api = context.api().ok()?;
+    let manifest =
+        tokio::time::timeout(MANIFEST_TIMEOUT, deployed_manifest(&api, &entity.unit)).await;
+    Some(manifest.ok()?.ok()?.entity(&entity.entity)?.grouped)
+}
+
+/// An entity's key depends on whether its type is grouped. If that is unknown, both keys are tried.
 pub(crate) async fn of_unit(
+    apps: &'static dyn Application,
+    context: &Context,
+    args: &ReplayArgs,
+    entity: &Address,
+) -> anyhow::Result<()> {
+    let grouped = match args.from {
+        SourceChoice::Database => None,
+        SourceChoice::Both | SourceChoice::Grid => is_grouped(context, entity).await,
+    };
+    if grouped != Some(true) {
+        let outcome = of_address(apps, context, args, entity).await;
+        // Without a grid, a key that the database lacks ends in the attempt to read the grid's log.
+        let is_missing = |error: &anyhow::Error| {
+            Failure::is_not_found(error)
+                || matches!(error.downcast_ref(), Some(Failure::Unreachable(_)))
+        };
+        if grouped.is_some() || !outcome.as_ref().is_err_and(is_missing) {
+            return outcome;
+        }
+    }
+    let (member, mut args) = (entity.clone().into_grouped(), args.clone());
+    args.subject.id = member.key;
+    of_address(apps, context, &args, &member).await
+}
+
+async fn of_address(
     apps: &'static dyn Application,
     context: &Context,
     args: &ReplayArgs,
@@ -181,7 +221,7 @@ pub(crate) async fn of_unit(
         };
         Box::new(UnitHistory::new(entity.clone(), format, out)) as _
     };
-    run(apps, context, args, &renderer).await
+    Box::pin(run(apps, context, args, &renderer)).await
 }
 
 /// Creates the renderer for a format and a destination.

@@ -1,5 +1,6 @@
 //! `grid call UNIT/TYPE/ID NAME`: calls a deployed unit, or lists an entity's handlers.
 
+use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::output::table;
@@ -34,11 +35,16 @@ fn pretty(value: &Value) -> String {
     serde_json::to_string_pretty(value).unwrap_or_default()
 }
 
+/// The manifest of a unit's active version. It needs no admin token.
+pub(crate) async fn deployed_manifest(api: &Api, unit: &str) -> anyhow::Result<Manifest> {
+    let described: Described = api.get(&format!("/v1/units/{unit}")).await?;
+    Manifest::parse(&described.manifest).map_err(anyhow::Error::msg)
+}
+
 pub(super) async fn run(context: &Context, call: UnitCall<'_>) -> anyhow::Result<()> {
     let to = Address::parse(call.entity).map_err(Failure::Usage)?;
     let api = context.api()?;
-    let described: Described = api.get(&format!("/v1/units/{}", to.unit)).await?;
-    let manifest = Manifest::parse(&described.manifest).map_err(anyhow::Error::msg)?;
+    let manifest = deployed_manifest(&api, &to.unit).await?;
     let (index, _) = manifest
         .interface()
         .entity(&to.entity)
@@ -99,7 +105,7 @@ fn list(context: &Context, entity: &EntityManifest) -> anyhow::Result<()> {
     context.output.result(&all, || {
         let mut rows = table(["call", "kind", "access", "description"]);
         for one in handlers() {
-            let roles: Vec<_> = one.item.roles.iter().map(|role| role.name()).collect();
+            let roles: Vec<_> = one.item.role_names().collect();
             rows.add_row([
                 one.item.name.as_str(),
                 one.item.kind.name(),

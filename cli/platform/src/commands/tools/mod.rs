@@ -1,7 +1,7 @@
 //! Developer tools: API calls, load tests, shell completions and man pages.
 
 pub(crate) mod call;
-mod call_unit;
+pub(crate) mod call_unit;
 pub(crate) mod completions;
 pub(crate) mod load;
 pub(crate) mod manual;

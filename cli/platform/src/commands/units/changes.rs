@@ -1,20 +1,18 @@
 //! `grid unit deploy`, `rollback` and `remove`.
 
-use std::fs::{self, File};
-use std::io::Read as _;
-use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant, SystemTime};
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
+use clap::Args;
 use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use processing_unit::units::limits::FILE_BYTES_MAX;
-use processing_unit::units::{Description, Progress};
+use processing_unit::units::{Description, Progress, check_name};
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::new::TARGET;
-use super::{DeployArgs, DestructiveArgs};
+use super::DestructiveArgs;
+use super::cargo::module_at;
 use crate::common::confirm::confirm;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -22,101 +20,98 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const STALL_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Deserialize)]
-struct Started {
+pub(super) struct Started {
     unit: String,
-    epoch: u64,
+    pub(super) epoch: u64,
     changed: bool,
     forced: Vec<String>,
 }
 
-fn modified(path: &Path) -> Option<SystemTime> {
-    fs::metadata(path).and_then(|file| file.modified()).ok()
+#[derive(Debug, Args)]
+pub(crate) struct DeployArgs {
+    /// The .wasm file, or a project folder with a release build [default: the current folder]
+    path: Option<PathBuf>,
+    #[command(flatten)]
+    options: DeployOptions,
 }
 
-/// The module of a project's release build. A build that is older than its sources is refused.
-fn built_module(project: &Path) -> Result<PathBuf, Failure> {
-    let build = format!(
-        "run `cargo build --release --target {TARGET}` in the unit's folder, or name the .wasm file"
-    );
-    let target =
-        std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| project.join("target"), PathBuf::from);
-    let folder = target.join(TARGET).join("release");
-    let paths = fs::read_dir(&folder)
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(|entry| entry.path());
-    let modules: Vec<_> = paths
-        .filter(|path| path.extension().is_some_and(|end| end == "wasm"))
-        .collect();
-    let [module] = &modules[..] else {
-        return Err(Failure::Usage(format!(
-            "{} has {} modules: {build}",
-            folder.display(),
-            modules.len()
-        )));
-    };
-    // Cargo lists a build's sources in a makefile rule beside it.
-    let rule = fs::read_to_string(module.with_extension("d")).unwrap_or_default();
-    let mut sources = rule.split_whitespace().skip(1).map(Path::new);
-    match sources.find(|source| modified(source) > modified(module)) {
-        Some(source) => Err(Failure::Usage(format!(
-            "{} has changed since the last build: {build}",
-            source.display()
-        ))),
-        None => Ok(module.clone()),
-    }
+#[derive(Debug, Args)]
+pub(crate) struct DeployOptions {
+    /// Where a declared webhook goes; an empty URL turns it off. Later versions keep the URL
+    #[arg(long, value_name = "NAME=URL", value_parser = assignment)]
+    webhook: Vec<String>,
+    /// The same for the requests to a declared service
+    #[arg(long, value_name = "NAME=URL", value_parser = assignment)]
+    service: Vec<String>,
+    #[command(flatten)]
+    waivers: Waivers,
 }
 
-fn read_module(path: &Path) -> Result<Vec<u8>, Failure> {
-    let mut bytes = Vec::new();
-    let read = File::open(path)
-        .and_then(|file| file.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes));
-    match read.map_err(|error| format!("cannot be read: {error}")) {
-        Ok(length) if length > FILE_BYTES_MAX => Err(format!(
-            "is larger than {} MiB, the limit for a module: build it with --release",
-            FILE_BYTES_MAX >> 20
-        )),
-        other => other,
-    }
-    .map_err(|reason| Failure::BadInput(format!("{} {reason}", path.display())))?;
-    Ok(bytes)
+#[derive(Debug, Args)]
+pub(crate) struct Waivers {
+    /// Accept these classes of breaking changes: api, access, tasks, data
+    #[arg(long, value_name = "CLASS", value_delimiter = ',')]
+    allow: Vec<String>,
+    /// Accept all breaking changes, also those that may lose stored data
+    #[arg(long)]
+    force: bool,
+}
+
+fn assignment(text: &str) -> Result<String, String> {
+    let (name, _) = text.split_once('=').ok_or("write it as NAME=URL")?;
+    check_name(name).map(|()| text.to_owned())
 }
 
 pub(super) async fn deploy(context: &Context, args: DeployArgs) -> anyhow::Result<()> {
-    let path = args.path.unwrap_or_else(|| PathBuf::from("."));
-    let module = match path.is_dir() {
-        true => read_module(&built_module(&path)?)?,
-        false => read_module(&path)?,
-    };
-    let options = form_urlencoded::Serializer::new(String::new())
-        .append_pair("force", &args.force.to_string())
-        .extend_pairs(
-            args.webhook
-                .iter()
-                .map(|assignment| ("webhook", assignment)),
-        )
+    let module = module_at(&args.path.unwrap_or_else(|| PathBuf::from(".")))?;
+    upload(context, &context.api()?, &module, &args.options).await
+}
+
+/// Deploys a module, waits until it is active, and prints the result.
+pub(super) async fn upload(
+    context: &Context,
+    api: &Api,
+    module: &[u8],
+    options: &DeployOptions,
+) -> anyhow::Result<()> {
+    let query = form_urlencoded::Serializer::new(String::new())
+        .append_pair("force", &options.waivers.force.to_string())
+        .extend_pairs(options.waivers.allow.iter().map(|class| ("allow", class)))
+        .extend_pairs(options.webhook.iter().map(|pair| ("webhook", pair)))
+        .extend_pairs(options.service.iter().map(|pair| ("service", pair)))
         .finish();
-    let api = context.api()?;
     let started = api
-        .send(&format!("/admin/v1/units?{options}"), &module)
+        .send(&format!("/admin/v1/units?{query}"), module)
         .await?;
-    finish(context, &api, started, "deployed").await
+    finish(context, api, started, "deployed").await
 }
 
 pub(super) async fn description(api: &Api, unit: &str) -> anyhow::Result<Description> {
     api.get(&format!("/admin/v1/units/{unit}")).await
 }
 
-async fn start(api: &Api, unit: &str, action: &str, force: bool) -> anyhow::Result<Started> {
-    let options = json!({"epoch": description(api, unit).await?.epoch, "force": force});
+pub(super) async fn start(
+    api: &Api,
+    unit: &str,
+    action: &str,
+    mut options: Value,
+) -> anyhow::Result<Started> {
+    options["epoch"] = description(api, unit).await?.epoch.into();
     api.post(&format!("/admin/v1/units/{unit}/{action}"), &options, None)
         .await
 }
 
-pub(super) async fn roll_back(context: &Context, unit: &str, force: bool) -> anyhow::Result<()> {
-    let api = context.api()?;
-    let started = start(&api, unit, "rollback", force).await?;
+pub(super) async fn roll_back(
+    context: &Context,
+    unit: &str,
+    waivers: &Waivers,
+) -> anyhow::Result<()> {
+    let (api, mut options) = (context.api()?, json!({"force": waivers.force}));
+    // The gateways of older builds do not know the field.
+    if !waivers.allow.is_empty() {
+        options["allow"] = json!(waivers.allow);
+    }
+    let started = start(&api, unit, "rollback", options).await?;
     finish(context, &api, started, "rolled back").await
 }
 
@@ -125,7 +120,7 @@ pub(super) async fn remove(context: &Context, args: DestructiveArgs) -> anyhow::
     description(&api, unit).await?;
     let effect = format!("deletes `{unit}` with all its entities");
     confirm(context.output, args.yes, &effect).await?;
-    let started = start(&api, unit, "remove", false).await?;
+    let started = start(&api, unit, "remove", json!({})).await?;
     finish(context, &api, started, "removed").await
 }
 
@@ -143,16 +138,17 @@ pub(super) fn progress_text(progress: &Progress) -> String {
     )
 }
 
-/// Waits until a change is complete. Returns the unit's description, or `None` once the unit is gone.
-async fn wait(
+/// Waits until the change with this epoch, or every change, is complete. Returns the unit's description, or `None` once the unit is gone.
+pub(super) async fn wait(
     context: &Context,
     api: &Api,
-    started: &Started,
+    unit: &str,
+    epoch: Option<u64>,
 ) -> anyhow::Result<Option<Description>> {
     let bar = context.output.bar(1, "partitions");
     let (mut steps, mut progressed_at) = (0, Instant::now());
     let result = loop {
-        let now = match description(api, &started.unit).await {
+        let now = match description(api, unit).await {
             Ok(now) => now,
             Err(error) if Failure::is_not_found(&error) => break Ok(None),
             Err(error) => break Err(error),
@@ -160,7 +156,7 @@ async fn wait(
         let Some(pending) = now
             .pending
             .as_ref()
-            .filter(|pending| pending.epoch == started.epoch)
+            .filter(|pending| epoch.is_none_or(|epoch| pending.epoch == epoch))
         else {
             break Ok(Some(now));
         };
@@ -170,9 +166,8 @@ async fn wait(
         }
         if progressed_at.elapsed() > STALL_TIMEOUT {
             let message = format!(
-                "{}. The grid finishes it by itself: see `grid unit describe {}` and `grid doctor`",
+                "{}. The grid finishes it by itself: see `grid unit describe {unit}` and `grid doctor`",
                 progress_text(pending),
-                started.unit
             );
             break Err(Failure::refused("unavailable", message).into());
         }
@@ -185,7 +180,7 @@ async fn wait(
 }
 
 async fn finish(context: &Context, api: &Api, started: Started, verb: &str) -> anyhow::Result<()> {
-    let version = wait(context, api, &started)
+    let version = wait(context, api, &started.unit, Some(started.epoch))
         .await?
         .and_then(|now| Some(now.active?.version));
     let Started {

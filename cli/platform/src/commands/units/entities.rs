@@ -1,6 +1,7 @@
 //! `grid unit entities`, `show`, `repair` and `delete`.
 
 use clap::Args;
+use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::output::{table, with_commas};
 use processing_unit::Moment;
@@ -41,26 +42,53 @@ pub(crate) struct DeleteArgs {
     yes: bool,
 }
 
-/// The path of one of a unit's admin routes, with the parameters that have values.
-pub(super) fn path(unit: &str, route: &str, parameters: &[(&str, Option<&str>)]) -> String {
+#[derive(Debug, Args)]
+pub(crate) struct ShowArgs {
+    /// The entity, as UNIT/TYPE/ID
+    #[arg(value_parser = Address::parse)]
+    entity: Address,
+    /// Only the rows (COLLECTION/KEY) or timers (@NAME/KEY) that start with this
+    #[arg(long)]
+    prefix: Option<String>,
+    /// Most values and timers in a page
+    #[arg(long, value_name = "N")]
+    limit: Option<u32>,
+    /// Continue after the page that printed this cursor
+    #[arg(long, value_name = "CURSOR", allow_hyphen_values = true)]
+    after: Option<String>,
+    /// Print every page; with --json, one page on each line
+    #[arg(long)]
+    all: bool,
+}
+
+/// Encodes the parameters that have values.
+pub(super) fn query_string(parameters: &[(&str, Option<&str>)]) -> String {
     let given = parameters
         .iter()
         .filter_map(|(name, value)| Some((name, (*value)?)));
-    let query = form_urlencoded::Serializer::new(String::new())
+    form_urlencoded::Serializer::new(String::new())
         .extend_pairs(given)
-        .finish();
-    format!("/admin/v1/units/{unit}/{route}?{query}")
+        .finish()
+}
+
+/// The path of one of a unit's admin routes.
+pub(super) fn path(unit: &str, route: &str, parameters: &[(&str, Option<&str>)]) -> String {
+    format!(
+        "/admin/v1/units/{unit}/{route}?{}",
+        query_string(parameters)
+    )
+}
+
+pub(super) fn next_page_note(next: Option<&str>) -> String {
+    let quoted = next.map(|next| next.replace('\'', r"'\''"));
+    quoted.map_or_else(String::new, |next| {
+        format!("\nfor the next page, add --after '{next}'")
+    })
 }
 
 /// The lines below a page's table.
 pub(super) fn page_notes<T>(page: &Page<T>) -> String {
-    let mut notes = String::new();
-    if let Some(next) = &page.next {
-        notes += &format!(
-            "\nfor the next page, add --after '{}'",
-            next.replace('\'', r"'\''")
-        );
-    }
+    let mut notes = next_page_note(page.next.as_deref());
     if !page.unreachable.is_empty() {
         notes += &format!(
             "\nthe partitions {:?} did not answer, and are left out",
@@ -87,37 +115,66 @@ pub(super) async fn list(context: &Context, unit: &str, after: Option<&str>) -> 
     })
 }
 
-async fn read(context: &Context, of: &Address) -> anyhow::Result<EntityDetails> {
-    let path = path(&of.unit, "entity", &[("entity", Some(&of.local_name()))]);
-    context.api()?.get(&path).await
+async fn read(
+    api: &Api,
+    of: &Address,
+    page: &[(&str, Option<&str>)],
+) -> anyhow::Result<EntityDetails> {
+    let entity = of.local_name();
+    let mut parameters = vec![("entity", Some(entity.as_str()))];
+    parameters.extend_from_slice(page);
+    api.get(&path(&of.unit, "entity", &parameters)).await
 }
 
-/// Prints lines rather than a table, so that a value can be copied whole.
-pub(super) async fn show(context: &Context, of: &Address) -> anyhow::Result<()> {
-    let found = read(context, of).await?;
-    context.output.result(&found, || {
+/// Lines rather than a table, so that a value can be copied whole.
+fn details_text(args: &ShowArgs, found: &EntityDetails) -> String {
+    let mut lines = Vec::new();
+    if args.after.is_none() {
         let (version, bytes) = (
             found.summary.state_version,
             with_commas(found.summary.bytes),
         );
-        let mut text = format!("{of}: state version {version}, {bytes} bytes");
-        for (key, value) in &found.values {
-            text += &match key.is_empty() {
-                true => format!("\nstate  {value}"),
-                false => format!("\nrow {key}  {value}"),
-            };
+        lines.push(format!(
+            "{}: state version {version}, {bytes} bytes",
+            args.entity
+        ));
+    }
+    for (key, value) in &found.values {
+        lines.push(match key.is_empty() {
+            true => format!("state  {value}"),
+            false => format!("row {key}  {value}"),
+        });
+    }
+    for timer in &found.timers {
+        let due = timer
+            .at
+            .map_or_else(|| "failed".to_owned(), |at| Moment(at).to_string());
+        lines.push(format!(
+            "timer {}/{} ({due})  {}",
+            timer.name, timer.key, timer.input
+        ));
+    }
+    lines.join("\n") + &next_page_note(found.next.as_deref().filter(|_| !args.all))
+}
+
+pub(super) async fn show(context: &Context, mut args: ShowArgs) -> anyhow::Result<()> {
+    let api = context.api()?;
+    let limit = args.limit.map(|limit| limit.to_string());
+    loop {
+        let page = [
+            ("prefix", args.prefix.as_deref()),
+            ("after", args.after.as_deref()),
+            ("limit", limit.as_deref()),
+        ];
+        let found = read(&api, &args.entity, &page).await?;
+        context
+            .output
+            .result(&found, || details_text(&args, &found))?;
+        args.after = found.next;
+        if !args.all || args.after.is_none() {
+            return Ok(());
         }
-        for timer in &found.timers {
-            let due = timer
-                .at
-                .map_or_else(|| "failed".to_owned(), |at| Moment(at).to_string());
-            text += &format!(
-                "\ntimer {}/{} ({due})  {}",
-                timer.name, timer.key, timer.input
-            );
-        }
-        text
-    })
+    }
 }
 
 pub(super) async fn repair(context: &Context, args: RepairArgs) -> anyhow::Result<()> {
@@ -132,7 +189,7 @@ pub(super) async fn repair(context: &Context, args: RepairArgs) -> anyhow::Resul
 
 pub(super) async fn delete(context: &Context, args: DeleteArgs) -> anyhow::Result<()> {
     let of = &args.entity;
-    let EntitySummary { values, timers, .. } = read(context, of).await?.summary;
+    let EntitySummary { values, timers, .. } = read(&context.api()?, of, &[]).await?.summary;
     let subject = match &args.row {
         Some(row) => format!("the row {row} of {of}"),
         None => format!("{of} (values: {values}, timers: {timers})"),

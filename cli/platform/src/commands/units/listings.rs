@@ -2,9 +2,13 @@
 
 use cli_shared::context::Context;
 use cli_shared::output::{comma_separated, table, with_commas};
+use indicatif::HumanBytes;
 use processing_unit::Moment;
 use processing_unit::units::manifest::{ItemManifest, Manifest};
-use processing_unit::units::{Audience, Description, Kind, VersionInfo, webhook_receiver};
+use processing_unit::units::{
+    Audience, Description, Kind, UnitStatus, VersionInfo, webhook_receiver,
+};
+use serde::Serialize;
 use serde_json::Value;
 
 use super::changes::{description, progress_text};
@@ -20,13 +24,11 @@ pub(super) async fn list(context: &Context) -> anyhow::Result<()> {
 
 fn list_text(list: &UnitListing) -> String {
     let mut rows = table([
-        "unit", "version", "entities", "bytes", "calls", "failures", "timers", "messages",
+        "unit", "version", "entities", "bytes", "calls", "failures", "timers", "messages", "budget",
     ]);
     let mut notes = String::new();
-    for ListedUnit {
-        status, pending, ..
-    } in &list.units
-    {
+    for listed in &list.units {
+        let status = &listed.status;
         let unit = &status.unit;
         let version = status
             .version
@@ -42,41 +44,100 @@ fn list_text(list: &UnitListing) -> String {
         rows.add_row(
             [unit.clone(), version]
                 .into_iter()
-                .chain(figures.map(with_commas)),
+                .chain(figures.map(with_commas))
+                .chain([format!("{} %", listed.budget_percent())]),
         );
-        if let Some(pending) = pending {
+        if let Some(pending) = &listed.pending {
             notes += &format!("\n{unit}: {}", progress_text(pending));
         }
-        if status.unmigrated > 0 {
-            notes += &format!(
-                "\n{unit}: {} entities are not migrated yet",
-                with_commas(status.unmigrated)
-            );
-        }
-        if status.failed > 0 {
-            let failed = with_commas(status.failed);
-            notes += &format!(
-                "\n{unit}: {failed} timers, messages and webhooks have failed: see `grid unit failed {unit}`"
-            );
+        for note in status_notes(status) {
+            notes += &format!("\n{unit}: {note}");
         }
     }
-    if !list.unreachable.is_empty() {
-        notes += &format!(
-            "\nthe partitions {:?} did not answer, and are not counted",
-            list.unreachable
-        );
-    }
+    notes += &unreachable_note(list);
     match list.units.is_empty() {
         true => format!("no unit is deployed: start with `grid unit new NAME`{notes}"),
         false => format!("{rows}{notes}"),
     }
 }
 
+/// The unit's unfinished and failed work.
+fn status_notes(status: &UnitStatus) -> Vec<String> {
+    let mut notes = Vec::new();
+    let mut note = |count: u64, text: &str| {
+        notes.extend((count > 0).then(|| format!("{} {text}", with_commas(count))));
+    };
+    note(status.unmigrated, "entities are not migrated yet");
+    note(status.unmigrated_rows, "rows are not migrated yet");
+    note(
+        status.deleting,
+        "rows of deleted entities are not freed yet",
+    );
+    note(status.requests, "requests wait for their answers");
+    for (name, index) in &status.indexes {
+        let entries = with_commas(index.entries);
+        note(
+            index.unfilled,
+            &format!("partitions still fill the index {name}, which has {entries} rows so far"),
+        );
+        note(
+            index.skipped,
+            &format!("rows are missing from the index {name}: see `grid doctor`"),
+        );
+    }
+    note(
+        status.failed,
+        &format!("tasks have failed: see `grid unit failed {}`", status.unit),
+    );
+    notes
+}
+
+fn usage_text(listed: &ListedUnit) -> String {
+    let status = &listed.status;
+    let mut lines = vec![format!(
+        "{} entities take {}; the fullest partition has used {} % of its {}",
+        with_commas(status.entities),
+        HumanBytes(status.bytes),
+        listed.budget_percent(),
+        HumanBytes(status.limits.unit_bytes())
+    )];
+    lines.extend(status_notes(status));
+    lines.join("\n")
+}
+
 pub(super) async fn describe(context: &Context, unit: &str) -> anyhow::Result<()> {
-    let found = description(&context.api()?, unit).await?;
-    context
-        .output
-        .result(&found, || description_text(unit, &found))
+    #[derive(Serialize)]
+    struct Described<'a> {
+        #[serde(flatten)]
+        description: &'a Description,
+        status: Option<&'a UnitStatus>,
+        unreachable: &'a [u32],
+    }
+
+    let api = context.api()?;
+    let found = description(&api, unit).await?;
+    let list: UnitListing = api.get("/admin/v1/units").await?;
+    let listed = list.units.iter().find(|one| one.status.unit == unit);
+    let described = Described {
+        description: &found,
+        status: listed.map(|listed| &listed.status),
+        unreachable: &list.unreachable,
+    };
+    context.output.result(&described, || {
+        let usage = listed.map(usage_text).unwrap_or_default();
+        format!(
+            "{}\n\n{usage}{}",
+            description_text(unit, &found),
+            unreachable_note(&list)
+        )
+    })
+}
+
+fn unreachable_note(list: &UnitListing) -> String {
+    match &list.unreachable[..] {
+        [] => String::new(),
+        some => format!("\nthe partitions {some:?} did not answer, and are not counted"),
+    }
 }
 
 fn short(digest: &str) -> &str {
@@ -116,13 +177,30 @@ fn fields(schema: &Value) -> String {
     comma_separated(names.map(|(name, _)| name))
 }
 
+fn item_fields(one: &ItemManifest) -> String {
+    let item = &one.item;
+    let source = item.collection.as_deref().unwrap_or("the state");
+    if let Some(index) = &item.index {
+        let paths = comma_separated(index.fields.iter().map(|field| &field.path));
+        let own = if index.own { "; only the caller's" } else { "" };
+        return format!("{paths} of {source}{own}");
+    }
+    match item.kind {
+        Kind::RowMigration => format!("the rows of {source}"),
+        Kind::Command | Kind::Query | Kind::Watch | Kind::Request | Kind::Service => {
+            fields(&one.input)
+        }
+        _ => fields(&one.data),
+    }
+}
+
 fn item_notes(one: &ItemManifest) -> String {
     let item = &one.item;
     match (item.versions, item.audience) {
         (Some((from, to)), _) => format!("from {from} to {to}"),
         (None, Audience::Exported) => "exported".to_owned(),
         (None, Audience::Private) => "private".to_owned(),
-        (None, Audience::Watchers) => comma_separated(item.roles.iter().map(|role| role.name())),
+        (None, Audience::Watchers) => comma_separated(item.role_names()),
     }
 }
 
@@ -138,25 +216,20 @@ fn version_text(unit: &str, active: &VersionInfo) -> String {
     {
         let mut rows = table(["kind", "name", "access", "fields"]);
         for one in &entity.items {
-            let kind: Kind = one.item.kind;
-            let schema = if kind.has_callers() {
-                &one.input
-            } else {
-                &one.data
-            };
             rows.add_row([
-                kind.name().to_owned(),
+                one.item.kind.name().to_owned(),
                 one.item.name.clone(),
                 item_notes(one),
-                fields(schema),
+                item_fields(one),
             ]);
         }
+        let id = if entity.grouped { "GROUP:ID" } else { "ID" };
         let views: Vec<_> = entity
             .views()
             .map(|(view, _, _)| format!("unit_{unit}.{view}"))
             .collect();
         text += &format!(
-            "\n\n{unit}/{}/ID, state version {}; in SQL: {}\n{rows}",
+            "\n\n{unit}/{}/{id}, state version {}; in SQL: {}\n{rows}",
             entity.name,
             entity.state_version,
             views.join(", ")
@@ -169,6 +242,12 @@ fn version_text(unit: &str, active: &VersionInfo) -> String {
                 "\n\nwebhook {name} goes to {url}\nits secret: grid outbox secret {}",
                 webhook_receiver(unit, name)
             ),
+        };
+    }
+    for (name, url) in &active.services {
+        text += &match url.is_empty() {
+            true => format!("\n\nservice {name} is turned off"),
+            false => format!("\n\nservice {name} is at {url}"),
         };
     }
     text

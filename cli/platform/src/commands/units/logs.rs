@@ -4,14 +4,17 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
+use cli_shared::api::Api;
 use cli_shared::context::Context;
+use cli_shared::output::Output;
+use grid_core::Timestamp;
 use processing_unit::Moment;
 use processing_unit::units::LogLine;
 use serde::Deserialize;
 
 use super::UnitNameArgs;
 
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Args)]
 pub(crate) struct LogsArgs {
@@ -26,7 +29,7 @@ pub(crate) struct LogsArgs {
 }
 
 #[derive(Deserialize)]
-struct Logs {
+pub(super) struct Logs {
     /// Each with its partition's number.
     lines: Vec<(u32, LogLine)>,
     unreachable: Vec<u32>,
@@ -48,21 +51,48 @@ fn text(lines: &[&LogLine]) -> String {
     lines.iter().map(line).collect::<Vec<_>>().join("\n")
 }
 
+impl Logs {
+    /// Prints nothing if there are no lines.
+    pub(super) fn print(&self, output: Output) -> anyhow::Result<()> {
+        let lines: Vec<_> = self.lines.iter().map(|(_, line)| line).collect();
+        match lines.is_empty() {
+            true => Ok(()),
+            false => output.result(&lines, || text(&lines)),
+        }
+    }
+}
+
+/// Remembers the lines of each partition's last response.
+#[derive(Clone, Default)]
+pub(super) struct Follower {
+    seen: BTreeSet<(u32, Timestamp, u64)>,
+}
+
+impl Follower {
+    /// Returns the lines that are new since the last call.
+    pub(super) async fn fetch(&mut self, api: &Api, unit: &str) -> anyhow::Result<Logs> {
+        let mut logs: Logs = api.get(&format!("/admin/v1/units/{unit}/logs")).await?;
+        let identity = |(partition, line): &(u32, LogLine)| (*partition, line.at, line.number);
+        let current: Vec<_> = logs.lines.iter().map(identity).collect();
+        logs.lines.retain(|one| !self.seen.contains(&identity(one)));
+        self.seen
+            .retain(|(partition, ..)| logs.unreachable.contains(partition));
+        self.seen.extend(current);
+        Ok(logs)
+    }
+}
+
 pub(super) async fn run(context: &Context, args: LogsArgs) -> anyhow::Result<()> {
-    let api = context.api()?;
-    let path = format!("/admin/v1/units/{}/logs", args.unit.name);
-    let identity = |(partition, line): &(u32, LogLine)| (*partition, line.at, line.number);
-    let mut logs: Logs = api.get(&path).await?;
-    let recent: Vec<_> = logs
-        .lines
-        .iter()
-        .skip(logs.lines.len().saturating_sub(args.lines))
-        .map(|(_, line)| line)
-        .collect();
-    context.output.result(&recent, || match recent.is_empty() {
-        true => "no log lines yet".to_owned(),
-        false => text(&recent),
-    })?;
+    let (api, mut follower) = (context.api()?, Follower::default());
+    let mut logs = follower.fetch(&api, &args.unit.name).await?;
+    logs.lines
+        .drain(..logs.lines.len().saturating_sub(args.lines));
+    match logs.lines.is_empty() {
+        true => context
+            .output
+            .result(&logs.lines, || "no log lines yet".to_owned())?,
+        false => logs.print(context.output)?,
+    }
     if !logs.unreachable.is_empty() {
         context.output.print(&format!(
             "the partitions {:?} did not answer",
@@ -74,16 +104,7 @@ pub(super) async fn run(context: &Context, args: LogsArgs) -> anyhow::Result<()>
     }
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
-        let seen: BTreeSet<_> = logs.lines.iter().map(identity).collect();
-        logs = api.get(&path).await?;
-        let fresh: Vec<_> = logs
-            .lines
-            .iter()
-            .filter(|one| !seen.contains(&identity(one)))
-            .map(|(_, line)| line)
-            .collect();
-        if !fresh.is_empty() {
-            context.output.result(&fresh, || text(&fresh))?;
-        }
+        let fresh = follower.fetch(&api, &args.unit.name).await?;
+        fresh.print(context.output)?;
     }
 }

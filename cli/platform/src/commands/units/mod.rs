@@ -1,17 +1,20 @@
 //! `grid unit`: creates, deploys and inspects processing units.
 
+mod cargo;
 mod changes;
+mod dev;
 mod entities;
+mod find;
+mod limits;
 mod listings;
 mod logs;
 mod new;
 mod tasks;
-
-use std::path::PathBuf;
+mod types;
 
 use clap::{Args, Subcommand};
 use cli_shared::context::Context;
-use processing_unit::units::{Address, check_name};
+use processing_unit::units::check_name;
 
 /// `grid unit`
 #[derive(Debug, Subcommand)]
@@ -23,7 +26,13 @@ pub(crate) enum UnitCommand {
         name: String,
     },
     /// Deploy a unit, or a new version of one, without a restart
-    Deploy(DeployArgs),
+    Deploy(changes::DeployArgs),
+    /// Build and deploy a project on each save, and show its log
+    Dev(dev::DevArgs),
+    /// Generate TypeScript types for the JavaScript client
+    Types(types::TypesArgs),
+    /// Show or change a unit's budgets, shares of time and quotas
+    Limits(limits::LimitsArgs),
     /// List the deployed units with their figures
     List,
     /// Show a unit's handlers, SQL views, webhooks and versions
@@ -34,9 +43,8 @@ pub(crate) enum UnitCommand {
     Rollback {
         #[command(flatten)]
         unit: UnitNameArgs,
-        /// Roll back even if the earlier version may lose stored data, or be unable to read it
-        #[arg(long)]
-        force: bool,
+        #[command(flatten)]
+        waivers: changes::Waivers,
     },
     /// Delete a unit with all its entities, timers and messages. Its history stays in the database
     Remove(DestructiveArgs),
@@ -48,12 +56,10 @@ pub(crate) enum UnitCommand {
         #[arg(long, value_name = "CURSOR")]
         after: Option<String>,
     },
+    /// Query one of a unit's listings or indexes
+    Find(Box<find::FindArgs>),
     /// Show an entity's stored state, rows and timers
-    Show {
-        /// The entity, as UNIT/TYPE/ID
-        #[arg(value_parser = Address::parse)]
-        entity: Address,
-    },
+    Show(entities::ShowArgs),
     /// Replace an entity's state or one of its rows, without running a handler
     Repair(entities::RepairArgs),
     /// Delete an entity with its timers, or one of its rows
@@ -95,42 +101,29 @@ pub(crate) struct DestructiveArgs {
     yes: bool,
 }
 
-#[derive(Debug, Args)]
-pub(crate) struct DeployArgs {
-    /// The .wasm file, or a project folder with a release build [default: the current folder]
-    path: Option<PathBuf>,
-    /// Where a declared webhook goes; an empty URL turns it off. Later versions keep the URL
-    #[arg(long, value_name = "NAME=URL", value_parser = webhook)]
-    webhook: Vec<String>,
-    /// Deploy even if the version would break existing callers or state
-    #[arg(long)]
-    force: bool,
-}
-
 fn name(text: &str) -> Result<String, String> {
     check_name(text).map(|()| text.to_owned())
-}
-
-fn webhook(text: &str) -> Result<String, String> {
-    let (hook, _) = text.split_once('=').ok_or("write it as NAME=URL")?;
-    check_name(hook).map(|()| text.to_owned())
 }
 
 pub(crate) async fn run(context: &Context, command: UnitCommand) -> anyhow::Result<()> {
     match command {
         UnitCommand::New { name } => new::run(context.output, &name),
         UnitCommand::Deploy(args) => changes::deploy(context, args).await,
+        UnitCommand::Dev(args) => Box::pin(dev::run(context, args)).await,
+        UnitCommand::Types(args) => types::run(context, args).await,
+        UnitCommand::Limits(args) => limits::run(context, args).await,
         UnitCommand::List => listings::list(context).await,
         UnitCommand::Describe(unit) => listings::describe(context, &unit.name).await,
         UnitCommand::Logs(args) => logs::run(context, args).await,
-        UnitCommand::Rollback { unit, force } => {
-            changes::roll_back(context, &unit.name, force).await
+        UnitCommand::Rollback { unit, waivers } => {
+            changes::roll_back(context, &unit.name, &waivers).await
         }
         UnitCommand::Remove(args) => changes::remove(context, args).await,
         UnitCommand::Entities { unit, after } => {
             entities::list(context, &unit.name, after.as_deref()).await
         }
-        UnitCommand::Show { entity } => entities::show(context, &entity).await,
+        UnitCommand::Find(args) => find::run(context, *args).await,
+        UnitCommand::Show(args) => entities::show(context, args).await,
         UnitCommand::Repair(args) => entities::repair(context, args).await,
         UnitCommand::Delete(args) => entities::delete(context, args).await,
         UnitCommand::Failed { scope, after } => {

@@ -1,14 +1,18 @@
 //! A module's description of itself: its [`Interface`], with descriptions and JSON Schemas. The state machine stores it unread.
 
+mod additions;
+pub mod schema;
+
 use std::collections::BTreeSet;
 
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::interface::{Audience, EntityType, Interface, Item, Kind};
+use crate::interface::{Audience, EntityType, Interface, Item, Kind, first_version};
 use crate::json::Json;
-use crate::limits::{ENTITY_TYPES_MAX, ITEMS_MAX};
+use crate::limits::{ENTITY_TYPES_MAX, INDEXES_MAX, ITEMS_MAX};
 use crate::names::check_name;
+pub use schema::FieldType;
 
 /// A unit's manifest.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -17,6 +21,12 @@ pub struct Manifest {
     pub name: String,
     /// Its entity types.
     pub entities: Vec<EntityManifest>,
+    /// The version of the module interface.
+    #[serde(rename = "interface", default = "first_version")]
+    pub version: u32,
+    /// The unit's own role names.
+    #[serde(default)]
+    pub roles: Vec<String>,
 }
 
 /// An entity type with its schemas.
@@ -34,6 +44,9 @@ pub struct EntityManifest {
     pub state: Value,
     /// Its handlers and data types.
     pub items: Vec<ItemManifest>,
+    /// Whether its entities are members of groups.
+    #[serde(default)]
+    pub grouped: bool,
 }
 
 /// An item with its schemas. Each schema is a document of its own: a `$ref` is relative to that schema.
@@ -45,13 +58,13 @@ pub struct ItemManifest {
     /// For the API documents; may be empty.
     #[serde(default)]
     pub description: String,
-    /// For commands, queries and watch handlers.
+    /// For commands, queries, watch handlers, requests and services.
     #[serde(default = "any")]
     pub input: Value,
-    /// For commands, queries and watch handlers.
+    /// For commands, queries, watch handlers, requests and services.
     #[serde(default = "any")]
     pub output: Value,
-    /// For timers, messages, collections, events and webhooks.
+    /// For timers, messages, collections, events and webhooks, and for the context of a reply.
     #[serde(default = "any")]
     pub data: Value,
 }
@@ -66,17 +79,21 @@ impl Manifest {
     /// # Errors
     /// A message for the unit's author.
     pub fn parse(json: &Json) -> Result<Self, String> {
-        let manifest: Self = serde_json::from_str(json.as_str())
-            .map_err(|error| format!("the manifest is invalid: {error}"))?;
+        let invalid = |error| format!("the manifest is invalid: {error}");
+        let mut declared = serde_json::from_str(json.as_str()).map_err(invalid)?;
+        additions::normalise(&mut declared)?;
+        let mut manifest: Self = serde_json::from_value(declared).map_err(invalid)?;
         check_name(&manifest.name)?;
         if !(1..=ENTITY_TYPES_MAX).contains(&manifest.entities.len()) {
             return Err(format!("a unit has 1 to {ENTITY_TYPES_MAX} entity types"));
         }
         let mut views = BTreeSet::new();
-        for entity in &manifest.entities {
-            let in_entity = |error| format!("entity type `{}`: {error}", entity.name);
+        for entity in &mut manifest.entities {
             check_name(&entity.name)?;
-            entity.check().map_err(in_entity)?;
+            let checked = entity
+                .check(manifest.version)
+                .and_then(|()| entity.resolve_fields());
+            checked.map_err(|error| format!("entity type `{}`: {error}", entity.name))?;
             for (view, _, _) in entity.views() {
                 if !views.insert(view.clone()) {
                     return Err(format!(
@@ -92,6 +109,8 @@ impl Manifest {
     #[must_use]
     pub fn interface(&self) -> Interface {
         Interface {
+            version: self.version,
+            roles: self.roles.clone(),
             name: self.name.clone(),
             entities: self
                 .entities
@@ -113,6 +132,7 @@ impl EntityManifest {
         EntityType {
             name: self.name.clone(),
             state_version: self.state_version,
+            grouped: self.grouped,
             items: self
                 .items
                 .iter()
@@ -132,7 +152,39 @@ impl EntityManifest {
         std::iter::once((self.name.clone(), None, &self.state)).chain(collections)
     }
 
-    fn check(&self) -> Result<(), String> {
+    /// The schema of a collection's rows, or with `None` that of the state.
+    #[must_use]
+    pub fn row_schema(&self, collection: Option<&str>) -> Option<&Value> {
+        let found = self.views().find(|(_, name, _)| *name == collection);
+        found.map(|(_, _, schema)| schema)
+    }
+
+    /// The type of the field at a dotted path in a collection's rows, or in the state.
+    #[must_use]
+    pub fn field_type(&self, collection: Option<&str>, path: &str) -> FieldType {
+        let schema = self.row_schema(collection);
+        schema.map_or(FieldType::Missing, |schema| FieldType::at(schema, path))
+    }
+
+    /// Checks the indexes against the schemas, which also decide the order of each field.
+    fn resolve_fields(&mut self) -> Result<(), String> {
+        for at in 0..self.items.len() {
+            let Some(mut index) = self.items[at].item.index.take() else {
+                continue;
+            };
+            let item = &self.items[at].item;
+            let schema = self.row_schema(item.collection.as_deref());
+            additions::resolve_index(&mut index, schema)
+                .map_err(|error| format!("index `{}` {error}", item.name))?;
+            self.items[at].item.index = Some(index);
+        }
+        Ok(())
+    }
+
+    fn check(&self, version: u32) -> Result<(), String> {
+        if self.interface().indexes().count() > INDEXES_MAX {
+            return Err(format!("it has more than {INDEXES_MAX} indexes"));
+        }
         if self.items.len() > ITEMS_MAX {
             return Err(format!("it has more than {ITEMS_MAX} items"));
         }
@@ -141,17 +193,20 @@ impl EntityManifest {
             let Item { kind, name, .. } = &declared.item;
             check_name(name)?;
             declared
-                .check()
+                .check(version)
                 .map_err(|error| format!("{} `{name}` {error}", kind.name()))?;
-            let group = if kind.has_callers() {
-                "handler"
-            } else {
-                kind.name()
+            let group = match kind {
+                _ if kind.has_callers() => "handler",
+                Kind::Index | Kind::Listing => "index or listing",
+                _ => kind.name(),
             };
             let mut identities = vec![format!("{group} `{name}`")];
             identities.extend((*kind == Kind::Watch).then(|| "watch handler".to_owned()));
             let versions = declared.item.versions;
-            identities.extend(versions.map(|(from, to)| format!("migration from {from} to {to}")));
+            identities.extend(versions.map(|(from, to)| match &declared.item.collection {
+                Some(collection) => format!("migration of `{collection}` from {from} to {to}"),
+                None => format!("migration from {from} to {to}"),
+            }));
             if let Some(duplicate) = identities.into_iter().find(|id| !seen.insert(id.clone())) {
                 return Err(format!("it has more than one {duplicate}"));
             }
@@ -161,19 +216,29 @@ impl EntityManifest {
 }
 
 impl ItemManifest {
-    fn check(&self) -> Result<(), &'static str> {
+    fn check(&self, version: u32) -> Result<(), &'static str> {
         let item = &self.item;
-        match (item.kind.has_callers(), item.roles.is_empty()) {
-            (true, true) => return Err("has no roles: add `for User` or another role"),
-            (false, false) => return Err("cannot have roles"),
+        if version < item.kind.since() {
+            return Err("needs module interface 2");
+        }
+        match (item.kind, &item.collection) {
+            (Kind::RowMigration, None) => return Err("needs a collection"),
+            (Kind::RowMigration | Kind::Index, _) | (_, None) => {}
+            (_, Some(_)) => return Err("cannot have a collection"),
+        }
+        let is_own = item.index.as_ref().is_some_and(|index| index.own);
+        let needs_roles = item.kind.has_callers() || item.kind == Kind::Listing || is_own;
+        match (needs_roles, item.has_roles()) {
+            (true, false) => return Err("has no roles: add `for User` or another role"),
+            (false, true) if item.kind != Kind::Index => return Err("cannot have roles"),
             _ => {}
         }
         let is_step = |(from, to): (u32, u32)| from.abs_diff(to) == 1;
         match (item.kind, item.versions) {
-            (Kind::Migration, versions) if !versions.is_some_and(is_step) => {
+            (Kind::Migration | Kind::RowMigration, versions) if !versions.is_some_and(is_step) => {
                 return Err("needs two consecutive state versions, such as `from 1 to 2`");
             }
-            (Kind::Migration, _) | (_, None) => {}
+            (Kind::Migration | Kind::RowMigration, _) | (_, None) => {}
             (_, Some(_)) => return Err("cannot have state versions"),
         }
         if item.kind != Kind::Event && item.audience != Audience::Watchers {

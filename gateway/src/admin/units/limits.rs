@@ -1,0 +1,98 @@
+//! Shows and sets a unit's limits. A change passes through all partitions, like a deployment.
+
+use axum::extract::Path;
+use processing_unit::units::{Action, Limits};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::changes::{Started, check_operator, refused, start};
+use super::{existing, has_large_units};
+use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
+use crate::failure::Failure;
+use crate::quotas::Meter;
+use crate::shared::{Shared, SharedState};
+
+/// A limit that is left out stays as it is.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct LimitsRequest {
+    entity_bytes: Option<u64>,
+    unit_bytes: Option<u64>,
+    call_share: Option<u64>,
+    background_share: Option<u64>,
+    quota_commands: Option<u64>,
+    quota_bytes: Option<u64>,
+    /// Returns the limits that are left out to their defaults.
+    #[serde(default)]
+    reset: bool,
+    /// The epoch that the operator has seen.
+    epoch: Option<u64>,
+}
+
+/// The default quotas are those of this gateway.
+fn effective(shared: &Shared, limits: &Limits) -> Value {
+    let hourly = |meter: Meter| meter.hourly_for_account(&shared.settings.quotas);
+    let entity_bytes = match has_large_units(shared) {
+        true => limits.entity_bytes(),
+        false => processing_unit::units::limits::ENTITY_BYTES_MAX,
+    };
+    json!({
+        "entity_bytes": entity_bytes,
+        "unit_bytes": limits.unit_bytes(),
+        "call_share": limits.call_share(),
+        "background_share": limits.background_share(),
+        "quota_commands": limits.quota_commands.unwrap_or(hourly(Meter::UnitCommands)),
+        "quota_bytes": limits.quota_bytes.unwrap_or(hourly(Meter::UnitCommandBytes)),
+    })
+}
+
+pub(super) async fn show(shared: SharedState, Path(unit): Path<String>) -> HttpResult {
+    let current = existing(&shared, &unit).await?;
+    ok(&json!({
+        "unit": unit,
+        "limits": effective(&shared, &current.limits),
+        "defaults": effective(&shared, &Limits::default()),
+        "pending": current.pending.is_some(),
+    }))
+}
+
+pub(super) async fn set(
+    shared: SharedState,
+    Path(unit): Path<String>,
+    operator: AuthenticatedCaller,
+    body: Body,
+) -> HttpResult {
+    check_operator(&shared, &operator)?;
+    let sent: LimitsRequest = body.json().await?;
+    if !has_large_units(&shared) {
+        let advice = "a unit's limits need a newer feature level: upgrade every node, then run `grid upgrade finish`";
+        return Err(refused(advice).into());
+    }
+    let current = existing(&shared, &unit).await?;
+    let old = match sent.reset {
+        true => Limits::default(),
+        false => current.limits,
+    };
+    let limits = Limits {
+        entity_bytes: sent.entity_bytes.or(old.entity_bytes),
+        unit_bytes: sent.unit_bytes.or(old.unit_bytes),
+        call_share: sent.call_share.or(old.call_share),
+        background_share: sent.background_share.or(old.background_share),
+        quota_commands: sent.quota_commands.or(old.quota_commands),
+        quota_bytes: sent.quota_bytes.or(old.quota_bytes),
+    };
+    limits.check().map_err(Failure::bad_request)?;
+    let changed = limits != current.limits || current.pending.is_some();
+    let mut epoch = current.epoch;
+    if changed {
+        let expected = (unit.as_str(), sent.epoch.unwrap_or(epoch));
+        epoch = start(&shared, &operator, expected, Action::Limit(limits)).await?;
+    }
+    ok(&Started {
+        unit,
+        epoch,
+        changed,
+        forced: Vec::new(),
+    })
+}

@@ -1,0 +1,101 @@
+//! A caller as a unit knows them, and their quota in that unit.
+
+use std::time::Duration;
+
+use grid_core::PartitionId;
+use processing_unit::LEVEL_LARGE_UNITS;
+use processing_unit::units::limits::OWN_ROLES_MAX;
+use processing_unit::units::{self, Roles};
+use uuid::Uuid;
+
+use super::catalog::KnownUnit;
+use crate::failure::Failure;
+use crate::people::{Caller, Role};
+use crate::quotas::{self, FREE_BYTES, Meter, UnitQuota, Usage};
+use crate::shared::Shared;
+
+/// The longest time for which a response waits while the unit's quotas are read again.
+const REFRESH_WAIT: Duration = Duration::from_millis(250);
+
+/// The user ID, the built-in roles and the unit's own roles.
+type UnitCaller = (Option<Uuid>, Roles, Vec<String>);
+
+/// A guest who came by an emailed link counts as anonymous.
+pub(super) fn identity(
+    shared: &Shared,
+    caller: &Caller,
+    unit: &str,
+) -> Result<UnitCaller, Failure> {
+    use units::Role as UnitRole;
+
+    if caller.is_guest || caller.roles.has(Role::Holder) {
+        return Ok((None, Roles::from_iter([UnitRole::Anyone]), Vec::new()));
+    }
+    let is_granted = |role: &UnitRole| match role {
+        UnitRole::Anyone | UnitRole::User => true,
+        UnitRole::Bidder => caller.roles.has(Role::Bidder),
+        UnitRole::Buyer => caller.roles.has(Role::Buyer),
+        UnitRole::Host => caller.roles.has(Role::Host),
+        UnitRole::Manager => caller.is_manager,
+        UnitRole::Admin => caller.roles.has(Role::Admin),
+        UnitRole::Cashier => caller.roles.has(Role::Cashier),
+        UnitRole::Steward => caller.roles.has(Role::Steward),
+    };
+    // Undeclared names are passed on too: the cached manifest may lack a role that the partition's version has.
+    let mut own = shared
+        .identity
+        .unit_roles
+        .in_unit(caller.unit_roles, unit)?;
+    if !own.is_empty() && shared.grid.client.feature_level() < LEVEL_LARGE_UNITS {
+        own.clear();
+    }
+    if own.len() > OWN_ROLES_MAX {
+        return Err(Failure::bad_request(format!(
+            "the token has more than {OWN_ROLES_MAX} roles of `{unit}`: grant only those that the unit declares"
+        )));
+    }
+    let roles = UnitRole::ALL.into_iter().filter(is_granted).collect();
+    Ok((Some(caller.user.0), roles, own))
+}
+
+/// Counts a command with an input of this length. It is not refunded, since a rejected command is a log entry too.
+pub(super) async fn charge(
+    shared: &Shared,
+    caller: Caller,
+    unit: &KnownUnit,
+    input_bytes: usize,
+) -> Result<(), Failure> {
+    let name = &unit.manifest.name;
+    let usage = |meter, amount, hourly| Usage {
+        unit: UnitQuota::new(name, hourly),
+        ..Usage::of(meter, amount)
+    };
+    let advise = |failure: Failure| Failure {
+        message: format!(
+            "{}; an operator sets it with `grid unit limits {name}`",
+            failure.message
+        )
+        .into(),
+        ..failure
+    };
+    let one = usage(Meter::UnitCommands, 1, unit.limits.quota_commands);
+    let command = quotas::charge(shared, caller, one).await.map_err(advise)?;
+    if input_bytes > FREE_BYTES {
+        let bytes = usage(
+            Meter::UnitCommandBytes,
+            input_bytes - FREE_BYTES,
+            unit.limits.quota_bytes,
+        );
+        let charged = quotas::charge(shared, caller, bytes).await;
+        command.settle(charged).map_err(advise)?;
+    }
+    Ok(())
+}
+
+/// Reads the unit's quotas again for later commands. The old ones stay if that fails.
+pub(super) async fn refresh_quotas(shared: &Shared, unit: &KnownUnit, partition: PartitionId) {
+    let lookup = shared
+        .units
+        .fetch(&shared.grid, &unit.manifest.name, partition);
+    let _ = tokio::time::timeout(REFRESH_WAIT, lookup).await;
+}

@@ -1,0 +1,225 @@
+//! The call `unit_find`: a page of a listing or an index over all entities of a type.
+//!
+//! Each partition returns its first rows after the cursor, and the gateway merges them. The cursor is a position in the common
+//! order, so any gateway can continue. A page is linearizable for each partition only.
+
+mod request;
+
+use axum::http::Method;
+use futures_util::{StreamExt as _, stream};
+use grid_core::PartitionId;
+use processing_unit::units::limits::PAYLOAD_BYTES_MAX;
+use processing_unit::units::{self, Answer, Find, Found, Json, Kind, Outcome, Query};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::Value;
+use uuid::Uuid;
+
+use super::callers::identity;
+use super::catalog::{KnownUnit, query_latest};
+use super::outcomes::failure_of;
+use crate::calls::{Call, CallContext, Cost, Permission};
+use crate::convert::now;
+use crate::failure::Failure;
+use crate::grid::Grid;
+use crate::grid::scatter::{Coverage, Partial, share_of};
+pub(super) use request::UnitFind;
+
+pub(super) const FIND: &str = "unit_find";
+
+/// The JSON of a page's items. With the cursor it fits into a WebSocket reply.
+const ITEMS_BYTES_MAX: usize = 112 << 10;
+/// The JSON of an item without its texts.
+const ITEM_OVERHEAD_BYTES: usize = 32;
+/// Bounds the memory of one request, since each partition may return a full page.
+const PARTITIONS_AT_A_TIME: usize = 16;
+
+pub(super) fn call() -> Call {
+    let route = (Method::GET, "/v1/unit-finds");
+    Call::with_reader(FIND, route, Permission::Watcher, serve, request::read)
+        .described_as("Get a page of a deployed unit's listing or index. The unit decides who may.")
+        .rate_cost(Cost::AllPartitions)
+        .body_limit(PAYLOAD_BYTES_MAX)
+}
+
+/// A page of a unit's listing or index.
+#[derive(Serialize, JsonSchema)]
+struct UnitPage {
+    /// In the order of the indexed values, then of IDs and keys.
+    items: Vec<UnitPageItem>,
+    /// Pass it as `after`. It is null on the last page; an earlier page may be short.
+    next: Option<String>,
+}
+
+/// An entity's state, or a row of its collection.
+#[derive(Serialize, JsonSchema)]
+struct UnitPageItem {
+    /// The entity's ID.
+    id: String,
+    /// The row's key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key: Option<String>,
+    /// The stored value.
+    #[schemars(with = "Value")]
+    value: Json,
+}
+
+async fn serve(
+    context: CallContext<'_>,
+    (): (),
+    sent: UnitFind,
+) -> Result<Partial<UnitPage>, Failure> {
+    let shared = context.shared;
+    let names = sent.entity_type.split_once('/');
+    let (unit, entity) =
+        names.ok_or_else(|| Failure::bad_request("write `entity_type` as UNIT/TYPE"))?;
+    for name in [unit, entity, sent.name.as_str()] {
+        units::check_name(name).map_err(Failure::bad_request)?;
+    }
+    let (caller, roles, own_roles) = identity(shared, &context.by.caller, unit)?;
+    let mut all = Find {
+        unit: unit.to_owned(),
+        entity: entity.to_owned(),
+        name: sent.name.clone(),
+        caller,
+        roles,
+        own_roles,
+        ..Find::default()
+    };
+    all.range.limit = 1;
+    let (known, find) = if let Some(known) = shared.units.cached(unit)
+        && known.is_recent()
+        && let Ok(find) = narrow(&known, &all, &sent)
+    {
+        (known, find)
+    } else {
+        let known = shared
+            .units
+            .fetch_any(&shared.grid, unit, PartitionId(0))
+            .await?;
+        let find = narrow(&known, &all, &sent)?;
+        (known, find)
+    };
+    let (found, missing) = fill_page(&context, &known, find).await?;
+    known.count(Kind::Query, &Outcome::Done(Json::null()), 0);
+    Ok(Partial::new(page_of(found, &sent.cursor_tag()), missing))
+}
+
+fn rejection(outcome: Outcome, find: &Find) -> Failure {
+    match outcome {
+        Outcome::Rejected { code, message } if code != "forbidden" => Failure::bad_request(message),
+        other => failure_of(other, 0, &find.unit, find.roles),
+    }
+}
+
+/// Adds the request's conditions to a query for all rows, and checks it as the partitions will.
+fn narrow(known: &KnownUnit, all: &Find, sent: &UnitFind) -> Result<Find, Failure> {
+    let (at, entity) = known
+        .interface
+        .entity(&all.entity)
+        .map_err(Failure::not_found)?;
+    let (_, item, _) = all
+        .plan(entity)
+        .map_err(|outcome| rejection(outcome, all))?;
+    let find = Find {
+        prefix: sent.prefix.clone().unwrap_or_default(),
+        range: sent.range((&known.manifest.entities[at], item), all.caller)?,
+        ..all.clone()
+    };
+    find.plan(entity)
+        .map_err(|outcome| rejection(outcome, all))?;
+    Ok(find)
+}
+
+/// Rows are usually spread evenly, so each partition is first asked only for its share. Also returns the number of missing
+/// partitions.
+async fn fill_page(
+    context: &CallContext<'_>,
+    known: &KnownUnit,
+    mut find: Find,
+) -> Result<(Found, usize), Failure> {
+    let limit = find.range.limit;
+    let share = match context.coverage {
+        Coverage::Complete => share_of(limit as usize, context.shared.units.homes.len()) as u32,
+        // A second round would wait for the missing partitions again.
+        Coverage::Partial { .. } => limit,
+    };
+    let (mut found, missing) = gather(context, known, &find, share).await?;
+    find.range.limit = limit - found.rows.len() as u32;
+    find.range.after = found.next();
+    let has_room = find.range.limit > 0 && fitting_rows(&found) == found.rows.len();
+    if share < limit && has_room && find.range.after.is_some() {
+        let (rest, _) = gather(context, known, &find, find.range.limit).await?;
+        found.rows.extend(rest.rows);
+        found.resume = rest.resume;
+    }
+    Ok((found, missing))
+}
+
+async fn gather(
+    context: &CallContext<'_>,
+    known: &KnownUnit,
+    find: &Find,
+    rows_each: u32,
+) -> Result<(Found, usize), Failure> {
+    let (shared, mut queries) = (context.shared, Vec::new());
+    for home in &shared.units.homes {
+        let query = query_partition(&shared.grid, *home, find, rows_each);
+        queries.push(context.coverage.wait(Box::pin(query)));
+    }
+    let mut answers = stream::iter(queries).buffer_unordered(PARTITIONS_AT_A_TIME);
+    let (mut merged, mut missing) = (Found::default(), 0);
+    while let Some(answer) = answers.next().await {
+        match answer? {
+            Some(Answer::Find(Ok(page))) => merged = Found::merge([merged, page], &find.range),
+            Some(Answer::Find(Err(outcome))) => {
+                known.count(Kind::Query, &outcome, 0);
+                return Err(rejection(outcome, find));
+            }
+            Some(_) => return Err(Failure::unexpected("a unit's page was expected")),
+            None => missing += 1,
+        }
+    }
+    Ok((merged, missing))
+}
+
+async fn query_partition(
+    grid: &Grid,
+    home: Uuid,
+    find: &Find,
+    limit: u32,
+) -> Result<Answer, Failure> {
+    let (mut find, now) = (Box::new(find.clone()), now());
+    find.range.limit = limit;
+    query_latest(grid, Query::Find { home, find, now }).await
+}
+
+/// The number of rows within [`ITEMS_BYTES_MAX`]. The first one always counts, so that paging advances.
+fn fitting_rows(found: &Found) -> usize {
+    let mut bytes = 0;
+    let beyond = found.rows.iter().position(|row| {
+        // Escapes can double an ID or a key.
+        let names = 2 * (row.id.len() + row.key.as_ref().map_or(0, String::len));
+        bytes += ITEM_OVERHEAD_BYTES + names + row.value.as_str().len();
+        bytes > ITEMS_BYTES_MAX
+    });
+    beyond.map_or(found.rows.len(), |count| count.max(1))
+}
+
+fn page_of(mut found: Found, cursor_tag: &str) -> UnitPage {
+    let count = fitting_rows(&found);
+    if count < found.rows.len() {
+        found.rows.truncate(count);
+        found.resume = found.rows.last().map(|last| last.position.clone());
+    }
+    let next = found.next().map(|cursor| format!("{cursor_tag}{cursor}"));
+    let items = found.rows.into_iter().map(|row| UnitPageItem {
+        id: row.id,
+        key: row.key,
+        value: row.value,
+    });
+    UnitPage {
+        items: items.collect(),
+        next,
+    }
+}

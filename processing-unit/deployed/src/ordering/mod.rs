@@ -1,0 +1,106 @@
+//! The entries of indexes: byte strings that sort as their values do.
+//!
+//! ```text
+//!   within an entity:        value … value │ row's key
+//!   over a type's entities:  value … value │ entity's ID │ 0 │ row's key
+//!   a listing:                               entity's ID
+//! ```
+//!
+//! Values sort as `null`, `false`, `true`, numbers, times, texts. Numbers compare exactly, and texts by their UTF-8 bytes. No
+//! encoded value is the start of another, and the byte after a value is never 0xFF, so each query is one range of entries.
+//! Handlers see this order and may store cursors, so the encoding never changes.
+
+mod extract;
+mod range;
+mod scalar;
+#[cfg(test)]
+mod tests;
+mod time;
+
+use serde::{Deserialize, Serialize};
+
+pub use range::{Bounds, Edge, Range, cursor, entry_of};
+
+/// The definition of an index.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Index {
+    /// The most significant first.
+    pub fields: Vec<Field>,
+    /// Whether a caller finds only the rows whose first field is the caller's user ID.
+    pub own: bool,
+}
+
+/// An indexed field.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Field {
+    /// The names that lead to it, joined by dots.
+    pub path: String,
+    /// Follows from the field's schema at deployment.
+    pub order: Order,
+}
+
+/// How the strings in a field sort.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Order {
+    /// As texts.
+    Plain,
+    /// As numbers.
+    Decimal,
+    /// As the instants of RFC 3339 times.
+    Time,
+}
+
+impl Field {
+    fn encode(&self, json: &str, out: &mut Vec<u8>) -> Result<(), String> {
+        scalar::encode(json, self.order, out)
+            .map_err(|problem| format!("the indexed field `{}` {problem}", self.path))
+    }
+}
+
+impl Index {
+    /// Appends the indexed values of a row, given as the text of a [`Json`](crate::Json). Returns `false` if the row lacks a
+    /// field. `out` changes only if the result is `true`.
+    ///
+    /// # Errors
+    /// A message that names a field which cannot be indexed.
+    pub fn encode(&self, json: &str, out: &mut Vec<u8>) -> Result<bool, String> {
+        let start = out.len();
+        let mut result = Ok(true);
+        for field in &self.fields {
+            let Some(value) = extract::field(json, &field.path) else {
+                result = Ok(false);
+                break;
+            };
+            result = result.and_then(|_| field.encode(value, out).map(|()| true));
+        }
+        if result != Ok(true) {
+            out.truncate(start);
+        }
+        result
+    }
+
+    /// Splits an entry into its values and the text after them.
+    #[must_use]
+    pub fn split<'a>(&self, entry: &'a [u8]) -> (&'a [u8], &'a str) {
+        let end = self
+            .fields
+            .iter()
+            .fold(0, |at, _| at + scalar::length(&entry[at..]));
+        let (values, rest) = entry.split_at(end);
+        (values, str::from_utf8(rest).unwrap_or_default())
+    }
+}
+
+/// Completes an entry of an index over a type's entities. The key of a state is empty.
+pub fn push_owner(out: &mut Vec<u8>, id: &str, key: &str) {
+    out.extend_from_slice(id.as_bytes());
+    out.push(0);
+    out.extend_from_slice(key.as_bytes());
+}
+
+/// The ID and the key that [`push_owner`] has written.
+#[must_use]
+pub fn split_owner(rest: &str) -> (&str, &str) {
+    rest.split_once('\0').unwrap_or((rest, ""))
+}

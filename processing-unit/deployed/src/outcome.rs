@@ -1,0 +1,76 @@
+//! The results and faults of handlers. Their field names are stored.
+
+use serde::{Deserialize, Serialize};
+
+use crate::json::Json;
+
+/// The result of a handler. Only [`Self::Done`] changes state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Outcome {
+    /// The handler's output.
+    Done(Json),
+    /// The handler has rejected the call, or the caller lacks the role.
+    Rejected {
+        /// The unit's error code.
+        code: String,
+        /// The unit's message for the caller.
+        message: String,
+    },
+    /// The handler has trapped, panicked or reached a limit.
+    Failed(Failure),
+    /// The unit, the entity type or the handler does not exist.
+    Unknown(String),
+    /// The unit's share of time, or one of its queues, is used up.
+    Busy(String),
+}
+
+impl Outcome {
+    /// The reason for logs and operators; empty after a success.
+    pub(crate) fn error_text(&self) -> String {
+        match self {
+            Self::Done(_) => String::new(),
+            Self::Rejected { code, message } => format!("rejected: {code}: {message}"),
+            Self::Failed(Failure { message, .. })
+            | Self::Unknown(message)
+            | Self::Busy(message) => message.clone(),
+        }
+    }
+}
+
+/// A fault of a unit.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Failure {
+    /// The class of fault.
+    pub cause: Cause,
+    /// The details, for the unit's author.
+    pub message: String,
+}
+
+impl Failure {
+    pub(crate) fn new(cause: Cause, message: impl Into<String>) -> Self {
+        let message = message.into();
+        Self { cause, message }
+    }
+}
+
+/// The classes of [`Failure`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Cause {
+    /// The module has reported a panic.
+    Panic,
+    /// An invalid instruction or memory access.
+    Trap,
+    /// The call has used all its fuel.
+    Fuel,
+    /// The module has asked for too much memory.
+    Memory,
+    /// The call stack is too deep.
+    Stack,
+    /// Too much state, or too many or too large effects.
+    Limit,
+    /// The module has used the module interface wrongly.
+    Interface,
+    /// The entity cannot be migrated to the active version.
+    Migration,
+}

@@ -1,0 +1,193 @@
+//! One unit's totals and orderings in a partition. They follow from its entities, so snapshots do not store them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+
+use grid_core::Timestamp;
+use uuid::Uuid;
+
+use crate::ordering::push_owner;
+use crate::store::cell::{SHARED, UNINDEXED};
+use crate::store::{CellRef, Names, Totals};
+
+/// An entity's logical size beyond its names and cells: its places in the maps.
+const ENTITY_OVERHEAD_BYTES: u64 = 80;
+/// Below `LEVEL_LARGE_UNITS`: its logical size beyond its values and timers.
+const EARLIER_ENTITY_OVERHEAD_BYTES: u64 = 640;
+/// A timer's place in the schedule.
+const SCHEDULE_BYTES: u64 = 80;
+
+/// An entity's part of its unit's budget.
+pub(super) const fn footprint(names: Names<'_>, totals: &Totals) -> u64 {
+    let schedule = SCHEDULE_BYTES * (totals.timers + totals.failed_timers);
+    ENTITY_OVERHEAD_BYTES + names.bytes() + totals.bytes() + totals.shared_bytes + schedule
+}
+
+/// The progress of an entity towards the active version.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Stage {
+    pub(super) entity: String,
+    /// The entity's shape, then those of its unconverted rows.
+    pub(super) shapes: Vec<u32>,
+    pub(super) generation: u32,
+}
+
+fn shapes(totals: &Totals) -> impl Iterator<Item = u32> {
+    std::iter::once(totals.shape.0).chain(totals.unconverted.iter().map(|(shape, _)| *shape))
+}
+
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Census {
+    keys: BTreeSet<Uuid>,
+    data_bytes: u64,
+    /// Includes the remains of deleted entities.
+    footprint: u64,
+    pub(super) timers: u64,
+    pub(super) failed_timers: u64,
+    pub(super) with_failed_timers: BTreeSet<Uuid>,
+    /// The earliest timer of each entity.
+    pub(super) due: BTreeSet<(Timestamp, Uuid)>,
+    /// The number of entities at each stage.
+    stages: BTreeMap<Stage, u64>,
+    /// The number of rows whose shape is not their entity's.
+    pub(super) unconverted: u64,
+    /// By index number: the entries (`false`) and the skipped rows (`true`). Includes those of remains, as does `shared`.
+    pub(super) entries: BTreeMap<(u32, bool), u64>,
+    /// The indexes over all entities of a type. Each [entry](crate::ordering) follows the number of its index.
+    pub(super) shared: BTreeSet<Box<[u8]>>,
+    /// The keys of deleted entities that have remains.
+    pub(super) deleted: BTreeSet<Uuid>,
+    pub(super) deleted_rows: u64,
+}
+
+impl Census {
+    pub(super) fn len(&self) -> u64 {
+        self.keys.len() as u64
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.keys.is_empty() && self.deleted.is_empty()
+    }
+
+    /// The unit's logical size.
+    pub(super) fn bytes(&self, has_large_units: bool) -> u64 {
+        match has_large_units {
+            true => self.footprint,
+            false => self.data_bytes + EARLIER_ENTITY_OVERHEAD_BYTES * self.len(),
+        }
+    }
+
+    pub(super) fn keys_after(&self, after: Option<Uuid>) -> impl Iterator<Item = Uuid> {
+        let start = after.map_or(Bound::Unbounded, Bound::Excluded);
+        self.keys.range((start, Bound::Unbounded)).copied()
+    }
+
+    /// The shapes that entities or rows have, each with its entity type.
+    pub(super) fn shapes(&self) -> impl Iterator<Item = (String, u32)> {
+        let stages = self.stages.keys();
+        stages.flat_map(|stage| {
+            stage
+                .shapes
+                .iter()
+                .map(|shape| (stage.entity.clone(), *shape))
+        })
+    }
+
+    pub(super) fn count_entities(&self, is_counted: impl Fn(&Stage) -> bool) -> u64 {
+        let stages = self.stages.iter().filter(|(stage, _)| is_counted(stage));
+        stages.map(|(_, count)| count).sum()
+    }
+
+    /// Whether an entity of the type still lacks its entries in the index with this number.
+    pub(super) fn is_filling(&self, entity: &str, number: u32) -> bool {
+        self.stages
+            .keys()
+            .any(|stage| stage.entity == entity && stage.generation < number)
+    }
+
+    /// Follows the index entries among the added and removed cells of the entity `id`.
+    pub(super) fn track_entries<'a>(
+        &mut self,
+        id: &str,
+        changes: impl Iterator<Item = (CellRef<'a>, bool)>,
+    ) {
+        for (entry, exists) in changes.filter_map(|(cell, exists)| Some((cell.entry()?, exists))) {
+            let class = (entry.number, entry.scope == UNINDEXED);
+            let count = self.entries.entry(class).or_default();
+            *count = if exists { *count + 1 } else { *count - 1 };
+            if *count == 0 {
+                self.entries.remove(&class);
+            }
+            if entry.scope != SHARED {
+                continue;
+            }
+            let mut shared = Vec::with_capacity(128);
+            shared.extend(entry.number.to_be_bytes());
+            shared.extend_from_slice(entry.sort_key);
+            match entry.sort_key {
+                [] => shared.extend_from_slice(id.as_bytes()),
+                _ => push_owner(&mut shared, id, entry.row_key),
+            }
+            match exists {
+                true => self.shared.insert(shared[..].into()),
+                false => self.shared.remove(&shared[..]),
+            };
+        }
+    }
+
+    pub(super) fn replace_remains(&mut self, names: Names<'_>, totals: [Option<&Totals>; 2]) {
+        let [before, after] = totals
+            .map(|totals| totals.map_or((0, 0), |totals| (footprint(names, totals), totals.rows)));
+        self.footprint = self.footprint + after.0 - before.0;
+        self.deleted_rows = self.deleted_rows + after.1 - before.1;
+    }
+
+    pub(super) fn replace(
+        &mut self,
+        key: Uuid,
+        names: Names<'_>,
+        [before, after]: [Option<&Totals>; 2],
+    ) {
+        let total = |field: &dyn Fn(&Totals) -> u64, total: &mut u64| {
+            *total = *total + after.map_or(0, field) - before.map_or(0, field);
+        };
+        total(&|entity| entity.data_bytes, &mut self.data_bytes);
+        total(&|entity| footprint(names, entity), &mut self.footprint);
+        total(&|entity| entity.timers, &mut self.timers);
+        total(&|entity| entity.failed_timers, &mut self.failed_timers);
+        total(
+            &|entity| entity.unconverted.iter().map(|(_, rows)| rows).sum(),
+            &mut self.unconverted,
+        );
+        match after.is_some_and(|entity| entity.failed_timers > 0) {
+            true => self.with_failed_timers.insert(key),
+            false => self.with_failed_timers.remove(&key),
+        };
+        let deadlines = [before, after].map(|entity| Some((entity?.due?, key)));
+        if deadlines[0] != deadlines[1] {
+            deadlines[0].map(|due| self.due.remove(&due));
+            self.due.extend(deadlines[1]);
+        }
+        match (before, after) {
+            (Some(old), Some(new))
+                if old.generation == new.generation && shapes(old).eq(shapes(new)) =>
+            {
+                return;
+            }
+            (_, Some(_)) => self.keys.insert(key),
+            (_, None) => self.keys.remove(&key),
+        };
+        let stage = |totals: &Totals| Stage {
+            entity: names.entity.to_owned(),
+            shapes: shapes(totals).collect(),
+            generation: totals.generation,
+        };
+        if let Some(old) = before {
+            *self.stages.entry(stage(old)).or_insert(1) -= 1;
+            self.stages.retain(|_, count| *count > 0);
+        }
+        if let Some(new) = after {
+            *self.stages.entry(stage(new)).or_default() += 1;
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! A partition's page of a listing, or of an index over all entities of a type.
+
+use std::sync::Arc;
+
+use grid_core::{Slot, SlotMap, Timestamp};
+
+use super::entities::{Entities, SlotEntities};
+use super::versions::{Versions, unknown_unit};
+use crate::find::{Find, Found, FoundRow};
+use crate::json::Json;
+use crate::limits::CALL_FUEL_MAX;
+use crate::names::Address;
+use crate::ordering::split_owner;
+use crate::outcome::{Failure, Outcome};
+use crate::store::{Cell, Cost, IndexDefinition, Migrator, cell};
+
+/// The entries of deleted entities that one page may skip.
+const SKIPPED_MAX: usize = 4_096;
+/// The cost of a page, and of each entry in it.
+const PAGE_FUEL: u64 = 3_000;
+const ENTRY_FUEL: u64 = 300;
+
+/// A page's entries with a view of the entities, so that the rows are read without holding up the partition.
+pub(super) struct CapturedPage {
+    versions: Arc<Versions>,
+    slots: SlotMap<SlotEntities>,
+    unit: String,
+    entity: String,
+    is_grouped: bool,
+    index: IndexDefinition,
+    positions: Vec<Vec<u8>>,
+    has_more: bool,
+    limit: u32,
+}
+
+impl CapturedPage {
+    pub(super) fn new(
+        versions: &Arc<Versions>,
+        entities: &Entities,
+        find: &Find,
+    ) -> Result<Self, Outcome> {
+        let (_, release) = versions.active().ok_or_else(|| unknown_unit(&find.unit))?;
+        let (_, declared) = release
+            .interface
+            .entity(&find.entity)
+            .map_err(Outcome::Unknown)?;
+        let (_, item, bounds) = find.plan(declared)?;
+        let index = versions
+            .indexes(&find.entity)
+            .and_then(|indexes| indexes.named(&item.name));
+        let index = index.ok_or_else(|| unknown_unit(&find.unit))?;
+        let census = entities.census(&find.unit);
+        if census.is_filling(&find.entity, index.number) {
+            return Err(Outcome::Busy(index.unfilled()));
+        }
+        let number = index.number.to_be_bytes();
+        let [start, end] = [bounds.start, bounds.end].map(|bound| [&number, &bound[..]].concat());
+        let mut entries = cell::directed(
+            census.shared.range::<[u8], _>(cell::between(&start, &end)),
+            find.range.reverse,
+        );
+        let count = find.range.limit as usize
+            + if census.deleted.is_empty() {
+                0
+            } else {
+                SKIPPED_MAX
+            };
+        let positions: Vec<_> = entries
+            .by_ref()
+            .take(count)
+            .map(|entry| entry[number.len()..].to_vec())
+            .collect();
+        Ok(Self {
+            versions: Arc::clone(versions),
+            slots: if positions.is_empty() {
+                SlotMap::default()
+            } else {
+                entities.slots().clone()
+            },
+            unit: find.unit.clone(),
+            entity: find.entity.clone(),
+            is_grouped: declared.grouped,
+            index: index.clone(),
+            positions,
+            has_more: entries.next().is_some(),
+            limit: find.range.limit,
+        })
+    }
+
+    /// `None` for the entry of a deleted entity.
+    fn row(
+        &self,
+        position: &[u8],
+        now: Timestamp,
+        cost: &mut Cost,
+    ) -> Option<Result<FoundRow, Failure>> {
+        cost.fuel += ENTRY_FUEL;
+        let (sort_key, owner) = match &self.index.order {
+            Some(order) => order.split(position),
+            None => (&[][..], str::from_utf8(position).ok()?),
+        };
+        let (id, key) = split_owner(owner);
+        let address = Address::of(&self.unit, &self.entity, id, self.is_grouped).ok()?;
+        let entity = self
+            .slots
+            .get(Slot::of(address.key))?
+            .live
+            .get(&address.key)?;
+        entity.get(Cell::entry(self.index.prefix(), sort_key, key).key())?;
+        let value = self
+            .versions
+            .open((0, address), Some(entity), (now, 0), cost)
+            .and_then(|member| {
+                let row = member.draft.row(&self.index.stored_key(key));
+                row.map(|row| self.versions.convert(&member.draft, row, cost))
+                    .transpose()
+            });
+        let value = match value {
+            Ok(None) if self.index.order.is_none() => Json::null(),
+            Ok(value) => value?,
+            Err(failure) => {
+                return Some(Err(Failure::new(
+                    failure.cause,
+                    format!("{}/{id}: {}", self.entity, failure.message),
+                )));
+            }
+        };
+        cost.fuel += value.as_str().len() as u64;
+        Some(Ok(FoundRow {
+            position: position.to_vec(),
+            id: id.to_owned(),
+            key: self.index.collection.as_ref().map(|_| key.to_owned()),
+            value,
+        }))
+    }
+
+    /// Returns the page and its fuel. Migrations can end a page early.
+    pub(super) fn read(&self, now: Timestamp) -> (Result<Found, Outcome>, u64) {
+        let (mut cost, mut failure, mut visited) = (Cost::default(), None, 0);
+        let rows = self.positions.iter().map_while(|position| {
+            let row = (cost.fuel < CALL_FUEL_MAX).then(|| self.row(position, now, &mut cost))?;
+            visited += 1;
+            row.transpose().map_err(|error| failure = Some(error)).ok()
+        });
+        let mut page = Found::collect(rows.flatten(), self.limit);
+        if page.resume.is_none() && (self.has_more || visited < self.positions.len()) {
+            page.resume = self.positions[..visited].last().cloned();
+        }
+        (
+            failure.map_or(Ok(page), |failure| Err(Outcome::Failed(failure))),
+            PAGE_FUEL + cost.fuel,
+        )
+    }
+}

@@ -1,0 +1,99 @@
+//! The entities that one call works on.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use grid_core::Timestamp;
+use imbl::OrdMap;
+use uuid::Uuid;
+
+use super::cell::{RowRef, TimerId};
+use super::draft::{Draft, Patch};
+use super::entity::Entity;
+use crate::json::Json;
+use crate::names::Address;
+use crate::outcome::Failure;
+
+/// The time and the entropy that a migration sees.
+pub(crate) type Seed = (Timestamp, u128);
+
+/// The part of its entity that a handler sees.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Access {
+    /// All of it, at the prices below `LEVEL_LARGE_UNITS`.
+    Small,
+    #[default]
+    Full,
+    /// For a migration that leaves the rows for later.
+    StateOnly,
+}
+
+/// The fuel and the log lines of migrations.
+#[derive(Debug, Default)]
+pub(crate) struct Cost {
+    pub(crate) fuel: u64,
+    pub(crate) logs: Vec<String>,
+}
+
+/// The called entity, or another member of its group.
+#[derive(Debug)]
+pub(crate) struct Member {
+    /// The position of its type in the module's interface.
+    pub(crate) entity: usize,
+    /// A migration that is not stored yet. The draft begins with its result.
+    pub(crate) migration: Option<Box<Patch>>,
+    pub(crate) draft: Draft,
+    /// `None` cancels the timer. They enter the draft at commit, when their part of the call's chain is known.
+    pub(crate) timers: BTreeMap<TimerId, Option<(Timestamp, Json)>>,
+    /// Whether the call's last write of the state has deleted it.
+    pub(crate) is_state_deleted: bool,
+}
+
+impl Member {
+    pub(crate) const fn new(entity: usize, draft: Draft) -> Self {
+        Self {
+            entity,
+            migration: None,
+            draft,
+            timers: BTreeMap::new(),
+            is_state_deleted: false,
+        }
+    }
+
+    pub(crate) fn after_migration(entity: usize, migrated: Draft) -> Self {
+        let (patch, draft) = migrated.split();
+        Self {
+            migration: Some(Box::new(patch)),
+            ..Self::new(entity, draft)
+        }
+    }
+
+    /// Deletes the entity. Its timers must not fire on a successor with the same ID.
+    pub(crate) fn clear(&mut self) {
+        self.draft.clear();
+        self.timers.clear();
+        self.is_state_deleted = false;
+    }
+}
+
+/// Brings stored data to the active version while a call runs.
+pub(crate) trait Migrator: Send + Sync {
+    /// Begins to work on an entity, which is given with the position of its type.
+    fn open(
+        &self,
+        entity: (usize, Address),
+        stored: Option<&Entity>,
+        seed: Seed,
+        cost: &mut Cost,
+    ) -> Result<Member, Failure>;
+
+    /// The value of a row in its entity's shape.
+    fn convert(&self, entity: &Draft, row: RowRef<'_>, cost: &mut Cost) -> Result<Json, Failure>;
+}
+
+/// The data that a call can reach beyond its own entity.
+pub(crate) struct Scope {
+    pub(crate) migrator: Arc<dyn Migrator>,
+    /// The entities in the group's slot; `None` if the type is not grouped.
+    pub(crate) slot: Option<OrdMap<Uuid, Entity>>,
+}
