@@ -7,6 +7,7 @@
 
 bun_version=1.4.4
 websockets_version=17.4
+flit_version=4.2.0
 wasm_target=wasm32-unknown-unknown
 
 # Where rustup cannot add the target, conda-forge's Rust builds the examples.
@@ -65,6 +66,17 @@ want_nats_and_websockets() {
         "$python" -m pip install --quiet --target target/python "websockets==$websockets_version"
 }
 
+# With these, scripts/install-clients needs no registry.
+want_python_wheels() {
+    local python="${TEST_PYTHON:-python3}"
+    "$python" -m pip --version >/dev/null 2>&1 || want_package python3-pip
+    compgen -G "target/wheels/websockets-$websockets_version-*" >/dev/null &&
+        compgen -G "target/wheels/flit_core-$flit_version-*" >/dev/null && return
+    want "websockets and flit_core, from PyPI into target/wheels" download "$python" -m pip download --quiet \
+        --disable-pip-version-check --only-binary :all: --platform any --dest target/wheels \
+        "websockets==$websockets_version" "flit_core==$flit_version"
+}
+
 want_s3_server() {
     PATH="$PATH:$PWD/target/seaweedfs/bin"
     have weed || want_from_conda "SeaweedFS, an S3 server for backups" "Put weed on the PATH" seaweedfs seaweedfs=4.18
@@ -110,6 +122,7 @@ want_other_test_tools() {
     done
     want_promtool
     want_nats_and_websockets
+    want_python_wheels
     want_node_tools
     want_media_server
     want_s3_server

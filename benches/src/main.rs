@@ -28,6 +28,7 @@ mod payments;
 mod pump;
 mod ticketing;
 mod units;
+mod ycsb;
 
 use std::process::ExitCode;
 

@@ -1,5 +1,6 @@
 //! Request errors, and whether they can be retried.
 
+use std::fmt::Display;
 use std::time::Duration;
 
 use serde_json::Value;
@@ -57,6 +58,16 @@ impl Error {
         }
     }
 
+    /// The name of a rejection's code. For a call of a [`SharedClient`](crate::SharedClient), this includes the codes that
+    /// are [`Code::Other`], such as `version_conflict` and `lease_lost`.
+    #[must_use]
+    pub fn code(&self) -> Option<&str> {
+        match self {
+            Self::Refused { code, detail, .. } => Some(code_name(*code, detail)),
+            _ => None,
+        }
+    }
+
     /// The unit's own error code, such as `full`, if a deployed unit has rejected the call.
     #[must_use]
     pub fn unit_rejection(&self) -> Option<&str> {
@@ -76,6 +87,25 @@ impl Error {
             }
             _ => None,
         }
+    }
+
+    /// A rejection that the client builds itself.
+    pub(crate) fn local(code: Code, message: String, detail: Value) -> Self {
+        Self::Refused {
+            code,
+            message,
+            detail,
+            retry_after: None,
+        }
+    }
+
+    pub(crate) fn unsendable(reason: &impl Display) -> Self {
+        let message = format!("the input cannot be sent: {reason}");
+        Self::local(Code::BadRequest, message, Value::Null)
+    }
+
+    pub(crate) fn unreachable(cause: &impl Display) -> Self {
+        Self::Unreachable(SocketError::Io(std::io::Error::other(cause.to_string())))
     }
 
     /// Converts the failure to open a connection. An HTTP status 401 or 403 becomes a rejection.
@@ -107,7 +137,7 @@ impl Error {
 
 fn code_name(code: Code, detail: &Value) -> &str {
     match (code, detail["code"].as_str()) {
-        (Code::Other, Some(name @ (UNIT_REJECTED | UNIT_FAILED))) => name,
+        (Code::Other, Some(name)) => name,
         _ => code.as_str(),
     }
 }

@@ -1,4 +1,6 @@
-//! A Rust client for Spacegrid gateways: auctions, seats, waiting rooms and deployed units over one WebSocket.
+//! A Rust client for Spacegrid gateways: spaces, deployed units, auctions, seats and waiting rooms over one WebSocket.
+//!
+//! [`SharedClient`] makes concurrent calls, and has the [`spaces`]. [`Client`] makes one call at a time:
 //!
 //! ```no_run
 //! use spacegrid_client::{Client, Event, Gateways, Topic, Uuid};
@@ -53,7 +55,7 @@
 //!
 //! # Limitations
 //!
-//! * The socket is only read, and a token only renewed, during a call. A gateway closes a connection after a minute of
+//! * [`Client`] reads its socket and renews its token only during a call. A gateway closes a connection after a minute of
 //!   silence or when its token expires, and the next call reconnects.
 //! * The crate `tungstenite` logs all traffic, including tokens, at the level `trace`.
 
@@ -68,7 +70,9 @@ mod gateways;
 mod identity;
 mod message;
 mod numbers;
+mod shared;
 mod socket;
+pub mod spaces;
 mod subscription;
 mod tls;
 mod unit_subscriptions;
@@ -81,6 +85,7 @@ pub use find::{Find, Found, FoundItem};
 pub use gateways::{BadAddress, Gateways};
 pub use identity::Identity;
 pub use message::{Incoming, Request, Topic, read};
+pub use shared::SharedClient;
 pub use socket::{SUBPROTOCOL, Socket, SocketError};
 pub use tls::BadCertificate;
 pub use unit_subscriptions::UnitUpdate;

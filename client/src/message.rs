@@ -91,6 +91,15 @@ impl RejectionText<'_> {
         }
         detail
     }
+
+    /// The details, with the field `code` for every code that [`Code`] has no name for.
+    pub(crate) fn detail_with_code(&self) -> serde_json::Value {
+        let mut detail = self.detail();
+        if Code::named(self.code) == Code::Other && (detail.is_null() || detail.is_object()) {
+            detail["code"] = self.code.into();
+        }
+        detail
+    }
 }
 
 #[derive(Deserialize)]
@@ -368,7 +377,7 @@ fn field(text: &mut String, name: &str, value: Option<&str>) -> fmt::Result {
 }
 
 /// Formats text as an escaped JSON string.
-struct Quoted<'a>(&'a str);
+pub(crate) struct Quoted<'a>(pub(crate) &'a str);
 
 impl fmt::Display for Quoted<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

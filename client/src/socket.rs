@@ -1,5 +1,7 @@
 //! A single WebSocket to a gateway. Its buffers are small, because a program may open thousands.
 
+use std::collections::VecDeque;
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use std::{fmt, io};
 
@@ -121,6 +123,15 @@ impl Socket {
         tls: Option<&Roots>,
         credentials: Credentials<'_>,
     ) -> Result<Self, SocketError> {
+        Self::connect_buffered(authority, tls, credentials, BUFFER_BYTES).await
+    }
+
+    pub(crate) async fn connect_buffered(
+        authority: &str,
+        tls: Option<&Roots>,
+        credentials: Credentials<'_>,
+        buffer_bytes: usize,
+    ) -> Result<Self, SocketError> {
         let opening = async {
             let stream = TcpStream::connect(authority).await?;
             stream.set_nodelay(true)?;
@@ -151,8 +162,8 @@ impl Socket {
                 request.headers_mut().insert(header, value);
             }
             let config = WebSocketConfig::default()
-                .read_buffer_size(BUFFER_BYTES)
-                .write_buffer_size(BUFFER_BYTES);
+                .read_buffer_size(buffer_bytes)
+                .write_buffer_size(buffer_bytes);
             let (socket, _) = client_async_with_config(request, stream, Some(config)).await?;
             Ok(Self(socket))
         };
@@ -171,12 +182,43 @@ impl Socket {
 
     /// Waits for the next text message. Parse it with [`crate::read`].
     pub async fn receive(&mut self) -> Result<Utf8Bytes, SocketError> {
+        std::future::poll_fn(|context| self.poll_receive(context)).await
+    }
+
+    /// Waits for the next text message, and meanwhile sends from `outbox`. Doing both at once avoids a deadlock when the
+    /// buffers of both directions are full. Cancel safe.
+    pub(crate) async fn send_and_receive(
+        &mut self,
+        outbox: &mut VecDeque<Utf8Bytes>,
+    ) -> Result<Utf8Bytes, SocketError> {
+        std::future::poll_fn(|context| match self.poll_send(outbox, context) {
+            Poll::Ready(Err(error)) => Poll::Ready(Err(error)),
+            _ => self.poll_receive(context),
+        })
+        .await
+    }
+
+    fn poll_send(
+        &mut self,
+        outbox: &mut VecDeque<Utf8Bytes>,
+        context: &mut Context<'_>,
+    ) -> Poll<Result<(), SocketError>> {
         loop {
-            match self.0.next().await {
-                Some(Ok(Message::Text(text))) => return Ok(text),
-                Some(Ok(Message::Close(_))) | None => return Err(SocketError::Closed),
+            ready!(self.0.poll_ready_unpin(context))?;
+            match outbox.pop_front() {
+                Some(text) => self.0.start_send_unpin(Message::Text(text))?,
+                None => return self.0.poll_flush_unpin(context).map_err(SocketError::from),
+            }
+        }
+    }
+
+    fn poll_receive(&mut self, context: &mut Context<'_>) -> Poll<Result<Utf8Bytes, SocketError>> {
+        loop {
+            match ready!(self.0.poll_next_unpin(context)) {
+                Some(Ok(Message::Text(text))) => return Poll::Ready(Ok(text)),
+                Some(Ok(Message::Close(_))) | None => return Poll::Ready(Err(SocketError::Closed)),
                 Some(Ok(_)) => {}
-                Some(Err(error)) => return Err(error.into()),
+                Some(Err(error)) => return Poll::Ready(Err(error.into())),
             }
         }
     }

@@ -62,6 +62,9 @@ impl Application for NoApps {
             rows.changes.push(self.change_row(placed));
             match placed.change.of_units() {
                 Some(units::Change::Stored(row)) => rows.add(row, version(placed)),
+                Some(units::Change::Space(change)) => {
+                    rows.add(&units::Row::from(change), version(placed))
+                }
                 Some(units::Change::Deployed(deployment)) => rows.add(deployment, version(placed)),
                 _ => {}
             }

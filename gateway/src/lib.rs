@@ -11,7 +11,7 @@
 //! | `people` | authentication, authorisation and the audit log |
 //! | `edge`, `quotas`, `body_budget` | limits on rates, lasting effects and memory |
 //! | [`calls`] | the call table, from which routes, messages and API documents are derived |
-//! | [`units`] | the calls and routes of deployed units |
+//! | [`units`], [`spaces`] | the calls and routes of deployed units and of spaces |
 //! | [`application`] | the seam: the calls, routes, topics and pages that an application adds |
 //! | `topics` | subscriptions, and the fan-out of change events |
 //! | `admin`, `pages` | operators' routes, the console and other static files |
@@ -44,6 +44,7 @@ pub mod protocol;
 pub mod quotas;
 mod response_cache;
 mod shared;
+pub mod spaces;
 mod tasks;
 pub mod topics;
 pub mod units;

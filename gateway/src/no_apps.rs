@@ -1,4 +1,4 @@
-//! A gateway without applications: deployed units, admin routes and the console.
+//! A gateway without applications: deployed units, spaces, admin routes and the console.
 
 use std::fmt::Debug;
 use std::sync::{Arc, LazyLock};
@@ -19,10 +19,12 @@ use crate::error::GatewayError;
 use crate::pages::platform_pages;
 use crate::shared::Shared;
 use crate::topics::source::TopicSource;
-use crate::units::calls;
+use crate::{spaces, units};
 
-pub static PLATFORM_CALLS: LazyLock<CallTable> =
-    LazyLock::new(|| CallTable::new(calls(), Vec::new()));
+pub static PLATFORM_CALLS: LazyLock<CallTable> = LazyLock::new(|| {
+    let calls = units::calls().into_iter().chain(spaces::calls());
+    CallTable::new(calls.collect(), Vec::new())
+});
 
 /// The [`ApplicationFactory`](crate::ApplicationFactory) of the platform alone.
 pub fn no_apps(setup: &Setup<'_>) -> Result<Box<dyn Application>, GatewayError> {

@@ -60,6 +60,8 @@ pub const LEVEL_REPAIRS: u16 = 26;
 pub const LEVEL_OPERATORS: u16 = 27;
 /// Deployed units have large entities, operators' limits, and module interface 2 with indexes, groups and requests.
 pub const LEVEL_LARGE_UNITS: u16 = 28;
+/// Spaces store entries without a module.
+pub const LEVEL_SPACES: u16 = 29;
 
 /// The newest level that this build knows.
-pub const LEVEL_NEWEST: u16 = LEVEL_LARGE_UNITS;
+pub const LEVEL_NEWEST: u16 = LEVEL_SPACES;

@@ -2,9 +2,12 @@
 import type { components, paths } from "described";
 import type { DeskNow, Wallets } from "../../web/api/calls.js";
 import type * as declared from "../../web/api/spacegrid.js";
+import type * as declaredSpaces from "../../web/api/spaces.js";
 import * as written from "written";
+import * as writtenSpaces from "written-spaces";
 
 export const client: typeof declared = written;
+export const spaces: typeof declaredSpaces = writtenSpaces;
 
 type Schemas = components["schemas"];
 

@@ -148,7 +148,7 @@ pub trait Webhook: Serialize {
 
 /// A type that is declared as the row of a `collection`.
 #[diagnostic::on_unimplemented(
-    note = "declare it in `unit!` as `collection NAME({Self});`, or use the collection's constant"
+    note = "declare it in `unit!` as `collection NAME({Self});`, or go through the collection's constant"
 )]
 pub trait Row: Serialize + DeserializeOwned {
     /// The collection's name.

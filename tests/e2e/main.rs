@@ -16,6 +16,7 @@ mod payments;
 mod pump;
 mod released;
 mod security;
+mod spaces;
 mod storage;
 mod support;
 mod ticketing;

@@ -27,7 +27,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use test_support::modules::COUNTER;
+use test_support::modules::{COUNTER, COUNTER_2};
 
 use self::clients::{clients_keep_working, secrets_still_work, stored_calls_get_their_responses};
 use crate::free_ports::free_ports;
@@ -379,6 +379,32 @@ async fn commands_keep_working(grid: &Grid, level: u16) -> Vec<String> {
     words.chain(["/v1/rates".to_owned()]).collect()
 }
 
+/// Each refusal names the step that ends it.
+async fn newer_features_are_refused(grid: &Grid, level: u16) {
+    let (manager, entry) = (
+        MANAGER.parse().expect("a UUID"),
+        "/v1/spaces/notes/entries/a",
+    );
+    let (_, write) = grid
+        .call(0, reqwest::Method::PUT, entry, manager, json!(1))
+        .await;
+    let mut refusals = vec![
+        write,
+        grid.run(&["space", "create", "notes"]).json,
+        grid.run(&["operator", "add", "ann"]).json,
+        try_deploy(grid, COUNTER_2, &[]).json,
+    ];
+    if level < LEVEL_UNITS {
+        refusals.push(try_deploy(grid, COUNTER, &[]).json);
+    }
+    for refusal in refusals {
+        assert!(
+            refusal.to_string().contains("grid upgrade finish"),
+            "{refusal}"
+        );
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_data_of_every_release_opens_complete_and_stays_usable() {
     // Open payments and emails of the release find no server, and stay open.
@@ -409,15 +435,7 @@ async fn the_data_of_every_release_opens_complete_and_stays_usable() {
         let level = serde_json::from_value(level).expect("a feature level");
         let changed = commands_keep_working(&grid, level).await;
         release.skipped.extend(changed);
-        if level < LEVEL_UNITS {
-            let early = try_deploy(&grid, COUNTER, &[]);
-            assert!(
-                early.json.to_string().contains("grid upgrade finish"),
-                "{early:?}"
-            );
-        }
-        let early = grid.run(&["operator", "add", "ann"]).json.to_string();
-        assert!(early.contains("grid upgrade finish"), "{early}");
+        newer_features_are_refused(&grid, level).await;
         grid.run(&["upgrade", "finish"]).done();
         check_all_data(&grid, &release).await;
         secrets_still_work(&grid, &release).await;
@@ -427,6 +445,11 @@ async fn the_data_of_every_release_opens_complete_and_stays_usable() {
             (try_deploy(&grid, COUNTER, &[]).code == 0).then_some(())
         })
         .await;
+        wait_for("spaces can be created", async || {
+            (grid.run(&["space", "create", "notes"]).code == 0).then_some(())
+        })
+        .await;
+        grid.run(&["space", "put", "notes", "a", "1"]).done();
         let verdict = grid.run(&["verify", "--no-database"]).done();
         assert_eq!(verdict["ok"], true, "{verdict}");
         grid.stop().await;

@@ -5222,6 +5222,195 @@ export type SoldLot = {
   settlement?: Settlement;
 };
 
+export type SpaceBatch = {
+  /** Up to 128, whose keys begin with the same `{group}`. Each sees the earlier ones. */
+  operations: Array<SpaceOperation>;
+  space: string;
+};
+
+export type SpaceDelete = {
+  /** The version that the entry must have. */
+  if_version?: number | null;
+  key: string;
+  space: string;
+};
+
+/** The result of a delete or an acknowledgement. */
+export type SpaceDeleted = {
+  /** False if the entry was absent. */
+  deleted: boolean;
+};
+
+/** An entry of a space. */
+export type SpaceEntry = {
+  /** How often it was leased. */
+  deliveries?: number;
+  /** From this time on, the entry is absent. */
+  expires_at?: string;
+  key: string;
+  /** Until this time, it cannot be taken. */
+  leased_until?: string;
+  /** Any JSON. */
+  value: unknown;
+  /** Rises with each write, take and release, and never repeats. It is below 2^53. */
+  version: number;
+};
+
+/** The result of a read or a take. */
+export type SpaceFound = {
+  /** Null if there is none. */
+  entry: SpaceEntry | null;
+};
+
+export type SpaceIncrement = {
+  /** It is added exactly. A missing entry or field starts at 0. */
+  by: number;
+  /** The dotted path of the number. Without it, the value is the number. */
+  field?: string | null;
+  key: string;
+  space: string;
+  /** The lifetime, if the entry is new. */
+  ttl_ms?: number | null;
+};
+
+/** The result of a renewal or a release. */
+export type SpaceLease = {
+  /** Absent after a release. */
+  leased_until?: string;
+  version: number;
+};
+
+export type SpaceLeaseEnd = {
+  key: string;
+  space: string;
+  /** The version that the take has returned. */
+  version: number;
+};
+
+/** An operation, with the fields of the call of that name. A check only tests `if_version`. */
+export type SpaceOperation = {
+  by?: number | null;
+  field?: string | null;
+  if_version?: number | null;
+  key: string;
+  lease_ms?: number | null;
+  op: SpaceOperationKind;
+  /** For a patch. */
+  patch?: unknown;
+  ttl_ms?: number | null;
+  /** For a write. */
+  value?: unknown;
+  version?: number | null;
+};
+
+export type SpaceOperationKind = "write" | "delete" | "patch" | "increment" | "check" | "ack" | "renew" | "release";
+
+/** A page of a space's entries. */
+export type SpacePage = {
+  /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
+  is_partial?: boolean;
+  /** In the order of the indexed values, then of the keys. */
+  items: Array<SpaceEntry>;
+  /** How many partitions did not answer. Only with `partial`. */
+  missing_partitions?: number;
+  /** Pass it as `after`. It is null on the last page; an earlier page may be short. */
+  next: string | null;
+};
+
+export type SpacePatch = {
+  /** The version that the entry must have. */
+  if_version?: number | null;
+  key: string;
+  /** A merge patch (RFC 7396): null removes a field. */
+  patch: unknown;
+  space: string;
+  /** A new lifetime; 0 for no expiry. Without it, the deadline stays. */
+  ttl_ms?: number | null;
+};
+
+export type SpaceQuery = {
+  /** The `next` of the previous page. */
+  after?: string | null;
+  /** The most entries in the page: 100 by default, and up to 1,000. */
+  limit?: number | null;
+  /** Answer within 3 s, without the partitions that are down or late. See `is_partial`. */
+  partial?: boolean;
+  /** The start of the keys. */
+  prefix?: string | null;
+  /** Whether the highest entry comes first. */
+  reverse?: boolean | null;
+  /** The space's name. */
+  space: string;
+  /** For each indexed field a value, or a range with `gt`, `gte`, `lt` or `lte`. In a URL it is JSON text. */
+  where?: unknown;
+};
+
+export type SpaceRead = {
+  /** The entry's key. */
+  key: string;
+  /** The space's name. */
+  space: string;
+  /** Whether the nearest replica may answer, although it may be behind. */
+  stale?: boolean | null;
+};
+
+export type SpaceRenewal = {
+  key: string;
+  /** The lease's length from now: 30,000 by default. */
+  lease_ms?: number | null;
+  space: string;
+  /** The version that the take has returned. */
+  version: number;
+};
+
+/** The result of one of several operations. That of a check is empty. */
+export type SpaceResult = SpaceWritten | SpaceDeleted | SpaceLease | {
+};
+
+export type SpaceResults = {
+  /** In the order of the operations. */
+  results: Array<SpaceResult>;
+};
+
+export type SpaceTake = {
+  /** Takes one of the keys that begin with `{group}`. */
+  group?: string | null;
+  /** Takes this entry. Not with `prefix`, `where` or `group`. */
+  key?: string | null;
+  /** Without it, a take by `key` or `group` deletes the entry, and any other leases it for 30 seconds. */
+  lease_ms?: number | null;
+  /** The start of the keys. */
+  prefix?: string | null;
+  space: string;
+  /** How long to wait for an entry: 0 (the default) to 60000. */
+  wait_ms?: number | null;
+  /** Conditions on indexed fields, as in a query. */
+  where?: {
+} | null;
+};
+
+export type SpaceWrite = {
+  /** The version that the entry must have; 0 if it must be absent. */
+  if_version?: number | null;
+  /** The entry's key: 1 to 128 bytes. */
+  key: string;
+  space: string;
+  /** The lifetime, in place of the space's default. 0 means no expiry. */
+  ttl_ms?: number | null;
+  /** Any JSON of up to 64 KiB. */
+  value: unknown;
+};
+
+/** The result of a write, patch or increment. */
+export type SpaceWritten = {
+  /** Whether the entry was absent before. */
+  created: boolean;
+  expires_at?: string;
+  /** The sum of an increment. */
+  value?: number;
+  version: number;
+};
+
 /** The sales or check-ins in one interval. */
 export type SpanFigures = {
   /** The start of the interval. */
@@ -5858,7 +6047,7 @@ export type WriteNote = {
 };
 
 /** The code of a rejection. */
-export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "amount_too_small" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "obligations_open" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "confirmation_needed" | "stale_step" | "grace_time" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "on_sale_too_late" | "entity_full" | "command_skipped" | "entity_suspended" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "not_published" | "presale_code_needed" | "unit_rejected" | "unit_failed" | "deployment_refused";
+export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "amount_too_small" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "obligations_open" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "confirmation_needed" | "stale_step" | "grace_time" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "on_sale_too_late" | "entity_full" | "command_skipped" | "entity_suspended" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "not_published" | "presale_code_needed" | "unit_rejected" | "unit_failed" | "deployment_refused" | "version_conflict" | "lease_lost" | "invalid_entry" | "space_full" | "index_needed";
 
 /** The request and the response of each call, by its released name. */
 export interface Calls {
@@ -6211,6 +6400,17 @@ export interface Calls {
   show: { sent: AskShow; answer: Show };
   shows: { sent: AskShows; answer: ShowList };
   signals: { sent: AskSignals; answer: DeskSignals };
+  space_ack: { sent: SpaceLeaseEnd; answer: SpaceDeleted };
+  space_batch: { sent: SpaceBatch; answer: SpaceResults };
+  space_delete: { sent: SpaceDelete; answer: SpaceDeleted };
+  space_increment: { sent: SpaceIncrement; answer: SpaceWritten };
+  space_patch: { sent: SpacePatch; answer: SpaceWritten };
+  space_query: { sent: SpaceQuery; answer: SpacePage };
+  space_read: { sent: SpaceRead; answer: SpaceFound };
+  space_release: { sent: SpaceLeaseEnd; answer: SpaceLease };
+  space_renew: { sent: SpaceRenewal; answer: SpaceLease };
+  space_take: { sent: SpaceTake; answer: SpaceFound };
+  space_write: { sent: SpaceWrite; answer: SpaceWritten };
   staff: { sent: undefined; answer: Staff2 };
   start_auction: { sent: {
   auction_id: string;

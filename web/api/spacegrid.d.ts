@@ -38,6 +38,8 @@ export interface Detail {
   left?: number;
   /** The current version, after a concurrent edit. */
   version?: number;
+  /** The index of the operation that failed a space's batch. */
+  operation?: number;
   /** The number of tickets that an edit of the hall affects. */
   tickets?: number;
   auction_id?: string;
@@ -119,8 +121,8 @@ export function bearer(token: string | (() => Promise<string>), fetchFunction?: 
 export function newKey(): string;
 
 export interface SpacegridOptions {
-  /** The gateway's URL, such as `http://127.0.0.1:7700`. In a browser it defaults to the page's origin. */
-  url?: string;
+  /** The gateway's URL, such as `http://127.0.0.1:7700`, or several that are tried in turn. In a browser it defaults to the page's origin. */
+  url?: string | string[];
   identity?: Identity;
   /** The deadline for requests that do not set their own. Defaults to 15 s. */
   deadlineMs?: number;
@@ -586,7 +588,7 @@ export interface Entities<Types extends FindTypes = FindTypes> {
 
 export class Spacegrid {
   constructor(options?: SpacegridOptions);
-  /** The gateway's URL. */
+  /** The current gateway's URL. */
   readonly url: string;
   readonly status: Status;
   /** Whether the data from all subscriptions is known to be current. If not, display it as stale. */

@@ -212,7 +212,7 @@ export function bearer(token, fetchFunction = (...all) => fetch(...all)) {
     headers,
     // A browser cannot set headers on a WebSocket: it shows a ticket that is good for one connection.
     query: async (baseUrl) => {
-      const response = await fetchFunction(`${baseUrl}/v1/ws-tickets`, { method: "POST", headers: await headers() });
+      const response = await fetchFunction(`${baseUrl}/v1/ws-tickets`, { method: "POST", headers: await headers(), signal: AbortSignal.timeout?.(CONNECT_TIMEOUT_MS) });
       const body = await readJson(response);
       if (!response.ok) {
         throw errorOf(body?.code ?? "internal", body?.detail ?? "no ticket for the connection", { status: response.status, detail: body?.data });
@@ -233,7 +233,7 @@ const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** Like `JSON.parse`, but an integer from 2^53 to 39 digits becomes a bigint. @param {string} text @returns {any} */
 function parseExact(text) {
-  if (!/[^\w".]\d{16}|^\d{16}/.test(text)) {
+  if (!/(?:[^\w".]|^)(?:9|\d\d)\d{15}/.test(text)) {
     return JSON.parse(text);
   }
   // The mark is random, so that no string of the text can pass for a number.
@@ -439,11 +439,13 @@ class Watchers {
 export class Spacegrid {
   /** @param {SpacegridOptions} [options] */
   constructor(options = {}) {
-    const base = options.url ?? globalThis.location?.origin;
-    if (!base) {
+    this._urls = [options.url ?? globalThis.location?.origin ?? ""].flat().map((url) => url.replace(/\/+$/, ""));
+    this.url = this._urls[0];
+    if (!this.url) {
       throw new TypeError("`url` is needed: the gateway's address, such as http://127.0.0.1:7700");
     }
-    this.url = base.replace(/\/+$/, "");
+    /** For spaces.js. */
+    this._helpers = { parseExact, stringifyExact, checkNumbers, backoffMs };
     /** @type {Identity} */
     this.identity = options.identity ?? { headers: async () => ({}), query: async () => ({}) };
     this.deadlineMs = options.deadlineMs ?? DEADLINE_MS_DEFAULT;
@@ -938,7 +940,7 @@ export class Spacegrid {
     return this.isUrgent || this._isInDoubt ? URGENT : CALM;
   }
 
-  /** @template {keyof ClientEvents} Name @param {Name} name @param {ClientEvents[Name]} value */
+  /** `_answer` is for spaces.js. @template {keyof ClientEvents | "_answer"} Name @param {Name} name @param {(ClientEvents & {_answer: Told})[Name]} value */
   _emit(name, value) {
     for (const listener of this._listeners.get(name) ?? []) {
       listener(value);
@@ -962,9 +964,10 @@ export class Spacegrid {
     this._setStatus("connecting");
     let socket;
     try {
-      const query = new URLSearchParams(await this.identity.query(this.url));
+      const { url } = this;
+      const query = new URLSearchParams(await this.identity.query(url));
       const text = query.toString();
-      const address = `${this.url.replace(/^http/, "ws")}/v1/ws${text ? `?${text}` : ""}`;
+      const address = `${url.replace(/^http/, "ws")}/v1/ws${text ? `?${text}` : ""}`;
       socket = new this._WebSocket(address, [SUBPROTOCOL]);
     } catch (error) {
       if (!this._isClosed) {
@@ -1094,6 +1097,7 @@ export class Spacegrid {
     }
     if (message.type === "reply" || message.type === "error") {
       this._answered(message);
+      this._emit("_answer", message);
       return;
     }
     this._topicMessage(message);
@@ -1138,7 +1142,16 @@ export class Spacegrid {
     }
   }
 
+  /** Moves on to the next gateway, unless another failure at `url` has done so. @param {string} url */
+  _failOver(url) {
+    if (url === this.url) {
+      this._urls = [...this._urls.slice(1), url];
+      this.url = this._urls[0];
+    }
+  }
+
   _connectLater() {
+    this._failOver(this.url);
     if (this._openedAt !== null && performance.now() - this._openedAt > STABLE_AFTER_MS) {
       this._attempt = 0;
     }
@@ -1166,10 +1179,14 @@ export class Spacegrid {
     for (let attempt = 0; ; attempt += 1) {
       /** @type {SpacegridError} */
       let failure;
+      const { url } = this;
       try {
         return await this._httpOnce(method, path, body, key, until - performance.now(), signal);
       } catch (error) {
         failure = /** @type {SpacegridError} */ (error);
+      }
+      if (failure instanceof Unavailable || failure instanceof DeadlineExceeded) {
+        this._failOver(url);
       }
       const wait = failure.retryAfterMs ?? backoffMs(attempt);
       const mayRepeat = failure.isRetryable && (method === "GET" || key);

@@ -6,6 +6,7 @@ import { count, counted } from "./format.js";
 import { SCENARIOS } from "./overview.js";
 import { deadLetters, failingJobs } from "./problems.js";
 import { post } from "./session.js";
+import { SPACE_ACTIONS } from "./spaces.js";
 import { UNIT_ACTIONS } from "./unitdata.js";
 
 /** @typedef {(target: string | undefined, current: () => Overview) => void} Action */
@@ -161,5 +162,6 @@ export const ACTIONS = {
   "retry-job": retryJob,
   "retry-dead-letters": retryDeadLetters,
   scenario,
+  ...SPACE_ACTIONS,
   ...UNIT_ACTIONS,
 };

@@ -3,7 +3,7 @@
 import { operator } from "./session.js";
 
 /** Every other action changes the grid, or shows users' data. @param {string} action */
-const isForbidden = (action) => operator.isReadOnly && action !== "choose-unit";
+const isForbidden = (action) => operator.isReadOnly && !["choose-unit", "choose-space"].includes(action);
 
 /** @param {string} id */
 export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));

@@ -13,6 +13,7 @@ import { showProblems } from "./problems.js";
 import { showReports } from "./reports.js";
 import { get, identify, open, operator, close } from "./session.js";
 import { sourceEvents } from "./source.js";
+import { showSpaces } from "./spaces.js";
 import { chooseUnit, showUnits } from "./units.js";
 
 const HOUR_MS = 3_600_000;
@@ -22,7 +23,7 @@ const STALE_MS = 6_000;
 const GAP_MS = 6_000;
 
 /** @type {Record<string, (overview: Overview, history: Point[]) => unknown>} */
-const VIEWS = { overview: showOverview, problems: showProblems, jobs: showJobs, entities: showEntities, units: showUnits, autoscaler: showAutoscaler, reports: showReports };
+const VIEWS = { overview: showOverview, problems: showProblems, jobs: showJobs, entities: showEntities, spaces: showSpaces, units: showUnits, autoscaler: showAutoscaler, reports: showReports };
 
 /** @type {Overview | null} */
 let latest = null;

@@ -20,11 +20,11 @@ export const operator = { name: "", isReadOnly: true };
 let token = "";
 let disconnect = () => {};
 
-/** @param {"GET" | "POST"} method @param {string} path below `/admin/v1` @param {object} [body] */
+/** @param {"GET" | "POST"} method @param {string} path below `/admin/v1` @param {object | string} [body] a string is JSON already */
 export async function request(method, path, body) {
   const headers = { authorization: `Bearer ${token}`, "x-console": "1", "x-user-id": OPERATOR, "x-roles": "manager", "content-type": "application/json" };
   const signal = AbortSignal.timeout(method === "GET" ? READ_WAIT_MS : ORDER_WAIT_MS);
-  const response = await fetch(`/admin/v1${path}`, { method, headers, signal, body: body && JSON.stringify(body) }).catch(() => {
+  const response = await fetch(`/admin/v1${path}`, { method, headers, signal, body: typeof body === "string" ? body : body && JSON.stringify(body) }).catch(() => {
     throw new Error(method === "GET" ? "the node does not answer" : "the node gave no answer, so the outcome is unknown");
   });
   if (!response.ok) {

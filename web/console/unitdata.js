@@ -11,9 +11,10 @@ const PREVIEW_CHARS = 300;
 const PAGE_VALUES = 100;
 
 /** @template {{next?: string | null, unreachable?: number[]}} T */
-class Pages {
-  /** @param {string} path @param {Record<string, string>} [parameters] */
-  constructor(path, parameters = {}) {
+export class Pages {
+  /** @param {string} path @param {Record<string, string>} [parameters] @param {typeof get} [getPage] */
+  constructor(path, parameters = {}, getPage = get) {
+    this.getPage = getPage;
     this.path = path;
     this.parameters = parameters;
     /** The cursors of the pages up to the shown one. @type {string[]} */
@@ -25,10 +26,10 @@ class Pages {
   open() {
     const after = this.cursors.at(-1);
     const query = new URLSearchParams({ ...this.parameters, ...(after && { after }) });
-    const read = () => get(query.size > 0 ? `${this.path}?${query}` : this.path);
+    const read = () => this.getPage(query.size > 0 ? `${this.path}?${query}` : this.path);
     return new Source(() => read().catch((error) => {
       // Until an upgrade is finished, the grid refuses `limit`. Its entities then fit into one page.
-      if (!query.has("limit") || ![400, 409].includes(error.cause)) {
+      if (this.getPage !== get || !query.has("limit") || ![400, 409].includes(error.cause)) {
         throw error;
       }
       query.delete("limit");
@@ -67,13 +68,13 @@ function load(name) {
 }
 
 let unit = load("");
-const redraw = () => sourceEvents.dispatchEvent(new Event("change"));
+export const redraw = () => sourceEvents.dispatchEvent(new Event("change"));
 
 /** @param {string} json */
-const preview = (json) => h("code", {}, json.length > PREVIEW_CHARS ? `${json.slice(0, PREVIEW_CHARS)}…` : json);
+export const preview = (json) => h("code", {}, json.length > PREVIEW_CHARS ? `${json.slice(0, PREVIEW_CHARS)}…` : json);
 
 /** @param {string} label @param {string} json @param {boolean} [readonly] */
-function jsonField(label, json, readonly = false) {
+export function jsonField(label, json, readonly = false) {
   const area = h("textarea", { id: "json-value", rows: 7, spellcheck: "false", readonly }, json);
   // The dialog disables its button on a change, which would swallow the click that ends the editing.
   area.addEventListener("change", (event) => event.stopPropagation());

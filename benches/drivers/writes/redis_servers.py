@@ -72,8 +72,8 @@ def settings(ports: list[int], pids: list[int]) -> list[Redis]:
 
 
 @contextmanager
-def running_redis(program: str, directory: Path) -> Iterator[list[Redis]]:
-    """Starts the servers on free ports, each with a log of its own, and ends them."""
+def running_redis(program: str, directory: Path, *, has_log: bool = True) -> Iterator[list[Redis]]:
+    """Starts the servers on free ports, and ends them. Without a log, they take snapshots, as Redis does by default."""
     ports = free_ports(SERVERS)
     with ExitStack() as stack:
         pids = []
@@ -82,14 +82,17 @@ def running_redis(program: str, directory: Path) -> Iterator[list[Redis]]:
             place.mkdir()
             # Redis' own settings but for these: a log instead of snapshots, and replicas that are filled at once.
             options = {"port": port, "bind": "127.0.0.1", "dir": place, "logfile": "redis.log"}
-            options |= {"appendonly": "yes", "save": "", "repl-diskless-sync-delay": 0}
+            options |= {"repl-diskless-sync-delay": 0}
+            if has_log:
+                options |= {"appendonly": "yes", "save": ""}
             command = [program, *(str(word) for name, value in options.items() for word in (f"--{name}", value))]
             if port != ports[0]:
                 command += ["--replicaof", "127.0.0.1", str(ports[0])]
             server = subprocess.Popen(command, stdout=subprocess.DEVNULL, process_group=0, text=True)
             pids.append(stack.enter_context(ended(server)).pid)
         await_replicas(ports[0])
-        yield settings(ports, pids)
+        default = Redis("redis, default", "the master has it in memory", ports, pids, "everysec", [])
+        yield settings(ports, pids) if has_log else [default]
 
 
 def await_replicas(port: int) -> None:

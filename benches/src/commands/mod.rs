@@ -16,6 +16,7 @@ mod scenarios;
 mod transfers;
 mod units;
 mod watch;
+mod ycsb;
 mod year;
 
 use clap::{Args, Subcommand};
@@ -50,6 +51,7 @@ use scenarios::{FaultsArgs, RecoveryArgs, RestartArgs, ScaleArgs, SnapshotArgs};
 use transfers::TransfersArgs;
 use units::UnitsArgs;
 use watch::{BareWriterArgs, StormArgs, WatchArgs, WatchSaleArgs, WatchersArgs};
+use ycsb::YcsbArgs;
 use year::YearArgs;
 
 /// `grid load …`
@@ -73,6 +75,8 @@ pub(crate) enum LoadCommand {
     /// Compare the processor time of a deployed counter with that of a hold, and measure ticket sales next to a unit that
     /// exhausts its fuel (needs the grid's data directory)
     Units(UnitsArgs),
+    /// Run YCSB's workloads A, B and C on the space `ycsb`, or on etcd or Redis
+    Ycsb(YcsbArgs),
     /// Measure how registrations slow down ticket sales, by alternating phases with and without them (needs
     /// `mail.server_url`, see --mail-port)
     Accounts(AccountsArgs),
@@ -227,7 +231,7 @@ impl LoadCommand {
             Self::Neighbours(_) | Self::Transfers(_) | Self::Desk(_) | Self::Year(_) => 1,
             Self::Closing(_) | Self::WatchSale(_) | Self::Watchers(_) | Self::BareWriter(_) => 1,
             Self::Edits(_) | Self::Visitors(_) | Self::Units(_) | Self::Live(_) => 1,
-            Self::Elastic(_) | Self::Sales(_) => 1,
+            Self::Elastic(_) | Self::Sales(_) | Self::Ycsb(_) => 1,
             Self::Snapshot(args) => args.common.threads,
             Self::Recovery(args) => args.threads,
             Self::PumpLag(args) => args.common.threads,
@@ -240,9 +244,12 @@ impl LoadCommand {
 
 /// Runs the workload, checks the result and prints the report.
 pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Result<()> {
-    use LoadCommand::{BareWriter, Idle, Visitors, Watchers};
+    use LoadCommand::{BareWriter, Idle, Visitors, Watchers, Ycsb};
 
-    let needs_apps = !matches!(command, Idle(_) | Visitors(_) | Watchers(_) | BareWriter(_));
+    let needs_apps = !matches!(
+        command,
+        Idle(_) | Visitors(_) | Watchers(_) | BareWriter(_) | Ycsb(_)
+    );
     let text = "this grid has no applications (--no-apps), and this workload needs them";
     if needs_apps && context.local_grid_lacks_apps() {
         return Err(Failure::Usage(text.to_owned()).into());
@@ -265,6 +272,7 @@ async fn dispatch(context: &Context, command: LoadCommand) -> anyhow::Result<()>
         LoadCommand::Rush(args) => rush::run(context, args).await,
         LoadCommand::Neighbours(args) => neighbours::run(context, args).await,
         LoadCommand::Units(args) => units::run(context, args).await,
+        LoadCommand::Ycsb(args) => ycsb::run(context, args).await,
         LoadCommand::Accounts(args) => accounts::run(context, args).await,
         LoadCommand::Transfers(args) => transfers::run(context, args).await,
         LoadCommand::Payments(args) => payments::run(context, args).await,

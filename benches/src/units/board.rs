@@ -236,7 +236,8 @@ pub(super) async fn rollback(phases: &Phases<'_>, figures: &mut Figures) -> anyh
         "the migration ended before the rollback: raise --size"
     );
     let started = Instant::now();
-    phases.change(FEATURES, "rollback", &json!({})).await?;
+    let waiver = json!({"allow": ["api"]});
+    phases.change(FEATURES, "rollback", &waiver).await?;
     figures.add(
         "version 1 is active after, s",
         started.elapsed().as_secs_f64(),

@@ -98,7 +98,7 @@ impl Figures {
     }
 }
 
-/// Prints the figures, also those of a part that then fails.
+/// Prints the figures, also those of a part that then fails. The units stay, because freeing their rows would take minutes.
 pub(crate) async fn run(
     context: &Context,
     plan: &UnitsPlan,
@@ -119,8 +119,7 @@ pub(crate) async fn run(
     context.output.result(&report, || {
         format!("{}\n{}", machine.text(), figures.text())
     })?;
-    result?;
-    phases.remove_units().await
+    result
 }
 
 /// Deploys a stored module. Its payment service is turned off.
@@ -131,7 +130,8 @@ pub(super) async fn deploy(phases: &Phases<'_>, name: &str) -> anyhow::Result<()
     let query = if name.starts_with("counter") {
         ""
     } else {
-        "?service=payments%3D"
+        // The test unit's second version renames a field that an index's readers see.
+        "?service=payments%3D&allow=api"
     };
     phases.deploy(&module, query).await
 }

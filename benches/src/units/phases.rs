@@ -141,7 +141,19 @@ impl<'a> Phases<'a> {
 
     /// The grid's entries for the benchmark's units.
     async fn deployed_units(&self) -> anyhow::Result<Vec<Value>> {
-        let list: Value = self.api.get("/admin/v1/units").await?;
+        let started = Instant::now();
+        // Sums without a busy partition would look like finished work.
+        let list = loop {
+            let list: Value = self.api.get("/admin/v1/units").await?;
+            if list["unreachable"][0].is_null() {
+                break list;
+            }
+            ensure!(
+                started.elapsed() < STALL_MAX,
+                "a partition does not answer: see `grid status`"
+            );
+            tokio::time::sleep(POLL_INTERVAL).await;
+        };
         let all = list["units"].as_array().into_iter().flatten();
         Ok(all
             .filter(|unit| UNITS.iter().any(|name| unit["status"]["unit"] == *name))

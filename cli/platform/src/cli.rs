@@ -15,7 +15,7 @@ use crate::commands::server::gateway;
 use crate::commands::sql::{replay, report};
 use crate::commands::storage::{backup, snapshot};
 use crate::commands::tools::{call, completions, load, manual};
-use crate::commands::{audit, export, pump, scale, units, up};
+use crate::commands::{audit, export, pump, scale, spaces, units, up};
 use crate::recovery::restore::RestoreArgs;
 
 /// Run and operate Spacegrid, a replicated in-memory data grid.
@@ -111,6 +111,9 @@ pub(crate) enum Command {
     /// Add, list or revoke operators, each with a token of their own
     #[command(subcommand)]
     Operator(operator::OperatorCommand),
+    /// Create spaces; write, query, import and export their JSON entries
+    #[command(subcommand)]
+    Space(spaces::SpaceCommand),
     /// Create, deploy and inspect your own processing units
     #[command(subcommand)]
     Unit(units::UnitCommand),

@@ -8,8 +8,8 @@ use processing_unit::NoApps;
 use crate::application::{Build, needs_apps};
 use crate::cli::{Command, definition};
 use crate::commands::{
-    audit, cluster, export, operations, pump, scale, security, server, sql, storage, tools, units,
-    up,
+    audit, cluster, export, operations, pump, scale, security, server, spaces, sql, storage, tools,
+    units, up,
 };
 
 /// Runs a command. A command whose database queries have no timeout is aborted if the database stops responding.
@@ -74,6 +74,7 @@ async fn dispatch(
         Command::Certs(command) => security::certs::run(&context, command),
         Command::Operator(command) => security::operator::run(&context, command).await,
         Command::Token(command) => security::token::run(&context, command),
+        Command::Space(command) => Box::pin(spaces::run(&context, command)).await,
         Command::Unit(command) => units::run(&context, command).await,
         Command::Call(args) => tools::call::run(build.apps.calls(), &context, args).await,
         Command::Outbox(command) | Command::Errands(command) => {

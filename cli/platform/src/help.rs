@@ -13,7 +13,7 @@ const GROUPS: [(&str, &str); 9] = [
         "Sell tickets and run auctions",
         "import sample event waitingroom auction sale desk texts",
     ),
-    ("Program it", "unit call"),
+    ("Store data and program it", "space unit call"),
     ("Report and audit", "report replay audit pump export"),
     ("Back up and restore", "backup snapshot restore"),
     (

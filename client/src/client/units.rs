@@ -5,7 +5,6 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use super::Client;
-use crate::code::Code;
 use crate::error::Error;
 use crate::find::{Find, Found};
 use crate::finite;
@@ -30,20 +29,11 @@ struct UnitCall<'a, I> {
     input: &'a I,
 }
 
-fn unsendable(reason: &str) -> Error {
-    Error::Refused {
-        code: Code::BadRequest,
-        message: format!("the input cannot be sent: {reason}"),
-        detail: json!(null),
-        retry_after: None,
-    }
-}
-
 /// Rejects NaN and the infinities, which the unit would receive as `null`.
 fn check_input(input: &impl Serialize) -> Result<(), Error> {
     finite::to_vec(input)
         .map(drop)
-        .map_err(|error| unsendable(&error.to_string()))
+        .map_err(|error| Error::unsendable(&error))
 }
 
 impl Client {
@@ -83,7 +73,7 @@ impl Client {
     /// Reads one page of a listing or an index. `T` is the type of the state or the row.
     pub async fn unit_find<T: DeserializeOwned>(&mut self, find: &Find) -> Result<Found<T>, Error> {
         match &find.error {
-            Some(reason) => Err(unsendable(reason)),
+            Some(reason) => Err(Error::unsendable(reason)),
             None => self.query_units("unit_find", find).await,
         }
     }

@@ -37,7 +37,8 @@ const EXTENT: &str = "SELECT c.applied_index, greatest(c.filled_index, cut.last_
 /// A `seat_sold_twice` dead letter is only a note: its change is also in `changes`.
 const PAGE: &str = "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload FROM (
          (SELECT log_index, seq, at, payload::text AS payload FROM changes
-          WHERE partition = $1 AND (log_index, seq) > ($2, $3) AND log_index <= $4 AND kind <> 'unit_stored'
+          WHERE partition = $1 AND (log_index, seq) > ($2, $3) AND log_index <= $4
+            AND (kind <> 'unit_stored' OR payload #>> '{Domain,Units,Space,is_exported}' = 'true')
             AND at >= to_timestamp($5::bigint / 1000)
           ORDER BY log_index, seq LIMIT $6)
          UNION ALL SELECT log_index, seq, at, payload FROM dead_letter

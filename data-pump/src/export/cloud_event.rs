@@ -6,7 +6,8 @@ use std::fmt;
 
 use bytes::Bytes;
 use grid_core::{Cursor, Timestamp};
-use processing_unit::units::{self, Audience};
+use processing_unit::units::spaces::EntryChange;
+use processing_unit::units::{self, Audience, Json};
 use processing_unit::{AnyChange, Moment};
 use serde::Serialize;
 use uuid::Uuid;
@@ -71,6 +72,21 @@ struct CloudEvent<'a, D> {
     data: D,
 }
 
+/// The data of a space's event. A removed entry has only its key and version.
+#[derive(Serialize)]
+struct EntryData<'a> {
+    key: &'a str,
+    version: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value: Option<&'a Json>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expires_at: Option<Moment>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    leased_until: Option<Moment>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    deliveries: Option<u32>,
+}
+
 /// Selects and encodes the events of one grid.
 #[derive(Debug)]
 pub(super) struct Encoder {
@@ -108,12 +124,42 @@ impl Encoder {
             let message = self.message(place, &name, Some((&address, of.key)), &event.data);
             return message.map(Some);
         }
+        if let Some(units::Change::Space(change)) = change.of_units() {
+            return self.of_space(place, change).transpose();
+        }
         let exportable = self.application.exportable(change);
         let selected = exportable.filter(|(name, ..)| self.selection.has(name));
         let message = selected.map(|(name, entity, data)| {
             self.message(place, name, Some((&entity.to_string(), entity)), data)
         });
         message.transpose()
+    }
+
+    fn of_space(
+        &self,
+        place: (Cursor, Timestamp),
+        change: &EntryChange,
+    ) -> Option<Result<Message, ExportError>> {
+        let EntryChange {
+            space,
+            reason,
+            entry,
+            ..
+        } = change;
+        let name = change
+            .is_exported
+            .then(|| format!("space.{space}.{}", reason.name()));
+        let name = name.filter(|name| self.selection.has(name))?;
+        let data = EntryData {
+            key: &entry.key,
+            version: entry.version,
+            value: (!reason.removes()).then_some(&entry.value),
+            expires_at: entry.expires_at.map(Moment),
+            leased_until: entry.leased_until.map(Moment),
+            deliveries: (entry.deliveries > 0).then_some(entry.deliveries),
+        };
+        let subject = format!("{space}/{}", entry.key).replace(is_noncharacter, "\u{FFFD}");
+        Some(self.message(place, &name, Some((&subject, change.id)), data))
     }
 
     /// The event that stands for a gap. Its `cursor` is the end of the gap's last entry, which no change event has.

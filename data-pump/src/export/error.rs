@@ -31,7 +31,8 @@ pub enum SetupError {
 }
 
 fn choices(types: &[&str]) -> String {
-    const UNITS: &str = "unit.UNIT.TYPE.EVENT; a final `*` selects a group, as in";
+    const UNITS: &str =
+        "space.SPACE.REASON or unit.UNIT.TYPE.EVENT; a final `*` selects a group, as in";
     let list = types.join(", ");
     match list.split_once('.') {
         Some((group, _)) => format!("{list}, and {UNITS} {group}.* or unit.parking.*"),

@@ -1,6 +1,7 @@
 //! The setting `export.events`: which event types are exported.
 
 use processing_unit::units::check_name;
+use processing_unit::units::spaces::Reason;
 
 use super::error::SetupError;
 
@@ -18,12 +19,17 @@ fn selects(choice: &str, event_type: &str) -> bool {
     }
 }
 
-/// Whether a unit could have such an event. The unit may be deployed later.
-fn fits_a_unit(choice: &str) -> bool {
+/// Whether a unit or a space could have such an event. Either may be created later.
+fn fits_a_deployment(choice: &str) -> bool {
     let are_names = |names: &[&str]| names.iter().all(|name| check_name(name).is_ok());
     match choice.split('.').collect::<Vec<_>>().as_slice() {
         ["unit", names @ .., "*"] => names.len() < UNIT_NAMES && are_names(names),
         ["unit", names @ ..] => names.len() == UNIT_NAMES && are_names(names),
+        ["space", "*"] => true,
+        ["space", name, reason] => {
+            let is_reason = serde_json::from_value::<Reason>((*reason).into()).is_ok();
+            check_name(name).is_ok() && (is_reason || *reason == "*")
+        }
         _ => false,
     }
 }
@@ -33,8 +39,9 @@ impl Selection {
         types: &'static [&'static str],
         choices: &[String],
     ) -> Result<Self, SetupError> {
-        let is_known =
-            |choice: &str| fits_a_unit(choice) || types.iter().any(|one| selects(choice, one));
+        let is_known = |choice: &str| {
+            fits_a_deployment(choice) || types.iter().any(|one| selects(choice, one))
+        };
         match choices.iter().find(|choice| !is_known(choice)).cloned() {
             Some(choice) => Err(SetupError::UnknownEvent { choice, types }),
             None => Ok(Self(choices.to_vec())),
@@ -62,6 +69,9 @@ mod tests {
         let selection = parse("unit.park.*").expect("valid");
         assert!(selection.has("unit.park.garage.full"));
         assert!(!selection.has("unit.parking.garage.full"));
+        for choice in ["space.*", "space.jobs.*", "space.jobs.expired"] {
+            assert!(parse(choice).expect(choice).has("space.jobs.expired"));
+        }
     }
 
     #[test]
@@ -72,6 +82,8 @@ mod tests {
             "auction",
             "auction.bid*",
             "wallet.*",
+            "space.jobs",
+            "space.jobs.writen",
             "unit.parking",
             "unit.*.garage.full",
             "unit.parking.garage.full.*",

@@ -130,13 +130,16 @@ pub(super) struct Column {
     pub(super) expression: String,
 }
 
-/// The fixed columns, followed by one for each top-level property of `schema`.
-pub(super) fn columns(collection: Option<&str>, schema: &Value, interface: u32) -> Vec<Column> {
-    let column = |name: &str, sql_type, expression: &str| Column {
+fn column(name: &str, sql_type: ColumnType, expression: &str) -> Column {
+    Column {
         name: name.to_owned(),
         sql_type,
         expression: expression.to_owned(),
-    };
+    }
+}
+
+/// The fixed columns, followed by one for each top-level property of `schema`.
+pub(super) fn columns(collection: Option<&str>, schema: &Value, interface: u32) -> Vec<Column> {
     let mut columns = vec![column("id", ColumnType::Text, "unit_id")];
     if let Some(collection) = collection {
         let key = format!("substr(part, {})", collection.len() + 2);
@@ -145,12 +148,45 @@ pub(super) fn columns(collection: Option<&str>, schema: &Value, interface: u32) 
     let version = ColumnType::Bigint.cast("data -> 'state_version'");
     columns.push(column("state_version", ColumnType::Bigint, &version));
     columns.push(column("data", ColumnType::Json, "data -> 'value'"));
+    columns.extend(field_columns(
+        "data -> 'value'",
+        schema,
+        interface,
+        &FIXED_NAMES,
+    ));
+    columns
+}
 
+/// Like [`columns`], for a space. Its rows hold an entry's value and state in one object.
+pub(super) fn entry_columns(schema: &Value, interface: u32) -> Vec<Column> {
+    let member = |name: &str| format!("data -> 'value' -> '{name}'");
+    let typed =
+        |name: &str, sql_type: ColumnType| column(name, sql_type, &sql_type.cast(&member(name)));
+    let deliveries = format!(
+        "coalesce({}, 0)",
+        ColumnType::Bigint.cast(&member("deliveries"))
+    );
+    let fixed = [
+        column("key", ColumnType::Text, "unit_id"),
+        column("value", ColumnType::Json, &member("value")),
+        typed("version", ColumnType::Bigint),
+        typed("expires_at", ColumnType::Time),
+        typed("leased_until", ColumnType::Time),
+        column("deliveries", ColumnType::Bigint, &deliveries),
+    ];
+    let names = fixed.each_ref().map(|one| one.name.as_str());
+    let fields = field_columns(&member("value"), schema, interface, &names);
+    fixed.into_iter().chain(fields).collect()
+}
+
+/// `value` is the SQL for the object that has the fields.
+fn field_columns(value: &str, schema: &Value, interface: u32, fixed: &[&str]) -> Vec<Column> {
+    let mut columns = Vec::new();
     let fields = fields(schema, interface);
     let mut taken: BTreeSet<String> = fields.keys().map(|&field| field.to_owned()).collect();
     for (field, sql_type) in fields.into_iter().take(FIELDS_MAX) {
-        if let Some(name) = column_name(field, &mut taken) {
-            let json = format!("data -> 'value' -> {}::text", literal(field));
+        if let Some(name) = column_name(field, fixed, &mut taken) {
+            let json = format!("{value} -> {}::text", literal(field));
             columns.push(column(&name, sql_type, &sql_type.cast(&json)));
         }
     }
@@ -158,8 +194,8 @@ pub(super) fn columns(collection: Option<&str>, schema: &Value, interface: u32) 
 }
 
 /// The field's own name if a column can have it. Otherwise a substitute that is not in `taken`, and is added to it.
-fn column_name(field: &str, taken: &mut BTreeSet<String>) -> Option<String> {
-    let is_fixed = FIXED_NAMES.contains(&field);
+fn column_name(field: &str, fixed: &[&str], taken: &mut BTreeSet<String>) -> Option<String> {
+    let is_fixed = fixed.contains(&field);
     if !is_fixed && (1..=IDENTIFIER_BYTES_MAX).contains(&field.len()) {
         return Some(field.to_owned());
     }

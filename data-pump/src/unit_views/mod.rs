@@ -1,4 +1,5 @@
 //! The typed SQL views of deployed units: a schema `unit_<name>` for each unit, with a view for each entity type and collection.
+//! A space has the view `spaces.<name>`.
 //!
 //! ```text
 //!   manifests in `records` ──► wanted views ──┐
@@ -24,14 +25,21 @@ use sqlx::{Connection, PgConnection};
 use crate::audit::sha256;
 use crate::database::{execute, explain, sqlstate};
 use crate::reports::{REPORT_ROLE, YIELD_TO_READERS};
-use columns::{Column, columns, identifier, literal};
+use columns::{Column, columns, entry_columns, identifier, literal};
 
 /// The key of the advisory lock that admits one node at a time. It is arbitrary, but must be unique.
 const UNIT_VIEWS_LOCK: i64 = 0x5370_6163_6555_6e69;
 
+/// The name of a space's view in `unit_views`, which no unit's view can have.
+const SPACE_VIEW: &str = "";
+/// An entry's removal may lag behind its expiry. The comparison is in `jsonb`, because a cast could fail.
+const IS_UNEXPIRED: &str =
+    "coalesce(data #> '{value,expires_at}' > to_jsonb(extract(epoch FROM now()) * 1000), true)";
+
 const EXISTING_VIEWS: &str = "SELECT unit, name, fingerprint, EXISTS (
          SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-         WHERE n.nspname = ('unit_' || v.unit)::name AND c.relname = v.name::name)
+         WHERE n.nspname = (CASE v.name WHEN '' THEN 'spaces' ELSE 'unit_' || v.unit END)::name
+           AND c.relname = (CASE v.name WHEN '' THEN v.unit ELSE v.name END)::name)
      FROM unit_views v";
 const EXISTING_COLUMNS: &str = "SELECT attname::text, format_type(atttypid, NULL) FROM pg_attribute
      WHERE attrelid = to_regclass($1) AND attnum > 0 ORDER BY attnum";
@@ -57,7 +65,7 @@ fn advice(error: &sqlx::Error) -> String {
         Some("2BP01") => "another view or function depends on it; drop that object first",
         Some("42P07") => "a table or view that the pump did not create has its name; rename it",
         Some("42501") => {
-            "the pump's user needs CREATE on the database, or must own the unit's schema"
+            "the pump's user needs CREATE on the database, or must own the view's schema"
         }
         _ => return explain(error),
     };
@@ -67,8 +75,8 @@ fn advice(error: &sqlx::Error) -> String {
 /// A view as the unit's manifest describes it.
 #[derive(Debug)]
 struct Definition {
-    /// The value of `records.unit_source` for the view's rows.
-    source: String,
+    /// The SQL that selects the view's rows from `records`.
+    condition: String,
     columns: Vec<Column>,
     /// Whether the report role exists, and so gets access.
     has_reader: bool,
@@ -80,8 +88,8 @@ impl Definition {
             .iter()
             .map(|column| format!("{} AS {}", column.expression, identifier(&column.name)))
             .collect();
-        let (list, source) = (list.join(",\n"), literal(&self.source));
-        format!("SELECT {list} FROM records WHERE unit_source = {source}")
+        let (list, condition) = (list.join(",\n"), &self.condition);
+        format!("SELECT {list} FROM records WHERE {condition}")
     }
 
     fn fingerprint(&self) -> String {
@@ -116,13 +124,46 @@ pub(crate) struct Step {
 
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "unit_{}.{}", self.unit, self.name)
+        let (schema, view) = self.schema_and_view();
+        write!(f, "{schema}.{view}")
     }
 }
 
 fn manifest_of(record: &str) -> Result<Manifest, String> {
     let deployment: Deployment = serde_json::from_str(record).map_err(|error| error.to_string())?;
     Manifest::parse(&deployment.manifest)
+}
+
+/// The wanted views, by their names in `unit_views`.
+fn definitions(unit: &str, manifest: &Manifest, has_reader: bool) -> Vec<(String, Definition)> {
+    let mut wanted = Vec::new();
+    for entity in &manifest.entities {
+        for (name, collection, schema) in entity.views() {
+            let source = format!("{unit}/{}/{}", entity.name, collection.unwrap_or_default());
+            let condition = format!("unit_source = {}", literal(&source));
+            let (name, condition, columns) = match manifest.space {
+                Some(_) => (
+                    SPACE_VIEW.to_owned(),
+                    format!("{condition} AND {IS_UNEXPIRED}"),
+                    entry_columns(schema, manifest.version),
+                ),
+                None => (
+                    name,
+                    condition,
+                    columns(collection, schema, manifest.version),
+                ),
+            };
+            wanted.push((
+                name,
+                Definition {
+                    condition,
+                    columns,
+                    has_reader,
+                },
+            ));
+        }
+    }
+    wanted
 }
 
 /// The steps that make the views match the deployed units. This only reads.
@@ -153,22 +194,15 @@ pub(crate) async fn plan(connection: &mut PgConnection) -> Result<Vec<Step>, sql
                 continue;
             }
         };
-        for entity in &manifest.entities {
-            for (name, collection, schema) in entity.views() {
-                let definition = Definition {
-                    source: format!("{unit}/{}/{}", entity.name, collection.unwrap_or_default()),
-                    columns: columns(collection, schema, manifest.version),
-                    has_reader,
-                };
-                let current = existing.remove(&(unit.clone(), name.clone())).flatten();
-                if current != Some(definition.fingerprint()) {
-                    steps.push(Step {
-                        unit: unit.clone(),
-                        name,
-                        planned_at: Some(*version),
-                        definition: Some(definition),
-                    });
-                }
+        for (name, definition) in definitions(unit, &manifest, has_reader) {
+            let current = existing.remove(&(unit.clone(), name.clone())).flatten();
+            if current != Some(definition.fingerprint()) {
+                steps.push(Step {
+                    unit: unit.clone(),
+                    name,
+                    planned_at: Some(*version),
+                    definition: Some(definition),
+                });
             }
         }
     }
@@ -222,12 +256,23 @@ impl Step {
         Ok(())
     }
 
+    fn schema_and_view(&self) -> (String, &str) {
+        match self.name.as_str() {
+            SPACE_VIEW => ("spaces".to_owned(), self.unit.as_str()),
+            name => (format!("unit_{}", self.unit), name),
+        }
+    }
+
     fn quoted_schema(&self) -> String {
-        identifier(&format!("unit_{}", self.unit))
+        identifier(&self.schema_and_view().0)
     }
 
     fn quoted_view(&self) -> String {
-        format!("{}.{}", self.quoted_schema(), identifier(&self.name))
+        format!(
+            "{}.{}",
+            self.quoted_schema(),
+            identifier(self.schema_and_view().1)
+        )
     }
 
     async fn define(
@@ -296,7 +341,7 @@ impl Step {
         .bind(&self.name)
         .fetch_one(&mut *connection)
         .await?;
-        if has_others || self.planned_at.is_some() {
+        if has_others || self.planned_at.is_some() || self.name == SPACE_VIEW {
             return Ok(());
         }
         let schema = self.quoted_schema();

@@ -128,6 +128,8 @@ pub struct Call {
     pub cost: Cost,
     /// The size limit of the request's JSON.
     pub bytes_max: usize,
+    /// Whether its large fields stay text, which the handler checks. Such a request needs no check of its shape, and no thread.
+    pub(crate) has_raw_values: bool,
     /// The users who may send a large body, if `action` needs no role.
     pub guard: Option<&'static dyn BodyGuard>,
     /// Creates the connection's inbox, for a call that is followed by further messages.
@@ -198,6 +200,7 @@ impl Call {
             class: CommandClass::New,
             cost: Cost::One,
             bytes_max: BODY_BYTES_MAX,
+            has_raw_values: false,
             guard: None,
             inbox: None,
             takes_put: false,
@@ -273,6 +276,11 @@ impl Call {
 
     pub const fn body_limit(mut self, bytes: usize) -> Self {
         self.bytes_max = bytes;
+        self
+    }
+
+    pub(crate) const fn with_raw_values(mut self) -> Self {
+        self.has_raw_values = true;
         self
     }
 

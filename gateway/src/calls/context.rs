@@ -93,6 +93,11 @@ pub trait CallResponse: 'static {
     /// The response body.
     fn view(&self) -> &impl Serialize;
 
+    /// The JSON of [`Self::view`], if the type has a faster way to it than serde.
+    fn direct_json(&self) -> Option<Vec<u8>> {
+        None
+    }
+
     /// The fields of the request that the handler, rather than the request's type, has found to be unknown.
     fn ignored(&self) -> &[String] {
         &[]

@@ -120,6 +120,13 @@ fn serialise_response(
     mut ignored_fields: Vec<String>,
 ) -> Result<CallResult, Failure> {
     ignored_fields.extend_from_slice(answer.ignored());
+    if let Some(json) = answer.direct_json() {
+        return Ok(CallResult {
+            json,
+            read_position: answer.read_position(),
+            ignored_fields,
+        });
+    }
     Ok(CallResult {
         read_position: answer.read_position(),
         ..CallResult::new(answer.view(), ignored_fields)?

@@ -6,7 +6,7 @@
 //!               └─► /openapi.json, /asyncapi.json, calls.d.ts
 //! ```
 //!
-//! This module is the mechanism; the entries come from [`crate::units`] and from the application. An entry names a handler, whose
+//! This module is the mechanism; the entries come from [`crate::units`], [`crate::spaces`] and the application. An entry names a handler, whose
 //! parameter and return types define the request and the response. A call may have a standard name and path beside its released ones.
 
 pub mod cached;

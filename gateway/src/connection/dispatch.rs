@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::session::Session;
+use super::watches::TAKES_PER_CONNECTION_MAX;
 use super::work;
 use crate::calls::Permission;
 use crate::convert::now;
@@ -20,8 +21,10 @@ use crate::protocol::code::ErrorCode;
 use crate::protocol::message::{self, Empty};
 use crate::protocol::owned_call::OwnedCall;
 use crate::protocol::pace::Pace;
-use crate::protocol::request::{BadMessage, Envelope, Request};
+use crate::protocol::request::{BadMessage, CallMessage, Envelope, Request};
+use crate::protocol::space::WatchRequest;
 use crate::protocol::topic::Topic;
+use crate::spaces::take;
 use crate::topics::{ResumeRequest, Subscriber};
 use crate::units::subscription;
 
@@ -32,7 +35,12 @@ pub(super) struct TopicRequest {
     /// For a unit's entity: its topics in a plain and in a grouped type. The gateway may not know yet which applies.
     candidates: Vec<Topic>,
     /// `None` to unsubscribe.
-    options: Option<(Pace, Option<Box<units::Call>>, ResumeRequest)>,
+    options: Option<Options>,
+}
+
+enum Options {
+    Entity(Pace, Option<Box<units::Call>>, ResumeRequest),
+    Space(Box<WatchRequest>),
 }
 
 fn unit_topic(of: &Address) -> Topic {
@@ -92,15 +100,24 @@ impl Session {
                     id: envelope.id.map(Box::from),
                     topic: topic.of(self.caller.user.0),
                     candidates,
-                    options: Some((pace, watch, past)),
+                    options: Some(Options::Entity(pace, watch, past)),
                 });
             }
+            Request::Watch(request) => self.take_topic_request(TopicRequest {
+                id: envelope.id.map(Box::from),
+                topic: request.topic,
+                candidates: Vec::new(),
+                options: Some(Options::Space(request)),
+            }),
             Request::Unsubscribe { topic, entity } => self.take_topic_request(TopicRequest {
                 id: envelope.id.map(Box::from),
                 topic: topic.of(self.caller.user.0),
                 candidates: candidates(entity.as_deref()),
                 options: None,
             }),
+            Request::Call(call_message) if take::may_wait(call_message) => {
+                self.start_waiting_take(&envelope, call_message, text.len());
+            }
             Request::Call(call_message) => {
                 let permit = match self
                     .shared
@@ -134,6 +151,30 @@ impl Session {
         }
     }
 
+    fn start_waiting_take(&mut self, envelope: &Envelope<'_>, sent: CallMessage<'_>, bytes: usize) {
+        let failure = if bytes > sent.call.bytes_max {
+            let text = format!("a take has at most {} bytes", sent.call.bytes_max);
+            Failure::new(ErrorCode::MessageTooLarge, text)
+        } else if self.waiting_takes() >= TAKES_PER_CONNECTION_MAX {
+            let text = format!(
+                "{TAKES_PER_CONNECTION_MAX} takes are waiting on this connection: open another one"
+            );
+            Failure::retry_after(
+                ErrorCode::Overloaded,
+                text,
+                self.shared.edge.rng.retry_after_ms(),
+            )
+        } else {
+            let work = work::waiting_take(
+                Arc::clone(&self.shared),
+                self.caller,
+                OwnedCall::new(envelope, sent),
+            );
+            return self.watches().takes.push(Box::pin(work));
+        };
+        self.refuse(work::kind_of(&envelope.request), envelope.id, failure);
+    }
+
     /// Checks the rate limits of the IP address and the user, and authorises the request.
     fn admit_request(&self, request: &Request<'_>) -> Result<(), Failure> {
         let (action, call_message) = match request {
@@ -159,7 +200,7 @@ impl Session {
                     None,
                 )
             }
-            Request::Subscribe { .. } => (Action::WATCH, None),
+            Request::Subscribe { .. } | Request::Watch(_) => (Action::WATCH, None),
             // Each command of a batch is checked separately.
             Request::Unsubscribe { .. }
             | Request::Ping
@@ -194,6 +235,11 @@ impl Session {
                 Failure::unexpected("a call was expected"),
             ));
         };
+        if take::may_wait(call_message) {
+            let text =
+                "a take with `wait_ms` would delay the whole batch: send it in its own message";
+            return Err(refuse(envelope.id, Failure::bad_request(text)));
+        }
         match self.admit_request(&envelope.request) {
             Ok(()) => Ok(OwnedCall::new(&envelope, call_message)),
             Err(failure) => Err(refuse(envelope.id, failure)),
@@ -207,7 +253,7 @@ impl Session {
             id: moved.id,
             topic: unit_topic(&moved.watch.to),
             candidates: Vec::new(),
-            options: Some((moved.pace, Some(moved.watch), moved.past)),
+            options: Some(Options::Entity(moved.pace, Some(moved.watch), moved.past)),
         });
         self.resume_topic_requests();
     }
@@ -231,7 +277,7 @@ impl Session {
             candidates,
             options,
         } = request;
-        let Some((pace, watch, past)) = options else {
+        let Some(options) = options else {
             for topic in candidates.into_iter().chain([topic]) {
                 if self.outlet.contains(topic) {
                     self.unsubscribe(topic);
@@ -245,6 +291,14 @@ impl Session {
             let failure = Failure::bad_request("too many subscriptions on one connection");
             return self.refuse(RequestKind::Subscribe, id.as_deref(), failure);
         }
+        let (pace, watch, past) = match options {
+            Options::Entity(pace, watch, past) => (pace, watch, past),
+            Options::Space(request) => {
+                self.watches().stop(topic);
+                let work = work::watch(Arc::clone(&self.shared), self.caller, id, *request);
+                return self.in_flight.push(Box::pin(work));
+            }
+        };
         let subscriber = Subscriber {
             key: (self.caller.user, self.number),
             address: self.caller.address,
@@ -260,6 +314,9 @@ impl Session {
 
     pub(super) fn unsubscribe(&mut self, topic: Topic) {
         self.outlet.remove(topic);
+        if let Some(watches) = &mut self.watches {
+            watches.stop(topic);
+        }
         self.shared
             .hub
             .unregister(topic, (self.caller.user, self.number));

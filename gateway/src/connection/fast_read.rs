@@ -4,6 +4,7 @@
 //! Invariant: the fast path is not used while the library holds part of a message.
 
 use std::io;
+use std::mem::MaybeUninit;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
@@ -14,6 +15,8 @@ use super::transport::ConnectionSocket;
 
 /// The largest frame that takes the fast path.
 pub(super) const SHORT_FRAME_BYTES_MAX: usize = 1 << 10;
+/// One read within a long message. The library's small buffer would cost a system call for every 2 KiB.
+const READ_AHEAD_BYTES: usize = 16 << 10;
 /// The first byte of a text frame that is a whole message, without extensions (RFC 6455, section 5.2).
 const WHOLE_TEXT: u8 = 0x81;
 /// In the second byte: the payload is masked, as every client's must be.
@@ -89,6 +92,23 @@ impl LibrarySocket {
         self.unread = Bytes::copy_from_slice(read);
     }
 
+    /// Fills `buffer`, and stores any further bytes in `unread`, which must be empty.
+    fn poll_read_ahead(
+        &mut self,
+        cx: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        let mut room = [MaybeUninit::uninit(); READ_AHEAD_BYTES];
+        let mut ahead = ReadBuf::uninit(&mut room);
+        ready!(Pin::new(&mut self.socket).poll_read(cx, &mut ahead))?;
+        let read = ahead.filled();
+        let (first, rest) = read.split_at(read.len().min(buffer.remaining()));
+        buffer.put_slice(first);
+        self.unread = Bytes::copy_from_slice(rest);
+        self.held = self.held.saturating_add(read.len());
+        Poll::Ready(Ok(()))
+    }
+
     /// Records that the library returned a message with a payload of `bytes`. Assumes the shortest possible frame header.
     pub(super) fn note_received(&mut self, bytes: usize) {
         let head = match bytes {
@@ -114,6 +134,9 @@ impl AsyncRead for LibrarySocket {
                 self.unread = Bytes::new();
             }
             return Poll::Ready(Ok(()));
+        }
+        if self.held >= SHORT_FRAME_BYTES_MAX {
+            return self.poll_read_ahead(cx, buffer);
         }
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.socket).poll_read(cx, buffer))?;

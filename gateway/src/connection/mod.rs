@@ -29,6 +29,7 @@ mod strays;
 pub(crate) mod tls;
 mod transport;
 mod upgrade;
+mod watches;
 mod work;
 
 pub(crate) use admission::Admission;

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use processing_unit::units::limits::VALUE_BYTES_MAX;
 use tokio::time::{Instant, Sleep};
 use tokio_tungstenite::tungstenite::Message;
 
@@ -22,6 +23,7 @@ use super::in_flight::InFlight;
 use super::inbox::Inbox;
 use super::socket::{Incoming, Socket};
 use super::transport::{ConnectionSocket, Transport};
+use super::watches::Watches;
 use super::work::WorkOutcome;
 use crate::edge::{Quota, Rate, RateLimit};
 use crate::failure::Failure;
@@ -64,6 +66,7 @@ pub(super) struct Session {
     /// Whether the last poll postponed its write. No write is postponed twice.
     has_yielded: bool,
     pub(super) inbox: Option<Box<dyn Inbox>>,
+    pub(super) watches: Option<Box<Watches>>,
     messages: Rate,
     opened: Instant,
     pub(super) last_received: Instant,
@@ -100,6 +103,15 @@ fn open(shared: &Shared, transport: Transport) -> (Arc<Outlet>, ConnectionSocket
     }
 }
 
+/// A message limit that fits the largest value of a space also gets room for the call around it.
+fn with_envelope(bytes_max: usize) -> usize {
+    const ENVELOPE_BYTES: usize = 2 << 10;
+    match bytes_max < VALUE_BYTES_MAX {
+        true => bytes_max,
+        false => bytes_max.max(VALUE_BYTES_MAX + ENVELOPE_BYTES),
+    }
+}
+
 /// Serves an upgraded connection until it ends.
 pub(super) async fn run(
     shared: Arc<Shared>,
@@ -114,7 +126,7 @@ pub(super) async fn run(
         true => shared.settings.message_bytes_max,
         false => shared.settings.message_bytes_max.min(BODY_BYTES_MAX),
     };
-    let socket = Socket::new(stream, read, message_bytes_max).await;
+    let socket = Socket::new(stream, read, with_envelope(message_bytes_max)).await;
     let number = shared.connections.open(Arc::clone(&outlet), caller);
     // Revocation or shutdown may have happened while the connection was being set up.
     if shared.identity.is_revoked(&caller) {
@@ -138,6 +150,7 @@ pub(super) async fn run(
         long_bytes: 0,
         has_yielded: false,
         inbox: None,
+        watches: None,
         messages: Rate::default(),
         opened: now,
         last_received: now,
@@ -146,6 +159,7 @@ pub(super) async fn run(
         shared,
     };
     let ending = poll_fn(|cx| session.poll_run(cx)).await;
+    drop(session.watches.take());
     let Session {
         shared,
         socket,
@@ -228,6 +242,9 @@ impl Session {
                 progressed = true;
                 self.socket.push_text(&message);
             }
+            if let Some(watches) = &mut self.watches {
+                progressed |= watches.poll(cx, &mut self.socket);
+            }
             progressed |= self.take_events();
             // An entry completes many requests at once. All of their replies are built before the first is written, because each
             // write evicts this code from the processor's caches.
@@ -244,7 +261,10 @@ impl Session {
                     // A draining session keeps write ownership of the socket, and waits only for in-flight requests.
                     let is_released = self.outlet.release_writer();
                     progressed |= was_blocked || !(is_released || is_draining);
-                    if is_draining && self.in_flight.len() == 0 && self.socket.waiting() == 0 {
+                    if is_draining
+                        && self.in_flight.len() + self.waiting_takes() == 0
+                        && self.socket.waiting() == 0
+                    {
                         return Poll::Ready(CloseCause::Draining);
                     }
                 }
@@ -294,6 +314,17 @@ impl Session {
             self.wake_at(next);
         }
         Poll::Pending
+    }
+
+    pub(super) fn watches(&mut self) -> &mut Watches {
+        let new = || Box::new(Watches::new(self.caller, &self.outlet));
+        self.watches.get_or_insert_with(new)
+    }
+
+    pub(super) fn waiting_takes(&self) -> usize {
+        self.watches
+            .as_ref()
+            .map_or(0, |watches| watches.takes.len())
     }
 
     fn wake_at(&mut self, due: Instant) {
@@ -381,12 +412,17 @@ impl Session {
         let has_lost_roles = caller.roles.and(self.caller.roles) != caller.roles
             || !sets.includes(caller.unit_roles, self.caller.unit_roles);
         self.caller = caller;
+        if let Some(watches) = &self.watches {
+            *watches.reader.caller.lock() = caller;
+        }
         self.outlet.set_viewer(caller.actor());
         self.end = end_of(&caller, Instant::now());
         self.shared.connections.renew(self.number, caller);
         if self.shared.identity.is_revoked(&caller) {
             self.outlet.end(EndReason::Revoked);
-        } else if has_lost_roles && self.outlet.has_restricted_topics() {
+        } else if has_lost_roles
+            && (self.outlet.has_restricted_topics() || self.waiting_takes() > 0)
+        {
             self.outlet.end(EndReason::Resync);
         }
         // A past deadline fires the timer immediately, even if the loop's cached time is old.
@@ -403,6 +439,13 @@ impl Session {
                 return self.socket.push_text(&reply);
             }
             WorkOutcome::Moved(moved) => return self.move_subscription(*moved),
+            WorkOutcome::Watching(watch, reply) => {
+                self.outlet.detach(watch.topic());
+                self.socket.push_text(&reply);
+                let shared = Arc::clone(&self.shared);
+                self.watches().start(&shared, *watch);
+                return self.resume_topic_requests();
+            }
             WorkOutcome::Opened { topic, result } => (topic, result),
         };
         match result {

@@ -1,10 +1,12 @@
 //! Runs a parsed WebSocket request and produces its reply.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 
 use bytes::Bytes;
 use grid::{REQUEST_LOG, Read};
 use processing_unit::units::{self, Address};
+use serde_json::json;
 use tokio::time::Instant;
 use tracing::Instrument;
 
@@ -18,13 +20,16 @@ use crate::observe::RequestKind;
 use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::frame::Frame;
-use crate::protocol::message::{self, Empty};
+use crate::protocol::message::{self, BatchAnswer, Empty};
 use crate::protocol::owned_call::OwnedCall;
 use crate::protocol::pace::Pace;
 use crate::protocol::request::{CallMessage, Request, Token};
+use crate::protocol::space::WatchRequest;
 use crate::protocol::topic::Topic;
 use crate::quotas::has_staff_role;
 use crate::shared::Shared;
+use crate::spaces::watch::Watch;
+use crate::spaces::within_batch;
 use crate::topics::{Opening, ResumeRequest, Subscriber};
 
 /// The maximum size of a list in a WebSocket reply. Many replies can queue up for a client that does not read.
@@ -40,6 +45,8 @@ pub(crate) enum WorkOutcome {
         result: Result<Opening, Bytes>,
     },
     Moved(Box<Moved>),
+    /// The watch of a space was admitted, with this reply.
+    Watching(Box<Watch>, Bytes),
     /// A token refresh finished. `caller` is `None` if it failed.
     Renewed {
         caller: Option<Caller>,
@@ -60,7 +67,7 @@ pub(crate) struct Moved {
 
 pub(crate) fn kind_of(request: &Request<'_>) -> RequestKind {
     match request {
-        Request::Subscribe { .. } => RequestKind::Subscribe,
+        Request::Subscribe { .. } | Request::Watch(_) => RequestKind::Subscribe,
         Request::Unsubscribe { .. } => RequestKind::Unsubscribe,
         Request::Ping => RequestKind::Ping,
         Request::Authenticate { .. } => RequestKind::Authenticate,
@@ -87,6 +94,16 @@ pub(crate) fn command(
     }
 }
 
+/// Runs a take that may wait. Such takes have their own limit instead of a permit, and their time is no latency.
+pub(crate) async fn waiting_take(
+    shared: Arc<Shared>,
+    caller: Caller,
+    call: OwnedCall,
+) -> WorkOutcome {
+    let result = start(&shared, &caller, &call).await;
+    WorkOutcome::Reply(reply(&shared, &call, result, Instant::now()))
+}
+
 /// The concurrency limit within a batch for callers without a staff role. Each running call takes a few KiB.
 const PUBLIC_CALLS_AT_A_TIME: usize = 32;
 
@@ -103,23 +120,34 @@ pub(crate) async fn batch(
         true => calls.len(),
         false => PUBLIC_CALLS_AT_A_TIME,
     };
-    let (mut answers, mut calls) = (Vec::with_capacity(calls.len()), calls.into_iter());
-    while calls.len() > 0 {
-        let part = calls.by_ref().take(at_a_time).map(|call| async {
-            match call {
-                Ok(call) => {
-                    let started = Instant::now();
-                    let result = start(&shared, &caller, &call).await;
-                    reply(&shared, &call, result, started).payload()
-                }
-                Err(refused) => refused,
-            }
-        });
-        answers.extend(futures_util::future::join_all(part).await);
+    let (mut answers, read_bytes) = (Vec::with_capacity(calls.len()), AtomicUsize::new(0));
+    for part in calls.chunks(at_a_time) {
+        let mut running = Vec::with_capacity(part.len());
+        for call in part {
+            running.push(batched(&shared, &caller, call, &read_bytes));
+        }
+        answers.extend(futures_util::future::join_all(running).await);
     }
     let took = started.elapsed();
     shared.metrics.count(RequestKind::Batch, None, took);
     WorkOutcome::Reply(message::answers(id.as_deref(), &answers))
+}
+
+async fn batched<'a>(
+    shared: &Arc<Shared>,
+    caller: &Caller,
+    request: &'a Result<OwnedCall, Bytes>,
+    read_bytes: &AtomicUsize,
+) -> BatchAnswer<'a> {
+    let request = request.as_ref().map_err(Bytes::clone)?;
+    let (call, started) = (request.message().call, Instant::now());
+    let result = within_batch(call, start(shared, caller, request).await, read_bytes);
+    let kind = RequestKind::Call(call.number);
+    shared.metrics.finished(kind, &result, started.elapsed());
+    match result {
+        Ok(response) => Ok((request.id(), response.json)),
+        Err(failure) => Err(message::error(request.id(), &failure)),
+    }
 }
 
 fn start<'a>(shared: &'a Arc<Shared>, caller: &Caller, call: &'a OwnedCall) -> Work<'a> {
@@ -204,7 +232,7 @@ fn begin<'a>(
     let by = Requester { caller, key };
     let json = raw.json().as_bytes();
     // `begin` rejects a message that is too long for its call without parsing it.
-    if json.len() <= SMALL_BYTES_MAX || json.len() > call.bytes_max {
+    if json.len() <= SMALL_BYTES_MAX || call.has_raw_values || json.len() > call.bytes_max {
         let mut buffer = [0; _];
         let address = call_message.address(&mut buffer)?;
         return call.begin((shared, by), (&address, raw), Read::Linearizable);
@@ -247,6 +275,29 @@ async fn corrected(shared: &Shared, to: &Address, since: Instant) -> Option<Addr
     let grouped = grouped.await.ok()??;
     let current = Address::of(&to.unit, &to.entity, &to.id, grouped).ok()?;
     (current.key != to.key).then_some(current)
+}
+
+pub(crate) async fn watch(
+    shared: Arc<Shared>,
+    caller: Caller,
+    id: Option<Box<str>>,
+    request: WatchRequest,
+) -> WorkOutcome {
+    let (started, topic) = (Instant::now(), request.topic);
+    let result = Watch::open(&shared, caller, request).await;
+    shared
+        .metrics
+        .finished(RequestKind::Subscribe, &result, started.elapsed());
+    match result {
+        Ok(watch) => {
+            let reply = message::reply(id.as_deref(), &json!({"topic_id": topic.id()}));
+            WorkOutcome::Watching(Box::new(watch), reply)
+        }
+        Err(failure) => WorkOutcome::Opened {
+            topic,
+            result: Err(message::error(id.as_deref(), &failure)),
+        },
+    }
 }
 
 pub(crate) async fn subscribe(

@@ -132,7 +132,13 @@ static ROUTE_RULES: &[RouteRule] = &[
     (Method::GET, "/v1/units/{unit}", Action::WATCH),
     (Method::GET, "/v1/units/{unit}/openapi.json", Action::WATCH),
     (Method::GET, "/v1/units/{unit}/asyncapi.json", Action::WATCH),
+    // Each space then checks its own roles.
+    (Method::GET, "/v1/spaces/*", Action::WATCH),
+    (Method::PUT, SPACE_ENTRY, Action::WATCH),
+    (Method::PATCH, SPACE_ENTRY, Action::WATCH),
+    (Method::DELETE, SPACE_ENTRY, Action::WATCH),
 ];
+const SPACE_ENTRY: &str = "/v1/spaces/{space}/entries/{*key}";
 
 /// The permission for a method of a route. A pattern that ends in `*` covers all routes with that prefix.
 pub type RouteRule = (Method, &'static str, Action);

@@ -70,15 +70,33 @@ fields! {
 
 impl<'a> Fields<'a> {
     /// Fills in the fields of a message.
-    pub(super) fn read(&mut self, message: &'a str) -> Result<(), String> {
-        shape::check(message.as_bytes()).map_err(|error| error.to_string())?;
+    pub(super) fn read(&mut self, message: &'a str, is_in_batch: bool) -> Result<(), String> {
+        // The parser skips unknown and raw values without recursion, so their shape can be checked afterwards.
         let mut parser = serde_json::Deserializer::from_str(message);
         let parsed = parser
             .deserialize_map(&mut *self)
             .and_then(|()| parser.end());
+        if parsed.is_err() || !self.is_checked_later(is_in_batch) {
+            shape::check(message.as_bytes()).map_err(|error| error.to_string())?;
+        }
         parsed.map_err(|error| match self.error {
             Some(named) if error.is_data() => named.to_owned(),
             _ => shape::reason(&error),
         })
+    }
+
+    /// Whether the message's only payload has its own check: the calls of a batch, or the values of a space, which may nest deeper.
+    fn is_checked_later(&self, is_in_batch: bool) -> bool {
+        let has_payload = match self.kind.as_ref().map(Text::as_str) {
+            Some("batch") => !is_in_batch && self.calls.is_some(),
+            Some(kind) => kind.starts_with("space_") && self.data.is_some(),
+            None => false,
+        };
+        let optional = [
+            self.id.is_some(),
+            self.key.is_some(),
+            self.traceparent.is_some(),
+        ];
+        has_payload && self.count == 2 + optional.into_iter().map(usize::from).sum::<usize>()
     }
 }

@@ -109,10 +109,15 @@ pub(crate) fn reply<T: Serialize>(id: Option<&str>, data: &T) -> Bytes {
     })
 }
 
+/// The parts of a success reply that precede its data.
+fn reply_head(id: Option<&str>) -> [&[u8]; 4] {
+    let (name, id) = id.map_or(("", ""), |id| (r#","id":"#, id));
+    [r#"{"type":"reply""#, name, id, r#","data":"#].map(str::as_bytes)
+}
+
 /// A success reply whose data is already serialised.
 pub(crate) fn reply_of(id: Option<&str>, json: &[u8]) -> Frame {
-    let (name, id) = id.map_or(("", ""), |id| (r#","id":"#, id));
-    let head = [r#"{"type":"reply""#, name, id, r#","data":"#].map(str::as_bytes);
+    let head = reply_head(id);
     Frame::pooled(&[head[0], head[1], head[2], head[3], json, b"}"])
 }
 
@@ -127,11 +132,29 @@ pub fn error(id: Option<&str>, failure: &Failure) -> Bytes {
     })
 }
 
+/// The request ID and data of a success reply, or a whole error reply.
+pub(crate) type BatchAnswer<'a> = Result<(Option<&'a str>, Vec<u8>), Bytes>;
+
 /// The reply to a batch. Each entry has the same form as a standalone reply.
-pub(crate) fn answers(id: Option<&str>, answers: &[Bytes]) -> Frame {
-    let answers: Vec<&[u8]> = answers.iter().map(|answer| &answer[..]).collect();
-    let data = [&b"{\"answers\":["[..], &answers.join(&b','), b"]}"];
-    reply_of(id, &data.concat())
+pub(crate) fn answers(id: Option<&str>, answers: &[BatchAnswer<'_>]) -> Frame {
+    let mut parts: Vec<&[u8]> = Vec::with_capacity(7 * (answers.len() + 1));
+    parts.extend(reply_head(id));
+    parts.push(br#"{"answers":["#);
+    for (position, answer) in answers.iter().enumerate() {
+        if position > 0 {
+            parts.push(b",");
+        }
+        match answer {
+            Ok((id, json)) => {
+                parts.extend(reply_head(*id));
+                parts.push(json);
+                parts.push(b"}");
+            }
+            Err(error) => parts.push(error),
+        }
+    }
+    parts.push(b"]}}");
+    Frame::pooled(&parts)
 }
 
 /// A topic message without any of the optional metadata.

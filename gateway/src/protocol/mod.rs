@@ -14,6 +14,7 @@ pub mod page;
 pub mod request;
 pub mod schema;
 pub mod shape;
+pub mod space;
 pub mod text;
 pub mod topic;
 pub(crate) mod type_errors;

@@ -12,6 +12,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::envelope_fields::Fields;
 use super::misplaced::{self, EffectiveRequest, KnownFields, Place};
 use super::pace::{Pace, UpdatesPerS};
+use super::space::WatchRequest;
 use super::text::Text;
 use super::topic::Topic;
 use crate::calls::{self, Call, CallTable, RawRequest};
@@ -49,6 +50,8 @@ pub enum Request<'a> {
         /// For a topic of a deployed unit.
         entity: Option<Box<Address>>,
     },
+    /// A subscription to a space.
+    Watch(Box<WatchRequest>),
     Unsubscribe {
         topic: Topic,
         entity: Option<Box<Address>>,
@@ -137,8 +140,16 @@ struct OnlyId<'a> {
 impl<'a> Envelope<'a> {
     /// Parses a text message. The error includes the request ID whenever the JSON itself is well-formed.
     pub fn read(text: &'a str, table: &'static CallTable) -> Result<Self, BadMessage<'a>> {
+        Self::parse(text, table, false)
+    }
+
+    fn parse(
+        text: &'a str,
+        table: &'static CallTable,
+        is_in_batch: bool,
+    ) -> Result<Self, BadMessage<'a>> {
         let mut fields = Fields::default();
-        fields.read(text).map_err(|reason| {
+        fields.read(text, is_in_batch).map_err(|reason| {
             let id = serde_json::from_str::<OnlyId<'_>>(text)
                 .ok()
                 .and_then(|only| only.id)
@@ -193,6 +204,16 @@ impl<'a> Fields<'a> {
         table: &'static CallTable,
     ) -> Result<Request<'a>, String> {
         Ok(match required(self.kind.take(), "type")?.as_str() {
+            "subscribe" if self.is_of_space() => {
+                Request::Watch(Box::new(WatchRequest::read(message)?))
+            }
+            "unsubscribe" if self.is_of_space() => Request::Unsubscribe {
+                topic: match self.topic_id {
+                    Some(id) => Topic::Declared(units::SPACE_TOPIC, id),
+                    None => WatchRequest::read(message)?.topic,
+                },
+                entity: None,
+            },
             "subscribe" => Request::Subscribe {
                 topic: self.checked_topic(message, table)?,
                 entity: self.entity()?.map(Box::new),
@@ -233,6 +254,10 @@ impl<'a> Fields<'a> {
                 })
             }
         })
+    }
+
+    fn is_of_space(&self) -> bool {
+        self.topic.as_ref().map(Text::as_str) == Some(units::SPACE_TOPIC)
     }
 
     fn traceparent(&self) -> Option<&'a str> {
@@ -360,7 +385,7 @@ fn batch<'a>(
         ));
     }
     let read = |call: &&'a RawValue| {
-        let envelope = Envelope::read(call.get(), table)?;
+        let envelope = Envelope::parse(call.get(), table, true)?;
         match &envelope.request {
             Request::Call(called) if called.call.may_be_batched() => Ok(envelope),
             _ => Err(BadMessage {

@@ -73,8 +73,10 @@ impl Hub {
                 Ok(slice) => {
                     ahead_since = None;
                     if !std::mem::replace(&mut has_begun, true) {
-                        self.registry(partition)
-                            .restart(start.map_or(slice.upto_index, |start| start.index));
+                        self.restart(
+                            partition,
+                            start.map_or(slice.upto_index, |start| start.index),
+                        );
                     }
                     self.dispatch(partition, &slice).await;
                     let mut registry = self.registry(partition);
@@ -90,13 +92,19 @@ impl Hub {
                 Err(error @ (FeedError::CursorTooOld | FeedError::CursorAhead)) => {
                     tracing::warn!(%partition, %error, "this node's feed restarts; its subscribers resume");
                     keys.confirm(0);
-                    self.registry(partition).restart(0);
+                    self.restart(partition, 0);
                     return tokio::time::sleep(Duration::from_millis(FEED_RETRY_MS)).await;
                 }
             }
             tokio::time::sleep(Duration::from_millis(FEED_RETRY_MS)).await;
             feed = client.follow_keys(partition, feed.position().filter(|_| has_begun), keys);
         }
+    }
+
+    fn restart(&self, partition: PartitionId, index: u64) {
+        let mut registry = self.registry(partition);
+        registry.restart(index);
+        self.spaces.report_gap(partition);
     }
 
     async fn publish(&self, partition: PartitionId, pace: Pace, throttle: &mut Throttle) {
@@ -119,9 +127,15 @@ impl Hub {
             let dispatches = {
                 let mut registry = self.registry(partition);
                 registry.dispatch(batch);
+                self.spaces
+                    .dispatch(self.source.codec().kind(), partition, batch);
                 registry.take_dispatches()
             };
             self.deliver(dispatches).await;
+        }
+        // The watches' tasks must get to empty their backlogs while the feed catches up.
+        if !slice.batches.is_empty() && !self.spaces.is_empty() {
+            tokio::task::yield_now().await;
         }
     }
 }

@@ -1,24 +1,32 @@
 //! The hub's state: each partition's subscribers, and the locks that coalesce their queries to the grid.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+use std::time::Duration;
 
 use bytes::Bytes;
 use grid::{FeedKeys, GridError, KeyLease};
-use grid_core::PartitionId;
+use grid_core::{Cursor, PartitionId};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Mutex as AsyncMutex, MutexGuard as AsyncMutexGuard};
 use uuid::Uuid;
 
 use super::outlet::Outlet;
+use super::rankings::Rankings;
 use super::registry::Registry;
 use super::source::TopicSource;
+use super::spaces::SpaceListeners;
 use super::subscribers::SubscriberKey;
+use super::takers::TakerQueues;
 use crate::edge::Edge;
 use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::observe::Metrics;
 use crate::protocol::topic::Topic;
 use crate::tasks::Tasks;
+
+/// How often a feed that is behind a read is asked for its position.
+const REACH_POLL: Duration = Duration::from_millis(10);
 
 /// This gateway's subscribers, and the dependencies for notifying them.
 #[derive(Debug)]
@@ -31,6 +39,10 @@ pub struct Hub {
     /// The minimum interval between state updates.
     pub state_interval_ms: u64,
     pub(super) changes_received: metrics::Counter,
+    pub(crate) spaces: Arc<SpaceListeners>,
+    pub(crate) takers: Mutex<TakerQueues>,
+    pub(crate) rankings: Rankings,
+    pub(crate) waiting_takes: AtomicUsize,
     partitions: Vec<Partition>,
 }
 
@@ -68,6 +80,10 @@ impl Hub {
             tasks: tasks.clone(),
             state_interval_ms,
             changes_received: metrics::counter!("gateway_feed_changes_total"),
+            spaces: Arc::default(),
+            takers: Mutex::default(),
+            rankings: Rankings::default(),
+            waiting_takes: AtomicUsize::new(0),
             partitions: grid.layout.iter().map(partition).collect(),
             source,
         })
@@ -98,11 +114,41 @@ impl Hub {
     /// `unavailable` if no replica serves the feed within the request timeout.
     pub(super) async fn follow_topic(&self, topic: Topic) -> Result<KeyLease, Failure> {
         let partition = self.grid.layout.partition_of(topic.id());
-        let lease = self.partition(partition).keys.lease(topic.id());
+        self.follow_key(partition, topic.id()).await
+    }
+
+    /// See [`Self::follow_topic`].
+    pub(crate) async fn follow_key(
+        &self,
+        partition: PartitionId,
+        key: Uuid,
+    ) -> Result<KeyLease, Failure> {
+        let lease = self.partition(partition).keys.lease(key);
         match tokio::time::timeout_at(self.grid.deadline().into(), lease.confirmed()).await {
             Ok(()) => Ok(lease),
             Err(_) => Err(GridError::Unavailable.into()),
         }
+    }
+
+    /// Waits until a followed partition's changes have been dispatched up to a position.
+    pub(crate) async fn reach(&self, position: Cursor) -> Result<(), Failure> {
+        let is_behind = || self.registry(position.partition).cursor().index < position.index;
+        let reaching = async {
+            while is_behind() {
+                // A filtered feed without events reports its position only when it confirms a key.
+                let key = Uuid::from_u128(self.edge.rng.unique());
+                self.partition(position.partition)
+                    .keys
+                    .lease(key)
+                    .confirmed()
+                    .await;
+                if is_behind() {
+                    tokio::time::sleep(REACH_POLL).await;
+                }
+            }
+        };
+        let reached = tokio::time::timeout_at(self.grid.deadline().into(), reaching).await;
+        reached.map_err(|_| GridError::Unavailable.into())
     }
 
     /// One message with all changes that a slow subscriber has missed.

@@ -21,15 +21,18 @@ mod follower;
 mod hub;
 mod outlet;
 pub mod past;
+pub(crate) mod rankings;
 mod readmission;
 pub mod registry;
 pub mod ring;
 pub mod source;
+pub(crate) mod spaces;
 pub mod state;
 mod stream;
 pub mod subscribe;
 pub mod subscribers;
 pub mod subscription;
+pub(crate) mod takers;
 mod units;
 
 pub use hub::Hub;

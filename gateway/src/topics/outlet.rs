@@ -212,6 +212,11 @@ impl Outlet {
         Some(due)
     }
 
+    /// Completes the opening of a subscription whose messages bypass the outlet.
+    pub(crate) fn detach(&self, topic: Topic) {
+        self.state.lock().subscriptions.detach(topic);
+    }
+
     pub(crate) fn is_opening(&self, topic: Topic) -> bool {
         self.state.lock().subscriptions.is_opening(topic)
     }

@@ -3,55 +3,102 @@
 //!
 //! Topics take turns, one caller at a time, so a large audience delays no other topic's check.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
+use grid::Read;
 use grid_core::PartitionId;
-use processing_unit::units::Outcome;
-use processing_unit::units::limits::CALLS_FUEL_PER_MS;
+use processing_unit::units::{Answer, Limits, Outcome, Query};
 
 use super::hub::Hub;
 use super::units::{Check, run_watch};
 use crate::protocol::topic::Topic;
+use crate::units::query;
 
 /// The least time between two checks of one subscriber.
 const SCAN_PERIOD: Duration = Duration::from_millis(500);
 /// The checks use at most one part in this many of a unit's share for queries.
 const SHARE_DIVISOR: u64 = 5;
-/// The cost of a query apart from its handler.
-const QUERY_FUEL: u64 = 40_000;
+/// The least time between two checks in a partition.
+const CHECK_PAUSE: Duration = Duration::from_millis(2);
 /// A subscriber whose check finds the share used up for this long must subscribe again.
 const UNVERIFIED_MAX: Duration = Duration::from_secs(30);
 
-#[derive(Default)]
 struct Round {
     checks: Vec<Check>,
     busy_since: Option<Instant>,
 }
 
+/// The rounds of one unit. Each unit pauses by itself, so that a small share delays no other unit.
+struct UnitRounds {
+    rounds: VecDeque<(Topic, Round)>,
+    limits: Limits,
+    ready_at: Instant,
+}
+
+fn pause_after(fuel: u64, limits: &Limits) -> Duration {
+    Duration::from_millis(fuel * SHARE_DIVISOR / limits.call_share())
+}
+
 impl Hub {
     /// Never returns.
     pub(super) async fn readmit_watchers(&self, partition: PartitionId) {
-        let mut rounds: BTreeMap<Topic, Round> = BTreeMap::new();
+        let mut units: BTreeMap<String, UnitRounds> = BTreeMap::new();
         loop {
+            self.start_rounds(partition, &mut units);
+            Box::pin(self.read_limits(&mut units)).await;
             let next_scan = Instant::now() + SCAN_PERIOD;
-            let due = self
-                .registry(partition)
-                .due_checks(|topic| !rounds.contains_key(topic));
-            for (topic, checks) in due {
-                rounds.entry(topic).or_default().checks = checks;
-            }
-            while !rounds.is_empty() && Instant::now() < next_scan {
-                for (topic, round) in &mut rounds {
-                    let fuel = QUERY_FUEL + self.check_next(*topic, round).await;
-                    tokio::time::sleep(Duration::from_millis(
-                        fuel * SHARE_DIVISOR / CALLS_FUEL_PER_MS,
-                    ))
-                    .await;
+            while let Some(unit) = next_unit(&mut units, next_scan) {
+                tokio::time::sleep_until(unit.ready_at.into()).await;
+                let Some((topic, mut round)) = unit.rounds.pop_front() else {
+                    break;
+                };
+                let fuel = self.check_next(topic, &mut round).await;
+                unit.ready_at = Instant::now() + pause_after(fuel, &unit.limits);
+                if !round.checks.is_empty() {
+                    unit.rounds.push_back((topic, round));
                 }
-                rounds.retain(|_, round| !round.checks.is_empty());
+                tokio::time::sleep(CHECK_PAUSE).await;
             }
             tokio::time::sleep_until(next_scan.into()).await;
+        }
+    }
+
+    fn start_rounds(&self, partition: PartitionId, units: &mut BTreeMap<String, UnitRounds>) {
+        let now = Instant::now();
+        units.retain(|_, unit| !unit.rounds.is_empty() || unit.ready_at > now);
+        let running = units.values().flat_map(|unit| &unit.rounds);
+        let running: BTreeSet<Topic> = running.map(|(topic, _)| *topic).collect();
+        let due = self
+            .registry(partition)
+            .due_checks(|topic| !running.contains(topic));
+        for (topic, checks) in due {
+            let Some(name) = checks.first().map(|check| check.call.to.unit.clone()) else {
+                continue;
+            };
+            let unit = units.entry(name).or_insert(UnitRounds {
+                rounds: VecDeque::new(),
+                limits: Limits::default(),
+                ready_at: now,
+            });
+            let busy_since = None;
+            unit.rounds.push_back((topic, Round { checks, busy_since }));
+        }
+    }
+
+    /// Reads the shares that operators have set. The known ones stay if no replica answers.
+    async fn read_limits(&self, units: &mut BTreeMap<String, UnitRounds>) {
+        let first = units.values().find_map(|unit| unit.rounds.front());
+        let Some(home) = first.map(|(topic, _)| topic.id()) else {
+            return;
+        };
+        let answer = query(&self.grid, Query::Status { home }, Read::Stale).await;
+        if let Ok((Answer::Status(statuses), _)) = answer {
+            for status in statuses {
+                if let Some(unit) = units.get_mut(&status.unit) {
+                    unit.limits = status.limits;
+                }
+            }
         }
     }
 
@@ -82,5 +129,28 @@ impl Hub {
                 .disconnect(topic, &check.subscribers),
         }
         called.fuel
+    }
+}
+
+/// The unit whose turn comes first, if that is before `until`.
+fn next_unit(units: &mut BTreeMap<String, UnitRounds>, until: Instant) -> Option<&mut UnitRounds> {
+    let waiting = units.values_mut().filter(|unit| !unit.rounds.is_empty());
+    let first = waiting.min_by_key(|unit| unit.ready_at)?;
+    (first.ready_at < until).then_some(first)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn checks_use_a_fifth_of_the_share_that_the_operator_has_set() {
+        for (call_share, pause_ms) in [(None, 50), (Some(1_000), 5_000), (Some(1_000_000), 5)] {
+            let limits = Limits {
+                call_share,
+                ..Limits::default()
+            };
+            assert_eq!(pause_after(1_000_000, &limits).as_millis(), pause_ms);
+        }
     }
 }

@@ -318,7 +318,9 @@ impl Registry {
             }
             units::Change::Activated(_) => UNIT_TOPICS,
             units::Change::Stored(row) => topic(row.of.key)..=topic(row.of.key),
-            units::Change::Event(_) | units::Change::Deployed(_) => return,
+            units::Change::Event(_) | units::Change::Deployed(_) | units::Change::Space(_) => {
+                return;
+            }
         };
         for (_, stream) in self.streams.range_mut(affected) {
             stream.changed = cursor;

@@ -58,6 +58,8 @@ enum Stage {
         sent_index: u64,
         is_behind: bool,
     },
+    /// The watch of a space, whose own task sends its messages.
+    Detached,
 }
 
 #[derive(Debug)]
@@ -144,6 +146,12 @@ impl Subscriptions {
         Some(due)
     }
 
+    pub(crate) fn detach(&mut self, topic: Topic) {
+        if let Some(place) = self.position(topic) {
+            self.entries[place].stage = Stage::Detached;
+        }
+    }
+
     pub(crate) fn is_opening(&self, topic: Topic) -> bool {
         self.position(topic)
             .is_some_and(|place| matches!(self.entries[place].stage, Stage::Opening { .. }))
@@ -160,7 +168,7 @@ impl Subscriptions {
     /// Every topic with the cursor up to which the client has all events; `None` while it is opening.
     pub(crate) fn cursors(&self) -> Vec<(Topic, Option<Cursor>)> {
         let cursor = |stage: &Stage| match stage {
-            Stage::Opening { .. } => None,
+            Stage::Opening { .. } | Stage::Detached => None,
             Stage::Live {
                 after,
                 sent_index,
@@ -181,6 +189,7 @@ impl Subscriptions {
             return DeliveryAction::Nothing;
         };
         match &mut self.entries[place].stage {
+            Stage::Detached => DeliveryAction::Nothing,
             Stage::Opening { held } if held.len() >= held_max => DeliveryAction::TooSlow,
             Stage::Opening { held } => {
                 held.push(Arc::clone(delivery));

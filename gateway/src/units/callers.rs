@@ -5,7 +5,7 @@ use std::time::Duration;
 use grid_core::PartitionId;
 use processing_unit::LEVEL_LARGE_UNITS;
 use processing_unit::units::limits::OWN_ROLES_MAX;
-use processing_unit::units::{self, Roles};
+use processing_unit::units::{self, Limits, Roles};
 use uuid::Uuid;
 
 use super::catalog::KnownUnit;
@@ -16,12 +16,15 @@ use crate::shared::Shared;
 
 /// The longest time for which a response waits while the unit's quotas are read again.
 const REFRESH_WAIT: Duration = Duration::from_millis(250);
+/// One account's hourly quotas in a space. The caller is often a server that works for many users.
+const SPACE_QUOTA_COMMANDS: u64 = 1_000_000;
+const SPACE_QUOTA_BYTES: u64 = 1 << 30;
 
 /// The user ID, the built-in roles and the unit's own roles.
 type UnitCaller = (Option<Uuid>, Roles, Vec<String>);
 
 /// A guest who came by an emailed link counts as anonymous.
-pub(super) fn identity(
+pub(crate) fn identity(
     shared: &Shared,
     caller: &Caller,
     unit: &str,
@@ -58,33 +61,46 @@ pub(super) fn identity(
     Ok((Some(caller.user.0), roles, own))
 }
 
+/// Fills in a space's default quotas.
+pub(crate) fn with_space_quotas(limits: Limits) -> Limits {
+    Limits {
+        quota_commands: limits.quota_commands.or(Some(SPACE_QUOTA_COMMANDS)),
+        quota_bytes: limits.quota_bytes.or(Some(SPACE_QUOTA_BYTES)),
+        ..limits
+    }
+}
+
 /// Counts a command with an input of this length. It is not refunded, since a rejected command is a log entry too.
-pub(super) async fn charge(
+pub(crate) async fn charge(
     shared: &Shared,
     caller: Caller,
     unit: &KnownUnit,
     input_bytes: usize,
 ) -> Result<(), Failure> {
     let name = &unit.manifest.name;
+    let (kind, limits) = match unit.space {
+        Some(_) => ("space", with_space_quotas(unit.limits)),
+        None => ("unit", unit.limits),
+    };
     let usage = |meter, amount, hourly| Usage {
         unit: UnitQuota::new(name, hourly),
         ..Usage::of(meter, amount)
     };
     let advise = |failure: Failure| Failure {
         message: format!(
-            "{}; an operator sets it with `grid unit limits {name}`",
+            "{}; an operator sets it with `grid {kind} limits {name}`",
             failure.message
         )
         .into(),
         ..failure
     };
-    let one = usage(Meter::UnitCommands, 1, unit.limits.quota_commands);
+    let one = usage(Meter::UnitCommands, 1, limits.quota_commands);
     let command = quotas::charge(shared, caller, one).await.map_err(advise)?;
     if input_bytes > FREE_BYTES {
         let bytes = usage(
             Meter::UnitCommandBytes,
             input_bytes - FREE_BYTES,
-            unit.limits.quota_bytes,
+            limits.quota_bytes,
         );
         let charged = quotas::charge(shared, caller, bytes).await;
         command.settle(charged).map_err(advise)?;
@@ -93,7 +109,7 @@ pub(super) async fn charge(
 }
 
 /// Reads the unit's quotas again for later commands. The old ones stay if that fails.
-pub(super) async fn refresh_quotas(shared: &Shared, unit: &KnownUnit, partition: PartitionId) {
+pub(crate) async fn refresh_quotas(shared: &Shared, unit: &KnownUnit, partition: PartitionId) {
     let lookup = shared
         .units
         .fetch(&shared.grid, &unit.manifest.name, partition);

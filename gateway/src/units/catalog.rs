@@ -1,4 +1,4 @@
-//! The gateway's cache of deployed units. It lets the gateway refuse a call before the log: one that names no handler, lacks a
+//! The gateway's cache of deployed units and spaces. It lets the gateway refuse a call before the log: one that names no handler, lacks a
 //! role, or exceeds the unit's share. The partition checks every call again, so a stale entry admits nothing wrongly.
 
 use std::collections::BTreeMap;
@@ -14,12 +14,13 @@ use processing_unit::LEVEL_UNITS;
 use processing_unit::messages::{Answer, DomainQuery};
 use processing_unit::units::limits::UNITS_MAX;
 use processing_unit::units::manifest::{ItemManifest, Manifest};
+use processing_unit::units::spaces::Space;
 use processing_unit::units::{
     self, Address, Interface, Json, Kind, Limits, Outcome, Query, VersionInfo,
 };
 use uuid::Uuid;
 
-use super::outcomes::{OUTCOMES, outcome_index};
+use super::outcomes::{OUTCOMES, Tally, tally_of};
 use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::protocol::code::ErrorCode;
@@ -66,8 +67,10 @@ pub(crate) fn manifest_of(version: &VersionInfo) -> Result<Manifest, Failure> {
 
 /// A unit's active version, as some partition has reported it.
 #[derive(Debug)]
-pub(super) struct KnownUnit {
-    pub(super) version: u32,
+pub(crate) struct KnownUnit {
+    pub(crate) version: u32,
+    /// `None` for a unit with a module.
+    pub(crate) space: Option<Arc<Space>>,
     pub(super) manifest_json: Json,
     pub(super) manifest: Manifest,
     pub(super) interface: Interface,
@@ -89,10 +92,18 @@ impl KnownUnit {
         checked_at: Instant,
     ) -> Result<Self, Failure> {
         let manifest = manifest_of(&active)?;
+        let space = manifest
+            .space
+            .as_ref()
+            .map(|_| Space::of_manifest(&active.manifest));
+        let space = space
+            .transpose()
+            .map_err(|_| Failure::unexpected("a stored definition is invalid"))?;
         let unit = &manifest.name;
         let counter = |kind: Kind, outcome| metrics::counter!("grid_unit_calls_total", "unit" => unit.clone(), "kind" => kind.name(), "outcome" => outcome);
         Ok(Self {
             version: active.version,
+            space: space.map(Arc::new),
             manifest_json: active.manifest,
             interface: manifest.interface(),
             limits,
@@ -105,7 +116,17 @@ impl KnownUnit {
         })
     }
 
-    pub(super) fn is_recent(&self) -> bool {
+    pub(super) fn require_unit(&self) -> Result<(), Failure> {
+        match &self.space {
+            None => Ok(()),
+            Some(space) => Err(Failure::not_found(format!(
+                "`{0}` is a space, not a unit: see /v1/spaces/{0}",
+                space.name
+            ))),
+        }
+    }
+
+    pub(crate) fn is_recent(&self) -> bool {
         self.checked_at.lock().elapsed() < RECENT
     }
 
@@ -124,6 +145,7 @@ impl KnownUnit {
         kind: Kind,
         name: &str,
     ) -> Result<(usize, usize), Failure> {
+        self.require_unit()?;
         let (entity, declared) = self
             .interface
             .entity(&to.entity)
@@ -154,8 +176,12 @@ impl KnownUnit {
     }
 
     pub(super) fn count(&self, kind: Kind, outcome: &Outcome, fuel: u64) {
-        self.calls[usize::from(kind != Kind::Command)][outcome_index(outcome)].increment(1);
+        self.tally(kind, tally_of(outcome));
         self.fuel.increment(fuel);
+    }
+
+    pub(crate) fn tally(&self, kind: Kind, tally: Tally) {
+        self.calls[usize::from(kind != Kind::Command)][tally as usize].increment(1);
     }
 }
 
@@ -180,11 +206,11 @@ impl Catalog {
         }
     }
 
-    pub(super) fn cached(&self, unit: &str) -> Option<Arc<KnownUnit>> {
+    pub(crate) fn cached(&self, unit: &str) -> Option<Arc<KnownUnit>> {
         self.known.read().get(unit).cloned()
     }
 
-    pub(super) fn forget(&self, unit: &str) {
+    pub(crate) fn forget(&self, unit: &str) {
         self.known.write().remove(unit);
     }
 
@@ -211,10 +237,11 @@ impl Catalog {
             None => self.fetch_for(grid, of).await,
         };
         match found {
-            Ok(unit) => Ok(unit
-                .manifest
-                .entity(&of.entity)
-                .map(|entity| entity.grouped)),
+            Ok(unit) => {
+                unit.require_unit()?;
+                let entity = unit.manifest.entity(&of.entity);
+                Ok(entity.map(|entity| entity.grouped))
+            }
             Err(failure) if failure.code == ErrorCode::NotFound => Ok(None),
             Err(failure) => Err(failure),
         }
@@ -231,7 +258,7 @@ impl Catalog {
     }
 
     /// Like [`Self::fetch`], from a following partition if `first` does not answer.
-    pub(super) async fn fetch_any(
+    pub(crate) async fn fetch_any(
         &self,
         grid: &Grid,
         unit: &str,

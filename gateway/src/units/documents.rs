@@ -7,6 +7,7 @@ mod http;
 mod pages;
 mod schemas;
 mod socket;
+mod space;
 #[cfg(test)]
 mod tests;
 
@@ -16,6 +17,7 @@ use serde_json::{Value, json};
 
 pub(crate) use http::{openapi, takes_text};
 pub(crate) use socket::asyncapi;
+pub(crate) use space::space_openapi;
 
 const IDEMPOTENCY_KEY: &str =
     "Repeating a command with the same key returns the first response, and changes nothing.";

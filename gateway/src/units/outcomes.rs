@@ -19,7 +19,7 @@ pub(super) fn busy(reason: &str, wait_ms: u64) -> Failure {
     Failure::retry_after(ErrorCode::Overloaded, text, wait_ms.max(RETRY_AFTER_MS_MIN))
 }
 
-pub(super) fn denied(message: String, roles: Roles) -> Failure {
+pub(crate) fn denied(message: String, roles: Roles) -> Failure {
     match roles.has(Role::User) {
         true => Failure::new(ErrorCode::Forbidden, message),
         false => Failure::new(ErrorCode::Unauthenticated, message),
@@ -64,11 +64,19 @@ pub(super) fn failure_of(outcome: Outcome, wait_ms: u64, unit: &str, roles: Role
 pub(super) const OUTCOMES: [&str; 4] = ["ok", "rejected", "failed", "busy"];
 
 /// An index into [`OUTCOMES`].
-pub(super) const fn outcome_index(outcome: &Outcome) -> usize {
+#[derive(Clone, Copy)]
+pub(crate) enum Tally {
+    Ok,
+    Rejected,
+    Failed,
+    Busy,
+}
+
+pub(super) const fn tally_of(outcome: &Outcome) -> Tally {
     match outcome {
-        Outcome::Done(_) => 0,
-        Outcome::Rejected { .. } | Outcome::Unknown(_) => 1,
-        Outcome::Failed(_) => 2,
-        Outcome::Busy(_) => 3,
+        Outcome::Done(_) => Tally::Ok,
+        Outcome::Rejected { .. } | Outcome::Unknown(_) => Tally::Rejected,
+        Outcome::Failed(_) => Tally::Failed,
+        Outcome::Busy(_) => Tally::Busy,
     }
 }

@@ -143,6 +143,7 @@ async fn list(shared: SharedState) -> HttpResult {
     }
     let active = found
         .iter()
+        .filter(|one| !one.is_space)
         .filter_map(|one| Some(json!({"unit": one.unit, "version": one.version?})));
     ok(&json!({"units": active.collect::<Vec<_>>()}))
 }
@@ -150,10 +151,12 @@ async fn list(shared: SharedState) -> HttpResult {
 async fn current(shared: &Shared, unit: UnitPath) -> Result<Arc<KnownUnit>, Failure> {
     let unit = unit.map(|Path(unit)| unit).unwrap_or_default();
     units::check_name(&unit).map_err(Failure::bad_request)?;
-    shared
+    let known = shared
         .units
         .fetch_any(&shared.grid, &unit, PartitionId(0))
-        .await
+        .await?;
+    known.require_unit()?;
+    Ok(known)
 }
 
 async fn describe(shared: SharedState, unit: UnitPath) -> HttpResult {

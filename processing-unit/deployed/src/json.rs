@@ -90,11 +90,26 @@ impl Serialize for Json {
     }
 }
 
+/// Copies a text once, without a `String` in between.
+struct SharedText;
+
+impl serde::de::Visitor<'_> for SharedText {
+    type Value = Arc<str>;
+
+    fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("a string")
+    }
+
+    fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<Arc<str>, E> {
+        Ok(text.into())
+    }
+}
+
 impl<'de> Deserialize<'de> for Json {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Ok(Self(match deserializer.is_human_readable() {
             true => Box::<RawValue>::deserialize(deserializer)?.get().into(),
-            false => String::deserialize(deserializer)?.into(),
+            false => deserializer.deserialize_string(SharedText)?,
         }))
     }
 }
@@ -111,7 +126,15 @@ fn quoted_prefix(text: &str) -> Scanned<(&str, bool)> {
     if !text.starts_with('"') {
         return Err(INVALID);
     }
-    let (mut end, mut has_escapes) = (1, false);
+    // Without branches, a block is tested with a few vector instructions.
+    let is_special = |byte: u8| (byte == b'"') | (byte == b'\\') | (byte < 0x20);
+    let (blocks, _) = text.as_bytes()[1..].as_chunks::<16>();
+    let plain = blocks.iter().take_while(|block| {
+        !block
+            .iter()
+            .fold(false, |any, byte| any | is_special(*byte))
+    });
+    let (mut end, mut has_escapes) = (1 + 16 * plain.count(), false);
     loop {
         match text.as_bytes().get(end).ok_or(INVALID)? {
             b'"' => return Ok((&text[..=end], has_escapes)),

@@ -11,6 +11,8 @@
 //! | [`manifest`], [`compatibility`] | a module's description with JSON Schemas, and the check of a new version against the last |
 //! | [`ordering`] | the keys and ranges of indexes |
 //! | `runtime` | runs one handler, and buffers its effects |
+//! | [`spaces`] | units without a module, which hold JSON entries by key |
+//! | `validation` | checks values against a JSON Schema |
 //! | `state` | a partition's units and entities: deployment, migration, timers, messages and shares of time |
 //!
 //! The crate is pure: time and entropy come with the log entry. Outcomes do not depend on the interpreter's version, because
@@ -31,9 +33,11 @@ mod outcome;
 mod release;
 pub mod requests;
 mod runtime;
+pub mod spaces;
 mod state;
 mod status;
 mod store;
+mod validation;
 
 pub use find::{Find, Found, FoundRow};
 pub use interface::{Audience, EntityType, Interface, Item, Kind, Role, Roles};

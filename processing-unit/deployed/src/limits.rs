@@ -59,6 +59,18 @@ pub const ENTRY_OVERHEAD_BYTES: u64 = 64;
 /// All entities of a unit in one partition, unless [`Limits`] has another value.
 pub const UNIT_BYTES_MAX: u64 = 128 << 20;
 
+/// A group, with the other entities in its slot. Snapshots encode and decode each slot in one buffer.
+pub const GROUP_BYTES_MAX: u64 = 512 << 20;
+
+/// The operations of a space's atomic batch.
+pub const BATCH_OPERATIONS_MAX: usize = 128;
+/// No further operation may follow once a batch has written this much.
+pub const BATCH_BYTES_MAX: usize = 1 << 20;
+/// The lifetime of a space's entry: 100 years.
+pub const TTL_MS_MAX: u64 = 100 * 365 * 24 * 3_600_000;
+/// One take's or one renewal's lease.
+pub const LEASE_MS_MAX: u64 = 24 * 3_600_000;
+
 /// The events of one call.
 pub const CALL_EVENTS_MAX: usize = 256;
 /// The messages of one call, and its webhooks.

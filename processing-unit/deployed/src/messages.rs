@@ -14,6 +14,7 @@ use crate::names::Address;
 pub use crate::outcome::{Cause, Failure, Outcome};
 pub use crate::release::Release;
 use crate::requests::{Response, Terms};
+use crate::spaces::{self, Code, Done, EntryChange};
 use crate::status::{
     Description, EntityDetails, EntitySummary, FailedTask, LogLine, TaskId, UnitStatus,
 };
@@ -58,6 +59,8 @@ pub enum Command {
         /// The operator's user ID.
         by: Uuid,
     },
+    /// Changes or takes entries of a space.
+    Space(spaces::Command),
 }
 
 /// An operator's decision about a failed task.
@@ -94,6 +97,16 @@ impl Command {
             Self::Change(request) => request.action.needs_large_units(),
             Self::Edit { to, .. } => to.is_grouped(),
             Self::Failed { .. } | Self::Resolve { .. } => false,
+            Self::Space(_) => true,
+        }
+    }
+
+    /// Whether builds below `LEVEL_SPACES` would misread the command.
+    #[must_use]
+    pub fn needs_spaces(&self) -> bool {
+        match self {
+            Self::Change(request) => request.action.deploys_space(),
+            other => matches!(other, Self::Space(_)),
         }
     }
 
@@ -105,6 +118,7 @@ impl Command {
             Self::Change(request) => request.homes.first().copied().unwrap_or_default(),
             Self::Failed { home, .. } | Self::Resolve { home, .. } => *home,
             Self::Edit { to, .. } => to.key,
+            Self::Space(command) => command.key(),
         }
     }
 }
@@ -166,6 +180,10 @@ impl Action {
         }
     }
 
+    pub(crate) fn deploys_space(&self) -> bool {
+        matches!(self, Self::Deploy(release) if release.space.is_some())
+    }
+
     /// The name in listings.
     #[must_use]
     pub const fn name(&self) -> &'static str {
@@ -192,6 +210,8 @@ pub enum Reply {
     Refused(String),
     /// The number of failed tasks or entities that an operator's command has found.
     Found(u64),
+    /// The result of [`Command::Space`].
+    Space(spaces::Reply),
 }
 
 impl Reply {
@@ -204,6 +224,7 @@ impl Reply {
                 ..
             })
             | Self::Refused(reason) => reason == MEMORY_FULL,
+            Self::Space(Err(rejection)) => rejection.code == Code::MemoryFull,
             _ => false,
         }
     }
@@ -212,13 +233,14 @@ impl Reply {
     /// record for such a reply.
     #[must_use]
     pub const fn is_transient(&self) -> bool {
-        matches!(
-            self,
-            Self::Called(Called {
-                outcome: Outcome::Busy(_) | Outcome::Unknown(_),
-                ..
-            })
-        )
+        match self {
+            Self::Called(called) => {
+                matches!(called.outcome, Outcome::Busy(_) | Outcome::Unknown(_))
+            }
+            Self::Space(Ok(Done::Empty { will_retry })) => *will_retry,
+            Self::Space(Err(rejection)) => rejection.code.is_transient(),
+            _ => false,
+        }
     }
 }
 
@@ -279,6 +301,8 @@ pub enum Query {
     },
     /// The records that follow an entity's key and a [`Row::key`] in that entity's slot. An empty page ends the slot.
     Rows { after: (Uuid, String) },
+    /// Reads entries of a space.
+    Space(spaces::Query),
 }
 
 impl Query {
@@ -295,6 +319,7 @@ impl Query {
             | Self::Find { home, .. } => *home,
             Self::Entity { key } | Self::EntityPage { key, .. } => *key,
             Self::Rows { after } => after.0,
+            Self::Space(query) => query.key(),
         }
     }
 }
@@ -312,6 +337,7 @@ pub enum Answer {
     Failed(Vec<FailedTask>),
     Find(Result<Found, Outcome>),
     Rows(Vec<Row>),
+    Space(spaces::Answer),
 }
 
 /// A cross-partition message about a unit.
@@ -326,6 +352,12 @@ pub struct Notice {
 }
 
 impl Notice {
+    /// Whether builds below `LEVEL_SPACES` would misread the notice.
+    #[must_use]
+    pub fn needs_spaces(&self) -> bool {
+        matches!(&self.body, NoticeBody::Stage(action) if action.deploys_space())
+    }
+
     /// Whether builds below `LEVEL_LARGE_UNITS` would misread the notice.
     #[must_use]
     pub fn needs_large_units(&self) -> bool {
@@ -447,6 +479,8 @@ pub enum Change {
     Activated(Activation),
     /// All partitions have activated the change. Only the coordinator emits this.
     Deployed(Deployment),
+    /// An entry of a space has changed. Its [`Row`] follows from this event.
+    Space(EntryChange),
 }
 
 /// One value of an entity: its state, or a row of a collection.
@@ -463,6 +497,33 @@ pub struct Row {
     /// Whether the value no longer exists.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_deleted: bool,
+}
+
+impl Row {
+    pub(crate) fn of_entry(space: &str, id: Uuid, entry: &spaces::Entry, is_deleted: bool) -> Self {
+        Self {
+            of: entry.address(space, id),
+            key: String::new(),
+            state_version: 1,
+            value: if is_deleted {
+                Json::null()
+            } else {
+                entry.row_value()
+            },
+            is_deleted,
+        }
+    }
+}
+
+impl From<&EntryChange> for Row {
+    fn from(change: &EntryChange) -> Self {
+        Self::of_entry(
+            &change.space,
+            change.id,
+            &change.entry,
+            change.reason.removes(),
+        )
+    }
 }
 
 /// An event that a unit has emitted.

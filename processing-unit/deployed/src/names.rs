@@ -102,14 +102,7 @@ impl Address {
         if self.is_grouped() {
             return self;
         }
-        let key = MEMBER_KEYS.with_borrow_mut(|cache| {
-            let cached = &mut cache[self.key.as_u128() as usize % CACHED_KEYS_MAX];
-            if cached.0 != self.key {
-                let group = key_of(&["spacegrid-group", &self.unit, group_of(&self.id)]);
-                *cached = (self.key, member_key(self.key, Slot::of(group)));
-            }
-            cached.1
-        });
+        let key = cached_member_key(self.key, (&self.unit, group_of(&self.id)), false);
         Self { key, ..self }
     }
 
@@ -146,6 +139,23 @@ pub fn group_of(id: &str) -> &str {
     id.split_once(':').map_or(id, |(group, _)| group)
 }
 
+/// A key in the slot of a group's members.
+pub(crate) fn group_key(unit: &str, group: &str) -> Uuid {
+    key_of(&["spacegrid-group", unit, group])
+}
+
+pub(crate) fn cached_member_key(plain: Uuid, (unit, group): (&str, &str), is_space: bool) -> Uuid {
+    // A space and a removed unit of its name would put one ID into different groups.
+    let tag = Uuid::from_u128(plain.as_u128() ^ u128::from(is_space));
+    MEMBER_KEYS.with_borrow_mut(|cache| {
+        let cached = &mut cache[tag.as_u128() as usize % CACHED_KEYS_MAX];
+        if cached.0 != tag {
+            *cached = (tag, member_key(plain, Slot::of(group_key(unit, group))));
+        }
+        cached.1
+    })
+}
+
 /// Counts up from the plain key until the result lies in `slot`. Stored keys depend on this formula.
 fn member_key(plain: Uuid, slot: Slot) -> Uuid {
     let marked = uuid::Builder::from_bytes(plain.into_bytes()).with_version(MEMBER_VERSION);
@@ -157,7 +167,7 @@ fn member_key(plain: Uuid, slot: Slot) -> Uuid {
 }
 
 /// A version 8 UUID from the SHA-256 of the parts, each followed by a slash.
-fn key_of(parts: &[&str]) -> Uuid {
+pub(crate) fn key_of(parts: &[&str]) -> Uuid {
     let mut hash = Sha256::new();
     for part in parts {
         hash.update(part);

@@ -11,6 +11,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use crate::interface::{Audience, EntityType, Interface, Item, Kind, Role, first_version};
 use crate::json::Json;
 use crate::runtime::Program;
+use crate::spaces::Space;
 
 /// A module that is ready for deployment; see [`prepare`](crate::module::prepare).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,6 +28,8 @@ pub struct Release {
     pub webhooks: BTreeMap<String, String>,
     /// The URL of each outside service, by its name.
     pub services: BTreeMap<String, String>,
+    /// Set for a space, whose program is empty. It follows from the manifest, and is not stored.
+    pub space: Option<Arc<Space>>,
 }
 
 impl Release {
@@ -130,7 +133,9 @@ impl<'de> Deserialize<'de> for Release {
             };
             (interface, BTreeMap::new())
         };
+        let space = (stored.program.size() == 0).then(|| Space::of_manifest(&stored.manifest));
         Ok(Self {
+            space: space.transpose().map_err(de::Error::custom)?.map(Arc::new),
             program: stored.program,
             digest: stored.digest,
             manifest: stored.manifest,

@@ -61,9 +61,21 @@ pub struct UnitStatus {
     /// 0 except in a sum over partitions; see [`Self::fullest`].
     #[serde(default, skip_serializing_if = "is_default")]
     pub largest_partition_bytes: u64,
+    /// The largest entity, as `type/id`, once it has 16 KiB and half of [`Limits::entity_bytes()`].
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub largest_entity: Option<String>,
+    /// Its logical size, with its index entries.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub largest_entity_bytes: u64,
     /// The limits that an operator has set.
     #[serde(default, skip_serializing_if = "is_default")]
     pub limits: Limits,
+    /// Whether the unit is a space. Its entries count as entities.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_space: bool,
+    /// A space's entries that are leased.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub leased: u64,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -95,6 +107,10 @@ impl UnitStatus {
     pub fn add(&mut self, other: &Self) {
         self.modules = self.modules.max(other.modules);
         self.largest_partition_bytes = self.fullest().max(other.fullest());
+        if other.largest_entity_bytes > self.largest_entity_bytes {
+            self.largest_entity.clone_from(&other.largest_entity);
+            self.largest_entity_bytes = other.largest_entity_bytes;
+        }
         self.entities += other.entities;
         self.bytes += other.bytes;
         self.unmigrated += other.unmigrated;
@@ -108,6 +124,8 @@ impl UnitStatus {
         self.unmigrated_rows += other.unmigrated_rows;
         self.deleting += other.deleting;
         self.requests += other.requests;
+        self.is_space |= other.is_space;
+        self.leased += other.leased;
         for (name, index) in &other.indexes {
             let sum = self.indexes.entry(name.clone()).or_default();
             sum.entries += index.entries;

@@ -8,12 +8,14 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::domain::message::{self, ChangeKind, JobKind, RecordKey};
-use crate::feature_level::{LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_UNITS};
+use crate::feature_level::{LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_SPACES, LEVEL_UNITS};
 use crate::ids::UserId;
 use crate::webhook::Webhook;
 
 /// The kind of topic that carries the events of one entity of a unit.
 pub const TOPIC: &str = "unit";
+/// The kind of topic that carries the changes of a space's entries.
+pub const SPACE_TOPIC: &str = "space";
 /// The kind of the records that hold entities' values.
 pub const ROW_RECORD: &str = "unit_row";
 /// The kind of the records that hold each unit's active version and manifest.
@@ -51,6 +53,8 @@ impl message::Command for Command {
 
     fn since(&self) -> u16 {
         match self {
+            Self::Space(_) => LEVEL_SPACES,
+            _ if self.needs_spaces() => LEVEL_SPACES,
             _ if self.needs_large_units() => LEVEL_LARGE_UNITS,
             Self::Call(_) | Self::Change(_) | Self::Failed { .. } => LEVEL_UNITS,
             Self::Resolve { .. } | Self::Edit { .. } => LEVEL_FAULT_ISOLATION,
@@ -72,6 +76,7 @@ impl message::Query for Query {
 impl message::Notice for Notice {
     fn since(&self) -> u16 {
         match self.body {
+            _ if self.needs_spaces() => LEVEL_SPACES,
             _ if self.needs_large_units() => LEVEL_LARGE_UNITS,
             NoticeBody::Blocked(_) | NoticeBody::Unblocked(_) => LEVEL_FAULT_ISOLATION,
             _ => LEVEL_UNITS,
@@ -86,6 +91,7 @@ impl message::ChangeEvent for Change {
             Self::Activated(_) => FeedKey::Every,
             // A write may end a subscriber's right to watch its entity.
             Self::Stored(row) => FeedKey::One(row.of.key),
+            Self::Space(change) => FeedKey::One(change.feed),
             _ => self.kind().audience.feed_key(),
         }
     }
@@ -93,6 +99,8 @@ impl message::ChangeEvent for Change {
     fn kind(&self) -> ChangeKind {
         match self {
             Self::Stored(row) => ChangeKind::logged("unit_stored", row.of.key),
+            // The index for replays covers this name. Another would need a slow migration of `changes`.
+            Self::Space(change) => ChangeKind::logged("unit_stored", change.id),
             Self::Event(event) if event.audience == Audience::Private => {
                 ChangeKind::logged("unit_event", event.of.key)
             }
@@ -109,6 +117,7 @@ impl message::Record for Row {
     fn after(change: &Change) -> Option<Self> {
         match change {
             Change::Stored(row) => Some(row.clone()),
+            Change::Space(change) => Some(Self::from(change)),
             _ => None,
         }
     }

@@ -4,5 +4,5 @@ pub mod messages;
 mod space;
 
 pub use deployed::*;
-pub use messages::{DEPLOYMENT_RECORD, ROW_RECORD, TOPIC, UnitWebhook};
+pub use messages::{DEPLOYMENT_RECORD, ROW_RECORD, SPACE_TOPIC, TOPIC, UnitWebhook};
 pub use space::UnitsSpace;

@@ -121,6 +121,8 @@ async fn exactly_the_documented_metrics_are_exported_from_the_first_scrape() {
     let mut described = documented_metrics();
     // These need a deployed unit: see `unit_health`.
     described.retain(|name, _| !name.starts_with("grid_unit_"));
+    // These need a space.
+    described.retain(|name, _| !name.starts_with("grid_space_"));
     // This one needs a halt: see `cluster::halts`.
     described.remove("grid_replica_halted");
     let names: BTreeSet<_> = described.keys().cloned().collect();

@@ -19,8 +19,8 @@ use crate::units::deploy;
 const USER_NAME: &str = "Zebulon Marker";
 const WEBHOOK_SECRET: &str = "secret-of-the-receiver";
 /// Words in the paths of routes that must never be declared as plain reads.
-const STATE_WORDS: [&str; 7] = [
-    "snapshot", "backup", "history", "records", "entity", "logs", "csv",
+const STATE_WORDS: [&str; 9] = [
+    "entries", "entry", "snapshot", "backup", "history", "records", "entity", "logs", "csv",
 ];
 
 type Console = WebSocketStream<MaybeTlsStream<TcpStream>>;
@@ -89,6 +89,7 @@ fn path_of(route: &Value) -> String {
         .split('/')
         .map(|segment| match segment {
             "{unit}" => "parking",
+            "{space}" => "notes",
             _ if segment.starts_with('{') => "0",
             _ => segment,
         });
@@ -187,6 +188,8 @@ async fn a_read_only_operator_changes_nothing_and_gets_no_secret_or_backup() {
         PARKING_1,
         &[&format!("--webhook=full={gateway}/{WEBHOOK_SECRET}")],
     );
+    run_as("fred", &["space", "create", "notes"]).done();
+    run_as("fred", &["space", "put", "notes", "a", &profile]).done();
     run_as("fred", &["snapshot", "take"]).done();
     let action = "POST /admin/v1/partitions/0/snapshot";
     await_audit(

@@ -3,6 +3,7 @@
 
 pub(crate) mod browser;
 pub(crate) mod buyers;
+pub(crate) mod caller;
 pub(crate) mod faulty_disk;
 pub(crate) mod jobs;
 pub(crate) mod link;

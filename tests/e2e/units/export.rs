@@ -2,7 +2,7 @@
 //!
 //! The streams that a test creates forget message IDs after 100 ms, so the broker's deduplication hides no repeated event.
 
-mod broker;
+pub(crate) mod broker;
 mod emitter;
 
 use std::path::Path;
@@ -184,7 +184,7 @@ async fn depose(grid: &Grid, pid: i32) {
 }
 
 /// Waits until the broker has the checkpoint of a grid with one partition.
-async fn until_checkpointed(grid: &Grid, broker: &Broker) {
+pub(crate) async fn until_checkpointed(grid: &Grid, broker: &Broker) {
     let exported = until_exported(grid).await[0]["exported_index"].as_u64();
     wait_for("the checkpoint is stored", async || {
         let position = &broker.checkpoint().await["position"];

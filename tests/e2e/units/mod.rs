@@ -3,12 +3,12 @@
 mod builds;
 mod calls;
 mod clients;
-mod export;
+pub(crate) mod export;
 mod no_apps;
 pub(crate) mod repairs;
 mod seats;
 mod services;
-mod sql;
+pub(crate) mod sql;
 mod tools;
 mod upgrades;
 

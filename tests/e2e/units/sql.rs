@@ -11,20 +11,20 @@ use test_support::modules::{COUNTER, PARKING_1, PARKING_2};
 use super::deploy;
 use crate::support::{Grid, grid_command, person, text, wait_for};
 
-pub(super) async fn database(folder: &Path) -> PgConnection {
+pub(crate) async fn database(folder: &Path) -> PgConnection {
     let file = std::fs::read_to_string(folder.join("grid.json")).expect("written");
     let file: Value = serde_json::from_str(&file).expect("JSON");
     let connected = PgConnection::connect(text(&file["database_url"])).await;
     connected.expect("a connection")
 }
 
-async fn execute(sql: &mut PgConnection, statements: &'static str) {
+pub(crate) async fn execute(sql: &mut PgConnection, statements: &'static str) {
     let done = sqlx::raw_sql(statements).execute(sql).await;
     done.expect(statements);
 }
 
 /// Waits until a query returns these rows, each in PostgreSQL's notation for a row.
-pub(super) async fn await_rows(sql: &mut PgConnection, query: &str, expected: &[&str]) {
+pub(crate) async fn await_rows(sql: &mut PgConnection, query: &str, expected: &[&str]) {
     wait_for(&format!("{query} returns {expected:?}"), async || {
         let query = format!("SELECT found::text FROM ({query}) found");
         let rows = sqlx::query_scalar::<_, String>(AssertSqlSafe(query)).persistent(false);
@@ -34,7 +34,7 @@ pub(super) async fn await_rows(sql: &mut PgConnection, query: &str, expected: &[
 }
 
 /// The standard output of a command that must succeed, as text.
-pub(super) fn stdout_of(folder: &Path, arguments: &[&str]) -> String {
+pub(crate) fn stdout_of(folder: &Path, arguments: &[&str]) -> String {
     let mut command = grid_command();
     let output = command.arg("--data-dir").arg(folder).args(arguments);
     let output = output.output().expect("the binary is built");

@@ -13,7 +13,7 @@ use app_api_core::ticketing::holds::hold_calls;
 use app_api_core::ticketing::waiting_room;
 use app_api_core::topics::table::TOPIC_KINDS;
 use gateway::calls::CallTable;
-use gateway::units;
+use gateway::{spaces, units};
 
 use crate::accounts::{self, gifts, notifications, profiles};
 use crate::auctions::{import, live, office, saleroom, video};
@@ -49,6 +49,7 @@ pub static CALLS: LazyLock<CallTable> = LazyLock::new(|| {
         plans::calls(),
         management::calls(),
         units::calls(),
+        spaces::calls(),
     ];
     let topics = TOPIC_KINDS.iter().map(|topic| topic.kind).collect();
     CallTable::new(tables.into_iter().flatten().collect(), topics)
@@ -61,6 +62,7 @@ pub(crate) fn domain_codes() -> Vec<&'static str> {
         &[gateway::protocol::code::QUOTA_EXCEEDED][..],
         &app_rules::domains::REJECTION_CODES,
         &units::CODES,
+        &spaces::CODES,
     ]
     .concat()
 }

@@ -193,6 +193,7 @@ fn only_calls_that_finish_earlier_work_are_draining() {
         .filter(|call| call.class == CommandClass::Draining);
     let names: Vec<_> = draining.map(|call| call.name).collect();
     let expected = "close_auction cancel_auction confirm_hold release_hold leave_queue end_payment \
-                    check_out leave_seats look_again let_in undo_let_in pay_invoice choose_prices";
+                    check_out leave_seats look_again let_in undo_let_in pay_invoice choose_prices \
+                    space_ack space_renew space_release";
     assert_eq!(names.join(" "), expected);
 }

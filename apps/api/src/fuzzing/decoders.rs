@@ -19,10 +19,11 @@ use gateway::admin::elastic::{DriverBody, PlacementBody, ScaleBody};
 use gateway::admin::members::{MemberBody, ReplicasBody};
 use gateway::admin::operate::Target;
 use gateway::admin::operators::NewOperator;
-use gateway::admin::units::{changes, limits, repairs};
+use gateway::admin::units::{changes, limits, repairs, spaces};
 use gateway::people::Grant;
 use gateway::protocol::shape::checked_text;
 use gateway::protocol::unknown_fields::{self, Purpose};
+use gateway::spaces::batch::Bulk;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
@@ -53,7 +54,7 @@ fn parse<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<(), Failure> 
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
 
 /// The decoders, each with the name of its corpus folder.
-pub(crate) const BODIES: [(&str, Decoder); 37] = [
+pub(crate) const BODIES: [(&str, Decoder); 39] = [
     ("item", |bytes| {
         let body = read::<ItemBody>(bytes, Purpose::Create(misplaced_term))?;
         drop(new_item(Uuid::nil(), body));
@@ -114,6 +115,8 @@ pub(crate) const BODIES: [(&str, Decoder); 37] = [
     ("unit_resolve", parse::<repairs::ResolveRequest>),
     ("unit_change", parse::<changes::Options>),
     ("unit_limits", parse::<limits::LimitsRequest>),
+    ("space_change", parse::<spaces::SpaceChange>),
+    ("space_bulk", parse::<Bulk>),
 ];
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ mod partial_lists;
 mod payments;
 mod replicas;
 mod rust_client;
+mod spaces;
 mod ticketing;
 mod topics;
 mod units;

@@ -8,6 +8,7 @@ pub(crate) mod pump;
 pub(crate) mod scale;
 pub(crate) mod security;
 pub mod server;
+pub(crate) mod spaces;
 pub mod sql;
 pub(crate) mod storage;
 pub(crate) mod tools;

@@ -1,4 +1,5 @@
 //! Formats times for replays and pictures: UTC with milliseconds, or the offset from a reference time such as the close.
+//! Also reads and formats lifetimes.
 
 use grid_core::Timestamp;
 
@@ -6,6 +7,34 @@ const MS_PER_S: u64 = 1_000;
 const MS_PER_MINUTE: u64 = 60 * MS_PER_S;
 const MS_PER_HOUR: u64 = 60 * MS_PER_MINUTE;
 const MS_PER_DAY: u64 = 24 * MS_PER_HOUR;
+const UNITS: [(&str, u64); 5] = [
+    ("d", MS_PER_DAY),
+    ("h", MS_PER_HOUR),
+    ("m", MS_PER_MINUTE),
+    ("s", MS_PER_S),
+    ("ms", 1),
+];
+
+/// Reads a flag such as `30m`. Only 0 needs no unit.
+pub(crate) fn lifetime_ms(text: &str) -> Result<u64, &'static str> {
+    let ms = UNITS.into_iter().find_map(|(unit, ms)| {
+        text.strip_suffix(unit)?
+            .parse::<u64>()
+            .ok()?
+            .checked_mul(ms)
+    });
+    ms.or((text == "0").then_some(0))
+        .ok_or("write a whole number with ms, s, m, h or d, such as 30m")
+}
+
+/// The reverse of [`lifetime_ms`].
+pub(crate) fn lifetime_text(ms: u64) -> String {
+    let (unit, length) = UNITS
+        .into_iter()
+        .find(|(_, length)| ms.is_multiple_of(*length))
+        .unwrap_or(("ms", 1));
+    format!("{}{unit}", ms / length)
+}
 
 /// Formats `at` in UTC with a `strftime` pattern.
 pub fn formatted(at: Timestamp, form: &str) -> String {

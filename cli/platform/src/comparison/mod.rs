@@ -150,8 +150,11 @@ pub struct RebuildCounts {
 pub type Entities = (Vec<Box<dyn Entity>>, Option<ComparedCounts>);
 
 pub(crate) fn describe_scope(counts: Option<ComparedCounts>) -> String {
-    counts.map_or("the rows of deployed units".to_owned(), |counts| {
-        let (events, auctions, items) = (counts.events, counts.auctions, counts.items);
-        format!("{events} sales, {auctions} auctions and {items} items")
-    })
+    counts.map_or(
+        "the rows of deployed units and spaces".to_owned(),
+        |counts| {
+            let (events, auctions, items) = (counts.events, counts.auctions, counts.items);
+            format!("{events} sales, {auctions} auctions and {items} items")
+        },
+    )
 }

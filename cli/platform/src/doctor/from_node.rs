@@ -33,7 +33,7 @@ impl SlowObservations {
         database_url: Option<String>,
     ) -> Self {
         let gateway = api.gateways().first().map_or("", String::as_str);
-        let (database, unread, of_apps, suspended, units) = tokio::join!(
+        let (database, unread, of_apps, suspended, units, spaces) = tokio::join!(
             probe_database(database_url),
             api.get_once(gateway, "/admin/v1/messages/unread", GATEWAY_WAIT),
             async {
@@ -42,14 +42,15 @@ impl SlowObservations {
                     .ok()
             },
             api.get_once(gateway, suspended::STALE_PATH, GATEWAY_WAIT),
-            api.get_once(gateway, "/admin/v1/units", GATEWAY_WAIT),
+            api.get_once::<UnitListing>(gateway, "/admin/v1/units", GATEWAY_WAIT),
+            Box::pin(api.get_once::<UnitListing>(gateway, "/admin/v1/spaces", GATEWAY_WAIT)),
         );
         Self {
             database: Some(database),
             unread: unread.unwrap_or_default(),
             of_apps: of_apps.unwrap_or_default(),
             suspended: suspended.unwrap_or_default(),
-            units: units.ok(),
+            units: units.ok().map(|units| units.with_spaces(spaces.ok())),
         }
     }
 

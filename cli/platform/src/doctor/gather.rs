@@ -266,7 +266,21 @@ async fn list_units(
     api: &Api,
     probes: &[GatewayProbe],
 ) -> (Option<UnitListing>, Option<UnitListing>) {
-    let list = || fetch_from_any::<UnitListing>(api, probes, "/admin/v1/units");
+    let list = || async move {
+        let (units, spaces) = tokio::join!(
+            Box::pin(fetch_from_any::<UnitListing>(
+                api,
+                probes,
+                "/admin/v1/units"
+            )),
+            Box::pin(fetch_from_any::<UnitListing>(
+                api,
+                probes,
+                "/admin/v1/spaces"
+            ))
+        );
+        units.map(|units| units.with_spaces(spaces))
+    };
     let first = list().await;
     if !first.as_ref().is_some_and(UnitListing::has_unfinished_work) {
         return (None, first);

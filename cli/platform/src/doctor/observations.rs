@@ -92,15 +92,27 @@ impl ListedUnit {
     }
 }
 
-/// The response of `GET /admin/v1/units`.
+/// The response of `GET /admin/v1/units` or `/admin/v1/spaces`.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) struct UnitListing {
+    #[serde(alias = "spaces")]
     pub(crate) units: Vec<ListedUnit>,
     /// The partitions that did not answer.
     pub(crate) unreachable: Vec<u32>,
 }
 
 impl UnitListing {
+    /// Adds the spaces, which older builds do not list.
+    pub(super) fn with_spaces(mut self, spaces: Option<Self>) -> Self {
+        if let Some(spaces) = spaces {
+            self.units.extend(spaces.units);
+            self.unreachable.extend(spaces.unreachable);
+            self.unreachable.sort_unstable();
+            self.unreachable.dedup();
+        }
+        self
+    }
+
     /// Whether a change or a background pass is unfinished.
     pub(crate) fn has_unfinished_work(&self) -> bool {
         let mut units = self.units.iter();
@@ -119,7 +131,7 @@ pub(crate) struct Observations {
     pub(crate) unread: Vec<UndecodedMessages>,
     pub(crate) app_findings: Vec<Finding>,
     pub(crate) suspended: SuspendedWork,
-    /// The deployed units; `None` if no gateway lists them, as with older builds.
+    /// The deployed units and the spaces; `None` if no gateway lists them, as with older builds.
     pub(crate) units: Option<UnitListing>,
     /// A listing from a few seconds earlier, which shows whether unfinished work makes progress.
     pub(crate) earlier_units: Option<UnitListing>,

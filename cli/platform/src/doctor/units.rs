@@ -1,4 +1,4 @@
-//! Findings about deployed units: failed tasks, blocked receivers, work that makes no progress, indexes and size.
+//! Findings about deployed units and spaces: failed tasks, blocked receivers, work that makes no progress, indexes and size.
 
 use cli_shared::output::with_commas;
 
@@ -17,15 +17,60 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     let earlier = observed.earlier_units.iter();
     let earlier = earlier.filter(|earlier| earlier.unreachable == listing.unreachable);
     for unit in &listing.units {
+        let first = findings.len();
         findings.extend(failed_tasks(unit));
         findings.extend(blocked_receivers(unit));
         findings.extend(near_limit(unit));
+        findings.extend(entity_near_limit(unit));
         findings.extend(incomplete_indexes(unit));
         let mut before = earlier.clone().flat_map(|earlier| &earlier.units);
         if let Some(before) = before.find(|before| before.status.unit == unit.status.unit) {
             findings.extend(waiting_change(unit, before, &listing.unreachable));
             findings.extend(stuck_migration(unit, before));
             findings.extend(waiting_passes(unit, before));
+        }
+        if unit.status.is_space {
+            for finding in &mut findings[first..] {
+                reword_for_space(finding, &unit.status.unit);
+            }
+        }
+    }
+}
+
+/// A space has a unit's conditions, but other terms and remedies.
+fn reword_for_space(finding: &mut Finding, name: &str) {
+    let raise = format!(
+        "if the nodes have the memory, raise the budget with `grid space limits {name} --space-bytes SIZE`; or delete entries"
+    );
+    let check = format!("check again with `grid space describe {name}`");
+    (finding.code, finding.action) = match finding.code {
+        "unit_full" => ("space_full", raise),
+        "unit_near_limit" => ("space_near_limit", raise),
+        "unit_change_waits" => (
+            "space_change_waits",
+            format!(
+                "{check}; bring back any partition without a leader, which `grid status` names"
+            ),
+        ),
+        "unit_background_waits" => ("space_background_waits", format!("{check}; {raise}")),
+        "unit_index_incomplete" => (
+            "space_index_incomplete",
+            format!(
+                "find the entries in the SQL view spaces.{name}, and correct them with `grid space put`"
+            ),
+        ),
+        _ => return,
+    };
+    finding.subject = format!("space {name}");
+    for text in finding.evidence.iter_mut().chain([&mut finding.cause]) {
+        for (of_unit, of_space) in [
+            (" rows", " entries"),
+            ("the unit", "the space"),
+            ("(deploy)", "(create or alter)"),
+            ("(remove)", "(drop)"),
+            ("entry/", ""),
+        ] {
+            *text = text.replace(of_unit, of_space);
         }
     }
 }
@@ -92,6 +137,25 @@ fn near_limit(unit: &ListedUnit) -> Option<Finding> {
         action: format!(
             "if the nodes have the memory, raise the limit with `grid unit limits {} --unit-bytes SIZE`; or have the unit delete rows, or use `grid unit delete`",
             unit.status.unit
+        ),
+    })
+}
+
+fn entity_near_limit(ListedUnit { status, .. }: &ListedUnit) -> Option<Finding> {
+    let (name, entity) = (&status.unit, status.largest_entity.as_ref()?);
+    let (bytes, bytes_max) = (status.largest_entity_bytes, status.limits.entity_bytes());
+    let percent = bytes.saturating_mul(100).checked_div(bytes_max)?;
+    let (bytes, bytes_max) = (with_commas(bytes), with_commas(bytes_max));
+    (percent >= WARNING_PERCENT).then(|| Finding {
+        code: "unit_entity_near_limit",
+        severity: Severity::Warning,
+        subject: format!("unit {name}"),
+        cause: format!(
+            "its largest entity has used {percent} % of the byte limit; at 100 %, calls that add data to it fail"
+        ),
+        evidence: vec![format!("{entity} has {bytes} of {bytes_max} bytes")],
+        action: format!(
+            "have the unit delete rows, or spread them over more entities; `grid unit limits {name} --entity-bytes SIZE` allows up to 128MiB"
         ),
     })
 }
@@ -263,6 +327,20 @@ mod tests {
     }
 
     #[test]
+    fn findings_about_a_space_name_no_unit() {
+        let mut observed = with_pending("remove");
+        let space = &mut latest(&mut observed).units[0];
+        (space.status.is_space, space.fullest_partition_bytes) = (true, u64::MAX);
+        for code in ["space_full", "space_change_waits"] {
+            let text = format!("{:?}", by_code(&observed, code));
+            assert!(
+                text.contains("`grid space ") && !text.contains("unit"),
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
     fn a_blocked_receiver_is_named() {
         let observed = with_unit(|unit| unit.status.blocked = ["garage/north".to_owned()].into());
         assert_eq!(
@@ -283,6 +361,20 @@ mod tests {
         let mut raised = filled(UNIT_BYTES_MAX);
         latest(&mut raised).units[0].status.limits.unit_bytes = Some(2 * UNIT_BYTES_MAX);
         assert_eq!(examine(&raised), []);
+    }
+
+    #[test]
+    fn a_nearly_full_entity_is_named() {
+        let mut observed = with_unit(|unit| {
+            unit.status.largest_entity = Some("garage/north".to_owned());
+            unit.status.largest_entity_bytes = 70_000;
+        });
+        assert_eq!(examine(&observed), []);
+        latest(&mut observed).units[0].status.limits.entity_bytes = Some(100_000);
+        assert_eq!(
+            by_code(&observed, "unit_entity_near_limit").evidence,
+            ["garage/north has 70,000 of 100,000 bytes"]
+        );
     }
 
     #[test]

@@ -390,6 +390,7 @@ pub(crate) fn restore(
     let (grid_id, path) = (new.grid_id, new.path());
     let earlier_ticket_keys = restore_keys::copy_earlier(directory, &path)?;
     new.finish(!manifest.no_apps)?;
+    super::clock::warn_if_behind(manifest.created_at.parse::<jiff::Timestamp>().ok());
     Ok(RestoredBackup {
         grid_id,
         from_grid: manifest.grid_id,

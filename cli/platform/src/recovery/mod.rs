@@ -3,6 +3,7 @@
 pub(crate) mod backup;
 mod backup_download;
 mod backup_sources;
+mod clock;
 pub(crate) mod new_grid;
 pub(crate) mod offsite;
 pub(crate) mod outbox_hold;

@@ -373,6 +373,7 @@ pub(crate) async fn restore(
     let new = Arc::into_inner(restorer.new).context("a partition is still being restored")?;
     let (grid_id, data_dir) = (new.grid_id, new.path());
     new.finish(apps.sql().has_apps())?;
+    check_clock(&extent, &partitions);
     Ok(RestoredGrid {
         grid_id,
         from_grid: extent.grid_id,
@@ -388,6 +389,15 @@ pub(crate) async fn restore(
         torn,
         backup: report,
     })
+}
+
+fn check_clock(extent: &ArchiveExtent, partitions: &[RestoredPartition]) {
+    let written = extent.by_partition.iter().map(|found| found.updated_at_ms);
+    let written = written.filter_map(|ms| jiff::Timestamp::from_millisecond(ms).ok());
+    let logged = partitions
+        .iter()
+        .map(|one| one.left_out.map_or(one.at, |entries| entries.last_at));
+    super::clock::warn_if_behind(written.chain(logged));
 }
 
 fn timestamp(at: jiff::Timestamp) -> Timestamp {

@@ -1,4 +1,4 @@
-//! The history of one entity of a deployed unit, as text or as its subscribers' messages.
+//! The history of one entity of a deployed unit, or of a space's entry, as text or as its subscribers' messages.
 //!
 //! Only the unit's author knows which stored values are confidential, so without `--private` the output has only the data that
 //! subscribers received. JSON is printed in canonical form, because the database does not keep the order of fields.
@@ -8,9 +8,10 @@ use std::io::Write;
 use cli_shared::output::plain;
 use data_pump::audit::canonical_json;
 use grid_core::Cursor;
-use processing_unit::AnyChange;
+use processing_unit::units::spaces::EntryChange;
 use processing_unit::units::{self, Address, Audience, Event, Json, Row};
-use serde_json::Value;
+use processing_unit::{AnyChange, Moment};
+use serde_json::{Value, json};
 
 use super::{Entry, Renderer};
 use crate::common::time_format;
@@ -36,6 +37,20 @@ pub(crate) struct UnitHistory<W> {
 
 fn canonical(json: &Json) -> String {
     canonical_json(json.as_str()).unwrap_or_else(|| json.as_str().to_owned())
+}
+
+fn change_as_json(logged: &Entry, change: &EntryChange) -> String {
+    let entry = &change.entry;
+    format!(
+        r#"{{"reason":"{}","key":{},"version":{},"value":{},"expires_at":{},"leased_until":{},"timestamp":{}}}"#,
+        change.reason.name(),
+        json!(entry.key),
+        entry.version,
+        canonical(&entry.value),
+        json!(entry.expires_at.map(Moment)),
+        json!(entry.leased_until.map(Moment)),
+        logged.at.as_millis()
+    )
 }
 
 impl<W: Write> UnitHistory<W> {
@@ -64,6 +79,21 @@ impl<W: Write> UnitHistory<W> {
                 format!("stored  {subject} (state version {version})  {value}")
             }
         }
+    }
+
+    fn describe_change(&self, change: &EntryChange) -> String {
+        let (reason, entry) = (change.reason, &change.entry);
+        let mut parts = vec![format!("{:12}  version {}", reason.name(), entry.version)];
+        for (label, time) in [
+            ("expires", entry.expires_at),
+            ("leased until", entry.leased_until),
+        ] {
+            parts.extend(time.map(|at| format!("{label} {}", time_format::full(at))));
+        }
+        if self.format == UnitFormat::PrivateText && !reason.removes() {
+            parts.push(canonical(&entry.value));
+        }
+        parts.join("  ")
     }
 
     fn describe_event(&self, event: &Event) -> String {
@@ -100,9 +130,13 @@ impl<W: Write> UnitHistory<W> {
                 let was_sent = event.audience != Audience::Private;
                 return was_sent.then(|| self.message(entry, seq, event));
             }
+            (units::Change::Space(change), UnitFormat::Messages) => {
+                return Some(change_as_json(entry, change));
+            }
             (_, UnitFormat::Messages)
             | (units::Change::Activated(_) | units::Change::Deployed(_), _) => return None,
             (units::Change::Stored(row), _) => self.describe_row(row),
+            (units::Change::Space(change), _) => self.describe_change(change),
             (units::Change::Event(event), _) => self.describe_event(event),
         };
         Some(format!("{}  {}", time_format::full(entry.at), plain(&text)))

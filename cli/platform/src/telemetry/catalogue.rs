@@ -111,6 +111,18 @@ pub(super) const SECTIONS: &[Section] = &[
         },
     },
     Section {
+        title: "Spaces",
+        on_standalone_gateways: false,
+        metrics: metrics! {
+            Gauge Count grid_space_entries [each partition space] "stored entries, with expired ones that are not removed yet"
+            Gauge Count grid_space_leased_entries [each partition space] "entries that are taken under a lease"
+            Gauge Bytes grid_space_bytes [each partition space] "logical size of the space"
+            Gauge Bytes grid_space_budget_bytes [each partition space] "the limit of `grid_space_bytes`, which `grid space limits` sets"
+            Gauge Count grid_space_unfilled_indexes [each partition space] "new indexes that are not usable yet"
+            Gauge Count grid_space_unindexed_entries [each partition space] "entries that an index lacks"
+        },
+    },
+    Section {
         title: "Deployed units",
         on_standalone_gateways: false,
         metrics: metrics! {

@@ -61,7 +61,8 @@ impl LocalReplicas {
         else {
             return true;
         };
-        if let Some(unit) = label::<String>(labels, "unit") {
+        let space = || label::<String>(labels, "space").map(|name| format!("space {name}"));
+        if let Some(unit) = label::<String>(labels, "unit").or_else(space) {
             let units = self.units.get(&partition);
             return units.is_some_and(|units| units.contains(&unit));
         }

@@ -1,4 +1,4 @@
-//! The gauges of deployed units, for the partitions that a node leads.
+//! The gauges of deployed units and spaces, for the partitions that a node leads.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use processing_unit::units::{Answer, Query, UnitStatus};
 use processing_unit::{Platform, UnitKind};
 use uuid::Uuid;
 
-/// The names of the units in each partition that the node leads.
+/// The names of the units in each partition that the node leads. A space is `space NAME`, since a unit may take over its name.
 pub(super) type LedUnits = BTreeMap<u32, BTreeSet<String>>;
 
 /// Updates the gauges, and returns the units whose series are current. It reads the local state and sends no query to another
@@ -25,11 +25,38 @@ pub(super) fn publish(kind: &dyn UnitKind, client: &GridClient<Platform>) -> Led
             continue;
         };
         for status in statuses {
-            publish_unit(partition, &status);
-            led.entry(partition.0).or_default().insert(status.unit);
+            let name = if status.is_space {
+                publish_space(partition, &status);
+                format!("space {}", status.unit)
+            } else {
+                publish_unit(partition, &status);
+                status.unit
+            };
+            led.entry(partition.0).or_default().insert(name);
         }
     }
     led
+}
+
+fn publish_space(partition: PartitionId, status: &UnitStatus) {
+    let labels = [
+        ("partition", partition.to_string()),
+        ("space", status.unit.clone()),
+    ];
+    let set = |name: &'static str, value: u64| gauge!(name, &labels).set(value as f64);
+    let indexes = || status.indexes.values();
+    set("grid_space_entries", status.entities);
+    set("grid_space_leased_entries", status.leased);
+    set("grid_space_bytes", status.bytes);
+    set("grid_space_budget_bytes", status.limits.unit_bytes());
+    set(
+        "grid_space_unfilled_indexes",
+        indexes().map(|index| index.unfilled).sum(),
+    );
+    set(
+        "grid_space_unindexed_entries",
+        indexes().map(|index| index.skipped).sum(),
+    );
 }
 
 fn publish_unit(partition: PartitionId, status: &UnitStatus) {

@@ -197,8 +197,10 @@ async fn scan(
             None if errands.is_empty() || hold.is_active(client).await => continue,
             None => {
                 let grid = client.grid_id();
-                commit_update(client, partition, JobUpdate::RunBy { grid }).await;
-                continue;
+                // The claim wakes no scan, and a request could expire before the next one.
+                if !commit_update(client, partition, JobUpdate::RunBy { grid }).await {
+                    continue;
+                }
             }
         }
         let last = errands.last().map_or(after, |job| job.number);

@@ -18,7 +18,7 @@ use processing_unit::units::{
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::{description, existing, has_large_units, statuses};
+use super::{description, existing, has_large_units, refuse_space, statuses};
 use crate::calls::Operation;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
@@ -60,7 +60,11 @@ pub(super) struct Started {
 }
 
 /// Rejects a deployment or rollback that has breaking changes, unless all are waived. Returns the waived ones.
-fn check_breaks(breaks: Vec<Break>, force: bool, allow: &[Class]) -> Result<Vec<String>, Failure> {
+pub(super) fn check_breaks(
+    breaks: Vec<Break>,
+    force: bool,
+    allow: &[Class],
+) -> Result<Vec<String>, Failure> {
     let (waived, open): (Vec<_>, Vec<_>) = breaks
         .into_iter()
         .partition(|one| one.is_waived(force, allow));
@@ -91,12 +95,12 @@ fn listed(breaks: &[Break]) -> Vec<String> {
     first.map(ToString::to_string).chain(more).collect()
 }
 
-fn waivable(name: &str) -> Result<Class, Failure> {
+pub(super) fn waivable(name: &str) -> Result<Class, Failure> {
     name.parse::<Class>().map_err(Failure::bad_request)
 }
 
 /// Compares two manifests off the gateway's own threads, since large schemas take a while.
-async fn compare(
+pub(super) async fn compare(
     old: &VersionInfo,
     new: Manifest,
     check: fn(&Manifest, &Manifest) -> Vec<Break>,
@@ -105,7 +109,7 @@ async fn compare(
     off_thread(move || check(&old, &new)).await
 }
 
-async fn off_thread<T: Send + 'static>(
+pub(super) async fn off_thread<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Failure> {
     let done = tokio::task::spawn_blocking(work).await;
@@ -151,7 +155,7 @@ pub(super) async fn start(
     match execute(shared, operator, &fingerprint, command).await? {
         Reply::Started { epoch } => Ok(epoch),
         Reply::Refused(reason) => Err(refused(reason)),
-        Reply::Called(_) | Reply::Found(_) => {
+        Reply::Called(_) | Reply::Found(_) | Reply::Space(_) => {
             Err(Failure::unexpected("a change's reply was expected"))
         }
     }
@@ -261,11 +265,13 @@ pub(crate) async fn deploy(
         return Err(refused(advice).into());
     }
     let unit = manifest.name.clone();
-    let (epoch, active, pending) = description(&shared, &unit)
-        .await?
-        .map_or((0, None, None), |current| {
-            (current.epoch, current.active, current.pending)
-        });
+    let current = description(&shared, &unit).await?;
+    if let Some(current) = &current {
+        refuse_space(&unit, current)?;
+    }
+    let (epoch, active, pending) = current.map_or((0, None, None), |current| {
+        (current.epoch, current.active, current.pending)
+    });
     let (webhooks, services) = active
         .as_ref()
         .map(|old| (&old.webhooks, &old.services))
@@ -379,6 +385,9 @@ pub(crate) async fn change(
         Some(_) => description(&shared, &unit).await?,
         None => Some(existing(&shared, &unit).await?),
     };
+    if let Some(current) = &current {
+        refuse_space(&unit, current)?;
+    }
     let expected = epoch
         .or(current.as_ref().map(|current| current.epoch))
         .unwrap_or(0);

@@ -1,4 +1,4 @@
-//! Shows and sets a unit's limits. A change passes through all partitions, like a deployment.
+//! Shows and sets the limits of a unit or a space. A change passes through all partitions, like a deployment.
 
 use axum::extract::Path;
 use processing_unit::units::{Action, Limits};
@@ -7,11 +7,13 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::changes::{Started, check_operator, refused, start};
+use super::spaces::definition_of;
 use super::{existing, has_large_units};
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
 use crate::quotas::Meter;
 use crate::shared::{Shared, SharedState};
+use crate::units::with_space_quotas;
 
 /// A limit that is left out stays as it is.
 #[derive(Deserialize, JsonSchema)]
@@ -49,10 +51,15 @@ fn effective(shared: &Shared, limits: &Limits) -> Value {
 
 pub(super) async fn show(shared: SharedState, Path(unit): Path<String>) -> HttpResult {
     let current = existing(&shared, &unit).await?;
+    let mut both = [current.limits, Limits::default()];
+    if definition_of(&current).is_some() {
+        both = both.map(with_space_quotas);
+    }
+    let [limits, defaults] = both.map(|limits| effective(&shared, &limits));
     ok(&json!({
         "unit": unit,
-        "limits": effective(&shared, &current.limits),
-        "defaults": effective(&shared, &Limits::default()),
+        "limits": limits,
+        "defaults": defaults,
         "pending": current.pending.is_some(),
     }))
 }

@@ -4,6 +4,7 @@ pub mod changes;
 mod inspection;
 pub mod limits;
 pub mod repairs;
+pub mod spaces;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -42,6 +43,14 @@ pub(super) fn routes() -> AdminRoutes<Arc<Shared>> {
         .change("/units/{unit}/entities/{action}", repairs::edit)
         .change("/units/{unit}/failed/{action}", repairs::resolve)
         .change("/units/{unit}/{action}", changes::change)
+        .read("/spaces", spaces::list)
+        .read("/spaces/{space}", spaces::describe)
+        .read("/spaces/{space}/limits", limits::show)
+        .change("/spaces/{space}/limits", limits::set)
+        .export("/spaces/{space}/entries", spaces::query)
+        .change("/spaces/{space}/entries", spaces::bulk)
+        .export("/spaces/{space}/entry", spaces::entry)
+        .change("/spaces/{space}/{action}", spaces::change)
 }
 
 fn has_large_units(shared: &Shared) -> bool {
@@ -81,6 +90,16 @@ async fn existing(shared: &Shared, unit: &str) -> Result<Description, Failure> {
     })
 }
 
+/// A slip in a unit's name must not remove or roll back a space.
+fn refuse_space(name: &str, found: &Description) -> Result<(), Failure> {
+    match spaces::definition_of(found) {
+        Some(_) => Err(changes::refused(format!(
+            "`{name}` is a space, not a unit: see `grid space --help`"
+        ))),
+        None => Ok(()),
+    }
+}
+
 #[derive(Default, Serialize)]
 struct UnitSummary {
     /// Summed over the partitions that have answered.
@@ -118,6 +137,7 @@ pub(super) async fn list(shared: SharedState) -> HttpResult {
     }
 
     let (mut units, unreachable) = statuses(&shared).await;
+    units.retain(|_, listed| !listed.status.is_space);
     if !unreachable.contains(&0) {
         for (name, listed) in &mut units {
             listed.pending = description(&shared, name)

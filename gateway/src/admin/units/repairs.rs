@@ -113,7 +113,7 @@ async fn run(
     match execute(shared, operator, &format!("{command:?}"), command).await? {
         Reply::Found(count) => Ok(count),
         Reply::Refused(reason) => Err(refused(reason)),
-        Reply::Called(_) | Reply::Started { .. } => {
+        Reply::Called(_) | Reply::Started { .. } | Reply::Space(_) => {
             Err(Failure::unexpected("a count was expected"))
         }
     }

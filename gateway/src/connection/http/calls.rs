@@ -9,20 +9,20 @@ use axum::response::Response;
 use axum::routing::{MethodFilter, on};
 use grid::Read;
 use processing_unit::units::limits::PAYLOAD_BYTES_MAX;
-use uuid::Uuid;
 
 use super::answer::json_response;
-use super::extract::{Body, idempotency_key, identified, read_consistency};
+use super::extract::{Body, caller_or_guest, idempotency_key, read_consistency};
 use super::problem::{Problem, no_method};
 use crate::calls::large::LargeRequest;
 use crate::calls::{Call, CallTable, Cost, PathValues, RawRequest, Requester};
 use crate::connection::strays;
 use crate::failure::Failure;
-use crate::people::{Caller, PeerAddress};
+use crate::people::Caller;
 use crate::protocol::misplaced::query_as_json;
 use crate::protocol::shape::checked_text;
 use crate::protocol::text::Text;
 use crate::shared::Shared;
+use crate::spaces::query::{ENTRIES_PATH, QUERY};
 use crate::units::check_stray;
 use crate::units::routes::{self, FIND_PATH, HANDLER_PATH, find_uri, request_of};
 
@@ -50,6 +50,10 @@ pub(super) fn call_of(table: &'static CallTable, request: &Request) -> Option<&'
     if matches!(pattern, HANDLER_PATH | FIND_PATH) {
         return routes::call_of(table, pattern, request.method());
     }
+    if pattern.starts_with(ENTRIES_PATH) {
+        let is_query = pattern == ENTRIES_PATH && request.method().is_safe();
+        return table.named(QUERY).filter(|_| is_query);
+    }
     let has_method = |call: &&Call| match *request.method() {
         Method::HEAD => call.method == Method::GET,
         Method::PUT => call.takes_put,
@@ -72,18 +76,8 @@ fn caller_and_key(
     call: &Call,
     parts: &request::Parts,
 ) -> Result<(Caller, Option<String>), Failure> {
-    let anonymous = || {
-        let peer = parts.extensions.get::<PeerAddress>().copied();
-        Caller::guest(
-            Uuid::nil(),
-            shared.identity.address_of(peer, &parts.headers),
-        )
-    };
     let key = call.is_command().then(|| idempotency_key(&parts.headers));
-    Ok((
-        identified(parts).unwrap_or_else(anonymous),
-        key.transpose()?.flatten(),
-    ))
+    Ok((caller_or_guest(shared, parts), key.transpose()?.flatten()))
 }
 
 /// Serves a unit's handler at its own path, by translating the request to the equivalent call.
@@ -165,7 +159,15 @@ async fn serve(
     let begin = |raw| call.begin((&shared, by), (&address, raw), read);
     let query = uri.query().map(|query| query_as_json(Some(query)));
     let json;
-    let done = if call.is_command() && call.takes_input() {
+    let done = if call.is_command() && call.has_raw_values {
+        let (text, _reserved) = body.unchecked_text(call.bytes_max, caller).await?;
+        json = text;
+        let raw = RawRequest::Body(&json);
+        if let Some(query) = &query {
+            call.check_stray(by, (&address, raw), query)?;
+        }
+        begin(raw)?.await?
+    } else if call.is_command() && call.takes_input() {
         let reader = body.start_reading(call.bytes_max).await?;
         if let Some(start) = reader.if_large() {
             let admitted = LargeRequest::admit((&shared, by), (call, &address), start);

@@ -17,15 +17,16 @@ use uuid::Uuid;
 use super::ignored_fields::IgnoredFields;
 use super::problem::Problem;
 use super::reader::BodyReader;
-use crate::body_budget::{Lane, SMALL_BYTES_MAX, parsing_bytes};
+use crate::body_budget::{Lane, Reservation, SMALL_BYTES_MAX, parsing_bytes};
 use crate::calls::{RawRequest, Requester};
 use crate::failure::Failure;
-use crate::people::{Caller, Identified};
+use crate::people::{Caller, Identified, PeerAddress};
 use crate::protocol::code::ErrorCode;
 use crate::protocol::misplaced::body_as_json;
 use crate::protocol::page::Paging;
 use crate::protocol::shape::{BODY_BYTES_MAX, checked_text};
 use crate::protocol::unknown_fields::{self, Purpose};
+use crate::quotas::has_staff_role;
 use crate::shared::Shared;
 
 const KEY_HEADER: &str = "idempotency-key";
@@ -67,13 +68,23 @@ impl<S: Sync> FromRequestParts<S> for AuthenticatedCaller {
 }
 
 /// The caller that the authentication middleware found, if any.
-pub(super) fn identified(parts: &Parts) -> Option<Caller> {
+fn identified(parts: &Parts) -> Option<Caller> {
     let found = parts.extensions.get::<Identified>();
     found.and_then(|found| found.0)
 }
 
+pub(crate) fn caller_or_guest(shared: &Shared, parts: &Parts) -> Caller {
+    identified(parts).unwrap_or_else(|| {
+        let peer = parts.extensions.get::<PeerAddress>().copied();
+        Caller::guest(
+            Uuid::nil(),
+            shared.identity.address_of(peer, &parts.headers),
+        )
+    })
+}
+
 /// HTTP gives headers no encoding: `curl` sends UTF-8, while browsers and Python send Latin-1.
-pub(super) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Failure> {
+pub(crate) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Failure> {
     let mut values = headers.get_all(KEY_HEADER).iter();
     let Some(key) = values.next() else {
         return Ok(None);
@@ -191,13 +202,40 @@ impl Body {
         parsing.await.map_err(failed)?
     }
 
+    /// Reads JSON whose shape the handler checks. A large body keeps its part of the body budget while the reservation lives.
+    pub(crate) async fn unchecked_text(
+        self,
+        limit: usize,
+        caller: Caller,
+    ) -> Result<(String, Option<Reservation>), Failure> {
+        let shared = Arc::clone(&self.shared);
+        let (reader, mut reserved) = (self.start_reading(limit).await?, None);
+        let length = reader.if_large().map(|(_, length)| length);
+        if let Some(length) = length {
+            let lane = match has_staff_role(&shared, caller) {
+                true => Lane::Staff,
+                false => Lane::Public,
+            };
+            reserved = Some(shared.body_budget.reserve_receive(lane, length).await?);
+        }
+        Ok((utf8(reader.finish().await?)?, reserved))
+    }
+
+    /// Parses an operator's request with entries or a schema, which may nest more deeply than other requests.
+    pub(crate) async fn json_with_values<T: DeserializeOwned + JsonSchema>(
+        self,
+    ) -> Result<T, Failure> {
+        let json = utf8(self.bytes(BODY_BYTES_MAX).await?)?;
+        RawRequest::Body(if json.is_empty() { "{}" } else { &json }).read_described()
+    }
+
     /// Reads a file. The caller must limit the number of concurrent reads.
     pub async fn bytes(self, limit: usize) -> Result<Vec<u8>, Failure> {
         self.start_reading(limit).await?.finish().await
     }
 
     /// The fields in the body of a request that takes none, as a JSON object.
-    pub(super) async fn stray(self) -> Result<Option<String>, Failure> {
+    pub(crate) async fn stray(self) -> Result<Option<String>, Failure> {
         if self.body.is_end_stream() {
             return Ok(None);
         }
@@ -221,6 +259,14 @@ impl Body {
         ignored_fields.note(fields);
         Ok(value)
     }
+}
+
+/// A body's text without its byte order mark.
+fn utf8(mut bytes: Vec<u8>) -> Result<String, Failure> {
+    if bytes.starts_with("\u{feff}".as_bytes()) {
+        bytes.drain(..3);
+    }
+    String::from_utf8(bytes).map_err(|_| Failure::bad_request("the body is not UTF-8"))
 }
 
 #[cfg(test)]

@@ -19,4 +19,5 @@ pub(crate) mod router;
 
 pub use answer::{created, ok, ok_at};
 pub use extract::{AuthenticatedCaller, Body, Listing, id, partition};
+pub(crate) use extract::{caller_or_guest, idempotency_key};
 pub use problem::{HttpResult, Problem};

@@ -1,6 +1,6 @@
 //! Middleware for API requests, but not pages: request IDs, admission control, metrics and common response headers.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use axum::extract::{MatchedPath, Request};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
@@ -35,6 +35,8 @@ pub(super) async fn observe(shared: SharedState, mut request: Request, next: Nex
         Method::GET | Method::HEAD => RequestKind::HttpRead,
         _ => RequestKind::HttpWrite,
     };
+    // A take may wait for an entry, which must not count against the latency objective.
+    let may_wait = request.uri().path() == "/v1/space-takes";
     let request_id = request_id(&shared, request.headers());
     let span = tracing::debug_span!(
         target: REQUEST_LOG,
@@ -71,7 +73,12 @@ pub(super) async fn observe(shared: SharedState, mut request: Request, next: Nex
         Problem::from(failure).into_response()
     };
     let code = response.extensions().get::<ErrorCode>().copied();
-    shared.metrics.count(kind, code, started.elapsed());
+    let took = if may_wait {
+        Duration::ZERO
+    } else {
+        started.elapsed()
+    };
+    shared.metrics.count(kind, code, took);
     if let Some((traced, call, mut http)) = traced {
         http.status = response.status().as_u16();
         traced.finish(call, Some(*http), code.map(|code| (code, code.as_str())));

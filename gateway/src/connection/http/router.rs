@@ -38,6 +38,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .merge(calls::routes(shared.calls))
         .merge(shared.app.routes())
         .merge(crate::units::routes::routes())
+        .merge(crate::spaces::rest::routes())
         .fallback(fallback)
         .method_not_allowed_fallback(async || no_method())
         .layer(from_fn_with_state(Arc::clone(&shared), identify::identify))

@@ -89,11 +89,11 @@ pub(crate) fn openapi(manifest: &Manifest, version: u32) -> Value {
     })
 }
 
-fn content(schema: &Value) -> Value {
+pub(super) fn content(schema: &Value) -> Value {
     json!({"application/json": {"schema": schema}})
 }
 
-fn parameter(name: &str) -> Value {
+pub(super) fn parameter(name: &str) -> Value {
     json!({"$ref": format!("#/components/parameters/{name}")})
 }
 
@@ -227,7 +227,7 @@ fn webhook(
     })
 }
 
-fn components(mut schemas: Schemas) -> Value {
+pub(super) fn components(mut schemas: Schemas) -> Value {
     let problem = json!({
         "type": "object",
         "required": ["type", "title", "status", "code", "detail"],

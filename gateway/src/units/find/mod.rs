@@ -28,11 +28,11 @@ pub(super) use request::UnitFind;
 pub(super) const FIND: &str = "unit_find";
 
 /// The JSON of a page's items. With the cursor it fits into a WebSocket reply.
-const ITEMS_BYTES_MAX: usize = 112 << 10;
+pub(crate) const ITEMS_BYTES_MAX: usize = 112 << 10;
 /// The JSON of an item without its texts.
 const ITEM_OVERHEAD_BYTES: usize = 32;
 /// Bounds the memory of one request, since each partition may return a full page.
-const PARTITIONS_AT_A_TIME: usize = 16;
+pub(crate) const PARTITIONS_AT_A_TIME: usize = 16;
 
 pub(super) fn call() -> Call {
     let route = (Method::GET, "/v1/unit-finds");
@@ -114,6 +114,7 @@ fn rejection(outcome: Outcome, find: &Find) -> Failure {
 
 /// Adds the request's conditions to a query for all rows, and checks it as the partitions will.
 fn narrow(known: &KnownUnit, all: &Find, sent: &UnitFind) -> Result<Find, Failure> {
+    known.require_unit()?;
     let (at, entity) = known
         .interface
         .entity(&all.entity)

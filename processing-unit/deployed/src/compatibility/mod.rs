@@ -7,13 +7,23 @@ use serde_json::Value;
 
 use crate::interface::{Audience, Item, Kind, Role};
 use crate::manifest::{EntityManifest, ItemManifest, Manifest};
+use crate::spaces::Definition;
+pub use crate::validation::check_value;
 pub use finding::{Break, Class};
-pub use schema::check_value;
 use schema::{UnknownField, accepts};
 
 /// The reasons why `new` cannot replace `old` safely; empty if it can.
 #[must_use]
 pub fn deployment_breaks(old: &Manifest, new: &Manifest) -> Vec<Break> {
+    match (&old.space, &new.space) {
+        (None, None) => {}
+        (Some(before), Some(after)) => return space_breaks((before, old), (after, new)),
+        (space, _) => {
+            let kind = if space.is_some() { "space" } else { "unit" };
+            let reason = format!("`{}` is a {kind}: choose another name", old.name);
+            return vec![Class::Grouping.because(reason)];
+        }
+    }
     entity_breaks(old, new, |before, after| {
         let (from, to) = (before.state_version, after.state_version);
         let mut found = match migrations(after, from, to) {
@@ -26,6 +36,48 @@ pub fn deployment_breaks(old: &Manifest, new: &Manifest) -> Vec<Break> {
         found.extend(items.flat_map(|item| item_breaks(item, before, after)));
         found
     })
+}
+
+fn space_breaks(
+    (before, old): (&Definition, &Manifest),
+    (after, new): (&Definition, &Manifest),
+) -> Vec<Break> {
+    let mut found = Vec::new();
+    if after.schema.is_some() && before.compile() != after.compile() {
+        found.push(
+            Class::Data
+                .because("stored entries are not checked again, and may not fit the new schema"),
+        );
+    }
+    for paths in before
+        .indexes
+        .iter()
+        .filter(|paths| !after.indexes.contains(paths))
+    {
+        found.push(Class::Api.because(format!(
+            "the index `{}` is removed, so its queries and watches fail",
+            paths.join(",")
+        )));
+    }
+    if before.export && !after.export {
+        found.push(Class::Access.because("the space is no longer exported"));
+    }
+    // Naming the first roles is the usual way to open a space in mode `token`.
+    if before.roles.is_empty() {
+        return found;
+    }
+    if after.roles.is_empty() {
+        found.push(Class::Access.because(
+            "without roles the space is closed in mode `token`, and otherwise open to anyone",
+        ));
+    }
+    let [old, new] =
+        [old, new].map(|manifest| manifest.entities.iter().flat_map(|entity| &entity.items));
+    for (old, new) in old.zip(new).filter(|(old, _)| old.item.kind.has_callers()) {
+        let lost = lost_access(&old.item, &new.item);
+        found.extend(lost.map(|reason| Class::Access.because(reason).within(&old.item.name)));
+    }
+    found
 }
 
 fn entity_breaks(

@@ -1,10 +1,9 @@
-//! Decides whether a reader's JSON Schema accepts every value that a writer's schema allows. In doubt the answer is no. Also
-//! checks a single value against a schema.
+//! Decides whether a reader's JSON Schema accepts every value that a writer's schema allows. In doubt the answer is no.
 
-use serde_json::{Map, Number, Value};
+use serde_json::{Map, Value};
 
-use crate::json::Json;
 use crate::manifest::schema::is_decimal;
+use crate::validation::integer_range;
 
 /// Nested alternatives can take exponential time, so the check gives up after this many comparisons.
 const STEPS_MAX: u32 = 100_000;
@@ -38,21 +37,6 @@ pub(super) fn accepts(
         in_progress: Vec::new(),
     };
     check.compare_schemas(reader, writer, "")
-}
-
-/// Checks the types, ranges and field names of a value that an operator has written. Formats of strings are not checked.
-///
-/// # Errors
-/// The first part that does not fit.
-pub fn check_value(schema: &Value, json: &Json) -> Result<(), String> {
-    let value = serde_json::from_str(json.as_str()).map_err(|error| error.to_string())?;
-    let mut check = Check {
-        roots: (schema, &ANY),
-        unknown_field: UnknownField::Lost,
-        steps: 0,
-        in_progress: Vec::new(),
-    };
-    check.value(schema, &value, "")
 }
 
 /// A schema with a single `type`, and without references or alternatives at its top.
@@ -104,72 +88,6 @@ impl Check<'_> {
             .try_for_each(|w| self.compare_with_any(&readers, w, path));
         self.in_progress.pop();
         result
-    }
-
-    fn value(&mut self, schema: &Value, value: &Value, path: &str) -> Result<(), String> {
-        if *schema == ANY {
-            return Ok(());
-        }
-        let integer = value.as_number().and_then(integer_of);
-        let found = integer.map_or(type_of_value(value), |_| "integer");
-        let mut reason = error_at(path, &format!("cannot be of type {found}"));
-        for option in self.alternatives(self.roots.0, schema, &FlatSchema::new(), 0)? {
-            let (low, high) = range(&option);
-            let checked = match type_of(&option) {
-                "number" if value.is_number() => Ok(()),
-                other if other != found => continue,
-                _ if option.get("const").is_some_and(|only| only != value) => {
-                    Err(error_at(path, "is none of the allowed values"))
-                }
-                _ if integer.is_some_and(|number| !(low..=high).contains(&number)) => {
-                    Err(error_at(path, "is out of range"))
-                }
-                _ => self.check_children(&option, value, path),
-            };
-            match checked {
-                Ok(()) => return Ok(()),
-                Err(found) => reason = found,
-            }
-        }
-        Err(reason)
-    }
-
-    fn check_children(
-        &mut self,
-        schema: &FlatSchema,
-        value: &Value,
-        path: &str,
-    ) -> Result<(), String> {
-        for (index, item) in value.as_array().into_iter().flatten().enumerate() {
-            let declared = list(schema, "prefixItems")
-                .get(index)
-                .or(schema.get("items"));
-            self.value(declared.unwrap_or(&ANY), item, &format!("{path}[{index}]"))?;
-        }
-        let Some(fields) = value.as_object() else {
-            return Ok(());
-        };
-        for (name, field) in fields
-            .iter()
-            .filter(|_| !schema.contains_key("patternProperties"))
-        {
-            let (path, known) = (format!("{path}.{name}"), schema.get("properties"));
-            match known
-                .and_then(|all| all.get(name))
-                .or(schema.get("additionalProperties"))
-            {
-                None if known.is_none() => {}
-                None | Some(Value::Bool(false)) => {
-                    return Err(error_at(&path, "is unknown to the unit"));
-                }
-                Some(declared) => self.value(declared, field, &path)?,
-            }
-        }
-        let mut required = list(schema, "required").iter().filter_map(Value::as_str);
-        match required.find(|name| !fields.contains_key(*name)) {
-            Some(name) => Err(error_at(&format!("{path}.{name}"), "is missing")),
-            None => Ok(()),
-        }
     }
 
     fn compare_with_any(
@@ -409,19 +327,6 @@ fn compare_keywords(
     }
 }
 
-/// A whole number beyond 64 bits is parsed with a positive exponent. It saturates, so that only a 128-bit field accepts it.
-fn integer_of(number: &Number) -> Option<i128> {
-    number.as_i128().or_else(|| {
-        let text = number.to_string();
-        let limit = if text.starts_with('-') {
-            i128::MIN
-        } else {
-            i128::MAX
-        };
-        (text.contains('e') && !text.contains("e-")).then_some(limit)
-    })
-}
-
 /// Whether a floating-point reader has fewer digits than the writer.
 fn may_round(reader: &FlatSchema, writer: &FlatSchema) -> bool {
     let bits = |schema: &FlatSchema| match schema.get("format").and_then(Value::as_str) {
@@ -439,13 +344,10 @@ fn may_round(reader: &FlatSchema, writer: &FlatSchema) -> bool {
 /// The bounds of a number, from its format and its whole-number limits.
 fn range(schema: &FlatSchema) -> (i128, i128) {
     let bound = |keyword| schema.get(keyword)?.as_number()?.as_i128();
-    let (low, high) = match schema.get("format").and_then(Value::as_str) {
-        Some("int32" | "int") => (i32::MIN.into(), i32::MAX.into()),
-        Some("int64") => (i64::MIN.into(), i64::MAX.into()),
-        Some("uint32" | "uint") => (0, u32::MAX.into()),
-        Some("uint64" | "unix-millis") => (0, u64::MAX.into()),
-        _ => (i128::MIN, i128::MAX),
-    };
+    let format = schema.get("format").and_then(Value::as_str);
+    let (low, high) = format
+        .and_then(integer_range)
+        .unwrap_or((i128::MIN, i128::MAX));
     let only = bound("const");
     (
         only.or(bound("minimum")).unwrap_or(low),

@@ -1,4 +1,4 @@
-//! A module's description of itself: its [`Interface`], with descriptions and JSON Schemas. The state machine stores it unread.
+//! A module's description of itself: its [`Interface`], with descriptions and JSON Schemas. The state machine reads only a space's.
 
 mod additions;
 pub mod schema;
@@ -12,6 +12,7 @@ use crate::interface::{Audience, EntityType, Interface, Item, Kind, first_versio
 use crate::json::Json;
 use crate::limits::{ENTITY_TYPES_MAX, INDEXES_MAX, ITEMS_MAX};
 use crate::names::check_name;
+use crate::spaces::definition::{Definition, SpaceManifest};
 pub use schema::FieldType;
 
 /// A unit's manifest.
@@ -27,6 +28,9 @@ pub struct Manifest {
     /// The unit's own role names.
     #[serde(default)]
     pub roles: Vec<String>,
+    /// Set for a space. The other fields then follow from it.
+    #[serde(skip)]
+    pub space: Option<Definition>,
 }
 
 /// An entity type with its schemas.
@@ -79,6 +83,9 @@ impl Manifest {
     /// # Errors
     /// A message for the unit's author.
     pub fn parse(json: &Json) -> Result<Self, String> {
+        if let Some(space) = SpaceManifest::of(json) {
+            return space.expand();
+        }
         let invalid = |error| format!("the manifest is invalid: {error}");
         let mut declared = serde_json::from_str(json.as_str()).map_err(invalid)?;
         additions::normalise(&mut declared)?;
@@ -167,7 +174,7 @@ impl EntityManifest {
     }
 
     /// Checks the indexes against the schemas, which also decide the order of each field.
-    fn resolve_fields(&mut self) -> Result<(), String> {
+    pub(crate) fn resolve_fields(&mut self) -> Result<(), String> {
         for at in 0..self.items.len() {
             let Some(mut index) = self.items[at].item.index.take() else {
                 continue;
@@ -252,7 +259,7 @@ impl ItemManifest {
 }
 
 /// Whether the schema or any part of it has the mark of the SDK's `Personal`.
-fn is_personal(schema: &Value) -> bool {
+pub(crate) fn is_personal(schema: &Value) -> bool {
     match schema {
         Value::Object(fields) => {
             fields.get("x-personal") == Some(&Value::Bool(true)) || fields.values().any(is_personal)

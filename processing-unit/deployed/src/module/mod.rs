@@ -49,6 +49,9 @@ pub fn prepare(file: &[u8]) -> Result<(Release, Manifest), String> {
     let program = Arc::new(Program::new(module));
     let json = program.describe()?;
     let manifest = Manifest::parse(&json)?;
+    if manifest.space.is_some() {
+        return Err("the manifest is invalid: missing field `entities`".to_owned());
+    }
     if manifest.version != rewritten.interface {
         return Err(format!(
             "the module imports version {0} of the module interface, so its manifest needs \"interface\": {0}",
@@ -62,6 +65,7 @@ pub fn prepare(file: &[u8]) -> Result<(Release, Manifest), String> {
         interface: manifest.interface(),
         webhooks: BTreeMap::new(),
         services: BTreeMap::new(),
+        space: None,
     };
     Ok((release, manifest))
 }

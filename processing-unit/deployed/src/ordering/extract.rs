@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 /// The JSON text at a dotted path.
-pub(super) fn field<'a>(json: &'a str, path: &str) -> Option<&'a str> {
+pub(crate) fn field<'a>(json: &'a str, path: &str) -> Option<&'a str> {
     let rest = path.split('.').try_fold(json, member)?;
     rest.get(..value_length(rest.as_bytes())?)
 }
@@ -25,7 +25,7 @@ fn member<'a>(json: &'a str, name: &str) -> Option<&'a str> {
 }
 
 /// The content of a JSON string.
-pub(super) fn unquote(quoted: &str) -> Option<Cow<'_, str>> {
+pub(crate) fn unquote(quoted: &str) -> Option<Cow<'_, str>> {
     match quoted.as_bytes().contains(&b'\\') {
         true => serde_json::from_str(quoted).ok().map(Cow::Owned),
         false => quoted
@@ -35,7 +35,7 @@ pub(super) fn unquote(quoted: &str) -> Option<Cow<'_, str>> {
     }
 }
 
-fn string_length(json: &[u8]) -> Option<usize> {
+pub(crate) fn string_length(json: &[u8]) -> Option<usize> {
     let mut at = 1;
     loop {
         at += match json.get(at)? {
@@ -47,7 +47,7 @@ fn string_length(json: &[u8]) -> Option<usize> {
 }
 
 /// The length of a member's value, which a comma or a brace follows.
-fn value_length(json: &[u8]) -> Option<usize> {
+pub(crate) fn value_length(json: &[u8]) -> Option<usize> {
     let (mut at, mut depth) = (0, 0_usize);
     loop {
         match json.get(at)? {

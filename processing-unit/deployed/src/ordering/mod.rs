@@ -10,7 +10,7 @@
 //! encoded value is the start of another, and the byte after a value is never 0xFF, so each query is one range of entries.
 //! Handlers see this order and may store cursors, so the encoding never changes.
 
-mod extract;
+pub(crate) mod extract;
 mod range;
 mod scalar;
 #[cfg(test)]
@@ -20,6 +20,7 @@ mod time;
 use serde::{Deserialize, Serialize};
 
 pub use range::{Bounds, Edge, Range, cursor, entry_of};
+pub(crate) use scalar::tags_of_type;
 
 /// The definition of an index.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -52,7 +53,7 @@ pub enum Order {
 }
 
 impl Field {
-    fn encode(&self, json: &str, out: &mut Vec<u8>) -> Result<(), String> {
+    pub(crate) fn encode(&self, json: &str, out: &mut Vec<u8>) -> Result<(), String> {
         scalar::encode(json, self.order, out)
             .map_err(|problem| format!("the indexed field `{}` {problem}", self.path))
     }

@@ -94,6 +94,15 @@ fn number(text: &str, out: &mut Vec<u8>) -> Result<(), String> {
     Ok(())
 }
 
+/// The first tag of the type that has this tag, and the first of the next type.
+pub(crate) const fn tags_of_type(tag: u8) -> [u8; 2] {
+    match tag {
+        FALSE | TRUE => [FALSE, NEGATIVE],
+        NEGATIVE..=POSITIVE => [NEGATIVE, TIME],
+        _ => [tag, tag + 1],
+    }
+}
+
 /// The length of the value at the start of `entry`.
 pub(super) fn length(entry: &[u8]) -> usize {
     let through = |start: usize, end: u8| {

@@ -12,6 +12,8 @@ use crate::outcome::{Cause, Failure, Outcome};
 
 /// An idle instance keeps no larger buffer.
 const IDLE_BUFFER_BYTES_MAX: usize = 256 << 10;
+/// Further writes widen the last range. An initialiser has fuel for millions of them.
+const WRITTEN_RANGES_MAX: usize = 8_192;
 
 /// The buffers of interface 2. They outlive a call, which saves allocations.
 #[derive(Default)]
@@ -21,12 +23,19 @@ pub(super) struct Buffers {
     pub(super) decoder: Decoder,
     pub(super) key: Vec<u8>,
     /// The parts of the module's memory that `read` has written.
-    pub(super) written: Vec<Range<usize>>,
+    written: Vec<Range<usize>>,
     /// The part of the current import's price that was unknown at its start.
     pub(super) fuel: u64,
 }
 
 impl Buffers {
+    pub(super) fn note_write(&mut self, range: Range<usize>) {
+        match self.written.get_mut(WRITTEN_RANGES_MAX - 1) {
+            Some(last) => *last = last.start.min(range.start)..last.end.max(range.end),
+            None => self.written.push(range),
+        }
+    }
+
     /// Adds the host's writes to the module's marks, and forgets the call's last result.
     pub(super) fn finish_call(&mut self, marks: &mut [u8]) {
         for range in self.written.drain(..) {
@@ -85,4 +94,20 @@ pub(super) fn slice(memory: &[u8], start: u32, length: u32) -> Result<&[u8], Sto
     let rest = memory.get(start as usize..);
     rest.and_then(|rest| rest.get(..length as usize))
         .ok_or_else(out_of_range)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{BLOCK_BYTES, Buffers, WRITTEN_RANGES_MAX};
+
+    #[test]
+    fn writes_beyond_the_limit_are_marked_and_take_no_memory() {
+        let (mut buffers, mut marks) = (Buffers::default(), [0; 5]);
+        for block in std::iter::repeat_n(2, WRITTEN_RANGES_MAX).chain([1, 3]) {
+            buffers.note_write(block * BLOCK_BYTES..block * BLOCK_BYTES + 8);
+        }
+        assert_eq!(buffers.written.len(), WRITTEN_RANGES_MAX);
+        buffers.finish_call(&mut marks);
+        assert_eq!(marks, [0, 1, 1, 1, 0]);
+    }
 }

@@ -196,7 +196,7 @@ fn read(mut caller: Caller<'_, Host>, to: u32) -> Result<(), Error> {
             target
                 .ok_or_else(out_of_range)?
                 .copy_from_slice(&buffers.result.out);
-            buffers.written.push(start..start + length);
+            buffers.note_write(start..start + length);
             Ok(())
         },
     )

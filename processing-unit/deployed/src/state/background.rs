@@ -13,13 +13,14 @@ use super::calls::{PAUSE_MS, Task};
 use super::census::Census;
 use super::quotas::MESSAGES_FULL;
 use super::registry::{LogSource, Purpose, Sweep, Unit};
-use super::share::STEP_FUEL;
+use super::share::{STEP_FUEL, Share};
 use super::{Entry, UnitContext, Units};
 use crate::interface::Kind;
 use crate::limits::ENTRY_BACKGROUND_FUEL_MAX;
 use crate::messages::{MEMORY_FULL, Outcome};
 use crate::names::Address;
 use crate::runtime::Inputs;
+use crate::spaces::Table;
 use crate::store::{TaskError, Timer, TimerId, cell};
 
 /// The part of the background share that the sweep may use, and likewise the freeing of deleted entities.
@@ -39,6 +40,10 @@ enum Action {
     /// A slice of the remains of a deleted entity.
     Free(Uuid),
     RequestTimeout,
+    /// A slice of a space's leases and entries whose time is over.
+    Expire,
+    /// A slice of a space's new or removed index.
+    Reindex,
 }
 
 #[derive(Clone, Copy)]
@@ -128,6 +133,39 @@ impl Unit {
         ]
     }
 
+    fn space_lanes(
+        &self,
+        table: &Table,
+        home: Uuid,
+        suspended: &BTreeSet<Uuid>,
+    ) -> [[Option<Step>; 3]; 3] {
+        let lane = |due: Option<Timestamp>, pace: Share, action| {
+            let due = due.filter(|_| !suspended.contains(&home));
+            [
+                due.map(|at| Step {
+                    at: at.max(pace.paced_at()),
+                    entity: home,
+                    action,
+                }),
+                None,
+                None,
+            ]
+        };
+        [
+            lane(
+                table.next_expiry(),
+                self.maintenance.freeing,
+                Action::Expire,
+            ),
+            lane(
+                table.next_reindexing(),
+                self.maintenance.sweeping,
+                Action::Reindex,
+            ),
+            [None; 3],
+        ]
+    }
+
     const fn next_turn(&self) -> u8 {
         (self.turn + 1) % 3
     }
@@ -160,7 +198,10 @@ impl Units {
     /// A unit's next steps, in the order of their turns.
     fn steps(&self, name: &str, unit: &Unit) -> impl Iterator<Item = Step> + use<> {
         let home = self.registry.home.unwrap_or_default();
-        let mut lanes = unit.lanes(self.entities.census(name), home, &self.suspended);
+        let mut lanes = match self.spaces.table(name) {
+            Some(table) if !table.is_gone() => unit.space_lanes(table, home, &self.suspended),
+            _ => unit.lanes(self.entities.census(name), home, &self.suspended),
+        };
         lanes.rotate_left(unit.next_turn().into());
         lanes.into_iter().flatten().flatten()
     }
@@ -207,10 +248,10 @@ impl Units {
             let rate = work.unit.limits.background_share();
             work.unit.background.spend(now, fuel, rate, busy_shares);
             let pace = match step.action {
-                Action::Sweep(_) if work.entry.has_large_units() => {
+                Action::Sweep(_) | Action::Reindex if work.entry.has_large_units() => {
                     &mut work.unit.maintenance.sweeping
                 }
-                Action::Free(_) => &mut work.unit.maintenance.freeing,
+                Action::Free(_) | Action::Expire => &mut work.unit.maintenance.freeing,
                 _ => return fuel,
             };
             pace.spend(now, fuel, rate * MAINTENANCE_SHARE_PERCENT / 100, 0);
@@ -236,6 +277,8 @@ impl UnitContext<'_> {
             Action::WaitingMessage(attempt) => self.handle_waiting(attempt),
             Action::Free(key) => self.free_remains(key),
             Action::RequestTimeout => self.time_out_request(),
+            Action::Expire => self.with_table(Table::expire).map(|((), fuel)| fuel),
+            Action::Reindex => self.with_table(Table::reindex).map(|((), fuel)| fuel),
             Action::Pass => self.continue_pass(),
             Action::Sweep(key) => self.sweep(key),
             Action::SweepAgain if self.entry.is_memory_full() => {

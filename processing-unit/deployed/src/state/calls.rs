@@ -65,6 +65,7 @@ pub(super) fn check_form(to: &Address, is_grouped: bool) -> Result<(), String> {
 impl Handler {
     /// Finds a task's handler, and checks the caller's roles.
     pub(super) fn find(versions: &Versions, task: &Task<'_>) -> Result<Self, Outcome> {
+        versions.refuse_space().map_err(Outcome::Unknown)?;
         let (version, release) = versions
             .active()
             .ok_or_else(|| unknown_unit(&task.to.unit))?;

@@ -16,6 +16,8 @@ const ENTITY_OVERHEAD_BYTES: u64 = 80;
 const EARLIER_ENTITY_OVERHEAD_BYTES: u64 = 640;
 /// A timer's place in the schedule.
 const SCHEDULE_BYTES: u64 = 80;
+/// Entities are ranked in steps of this size, so that most calls and all small entities leave the ranking alone.
+const SIZE_STEP_BYTES: u64 = 16 << 10;
 
 /// An entity's part of its unit's budget.
 pub(super) const fn footprint(names: Names<'_>, totals: &Totals) -> u64 {
@@ -47,6 +49,8 @@ pub(super) struct Census {
     pub(super) with_failed_timers: BTreeSet<Uuid>,
     /// The earliest timer of each entity.
     pub(super) due: BTreeSet<(Timestamp, Uuid)>,
+    /// The entities by their size, in whole multiples of [`SIZE_STEP_BYTES`] from 1.
+    pub(super) by_size: BTreeSet<(u64, Uuid)>,
     /// The number of entities at each stage.
     stages: BTreeMap<Stage, u64>,
     /// The number of rows whose shape is not their entity's.
@@ -163,6 +167,13 @@ impl Census {
             true => self.with_failed_timers.insert(key),
             false => self.with_failed_timers.remove(&key),
         };
+        let steps = [before, after].map(|entity| entity.map_or(0, Totals::bytes) / SIZE_STEP_BYTES);
+        if steps[0] != steps[1] {
+            self.by_size.remove(&(steps[0], key));
+            if steps[1] > 0 {
+                self.by_size.insert((steps[1], key));
+            }
+        }
         let deadlines = [before, after].map(|entity| Some((entity?.due?, key)));
         if deadlines[0] != deadlines[1] {
             deadlines[0].map(|due| self.due.remove(&due));

@@ -12,8 +12,8 @@ use super::share::ROW_FUEL;
 use super::{Entry, UnitContext};
 use crate::interface::Kind;
 use crate::limits::{
-    CHAIN_MAX, CHAIN_PAUSE_MS, ENTITY_BYTES_MAX, LARGE_ENTITY_BYTES_MAX, OPEN_WEBHOOKS_MAX,
-    UNIT_WEBHOOKS_MAX,
+    CHAIN_MAX, CHAIN_PAUSE_MS, ENTITY_BYTES_MAX, GROUP_BYTES_MAX, LARGE_ENTITY_BYTES_MAX,
+    OPEN_WEBHOOKS_MAX, UNIT_WEBHOOKS_MAX,
 };
 use crate::messages::{
     Cause, Change, Event, Failure, MEMORY_FULL, Notice, NoticeBody, Outcome, Release, UnitMessage,
@@ -24,8 +24,6 @@ use crate::runtime::Effects;
 use crate::store::cell::RowRef;
 use crate::store::{Draft, Entity, Names, Patch, Timer, Totals};
 
-/// A group, with the other entities in its slot. Snapshots encode and decode each slot in one buffer.
-const GROUP_BYTES_MAX: u64 = 512 << 20;
 /// The deleted entities with one ID that may wait to be freed. Each write to their successor visits all of them.
 const REMAINS_MAX: usize = 8;
 const WEBHOOKS_FULL: &str = "too many of the unit's webhooks are not delivered yet";

@@ -27,6 +27,7 @@ use crate::limits::UNITS_MAX;
 use crate::messages::{
     Action, Activation, Change, ChangeRequest, Deployment, MEMORY_FULL, Notice, NoticeBody, Reply,
 };
+use crate::spaces::Table;
 use crate::status::{HistoryEntry, Progress};
 
 const HISTORY_MAX: usize = 20;
@@ -60,6 +61,21 @@ impl Pending {
                 .filter(|at| !self.activated.contains(&self.homes[*at]))
                 .collect(),
         }
+    }
+}
+
+impl Unit {
+    /// Whether a space is about to be activated.
+    pub(super) fn awaits_space(&self) -> bool {
+        let pending = self
+            .coordination
+            .iter()
+            .flat_map(|coordination| &coordination.pending);
+        let staged = self.staged.iter().map(|(_, action)| action);
+        pending
+            .map(|pending| &pending.action)
+            .chain(staged)
+            .any(Action::deploys_space)
     }
 }
 
@@ -147,11 +163,12 @@ impl Units {
         Reply::Started { epoch }
     }
 
-    /// Deploying the active module again only corrects its webhooks' URLs, which lets waiting work drain.
+    /// Deploying the active module again only corrects its webhooks' URLs, which lets waiting work drain. Altering a space
+    /// may free memory, and its new indexes wait.
     fn adds_module(&self, request: &ChangeRequest) -> bool {
         let unit = self.registry.units.get(&request.unit);
         let active = unit.and_then(|unit| unit.versions.active());
-        matches!(&request.action, Action::Deploy(new) if active.is_none_or(|(_, old)| old.digest != new.digest))
+        matches!(&request.action, Action::Deploy(new) if active.is_none_or(|(_, old)| old.space.is_none() && old.digest != new.digest))
     }
 
     fn check_change(&self, request: &ChangeRequest) -> Result<(), String> {
@@ -174,6 +191,11 @@ impl Units {
                 "the module is the unit `{}`",
                 release.interface.name
             )),
+            (action, None) if action.deploys_space() && self.registry.units.len() >= UNITS_MAX => {
+                Err(format!(
+                    "a grid has at most {UNITS_MAX} spaces and units together: drop one first"
+                ))
+            }
             (Action::Deploy(_), None) if self.registry.units.len() >= UNITS_MAX => Err(format!(
                 "a grid has at most {UNITS_MAX} units: remove one first"
             )),
@@ -207,6 +229,7 @@ impl Units {
     fn remove_unit(&mut self, name: &str) {
         self.registry.units.remove(name);
         self.local.remove(name);
+        self.spaces.remove(name);
     }
 
     pub(super) fn stage(
@@ -216,7 +239,9 @@ impl Units {
         change: (&str, u64),
         action: Action,
     ) {
-        if let Action::Deploy(release) = &action {
+        if let Action::Deploy(release) = &action
+            && release.space.is_none()
+        {
             entry.warm_up(Arc::clone(&release.program));
         }
         let unit = self.add_unit(home, change);
@@ -260,6 +285,7 @@ impl Units {
             }) = unit.sweep
             && let Some(home) = self.registry.home
             && self.entities.census(name).is_empty()
+            && self.spaces.table(name).is_none_or(Table::is_gone)
         {
             send(
                 entry,
@@ -355,14 +381,18 @@ impl UnitContext<'_> {
         }
         unit.versions_mut()
             .prune(self.entities.census(self.name).shapes());
+        let space = unit.versions.space().map(Arc::as_ref);
+        self.spaces.adopt(self.name, space);
         let watchers_now = watchers(&unit.versions);
         self.entry.emit(Change::Activated(Activation {
             home,
             unit: self.name.to_owned(),
             version: unit.versions.active().map(|(version, _)| version),
-            changes_watchers: watchers_before
-                .iter()
-                .any(|rule| !watchers_now.contains(rule)),
+            // A space's watchers also depend on its indexes.
+            changes_watchers: (changes_version && space.is_some())
+                || watchers_before
+                    .iter()
+                    .any(|rule| !watchers_now.contains(rule)),
         }));
         if changes_version {
             self.resolve_failed(false);

@@ -39,6 +39,7 @@ impl CapturedPage {
         entities: &Entities,
         find: &Find,
     ) -> Result<Self, Outcome> {
+        versions.refuse_space().map_err(Outcome::Unknown)?;
         let (_, release) = versions.active().ok_or_else(|| unknown_unit(&find.unit))?;
         let (_, declared) = release
             .interface

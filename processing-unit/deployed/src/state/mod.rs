@@ -3,6 +3,7 @@
 //! ```text
 //!   Units ─┬─ Registry (in the home slot) ── Unit ─┬─ Versions: modules, and the shapes of stored state
 //!          │                                       └─ shares, inbox, backlog, quotas, logs
+//!          ├─ Spaces: the entries of the units that have no module
 //!          └─ Entities (in their own slots): rows, timers and index entries, with a Census for each unit
 //! ```
 //!
@@ -28,6 +29,7 @@ mod repairs;
 mod requests;
 mod share;
 mod snapshot;
+mod spaces;
 mod sweep;
 mod versions;
 
@@ -40,6 +42,7 @@ use uuid::Uuid;
 use crate::messages::{Change, Command, Notice, NoticeBody, Reply, Webhook};
 use crate::requests::ServiceRequest;
 use crate::runtime::Program;
+use crate::spaces::Spaces;
 use entities::Entities;
 use queries::LocalState;
 use registry::{Registry, Unit};
@@ -80,6 +83,7 @@ pub trait Entry {
 pub struct Units {
     registry: Registry,
     entities: Entities,
+    spaces: Spaces,
     /// Derived: see [`Self::next_deadline`].
     due: Option<Timestamp>,
     /// Derived: see [`Self::set_suspended`].
@@ -94,6 +98,7 @@ struct UnitContext<'a> {
     name: &'a str,
     unit: &'a mut Unit,
     entities: &'a mut Entities,
+    spaces: &'a mut Spaces,
     suspended: &'a BTreeSet<Uuid>,
 }
 
@@ -102,6 +107,7 @@ impl Units {
     pub fn apply(&mut self, entry: &mut dyn Entry, command: Command) -> Reply {
         let reply = match command {
             Command::Call(call) => Reply::Called(self.call(entry, call)),
+            Command::Space(command) => Reply::Space(self.call_space(entry, &command)),
             Command::Change(request) => self.begin_change(entry, *request),
             Command::Failed { unit, discard, .. } => {
                 let found = self.with_unit(entry, &unit, |work| {
@@ -186,6 +192,7 @@ impl Units {
             name,
             unit,
             entities: &mut self.entities,
+            spaces: &mut self.spaces,
             suspended: &self.suspended,
         };
         if !current.unit.failed.is_empty() && current.entry.has_containment() {
@@ -207,6 +214,8 @@ impl Units {
                 "the backlog or the requests of `{name}` differ from their totals"
             ));
         }
+        self.spaces
+            .check(|name| self.registry.units.contains_key(name))?;
         self.entities.check(|key, entity| {
             let unit = self
                 .registry

@@ -213,6 +213,7 @@ impl Units {
             Query::Find { find, now, .. } => {
                 Answer::Find(self.capture_page(find, *now).and_then(|read| read()))
             }
+            Query::Space(query) => Answer::Space(self.query_space(query)),
             Query::Rows { after } => Answer::Rows(self.rows_after(after)),
             Query::Failed { unit, first, .. } => Answer::Failed(self.list_failed(unit, first)),
         }
@@ -300,7 +301,12 @@ impl Units {
 
     fn status(&self, name: &str, unit: &Unit) -> UnitStatus {
         let census = self.entities.census(name);
-        UnitStatus {
+        let largest = census.by_size.last().and_then(|&(_, key)| {
+            let entity = self.entities.get(key)?;
+            let (name, bytes) = (entity.address(key).local_name(), entity.totals().bytes());
+            (2 * bytes >= unit.limits.entity_bytes()).then_some((name, bytes))
+        });
+        let status = UnitStatus {
             unit: name.to_owned(),
             version: unit.versions.active().map(|(version, _)| version),
             modules: unit.versions.module_count() as u64,
@@ -325,7 +331,15 @@ impl Units {
             requests: unit.requests.count(),
             indexes: index_status(unit, census),
             largest_partition_bytes: 0,
+            largest_entity_bytes: largest.as_ref().map_or(0, |(_, bytes)| *bytes),
+            largest_entity: largest.map(|(name, _)| name),
             limits: unit.limits,
+            is_space: unit.awaits_space(),
+            leased: 0,
+        };
+        match self.spaces.table(name) {
+            Some(table) => table.status(status),
+            None => status,
         }
     }
 

@@ -1,4 +1,4 @@
-//! Lists the rows that SQL must have: those of the entities, and those whose deletion is not emitted yet.
+//! Lists the rows that SQL must have: those of the entities and of the spaces' entries, and those whose deletion is not emitted yet.
 
 use std::ops::Bound;
 
@@ -16,7 +16,7 @@ fn rows_of<'a>(
     slot: &'a SlotEntities,
     key: Uuid,
     start: Bound<&str>,
-) -> impl Iterator<Item = impl FnOnce() -> Row + use<'a>> + use<'a> {
+) -> impl Iterator<Item = (Uuid, impl FnOnce() -> Row + use<'a>)> + use<'a> {
     let entities = slot
         .live
         .get(&key)
@@ -31,7 +31,7 @@ fn rows_of<'a>(
             .filter_map(|source| Some((source.1.peek()?.key, source)));
         let (_, (entity, rows)) = heads.min_by_key(|(key, _)| *key)?;
         let (entity, row) = (*entity, rows.next()?);
-        Some(move || record(entity.address(key), row, true))
+        Some((key, move || record(entity.address(key), row, true)))
     })
 }
 
@@ -46,27 +46,48 @@ fn keys(slot: &SlotEntities, start: Bound<Uuid>) -> impl Iterator<Item = Uuid> {
     })
 }
 
+enum Source<A, B> {
+    Entity(A),
+    Space(B),
+}
+
 impl Units {
     /// A function for each value in a slot, which builds its record. They are ordered by the entity's key, then the row's.
     pub fn rows(&self, slot: Slot) -> impl Iterator<Item = impl FnOnce() -> Row> {
-        let slot = self.entities.slots().get(slot).into_iter();
-        slot.flat_map(|slot| {
-            keys(slot, Bound::Unbounded).flat_map(|key| rows_of(slot, key, Bound::Unbounded))
+        self.rows_from(slot, Bound::Unbounded)
+    }
+
+    fn rows_from(
+        &self,
+        slot: Slot,
+        start: Bound<Uuid>,
+    ) -> impl Iterator<Item = impl FnOnce() -> Row> {
+        let entities = self.entities.slots().get(slot).into_iter();
+        let rows = entities.flat_map(move |slot| {
+            keys(slot, start).flat_map(|key| rows_of(slot, key, Bound::Unbounded))
+        });
+        let (mut rows, mut entries) =
+            (rows.peekable(), self.spaces.entries(slot, start).peekable());
+        std::iter::from_fn(move || {
+            let next = match rows.next_if(|(key, _)| entries.peek().is_none_or(|(id, ..)| key < id))
+            {
+                Some((_, row)) => Source::Entity(row),
+                None => Source::Space(entries.next()?),
+            };
+            Some(move || match next {
+                Source::Entity(row) => row(),
+                Source::Space((id, space, entry)) => Row::of_entry(space, id, &entry(), false),
+            })
         })
     }
 
     /// The page of [`Self::rows`] that follows a row. Its cost does not depend on its position.
     pub(super) fn rows_after(&self, (key, row_key): &(Uuid, String)) -> Vec<Row> {
-        let Some(slot) = self.entities.slot(*key) else {
-            return Vec::new();
-        };
-        let others =
-            keys(slot, Bound::Excluded(*key)).flat_map(|key| rows_of(slot, key, Bound::Unbounded));
+        let slot = self.entities.slot(*key).into_iter();
+        let rest = slot.flat_map(|slot| rows_of(slot, *key, Bound::Excluded(row_key)));
+        let others = self.rows_from(Slot::of(*key), Bound::Excluded(*key));
         let (mut page, mut bytes) = (Vec::new(), 0);
-        for row in rows_of(slot, *key, Bound::Excluded(row_key))
-            .chain(others)
-            .map(|row| row())
-        {
+        for row in rest.map(|(_, row)| row()).chain(others.map(|row| row())) {
             bytes += (ENTRY_OVERHEAD_BYTES + Names::of(&row.of).bytes()) as usize
                 + row.key.len()
                 + row.value.as_str().len();

@@ -2,7 +2,7 @@
 //!
 //! Format 2 appends the state that `LEVEL_FAULT_ISOLATION` has added. A slot without any keeps format 1, which older builds read.
 //! Format 3 likewise appends that of `LEVEL_LARGE_UNITS`: further fields of the units, the entities that format 1 cannot hold, and
-//! the remains of deleted entities.
+//! the remains of deleted entities. Format 4 appends the spaces of `LEVEL_SPACES`.
 
 use std::sync::Arc;
 
@@ -18,11 +18,13 @@ use super::requests::Requests;
 use super::versions::Catalog;
 use crate::limits::Limits;
 use crate::names::Address;
+use crate::spaces::SpacesView;
 use crate::store::{Decoded, Draft, Entity, TaskError, Timer, TimerId, cell};
 
 const FORMAT_FIRST: u16 = 1;
 const FORMAT_BACKLOGS: u16 = 2;
-const FORMAT: u16 = 3;
+const FORMAT_LARGE_UNITS: u16 = 3;
+const FORMAT: u16 = 4;
 
 /// The end of a slot in format 2: the backlogs by unit, and the errors of failed timers.
 type Appendix = (
@@ -53,6 +55,7 @@ fn decode_entities(
 pub struct View {
     registry: Registry,
     entities: SlotMap<SlotEntities>,
+    spaces: SpacesView,
 }
 
 impl View {
@@ -67,6 +70,7 @@ impl View {
             .entities
             .iter()
             .map(|(slot, _)| slot)
+            .chain(self.spaces.slots())
             .chain(self.home())
             .collect();
         slots.sort_unstable();
@@ -77,7 +81,9 @@ impl View {
     /// Whether [`Self::slots`] contains the slot.
     #[must_use]
     pub fn has(&self, slot: Slot) -> bool {
-        self.entities.get(slot).is_some() || self.home() == Some(slot)
+        self.entities.get(slot).is_some()
+            || self.home() == Some(slot)
+            || self.spaces.has(slot, false)
     }
 
     /// Appends one slot's state.
@@ -121,9 +127,10 @@ impl View {
             extensions.len() + extended.len() + remains.len(),
             backlogs.len() + errors.len(),
         ) {
+            _ if self.spaces.has(slot, registry.is_some()) => FORMAT,
             (0, 0) => FORMAT_FIRST,
             (0, _) => FORMAT_BACKLOGS,
-            _ => FORMAT,
+            _ => FORMAT_LARGE_UNITS,
         };
         codec::encode_into(&(format, registry, plain.len() as u64), out)?;
         plain
@@ -132,7 +139,7 @@ impl View {
         if format >= FORMAT_BACKLOGS {
             codec::encode_into(&(backlogs, errors), out)?;
         }
-        if format == FORMAT {
+        if format >= FORMAT_LARGE_UNITS {
             codec::encode_into(&extensions, out)?;
             for entities in [extended, remains] {
                 codec::encode_into(&(entities.len() as u64), out)?;
@@ -140,6 +147,9 @@ impl View {
                     .iter()
                     .try_for_each(|(key, entity)| entity.encode_cells(**key, out))?;
             }
+        }
+        if format == FORMAT {
+            self.spaces.encode_slot(slot, registry.is_some(), out)?;
         }
         Ok(())
     }
@@ -152,6 +162,7 @@ impl Units {
         View {
             registry: self.registry.clone(),
             entities: self.entities.slots().clone(),
+            spaces: self.spaces.view(),
         }
     }
 
@@ -182,10 +193,13 @@ impl Units {
         if found >= FORMAT_BACKLOGS {
             (appendix, rest) = codec::decode_prefix(rest)?;
         }
-        if found == FORMAT {
+        if found >= FORMAT_LARGE_UNITS {
             (extensions, rest) = codec::decode_prefix(rest)?;
             live.extend(decode_entities(&mut rest, Entity::decode_cells)?);
             remains = decode_entities(&mut rest, Entity::decode_cells)?;
+        }
+        if found == FORMAT {
+            rest = self.spaces.restore_slot(rest)?;
         }
         self.entities.restore(live, remains);
         let orphan = || CodecError::Decode("appended state has no unit or timer".to_owned());

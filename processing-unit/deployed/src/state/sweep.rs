@@ -18,8 +18,10 @@ use crate::store::{CellRef, Cost, Draft, Migrator, TimerId};
 
 /// A step ends once it has used this much fuel, which takes about half a millisecond.
 const SLICE_FUEL: u64 = 100_000;
-/// The cost of visiting or freeing a cell.
-const CELL_FUEL: u64 = 200;
+/// The cost of visiting or freeing a cell. Fuel sets the pace of a pass, so a low price takes time from the partition's requests.
+const CELL_FUEL: u64 = 1_000;
+/// Filling an index writes all over large trees, and misses the processor's caches. It costs this many times a call's price.
+const INDEX_WEIGHT: u64 = 4;
 /// The cost of each byte of a row that is emitted again.
 const BYTE_FUEL: u64 = 4;
 /// A deleted entity with at most this many cells is freed at once.
@@ -198,7 +200,8 @@ impl UnitContext<'_> {
                 None => None,
             };
             skipped = skipped.or(reason);
-            *fuel += CELL_FUEL + row.value.len() as u64 / 16 + std::mem::take(&mut draft.fuel);
+            *fuel += CELL_FUEL + row.value.len() as u64 / 16;
+            *fuel += INDEX_WEIGHT * std::mem::take(&mut draft.fuel);
             if *fuel + cost.fuel >= SLICE_FUEL {
                 next = Phase::Rows(Some(row.key.to_owned()));
                 break;
@@ -241,7 +244,7 @@ impl UnitContext<'_> {
         });
         for entry in gaps {
             draft.remove(entry.key());
-            *fuel += 2 * CELL_FUEL;
+            *fuel += CELL_FUEL;
             if *fuel >= SLICE_FUEL {
                 break;
             }
@@ -249,6 +252,7 @@ impl UnitContext<'_> {
         let is_complete = *fuel < SLICE_FUEL;
         if is_complete {
             draft.mark_indexed();
+            *fuel += CELL_FUEL;
         }
         (self.store_slice(draft) && !is_complete).then_some(Phase::Entries)
     }

@@ -13,6 +13,7 @@ use crate::interface::Item;
 use crate::limits::ROLLBACKS_MAX;
 use crate::messages::{Outcome, Release};
 use crate::names::Address;
+use crate::spaces::Space;
 use crate::store::{Access, Draft, Entity, Indexes, ShapeId};
 
 pub(super) fn unknown_unit(name: &str) -> Outcome {
@@ -84,6 +85,20 @@ impl Versions {
         self.release(self.line.last())
     }
 
+    pub(super) fn space(&self) -> Option<&Arc<Space>> {
+        self.active()?.1.space.as_ref()
+    }
+
+    /// A space has no handlers and no entities.
+    pub(super) fn refuse_space(&self) -> Result<(), String> {
+        self.space().map_or(Ok(()), |space| {
+            Err(format!(
+                "`{}` is a space: use `grid space`, or the calls of spaces",
+                space.name
+            ))
+        })
+    }
+
     pub(super) fn previous(&self) -> Option<(u32, &Arc<Release>)> {
         self.release(self.line.iter().nth_back(1))
     }
@@ -136,8 +151,17 @@ impl Versions {
             .or_else(|| self.shapes.contains_key(entity_type).then_some(false))
     }
 
-    /// An entity's key depends on its type's grouping, so another grouping would hide the stored entities.
+    /// An entity's key depends on its type's grouping, so another grouping would hide the stored entities. So would
+    /// a space in place of a unit, or the reverse.
     pub(super) fn check_grouping(&self, release: &Release) -> Result<(), String> {
+        if let Some((_, active)) = self.active()
+            && active.space.is_some() != release.space.is_some()
+        {
+            return Err(format!(
+                "units and spaces share their names, and `{}` is taken: use another",
+                active.interface.name
+            ));
+        }
         let mut types = release.interface.entities.iter();
         match types.find(|entity| self.is_grouped(&entity.name) == Some(!entity.grouped)) {
             Some(entity) => Err(format!(

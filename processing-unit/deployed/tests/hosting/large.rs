@@ -1,6 +1,6 @@
 //! Large entities: a call pays for the rows that it touches, and bad input is bounded, gets a clear error and loses nothing.
 
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 
 use deployed_units::limits::{CALL_FUEL_MAX, ENTITY_BYTES_MAX, INDEX_FIELD_BYTES_MAX, Limits};
 use deployed_units::{Action, Address, Called, Cause, Change, Command, Edit, Json, Outcome, Reply};
@@ -127,7 +127,7 @@ fn fuel_does_not_grow_with_the_entity_and_a_scan_of_everything_is_bounded() {
     let everything = query(&mut grid, BOARD, "sum", json!({}));
     assert!(everything.fuel < CALL_FUEL_MAX + 100_000);
     let message = everything.failed(Cause::Fuel);
-    assert!(message.contains("Scan rows in pages"), "{message}");
+    assert!(message.contains("Give each scan a limit"), "{message}");
 }
 
 #[test]
@@ -160,6 +160,21 @@ fn a_huge_or_nested_index_field_fails_the_write_and_a_missing_one_is_not_indexed
     );
     assert_eq!(found.done(), json!([[["a", 1]], 2]));
     finish(&mut grid);
+}
+
+#[test]
+fn the_status_names_the_entity_that_is_nearest_to_its_limit() {
+    let mut grid = features();
+    fill(&mut grid, "features/board/b", "fill", 250);
+    fill(&mut grid, BOARD, "fill", 500);
+    assert_eq!(grid.status().largest_entity, None);
+    let limits = Limits {
+        entity_bytes: Some(64 << 10),
+        ..Limits::default()
+    };
+    grid.change(UNIT, Action::Limit(limits)).unwrap();
+    assert_eq!(grid.status().largest_entity.as_deref(), Some("board/a"));
+    grid.check();
 }
 
 #[test]
@@ -290,6 +305,70 @@ fn a_new_index_is_refused_until_it_is_filled_and_full_memory_only_delays_that() 
     grid.is_memory_full = false;
     finish(&mut grid);
     assert_eq!(run(&mut grid, json!(["by_m"])).done(), json!([[["a", 1]]]));
+}
+
+/// A grid whose indexes are on a field that no row has, so [`upgrade`] fills them all without a migration.
+fn without_index_entries() -> Grid {
+    let Action::Deploy(mut release) = upgrade() else {
+        unreachable!()
+    };
+    let types = Arc::make_mut(&mut release).interface.entities.iter_mut();
+    let items = types.flat_map(|entity| &mut entity.items);
+    for index in items.filter_map(|item| item.index.as_mut()) {
+        index.fields[0].path.push_str("_absent");
+    }
+    let mut grid = Grid::new();
+    grid.begin(UNIT, Action::Deploy(release)).unwrap();
+    grid.run_for(1_000);
+    grid
+}
+
+#[test]
+fn a_new_index_keeps_and_reports_the_rows_that_it_cannot_hold_until_they_are_repaired() {
+    let mut grid = without_index_entries();
+    let put = |key: &str, rank: Value| json!({"put": {"key": key, "n": 1, "rank": rank}});
+    let huge = put("huge", json!("x".repeat(INDEX_FIELD_BYTES_MAX + 1)));
+    let puts = json!([put("a", json!(1)), huge, put("list", json!([1]))]);
+    run(&mut grid, puts).done();
+    let before = grid.records();
+    let counts = |grid: &Grid| {
+        let status = grid.status();
+        let index = &status.indexes["sheet/by_rank"];
+        [index.entries, index.skipped, index.unfilled]
+    };
+    grid.change(UNIT, upgrade()).unwrap();
+    finish(&mut grid);
+    assert_eq!(counts(&grid), [1, 2, 0]);
+    assert_eq!(grid.records(), before);
+    let errors = grid.errors(UNIT).concat();
+    assert!(errors.contains("`by_rank` cannot hold the row `cells/huge`"));
+    let scan = json!({"index": {"reverse": false, "limit": 9}});
+    let found = run(&mut grid, json!([scan, {"get": "huge"}]));
+    assert_eq!(found.done(), json!([[["a", 1]], 1]));
+    run(&mut grid, json!([huge])).failed(Cause::Limit);
+
+    let repairs = json!([put("huge", json!(0)), {"remove": "list"}, scan]);
+    let found = run(&mut grid, repairs);
+    assert_eq!(found.done()[2], json!([["huge", 1], ["a", 1]]));
+    assert_eq!(counts(&grid), [2, 0, 0]);
+    finish(&mut grid);
+}
+
+#[test]
+fn filling_and_freeing_an_index_leave_most_of_the_time_to_requests() {
+    let mut grid = without_index_entries();
+    fill(&mut grid, BOARD, "fill", 750);
+    let entries = |grid: &Grid| grid.status().indexes["board/by_points"].entries;
+    grid.change(UNIT, upgrade()).unwrap();
+    grid.run_for(20);
+    assert!((1..250).contains(&entries(&grid)));
+    grid.run_for(1_000);
+    assert_eq!(entries(&grid), 750);
+
+    command(&mut grid, BOARD, "clear", json!({})).done();
+    grid.run_for(10);
+    assert!(entries(&grid) > 0);
+    finish(&mut grid);
 }
 
 #[test]

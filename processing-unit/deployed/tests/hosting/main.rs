@@ -14,3 +14,4 @@ mod model;
 mod modules;
 mod requests;
 mod script;
+mod spaces;

@@ -194,6 +194,17 @@ fn calls_start_from_the_initialisers_state_and_pay_only_for_their_own_writes() {
 }
 
 #[test]
+fn a_value_that_is_fetched_and_never_read_costs_fuel() {
+    let put = format!("(call $put 'rows/a' '\"{}\"')", "x".repeat(32 << 10));
+    let script = Script::new("test").item("command", "put", &put);
+    let script = script.item("command", "get", "(drop (call $get 'rows/a'))");
+    let mut grid = Grid::with(&script.build());
+    let absent = grid.command("test/thing/a", "get", json!({})).fuel;
+    grid.command("test/thing/a", "put", json!({})).done();
+    assert!(grid.command("test/thing/a", "get", json!({})).fuel > absent + 3_000);
+}
+
+#[test]
 fn an_invalid_module_of_interface_2_is_rejected_with_advice() {
     let changed = |from, to| resetting("", "").replacen(from, to, 1);
     let large = "(drop (memory.grow (i32.const 40))) (memory.fill (i32.const 65536) (i32.const 1) (i32.const 2200000))";

@@ -4,6 +4,7 @@ mod degraded;
 mod operators;
 mod readme_pictures;
 mod showcase;
+mod spaces;
 mod units;
 
 use serde_json::json;
@@ -114,6 +115,7 @@ pub(crate) async fn visit_platform_console(grid: &Grid) {
         ("problems", "No change is dead-lettered"),
         ("jobs", "console_pulse"),
         ("entities", "Largest entities"),
+        ("spaces", "Spaces"),
         ("units", "parking"),
         ("autoscaler", "History"),
         ("reports", "read at"),

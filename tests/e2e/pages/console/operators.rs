@@ -15,6 +15,7 @@ pub(super) async fn visit_as_read_only_operator(grid: &Grid, browser: &Browser) 
     page.until("document.querySelector('[data-action=drain]').disabled")
         .await;
     for (view, words) in [
+        ("spaces", "Settings of"),
         ("units", "Versions of"),
         ("reports", "read-only"),
         ("problems", "Failed outbox jobs"),
@@ -24,7 +25,10 @@ pub(super) async fn visit_as_read_only_operator(grid: &Grid, browser: &Browser) 
         page.until(&shows(&format!("#view-{view}"), words)).await;
     }
     let enabled = "[...document.querySelectorAll('[data-action]:not(:disabled)')].map(one => one.dataset.action)";
-    assert_eq!(page.eval(enabled).await, json!(["choose-unit"]));
+    assert_eq!(
+        page.eval(enabled).await,
+        json!(["choose-space", "choose-unit"])
+    );
     a_failing_job_fits_a_phone(&mut page).await;
     assert_accessible(&mut page, "jobs").await;
     a_retry_does_not_hide_failing_backups(&mut page).await;

@@ -6,7 +6,7 @@ use crate::support::browser::{Browser, chromium};
 use crate::units::deploy;
 use crate::units::repairs::{EXACT, mirror_unit};
 
-async fn edit(page: &mut Page, from: &str, to: &str) {
+pub(super) async fn edit(page: &mut Page, from: &str, to: &str) {
     let field = "document.getElementById('json-value')";
     page.eval(&format!(
         "{field}.value = {field}.value.replace({from:?}, {to:?})"
@@ -54,6 +54,7 @@ async fn the_console_repairs_entities_and_failed_messages_without_rounding() {
     click(&mut page, "[data-action=delete-entity]").await;
     confirm(&mut page, "timers are deleted", "Deleted").await;
     page.until(&shows("#view-units", "No entities")).await;
+    super::spaces::browse(&grid, &mut page).await;
     super::operators::visit_as_read_only_operator(&grid, &browser).await;
     grid.stop().await;
 }

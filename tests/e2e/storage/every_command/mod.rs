@@ -18,7 +18,7 @@ use crate::support::{Grid, grid_command, is_full_run};
 use cases::Case;
 use driver::Driver;
 
-/// Units have byte limits of their own, which the tests of their host fill. Video keys are signed, and never stored.
+/// Units and spaces have byte limits of their own, which the tests of their host fill. Video keys are signed, and never stored.
 const WITHOUT_CASE: [&str; 3] = ["unit_command", "video_key", "check_video_key"];
 
 #[test]
@@ -31,6 +31,7 @@ fn every_command_has_a_case() {
     let commands = CALLS.iter().filter(|call| call.is_command());
     let missing: Vec<_> = commands
         .map(|call| call.name)
+        .filter(|name| !name.starts_with("space_"))
         .filter(|name| !repeated.contains(name) && !WITHOUT_CASE.contains(name))
         .collect();
     assert!(

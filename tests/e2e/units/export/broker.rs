@@ -43,14 +43,14 @@ impl Access {
 }
 
 /// Dropping the broker kills the server.
-pub(super) struct Broker {
+pub(crate) struct Broker {
     folder: PathBuf,
     access: Access,
     server: Option<Child>,
 }
 
 impl Broker {
-    pub(super) async fn with_token(folder: &Path) -> Option<Self> {
+    pub(crate) async fn with_token(folder: &Path) -> Option<Self> {
         Self::new(
             folder,
             &format!("authorization {{ token: {SECRET:?} }}"),
@@ -111,7 +111,7 @@ impl Broker {
     }
 
     /// The section `[export]` for this broker.
-    pub(super) fn settings(&self, events: &[&str]) -> String {
+    pub(crate) fn settings(&self, events: &[&str]) -> String {
         let (url, secret) = (&self.access.url, self.folder.join("nats.secret"));
         let credentials = match &self.access.ca_file {
             Some(ca) => format!("user = 'grid'\npassword_file = {secret:?}\ntls_ca_file = {ca:?}"),
@@ -120,7 +120,7 @@ impl Broker {
         format!("[export]\nnats_urls = [{url:?}]\nevents = {events:?}\n{credentials}\n")
     }
 
-    pub(super) async fn start(&mut self) {
+    pub(crate) async fn start(&mut self) {
         let server = Command::new("nats-server")
             .arg("--config")
             .arg(self.folder.join("nats.conf"))
@@ -130,7 +130,7 @@ impl Broker {
         self.connect().await;
     }
 
-    pub(super) fn kill(&mut self) {
+    pub(crate) fn kill(&mut self) {
         if let Some(mut server) = self.server.take() {
             let _ = server.kill();
             let _ = server.wait();
@@ -208,7 +208,7 @@ impl Broker {
         checkpoint["position"]["index"].as_u64().expect("an index")
     }
 
-    pub(super) fn consumer(&self) -> Consumer {
+    pub(crate) fn consumer(&self) -> Consumer {
         Consumer {
             access: self.access.clone(),
             next_sequence: 1,
@@ -223,14 +223,14 @@ impl Drop for Broker {
     }
 }
 
-pub(super) struct Received {
-    pub(super) subject: String,
+pub(crate) struct Received {
+    pub(crate) subject: String,
     pub(super) message_id: String,
-    pub(super) event: Value,
+    pub(crate) event: Value,
 }
 
 /// Reads the stream from its start. After a reconnection it continues at the next stream sequence.
-pub(super) struct Consumer {
+pub(crate) struct Consumer {
     access: Access,
     next_sequence: u64,
     messages: Option<pull::Stream>,
@@ -253,7 +253,7 @@ impl Consumer {
         messages.await.ok()
     }
 
-    pub(super) async fn next(&mut self) -> Received {
+    pub(crate) async fn next(&mut self) -> Received {
         let start = Instant::now();
         loop {
             assert!(

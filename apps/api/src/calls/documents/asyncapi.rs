@@ -32,7 +32,7 @@ pub(super) fn amend(described: &ApiSchemas, document: &mut Value) {
         messages[name] = message.clone();
     }
     let topics = TOPIC_KINDS.iter().map(|topic| topic.kind.name);
-    let topics: Value = topics.chain([units::TOPIC]).collect();
+    let topics: Value = topics.chain([units::TOPIC, units::SPACE_TOPIC]).collect();
     for at in [
         "/subscribe/payload",
         "/unsubscribe/payload",

@@ -163,6 +163,9 @@ impl<'a> ApiTester<'a> {
         if status.is_success() {
             self.covered.insert(text(&operation["operationId"]));
         }
+        if status == StatusCode::NO_CONTENT {
+            return Value::Null;
+        }
         let kind = headers["content-type"].to_str().expect("text").to_owned();
         let kind = kind.split(';').next().unwrap_or_default();
         let contents = &described["content"];

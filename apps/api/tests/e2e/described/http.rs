@@ -661,6 +661,7 @@ async fn every_described_address_answers_as_described() {
     api.failed_webhook().await;
     api.accounts().await;
     api.units().await;
+    Box::pin(api.spaces()).await;
     api.probes_and_pages().await;
     api.operators(&auction, &event).await;
     api.named_operators().await;

@@ -12,6 +12,7 @@ mod routes;
 mod saleroom;
 mod shows;
 mod socket;
+mod spaces;
 mod submitted;
 pub(crate) mod units;
 mod variants;

@@ -61,6 +61,7 @@ fn routes_of(folders: &[&str], calls: &[Call]) -> BTreeSet<String> {
     }
     routes.extend(calls.iter().flat_map(Call::paths).map(str::to_owned));
     routes.insert("/v1/units/{unit}/{entity}/{entity_id}/{name}".to_owned());
+    routes.insert("/v1/units/{unit}/{entity}/{name}".to_owned());
     routes
 }
 

@@ -558,6 +558,7 @@ async fn every_described_message_is_as_described() {
     checker.wallets(&grid).await;
     checker.accounts(&grid).await;
     checker.units(&grid).await;
+    Box::pin(checker.spaces(&grid)).await;
     let mut client = grid.connect(person(1)).await;
     client.assert_alive().await;
     for what in [

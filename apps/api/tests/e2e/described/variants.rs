@@ -269,8 +269,9 @@ impl<'a> RequestVariants<'a> {
                         .await;
                 }
             }
-            // A unit's input may be any JSON.
-            if declared.contains_key(name) && name != "input" {
+            // A unit's input, and a space's value or patch, may be any JSON.
+            if declared.contains_key(name) && !["input", "value", "patch"].contains(&name.as_str())
+            {
                 let is_flag = declared[name]["type"].to_string().contains("boolean");
                 rest.extend(only(if is_flag { json!([7]) } else { json!(true) }));
                 for placement in [Placement::Body, Placement::Data] {

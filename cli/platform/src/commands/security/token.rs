@@ -40,7 +40,7 @@ fn role(text: &str) -> Result<String, String> {
     match ROLES.contains(&text) || is_unit_role(text) {
         true => Ok(text.to_owned()),
         false => Err(format!(
-            "the roles are {}, and a unit's own as UNIT:NAME, such as chat:moderator",
+            "the roles are {}, and a unit's or space's own as UNIT:NAME, such as chat:moderator",
             ROLES.join(", ")
         )),
     }

@@ -14,6 +14,7 @@ use cli_shared::failure::Failure;
 use grid_core::Timestamp;
 use indicatif::ProgressBar;
 use processing_unit::units::Address;
+use processing_unit::units::spaces::{ENTRY_TYPE, Key};
 use serde_json::json;
 use uuid::Uuid;
 
@@ -30,7 +31,7 @@ const MANIFEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// `grid replay`
 #[derive(Clone, Debug, Args)]
 pub struct ReplayArgs {
-    /// ID of the auction, event or sale with lots; or UNIT/TYPE/ID for an entity of a deployed unit
+    /// ID of the auction, event or sale with lots; or UNIT/TYPE/ID; or SPACE/entry/KEY
     #[arg(value_name = "ID", value_parser = Subject::parse)]
     subject: Subject,
     /// For a sale, show only this lot and its invoices; lots are numbered in the order they were added
@@ -81,12 +82,24 @@ impl Subject {
                 "expected a UUID, or UNIT/TYPE/ID such as counter/counter/visits".to_owned(),
             );
         }
-        let address = Address::parse(text)?;
+        let address = Address::parse(text).or_else(|error| space_entry(text).ok_or(error))?;
         Ok(Self {
             id: address.key,
             address: Some(address),
         })
     }
+}
+
+/// Reads `SPACE/entry/KEY`. Spaces allow more keys than units do, and group them differently.
+fn space_entry(text: &str) -> Option<Address> {
+    let (space, rest) = text.split_once('/')?;
+    let key = Key::new(space, rest.strip_prefix(ENTRY_TYPE)?.strip_prefix('/')?).ok()?;
+    Some(Address {
+        unit: space.to_owned(),
+        entity: ENTRY_TYPE.to_owned(),
+        id: key.text,
+        key: key.id,
+    })
 }
 
 /// The output format of a replay.
@@ -180,7 +193,7 @@ async fn is_grouped(context: &Context, entity: &Address) -> Option<bool> {
     Some(manifest.ok()?.ok()?.entity(&entity.entity)?.grouped)
 }
 
-/// An entity's key depends on whether its type is grouped. If that is unknown, both keys are tried.
+/// An entity's key depends on whether its type is grouped. If that is unknown, each possible key is tried.
 pub(crate) async fn of_unit(
     apps: &'static dyn Application,
     context: &Context,
@@ -191,20 +204,23 @@ pub(crate) async fn of_unit(
         SourceChoice::Database => None,
         SourceChoice::Both | SourceChoice::Grid => is_grouped(context, entity).await,
     };
-    if grouped != Some(true) {
-        let outcome = of_address(apps, context, args, entity).await;
-        // Without a grid, a key that the database lacks ends in the attempt to read the grid's log.
-        let is_missing = |error: &anyhow::Error| {
-            Failure::is_not_found(error)
-                || matches!(error.downcast_ref(), Some(Failure::Unreachable(_)))
-        };
-        if grouped.is_some() || !outcome.as_ref().is_err_and(is_missing) {
-            return outcome;
+    let of_space = space_entry(&entity.to_string()).filter(|entry| entry.key != entity.key);
+    let plain = (grouped != Some(true)).then(|| entity.clone());
+    let member = (grouped != Some(false)).then(|| entity.clone().into_grouped());
+    // Without a grid, a key that the database lacks ends in the attempt to read the grid's log.
+    let is_missing = |error: &anyhow::Error| {
+        Failure::is_not_found(error)
+            || matches!(error.downcast_ref(), Some(Failure::Unreachable(_)))
+    };
+    let (mut args, mut outcome) = (args.clone(), Ok(()));
+    for address in [of_space, plain, member].into_iter().flatten() {
+        args.subject.id = address.key;
+        outcome = of_address(apps, context, &args, &address).await;
+        if !outcome.as_ref().is_err_and(is_missing) {
+            break;
         }
     }
-    let (member, mut args) = (entity.clone().into_grouped(), args.clone());
-    args.subject.id = member.key;
-    of_address(apps, context, &args, &member).await
+    outcome
 }
 
 async fn of_address(

@@ -7,7 +7,7 @@ use clap::Args;
 use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use processing_unit::units::{Description, Progress, check_name};
+use processing_unit::units::{Description, Progress, VersionInfo, check_name};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -19,12 +19,42 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The command stops waiting for a change that has made no progress for this long.
 const STALL_TIMEOUT: Duration = Duration::from_secs(120);
 
+/// Units and spaces change through the same steps, under different routes.
+#[derive(Clone, Copy)]
+pub(crate) enum Subject {
+    Unit,
+    Space,
+}
+
+impl Subject {
+    pub(super) const fn noun(self) -> &'static str {
+        match self {
+            Self::Unit => "unit",
+            Self::Space => "space",
+        }
+    }
+
+    pub(super) fn path(self, name: &str) -> String {
+        format!("/admin/v1/{}s/{name}", self.noun())
+    }
+}
+
+/// The part of a description that a change needs.
 #[derive(Deserialize)]
-pub(super) struct Started {
+struct State {
+    epoch: u64,
+    pending: Option<Progress>,
+    active: Option<VersionInfo>,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct Started {
+    /// Empty for a space.
+    #[serde(default)]
     unit: String,
-    pub(super) epoch: u64,
-    changed: bool,
-    forced: Vec<String>,
+    pub(crate) epoch: u64,
+    pub(crate) changed: bool,
+    pub(crate) forced: Vec<String>,
 }
 
 #[derive(Debug, Args)]
@@ -51,10 +81,10 @@ pub(crate) struct DeployOptions {
 pub(crate) struct Waivers {
     /// Accept these classes of breaking changes: api, access, tasks, data
     #[arg(long, value_name = "CLASS", value_delimiter = ',')]
-    allow: Vec<String>,
+    pub(crate) allow: Vec<String>,
     /// Accept all breaking changes, also those that may lose stored data
     #[arg(long)]
-    force: bool,
+    pub(crate) force: bool,
 }
 
 fn assignment(text: &str) -> Result<String, String> {
@@ -87,18 +117,27 @@ pub(super) async fn upload(
 }
 
 pub(super) async fn description(api: &Api, unit: &str) -> anyhow::Result<Description> {
-    api.get(&format!("/admin/v1/units/{unit}")).await
+    let found: Description = api.get(&format!("/admin/v1/units/{unit}")).await?;
+    if let Some(active) = &found.active {
+        let manifest: Value = serde_json::from_str(active.manifest.as_str())?;
+        if manifest["space"].is_object() {
+            let advice = format!("`{unit}` is a space, not a unit: see `grid space --help`");
+            return Err(Failure::Usage(advice).into());
+        }
+    }
+    Ok(found)
 }
 
 pub(super) async fn start(
     api: &Api,
+    subject: Subject,
     unit: &str,
     action: &str,
     mut options: Value,
 ) -> anyhow::Result<Started> {
-    options["epoch"] = description(api, unit).await?.epoch.into();
-    api.post(&format!("/admin/v1/units/{unit}/{action}"), &options, None)
-        .await
+    let path = subject.path(unit);
+    options["epoch"] = api.get::<State>(&path).await?.epoch.into();
+    api.post(&format!("{path}/{action}"), &options, None).await
 }
 
 pub(super) async fn roll_back(
@@ -111,7 +150,7 @@ pub(super) async fn roll_back(
     if !waivers.allow.is_empty() {
         options["allow"] = json!(waivers.allow);
     }
-    let started = start(&api, unit, "rollback", options).await?;
+    let started = start(&api, Subject::Unit, unit, "rollback", options).await?;
     finish(context, &api, started, "rolled back").await
 }
 
@@ -120,11 +159,11 @@ pub(super) async fn remove(context: &Context, args: DestructiveArgs) -> anyhow::
     description(&api, unit).await?;
     let effect = format!("deletes `{unit}` with all its entities");
     confirm(context.output, args.yes, &effect).await?;
-    let started = start(&api, unit, "remove", json!({})).await?;
+    let started = start(&api, Subject::Unit, unit, "remove", json!({})).await?;
     finish(context, &api, started, "removed").await
 }
 
-pub(super) fn progress_text(progress: &Progress) -> String {
+pub(crate) fn progress_text(progress: &Progress) -> String {
     let Progress {
         action,
         partitions,
@@ -138,17 +177,18 @@ pub(super) fn progress_text(progress: &Progress) -> String {
     )
 }
 
-/// Waits until the change with this epoch, or every change, is complete. Returns the unit's description, or `None` once the unit is gone.
-pub(super) async fn wait(
+/// Waits until the change with this epoch, or every change, is complete. Returns a unit's active version, if it has one.
+pub(crate) async fn wait(
     context: &Context,
     api: &Api,
+    subject: Subject,
     unit: &str,
     epoch: Option<u64>,
-) -> anyhow::Result<Option<Description>> {
+) -> anyhow::Result<Option<u32>> {
     let bar = context.output.bar(1, "partitions");
     let (mut steps, mut progressed_at) = (0, Instant::now());
     let result = loop {
-        let now = match description(api, unit).await {
+        let now = match api.get::<State>(&subject.path(unit)).await {
             Ok(now) => now,
             Err(error) if Failure::is_not_found(&error) => break Ok(None),
             Err(error) => break Err(error),
@@ -158,7 +198,7 @@ pub(super) async fn wait(
             .as_ref()
             .filter(|pending| epoch.is_none_or(|epoch| pending.epoch == epoch))
         else {
-            break Ok(Some(now));
+            break Ok(now.active.map(|active| active.version));
         };
         let done = u64::from(pending.staged + pending.activated);
         if done > steps {
@@ -166,8 +206,9 @@ pub(super) async fn wait(
         }
         if progressed_at.elapsed() > STALL_TIMEOUT {
             let message = format!(
-                "{}. The grid finishes it by itself: see `grid unit describe {unit}` and `grid doctor`",
+                "{}. The grid finishes it by itself: see `grid {} describe {unit}` and `grid doctor`",
                 progress_text(pending),
+                subject.noun(),
             );
             break Err(Failure::refused("unavailable", message).into());
         }
@@ -180,9 +221,14 @@ pub(super) async fn wait(
 }
 
 async fn finish(context: &Context, api: &Api, started: Started, verb: &str) -> anyhow::Result<()> {
-    let version = wait(context, api, &started.unit, Some(started.epoch))
-        .await?
-        .and_then(|now| Some(now.active?.version));
+    let version = wait(
+        context,
+        api,
+        Subject::Unit,
+        &started.unit,
+        Some(started.epoch),
+    )
+    .await?;
     let Started {
         unit,
         changed,

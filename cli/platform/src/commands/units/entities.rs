@@ -62,7 +62,7 @@ pub(crate) struct ShowArgs {
 }
 
 /// Encodes the parameters that have values.
-pub(super) fn query_string(parameters: &[(&str, Option<&str>)]) -> String {
+pub(crate) fn query_string(parameters: &[(&str, Option<&str>)]) -> String {
     let given = parameters
         .iter()
         .filter_map(|(name, value)| Some((name, (*value)?)));
@@ -79,7 +79,7 @@ pub(super) fn path(unit: &str, route: &str, parameters: &[(&str, Option<&str>)])
     )
 }
 
-pub(super) fn next_page_note(next: Option<&str>) -> String {
+pub(crate) fn next_page_note(next: Option<&str>) -> String {
     let quoted = next.map(|next| next.replace('\'', r"'\''"));
     quoted.map_or_else(String::new, |next| {
         format!("\nfor the next page, add --after '{next}'")
@@ -100,7 +100,12 @@ pub(super) fn page_notes<T>(page: &Page<T>) -> String {
 
 pub(super) async fn list(context: &Context, unit: &str, after: Option<&str>) -> anyhow::Result<()> {
     let path = path(unit, "entities", &[("after", after)]);
-    let page: Page<EntitySummary> = context.api()?.get(&path).await?;
+    let api = context.api()?;
+    let page: Page<EntitySummary> = api.get(&path).await?;
+    if page.items.is_empty() {
+        // Rejects a space, which would seem empty.
+        super::changes::description(&api, unit).await?;
+    }
     context.output.result(&page, || {
         let mut rows = table(["entity", "state version", "bytes", "values", "timers"]);
         for one in &page.items {

@@ -144,7 +144,9 @@ impl FindArgs {
         let lines: Vec<String> = page.items.iter().map(line).collect();
         let note = next_page_note(page.next.as_deref().filter(|_| !self.all));
         match (lines.is_empty() && page.next.is_none(), &self.after) {
-            (true, None) => "no matches".to_owned(),
+            (true, None) => {
+                "no matches; for an index of each user's own rows, add --user".to_owned()
+            }
             (true, Some(_)) if !self.all => "no further matches".to_owned(),
             _ => lines.join("\n") + &note,
         }

@@ -1,4 +1,4 @@
-//! `grid unit limits`.
+//! `grid unit limits`, and the part that `grid space limits` shares.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::UnitNameArgs;
-use super::changes::{start, wait};
+use super::changes::{Subject, start, wait};
 
 #[derive(Debug, Args)]
 pub(crate) struct LimitsArgs {
@@ -41,13 +41,12 @@ pub(crate) struct LimitsArgs {
 
 #[derive(Deserialize, Serialize)]
 struct Current {
-    unit: String,
     limits: BTreeMap<String, u64>,
     defaults: BTreeMap<String, u64>,
     pending: bool,
 }
 
-fn size(text: &str) -> Result<u64, &'static str> {
+pub(crate) fn size(text: &str) -> Result<u64, &'static str> {
     const ADVICE: &str =
         "write a whole number of bytes, KiB, MiB, GiB, kB, MB or GB, such as 64MiB";
     let digits = text.trim_end_matches(|last: char| !last.is_ascii_digit());
@@ -74,7 +73,6 @@ fn value_text(name: &str, value: Option<&u64>) -> String {
 }
 
 pub(super) async fn run(context: &Context, args: LimitsArgs) -> anyhow::Result<()> {
-    let (api, unit) = (context.api()?, args.unit.name.as_str());
     let limits = [
         ("entity_bytes", args.entity_bytes, "one entity"),
         ("unit_bytes", args.unit_bytes, "each partition"),
@@ -91,31 +89,47 @@ pub(super) async fn run(context: &Context, args: LimitsArgs) -> anyhow::Result<(
         ),
         ("quota_bytes", args.quota_bytes, "one caller in an hour"),
     ];
+    change_and_show(context, Subject::Unit, &args.unit.name, &limits, args.reset).await
+}
+
+/// Each of `limits` has the API's name, the new value if any, and what it applies to.
+pub(crate) async fn change_and_show(
+    context: &Context,
+    subject: Subject,
+    unit: &str,
+    limits: &[(&str, Option<u64>, &str)],
+    reset: bool,
+) -> anyhow::Result<()> {
+    let (api, noun) = (context.api()?, subject.noun());
     let given: BTreeMap<&str, u64> = limits
         .iter()
         .filter_map(|&(name, value, _)| Some((name, value?)))
         .collect();
-    if args.reset || !given.is_empty() {
+    if reset || !given.is_empty() {
         let mut request = json!(given);
-        request["reset"] = args.reset.into();
-        let started = start(&api, unit, "limits", request).await?;
-        wait(context, &api, unit, Some(started.epoch)).await?;
+        request["reset"] = reset.into();
+        let started = start(&api, subject, unit, "limits", request).await?;
+        wait(context, &api, subject, unit, Some(started.epoch)).await?;
     }
-    let current: Current = api.get(&format!("/admin/v1/units/{unit}/limits")).await?;
-    context.output.result(&current, || {
+    let current: Current = api.get(&format!("{}/limits", subject.path(unit))).await?;
+    let mut result = json!(current);
+    result[noun] = unit.into();
+    context.output.result(&result, || {
         let mut rows = table(["limit", "value", "default", "applies to"]);
-        for (name, _, scope) in limits {
+        for &(name, _, scope) in limits {
             rows.add_row([
-                format!("--{}", name.replace('_', "-")),
+                format!("--{}", name.replace("unit", noun).replace('_', "-")),
                 value_text(name, current.limits.get(name)),
                 value_text(name, current.defaults.get(name)),
                 scope.to_owned(),
             ]);
         }
         match current.pending {
-            true => format!("{rows}\na change is under way: see `grid unit describe {unit}`"),
+            true => format!("{rows}\na change is under way: see `grid {noun} describe {unit}`"),
             false => {
-                format!("{rows}\n`grid unit describe {unit}` shows how much of the budget is used")
+                format!(
+                    "{rows}\n`grid {noun} describe {unit}` shows how much of the budget is used"
+                )
             }
         }
     })

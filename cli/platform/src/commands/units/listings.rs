@@ -54,7 +54,7 @@ fn list_text(list: &UnitListing) -> String {
             notes += &format!("\n{unit}: {note}");
         }
     }
-    notes += &unreachable_note(list);
+    notes += &unreachable_note(&list.unreachable);
     match list.units.is_empty() {
         true => format!("no unit is deployed: start with `grid unit new NAME`{notes}"),
         false => format!("{rows}{notes}"),
@@ -128,13 +128,13 @@ pub(super) async fn describe(context: &Context, unit: &str) -> anyhow::Result<()
         format!(
             "{}\n\n{usage}{}",
             description_text(unit, &found),
-            unreachable_note(&list)
+            unreachable_note(&list.unreachable)
         )
     })
 }
 
-fn unreachable_note(list: &UnitListing) -> String {
-    match &list.unreachable[..] {
+pub(crate) fn unreachable_note(partitions: &[u32]) -> String {
+    match partitions {
         [] => String::new(),
         some => format!("\nthe partitions {some:?} did not answer, and are not counted"),
     }

@@ -1,12 +1,12 @@
 //! `grid unit`: creates, deploys and inspects processing units.
 
 mod cargo;
-mod changes;
+pub(super) mod changes;
 mod dev;
-mod entities;
+pub(super) mod entities;
 mod find;
-mod limits;
-mod listings;
+pub(super) mod limits;
+pub(super) mod listings;
 mod logs;
 mod new;
 mod tasks;
@@ -101,7 +101,7 @@ pub(crate) struct DestructiveArgs {
     yes: bool,
 }
 
-fn name(text: &str) -> Result<String, String> {
+pub(super) fn name(text: &str) -> Result<String, String> {
     check_name(text).map(|()| text.to_owned())
 }
 

@@ -22,6 +22,8 @@ const CALL_MIGRATION_FUEL_MAX: u64 = 4 * CALL_FUEL_MAX;
 
 /// Below `LEVEL_LARGE_UNITS`, the first `next_key` after a write costs this much for each value of the entity.
 const COPY_FUEL: u64 = 20;
+/// In interface 1, `get` checks and copies a value even if the module never reads it.
+const GET_FUEL_PER_KIB: u64 = 128;
 /// The cost of passing a row that the call has deleted.
 const SKIP_FUEL: u64 = 20;
 /// The cost of each row of a batch, and of looking it up from an index.
@@ -97,6 +99,8 @@ impl Frame {
 
     pub(crate) fn get(&mut self, key: &[u8]) -> Result<i32, Stop> {
         let value = self.value(key)?;
+        let bytes = value.as_ref().map_or(0, |json| json.as_str().len());
+        self.fuel += GET_FUEL_PER_KIB * (bytes >> 10) as u64;
         self.set_pending(value.map(Pending::Value))
     }
 

@@ -102,7 +102,7 @@ impl Session {
         options: &DeployOptions,
     ) -> anyhow::Result<()> {
         // The grid refuses a deployment while that of an earlier save is under way.
-        changes::wait(context, api, &self.unit, None).await?;
+        changes::wait(context, api, changes::Subject::Unit, &self.unit, None).await?;
         match changes::upload(context, api, &self.module, options).await {
             Ok(()) => self.exists = true,
             Err(error) if is_final(&error) => report(context, error),

@@ -1,0 +1,93 @@
+//! JSON values as CSV cells that a spreadsheet neither runs nor changes.
+//!
+//! An apostrophe marks a text that could pass for a formula, number or date. `#` marks a number that would be rounded.
+
+use processing_unit::units::Json;
+use serde_json::Value;
+
+/// Spreadsheets and JavaScript keep this many digits of a number.
+const DIGITS_MAX: usize = 15;
+const MONTHS: [&str; 12] = [
+    "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec",
+];
+
+fn is_digits(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Leading zeros and exponents belong to codes, such as 007 and 12E4.
+fn is_number(text: &str) -> bool {
+    let text = text.strip_prefix('-').unwrap_or(text);
+    let (whole, fraction) = text.split_once('.').unwrap_or((text, "0"));
+    is_digits(whole) && is_digits(fraction) && (whole == "0" || !whole.starts_with('0'))
+}
+
+fn is_long_number(text: &str) -> bool {
+    is_number(text) && text.bytes().filter(u8::is_ascii_digit).count() > DIGITS_MAX
+}
+
+/// Whether the cell is a whole number that other programs would round, and so probably an ID.
+pub(super) fn is_long_id(cell: &str) -> bool {
+    is_long_number(cell.trim()) && !cell.contains('.')
+}
+
+/// Rejects what a spreadsheet leaves of a long number, such as 1.23457E+17.
+pub(super) fn check_not_rounded(cell: &str) -> Result<(), String> {
+    match cell.split_once("E+") {
+        Some((start, exponent)) if is_number(&start.replace(',', ".")) && is_digits(exponent) => {
+            Err(format!(
+                "a spreadsheet has shortened `{cell}`: restore its digits, or name the column with --text"
+            ))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The JSON of a cell that holds anything but text.
+pub(super) fn literal(cell: &str) -> Option<&str> {
+    let cell = cell.trim();
+    let is_compound = cell.starts_with(['{', '[']) && serde_json::from_str::<Json>(cell).is_ok();
+    let word = ["true", "false", "null"]
+        .into_iter()
+        .find(|word| word.eq_ignore_ascii_case(cell));
+    word.or((is_compound || is_number(cell)).then_some(cell))
+}
+
+pub(super) fn string(text: &str) -> String {
+    Value::from(text).to_string()
+}
+
+pub(super) fn marked(text: &str) -> String {
+    let is_month = |start: &str| MONTHS.iter().any(|month| month.eq_ignore_ascii_case(start));
+    let is_date = text.get(..3).is_some_and(is_month)
+        && text.trim_end().ends_with(|c: char| c.is_ascii_digit());
+    match text.starts_with(char::is_alphabetic) && !is_date && literal(text).is_none() {
+        true => text.to_owned(),
+        false => format!("'{text}"),
+    }
+}
+
+pub(super) fn unmarked(cell: &str) -> &str {
+    cell.strip_prefix('\'').unwrap_or(cell)
+}
+
+pub(super) fn encode(value: &Json) -> String {
+    let json = value.as_str();
+    match serde_json::from_str::<String>(json) {
+        Ok(text) => marked(&text),
+        Err(_) if is_long_number(json) => format!("#{json}"),
+        Err(_) => json.to_owned(),
+    }
+}
+
+/// The reverse of [`encode`].
+pub(super) fn decode(cell: &str) -> Result<String, String> {
+    let long = cell.strip_prefix('#').filter(|rest| is_long_number(rest));
+    match long.or_else(|| literal(cell)) {
+        Some(json) => Ok(json.to_owned()),
+        None if cell.starts_with(['{', '[']) || is_number(&cell.replace(',', ".")) => {
+            Err("a cell has broken JSON or a decimal comma: correct it, or mark it as text with a leading '".to_owned())
+        }
+        None => Ok(string(unmarked(cell))),
+    }
+}

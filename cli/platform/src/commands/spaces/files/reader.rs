@@ -1,0 +1,405 @@
+//! Reads entries: whole rows with `--key`, and otherwise the form that the writer makes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use clap::{Args, ValueEnum};
+use cli_shared::failure::Failure;
+use encoding_rs::Encoding;
+use processing_unit::units::Json;
+use processing_unit::units::limits::VALUE_BYTES_MAX;
+use processing_unit::units::manifest::FieldType;
+
+use super::cells;
+use super::records::Records;
+use super::rules::Rules;
+use super::text::{bad_line, decode};
+
+const ERRORS_SHOWN_MAX: usize = 20;
+/// Titles and remarks may precede the headings.
+const HEADING_LINE_MAX: u64 = 30;
+/// The fields of an entry in the API. The grid assigns the last three anew.
+const ENTRY_FIELDS: [&str; 6] = [
+    "key",
+    "value",
+    "expires_at",
+    "version",
+    "leased_until",
+    "deliveries",
+];
+const KEY_ADVICE: &str = "name the column or field that has the keys with --key";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Format {
+    Csv,
+    Jsonl,
+}
+
+#[derive(Debug, Default, Args)]
+pub(crate) struct ReadOptions {
+    /// Column or field with the keys; not for a file from `export`
+    #[arg(long, value_name = "FIELD")]
+    pub(super) key: Option<String>,
+    /// CSV columns that are text even if they look like numbers
+    #[arg(long, value_name = "COLUMNS", value_delimiter = ',')]
+    pub(super) text: Vec<String>,
+    /// csv or jsonl [default: detected]
+    #[arg(long, hide_possible_values = true)]
+    pub(super) format: Option<Format>,
+    /// Code page, such as windows-1250 [default: detected]
+    #[arg(long, value_name = "NAME", value_parser = encoding)]
+    pub(super) encoding: Option<&'static Encoding>,
+}
+
+fn encoding(name: &str) -> Result<&'static Encoding, &'static str> {
+    Encoding::for_label(name.as_bytes()).ok_or("use a name such as windows-1252")
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Expiry {
+    Unstated,
+    Never,
+    AtMs(i64),
+}
+
+impl Expiry {
+    fn parse(text: &str) -> Result<Self, String> {
+        match text.trim().parse::<jiff::Timestamp>() {
+            Ok(at) => Ok(Self::AtMs(at.as_millisecond())),
+            Err(_) if matches!(text.trim(), "" | "null") => Ok(Self::Never),
+            Err(_) => Err("write `expires_at` like 2030-01-31T20:00:00Z".to_owned()),
+        }
+    }
+}
+
+pub(crate) struct Row {
+    pub(crate) key: String,
+    pub(crate) value: Json,
+    pub(crate) expiry: Expiry,
+}
+
+impl Row {
+    fn new(key: &str, json: &str, expiry: Expiry) -> Result<Self, String> {
+        let value = Json::parse(json.as_bytes(), VALUE_BYTES_MAX)
+            .map_err(|reason| format!("the value {reason}"))?;
+        Ok(Self {
+            key: key.to_owned(),
+            value,
+            expiry,
+        })
+    }
+}
+
+struct Column {
+    name: String,
+    /// By the schema, or else by all its cells, so that 01067 and 10115 get the same type.
+    kind: FieldType,
+    is_named_as_text: bool,
+}
+
+impl Column {
+    fn is_text(&self) -> bool {
+        self.is_named_as_text
+            || matches!(
+                self.kind,
+                FieldType::Text | FieldType::Decimal | FieldType::Time
+            )
+    }
+}
+
+pub(crate) struct Reader {
+    records: Records,
+    key: Option<String>,
+    /// Empty for JSON Lines.
+    columns: Vec<Column>,
+    first_line: u64,
+    pub(crate) lines: u64,
+}
+
+impl Reader {
+    /// Adds its guesses to `notes`.
+    pub(crate) fn open(
+        path: &Path,
+        options: &ReadOptions,
+        rules: &Rules,
+        notes: &mut Vec<String>,
+    ) -> anyhow::Result<Self> {
+        let (file, lines) = decode(path, options.encoding, notes)?;
+        let mut reader = Self {
+            records: Records::new(file),
+            key: options.key.clone(),
+            columns: Vec::new(),
+            first_line: 1,
+            lines,
+        };
+        let Some((line, first)) = reader.records.read()? else {
+            return Ok(reader);
+        };
+        let is_json = first.concat().trim_start().starts_with(['{', '[']);
+        if options
+            .format
+            .map_or(!is_json, |format| format == Format::Csv)
+        {
+            for name in reader.find_headings()? {
+                reader.columns.push(Column {
+                    kind: rules.field_type(&name),
+                    is_named_as_text: options.text.contains(&name),
+                    name,
+                });
+            }
+            if reader.first_line > line {
+                notes.push(format!(
+                    "left out: the lines above the headings in line {}",
+                    reader.first_line
+                ));
+            }
+            if options.key.is_some() {
+                notes.push(reader.infer_types()?);
+            }
+        }
+        if let Some(name) = options
+            .text
+            .iter()
+            .find(|name| reader.columns.iter().all(|column| column.name != **name))
+        {
+            return Err(
+                Failure::Usage(format!("--text: the file has no CSV column `{name}`")).into(),
+            );
+        }
+        reader.rewind()?;
+        Ok(reader)
+    }
+
+    /// Finds the first line, and the separator, that give the key's column.
+    fn find_headings(&mut self) -> anyhow::Result<Vec<String>> {
+        let key = self.key.as_deref().unwrap_or("key");
+        for start in 1..=HEADING_LINE_MAX {
+            for separator in *b",;\t|" {
+                self.records.separator = Some(separator);
+                self.records.go_to(start)?;
+                // With a wrong separator, quotes seem misplaced.
+                let Ok(Some((line, cells))) = self.records.read() else {
+                    continue;
+                };
+                let names: Vec<String> = cells.iter().map(|cell| cell.trim().to_owned()).collect();
+                if !names.iter().any(|name| name == key) {
+                    continue;
+                }
+                let mut seen = BTreeSet::new();
+                for name in names.iter().filter(|name| !name.is_empty()) {
+                    if !seen.insert(name.clone()) {
+                        return Err(bad_line(line, &format!("two columns are named `{name}`")));
+                    }
+                    if self.key.as_deref() == Some("key")
+                        && name.starts_with("value.")
+                        && names.iter().any(|other| other == "expires_at")
+                    {
+                        return Err(bad_line(line, "this is an export: import it without --key"));
+                    }
+                    if self.key.is_none()
+                        && !name.starts_with("value.")
+                        && !ENTRY_FIELDS.contains(&name.as_str())
+                    {
+                        return Err(bad_line(
+                            line,
+                            &format!("an export has no column `{name}`: {KEY_ADVICE}"),
+                        ));
+                    }
+                }
+                self.first_line = line;
+                return Ok(names);
+            }
+        }
+        Err(bad_line(
+            1,
+            &format!("no heading is spelt exactly `{key}`: {KEY_ADVICE}"),
+        ))
+    }
+
+    /// Returns a note for the user.
+    fn infer_types(&mut self) -> anyhow::Result<String> {
+        while let Some((_, row)) = self.records.read()? {
+            for (column, cell) in self.columns.iter_mut().zip(&row) {
+                if matches!(column.kind, FieldType::Any)
+                    && !cell.trim().is_empty()
+                    && (cells::literal(cell).is_none() || cells::is_long_id(cell))
+                {
+                    column.kind = FieldType::Text;
+                }
+            }
+        }
+        let typed = |column: &Column| {
+            format!(
+                "{} ({})",
+                column.name,
+                if column.is_text() {
+                    "text"
+                } else {
+                    "number or JSON"
+                }
+            )
+        };
+        let columns: Vec<String> = self
+            .columns
+            .iter()
+            .filter(|column| !column.name.is_empty())
+            .map(typed)
+            .collect();
+        Ok(format!("columns: {}", columns.join(", ")))
+    }
+
+    fn rewind(&mut self) -> anyhow::Result<()> {
+        self.records.go_to(self.first_line)?;
+        if !self.columns.is_empty() {
+            self.records.read()?;
+        }
+        Ok(())
+    }
+
+    /// The next line's number, with its entry or its error.
+    pub(crate) fn read(&mut self) -> anyhow::Result<Option<(u64, Result<Row, String>)>> {
+        Ok(self
+            .records
+            .read()?
+            .map(|(line, cells)| match self.columns.is_empty() {
+                true => (line, self.json_row(&cells.concat())),
+                false => (line, self.csv_row(&cells)),
+            }))
+    }
+
+    fn json_row(&self, line: &str) -> Result<Row, String> {
+        // Joined files have a byte order mark in the middle.
+        let line = line.trim_start_matches('\u{feff}');
+        let fields: BTreeMap<String, Json> = serde_json::from_str(line).map_err(|error| {
+            format!(
+                "not one whole JSON object (column {}); `jq -c '.[]'` turns an array into lines",
+                error.column()
+            )
+        })?;
+        let name = self.key.as_deref().unwrap_or("key");
+        let key = fields
+            .get(name)
+            .ok_or_else(|| format!("no field `{name}`: {KEY_ADVICE}"))?
+            .as_str();
+        let key: String = match key.starts_with(|c: char| c == '-' || c.is_ascii_digit()) {
+            true => key.to_owned(),
+            false => serde_json::from_str(key)
+                .map_err(|_| format!("`{name}` must be a text or a number"))?,
+        };
+        if self.key.is_some() {
+            return Row::new(&key, line, Expiry::Unstated);
+        }
+        if let Some(other) = fields
+            .keys()
+            .find(|name| !ENTRY_FIELDS.contains(&name.as_str()))
+        {
+            return Err(format!("an export has no field `{other}`: {KEY_ADVICE}"));
+        }
+        let expiry = fields
+            .get("expires_at")
+            .map_or(Ok(Expiry::Unstated), |at| {
+                Expiry::parse(at.as_str().trim_matches('"'))
+            })?;
+        Row::new(
+            &key,
+            fields.get("value").ok_or("no field `value`")?.as_str(),
+            expiry,
+        )
+    }
+
+    fn csv_row(&self, row: &[String]) -> Result<Row, String> {
+        let is_named = |at: usize| {
+            self.columns
+                .get(at)
+                .is_some_and(|column| !column.name.is_empty())
+        };
+        if let Some(at) = (0..row.len()).find(|&at| !is_named(at) && !row[at].trim().is_empty()) {
+            return Err(format!(
+                "cell {} has no heading: add one, or quote the cell that contains the separator",
+                at + 1
+            ));
+        }
+        if (row.len()..self.columns.len()).any(is_named) {
+            return Err(format!(
+                "only {} of {} cells",
+                row.len(),
+                self.columns.len()
+            ));
+        }
+        if self
+            .columns
+            .iter()
+            .zip(row)
+            .all(|(column, cell)| column.name == cell.trim_start_matches('\u{feff}'))
+        {
+            return Err("the headings again: delete this line".to_owned());
+        }
+        let (mut key, mut whole, mut expiry, mut fields) = ("", None, Expiry::Unstated, Vec::new());
+        for (column, cell) in self.columns.iter().zip(row) {
+            if !column.is_named_as_text {
+                cells::check_not_rounded(cell)?;
+            }
+            let exported = || match column.is_named_as_text {
+                true => Ok(cells::string(cells::unmarked(cell))),
+                false => cells::decode(cell),
+            };
+            match (self.key.as_deref(), column.name.as_str()) {
+                (None, "expires_at") => expiry = Expiry::parse(cell)?,
+                _ if cell.trim().is_empty() => {}
+                (None, "key") => key = cells::unmarked(cell),
+                (None, "value") => whole = Some(exported()?),
+                (None, name) => {
+                    if let Some(name) = name.strip_prefix("value.") {
+                        fields.push(format!("{}:{}", cells::string(name), exported()?));
+                    }
+                }
+                (Some(key_name), name) => {
+                    if name == key_name {
+                        key = cell.trim();
+                    }
+                    let json = cells::literal(cell)
+                        .filter(|_| !column.is_text())
+                        .map_or_else(|| cells::string(cell), str::to_owned);
+                    fields.push(format!("{}:{json}", cells::string(name)));
+                }
+            }
+        }
+        match (whole, fields.is_empty()) {
+            (Some(json), true) => Row::new(key, &json, expiry),
+            (None, false) => Row::new(key, &format!("{{{}}}", fields.join(",")), expiry),
+            _ => Err("fill either `value` or the columns of its fields".to_owned()),
+        }
+    }
+
+    /// Checks and counts all entries, and returns to the first. Only each key's hash and line stay in memory.
+    pub(crate) fn check(&mut self, rules: &Rules, progress: impl Fn(u64)) -> anyhow::Result<u64> {
+        let (mut seen, mut errors, mut bad) = (BTreeMap::new(), Vec::new(), 0_u64);
+        while let Some((line, row)) = self.read()? {
+            progress(line);
+            let checked =
+                row.and_then(
+                    |row| match seen.insert(rules.check(&row.key, &row.value)?, line) {
+                        Some(earlier) => {
+                            Err(format!("the key `{}` is also in line {earlier}", row.key))
+                        }
+                        None => Ok(()),
+                    },
+                );
+            if let Err(reason) = checked {
+                bad += 1;
+                if errors.len() < ERRORS_SHOWN_MAX {
+                    errors.push(format!("line {line}: {reason}"));
+                }
+            }
+        }
+        if bad > 0 {
+            return Err(Failure::BadInput(format!(
+                "nothing was written; lines with errors: {bad}\n{}",
+                errors.join("\n")
+            ))
+            .into());
+        }
+        self.rewind()?;
+        Ok(seen.len() as u64)
+    }
+}

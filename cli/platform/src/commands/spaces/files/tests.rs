@@ -1,0 +1,147 @@
+//! Files as people save them, and the round trip of an export.
+
+use processing_unit::units::spaces::Definition;
+use serde_json::json;
+
+use super::reader::{Expiry, Format, ReadOptions, Reader, Row};
+use super::rules::Rules;
+use super::writer::{Saved, Writer};
+
+fn read(bytes: &[u8], key: Option<&str>) -> anyhow::Result<Vec<Row>> {
+    let file = tempfile::NamedTempFile::new()?;
+    std::fs::write(&file, bytes)?;
+    let schema = json!({"properties": {"code": {"type": "string"}, "age": {"type": "integer"}}});
+    let rules = Rules::new(
+        "people",
+        &Definition {
+            schema: Some(schema),
+            ..Definition::default()
+        },
+    )?;
+    let options = ReadOptions {
+        key: key.map(str::to_owned),
+        ..ReadOptions::default()
+    };
+    let mut reader = Reader::open(file.path(), &options, &rules, &mut Vec::new())?;
+    let count = reader.check(&rules, drop)?;
+    let mut rows = Vec::new();
+    while let Some((_, row)) = reader.read()? {
+        rows.push(row.expect("checked"));
+    }
+    assert_eq!(rows.len() as u64, count);
+    Ok(rows)
+}
+
+#[test]
+fn each_way_to_save_a_table_gives_the_same_entries() {
+    let table = |end: &str| {
+        [
+            "id,name,zip,card,code,sum",
+            "007,\"Jürgen \"\"J\"\"\nMüller\",01067,12345678901234567890,1,1.50",
+            "8,Käthe,10115,1,2,",
+        ]
+        .join(end)
+    };
+    let text = table("\r\n");
+    let files: [Vec<u8>; 7] = [
+        table("\n").into(),
+        table("\r").into(),
+        format!("\u{feff}{text}\r\n,,,\r\n").into(),
+        format!("sep=;\r\nPeople\r\n\r\n{}", text.replace(',', ";")).into(),
+        format!("\u{feff}{}", text.replace(',', "\t"))
+            .encode_utf16()
+            .flat_map(u16::to_le_bytes)
+            .collect(),
+        text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        encoding_rs::WINDOWS_1252.encode(&text).0.into_owned(),
+    ];
+    for file in files {
+        let rows = read(&file, Some("id")).expect("valid");
+        let rows: Vec<_> = rows
+            .iter()
+            .map(|row| (row.key.as_str(), row.value.as_str()))
+            .collect();
+        let first = r#"{"id":"007","name":"Jürgen \"J\"\nMüller","zip":"01067","card":"12345678901234567890","code":"1","sum":1.50}"#;
+        let second = r#"{"id":"8","name":"Käthe","zip":"10115","card":"1","code":"2"}"#;
+        assert_eq!(rows, [("007", first), ("8", second)]);
+    }
+}
+
+#[test]
+fn an_export_is_not_read_as_a_plain_table() {
+    let file = b"key,value.zip,expires_at\n'1,'01067,\n";
+    assert!(read(file, Some("key")).is_err());
+    assert_eq!(read(file, None).expect("an export")[0].key, "1");
+}
+
+#[test]
+fn errors_name_their_lines() {
+    let cases: [(&[u8], &str); 10] = [
+        (
+            b"id,a\r\n1,\"x\r\ny\"\r\n\r\n1,z",
+            "line 5: the key `1` is also in line 2",
+        ),
+        (b"id,a\n1,\"x\n2,y\n", "line 2: a quote"),
+        (b"id,a\n1,x,y\n", "line 2: cell 3"),
+        (b"id,a\n1\n", "line 2: only 1 of 2"),
+        (b"id,a\n,x\n", "line 2: a key has"),
+        (b"id,age\n1,2\n2,old\n", "errors: 1\nline 3: "),
+        (b"id\n1.23457E+17\n", "line 2: a spreadsheet"),
+        (b"id,a,a\n", "line 1: two columns"),
+        (b"id\n\xc3\xa4\n\xe4x\n", "line 3: not UTF-8"),
+        (b"{\"id\":1}\n{\"id\":", "line 2: not one whole"),
+    ];
+    for (file, words) in cases {
+        let error = read(file, Some("id"))
+            .map(drop)
+            .expect_err(words)
+            .to_string();
+        assert!(error.contains(words), "{error}");
+    }
+}
+
+#[test]
+fn an_export_has_no_formulas_and_is_read_back_exactly() {
+    let entries = [
+        ("=1+1", r#"{"a":"=2+2","b":12345678901234567890,"c":"007"}"#),
+        (
+            "'x ",
+            r#"{"a":"","b":null,"c":"TRUE","d":[1.10,{"e":"a;b"}]}"#,
+        ),
+        ("007", r#""two\r\nlines""#),
+        ("MARCH1", "{}"),
+        ("{g}ü", "null"),
+        ("k", r#"{"padded ":-1}"#),
+    ];
+    for format in [Format::Csv, Format::Jsonl] {
+        let mut file = Vec::new();
+        let mut writer = Writer::new(&mut file, format).expect("a writer");
+        for (key, json) in entries {
+            let expires_at = (key == "k").then(|| "1970-01-01T00:00:01.500Z".to_owned());
+            let value = serde_json::from_str(json).expect("JSON");
+            writer
+                .add(&Saved {
+                    key: key.to_owned(),
+                    value,
+                    expires_at,
+                })
+                .expect("written");
+        }
+        writer.finish().expect("written");
+        let text = String::from_utf8_lossy(&file);
+        assert!(
+            format == Format::Jsonl || text.contains("\n'=1+1,'=2+2,#12345678901234567890,'007,"),
+            "{text}"
+        );
+        let rows = read(&file, None).expect("valid");
+        assert_eq!(
+            (rows[0].expiry, rows[5].expiry),
+            (Expiry::Never, Expiry::AtMs(1_500))
+        );
+        let rows: Vec<_> = rows
+            .iter()
+            .map(|row| (row.key.as_str(), row.value.as_str()))
+            .collect();
+        assert_eq!(rows, entries);
+    }
+}

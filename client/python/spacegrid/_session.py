@@ -1,0 +1,208 @@
+"""Keeps a connection to one of the gateways, renews its token, and retries requests until their deadline."""
+
+import asyncio
+import contextlib
+import json
+import random
+import secrets
+from collections.abc import Callable, Coroutine, Iterator
+from typing import Any, TypeVar
+
+from ._connection import LOG, Connection, Mode, Request
+from ._errors import Closed, Error, OutcomeUnknown, Unauthenticated, Unavailable, rejection
+from ._gateways import Gateways, remaining_lifetime_s
+from ._wire import Message, encode
+
+T = TypeVar("T")
+
+# Further calls wait for their turn, which also bounds the retries that an overloaded grid gets.
+CALLS_MAX = 1024
+BACKOFF_MIN_S = 0.02
+BACKOFF_MAX_S = 2.0
+RENEWAL_PAUSE_MIN_S = 0.5
+RETRIED = ("overloaded", "rate_limited", "unavailable")
+# A gateway rejects with these before the idempotency key is looked up, so an earlier attempt may still have run.
+INCONCLUSIVE = ("unauthenticated", "quota_exceeded")
+
+
+def backoff() -> Iterator[float]:
+    pause = BACKOFF_MIN_S
+    while True:
+        yield random.uniform(pause / 2, pause)
+        pause = min(pause * 2, BACKOFF_MAX_S)
+
+
+def key_or_random(key: str | None) -> str:
+    return secrets.token_urlsafe(16) if key is None else key
+
+
+class Session:
+    def __init__(self, gateways: Gateways, timeout_s: float, decoder: json.JSONDecoder) -> None:
+        self._gateways = gateways
+        self._timeout_s = timeout_s
+        self._decoder = decoder
+        self._turns = asyncio.Semaphore(CALLS_MAX)
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._tasks: set[asyncio.Task[Any]] = set()
+        self._parent: Session | None = None
+        self._connection: Connection | None = None
+        self._connecting: asyncio.Task[Connection] | None = None
+        self._next_gateway = 0
+        self._token: str | None = None
+        self._is_closed = False
+
+    @property
+    def is_closed(self) -> bool:
+        return self._is_closed or (self._parent is not None and self._parent.is_closed)
+
+    def child(self) -> "Session":
+        """A session with its own connection, which closes with this one."""
+        child = Session(self._gateways, self._timeout_s, self._decoder)
+        child._parent = self
+        return child
+
+    def spawn(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+        """Starts a task that outlives a cancelled caller, and ends when the session closes."""
+        task = self._parent.spawn(work) if self._parent else asyncio.create_task(work)
+        self._tasks.add(task)
+        task.add_done_callback(self._forget)
+        return task
+
+    def _forget(self, task: asyncio.Task[Any]) -> None:
+        self._tasks.remove(task)
+        error = None if task.cancelled() else task.exception()
+        if error and not isinstance(error, Error | ConnectionError):
+            LOG.error("a background task failed", exc_info=error)
+
+    async def result(self, task: asyncio.Task[T]) -> T:
+        """Waits for a spawned task. Neither side's cancellation spreads to the other."""
+        await asyncio.wait([task])
+        if task.cancelled():
+            raise Closed("the client or the watch is closed")
+        return task.result()
+
+    async def close(self) -> None:
+        self._is_closed = True
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+        if self._connection:
+            self._connection.abort()
+
+    async def command(self, name: str, data: object, key: str | None, mode: Mode = "batched") -> Any:
+        key = key_or_random(key)
+        body = encode({"type": name, "key": key, "data": data})
+        return (await self.retry(lambda connection: connection.send(body, mode), key))["data"]
+
+    async def query(self, name: str, data: object, mode: Mode = "batched") -> Any:
+        body = encode({"type": name, "data": data})
+        return (await self.retry(lambda connection: connection.send(body, mode)))["data"]
+
+    async def retry(self, send: Callable[[Connection], Request], key: str | None = None, wait_s: float = 0) -> Message:
+        """Calls `send` for each attempt, until one has a final answer. `key` is None if nothing can change."""
+        may_have_run = False
+        unanswered: Request | None = None
+        cause: Exception | None = None
+        failure: Error
+        try:
+            async with asyncio.timeout(self._timeout_s + wait_s), contextlib.nullcontext() if wait_s else self._turns:
+                for pause in backoff():
+                    try:
+                        connection = await self._connect()
+                    except ConnectionError as error:
+                        cause = error
+                        await asyncio.sleep(pause)
+                        continue
+                    successes = connection.successes
+                    unanswered = send(connection)
+                    answer = await unanswered.answer
+                    if answer is None:
+                        may_have_run |= unanswered.is_sent
+                        cause = ConnectionError(f"the connection ended: {connection.goodbye.get('reason', 'lost')}")
+                        await asyncio.sleep(pause)
+                        continue
+                    unanswered = None
+                    if answer["type"] != "error":
+                        return answer
+                    cause = failure = rejection(answer["code"], answer["message"], answer.get("detail"))
+                    if cause.code not in RETRIED:
+                        may_have_run &= cause.code in INCONCLUSIVE
+                        break
+                    if cause.code == "unavailable":
+                        may_have_run |= "outcome" in cause.detail
+                        # A gateway at which nothing succeeds may be cut off from the nodes.
+                        if connection.successes == successes and len(self._gateways.urls) > 1:
+                            connection.abort()
+                    await asyncio.sleep(pause + cause.detail.get("retry_after_ms", 0) / 1000)
+        except TimeoutError:
+            may_have_run |= unanswered is not None and unanswered.is_sent
+            failure = Unavailable(f"timed out after {self._timeout_s:g} s: {cause or 'no answer from a gateway'}")
+            failure.__cause__ = cause
+        except Error as error:
+            failure = error
+        if may_have_run and key is not None:
+            raise OutcomeUnknown(str(failure), key) from failure
+        raise failure
+
+    async def _connect(self) -> Connection:
+        if self.is_closed:
+            raise Closed("the client is closed")
+        self._loop = self._loop or asyncio.get_running_loop()
+        if self._loop is not asyncio.get_running_loop():
+            raise RuntimeError("this client belongs to another event loop: create one for each loop")
+        if self._connection and self._connection.is_open:
+            return self._connection
+        if self._connecting is None or self._connecting.done():
+            self._connecting = self.spawn(self._open())
+        return await self.result(self._connecting)
+
+    async def _open(self) -> Connection:
+        """Tries each gateway once, beginning after the one that was used last."""
+        goodbye = self._connection.goodbye if self._connection else {}
+        await asyncio.sleep(min(goodbye.pop("retry_after_ms", 0) / 1000, BACKOFF_MAX_S))
+        token = await self._gateways.token()
+        # A gateway's leeway admits a token that has just expired, but the connection is closed at once.
+        if token and token == self._token and goodbye.get("reason") == "session_expired":
+            raise Unauthenticated("unauthenticated", "the token has expired: get a new one", {"reason": "expired"})
+        urls = self._gateways.urls
+        errors: list[Exception] = []
+        for _ in urls:
+            url = urls[self._next_gateway % len(urls)]
+            self._next_gateway += 1
+            try:
+                socket = await self._gateways.open(url, token)
+            except (ConnectionError, Error) as error:
+                LOG.info("no connection: %s", error)
+                errors.append(error)
+                continue
+            self._connection, self._token = Connection(socket, self._decoder), token
+            self.spawn(self._serve(self._connection))
+            return self._connection
+        for failure in errors:
+            if isinstance(failure, Unauthenticated) or all(isinstance(other, Error) for other in errors):
+                raise failure
+        # All calls share this pause, so their number does not multiply the attempts.
+        await asyncio.sleep(BACKOFF_MAX_S / 10)
+        raise ConnectionError("; ".join(map(str, errors)))
+
+    async def _serve(self, connection: Connection) -> None:
+        renewal = self.spawn(self._renew(connection))
+        try:
+            await connection.run()
+        finally:
+            renewal.cancel()
+
+    async def _renew(self, connection: Connection) -> None:
+        while self._gateways.can_renew and (left := remaining_lifetime_s(self._token or "")) is not None:
+            await asyncio.sleep(max(left / 2, RENEWAL_PAUSE_MIN_S))
+            try:
+                # A disconnect must not interrupt the use of a single-use refresh token.
+                token = await self.result(self.spawn(self._gateways.token()))
+                answer = await connection.send(encode({"type": "authenticate", "token": token})).answer
+                if answer is None:
+                    return
+                if answer["type"] == "error":
+                    raise rejection(answer["code"], answer["message"])
+                self._token = token
+            except (ConnectionError, Error) as error:
+                LOG.warning("the token could not be renewed: %s", error)

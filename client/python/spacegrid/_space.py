@@ -1,0 +1,214 @@
+"""The operations of a space."""
+
+import asyncio
+import math
+import time
+from collections.abc import AsyncIterator, Mapping
+from decimal import Decimal
+from typing import Any, Generic, TypeAlias, TypeVar
+
+from ._connection import LOG, Connection, Request
+from ._entries import Batch, Entry, Page, Written, parse_entry, parse_time, parse_written
+from ._errors import Error, LeaseLost, OutcomeUnknown
+from ._session import Session, key_or_random
+from ._streams import Feed, LiveCopy, Watch
+from ._wire import Duration, Message, encode, milliseconds, present, seconds
+
+T = TypeVar("T")
+Where: TypeAlias = Mapping[str, object]
+
+# The longest wait that a gateway accepts. Longer waits take several requests.
+WAIT_MAX_S = 60
+LEASE_S = 30
+
+
+class Space(Generic[T]):
+    """JSON entries by key. `T` is the values' type for type checkers; only the space's schema enforces it.
+
+    `if_version` makes a change conditional, and 0 means that the entry must be absent.
+    `where` is like `{"status": "open", "priority": {"gte": 1, "lt": 5}}`, and needs an index.
+    """
+
+    def __init__(self, session: Session, name: str) -> None:
+        self._session = session
+        self.name = name
+
+    def _data(self, **fields: object) -> Message:
+        return present(space=self.name, **fields)
+
+    async def read(self, key: str, *, stale: bool = False) -> Entry[T] | None:
+        """With `stale`, any replica may answer, also without a leader."""
+        reply = await self._session.query("space_read", self._data(key=key, stale=stale or None))
+        return parse_entry(reply["entry"]) if reply["entry"] else None
+
+    async def write(
+        self,
+        key: str,
+        value: T,
+        *,
+        ttl: Duration | None = None,
+        if_version: int | None = None,
+        idempotency_key: str | None = None,
+    ) -> Written:
+        """Creates or replaces an entry. Without `ttl`, it gets the space's default lifetime; `math.inf` is none."""
+        data = self._data(key=key, ttl_ms=milliseconds(ttl), if_version=if_version) | {"value": value}
+        return parse_written(await self._session.command("space_write", data, idempotency_key))
+
+    async def patch(
+        self,
+        key: str,
+        patch: object,
+        *,
+        ttl: Duration | None = None,
+        if_version: int | None = None,
+        idempotency_key: str | None = None,
+    ) -> Written:
+        """Merges fields into an existing entry (RFC 7396); None removes a field. Only `ttl` changes its expiry."""
+        data = self._data(key=key, ttl_ms=milliseconds(ttl), if_version=if_version) | {"patch": patch}
+        return parse_written(await self._session.command("space_patch", data, idempotency_key))
+
+    async def increment(
+        self,
+        key: str,
+        by: float | Decimal = 1,
+        *,
+        field: str | None = None,
+        ttl: Duration | None = None,
+        idempotency_key: str | None = None,
+    ) -> Written:
+        """Adds to the value, or to the field at a dotted path. An absent entry starts at 0, and gets `ttl`."""
+        data = self._data(key=key, by=by, field=field, ttl_ms=milliseconds(ttl))
+        return parse_written(await self._session.command("space_increment", data, idempotency_key))
+
+    async def delete(self, key: str, *, if_version: int | None = None, idempotency_key: str | None = None) -> bool:
+        """Returns whether the entry existed."""
+        data = self._data(key=key, if_version=if_version)
+        return bool((await self._session.command("space_delete", data, idempotency_key))["deleted"])
+
+    async def batch(self, batch: Batch, *, idempotency_key: str | None = None) -> list[Written | bool | None]:
+        """Applies all operations or none; their keys begin with the same `{group}`.
+
+        The result of a delete or ack is a bool, and that of a check, renew or release is None.
+        """
+        reply = await self._session.command("space_batch", self._data(operations=batch.operations), idempotency_key)
+        return [parse_written(result) if "created" in result else result.get("deleted") for result in reply["results"]]
+
+    async def query(
+        self,
+        *,
+        prefix: str | None = None,
+        where: Where | None = None,
+        limit: int = 100,
+        after: str | None = None,
+        reverse: bool = False,
+        partial: bool = False,
+    ) -> Page[T]:
+        """One page, in the order of the keys or of the index. `partial` leaves out partitions that are down."""
+        data = self._data(
+            prefix=prefix, where=where, limit=limit, after=after, reverse=reverse, partial=partial or None
+        )
+        page = await self._session.query("space_query", data, "alone")
+        return Page([parse_entry(item) for item in page["items"]], page.get("next"), page.get("is_partial", False))
+
+    async def query_all(
+        self, *, prefix: str | None = None, where: Where | None = None, reverse: bool = False, page_size: int = 500
+    ) -> AsyncIterator[Entry[T]]:
+        """The entries of all pages, which are fetched as they are needed."""
+        after = None
+        while True:
+            page = await self.query(prefix=prefix, where=where, limit=page_size, after=after, reverse=reverse)
+            for entry in page.items:
+                yield entry
+            if (after := page.next) is None:
+                return
+
+    async def take(
+        self,
+        key: str | None = None,
+        *,
+        prefix: str | None = None,
+        where: Where | None = None,
+        group: str | None = None,
+        lease: Duration | None = None,
+        wait: Duration = 0,
+        idempotency_key: str | None = None,
+    ) -> Entry[T] | None:
+        """Takes one matching entry, or returns None after `wait`, which may be `math.inf`.
+
+        With `key` or `group` and no `lease`, the entry is removed. Otherwise it is leased, by default for 30 seconds.
+        """
+        end = time.monotonic() + seconds(wait)
+        # A gateway cannot withdraw a waiting take. Without a lease, a cancelled call would lose the next entry.
+        must_ack = lease is None and (key, group) != (None, None) and seconds(wait) > 0
+        lease_ms = milliseconds(LEASE_S if must_ack else lease)
+        data = self._data(key=key, prefix=prefix, where=where, group=group, lease_ms=lease_ms)
+        while True:
+            request_key, idempotency_key = key_or_random(idempotency_key), None
+            entry = await self._take_once(data, request_key, min(end, time.monotonic() + WAIT_MAX_S))
+            if entry and must_ack:
+                try:
+                    await self.ack(entry, idempotency_key=f"{request_key} ack")
+                    entry.leased_until = None
+                except LeaseLost:
+                    entry = None
+                except OutcomeUnknown as error:
+                    raise OutcomeUnknown(error.args[0], request_key) from error.__cause__
+            if entry or time.monotonic() >= end:
+                return entry
+
+    async def _take_once(self, data: Message, key: str, end: float) -> Entry[T] | None:
+        answer: asyncio.Future[Message | None] | None = None
+
+        def send(connection: Connection) -> Request:
+            nonlocal answer
+            wait_ms = max(0, math.ceil((end - time.monotonic()) * 1000))
+            body = encode({"type": "space_take", "key": key, "data": data | {"wait_ms": wait_ms}})
+            request = connection.send(body, "waiting" if wait_ms else "batched")
+            answer, request.on_late = request.answer, self._abandon
+            return request
+
+        try:
+            reply = await self._session.retry(send, key, max(0, end - time.monotonic()))
+        except (asyncio.CancelledError, OutcomeUnknown):
+            # The answer can arrive in the same turn of the loop as the cancellation.
+            if answer and answer.done() and not answer.cancelled() and (late := answer.result()):
+                self._abandon(late)
+            raise
+        return parse_entry(reply["data"]["entry"]) if reply["data"]["entry"] else None
+
+    def _abandon(self, answer: Message) -> None:
+        """Handles the answer to a take whose caller has stopped waiting."""
+
+        async def release(entry: Entry[Any]) -> None:
+            try:
+                await self.release(entry)
+            except Error as error:
+                LOG.warning("an entry of %s returns only when its lease lapses: %s", self.name, error)
+
+        entry = answer.get("data", {}).get("entry")
+        if entry and entry.get("leased_until"):
+            self._session.spawn(release(parse_entry(entry)))
+        elif entry:
+            LOG.warning("an abandoned take has removed an entry of %s: use a lease to prevent that", self.name)
+
+    async def ack(self, entry: Entry[T], *, idempotency_key: str | None = None) -> None:
+        """Removes a leased entry. Like `renew` and `release`, it raises LeaseLost if the lease has ended."""
+        await self._session.command("space_ack", self._data(key=entry.key, version=entry.version), idempotency_key)
+
+    async def renew(self, entry: Entry[T], lease: Duration = LEASE_S, *, idempotency_key: str | None = None) -> None:
+        """Makes the lease end `lease` from now, and updates `entry`."""
+        data = self._data(key=entry.key, version=entry.version, lease_ms=milliseconds(lease))
+        reply = await self._session.command("space_renew", data, idempotency_key)
+        entry.version, entry.leased_until = reply["version"], parse_time(reply["leased_until"])
+
+    async def release(self, entry: Entry[T], *, idempotency_key: str | None = None) -> None:
+        """Returns a leased entry, for the next taker."""
+        await self._session.command("space_release", self._data(key=entry.key, version=entry.version), idempotency_key)
+
+    def watch(self, *, prefix: str | None = None, where: Where | None = None, cursor: str | None = None) -> Watch[T]:
+        """The matching entries, then their changes. `cursor` continues an earlier watch with the same filter."""
+        return Watch(Feed(self._session, self._data(topic="space", prefix=prefix, where=where), cursor))
+
+    def live_copy(self, *, prefix: str | None = None, where: Where | None = None) -> LiveCopy[T]:
+        """A watch that applies the changes to a dict."""
+        return LiveCopy(Feed(self._session, self._data(topic="space", prefix=prefix, where=where), None))

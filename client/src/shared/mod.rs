@@ -1,0 +1,223 @@
+//! A client that many tasks use at once.
+//!
+//! Each caller runs its own retry loop, and passes single attempts to the task in [`connection`]. That task owns the
+//! socket, and repeats nothing: when the connection is lost, it fails the attempts and closes the watches' queues.
+
+mod call;
+mod connection;
+mod session;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Instant, sleep, timeout_at};
+use uuid::Uuid;
+
+use self::call::{Attempt, Call, Failure, MESSAGE_BYTES_MAX, QUEUED_CALLS_MAX};
+pub(crate) use self::call::{Kind, WatchMessage};
+use crate::backoff::Backoff;
+use crate::code::Code;
+use crate::error::Error;
+use crate::finite;
+use crate::gateways::Gateways;
+use crate::identity::Identity;
+use crate::message::Quoted;
+use crate::socket::SocketError;
+
+const DEADLINE_DEFAULT: Duration = Duration::from_secs(30);
+/// Retries must end before the grid forgets their idempotency key, after ten minutes.
+const DEADLINE_MAX: Duration = Duration::from_secs(8 * 60);
+
+/// One user's connection to a grid, for concurrent calls and for [spaces](crate::spaces).
+///
+/// Clones share one WebSocket, which closes when the last clone, space and watch is dropped. A background task keeps it
+/// alive, renews the token and fails over to the next gateway. A command is retried with the same idempotency key until
+/// its deadline. Concurrent calls run in any order, and a call whose future is dropped may still run.
+#[derive(Clone, Debug)]
+pub struct SharedClient {
+    attempts: mpsc::Sender<Attempt>,
+    /// Random, so that the user's other clients have other idempotency keys.
+    seed: u128,
+    next_id: Arc<AtomicU64>,
+    deadline: Duration,
+}
+
+impl SharedClient {
+    /// Connects to one of the gateways, chosen at random. Connecting and each later call have a deadline of 30 seconds.
+    pub async fn connect(gateways: Gateways, identity: Identity) -> Result<Self, Error> {
+        Self::connect_within(gateways, identity, DEADLINE_DEFAULT).await
+    }
+
+    /// Like [`Self::connect`], with a custom deadline. A deadline beyond eight minutes counts as eight minutes.
+    pub async fn connect_within(
+        gateways: Gateways,
+        identity: Identity,
+        deadline: Duration,
+    ) -> Result<Self, Error> {
+        let mut random = [0; 16];
+        getrandom::fill(&mut random).map_err(|error| Error::unreachable(&error))?;
+        let (attempts, receiver) = mpsc::channel(QUEUED_CALLS_MAX);
+        tokio::spawn(connection::run(
+            gateways,
+            usize::from(random[0]),
+            identity,
+            receiver,
+        ));
+        let client = Self {
+            attempts,
+            seed: u128::from_le_bytes(random),
+            next_id: Arc::default(),
+            deadline: deadline.min(DEADLINE_MAX),
+        };
+        let id = client.new_id();
+        client
+            .send(
+                id,
+                json!({"type": "ping", "id": id}).to_string(),
+                Kind::Query,
+            )
+            .await?;
+        Ok(client)
+    }
+
+    /// Makes any call that the gateway's `asyncapi.json` lists with its fields in `data`, such as `unit_command`.
+    pub async fn call<R: DeserializeOwned>(
+        &self,
+        name: &str,
+        data: &impl Serialize,
+    ) -> Result<R, Error> {
+        let data = encode(data).map_err(|error| Error::unsendable(&error))?;
+        self.request(name, data, Kind::Command).await
+    }
+
+    pub(crate) fn new_id(&self) -> u64 {
+        self.next_id.fetch_add(1, Ordering::Relaxed)
+    }
+
+    /// The idempotency key or the topic ID of a request.
+    pub(crate) fn unique(&self, id: u64) -> Uuid {
+        Uuid::from_u128(self.seed ^ u128::from(id))
+    }
+
+    pub(crate) async fn request<R: DeserializeOwned>(
+        &self,
+        name: &str,
+        data: String,
+        kind: Kind,
+    ) -> Result<R, Error> {
+        let (id, name) = (self.new_id(), Quoted(name));
+        let text = match kind.is_mutation() {
+            true => {
+                let key = self.unique(id);
+                format!(r#"{{"type":{name},"id":{id},"key":"{key}","data":{data}}}"#)
+            }
+            false => format!(r#"{{"type":{name},"id":{id},"data":{data}}}"#),
+        };
+        drop(data);
+        decode(&self.send(id, text, kind).await?)
+    }
+
+    /// Retries a message until it gets a final response or its deadline passes. Returns the reply's data.
+    pub(crate) async fn send(&self, id: u64, text: String, kind: Kind) -> Result<String, Error> {
+        if text.len() > MESSAGE_BYTES_MAX {
+            let message = format!(
+                "the call has {} bytes, and a message at most {MESSAGE_BYTES_MAX}: split the value or the batch",
+                text.len()
+            );
+            return Err(Error::local(Code::MessageTooLarge, message, Value::Null));
+        }
+        // A take that is resent just before its wait ends waits once more.
+        let until = Instant::now() + self.deadline + kind.wait() * 2;
+        let call = Arc::new(Call {
+            id,
+            text,
+            kind,
+            is_claimed: AtomicBool::new(false),
+        });
+        let mut is_in_doubt = false;
+        let mut last_error = Error::Unreachable(SocketError::TimedOut);
+        let retrying = self.retry(&call, &mut is_in_doubt, &mut last_error);
+        let outcome = timeout_at(until, retrying).await;
+        match outcome {
+            Ok(Some(reply)) => return Ok(reply),
+            Ok(None) => {}
+            Err(_) => is_in_doubt |= !call.claim(),
+        }
+        match is_in_doubt && call.kind.is_mutation() {
+            true => Err(Error::OutcomeUnknown),
+            false => Err(last_error),
+        }
+    }
+
+    /// Returns `None` when `last_error` is final.
+    async fn retry(
+        &self,
+        call: &Arc<Call>,
+        is_in_doubt: &mut bool,
+        last_error: &mut Error,
+    ) -> Option<String> {
+        let mut backoff = Backoff::default();
+        loop {
+            let (reply, response) = oneshot::channel();
+            let attempt = Attempt {
+                call: Arc::clone(call),
+                reply,
+            };
+            if self.attempts.send(attempt).await.is_err() {
+                *last_error =
+                    Error::unreachable(&"the client's runtime has shut down: connect again");
+                return None;
+            }
+            let failure = match response.await {
+                Ok(Ok(reply)) => return Some(reply),
+                Ok(Err(failure)) => failure,
+                Err(_) => Failure::Disconnected(Error::Unreachable(SocketError::Closed)),
+            };
+            let was_sent = call.is_claimed.swap(false, Ordering::SeqCst);
+            match failure {
+                Failure::Misconfigured(error) => {
+                    *last_error = error;
+                    return None;
+                }
+                // The connection's task pauses before it reconnects.
+                Failure::Disconnected(error) => {
+                    *is_in_doubt |= was_sent;
+                    *last_error = error;
+                }
+                Failure::Rejected(error, retry_after) => {
+                    match error.code().unwrap_or_default() {
+                        "unavailable" => *is_in_doubt = true,
+                        // These can precede the look-up of the idempotency key, so an earlier attempt may have run.
+                        "overloaded" | "rate_limited" | "unauthenticated" | "forbidden"
+                        | "quota_exceeded" | "memory_full" | "internal" => {}
+                        _ => *is_in_doubt = false,
+                    }
+                    *last_error = error;
+                    if !last_error.is_retryable() {
+                        return None;
+                    }
+                    sleep(retry_after.unwrap_or_else(|| backoff.next_delay())).await;
+                }
+            }
+        }
+    }
+}
+
+/// Rejects NaN and the infinities, which the grid would receive as `null`.
+pub(crate) fn encode(data: &impl Serialize) -> Result<String, String> {
+    let json = finite::to_vec(data).map_err(|error| error.to_string())?;
+    String::from_utf8(json).map_err(|error| error.to_string())
+}
+
+/// The error keeps the reply, which may be the only copy of a taken entry.
+pub(crate) fn decode<R: DeserializeOwned>(reply: &str) -> Result<R, Error> {
+    serde_json::from_str(reply).map_err(|error| {
+        let message = format!("the call succeeded, but its reply does not fit the Rust type ({error}): read it as a `Value`");
+        Error::local(Code::Other, message, json!({"code": "unexpected_type", "reply": reply}))
+    })
+}

@@ -1,0 +1,261 @@
+//! The operators' routes for spaces. A space is created, altered and dropped by a deployment of its definition.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::Path;
+use axum::http::Uri;
+use processing_unit::LEVEL_SPACES;
+use processing_unit::units::compatibility::{Class, deployment_breaks};
+use processing_unit::units::spaces::Definition;
+use processing_unit::units::{Action, Description};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::changes::{check_breaks, compare, off_thread, refused, start, waivable};
+use super::{UnitSummary, description, statuses};
+use crate::calls::RawRequest;
+use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
+use crate::failure::Failure;
+use crate::shared::{Shared, SharedState};
+use crate::spaces::batch::Bulk;
+use crate::spaces::errors::{no_entry, no_space};
+use crate::spaces::query::SpaceQuery;
+use crate::spaces::{Access, read_entry};
+
+/// The longest time for which a response waits until all partitions have applied its change.
+const COMPLETION_WAIT: Duration = Duration::from_secs(5);
+const COMPLETION_POLL: Duration = Duration::from_millis(20);
+const MANAGERS_ONLY: &str = "only a manager can change spaces";
+
+pub(super) fn definition_of(found: &Description) -> Option<Definition> {
+    Definition::of_manifest(&found.active.as_ref()?.manifest)
+}
+
+fn unknown(name: &str) -> Failure {
+    no_space(name, "see `grid space list`")
+}
+
+/// `found` is `None` while the coordinator's partition is down.
+fn summary(shared: &Shared, listed: &UnitSummary, found: Option<&Description>) -> Value {
+    let definition = found.and_then(definition_of);
+    let lacks_roles = definition.as_ref().is_some_and(|one| one.roles.is_empty());
+    json!({
+        "space": listed.status.unit,
+        "epoch": found.map_or(0, |found| found.epoch),
+        "definition": definition,
+        "pending": found.and_then(|found| found.pending.as_ref()),
+        "entries": listed.status.entities,
+        "bytes": listed.status.bytes,
+        "fullest_partition_bytes": listed.fullest_partition_bytes,
+        "closed": lacks_roles && !shared.identity.is_trusted(),
+        "status": listed.status,
+    })
+}
+
+pub(super) async fn list(shared: SharedState) -> HttpResult {
+    let (mut all, unreachable) = statuses(&shared).await;
+    all.retain(|_, listed| listed.status.is_space);
+    let mut spaces = Vec::new();
+    for (name, listed) in &all {
+        let found = match unreachable.contains(&0) {
+            true => None,
+            false => description(&shared, name).await?,
+        };
+        spaces.push(summary(&shared, listed, found.as_ref()));
+    }
+    ok(&json!({"spaces": spaces, "unreachable": unreachable}))
+}
+
+pub(super) async fn describe(shared: SharedState, Path(name): Path<String>) -> HttpResult {
+    let found = description(&shared, &name)
+        .await?
+        .ok_or_else(|| unknown(&name))?;
+    let (all, unreachable) = statuses(&shared).await;
+    let listed = match all.get(&name) {
+        Some(listed) if listed.status.is_space => listed,
+        None if !unreachable.is_empty() => return Err(grid::GridError::Unavailable.into()),
+        _ => return Err(unknown(&name).into()),
+    };
+    let mut summary = summary(&shared, listed, Some(&found));
+    summary["unreachable"] = unreachable.into();
+    ok(&summary)
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SpaceChange {
+    /// It replaces the whole definition.
+    #[schemars(with = "Option<Value>")]
+    definition: Option<Definition>,
+    /// The epoch that the operator has seen.
+    epoch: Option<u64>,
+    #[serde(default)]
+    force: bool,
+    /// The classes of breaking changes to accept.
+    #[serde(default)]
+    allow: Vec<String>,
+}
+
+/// The work that a request leaves to do.
+enum Step {
+    Nothing,
+    /// The same change is under way, with this epoch.
+    Await(u64),
+    /// With the breaking changes that were waived.
+    Start(Action, Vec<String>),
+}
+
+pub(super) async fn change(
+    shared: SharedState,
+    Path((name, action)): Path<(String, String)>,
+    operator: AuthenticatedCaller,
+    body: Body,
+) -> HttpResult {
+    operator.require_manager(MANAGERS_ONLY)?;
+    let sent: SpaceChange = body.json_with_values().await?;
+    if shared.grid.client.feature_level() < LEVEL_SPACES {
+        let advice =
+            "spaces need a newer feature level: upgrade every node, then run `grid upgrade finish`";
+        return Err(refused(advice).into());
+    }
+    let current = description(&shared, &name).await?;
+    let current = current.as_ref();
+    let exists = current.is_some_and(|found| found.active.is_some());
+    if exists && current.and_then(definition_of).is_none() {
+        return Err(refused(format!(
+            "`{name}` is a deployed unit: a space needs another name"
+        ))
+        .into());
+    }
+    let epoch = current.map_or(0, |found| found.epoch);
+    let expected = sent.epoch.unwrap_or(epoch);
+    let step = match (
+        action.as_str(),
+        current.and_then(|found| found.pending.as_ref()),
+    ) {
+        ("drop", Some(pending)) if pending.action == Action::Remove.name() => {
+            Step::Await(pending.epoch)
+        }
+        // With an epoch, the retry of a finished drop gets its first reply.
+        ("drop", _) if exists || sent.epoch.is_some() => Step::Start(Action::Remove, Vec::new()),
+        ("drop" | "alter", _) if !exists => return Err(unknown(&name).into()),
+        ("alter", _) if sent.definition.is_none() => {
+            return Err(Failure::bad_request("`definition` is missing").into());
+        }
+        ("create" | "alter", _) => {
+            Box::pin(deployment(&shared, (&name, &action), current, sent)).await?
+        }
+        _ => return Err(Failure::not_found("the actions are create, alter and drop").into()),
+    };
+    let (epoch, changed, forced) = match step {
+        Step::Nothing => (epoch, false, Vec::new()),
+        Step::Await(epoch) => (epoch, true, Vec::new()),
+        Step::Start(action, forced) => (
+            start(&shared, &operator, (&name, expected), action).await?,
+            true,
+            forced,
+        ),
+    };
+    // A slow change goes on by itself, and shows as `pending`.
+    let _ = tokio::time::timeout(COMPLETION_WAIT, completion(&shared, &name, epoch)).await;
+    ok(&json!({"space": name, "epoch": epoch, "changed": changed, "forced": forced}))
+}
+
+async fn completion(shared: &Shared, name: &str, epoch: u64) {
+    while let Ok(Some(found)) = description(shared, name).await
+        && found.pending.is_some_and(|pending| pending.epoch == epoch)
+    {
+        tokio::time::sleep(COMPLETION_POLL).await;
+    }
+}
+
+async fn deployment(
+    shared: &Shared,
+    (name, action): (&str, &str),
+    current: Option<&Description>,
+    sent: SpaceChange,
+) -> Result<Step, Failure> {
+    let mut allow = Vec::new();
+    for class in &sent.allow {
+        allow.push(waivable(class)?);
+    }
+    let (definition, space) = (sent.definition.unwrap_or_default(), name.to_owned());
+    let prepared = off_thread(move || definition.prepare(&space)).await?;
+    let (release, manifest) = prepared.map_err(Failure::bad_request)?;
+    let pending = current.and_then(|found| found.pending.as_ref());
+    let forced = match (pending, current.and_then(|found| found.active.as_ref())) {
+        (Some(pending), _) if pending.digest.as_ref() == Some(&release.digest) => {
+            return Ok(Step::Await(pending.epoch));
+        }
+        (Some(pending), _) => {
+            return Err(refused(format!(
+                "another change of `{name}` ({}) is under way: try again when it has ended",
+                pending.action
+            )));
+        }
+        (None, None) => Vec::new(),
+        (None, Some(active)) if active.digest == release.digest => return Ok(Step::Nothing),
+        (None, Some(_)) if action == "create" => {
+            return Err(refused(format!(
+                "the space `{name}` exists with another definition: change it with `grid space alter {name}`"
+            )));
+        }
+        (None, Some(active)) => {
+            let mut breaks = compare(active, manifest, deployment_breaks).await?;
+            let (all, unreachable) = statuses(shared).await;
+            if unreachable.is_empty()
+                && all
+                    .get(name)
+                    .is_some_and(|listed| listed.status.entities == 0)
+            {
+                breaks.retain(|one| one.class != Class::Data);
+            }
+            check_breaks(breaks, sent.force, &allow)?
+        }
+    };
+    Ok(Step::Start(Action::Deploy(Arc::new(release)), forced))
+}
+
+pub(super) async fn query(
+    shared: SharedState,
+    Path(name): Path<String>,
+    operator: AuthenticatedCaller,
+    uri: Uri,
+) -> HttpResult {
+    let (query, coverage) = SpaceQuery::in_url(&uri, Some(&name))?;
+    let access = Access::of_operator(&shared, operator.caller.user, &name).await?;
+    ok(&query.page(&shared, &access, coverage).await?)
+}
+
+pub(super) async fn entry(
+    shared: SharedState,
+    Path(name): Path<String>,
+    operator: AuthenticatedCaller,
+    uri: Uri,
+) -> HttpResult {
+    #[derive(Deserialize, JsonSchema)]
+    #[serde(deny_unknown_fields)]
+    struct EntryKey {
+        key: String,
+    }
+
+    let EntryKey { key } = RawRequest::Query(&uri).read_described()?;
+    let access = Access::of_operator(&shared, operator.caller.user, &name).await?;
+    ok(&read_entry(&shared, &access, &key, None)
+        .await?
+        .ok_or_else(no_entry)?)
+}
+
+pub(super) async fn bulk(
+    shared: SharedState,
+    Path(name): Path<String>,
+    operator: AuthenticatedCaller,
+    body: Body,
+) -> HttpResult {
+    operator.require_manager(MANAGERS_ONLY)?;
+    let sent: Bulk = body.json_with_values().await?;
+    let access = Access::of_operator(&shared, operator.caller.user, &name).await?;
+    sent.run(&shared, &access, operator.requester().key).await
+}

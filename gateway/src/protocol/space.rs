@@ -1,0 +1,64 @@
+//! The messages that begin and end the watch of a space.
+
+use processing_unit::units::spaces::Filter;
+use processing_unit::units::{SPACE_TOPIC, check_name};
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use serde_json::value::RawValue;
+use uuid::Uuid;
+
+use super::shape;
+use super::topic::Topic;
+
+#[derive(Debug, PartialEq, Eq)]
+pub struct WatchRequest {
+    pub(crate) topic: Topic,
+    pub(crate) space: String,
+    pub(crate) filter: Filter,
+    /// A hash of the space and the filter.
+    pub(crate) selection: Uuid,
+    pub(crate) from: Option<String>,
+}
+
+/// Unknown fields are refused, because a misspelt filter would select the whole space.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Sent<'a> {
+    space: String,
+    prefix: Option<String>,
+    #[serde(borrow, rename = "where")]
+    conditions: Option<&'a RawValue>,
+    from: Option<String>,
+    topic_id: Option<Uuid>,
+    #[serde(rename = "topic")]
+    _topic: IgnoredAny,
+    #[serde(rename = "type")]
+    _kind: IgnoredAny,
+    #[serde(rename = "id")]
+    _id: Option<IgnoredAny>,
+    #[serde(rename = "traceparent")]
+    _traceparent: Option<IgnoredAny>,
+}
+
+impl WatchRequest {
+    pub(super) fn read(message: &str) -> Result<Self, String> {
+        let sent: Sent<'_> =
+            serde_json::from_str(message).map_err(|error| shape::reason(&error))?;
+        check_name(&sent.space)?;
+        let filter = Filter::parse(
+            None,
+            sent.prefix.as_deref(),
+            sent.conditions.map(RawValue::get),
+        )?;
+        let named =
+            serde_json::to_vec(&(&sent.space, &filter)).map_err(|error| error.to_string())?;
+        let selection = Uuid::new_v5(&Uuid::NAMESPACE_OID, &named);
+        Ok(Self {
+            topic: Topic::Declared(SPACE_TOPIC, sent.topic_id.unwrap_or(selection)),
+            space: sent.space,
+            filter,
+            selection,
+            from: sent.from,
+        })
+    }
+}

@@ -1,0 +1,302 @@
+//! Admits a caller to a space, and sends their commands and queries.
+//!
+//! The cached definition keeps forbidden commands out of the log. The partition checks the roles again.
+
+use std::sync::Arc;
+
+use grid_core::{Cursor, PartitionId};
+use processing_unit::units::spaces::{
+    self, Action, Code, Done, Edit, Found, Permission, Read, Rejection, Space,
+};
+use processing_unit::units::{self, Kind, Role, Roles};
+use processing_unit::{Actor, LEVEL_SPACES, UserId, messages};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::errors::{failure_of, no_space};
+use crate::calls::Operation;
+use crate::convert::now;
+use crate::failure::Failure;
+use crate::people::Caller;
+use crate::protocol::code::ErrorCode;
+use crate::quotas;
+use crate::shared::Shared;
+use crate::units::{KnownUnit, Tally, charge, identity, query, refresh_quotas};
+
+/// A space's current definition.
+pub(super) async fn fetch(
+    shared: &Shared,
+    name: &str,
+) -> Result<(Arc<KnownUnit>, Arc<Space>), Failure> {
+    units::check_name(name).map_err(|rule| Failure::bad_request(format!("`space`: {rule}")))?;
+    // No space is cached below this level, so no older node gets a request that it cannot decode.
+    if shared.grid.client.feature_level() < LEVEL_SPACES {
+        return Err(no_space(
+            name,
+            "spaces need a finished upgrade (grid upgrade finish)",
+        ));
+    }
+    let known = match shared
+        .units
+        .fetch_any(&shared.grid, name, PartitionId(0))
+        .await
+    {
+        Err(failure) if failure.code == ErrorCode::NotFound => {
+            return Err(no_space(
+                name,
+                &format!("create it with `grid space create {name}`"),
+            ));
+        }
+        other => other?,
+    };
+    let space = known.space.clone();
+    Ok((
+        known,
+        space.ok_or_else(|| no_space(name, "a deployed unit has this name"))?,
+    ))
+}
+
+fn cached(shared: &Shared, name: &str) -> Option<(Arc<KnownUnit>, Arc<Space>)> {
+    let known = shared.units.cached(name)?;
+    known.space.clone().map(|space| (known, space))
+}
+
+/// A caller who was admitted to a space.
+#[derive(Clone, Debug)]
+pub(crate) struct Access {
+    known: Arc<KnownUnit>,
+    /// It may be out of date.
+    pub(super) space: Arc<Space>,
+    pub(super) caller: spaces::Caller,
+    /// Anonymous callers share one ID, so that their idempotency keys survive a reconnection.
+    user: UserId,
+    /// The caller, if quotas apply to them.
+    metered: Option<Caller>,
+}
+
+impl Access {
+    pub(super) async fn of(
+        shared: &Shared,
+        by: &Caller,
+        name: &str,
+        permission: Permission,
+    ) -> Result<Self, Failure> {
+        if let Some(found) = cached(shared, name)
+            && let Ok(access) = Self::admit(shared, by, found, permission)
+        {
+            return Ok(access);
+        }
+        // A rejection needs the current definition.
+        Box::pin(Self::current(shared, by, name, permission)).await
+    }
+
+    /// Like [`Self::of`], without the cache.
+    pub(super) async fn current(
+        shared: &Shared,
+        by: &Caller,
+        name: &str,
+        permission: Permission,
+    ) -> Result<Self, Failure> {
+        Self::admit(shared, by, fetch(shared, name).await?, permission)
+    }
+
+    /// For admin routes, which need no role and have no quota.
+    pub(crate) async fn of_operator(
+        shared: &Shared,
+        user: UserId,
+        name: &str,
+    ) -> Result<Self, Failure> {
+        let (known, space) = match cached(shared, name).filter(|(known, _)| known.is_recent()) {
+            Some(found) => found,
+            None => Box::pin(fetch(shared, name)).await?,
+        };
+        let caller = spaces::Caller {
+            roles: Roles::from_iter([Role::Anyone, Role::User, Role::Admin]),
+            own_roles: Vec::new(),
+            is_open: true,
+        };
+        Ok(Self {
+            known,
+            space,
+            caller,
+            user,
+            metered: None,
+        })
+    }
+
+    fn admit(
+        shared: &Shared,
+        by: &Caller,
+        (known, space): (Arc<KnownUnit>, Arc<Space>),
+        permission: Permission,
+    ) -> Result<Self, Failure> {
+        let (user, roles, own_roles) = identity(shared, by, &space.name)?;
+        let is_open = shared.identity.is_trusted();
+        let admitted = space.admit(permission, roles, &own_roles, !is_open);
+        admitted.map_err(|message| failure_of(Code::Forbidden.with(message), roles))?;
+        Ok(Self {
+            known,
+            space,
+            caller: spaces::Caller {
+                roles,
+                own_roles,
+                is_open,
+            },
+            user: UserId(user.unwrap_or_default()),
+            metered: quotas::apply_to(shared, by).then_some(*by),
+        })
+    }
+
+    /// Checks, charges, sends and counts a command. `key` is the client's idempotency key.
+    pub(super) async fn execute(
+        &self,
+        shared: &Shared,
+        key: Option<&str>,
+        action: Action,
+    ) -> Result<Done, Failure> {
+        let command = spaces::Command {
+            space: self.space.name.clone(),
+            caller: self.caller.clone(),
+            action,
+        };
+        command
+            .check()
+            .map_err(|rejection| failure_of(rejection, self.caller.roles))?;
+        match self.metered {
+            Some(caller) => Box::pin(self.send_metered(shared, caller, key, command)).await,
+            None => self.send(shared, key, command).await,
+        }
+    }
+
+    async fn send_metered(
+        &self,
+        shared: &Shared,
+        caller: Caller,
+        key: Option<&str>,
+        command: spaces::Command,
+    ) -> Result<Done, Failure> {
+        let partition = shared.grid.layout.partition_of(command.key());
+        let bytes: usize = match &command.action {
+            Action::One(operation) => bytes_of(operation),
+            Action::Batch(all) => all.iter().map(bytes_of).sum(),
+            Action::Take(_) => 0,
+        };
+        let result = match charge(shared, caller, &self.known, bytes).await {
+            Ok(()) => self.send(shared, key, command).await,
+            Err(exceeded) => Err(exceeded),
+        };
+        // Not before the command, which a connection's later commands would then overtake.
+        if !self.known.is_recent() {
+            Box::pin(refresh_quotas(shared, &self.known, partition)).await;
+        }
+        result
+    }
+
+    async fn send(
+        &self,
+        shared: &Shared,
+        key: Option<&str>,
+        command: spaces::Command,
+    ) -> Result<Done, Failure> {
+        let operation = self.operation(shared, key, &command)?;
+        let (by, command) = (
+            Actor::new(self.user, false),
+            units::Command::Space(command).into(),
+        );
+        match operation.execute(&shared.grid, by, command).await? {
+            messages::Done::Units(units::Reply::Space(reply)) => {
+                self.finish(shared, Kind::Command, reply)
+            }
+            _ => Err(Failure::unexpected("a space's reply was expected")),
+        }
+    }
+
+    fn operation(
+        &self,
+        shared: &Shared,
+        key: Option<&str>,
+        command: &spaces::Command,
+    ) -> Result<Operation, Failure> {
+        let bound = shared.grid.command_key(self.user, key)?;
+        let operation =
+            Operation::new(&shared.grid, bound, "space", command.key()).text(&command.space);
+        let operation = match &command.action {
+            // A key that the gateway has made up belongs to no other request.
+            _ if key.is_none() => operation,
+            // The attempts of a waiting take are one request.
+            Action::Take(take) => operation.json(&(&take.source, take.lease_ms)),
+            // Serialising the value would parse and copy it again.
+            Action::One(spaces::Operation {
+                key,
+                condition,
+                edit: Edit::Write { value, ttl_ms },
+            }) => {
+                let hash = xxh3_64(value.as_str().as_bytes());
+                operation.json(&(&key.text, condition, ttl_ms, hash))
+            }
+            action => operation.json(action),
+        };
+        Ok(match &command.action {
+            // Shedding these would let leases lapse, and so add work under overload.
+            Action::One(one)
+                if matches!(
+                    one.edit,
+                    Edit::Ack { .. } | Edit::Renew { .. } | Edit::Release { .. }
+                ) =>
+            {
+                operation.draining()
+            }
+            _ => operation,
+        })
+    }
+
+    /// Sends and counts a query to one partition. Also returns the log position of the answer.
+    pub(super) async fn read(
+        &self,
+        shared: &Shared,
+        read: Read,
+        consistency: grid::Read,
+    ) -> Result<(Found, Cursor), Failure> {
+        let request = units::Query::Space(spaces::Query {
+            space: self.space.name.clone(),
+            caller: self.caller.clone(),
+            stale_at: matches!(consistency, grid::Read::Stale).then(now),
+            read,
+        });
+        match query(&shared.grid, request, consistency).await? {
+            (units::Answer::Space(answer), position) => {
+                Ok((self.finish(shared, Kind::Query, answer)?, position))
+            }
+            _ => Err(Failure::unexpected("a space's answer was expected")),
+        }
+    }
+
+    fn finish<T>(
+        &self,
+        shared: &Shared,
+        kind: Kind,
+        result: Result<T, Rejection>,
+    ) -> Result<T, Failure> {
+        let code = result.as_ref().err().map(|rejection| rejection.code);
+        if matches!(code, Some(Code::UnknownSpace | Code::Forbidden)) {
+            shared.units.forget(&self.space.name);
+        }
+        let tally = match code {
+            None => Tally::Ok,
+            Some(Code::Busy | Code::MemoryFull) => Tally::Busy,
+            Some(_) => Tally::Rejected,
+        };
+        self.known.tally(kind, tally);
+        result.map_err(|rejection| failure_of(rejection, self.caller.roles))
+    }
+}
+
+pub(super) fn bytes_of(operation: &spaces::Operation) -> usize {
+    let payload = match &operation.edit {
+        Edit::Write { value: json, .. } | Edit::Patch { patch: json, .. } => json.as_str().len(),
+        Edit::Increment { field, by, .. } => {
+            field.as_ref().map_or(0, String::len) + by.as_str().len()
+        }
+        _ => 0,
+    };
+    operation.key.text.len() + payload
+}

@@ -1,0 +1,70 @@
+//! Converts the rejections of spaces into the errors that clients get.
+
+use processing_unit::units::Roles;
+use processing_unit::units::spaces::{Code, Rejection};
+use serde_json::json;
+
+use crate::failure::{Detail, Failure};
+use crate::protocol::code::ErrorCode;
+use crate::units::denied;
+
+pub(super) const VERSION_CONFLICT: &str = "version_conflict";
+const LEASE_LOST: &str = "lease_lost";
+const INVALID_ENTRY: &str = "invalid_entry";
+const SPACE_FULL: &str = "space_full";
+const INDEX_NEEDED: &str = "index_needed";
+pub const CODES: [&str; 5] = [
+    VERSION_CONFLICT,
+    LEASE_LOST,
+    INVALID_ENTRY,
+    SPACE_FULL,
+    INDEX_NEEDED,
+];
+
+/// The wait while an index is being filled, or an operator's share is used up.
+const RETRY_AFTER_MS: u64 = 100;
+
+fn missing(reason: &'static str, message: String) -> Failure {
+    Failure::not_found(message).with(Detail::Reason { reason })
+}
+
+pub(crate) fn no_space(name: &str, advice: &str) -> Failure {
+    missing("space", format!("there is no space `{name}`: {advice}"))
+}
+
+pub(crate) fn no_entry() -> Failure {
+    missing("entry", "the space has no entry with this key".to_owned())
+}
+
+/// The error for a caller with these roles.
+pub(super) fn failure_of(rejection: Rejection, roles: Roles) -> Failure {
+    let message = rejection.message;
+    let failure = match rejection.code {
+        Code::UnknownSpace => missing("space", message),
+        Code::NotFound => missing("entry", message),
+        Code::Forbidden => denied(message, roles),
+        Code::BadRequest => Failure::bad_request(message),
+        Code::NoIndex => Failure::refused(INDEX_NEEDED, message),
+        Code::VersionConflict => {
+            let detail = json!({"version": rejection.version.unwrap_or(0)});
+            Failure::refused(VERSION_CONFLICT, message).with(Detail::OfDomain(detail))
+        }
+        Code::LeaseLost => Failure::refused(LEASE_LOST, message),
+        Code::InvalidValue => Failure::refused(INVALID_ENTRY, message),
+        Code::TooLarge => Failure::new(ErrorCode::MessageTooLarge, message),
+        Code::SpaceFull => Failure::refused(SPACE_FULL, message),
+        Code::MemoryFull => Failure::new(ErrorCode::MemoryFull, message),
+        Code::Busy => return Failure::retry_after(ErrorCode::Overloaded, message, RETRY_AFTER_MS),
+    };
+    match rejection.operation {
+        Some(position) => of_operation(failure, position as usize),
+        None => failure,
+    }
+}
+
+/// Adds the position in a batch to an error's details.
+pub(super) fn of_operation(failure: Failure, position: usize) -> Failure {
+    let mut detail = json!(failure.detail);
+    detail["operation"] = position.into();
+    failure.with(Detail::OfDomain(detail))
+}

@@ -1,0 +1,26 @@
+//! The API of spaces: JSON entries by key. `admin/units/spaces.rs` creates them.
+//!
+//! A value stays text from the socket to the partition, so its digits are kept and no tree is built.
+
+mod access;
+pub mod batch;
+mod calls;
+pub(crate) mod errors;
+pub(crate) mod query;
+pub(crate) mod rest;
+mod scope;
+pub(crate) mod take;
+mod views;
+pub(crate) mod watch;
+
+pub(crate) use access::Access;
+pub(crate) use calls::{read_entry, within_batch};
+pub use errors::CODES;
+
+use crate::calls::Call;
+
+pub fn calls() -> Vec<Call> {
+    let mut all = calls::of_one_entry();
+    all.extend([batch::call(), query::call(), take::call()]);
+    all
+}

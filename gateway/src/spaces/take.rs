@@ -1,0 +1,424 @@
+//! The call `space_take`.
+//!
+//! A take over all partitions first reads each one's next entry, and sends its command to the best. If there is none, it waits in a
+//! [queue](crate::topics::takers) of this gateway. All attempts share the idempotency key, and the end of the wait never cancels a
+//! command.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use grid::GridError;
+use grid_core::{Cursor, PartitionId};
+use processing_unit::units::limits::LEASE_MS_MAX;
+use processing_unit::units::spaces::{
+    Action, Done, Entry, Filter, Found, Key, Permission, Plan, Read, Source, Take, feed_key,
+};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::value::RawValue;
+use serde_json::{Map, Value};
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::access::Access;
+use super::calls::{LEASE_MS, command};
+use super::scope::{is_transient, partitions_of, plan_of};
+use super::views::{SpaceEntry, SpaceFound};
+use crate::calls::{Call, CallContext, Requester};
+use crate::failure::{Failure, Pending};
+use crate::protocol::code::ErrorCode;
+use crate::protocol::request::CallMessage;
+use crate::shared::Shared;
+use crate::topics::rankings::{Offer, Ranking};
+use crate::topics::spaces::Listener;
+use crate::topics::takers::{Signals, TakerQueue, Turn};
+
+const NAME: &str = "space_take";
+const REQUEST_BYTES_MAX: usize = 4 << 10;
+const WAIT_MS_MAX: u64 = 60_000;
+/// Once one partition has an entry, the others get this long to offer a better one.
+const COMPARE_TIMEOUT: Duration = Duration::from_millis(250);
+/// A waiting take turns to the other partitions if one does not answer in this time.
+const PEEK_TIMEOUT: Duration = Duration::from_secs(2);
+const PEEK_RETRY_PAUSE: Duration = Duration::from_millis(100);
+/// A shorter wait does not rely on the feed, which may lag behind the caller's own write.
+const FEED_LAG: Duration = Duration::from_secs(1);
+
+pub(super) fn call() -> Call {
+    let summary = "Take one matching entry of a space, and wait for it if necessary.";
+    command(NAME, "/v1/space-takes", summary, serve).body_limit(REQUEST_BYTES_MAX)
+}
+
+/// Whether a message is a take with `wait_ms`.
+pub(crate) fn may_wait(sent: CallMessage<'_>) -> bool {
+    #[derive(Deserialize)]
+    struct Wait {
+        wait_ms: u64,
+    }
+
+    sent.call.name == NAME
+        && serde_json::from_str::<Wait>(sent.json).is_ok_and(|wait| wait.wait_ms > 0)
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct SpaceTake {
+    space: String,
+    /// Takes this entry. Not with `prefix`, `where` or `group`.
+    key: Option<String>,
+    /// The start of the keys.
+    prefix: Option<String>,
+    /// Conditions on indexed fields, as in a query.
+    #[serde(default, rename = "where")]
+    #[schemars(with = "Option<Map<String, Value>>")]
+    conditions: Option<Box<RawValue>>,
+    /// Takes one of the keys that begin with `{group}`.
+    group: Option<String>,
+    /// Without it, a take by `key` or `group` deletes the entry, and any other leases it for 30 seconds.
+    lease_ms: Option<u64>,
+    /// How long to wait for an entry: 0 (the default) to 60000.
+    wait_ms: Option<u64>,
+}
+
+fn serve(context: CallContext<'_>, (): (), sent: SpaceTake) -> Pending<'_, SpaceFound> {
+    Box::pin(async move {
+        let taker = Taker::new(context, sent).await?;
+        let entry = match taker.wait.is_zero() {
+            true => Box::pin(taker.take_now()).await?,
+            false => Box::pin(taker.take_within()).await?,
+        };
+        Ok(SpaceFound {
+            entry: entry.map(SpaceEntry::from),
+        })
+    })
+}
+
+/// One of the gateway's waiting takes. Over HTTP each is a request in flight, so they may use only half of that limit.
+struct WaitPermit<'a>(&'a AtomicUsize);
+
+impl<'a> WaitPermit<'a> {
+    fn new(shared: &'a Shared) -> Result<Self, Failure> {
+        let permit = Self(&shared.hub.waiting_takes);
+        if permit.0.fetch_add(1, Ordering::Relaxed) < shared.settings.work_max.div_ceil(2) {
+            return Ok(permit);
+        }
+        let text =
+            "too many takes are waiting at this gateway: use another, or raise gateway.work_max";
+        Err(Failure::retry_after(
+            ErrorCode::Overloaded,
+            text,
+            shared.edge.rng.retry_after_ms(),
+        ))
+    }
+}
+
+impl Drop for WaitPermit<'_> {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+enum Attempt {
+    /// The request's result, as a partition has recorded it.
+    Final(Option<Entry>),
+    Empty,
+    /// No entry was found, but a partition did not answer.
+    Incomplete(Failure),
+}
+
+struct Taker<'a> {
+    shared: &'a Shared,
+    by: Requester<'a>,
+    access: Access,
+    key: Option<Key>,
+    filter: Filter,
+    partitions: Vec<PartitionId>,
+    /// The partition of the key or group.
+    only: Option<PartitionId>,
+    lease_ms: Option<u64>,
+    wait: Duration,
+}
+
+impl<'a> Taker<'a> {
+    async fn new(context: CallContext<'a>, sent: SpaceTake) -> Result<Self, Failure> {
+        let (shared, by) = (context.shared, context.by);
+        let access = Access::of(shared, &by.caller, &sent.space, Permission::Take).await?;
+        let conditions = sent.conditions.as_deref().map(RawValue::get);
+        let filter = Filter::parse(sent.group.as_deref(), sent.prefix.as_deref(), conditions)
+            .map_err(Failure::bad_request)?;
+        let key = sent.key.as_deref().map(|key| Key::new(&sent.space, key));
+        let key = key.transpose().map_err(Failure::bad_request)?;
+        if key.is_some() && filter != Filter::default() {
+            return Err(Failure::bad_request(
+                "`key` names one entry: leave out `prefix`, `where` and `group`",
+            ));
+        }
+        if sent.wait_ms > Some(WAIT_MS_MAX) {
+            return Err(Failure::bad_request(format!(
+                "`wait_ms` is at most {WAIT_MS_MAX}: take again to wait longer"
+            )));
+        }
+        if !matches!(sent.lease_ms, None | Some(1..=LEASE_MS_MAX)) {
+            return Err(Failure::bad_request(format!(
+                "`lease_ms` is from 1 to {LEASE_MS_MAX}: renew the lease for longer work"
+            )));
+        }
+        let route = key
+            .as_ref()
+            .map_or_else(|| filter.route(&sent.space), |key| Some(key.id));
+        let (only, partitions) = partitions_of(shared.grid.layout, route);
+        let needs_lease = key.is_none() && sent.group.is_none();
+        Ok(Self {
+            shared,
+            by,
+            access,
+            key,
+            filter,
+            partitions,
+            only,
+            lease_ms: sent.lease_ms.or(needs_lease.then_some(LEASE_MS)),
+            wait: Duration::from_millis(sent.wait_ms.unwrap_or(0)),
+        })
+    }
+
+    fn queue_name(&self) -> Result<String, Failure> {
+        let access = &self.access;
+        serde_json::to_string(&(&access.space.name, &self.key, &self.filter, &access.caller))
+            .map_err(|_| Failure::unexpected("a filter has no JSON"))
+    }
+
+    async fn take_now(&self) -> Result<Option<Entry>, Failure> {
+        let attempt = match self.only {
+            Some(partition) => self.send(partition, false).await?,
+            None => self.search(self.shared.grid.deadline().into()).await?,
+        };
+        match attempt {
+            Attempt::Final(entry) => Ok(entry),
+            Attempt::Empty => Ok(None),
+            Attempt::Incomplete(failure) => Err(failure),
+        }
+    }
+
+    async fn take_within(&self) -> Result<Option<Entry>, Failure> {
+        let _permit = WaitPermit::new(self.shared)?;
+        let end = Instant::now() + self.wait;
+        let name = self.queue_name()?;
+        let known = self.shared.hub.takers.lock().find(&name);
+        // Only a command finds the reply to an earlier try of this request.
+        let recorded_in = self.only.filter(|_| self.by.key.is_some());
+        let is_idle = self.wait >= FEED_LAG && known.as_deref().is_some_and(TakerQueue::is_idle);
+        let first = match recorded_in {
+            Some(partition) => self.send(partition, true).await?,
+            None if is_idle => Attempt::Empty,
+            None => self.search(Instant::now() + PEEK_TIMEOUT).await?,
+        };
+        let mut is_unsure = match first {
+            Attempt::Final(entry) => return Ok(entry),
+            Attempt::Empty => false,
+            Attempt::Incomplete(_) => true,
+        };
+        let queue = match known {
+            Some(queue) => queue,
+            None => Box::pin(self.open_queue(&name)).await?,
+        };
+        if !is_idle && !is_unsure {
+            queue.note_search();
+        }
+        loop {
+            let turn = tokio::select! {
+                biased;
+                () = self.shared.tasks.closing.cancelled() => {
+                    let text = "this gateway is stopping: take again at another";
+                    return Err(Failure::retry_after(ErrorCode::Unavailable, text, self.shared.edge.rng.retry_after_ms()));
+                }
+                () = sleep_until(end) => break,
+                turn = self.until_available(&queue, &mut is_unsure) => turn?,
+            };
+            if let Attempt::Final(entry) = self.send(turn.partition, true).await? {
+                return Ok(entry);
+            }
+        }
+        // An abandoned try of this request may be waiting at another gateway. A last command returns the entry that it has
+        // deleted, or records the miss, so that it deletes none later.
+        match is_unsure || (recorded_in.is_some() && self.lease_ms.is_none()) {
+            true => Box::pin(self.take_now()).await,
+            false => Ok(None),
+        }
+    }
+
+    async fn open_queue(&self, name: &str) -> Result<Arc<TakerQueue>, Failure> {
+        let (hub, space) = (&self.shared.hub, &self.access.space.name);
+        let plan = match &self.key {
+            Some(key) => Plan {
+                index: None,
+                bounds: key.text.as_bytes().to_vec()..format!("{}\0", key.text).into_bytes(),
+            },
+            None if self.filter.conditions.is_empty() => plan_of(&self.access, &self.filter)?,
+            None => {
+                let current =
+                    Access::current(self.shared, &self.by.caller, space, Permission::Take).await?;
+                plan_of(&current, &self.filter)?
+            }
+        };
+        Ok(hub.takers.lock().find_or_add(name, || {
+            let (feed, partitions) = (feed_key(space), self.partitions.iter().copied());
+            let signals = Arc::new(Signals::new(partitions.clone()));
+            let listener: Arc<dyn Listener> = signals.clone();
+            let leases =
+                partitions.map(|partition| (partition, hub.partition(partition).keys.lease(feed)));
+            TakerQueue::new(
+                signals,
+                leases.collect(),
+                hub.spaces.add(space, &plan, listener),
+            )
+        }))
+    }
+
+    /// Waits for a turn in a partition that has an entry. Cancel safe.
+    async fn until_available<'q>(
+        &self,
+        queue: &'q TakerQueue,
+        is_unsure: &mut bool,
+    ) -> Result<Turn<'q>, Failure> {
+        loop {
+            let mut turn = queue.signals.turn().await;
+            let partition = turn.partition;
+            let peek = async {
+                queue.until_followed(partition).await;
+                let dispatched = self.shared.hub.registry(partition).cursor();
+                self.peek(partition, Some(dispatched)).await
+            };
+            match timeout(PEEK_TIMEOUT, peek).await {
+                Ok(Ok(Some(_))) => return Ok(turn),
+                Ok(Ok(None)) => turn.found_empty(),
+                Ok(Err(failure)) if !is_transient(&failure) => return Err(failure),
+                _ => {
+                    *is_unsure = true;
+                    sleep(PEEK_RETRY_PAUSE).await;
+                }
+            }
+        }
+    }
+
+    /// Tries the partitions that have an entry, the best first.
+    fn search(&self, end: Instant) -> Pending<'_, Attempt> {
+        Box::pin(async move {
+            let (hash, started) = (xxh3_64(self.queue_name()?.as_bytes()), Instant::now());
+            let (ranking, is_contended) = self.shared.hub.rankings.join(hash);
+            let suggested = ranking.lock().suggest(started);
+            if is_contended && let Some(partition) = suggested {
+                // The full comparison reports any error.
+                let offer = timeout(COMPARE_TIMEOUT, self.peek(partition, None)).await;
+                let offer = offer.ok().and_then(Result::ok).flatten();
+                let is_best = ranking.lock().confirm(partition, offer.as_ref());
+                if is_best && let done @ Attempt::Final(_) = self.send(partition, true).await? {
+                    return Ok(done);
+                }
+            }
+            let end = end + started.elapsed();
+            loop {
+                let (ranked, missing) = self.rank(end).await?;
+                *ranking.lock() = Ranking::new(&ranked, Instant::now());
+                for (_, partition) in &ranked {
+                    if let done @ Attempt::Final(_) = self.send(*partition, true).await? {
+                        return Ok(done);
+                    }
+                }
+                if missing.is_none() || ranked.is_empty() || Instant::now() >= end {
+                    return Ok(missing.map_or(Attempt::Empty, Attempt::Incomplete));
+                }
+            }
+        })
+    }
+
+    /// Also returns the failure of a partition that has not answered.
+    async fn rank(&self, mut end: Instant) -> Result<(Vec<Offer>, Option<Failure>), Failure> {
+        let mut peeks = FuturesUnordered::new();
+        for &partition in &self.partitions {
+            peeks.push(self.peek(partition, None));
+        }
+        let (mut ranked, mut missing) = (Vec::new(), None);
+        while let Ok(Some(result)) = timeout_at(end, peeks.next()).await {
+            match result {
+                Ok(Some(offer)) => {
+                    ranked.push(offer);
+                    end = end.min(Instant::now() + COMPARE_TIMEOUT);
+                }
+                Ok(None) => {}
+                Err(failure) if is_transient(&failure) => missing = Some(failure),
+                Err(failure) => return Err(failure),
+            }
+        }
+        if !peeks.is_empty() {
+            missing = Some(Failure::from(GridError::Unavailable));
+        }
+        ranked.sort_unstable();
+        Ok((ranked, missing))
+    }
+
+    // This future and the next are boxed, so that a waiting take does not hold their memory.
+    fn peek(
+        &self,
+        partition: PartitionId,
+        dispatched: Option<Cursor>,
+    ) -> Pending<'_, Option<Offer>> {
+        Box::pin(async move {
+            let read = |fresh: grid::Read| {
+                self.access
+                    .read(self.shared, Read::Peek(self.source(partition)), fresh)
+            };
+            let mut answer = read(grid::Read::Linearizable).await?;
+            // The leader may apply an entry later than the replica whose feed has announced it.
+            if let Some(dispatched) = dispatched
+                && answer.1 < dispatched
+            {
+                answer = read(grid::Read::AtLeast(dispatched)).await?;
+            }
+            match answer {
+                (Found::Peek(rank), _) => Ok(rank.map(|rank| (rank, partition))),
+                _ => Err(Failure::unexpected("a rank was expected")),
+            }
+        })
+    }
+
+    fn send(&self, partition: PartitionId, will_retry: bool) -> Pending<'_, Attempt> {
+        Box::pin(async move {
+            // A revocation closes WebSockets, but not a waiting HTTP request.
+            if !self.wait.is_zero() && self.shared.identity.is_revoked(&self.by.caller) {
+                return Err(Failure::new(
+                    ErrorCode::Unauthenticated,
+                    "the session was revoked: sign in again",
+                ));
+            }
+            let take = Take {
+                source: self.source(partition),
+                lease_ms: self.lease_ms,
+                will_retry,
+            };
+            match self
+                .access
+                .execute(self.shared, self.by.key, Action::Take(take))
+                .await?
+            {
+                Done::Taken(entry) => Ok(Attempt::Final(Some(*entry))),
+                Done::Empty { will_retry: false } => Ok(Attempt::Final(None)),
+                Done::Empty { will_retry: true } => Ok(Attempt::Empty),
+                _ => Err(Failure::unexpected("a take's reply was expected")),
+            }
+        })
+    }
+
+    fn source(&self, partition: PartitionId) -> Source {
+        if let Some(key) = &self.key {
+            return Source::Key(key.clone());
+        }
+        let route = self.filter.route(&self.access.space.name);
+        Source::Filter {
+            home: route.unwrap_or(self.shared.units.homes[partition.0 as usize]),
+            filter: self.filter.clone(),
+        }
+    }
+}

@@ -1,0 +1,193 @@
+//! The replies of spaces on the wire.
+
+use processing_unit::units::Json;
+use processing_unit::units::spaces::{Edit, Entry, Written};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::calls::CallResponse;
+use crate::convert::time;
+
+/// The JSON of an entry without its key and value.
+pub(super) const ENTRY_OVERHEAD_BYTES: usize = 160;
+
+/// An entry of a space.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct SpaceEntry {
+    key: String,
+    /// Any JSON.
+    #[schemars(with = "Value")]
+    pub(super) value: Json,
+    /// Rises with each write, take and release, and never repeats. It is below 2^53.
+    pub(super) version: u64,
+    /// From this time on, the entry is absent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) expires_at: Option<String>,
+    /// Until this time, it cannot be taken.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) leased_until: Option<String>,
+    /// How often it was leased.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) deliveries: Option<u32>,
+}
+
+impl From<Entry> for SpaceEntry {
+    fn from(entry: Entry) -> Self {
+        Self {
+            key: entry.key,
+            value: entry.value,
+            version: entry.version,
+            expires_at: entry.expires_at.map(time),
+            leased_until: entry.leased_until.map(time),
+            deliveries: (entry.deliveries > 0).then_some(entry.deliveries),
+        }
+    }
+}
+
+/// The result of a read or a take.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct SpaceFound {
+    /// Null if there is none.
+    pub(super) entry: Option<SpaceEntry>,
+}
+
+/// Copies the value into the reply once. Serde would parse it again, and grow its buffer twice.
+pub(super) struct ReadReply(pub(super) SpaceFound);
+
+impl CallResponse for ReadReply {
+    type Schema = SpaceFound;
+
+    fn view(&self) -> &impl Serialize {
+        &self.0
+    }
+
+    fn direct_json(&self) -> Option<Vec<u8>> {
+        fn append(json: &mut Vec<u8>, start: &str, field: Option<&impl Serialize>) -> Option<()> {
+            let Some(field) = field else { return Some(()) };
+            json.extend_from_slice(start.as_bytes());
+            serde_json::to_writer(json, field).ok()
+        }
+
+        let entry = self.0.entry.as_ref()?;
+        let value = entry.value.as_str().as_bytes();
+        let mut json = Vec::with_capacity(ENTRY_OVERHEAD_BYTES + entry.key.len() + value.len());
+        append(&mut json, r#"{"entry":{"key":"#, Some(&entry.key))?;
+        json.extend_from_slice(br#","value":"#);
+        json.extend_from_slice(value);
+        append(&mut json, r#","version":"#, Some(&entry.version))?;
+        append(&mut json, r#","expires_at":"#, entry.expires_at.as_ref())?;
+        append(
+            &mut json,
+            r#","leased_until":"#,
+            entry.leased_until.as_ref(),
+        )?;
+        append(&mut json, r#","deliveries":"#, entry.deliveries.as_ref())?;
+        json.extend_from_slice(b"}}");
+        Some(json)
+    }
+}
+
+/// The result of a write, patch or increment.
+#[derive(Serialize, JsonSchema)]
+pub(super) struct SpaceWritten {
+    pub(super) version: u64,
+    /// Whether the entry was absent before.
+    pub(super) created: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expires_at: Option<String>,
+    /// The sum of an increment.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<f64>")]
+    value: Option<Json>,
+}
+
+impl From<Written> for SpaceWritten {
+    fn from(written: Written) -> Self {
+        Self {
+            version: written.version,
+            created: !written.existed,
+            expires_at: written.expires_at.map(time),
+            value: written.number,
+        }
+    }
+}
+
+/// The result of a delete or an acknowledgement.
+#[derive(Serialize, JsonSchema)]
+pub(super) struct SpaceDeleted {
+    /// False if the entry was absent.
+    deleted: bool,
+}
+
+impl From<Written> for SpaceDeleted {
+    fn from(written: Written) -> Self {
+        Self {
+            deleted: written.existed,
+        }
+    }
+}
+
+/// The result of a renewal or a release.
+#[derive(Serialize, JsonSchema)]
+pub(super) struct SpaceLease {
+    version: u64,
+    /// Absent after a release.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    leased_until: Option<String>,
+}
+
+impl From<Written> for SpaceLease {
+    fn from(written: Written) -> Self {
+        Self {
+            version: written.version,
+            leased_until: written.leased_until.map(time),
+        }
+    }
+}
+
+/// The result of one of several operations. That of a check is empty.
+#[derive(Serialize, JsonSchema)]
+#[serde(untagged)]
+pub(super) enum SpaceResult {
+    Written(SpaceWritten),
+    Deleted(SpaceDeleted),
+    Lease(SpaceLease),
+    Checked {},
+}
+
+impl SpaceResult {
+    /// The conversion for the result of this edit.
+    pub(super) fn view_of(edit: &Edit) -> fn(Written) -> Self {
+        match edit {
+            Edit::Write { .. } | Edit::Patch { .. } | Edit::Increment { .. } => {
+                |done| Self::Written(done.into())
+            }
+            Edit::Delete | Edit::Ack { .. } => |done| Self::Deleted(done.into()),
+            Edit::Renew { .. } | Edit::Release { .. } => |done| Self::Lease(done.into()),
+            Edit::Check => |_| Self::Checked {},
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_direct_json_of_a_read_equals_that_of_serde() {
+        for deliveries in [None, Some(2)] {
+            let entry = Some(SpaceEntry {
+                key: "\"ü".to_owned(),
+                value: Json::parse(b"[1.10]", 16).expect("JSON"),
+                version: 7,
+                expires_at: deliveries.map(|_| "later".to_owned()),
+                leased_until: deliveries.map(|_| "soon".to_owned()),
+                deliveries,
+            });
+            let reply = ReadReply(SpaceFound { entry });
+            let expected = serde_json::to_vec(&reply.0).expect("JSON");
+            assert_eq!(reply.direct_json(), Some(expected));
+        }
+    }
+}

@@ -1,0 +1,292 @@
+//! Queues of takers that wait for the same entries of a space.
+//!
+//! Each entry that becomes available raises one *signal* for its partition, and each signal gives one taker a [`Turn`] to look
+//! there. Only the first taker of a queue waits for a signal; the others wait for its place.
+//!
+//! Invariant: while a partition may have an entry, it has an unused signal or a running turn. It starts with one signal, and a turn
+//! leaves one behind unless it has found the partition empty. So no wake-up is lost if a taker fails or disconnects.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+
+use grid::KeyLease;
+use grid_core::PartitionId;
+use parking_lot::Mutex;
+use tokio::sync::{Mutex as AsyncMutex, Notify};
+
+use super::spaces::{Interruption, Listener, Matched, Registration};
+
+/// New takers ask the leaders again after this long, because the feed of a node that is cut off is merely silent.
+const SEARCH_PERIOD: Duration = Duration::from_secs(1);
+
+#[derive(Debug)]
+struct Counts {
+    raised: u64,
+    used: u64,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    partitions: BTreeMap<PartitionId, Counts>,
+    /// The partition of the latest turn. Partitions alternate, so that a busy one starves no other.
+    latest: Option<PartitionId>,
+    turns: usize,
+    /// The space has changed, so new takers need a new queue.
+    is_outdated: bool,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Signals {
+    state: Mutex<State>,
+    first_place: AsyncMutex<()>,
+    raised: Notify,
+}
+
+impl Signals {
+    pub(crate) fn new(partitions: impl Iterator<Item = PartitionId>) -> Self {
+        let unknown = |partition| (partition, Counts { raised: 1, used: 0 });
+        let signals = Self::default();
+        signals
+            .state
+            .lock()
+            .partitions
+            .extend(partitions.map(unknown));
+        signals
+    }
+
+    fn raise(&self, partition: PartitionId) {
+        if let Some(counts) = self.state.lock().partitions.get_mut(&partition) {
+            counts.raised += 1;
+            self.raised.notify_one();
+        }
+    }
+
+    /// Waits for a signal, in the order of arrival. Cancel safe.
+    pub(crate) async fn turn(&self) -> Turn<'_> {
+        let _first = self.first_place.lock().await;
+        loop {
+            if let Some(turn) = self.try_turn() {
+                return turn;
+            }
+            self.raised.notified().await;
+        }
+    }
+
+    fn try_turn(&self) -> Option<Turn<'_>> {
+        let mut guard = self.state.lock();
+        let state = &mut *guard;
+        let latest = state.latest;
+        let due = state
+            .partitions
+            .iter_mut()
+            .filter(|(_, counts)| counts.used < counts.raised);
+        let (&partition, counts) = due.min_by_key(|(partition, _)| Some(**partition) <= latest)?;
+        counts.used += 1;
+        state.latest = Some(partition);
+        state.turns += 1;
+        Some(Turn {
+            signals: self,
+            partition,
+            seen: counts.raised,
+            is_empty: false,
+        })
+    }
+
+    /// Whether all partitions are known to be empty, as far as the feed has come.
+    fn is_idle(&self) -> bool {
+        let state = self.state.lock();
+        state.turns == 0
+            && state
+                .partitions
+                .values()
+                .all(|counts| counts.used == counts.raised)
+    }
+}
+
+impl Listener for Signals {
+    fn notify(&self, matched: &Matched<'_>) {
+        if matched.is_inside && matched.change.is_available() {
+            self.raise(matched.cursor.partition);
+        }
+    }
+
+    /// If the takers have lost their space or their right, each learns it in its turn, and passes the signal on.
+    fn interrupt(&self, partition: PartitionId, cause: Interruption) {
+        self.state.lock().is_outdated |= cause != Interruption::Gap;
+        self.raise(partition);
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Turn<'a> {
+    signals: &'a Signals,
+    pub(crate) partition: PartitionId,
+    /// The number of signals that were raised before the turn.
+    seen: u64,
+    is_empty: bool,
+}
+
+impl Turn<'_> {
+    /// The read must include every change that was dispatched before the turn.
+    pub(crate) fn found_empty(&mut self) {
+        self.is_empty = true;
+    }
+}
+
+impl Drop for Turn<'_> {
+    fn drop(&mut self) {
+        let mut state = self.signals.state.lock();
+        state.turns -= 1;
+        let Some(counts) = state.partitions.get_mut(&self.partition) else {
+            return;
+        };
+        if self.is_empty {
+            counts.used = counts.used.max(self.seen);
+        } else if counts.used == counts.raised {
+            counts.raised += 1;
+            self.signals.raised.notify_one();
+        }
+    }
+}
+
+/// Follows the feed until its last taker has left.
+#[derive(Debug)]
+pub(crate) struct TakerQueue {
+    pub(crate) signals: Arc<Signals>,
+    leases: BTreeMap<PartitionId, KeyLease>,
+    searched_at: Mutex<Option<Instant>>,
+    _registration: Registration,
+}
+
+impl TakerQueue {
+    pub(crate) fn new(
+        signals: Arc<Signals>,
+        leases: BTreeMap<PartitionId, KeyLease>,
+        registration: Registration,
+    ) -> Self {
+        Self {
+            signals,
+            leases,
+            searched_at: Mutex::default(),
+            _registration: registration,
+        }
+    }
+
+    /// Waits until each further entry of the partition raises a signal.
+    pub(crate) async fn until_followed(&self, partition: PartitionId) {
+        if let Some(lease) = self.leases.get(&partition) {
+            lease.confirmed().await;
+        }
+    }
+
+    /// Records that no leader has an entry.
+    pub(crate) fn note_search(&self) {
+        *self.searched_at.lock() = Some(Instant::now());
+    }
+
+    /// Whether a new taker may join without a search of its own.
+    pub(crate) fn is_idle(&self) -> bool {
+        let searched_at = *self.searched_at.lock();
+        searched_at.is_some_and(|at| at.elapsed() < SEARCH_PERIOD) && self.signals.is_idle()
+    }
+}
+
+/// This gateway's queues, by a text that names the entries and the takers' rights.
+#[derive(Debug, Default)]
+pub(crate) struct TakerQueues {
+    queues: BTreeMap<String, Weak<TakerQueue>>,
+    /// Ended queues are removed whenever the map has doubled.
+    prune_at: usize,
+}
+
+impl TakerQueues {
+    pub(crate) fn find(&self, name: &str) -> Option<Arc<TakerQueue>> {
+        let queue = self.queues.get(name)?.upgrade();
+        queue.filter(|queue| !queue.signals.state.lock().is_outdated)
+    }
+
+    pub(crate) fn find_or_add(
+        &mut self,
+        name: &str,
+        new: impl FnOnce() -> TakerQueue,
+    ) -> Arc<TakerQueue> {
+        if let Some(queue) = self.find(name) {
+            return queue;
+        }
+        if self.queues.len() > self.prune_at {
+            self.queues.retain(|_, queue| queue.strong_count() > 0);
+            self.prune_at = 2 * self.queues.len();
+        }
+        let queue = Arc::new(new());
+        self.queues.insert(name.to_owned(), Arc::downgrade(&queue));
+        queue
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+
+    use super::*;
+
+    const FIRST: PartitionId = PartitionId(0);
+
+    #[test]
+    fn one_signal_wakes_one_of_ten_thousand_and_outlives_takers_that_leave() {
+        let signals = Signals::new([FIRST].into_iter());
+        signals.try_turn().expect("the first look").found_empty();
+        assert!(signals.is_idle());
+        let mut takers: Vec<_> = (0..10_000).map(|_| Box::pin(signals.turn())).collect();
+        assert!(
+            takers
+                .iter_mut()
+                .all(|taker| taker.now_or_never().is_none())
+        );
+        signals.raise(FIRST);
+        // The first leaves before it has noticed the signal, and the second during its turn.
+        drop(takers.remove(0));
+        let turn = takers.remove(0).now_or_never().expect("the second's turn");
+        assert!(
+            takers
+                .iter_mut()
+                .all(|taker| taker.now_or_never().is_none())
+        );
+        assert!(!signals.is_idle());
+        drop(turn);
+        takers
+            .remove(0)
+            .now_or_never()
+            .expect("the third's turn")
+            .found_empty();
+        assert!(
+            takers
+                .iter_mut()
+                .all(|taker| taker.now_or_never().is_none())
+        );
+        assert!(signals.is_idle());
+    }
+
+    #[test]
+    fn an_empty_read_cancels_only_the_signals_before_it() {
+        let signals = Signals::new([FIRST].into_iter());
+        signals.raise(FIRST);
+        let mut turn = signals.try_turn().expect("two signals");
+        signals.raise(FIRST);
+        turn.found_empty();
+        drop(turn);
+        let _later = signals.try_turn().expect("the signal during the read");
+        assert!(signals.try_turn().is_none());
+    }
+
+    #[test]
+    fn a_busy_or_unreachable_partition_starves_no_other() {
+        let signals = Signals::new([FIRST, PartitionId(1)].into_iter());
+        for partition in [0, 1, 0, 1] {
+            let turn = signals
+                .try_turn()
+                .expect("no turn has found its partition empty");
+            assert_eq!(turn.partition, PartitionId(partition));
+        }
+    }
+}

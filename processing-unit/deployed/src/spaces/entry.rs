@@ -1,0 +1,203 @@
+//! Entries, their keys, and their change events. Their field names are stored.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use grid_core::Timestamp;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::definition::ENTRY_TYPE;
+use crate::json::Json;
+use crate::limits::ID_BYTES_MAX;
+use crate::names::{Address, cached_member_key, key_of};
+
+/// The feed key of all changes of a space's entries. It is the same in each partition.
+#[must_use]
+pub fn feed_key(space: &str) -> Uuid {
+    key_of(&["spacegrid-space", space])
+}
+
+/// The group of a key or a prefix that begins with `{group}`.
+#[must_use]
+pub fn group_of(key: &str) -> Option<&str> {
+    let (group, _) = key.strip_prefix('{')?.split_once('}')?;
+    (!group.is_empty()).then_some(group)
+}
+
+/// A checked key within one space.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Key {
+    /// As the caller has written it.
+    pub text: String,
+    /// The partition key. Those of one group lie in one slot.
+    pub id: Uuid,
+}
+
+impl Key {
+    /// # Errors
+    /// A message that states the rule.
+    pub fn new(space: &str, text: &str) -> Result<Self, String> {
+        if text.is_empty() || text.len() > ID_BYTES_MAX || text.contains(char::is_control) {
+            return Err(format!(
+                "a key has 1 to {ID_BYTES_MAX} bytes and no control characters"
+            ));
+        }
+        let plain = key_of(&["spacegrid-entity", space, ENTRY_TYPE, text]);
+        let id = group_of(text).map_or(plain, |group| {
+            cached_member_key(plain, (space, group), true)
+        });
+        Ok(Self {
+            text: text.to_owned(),
+            id,
+        })
+    }
+
+    /// See [`group_of`].
+    #[must_use]
+    pub fn group(&self) -> Option<&str> {
+        group_of(&self.text)
+    }
+}
+
+/// A stored value with its key and state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Entry {
+    /// Unique in the space.
+    pub key: String,
+    /// Any JSON.
+    pub value: Json,
+    /// Rises with each write, take and release. It is below 2^53.
+    pub version: u64,
+    /// From this time on, the entry is absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_at: Option<Timestamp>,
+    /// Until this time, it cannot be taken.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leased_until: Option<Timestamp>,
+    /// How often it was leased.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub deliveries: u32,
+}
+
+const fn is_zero(count: &u32) -> bool {
+    *count == 0
+}
+
+impl Entry {
+    pub(crate) fn address(&self, space: &str, key: Uuid) -> Address {
+        Address {
+            unit: space.to_owned(),
+            entity: ENTRY_TYPE.to_owned(),
+            id: self.key.clone(),
+            key,
+        }
+    }
+
+    /// The value of its [`Row`](crate::Row): all fields but the key, with times in Unix milliseconds.
+    pub(crate) fn row_value(&self) -> Json {
+        let mut out = String::with_capacity(self.value.as_str().len() + 128);
+        out.extend([r#"{"value":"#, self.value.as_str()]);
+        for (name, number) in [
+            ("version", self.version),
+            (
+                "expires_at",
+                self.expires_at.map_or(0, Timestamp::as_millis),
+            ),
+            (
+                "leased_until",
+                self.leased_until.map_or(0, Timestamp::as_millis),
+            ),
+            ("deliveries", self.deliveries.into()),
+        ] {
+            if number > 0 {
+                // Writing to a string cannot fail.
+                let _ = write!(out, r#","{name}":{number}"#);
+            }
+        }
+        out.push('}');
+        Json::from_checked(&out)
+    }
+}
+
+/// The change event of one entry.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EntryChange {
+    /// The space's name.
+    pub space: String,
+    /// The space's [`feed_key`], so that no reader has to hash.
+    pub feed: Uuid,
+    /// See [`Key::id`].
+    pub id: Uuid,
+    /// What has happened.
+    pub reason: Reason,
+    /// The entry afterwards. After a removal it has only its key and a new version, and the value `null`.
+    pub entry: Entry,
+    /// The earlier values of the indexed fields, by path; `None` for a new entry.
+    pub before: Option<BTreeMap<String, Json>>,
+    /// Whether the space's definition lets the exporter publish it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_exported: bool,
+}
+
+impl EntryChange {
+    /// Whether the entry can be taken afterwards.
+    #[must_use]
+    pub const fn is_available(&self) -> bool {
+        !self.reason.removes() && self.entry.leased_until.is_none()
+    }
+}
+
+/// The cause of an [`EntryChange`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Reason {
+    /// A write, patch or increment.
+    Written,
+    /// A take with a lease.
+    Leased,
+    /// The lease has a new end.
+    Renewed,
+    /// The taker has ended the lease.
+    Released,
+    /// The lease has run out.
+    Lapsed,
+    /// A delete.
+    Deleted,
+    /// A take without a lease.
+    Taken,
+    /// The taker has finished.
+    Acknowledged,
+    /// The lifetime has run out.
+    Expired,
+    /// The space is being dropped.
+    Dropped,
+}
+
+impl Reason {
+    /// The stored name.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Written => "written",
+            Self::Leased => "leased",
+            Self::Renewed => "renewed",
+            Self::Released => "released",
+            Self::Lapsed => "lapsed",
+            Self::Deleted => "deleted",
+            Self::Taken => "taken",
+            Self::Acknowledged => "acknowledged",
+            Self::Expired => "expired",
+            Self::Dropped => "dropped",
+        }
+    }
+
+    /// Whether the entry is absent afterwards.
+    #[must_use]
+    pub const fn removes(self) -> bool {
+        matches!(
+            self,
+            Self::Deleted | Self::Taken | Self::Acknowledged | Self::Expired | Self::Dropped
+        )
+    }
+}

@@ -1,0 +1,35 @@
+//! Spaces: units with a [`Definition`] in place of a module, whose native handlers store JSON entries by key.
+//!
+//! ```text
+//!   Command ──► transaction ──► Table ─┬─ records by slot (snapshots store these)
+//!   deadline ─► maintenance ──►   │    └─ trees by key and by index, and the leases (derived)
+//!   Query ────► reads ────────────┘
+//! ```
+//!
+//! Deployment, limits, scheduling and SQL records are those of units. An entry is a `Record` instead of an entity, which needs
+//! about twice the memory for its cells, totals and listing.
+//!
+//! Invariants: a partition never repeats a version; each change of a record emits one [`EntryChange`]; an expiry or the end of a
+//! lease takes effect with the log's time, however late its change is emitted; no outcome depends on the shape of a tree.
+
+pub mod definition;
+mod entry;
+mod filter;
+mod maintenance;
+mod messages;
+mod partition;
+mod reads;
+mod record;
+mod rejection;
+mod table;
+mod transaction;
+mod tree;
+mod values;
+
+pub use definition::{Access, Definition, ENTRY_TYPE, Permission, Space};
+pub use entry::{Entry, EntryChange, Key, Reason, feed_key, group_of};
+pub use filter::{Condition, Filter, Page, PageRow, Plan};
+pub use messages::*;
+pub(crate) use partition::{Spaces, SpacesView};
+pub use rejection::{Code, Rejection};
+pub(crate) use table::{Table, Work};

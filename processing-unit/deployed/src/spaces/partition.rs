@@ -1,0 +1,181 @@
+//! All spaces of one partition, and their part of a slot's snapshot.
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+
+use grid_core::{CodecError, Slot, SlotMap, Timestamp, codec};
+use serde_bytes::Bytes;
+use uuid::Uuid;
+
+use super::definition::Space;
+use super::entry::Entry;
+use super::record::Record;
+use super::table::{Clock, Coverage, Settings, SlotRecords, Table};
+
+/// The state in the home slot.
+type Home = (Clock, Vec<(String, Settings, Vec<Coverage>)>);
+/// A slot's part of a snapshot, with the records of each space.
+type Encoded<'a, H> = (Option<H>, Vec<(&'a str, Vec<&'a Bytes>)>);
+
+#[derive(Debug, Default)]
+pub(crate) struct Spaces {
+    /// It outlasts every space, so a new space of the same name repeats no version.
+    clock: Clock,
+    tables: BTreeMap<String, Table>,
+}
+
+impl Spaces {
+    pub(crate) const fn now(&self) -> Timestamp {
+        self.clock.now
+    }
+
+    pub(crate) fn table(&self, name: &str) -> Option<&Table> {
+        self.tables.get(name)
+    }
+
+    /// Begins to work on a space in the log entry with this time.
+    pub(crate) fn open(&mut self, name: &str, now: Timestamp) -> Option<(&mut Table, &mut Clock)> {
+        let table = self.tables.get_mut(name)?;
+        self.clock.now = self.clock.now.max(now);
+        Some((table, &mut self.clock))
+    }
+
+    fn add(&mut self, name: &str) -> &mut Table {
+        self.tables
+            .entry(name.to_owned())
+            .or_insert_with(|| Table::new(name))
+    }
+
+    /// Follows a change of a unit's active version.
+    pub(crate) fn adopt(&mut self, name: &str, space: Option<&Space>) {
+        if space.is_some() || self.tables.contains_key(name) {
+            self.add(name).adopt(space);
+        }
+    }
+
+    pub(crate) fn remove(&mut self, name: &str) {
+        self.tables.remove(name);
+    }
+
+    /// A slot's entries in the order of their partition keys, each with its space. Like SQL, it has the expired ones until their
+    /// removal is emitted.
+    pub(crate) fn entries(
+        &self,
+        slot: Slot,
+        start: Bound<Uuid>,
+    ) -> impl Iterator<Item = (Uuid, &str, impl FnOnce() -> Entry)> {
+        let range = (start.map(Uuid::into_bytes), Bound::Unbounded);
+        let sources = self.tables.iter().filter_map(|(name, table)| {
+            let records = table
+                .slots
+                .get(slot)?
+                .records
+                .range::<uuid::Bytes, _>(range);
+            Some((name.as_str(), records.peekable()))
+        });
+        let mut sources: Vec<_> = sources.collect();
+        std::iter::from_fn(move || {
+            let heads = sources
+                .iter_mut()
+                .filter_map(|source| Some((source.1.peek()?.id(), source)));
+            let (id, (name, records)) = heads.min_by_key(|(id, _)| *id)?;
+            let record = records.next()?;
+            Some((id, *name, move || record.entry(Timestamp::ZERO)))
+        })
+    }
+
+    pub(crate) fn view(&self) -> SpacesView {
+        let settings = self.tables.iter().map(|(name, table)| {
+            let indexes = table.indexes.iter().map(|index| index.coverage.clone());
+            (name.clone(), table.settings, indexes.collect())
+        });
+        SpacesView {
+            home: (self.clock, settings.collect()),
+            records: self
+                .tables
+                .values()
+                .map(|table| table.slots.clone())
+                .collect(),
+        }
+    }
+
+    /// Returns the remaining bytes.
+    pub(crate) fn restore_slot<'a>(&mut self, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
+        let ((home, spaces), rest): (Encoded<'_, Home>, _) = codec::decode_borrowed_prefix(bytes)?;
+        if let Some((clock, all)) = home {
+            self.clock = clock;
+            for (name, settings, indexes) in all {
+                let table = self.add(&name);
+                table.settings = settings;
+                indexes
+                    .into_iter()
+                    .for_each(|index| table.restore_index(index));
+            }
+        }
+        for (name, records) in spaces {
+            let invalid =
+                || CodecError::Decode(format!("an entry of the space `{name}` is invalid"));
+            let table = self.add(name);
+            for bytes in records {
+                table.set(&Record::parse(bytes).ok_or_else(invalid)?, true);
+            }
+        }
+        Ok(rest)
+    }
+
+    pub(crate) fn check(&self, has_unit: impl Fn(&str) -> bool) -> Result<(), String> {
+        let mut tables = self.tables.iter();
+        match tables.find(|(name, table)| !has_unit(name) || !table.is_consistent(self.clock)) {
+            Some((name, _)) => Err(format!(
+                "the space `{name}` has no unit, or its orderings differ from its entries"
+            )),
+            None => Ok(()),
+        }
+    }
+}
+
+/// An immutable view of a partition's spaces.
+#[derive(Debug)]
+pub(crate) struct SpacesView {
+    home: Home,
+    /// For each space in `home`.
+    records: Vec<SlotMap<SlotRecords>>,
+}
+
+impl SpacesView {
+    /// The slots with entries, in no order and with repeats.
+    pub(crate) fn slots(&self) -> impl Iterator<Item = Slot> {
+        self.records
+            .iter()
+            .flat_map(SlotMap::iter)
+            .map(|(slot, _)| slot)
+    }
+
+    /// False for every slot of a partition that never had a space.
+    pub(crate) fn has(&self, slot: Slot, is_home: bool) -> bool {
+        (is_home && (self.home.0 != Clock::default() || !self.records.is_empty()))
+            || self.records.iter().any(|slots| slots.get(slot).is_some())
+    }
+
+    pub(crate) fn encode_slot(
+        &self,
+        slot: Slot,
+        is_home: bool,
+        out: &mut Vec<u8>,
+    ) -> Result<(), CodecError> {
+        let spaces = self
+            .home
+            .1
+            .iter()
+            .zip(&self.records)
+            .filter_map(|((name, ..), slots)| {
+                let records = slots.get(slot)?.records.iter();
+                Some((
+                    name.as_str(),
+                    records.map(|record| Bytes::new(record.bytes())).collect(),
+                ))
+            });
+        let encoded: Encoded<'_, &Home> = (is_home.then_some(&self.home), spaces.collect());
+        codec::encode_into(&encoded, out)
+    }
+}

@@ -1,0 +1,174 @@
+//! Answers a space's queries, and finds the entry for a take.
+
+use grid_core::Timestamp;
+
+use super::definition::{ENTRY_TYPE, Permission, Space};
+use super::filter::{Filter, Page, PageRow, Plan, starting_with};
+use super::messages::{Answer, Caller, Found, Query, Read, Source};
+use super::record::Record;
+use super::rejection::{Code, Rejection};
+use super::table::Table;
+use super::tree::{Indexed, Item, Tree, Wanted};
+use crate::limits::FIND_ROWS_MAX;
+use crate::ordering::Index;
+use crate::status::{IndexStatus, UnitStatus};
+
+/// A record that can be taken, with the indexed values by which it was chosen.
+type Candidate<'a> = (&'a [u8], &'a Record);
+
+pub(super) fn admit(
+    space: &Space,
+    caller: &Caller,
+    permission: Permission,
+) -> Result<(), Rejection> {
+    let admitted = space.admit(permission, caller.roles, &caller.own_roles, !caller.is_open);
+    admitted.map_err(|message| Code::Forbidden.with(message))
+}
+
+fn name_of(index: &Index) -> String {
+    let paths: Vec<_> = index
+        .fields
+        .iter()
+        .map(|field| field.path.as_str())
+        .collect();
+    paths.join(",")
+}
+
+fn page<'a>(items: impl Iterator<Item = &'a (impl Item + 'a)>, limit: u32, now: Timestamp) -> Page {
+    let (mut page, mut bytes) = (Page::default(), 0);
+    for item in items {
+        let row = PageRow {
+            position: item.position().to_vec(),
+            entry: item.record().entry(now),
+        };
+        if !page.push(row, limit, &mut bytes) {
+            break;
+        }
+    }
+    page
+}
+
+fn candidate<'a>(tree: &'a Tree<impl Item>, plan: Plan, now: Timestamp) -> Option<Candidate<'a>> {
+    let first = tree
+        .range(&plan.bounds, Wanted::Available(now), false)
+        .next()?;
+    let values = first.position().strip_suffix(first.record().key_bytes())?;
+    let equals = first.position().to_vec()..starting_with(values).end.min(plan.bounds.end);
+    // While the removal of expired entries lags, they hide the oldest live one. The key decides then.
+    let oldest = tree
+        .oldest(&equals)
+        .filter(|item| item.record().is_live(now));
+    Some((values, oldest.unwrap_or(first).record()))
+}
+
+impl Table {
+    fn plan(&self, filter: &Filter) -> Result<(Plan, Option<&Tree<Indexed>>), Rejection> {
+        // Readiness must not affect the choice: pages only merge if all partitions use the same index.
+        let plan = filter.plan(self.declared_indexes())?;
+        let mut ready = self.indexes.iter().filter(|index| index.is_ready());
+        let Some(chosen) = &plan.index else {
+            return Ok((plan, None));
+        };
+        match ready.find(|index| index.coverage.index == *chosen) {
+            Some(index) => Ok((plan, Some(&index.tree))),
+            None => Err(Code::Busy.with(format!(
+                "the index `{}` is still being filled: try again later",
+                name_of(chosen)
+            ))),
+        }
+    }
+
+    pub(super) fn next_to_take(
+        &self,
+        source: &Source,
+        now: Timestamp,
+    ) -> Result<Option<Candidate<'_>>, Rejection> {
+        Ok(match source {
+            Source::Key(key) => self
+                .get(key.id)
+                .filter(|record| record.is_live(now) && record.header().lease(now).is_none())
+                .map(|record| (&[][..], record)),
+            Source::Filter { filter, .. } => match self.plan(filter)? {
+                (plan, Some(index)) => candidate(index, plan, now),
+                (plan, None) => candidate(&self.keys, plan, now),
+            },
+        })
+    }
+
+    /// `now` is the log's time.
+    pub(crate) fn query(&self, space: &Space, query: &Query, now: Timestamp) -> Answer {
+        let now = now.max(query.stale_at.unwrap_or_default());
+        let permission = match query.read {
+            Read::Entry(_) | Read::Page { .. } => Permission::Read,
+            Read::Peek(_) => Permission::Take,
+        };
+        admit(space, &query.caller, permission)?;
+        match &query.read {
+            Read::Entry(key) => {
+                let record = self.get(key.id).filter(|record| record.is_live(now));
+                Ok(Found::Entry(record.map(|record| record.entry(now))))
+            }
+            Read::Page { limit, .. } if !(1..=FIND_ROWS_MAX).contains(limit) => {
+                Err(Code::BadRequest.with(format!(
+                    "a page has 1 to {FIND_ROWS_MAX} entries: follow its cursor for more"
+                )))
+            }
+            Read::Page {
+                filter,
+                after,
+                reverse,
+                limit,
+                ..
+            } => {
+                let (mut plan, index) = self.plan(filter)?;
+                if let Some(cursor) = after {
+                    plan.resume(cursor, *reverse)?;
+                }
+                let (bounds, live) = (&plan.bounds, Wanted::Live(now));
+                Ok(Found::Page(match index {
+                    Some(index) => page(index.range(bounds, live, *reverse), *limit, now),
+                    None => page(self.keys.range(bounds, live, *reverse), *limit, now),
+                }))
+            }
+            Read::Peek(source) => {
+                let rank = |(values, record): Candidate<'_>| {
+                    [values, &record.header().arrival.to_be_bytes()].concat()
+                };
+                Ok(Found::Peek(self.next_to_take(source, now)?.map(rank)))
+            }
+        }
+    }
+
+    /// Completes the status of the space's unit.
+    pub(crate) fn status(&self, unit: UnitStatus) -> UnitStatus {
+        let declared = self
+            .indexes
+            .iter()
+            .filter(|index| index.coverage.is_declared);
+        let indexes = declared.map(|index| {
+            let status = IndexStatus {
+                entries: index.entries,
+                unfilled: (!index.is_ready()).into(),
+                skipped: index.skipped,
+            };
+            (
+                format!("{ENTRY_TYPE}/{}", name_of(&index.coverage.index)),
+                status,
+            )
+        });
+        let deleting = if self.settings.is_dropped {
+            self.len
+        } else {
+            0
+        };
+        UnitStatus {
+            is_space: true,
+            entities: self.len - deleting,
+            deleting,
+            bytes: self.bytes(),
+            leased: self.leases.len() as u64,
+            indexes: indexes.collect(),
+            ..unit
+        }
+    }
+}

@@ -1,0 +1,297 @@
+//! Applies a space's commands. All operations are checked and staged first, and nothing fails after the first change.
+
+use grid_core::{Slot, Timestamp};
+
+use super::definition::{Permission, Space};
+use super::entry::{Key, Reason};
+use super::messages::{Action, Caller, Command, Done, Edit, Operation, Reply, Take, Written};
+use super::reads::admit;
+use super::record::{Header, NEVER, Record};
+use super::rejection::{Code, Rejection};
+use super::table::{BYTES_PER_FUEL, Step, Table, Work};
+use super::values::{incremented, patched};
+use crate::json::Json;
+use crate::limits::{BATCH_BYTES_MAX, CALL_FUEL_MAX, GROUP_BYTES_MAX, VALUE_BYTES_MAX};
+use crate::ordering::extract;
+
+impl Table {
+    /// `bytes_max` limits the space's logical size in this partition.
+    pub(crate) fn apply(
+        &mut self,
+        work: &mut Work<'_>,
+        space: &Space,
+        command: &Command,
+        bytes_max: u64,
+    ) -> Reply {
+        command.check()?;
+        let len = self.len;
+        let mut transaction = Transaction {
+            table: self,
+            space,
+            caller: &command.caller,
+            work,
+            steps: Vec::new(),
+            sizes: (0, 0),
+        };
+        let done = match &command.action {
+            Action::One(operation) => Done::One(transaction.run(operation)?),
+            Action::Batch(all) => {
+                let run = |(at, operation)| {
+                    transaction
+                        .run(operation)
+                        .map_err(|rejection| rejection.at(at))
+                };
+                Done::Batch(all.iter().enumerate().map(run).collect::<Result<_, _>>()?)
+            }
+            Action::Take(take) => transaction.take(take)?,
+        };
+        transaction.check_growth(Slot::of(command.key()), bytes_max)?;
+        for step in transaction.steps {
+            self.commit(work, &step);
+        }
+        self.reclaim(work, len);
+        Ok(done)
+    }
+}
+
+struct Transaction<'a, 'b> {
+    table: &'a Table,
+    space: &'a Space,
+    caller: &'a Caller,
+    work: &'a mut Work<'b>,
+    steps: Vec<Step>,
+    /// The logical size of the records that the operations replace, and of those that they write.
+    sizes: (u64, u64),
+}
+
+fn conflict(version: u64) -> Rejection {
+    let message = match version {
+        0 => "the condition does not hold, as the entry does not exist: create it with `if_version` 0".to_owned(),
+        _ => format!("the condition does not hold, as the entry has version {version}: read it again"),
+    };
+    Rejection {
+        version: Some(version),
+        ..Code::VersionConflict.with(message)
+    }
+}
+
+/// The record, if it is leased under this version.
+fn leased(record: Option<&Record>, version: u64, now: Timestamp) -> Result<&Record, Rejection> {
+    let reason = match record {
+        None => "no longer exists",
+        Some(record) if record.header().version != version => "has another version by now",
+        Some(record) if record.header().lease(now).is_none() => "is not leased any more",
+        Some(record) => return Ok(record),
+    };
+    Err(Code::LeaseLost.with(format!(
+        "the entry {reason}: stop working on it, and renew future leases before they end"
+    )))
+}
+
+impl Transaction<'_, '_> {
+    fn run(&mut self, operation: &Operation) -> Result<Written, Rejection> {
+        let Operation {
+            key,
+            condition,
+            edit,
+        } = operation;
+        let permission = match edit {
+            Edit::Ack { .. } | Edit::Renew { .. } | Edit::Release { .. } => Permission::Take,
+            _ => Permission::Write,
+        };
+        admit(self.space, self.caller, permission)?;
+        if self.sizes.1 > BATCH_BYTES_MAX as u64 || self.work.fuel > 2 * CALL_FUEL_MAX {
+            return Err(Code::TooLarge.with(format!(
+                "the batch writes more than {} KiB, or takes too long to validate: split it",
+                BATCH_BYTES_MAX >> 10
+            )));
+        }
+        let now = self.work.clock.now;
+        let staged = self.steps.iter().rfind(|step| step.record.id() == key.id);
+        let stored = staged
+            .map_or_else(|| self.table.get(key.id), Step::result)
+            .cloned();
+        let old = stored.as_ref().filter(|record| record.is_live(now));
+        let version = old.map_or(0, |record| record.header().version);
+        if condition
+            .as_ref()
+            .is_some_and(|condition| !condition.holds(version))
+        {
+            return Err(conflict(version));
+        }
+        let mut number = None;
+        let step = self.edit(key, old, edit, &mut number)?;
+        let header = step.as_ref().map_or(old, Step::result).map(Record::header);
+        if let Some(step) = step {
+            self.sizes.0 += stored.as_ref().map_or(0, Record::size);
+            self.sizes.1 += step.result().map_or(0, Record::size);
+            self.steps.push(step);
+        }
+        Ok(Written {
+            version: header.map_or(0, |header| header.version),
+            existed: old.is_some(),
+            expires_at: header.and_then(|header| header.expiry()),
+            leased_until: header.and_then(|header| header.lease(now)),
+            number,
+        })
+    }
+
+    fn edit(
+        &mut self,
+        key: &Key,
+        old: Option<&Record>,
+        edit: &Edit,
+        number: &mut Option<Json>,
+    ) -> Result<Option<Step>, Rejection> {
+        let (now, default_ttl_ms) = (self.work.clock.now, self.space.definition.ttl_ms);
+        let deadline = |ttl_ms: Option<u64>| match ttl_ms.or(default_ttl_ms) {
+            None | Some(0) => NEVER,
+            Some(ttl_ms) => NEVER.min(now + ttl_ms),
+        };
+        let old_deadline = old.map(|old| old.header().expires_at);
+        Ok(Some(match edit {
+            Edit::Write { value, ttl_ms } => {
+                self.write(key, old, value.as_str(), deadline(*ttl_ms))?
+            }
+            Edit::Patch { patch, ttl_ms } => {
+                let target = old.ok_or_else(|| {
+                    Code::NotFound.with("the entry does not exist: write it first")
+                })?;
+                self.work.fuel += target.size() + patch.as_str().len() as u64;
+                let expires_at = old_deadline
+                    .filter(|_| ttl_ms.is_none())
+                    .unwrap_or(deadline(*ttl_ms));
+                self.write(
+                    key,
+                    old,
+                    &patched(target.value(), patch.as_str()),
+                    expires_at,
+                )?
+            }
+            Edit::Increment { field, by, ttl_ms } => {
+                self.work.fuel += old.map_or(0, Record::size);
+                let (value, sum) =
+                    incremented(old.map(Record::value), field.as_deref(), by.as_str())?;
+                *number = Some(sum);
+                self.write(key, old, &value, old_deadline.unwrap_or(deadline(*ttl_ms)))?
+            }
+            Edit::Delete => {
+                return Ok(old.map(|old| Step::remove(old, Reason::Deleted, self.work.clock)));
+            }
+            Edit::Check => return Ok(None),
+            Edit::Ack { version } => Step::remove(
+                leased(old, *version, now)?,
+                Reason::Acknowledged,
+                self.work.clock,
+            ),
+            Edit::Renew { version, lease_ms } => {
+                let old = leased(old, *version, now)?;
+                let header = Header {
+                    leased_until: now + *lease_ms,
+                    ..old.header()
+                };
+                Step::store(old.with(header), Reason::Renewed)
+            }
+            Edit::Release { version } => {
+                let old = leased(old, *version, now)?;
+                let version = self.work.clock.next_version();
+                let header = Header {
+                    version,
+                    arrival: version,
+                    leased_until: Timestamp::ZERO,
+                    ..old.header()
+                };
+                Step::store(old.with(header), Reason::Released)
+            }
+        }))
+    }
+
+    fn write(
+        &mut self,
+        key: &Key,
+        old: Option<&Record>,
+        value: &str,
+        expires_at: Timestamp,
+    ) -> Result<Step, Rejection> {
+        if value.len() > VALUE_BYTES_MAX {
+            return Err(Code::TooLarge.with(format!(
+                "the value would exceed {} KiB: spread it over several entries",
+                VALUE_BYTES_MAX >> 10
+            )));
+        }
+        let invalid = |problem: String| Code::InvalidValue.with(problem);
+        let (checked, fuel) = self.space.check(value);
+        self.work.fuel += fuel;
+        checked.map_err(invalid)?;
+        let mut encoded = Vec::new();
+        for field in self
+            .table
+            .declared_indexes()
+            .flat_map(|index| &index.fields)
+        {
+            self.work.fuel += value.len() as u64 / BYTES_PER_FUEL;
+            if let Some(scalar) = extract::field(value, &field.path) {
+                field.encode(scalar, &mut encoded).map_err(invalid)?;
+            }
+        }
+        let (old, version) = (old.map(Record::header), self.work.clock.next_version());
+        let header = Header {
+            version,
+            arrival: old.map_or(version, |old| old.arrival),
+            expires_at,
+            // The lease outlasts a write, or two takers would hold the entry at once.
+            leased_until: old
+                .and_then(|old| old.lease(self.work.clock.now))
+                .unwrap_or_default(),
+            deliveries: old.map_or(0, |old| old.deliveries),
+        };
+        Ok(Step::store(
+            Record::new(key.id, header, &key.text, value),
+            Reason::Written,
+        ))
+    }
+
+    fn take(&mut self, take: &Take) -> Reply {
+        admit(self.space, self.caller, Permission::Take)?;
+        let now = self.work.clock.now;
+        let Some((_, record)) = self.table.next_to_take(&take.source, now)? else {
+            return Ok(Done::Empty {
+                will_retry: take.will_retry,
+            });
+        };
+        let step = match take.lease_ms {
+            None => Step::remove(record, Reason::Taken, self.work.clock),
+            Some(lease_ms) => {
+                let header = Header {
+                    version: self.work.clock.next_version(),
+                    leased_until: now + lease_ms,
+                    deliveries: record.header().deliveries.saturating_add(1),
+                    ..record.header()
+                };
+                Step::store(record.with(header), Reason::Leased)
+            }
+        };
+        let entry = step.record.entry(now);
+        self.steps.push(step);
+        Ok(Done::Taken(Box::new(entry)))
+    }
+
+    /// A command that adds no bytes always passes, so that workers can drain a full space.
+    fn check_growth(&self, slot: Slot, bytes_max: u64) -> Result<(), Rejection> {
+        let slot_bytes = self.table.slots.get(slot).map_or(0, |slot| slot.bytes);
+        match self.sizes.1.saturating_sub(self.sizes.0) {
+            0 => Ok(()),
+            _ if self.work.is_memory_full => Err(Code::MemoryFull.with("the grid's memory is full: delete entries, or add memory")),
+            growth if self.table.bytes() + growth > bytes_max => Err(Code::SpaceFull.with(format!(
+                "the space's entries in this partition would exceed {bytes_max} bytes: delete some, or raise the limit with \
+                 `grid space limits {}`",
+                self.space.name
+            ))),
+            growth if slot_bytes + growth > GROUP_BYTES_MAX => Err(Code::SpaceFull.with(format!(
+                "the group and the other entries in its slot would exceed {} MiB: use smaller groups",
+                GROUP_BYTES_MAX >> 20
+            ))),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,94 @@
+/** Run by clients.rs, with the addresses of a closed port and of a gateway that has the space `tasks`. */
+import assert from "node:assert/strict";
+import { EventEmitter, once } from "node:events";
+import process from "node:process";
+import { WebSocket } from "ws";
+import { Spacegrid, trusted } from "./spacegrid.js";
+import { Space } from "./spaces.js";
+
+/** The types of the messages sent. @type {string[]} */
+const sent = [];
+const events = new EventEmitter();
+let losesNextBatch = false;
+
+/** Can lose the answer to a batch that has run, and then the connection. */
+class LossySocket extends WebSocket {
+  /** @param {string} text */
+  send(text) {
+    sent.push(JSON.parse(text).type);
+    super.send(text);
+    events.emit(sent.at(-1));
+  }
+
+  /** @param {string} name @param {unknown[]} values */
+  emit(name, ...values) {
+    if (losesNextBatch && name === "message" && String(values[0]).includes("\"answers\"")) {
+      losesNextBatch = false;
+      this.terminate();
+      return true;
+    }
+    return super.emit(name, ...values);
+  }
+}
+
+const identity = trusted("6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69");
+const grid = new Spacegrid({ url: process.argv.slice(2), identity, WebSocket: LossySocket, deadlineMs: 60_000 });
+const space = new Space(grid, "tasks");
+const ranks = [...Array(100).keys()];
+
+const { version } = await space.write("..", { big: 2n ** 70n }, { ifVersion: 0 });
+await space.patch("..", { a: 1 }, { ifVersion: version });
+assert.deepEqual((await space.read("..")).value, { big: 2n ** 70n, a: 1 });
+await assert.rejects(space.delete("..", { ifVersion: version }), { code: "version_conflict" });
+assert.equal(await space.delete(".."), true);
+assert.equal(await space.read(".."), null);
+await assert.rejects(space.write("a", NaN), { code: "bad_request" });
+await assert.rejects(space.write("a", 1, { ttl: 5 }), { code: "bad_request" });
+await assert.rejects(space.take({ key: undefined }), { code: "bad_request" });
+await assert.rejects(new Space(grid, "missing").liveCopy(), { code: "not_found" });
+await space.write("largest", "x".repeat(65_534));
+assert.equal((await space.read("largest")).value.length, 65_534);
+
+const where = { rank: { gte: 50 } };
+const copy = await space.liveCopy({ where }, { onChange: () => events.emit("change") });
+sent.length = 0;
+await Promise.all(ranks.map((rank) => space.write(`r/${rank}`, { rank, text: "é".repeat(2_000) })));
+assert.ok(sent.includes("batch") && sent.length < 50, sent.join());
+
+const waiting = space.take({ prefix: "{g}", waitMs: Infinity });
+losesNextBatch = true;
+await Promise.all(ranks.map(() => space.increment("count")));
+assert.equal(losesNextBatch, false);
+assert.equal((await space.read("count")).value, 100);
+await space.patch("r/50", { rank: 0 });
+const found = new Map();
+for await (const entry of space.queryAll({ where, limit: 20 })) {
+  found.set(entry.key, entry);
+}
+while (copy.entries.size !== 49 || copy.entries.has("r/50")) {
+  await once(events, "change");
+}
+assert.deepEqual(copy.entries, found);
+
+await space.batch([{ op: "check", key: "{g}job", ifVersion: 0 }, { op: "write", key: "{g}job", value: 7 }]);
+const job = await waiting;
+await space.renew(job, { leaseMs: 3_600_000 });
+await space.release(job);
+
+// The take has left when it is aborted, so it gets the entry, and the client has to release that.
+const control = new AbortController();
+const abandoned = space.take({ key: job.key, leaseMs: 3_600_000, signal: control.signal });
+await once(events, "space_take");
+control.abort();
+await assert.rejects(abandoned, { code: "aborted" });
+let entry;
+do {
+  entry = await space.read(job.key);
+} while (entry.deliveries < 2 || entry.leased_until);
+await assert.rejects(space.ack(job), { code: "lease_lost" });
+await space.ack(await space.take({ prefix: "{g}" }));
+
+const unfinished = space.take({ key: "never", waitMs: Infinity });
+grid.close();
+await assert.rejects(unfinished, { code: "aborted" });
+assert.equal(copy.isLive, false);
