@@ -135,12 +135,12 @@ macro_rules! unit {
     ) => {
         /// The unit's declaration, for tests.
         pub static UNIT: $crate::Unit = {
-            #[allow(unused_imports)]
+            #[allow(unused_imports, reason = "not every unit needs the import")]
             use $crate::internal::StandardRoles as _;
-            #[allow(dead_code)]
+            #[allow(dead_code, reason = "a unit need not use it")]
             struct __Roles;
             impl $crate::internal::StandardRoles for __Roles {}
-            #[allow(dead_code, non_upper_case_globals)]
+            #[allow(dead_code, non_upper_case_globals, reason = "optional, and named as declared")]
             impl __Roles {
                 $(const $own: &'static str = stringify!($own);)*
             }
@@ -254,7 +254,7 @@ macro_rules! __implement {
         }
     };
     (@constant $Type:ident $name:ident $CONSTANT:ident $Row:ty) => {
-        #[allow(private_interfaces)]
+        #[allow(private_interfaces, reason = "a unit's types may be private")]
         pub(crate) const $CONSTANT: $crate::scans::$Type<$Row> = $crate::scans::$Type::new(stringify!($name));
     };
     (event $entity:ident $name:ident $f:tt $D:ty) => { $crate::__implement!(@named $crate::Event, $D, NAME $name); };

@@ -5,7 +5,7 @@ use std::ops::Bound;
 use crate::types::Time;
 
 /// The common part of a request to an entity and one to a service.
-#[cfg_attr(feature = "interface-1", allow(dead_code))]
+#[cfg_attr(feature = "interface-1", allow(dead_code, reason = "no requests"))]
 pub(crate) struct Outgoing<'a> {
     pub(crate) name: &'a str,
     pub(crate) input: &'a [u8],

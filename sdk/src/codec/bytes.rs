@@ -1,5 +1,5 @@
 //! The layout of the binary form. A value is a header of four bytes, with a tag and the body's length, and then the body.
-#![allow(unsafe_code)]
+#![allow(unsafe_code, reason = "bounds and UTF-8 checks cost fuel")]
 
 use std::marker::PhantomData;
 

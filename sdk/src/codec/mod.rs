@@ -40,7 +40,7 @@ pub(crate) fn to_vec<T: ?Sized + Serialize>(value: &T) -> Result<Vec<u8>, Error>
 
 /// The bytes must be one whole value from the host, or a constant of this module.
 #[inline]
-#[allow(unsafe_code)]
+#[allow(unsafe_code, reason = "the host has checked the value")]
 pub(crate) fn from_slice<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
     if IS_BINARY {
         // SAFETY: the grid writes only well-formed values. Checking them again would double the cost of reading.
