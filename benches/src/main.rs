@@ -15,8 +15,8 @@
 //! The generator shares a machine with the grid, so a request may cost it only a few microseconds: it starts no extra threads,
 //! uses the client crate's low-level API, and parses only the needed parts of each reply.
 //!
-//! Business rejections, such as a taken seat, are counted but are not errors. The generator states user IDs without logging
-//! in, so it needs gateways in `trusted` mode.
+//! Business rejections, such as a taken seat, are counted but are not errors. Gateways in mode `token` need
+//! `--identity-key`: see `harness::identity`.
 
 mod accounts;
 mod auctions;
@@ -42,6 +42,7 @@ use tracing_subscriber::EnvFilter;
 
 use commands::LoadCommand;
 use context::{Context, GlobalArgs};
+use harness::identity::{self, IdentityArgs};
 use output::Output;
 
 /// The same allocator as in the nodes, so that the system allocator does not slow down the load generator.
@@ -54,6 +55,8 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 struct Cli {
     #[command(flatten)]
     global: GlobalArgs,
+    #[command(flatten)]
+    users: IdentityArgs,
     #[command(subcommand)]
     subcommand: TopCommand,
 }
@@ -69,13 +72,17 @@ enum TopCommand {
 }
 
 fn main() -> ExitCode {
-    let Cli { global, subcommand } = Cli::parse();
+    let Cli {
+        global,
+        users,
+        subcommand,
+    } = Cli::parse();
     let output = Output { json: global.json };
     let (TopCommand::Direct(command) | TopCommand::Load(command)) = subcommand;
-    failure::report_outcome(output, run(global, command))
+    failure::report_outcome(output, run(global, users, command))
 }
 
-fn run(global: GlobalArgs, command: LoadCommand) -> anyhow::Result<()> {
+fn run(global: GlobalArgs, users: IdentityArgs, command: LoadCommand) -> anyhow::Result<()> {
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("warn"));
     tracing_subscriber::fmt()
         .with_env_filter(filter)
@@ -90,7 +97,8 @@ fn run(global: GlobalArgs, command: LoadCommand) -> anyhow::Result<()> {
         .worker_threads(command.threads())
         .enable_all()
         .build()?;
-    let context = Context::for_existing_grid(global);
+    users.install()?;
+    let context = Context::for_existing_grid(global).with_named_signer(identity::manager_token);
     let outcome = runtime.block_on(commands::run(&context, command));
     // A blocking task, such as a read of standard input, must not delay the exit.
     runtime.shutdown_background();

@@ -135,37 +135,15 @@ impl Socket {
         let opening = async {
             let stream = TcpStream::connect(authority).await?;
             stream.set_nodelay(true)?;
-            let (scheme, stream): (_, Box<dyn Transport>) = match tls {
+            let stream: Box<dyn Transport> = match tls {
                 // The handshake's state is large, and would be part of every request's future.
                 Some(roots) => {
                     let handshake = Box::pin(roots.connect(authority, stream));
-                    ("wss", Box::new(handshake.await?))
+                    Box::new(handshake.await?)
                 }
-                None => ("ws", Box::new(stream)),
+                None => Box::new(stream),
             };
-            let (query, header, value) = match credentials {
-                Credentials::User { id, roles } => {
-                    (format!("?user_id={id}"), "x-roles", roles.to_owned())
-                }
-                Credentials::Token(token) => {
-                    (String::new(), "authorization", format!("Bearer {token}"))
-                }
-            };
-            let address = format!("{scheme}://{authority}/v1/ws{query}");
-            let mut request = address.into_client_request()?;
-            let protocol = HeaderValue::from_static(SUBPROTOCOL);
-            request
-                .headers_mut()
-                .insert("sec-websocket-protocol", protocol);
-            if let Ok(mut value) = HeaderValue::try_from(value) {
-                value.set_sensitive(true);
-                request.headers_mut().insert(header, value);
-            }
-            let config = WebSocketConfig::default()
-                .read_buffer_size(buffer_bytes)
-                .write_buffer_size(buffer_bytes);
-            let (socket, _) = client_async_with_config(request, stream, Some(config)).await?;
-            Ok(Self(socket))
+            Self::handshake(stream, authority, credentials, buffer_bytes).await
         };
         let opened: Result<Self, SocketError> =
             match tokio::time::timeout(CONNECT_TIMEOUT, opening).await {
@@ -173,6 +151,49 @@ impl Socket {
                 Err(_) => Err(SocketError::TimedOut),
             };
         opened.map_err(|error| SocketError::Unreachable(Box::new(error)))
+    }
+
+    /// Opens a WebSocket with a bearer token on your own connection to `authority`, such as one from a chosen source
+    /// address. TLS and a timeout are up to the caller.
+    pub async fn open_over(
+        stream: impl AsyncRead + AsyncWrite + Unpin + Send + Sync + 'static,
+        authority: &str,
+        token: String,
+    ) -> Result<Self, SocketError> {
+        let credentials = Credentials::Token(token);
+        Self::handshake(Box::new(stream), authority, credentials, BUFFER_BYTES).await
+    }
+
+    async fn handshake(
+        stream: Box<dyn Transport>,
+        authority: &str,
+        credentials: Credentials<'_>,
+        buffer_bytes: usize,
+    ) -> Result<Self, SocketError> {
+        let (query, header, value) = match credentials {
+            Credentials::User { id, roles } => {
+                (format!("?user_id={id}"), "x-roles", roles.to_owned())
+            }
+            Credentials::Token(token) => {
+                (String::new(), "authorization", format!("Bearer {token}"))
+            }
+        };
+        // The scheme is not sent, so it is the same with TLS.
+        let address = format!("ws://{authority}/v1/ws{query}");
+        let mut request = address.into_client_request()?;
+        let protocol = HeaderValue::from_static(SUBPROTOCOL);
+        request
+            .headers_mut()
+            .insert("sec-websocket-protocol", protocol);
+        if let Ok(mut value) = HeaderValue::try_from(value) {
+            value.set_sensitive(true);
+            request.headers_mut().insert(header, value);
+        }
+        let config = WebSocketConfig::default()
+            .read_buffer_size(buffer_bytes)
+            .write_buffer_size(buffer_bytes);
+        let (socket, _) = client_async_with_config(request, stream, Some(config)).await?;
+        Ok(Self(socket))
     }
 
     /// Sends a message that was serialised by [`crate::Request::write`].

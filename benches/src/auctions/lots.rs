@@ -11,6 +11,7 @@ use spacegrid_client::{Client, Error};
 use uuid::Uuid;
 
 use crate::api::{Api, Money};
+use crate::harness::identity;
 use crate::harness::session::client_gateways;
 use crate::harness::wire::decimal;
 
@@ -181,7 +182,7 @@ impl<'a> Sale<'a> {
 
     pub(crate) async fn connect(&self, user: Uuid) -> anyhow::Result<Client> {
         let gateways = client_gateways(self.api.gateways())?;
-        Ok(Client::connect_within(gateways, user, DEADLINE).await?)
+        Ok(Client::connect_as_within(gateways, identity::of_client(user), DEADLINE).await?)
     }
 
     /// Registers a user for a paddle. The deposit is requested from their wallet, and may still be pending.

@@ -60,8 +60,8 @@ pub(crate) enum LoadCommand {
     /// Sell seats. With --rate, buyers hold and then pay or release, and the event sells out over the run. Without it,
     /// each connection holds new seats as fast as it can
     Onsale(OnsaleArgs),
-    /// Create events and sell them with a fixed mix of requests, to compare servers of different speeds. Can measure the age
-    /// of the seat map, and let a script inject faults
+    /// Create events and sell them with a fixed mix of requests, to compare servers of different speeds. Can measure the
+    /// sustained rate and the age of the seat map, and let a script inject faults
     Sales(SalesArgs),
     /// Flood a waiting room and let admitted users buy. Checks that no place is lost and that the order matches the
     /// lottery, and measures the time to get seats

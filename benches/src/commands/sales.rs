@@ -1,5 +1,7 @@
 //! `grid load sales`.
 
+use std::time::Duration;
+
 use clap::Args;
 use jiff::SignedDuration;
 
@@ -8,6 +10,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::harness::check::Check;
 use crate::harness::plan::Plan;
+use crate::ticketing::onsale::FixedMix;
 use crate::ticketing::sales::{self, SalesPlan};
 
 /// `grid load sales`
@@ -19,6 +22,16 @@ pub(crate) struct SalesArgs {
     /// Seats of each event
     #[arg(long, value_name = "N", default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(1..=200_000))]
     seats: u32,
+    /// Never run out of seats: when two thirds of an event are sold, its buyers and watchers move to the next one. All
+    /// events are created beforehand
+    #[arg(long)]
+    successive: bool,
+    /// Purchases after which a new user connects in a buyer's place; 0 keeps all connections open
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    purchases: u32,
+    /// Number of further users who only watch the seat maps, spread over the events
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    watchers: u16,
     /// Percentage of holds that are paid; the others are released
     #[arg(long, value_name = "PERCENT", default_value_t = 20, value_parser = clap::value_parser!(u64).range(0..=100))]
     paying: u64,
@@ -31,6 +44,15 @@ pub(crate) struct SalesArgs {
     /// Duration of the sale
     #[arg(long, default_value = "10s")]
     duration: SignedDuration,
+    /// Time to sell before the measured duration begins
+    #[arg(long, value_name = "DURATION", default_value = "0s")]
+    warm_up: SignedDuration,
+    /// Sample the database's lag, and report whether the rate was sustained: p99 under 250 ms, and SQL under 2 s behind
+    #[arg(long)]
+    sql_lag: bool,
+    /// End early after three seconds with a median latency over 2 s, or with SQL over 10 s behind
+    #[arg(long)]
+    give_up: bool,
     /// Subscribe to the first event, and measure how long after its ticket each sold seat appears on the seat map
     #[arg(long)]
     seat_map_age: bool,
@@ -47,21 +69,31 @@ pub(super) async fn run(context: &Context, args: &SalesArgs) -> anyhow::Result<(
         let text = "each event needs a buyer: raise --connections to at least --events";
         return Err(Failure::Usage(text.to_owned()).into());
     }
+    let warm_up = Duration::try_from(args.warm_up)
+        .map_err(|_| Failure::Usage("--warm-up must not be negative".to_owned()))?;
     let api = context.api()?;
     let plan = SalesPlan {
         load: Plan::new(
             &api,
             args.connections,
             args.rate,
-            positive_duration(args.duration, "--duration")?,
+            warm_up + positive_duration(args.duration, "--duration")?,
         )?,
         events: args.events,
         seats: args.seats,
-        paying_percent: args.paying,
-        watches_seat_map: args.seat_map_age,
+        warm_up,
+        mix: FixedMix {
+            paying_percent: args.paying,
+            purchases: args.purchases,
+            is_successive: args.successive,
+        },
+        watchers: args.watchers.into(),
+        measures_map_age: args.seat_map_age,
+        samples_sql_lag: args.sql_lag,
+        gives_up: args.give_up,
         is_stepwise: args.stepwise,
     };
-    let (mut report, event_writes) = sales::run(context.output, &api, &plan).await?;
+    let (mut report, event_writes) = Box::pin(sales::run(context.output, &api, &plan)).await?;
     let mut checks = Vec::new();
     for (event_id, writes) in &event_writes {
         if let Some(checker) = args.check.checker(context, &api)? {

@@ -26,6 +26,7 @@ use crate::api::Api;
 use crate::data_dir::DataDir;
 use crate::failure::Failure;
 use crate::harness::fault::{kill_and_await_recovery, leader_of};
+use crate::harness::identity;
 use crate::harness::seeded_rng::SeededRng;
 use crate::harness::session::client_gateways;
 use crate::output::{Output, table, with_commas};
@@ -206,7 +207,9 @@ struct Person {
 
 async fn connect(gateways: &Gateways, people: &[Uuid]) -> anyhow::Result<Vec<Person>> {
     let connecting = people.iter().map(async |user| {
-        let client = Client::connect_within(gateways.clone(), *user, DEADLINE).await?;
+        let client =
+            Client::connect_as_within(gateways.clone(), identity::of_client(*user), DEADLINE)
+                .await?;
         anyhow::Ok(Person {
             client,
             is_present: false,

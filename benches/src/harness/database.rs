@@ -9,6 +9,7 @@ use tokio::process::Command;
 use crate::context::{Context, DATABASE_URL_VARIABLE};
 use crate::database_query::{COMMAND, DatabaseQuery};
 use crate::failure::{ErrorReport, Failure};
+use crate::harness::identity;
 use crate::harness::worker::Worker;
 use crate::programs::GRID;
 
@@ -31,6 +32,9 @@ impl Database {
             .env(DATABASE_URL_VARIABLE, url)
             // Ctrl-C must not reach the child, which may still have to restore the database.
             .process_group(0);
+        if let Some(token) = identity::manager_token(context.user) {
+            command.env(cli_shared::token::VARIABLE, token);
+        }
         Worker::start(&mut command, RESPONSE_TIMEOUT).map(Self)
     }
 

@@ -1,20 +1,28 @@
 //! A server's address and TLS set-up, for the workloads that open their own TCP connections.
 
 use std::io;
-use std::net::{SocketAddr, ToSocketAddrs};
+use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 
 use futures_util::FutureExt;
 use reqwest::Url;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use tokio::net::{TcpSocket, TcpStream};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::ClientConfig;
+use tokio_rustls::rustls::client::Resumption;
 use tokio_rustls::rustls::pki_types::ServerName;
+use uuid::Uuid;
 
 use crate::failure::Failure;
+use crate::harness::identity;
 use crate::tls;
+
+/// Users with tokens connect to a gateway on loopback from this many addresses, so that the limits per address apply as they
+/// do to a real crowd.
+const SOURCE_ADDRESSES: u32 = 16_384;
+const FIRST_SOURCE_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 2, 0, 1);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Endpoint {
@@ -27,6 +35,16 @@ pub(crate) struct Endpoint {
 pub(crate) enum Connection {
     Plain(TcpStream),
     Tls(Box<TlsStream<TcpStream>>),
+}
+
+/// Each endpoint has its own session cache, because gateways may share a host name but not their sessions.
+fn tls_config() -> Result<Arc<ClientConfig>, Failure> {
+    let mut config = Arc::unwrap_or_clone(tls::config()?);
+    config.resumption = match identity::uses_tokens() && !identity::resumes_tls() {
+        true => Resumption::disabled(),
+        false => Resumption::default(),
+    };
+    Ok(Arc::new(config))
 }
 
 impl Endpoint {
@@ -49,7 +67,7 @@ impl Endpoint {
             "http" => None,
             "https" => {
                 let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned());
-                Some((tls::config()?, name.map_err(|_| invalid())?))
+                Some((tls_config()?, name.map_err(|_| invalid())?))
             }
             _ => return Err(invalid()),
         };
@@ -70,6 +88,28 @@ impl Endpoint {
         })
     }
 
+    /// Connects from the user's own source address if the server is on loopback, and otherwise from the default one.
+    pub(crate) async fn connect_as(&self, user: Uuid) -> io::Result<Connection> {
+        let found: Vec<SocketAddr> = tokio::net::lookup_host(self.authority.as_str())
+            .await?
+            .collect();
+        let local = found
+            .iter()
+            .find(|address| address.is_ipv4() && address.ip().is_loopback());
+        let stream = match local {
+            Some(address) => {
+                let offset = user.as_u128() as u32 % SOURCE_ADDRESSES;
+                let source = Ipv4Addr::from_bits(FIRST_SOURCE_ADDRESS.to_bits() + offset);
+                let socket = TcpSocket::new_v4()?;
+                socket.bind((source, 0).into())?;
+                socket.connect(*address).await?
+            }
+            None => TcpStream::connect(found.as_slice()).await?,
+        };
+        stream.set_nodelay(true)?;
+        self.establish(stream).await
+    }
+
     /// Performs the TLS handshake, if the server needs one.
     pub(crate) async fn establish(&self, stream: TcpStream) -> io::Result<Connection> {
         let Some((config, name)) = &self.tls else {
@@ -84,6 +124,14 @@ impl Endpoint {
 
 /// The methods of [`TcpStream`] that let thousands of watchers wait without a read buffer each.
 impl Connection {
+    /// The socket below TLS.
+    pub(crate) fn tcp(&self) -> &TcpStream {
+        match self {
+            Self::Plain(stream) => stream,
+            Self::Tls(stream) => stream.get_ref().0,
+        }
+    }
+
     pub(crate) async fn readable(&mut self) -> io::Result<()> {
         match self {
             Self::Plain(stream) => stream.readable().await,

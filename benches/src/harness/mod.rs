@@ -5,6 +5,7 @@ pub(crate) mod database;
 pub(crate) mod endpoint;
 pub(crate) mod fault;
 pub(crate) mod http_pool;
+pub(crate) mod identity;
 pub(crate) mod machine;
 pub(crate) mod pace;
 pub(crate) mod plan;

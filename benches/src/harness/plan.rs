@@ -78,7 +78,7 @@ impl Plan {
             .map_err(|error| {
                 let text = format!(
                     "a connection could not be opened: {error}; is the grid up, and does it allow \
-                     {} connections (`ulimit -n`)?",
+                     {} connections (`ulimit -n`)? Mode `token` needs --identity-key",
                     self.connections
                 );
                 Failure::Unreachable(text).into()

@@ -71,6 +71,7 @@ pub(crate) struct Recorder {
     succeeded: [AtomicU64; KINDS.len()],
     refusals: [AtomicU64; Code::ALL.len()],
     errors: [AtomicU64; Code::ALL.len()],
+    other_errors: Mutex<BTreeMap<String, u64>>,
     disconnects: AtomicU64,
     unreachable: AtomicU64,
     goodbyes: AtomicU64,
@@ -145,6 +146,8 @@ pub(crate) struct RunStats {
     pub(crate) refusals: BTreeMap<&'static str, u64>,
     /// Errors of the grid, by code.
     pub(crate) errors: BTreeMap<&'static str, u64>,
+    /// The codes behind the error `other`, such as `quota_exceeded`.
+    pub(crate) other_errors: BTreeMap<String, u64>,
     /// Connections that broke without a `goodbye` message.
     pub(crate) disconnects: u64,
     /// Connection attempts that failed because the gateway was unreachable.
@@ -173,7 +176,8 @@ impl RunStats {
 }
 
 impl Recorder {
-    /// `subjects` is the number of events or auctions whose gaps are measured separately.
+    /// `subjects` is the number of events or auctions whose gaps are measured separately. The time before `start` is a
+    /// warm-up, in which only errors count.
     pub(crate) fn new(start: Instant, duration: Duration, subjects: usize) -> anyhow::Result<Self> {
         let histogram = Histogram::new_with_bounds(1, LATENCY_US_MAX, SIGNIFICANT_DIGITS)?;
         let shard = || {
@@ -190,6 +194,7 @@ impl Recorder {
             succeeded: Default::default(),
             refusals: Default::default(),
             errors: Default::default(),
+            other_errors: Mutex::default(),
             disconnects: AtomicU64::default(),
             unreachable: AtomicU64::default(),
             goodbyes: AtomicU64::default(),
@@ -204,25 +209,28 @@ impl Recorder {
         })
     }
 
-    fn record_latency(&self, kind: Kind, connection: usize, due: Instant) -> u64 {
+    fn record_latency(&self, kind: Kind, connection: usize, due: Instant) -> Option<u64> {
         let now = Instant::now();
+        let now_us = now.checked_duration_since(self.start)?.as_micros() as u64;
         let latency_us = now.saturating_duration_since(due).as_micros() as u64;
         if let Ok(mut shard) = self.shards[connection % SHARDS].lock() {
             shard.latencies[kind as usize].saturating_record(latency_us.max(1));
             shard.window.saturating_record(latency_us.max(1));
         }
-        let now_us = now.saturating_duration_since(self.start).as_micros() as u64;
         self.last_answer_us.fetch_max(now_us, Ordering::Relaxed);
         if let Some(slowest_us) = self.slowest_us.get((now_us / 1_000_000) as usize) {
             let latency_us = u32::try_from(latency_us).unwrap_or(u32::MAX);
             slowest_us.fetch_max(latency_us, Ordering::Relaxed);
         }
-        now_us
+        Some(now_us)
     }
 
     /// Records how long after its scheduled time a request is sent.
-    pub(crate) fn sent(&self, connection: usize, delay: Duration) {
-        if let Ok(mut shard) = self.shards[connection % SHARDS].lock() {
+    pub(crate) fn sent(&self, connection: usize, due: Instant, now: Instant) {
+        let delay = now.saturating_duration_since(due);
+        if now >= self.start
+            && let Ok(mut shard) = self.shards[connection % SHARDS].lock()
+        {
             shard
                 .send_delays
                 .saturating_record((delay.as_micros() as u64).max(1));
@@ -231,7 +239,9 @@ impl Recorder {
 
     /// Counts a successful request.
     pub(crate) fn succeeded(&self, kind: Kind, connection: usize, due: Instant) {
-        let now_us = self.record_latency(kind, connection, due);
+        let Some(now_us) = self.record_latency(kind, connection, due) else {
+            return;
+        };
         self.succeeded[kind as usize].fetch_add(1, Ordering::Relaxed);
         if let Some(second) = self.timeline.get((now_us / 1_000_000) as usize) {
             second.fetch_add(1, Ordering::Relaxed);
@@ -241,8 +251,15 @@ impl Recorder {
 
     /// Counts a business rejection, such as a bid that is too low. It is a completed request, but does not end a gap.
     pub(crate) fn rejected(&self, kind: Kind, connection: usize, due: Instant, code: Code) {
-        self.record_latency(kind, connection, due);
-        self.refusals[code as usize].fetch_add(1, Ordering::Relaxed);
+        if self.record_latency(kind, connection, due).is_some() {
+            self.refusals[code as usize].fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
+    pub(crate) fn other_error(&self, code: &str) {
+        if let Ok(mut counts) = self.other_errors.lock() {
+            *counts.entry(code.to_owned()).or_default() += 1;
+        }
     }
 
     pub(crate) fn error(&self, code: Code) {
@@ -365,6 +382,11 @@ impl Recorder {
             send_delay: latency(&send_delays),
             refusals: named(&self.refusals, &Code::ALL.map(Code::as_str)),
             errors: named(&self.errors, &Code::ALL.map(Code::as_str)),
+            other_errors: self
+                .other_errors
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .clone(),
             disconnects: read(&self.disconnects),
             unreachable: read(&self.unreachable),
             goodbyes: read(&self.goodbyes),
@@ -422,6 +444,18 @@ mod tests {
         assert!(slowest_ms.fold(0.0, f64::max) >= 1_000.0);
         assert!(figures.latency.p50_ms >= 1_000.0, "{figures:?}");
         assert!(figures.longest_gap_ms >= 1_000.0, "{figures:?}");
+    }
+
+    #[test]
+    fn only_errors_count_during_the_warm_up() {
+        let (now, hour) = (Instant::now(), Duration::from_secs(3_600));
+        let recorder = Recorder::new(now + hour, hour, 1).expect("bounds");
+        recorder.succeeded(Kind::Hold, 0, now);
+        recorder.rejected(Kind::Hold, 0, now, Code::SeatTaken);
+        recorder.failed();
+        let figures = recorder.figures().expect("bounds");
+        assert!(figures.succeeded.is_empty() && figures.refusals.is_empty());
+        assert_eq!((figures.requests, figures.failed), (0, 1));
     }
 
     #[test]

@@ -4,12 +4,15 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use spacegrid_client::{Code, Gateways, Incoming, Request, Socket, SocketError};
 use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
 
 use crate::failure::Failure;
+use crate::harness::endpoint::{Connection, Endpoint};
+use crate::harness::identity;
 use crate::harness::pace::Pace;
 use crate::harness::recorder::{Kind, Recorder};
 use crate::tls;
@@ -23,19 +26,33 @@ const RETRY_PAUSE_MIN: Duration = Duration::from_millis(20);
 const RETRY_PAUSE_MAX: Duration = Duration::from_millis(500);
 /// The cap on the retry delay that a gateway requests.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(5);
+/// For connections with a token. It equals the time that a gateway waits for a request's headers.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
-pub(crate) struct GatewayAddresses(Gateways);
+pub(crate) struct GatewayAddresses {
+    gateways: Gateways,
+    endpoints: Vec<Endpoint>,
+}
 
 impl GatewayAddresses {
     /// From addresses such as `http://127.0.0.1:7700`.
-    pub(crate) fn new(gateways: &[String]) -> Result<Self, Failure> {
-        client_gateways(gateways).map(Self)
+    pub(crate) fn new(urls: &[String]) -> Result<Self, Failure> {
+        let endpoints = urls.iter().map(|url| Endpoint::parse(url));
+        Ok(Self {
+            gateways: client_gateways(urls)?,
+            endpoints: endpoints.collect::<Result<_, _>>()?,
+        })
+    }
+
+    pub(crate) fn endpoint(&self, number: usize) -> &Endpoint {
+        &self.endpoints[number % self.endpoints.len()]
     }
 
     /// Connects as `user` to a gateway, chosen round-robin by `number`.
     pub(crate) async fn open(&self, number: usize, user: Uuid) -> Result<Socket, SocketError> {
-        Socket::open_at(&self.0, number, user, "").await
+        // A handshake's state is large, and would be part of every request's future.
+        Box::pin(self.open_with(number, user, identity::user_token(user), "")).await
     }
 
     pub(crate) async fn open_as_manager(
@@ -43,7 +60,30 @@ impl GatewayAddresses {
         number: usize,
         user: Uuid,
     ) -> Result<Socket, SocketError> {
-        Socket::open_at(&self.0, number, user, "manager").await
+        Box::pin(self.open_with(number, user, identity::manager_token(user), "manager")).await
+    }
+
+    async fn open_with(
+        &self,
+        number: usize,
+        user: Uuid,
+        token: Option<String>,
+        claimed_roles: &str,
+    ) -> Result<Socket, SocketError> {
+        let Some(token) = token else {
+            return Socket::open_at(&self.gateways, number, user, claimed_roles).await;
+        };
+        let endpoint = self.endpoint(number);
+        let authority = endpoint.authority.as_str();
+        let opening = async move {
+            match endpoint.connect_as(user).await? {
+                Connection::Plain(stream) => Socket::open_over(stream, authority, token).await,
+                Connection::Tls(stream) => Socket::open_over(stream, authority, token).await,
+            }
+        };
+        let opened = tokio::time::timeout(CONNECT_TIMEOUT, opening).await;
+        let opened = opened.unwrap_or(Err(SocketError::TimedOut));
+        opened.map_err(|error| SocketError::Unreachable(Box::new(error)))
     }
 }
 
@@ -78,14 +118,20 @@ enum AttemptOutcome<T> {
     Malformed,
 }
 
-/// The client library has no codes for sales with lots. Their usual rejections are counted as those of single auctions.
-fn lot_rejection(message: &str) -> Code {
-    if message.contains(r#""code":"below_ask""#) {
-        Code::BidTooLow
-    } else if message.contains(r#""code":"leading_already""#) {
-        Code::OwnBidLeads
-    } else {
-        Code::Other
+/// Classifies a code that the client library does not know. The usual rejections of sales with lots are counted as those of
+/// single auctions; any other code is an error, which is also counted by its name.
+fn other_rejection(message: &str, recorder: &Recorder) -> Code {
+    #[derive(Deserialize)]
+    struct Rejection<'a> {
+        code: &'a str,
+    }
+    match serde_json::from_str::<Rejection<'_>>(message).map_or("", |rejection| rejection.code) {
+        "below_ask" => Code::BidTooLow,
+        "leading_already" => Code::OwnBidLeads,
+        name => {
+            recorder.other_error(name);
+            Code::Other
+        }
     }
 }
 
@@ -135,7 +181,7 @@ impl Session {
 
     /// Opens the first connection, skipping gateways that are unreachable.
     pub(crate) async fn open(&mut self) -> Result<(), SocketError> {
-        let mut others_left = self.target.0.count().saturating_sub(1);
+        let mut others_left = self.target.gateways.count().saturating_sub(1);
         loop {
             match self.connect().await {
                 Ok(socket) => {
@@ -214,8 +260,7 @@ impl Session {
         let text = Utf8Bytes::from(request.write(id));
         let mut pause = RETRY_PAUSE_MIN;
         let began = Instant::now();
-        self.recorder
-            .sent(self.number, began.saturating_duration_since(due));
+        self.recorder.sent(self.number, due, began);
         loop {
             let wait = match self.attempt::<T>(&text, id).await {
                 Ok(AttemptOutcome::Rejected { code, retry_after }) if code.is_error() => {
@@ -259,6 +304,7 @@ impl Session {
         let Some(socket) = &mut self.socket else {
             return Err(SocketError::Closed);
         };
+        let recorder = &self.recorder;
         let exchange = async {
             socket.send(text.clone()).await?;
             loop {
@@ -278,7 +324,7 @@ impl Session {
                         ..
                     } if answered == id => {
                         let code = match code {
-                            Code::Other => lot_rejection(&message),
+                            Code::Other => other_rejection(&message, recorder),
                             code => code,
                         };
                         return Ok(AttemptOutcome::Rejected { code, retry_after });

@@ -3,6 +3,9 @@
 use serde::Deserialize;
 use uuid::Uuid;
 
+/// A masked pong without a payload.
+pub(crate) const PONG: [u8; 6] = [0x8a, 0x80, 0, 0, 0, 0];
+
 /// Formats minor units as decimal text, for a currency with two decimal places.
 pub(crate) fn decimal(minor: u64) -> String {
     format!("{}.{:02}", minor / 100, minor % 100)

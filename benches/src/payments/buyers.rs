@@ -16,6 +16,7 @@ use uuid::Uuid;
 use super::top_up;
 use crate::api::{Api, Money};
 use crate::failure::Failure;
+use crate::harness::identity::api_as;
 use crate::harness::seeded_rng::SeededRng;
 
 /// The capacity of the queue; further buyers just pay.
@@ -215,7 +216,7 @@ async fn serve(
         Some((buyer, queue))
     });
     let served = queue.map(|buyer| async move {
-        let own = api.as_user(buyer.user);
+        let own = api_as(api, buyer.user);
         let client = BuyerClient {
             api: &own,
             event_id,

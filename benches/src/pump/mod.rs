@@ -6,4 +6,4 @@ pub(crate) mod lag;
 pub(crate) mod outage;
 mod watch;
 
-pub(crate) use watch::await_events_written;
+pub(crate) use watch::{Lags, await_events_written};

@@ -71,16 +71,16 @@ async fn await_writers(
 
 /// Percentiles of the pump's lag, in milliseconds.
 #[derive(Clone, Debug, Default, Serialize)]
-pub(super) struct Lags {
-    samples: usize,
+pub(crate) struct Lags {
+    pub(crate) samples: usize,
     pub(super) p50_ms: u64,
-    pub(super) p99_ms: u64,
+    pub(crate) p99_ms: u64,
     pub(super) max_ms: u64,
     pub(super) entries_max: u64,
 }
 
 impl Lags {
-    pub(super) fn of(samples: &[Writers]) -> Self {
+    pub(crate) fn of(samples: &[Writers]) -> Self {
         let mut sorted: Vec<u64> = samples.iter().map(|writers| writers.behind_ms).collect();
         sorted.sort_unstable();
         let at = |part: f64| {
@@ -100,7 +100,7 @@ impl Lags {
         }
     }
 
-    pub(super) fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         format!(
             "{} samples: p50 {} ms, p99 {} ms, max {} ms",
             self.samples, self.p50_ms, self.p99_ms, self.max_ms

@@ -95,6 +95,17 @@ impl Ledger {
             .is_some_and(|sold| sold.load(Ordering::Relaxed))
     }
 
+    /// Whether a buyer of this run holds or owns the seat.
+    pub(crate) fn is_taken(&self, seat: u32) -> bool {
+        self.holders
+            .get(seat as usize)
+            .is_some_and(|holder| holder.load(Ordering::Relaxed) != 0)
+    }
+
+    pub(crate) fn sold_count(&self) -> usize {
+        self.sold.len() - self.unsold.load(Ordering::Relaxed)
+    }
+
     /// From now on buyers see the seat as sold.
     pub(crate) fn mark_sold(&self, seat: u32) {
         if let Some(sold) = self.sold.get(seat as usize)

@@ -34,17 +34,38 @@ const QUANTITIES: [u32; 10] = [1, 1, 2, 2, 2, 2, 3, 3, 4, 4];
 const SOLD_OUT_AT: f64 = 0.95;
 /// The number of random attempts to find adjacent unsold seats, before taking any seat.
 const PICK_ATTEMPTS_MAX: u32 = 12;
+/// Buyers move on to an event's successor when this fraction is sold. Beyond it, adjacent seats become scarce and the request
+/// mix would change.
+const SUCCESSOR_AT: f64 = 2.0 / 3.0;
+/// An on-sale has run out of seats when this fraction of its last event is sold.
+const RUN_OUT_AT: f64 = 0.9;
+
+/// A seating plan, which many events may share.
+#[derive(Debug)]
+struct Hall {
+    labels: Vec<String>,
+    rows: Vec<Range<u32>>,
+    seat_indexes: FixedHashMap<String, u32>,
+}
+
+impl Hall {
+    fn of(map: &SeatMap) -> Arc<Self> {
+        Arc::new(Self {
+            labels: map.labels.clone(),
+            rows: rows(&map.labels),
+            seat_indexes: seat_indexes(&map.labels),
+        })
+    }
+}
 
 /// A sale under way.
 #[derive(Debug)]
 struct Sale {
     event_id: Uuid,
-    labels: Vec<String>,
-    rows: Vec<Range<u32>>,
-    seat_indexes: FixedHashMap<String, u32>,
+    hall: Arc<Hall>,
+    successor: Option<Arc<Sale>>,
     ledger: Ledger,
     limit: u32,
-    start: Instant,
     pacing: SalePace,
     /// Seats to be sold over the run.
     for_sale: u64,
@@ -53,8 +74,8 @@ struct Sale {
 }
 
 impl Sale {
-    fn new(on_sale: EventOnSale, start: Instant, pacing: SalePace) -> Self {
-        let map = on_sale.map;
+    fn new(on_sale: &EventOnSale, hall: Arc<Hall>, pacing: SalePace) -> Self {
+        let map = &on_sale.map;
         let ledger = Ledger::new(map.labels.len());
         for (seat, state) in (0u32..).zip(&map.states) {
             if *state == b's' {
@@ -63,21 +84,43 @@ impl Sale {
         }
         Self {
             event_id: on_sale.event_id,
-            rows: rows(&map.labels),
-            seat_indexes: seat_indexes(&map.labels),
+            hall,
+            successor: None,
             ledger,
             limit: on_sale.limit,
-            start,
             for_sale: (map.count(b'a') as f64 * pacing.share) as u64,
             pacing,
             selling: AtomicU64::new(0),
-            labels: map.labels,
         }
     }
 
+    fn sold_share(&self) -> f64 {
+        self.ledger.sold_count() as f64 / self.hall.labels.len() as f64
+    }
+
+    /// The successor, once it is on sale.
+    fn opened_successor(&self) -> Option<&Arc<Self>> {
+        self.successor
+            .as_ref()
+            .filter(|_| self.sold_share() >= SUCCESSOR_AT)
+    }
+
+    /// This event, and its successors that have gone on sale.
+    fn series(&self) -> impl Iterator<Item = &Self> {
+        std::iter::successors(Some(self), |&sale| sale.opened_successor().map(Arc::as_ref))
+    }
+
+    fn is_successive(&self) -> bool {
+        matches!(self.pacing.payment_mode, PaymentMode::ShopUnpaced(mix) if mix.is_successive)
+    }
+
+    fn looks_taken(&self, seat: u32) -> bool {
+        self.ledger.is_sold(seat) || (self.is_successive() && self.ledger.is_taken(seat))
+    }
+
     /// Whether a buyer may pay for `seats` seats without getting ahead of the pace. If so, they are counted as selling.
-    fn try_reserve(&self, seats: u64) -> bool {
-        let elapsed = self.start.elapsed().as_secs_f64() / self.pacing.over.as_secs_f64();
+    fn try_reserve(&self, start: Instant, seats: u64) -> bool {
+        let elapsed = start.elapsed().as_secs_f64() / self.pacing.over.as_secs_f64();
         let due = (self.for_sale as f64 * elapsed.min(1.0)) as u64;
         self.selling
             .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |selling| {
@@ -94,12 +137,12 @@ impl Sale {
     fn choose(&self, sequence: &mut SeededRng, quantity: u32, chosen: &mut Vec<u32>) {
         for _ in 0..PICK_ATTEMPTS_MAX {
             chosen.clear();
-            let row = sequence.pick(&self.rows);
+            let row = sequence.pick(&self.hall.rows);
             let length = row.end - row.start;
             let quantity = quantity.min(length);
             let first = row.start + sequence.below(u64::from(length - quantity) + 1) as u32;
             chosen.extend(first..first + quantity);
-            if !chosen.iter().any(|seat| self.ledger.is_sold(*seat)) {
+            if !chosen.iter().any(|seat| self.looks_taken(*seat)) {
                 return;
             }
         }
@@ -107,10 +150,10 @@ impl Sale {
             return;
         }
         // Few seats are left, so take any unsold one.
-        let seats = self.labels.len() as u64;
+        let seats = self.hall.labels.len() as u64;
         let from = sequence.below(seats);
         let free = (from..seats).chain(0..from).map(|seat| seat as u32);
-        if let Some(seat) = free.into_iter().find(|seat| !self.ledger.is_sold(*seat)) {
+        if let Some(seat) = free.into_iter().find(|seat| !self.looks_taken(*seat)) {
             chosen.clear();
             chosen.push(seat);
         }
@@ -129,18 +172,24 @@ struct Buyer {
     sale: Arc<Sale>,
     sequence: SeededRng,
     held: Option<ActiveHold>,
+    start: Instant,
+    /// The purchases of the current user.
+    purchases: u32,
 }
 
 impl Buyer {
     async fn run(mut self, mut pace: Pace) {
+        // Otherwise all buyers would hold in one round of the schedule, and all pay or release in the next.
+        if self.sale.is_successive() && self.sequence.below(2) == 0 {
+            self.session.next_due(&mut pace).await;
+        }
         while let Some(due) = self.session.next_due(&mut pace).await {
             match self.held.take() {
                 None => self.hold(due).await,
                 Some(held) => {
                     if self.decides_to_pay(held.seats.len() as u64) {
                         self.pay(due, held).await;
-                        let next_in_line = self.sequence.uuid();
-                        self.session.change_user(next_in_line).await;
+                        self.after_purchase().await;
                     } else {
                         self.release(due, &held).await;
                     }
@@ -152,14 +201,32 @@ impl Buyer {
         }
     }
 
+    async fn after_purchase(&mut self) {
+        self.purchases += 1;
+        let purchases_max = match self.sale.pacing.payment_mode {
+            PaymentMode::ShopUnpaced(mix) => mix.purchases,
+            PaymentMode::Shop | PaymentMode::Provider(_) => 1,
+        };
+        if self.purchases == purchases_max {
+            self.purchases = 0;
+            let next_in_line = self.sequence.uuid();
+            self.session.change_user(next_in_line).await;
+        }
+    }
+
     fn decides_to_pay(&mut self, seats: u64) -> bool {
         match self.sale.pacing.payment_mode {
-            PaymentMode::ShopUnpaced { percent } => self.sequence.below(100) < percent,
-            PaymentMode::Shop | PaymentMode::Provider(_) => self.sale.try_reserve(seats),
+            PaymentMode::ShopUnpaced(mix) => self.sequence.below(100) < mix.paying_percent,
+            PaymentMode::Shop | PaymentMode::Provider(_) => {
+                self.sale.try_reserve(self.start, seats)
+            }
         }
     }
 
     async fn hold(&mut self, due: Instant) {
+        while let Some(successor) = self.sale.opened_successor().cloned() {
+            self.sale = successor;
+        }
         let event_id = self.sale.event_id;
         let quantity = (*self.sequence.pick(&QUANTITIES)).min(self.sale.limit);
         let is_best = self.sequence.below(100) < BEST_AVAILABLE_PERCENT;
@@ -176,7 +243,7 @@ impl Buyer {
                 .await
             {
                 Outcome::Reply(reply) => {
-                    let seat_indexes = &self.sale.seat_indexes;
+                    let seat_indexes = &self.sale.hall.seat_indexes;
                     let seats = reply
                         .seats
                         .iter()
@@ -195,7 +262,7 @@ impl Buyer {
             self.sale.choose(&mut self.sequence, quantity, &mut seats);
             let labels: Vec<&str> = seats
                 .iter()
-                .map(|seat| self.sale.labels[*seat as usize].as_str())
+                .map(|seat| self.sale.hall.labels[*seat as usize].as_str())
                 .collect();
             let request = Request::HoldSeats {
                 event_id,
@@ -240,6 +307,7 @@ impl Buyer {
                     // The check reports a ticket for an unknown seat as missing.
                     let seat = self
                         .sale
+                        .hall
                         .seat_indexes
                         .get(&ticket.seat)
                         .copied()
@@ -264,7 +332,7 @@ impl Buyer {
     async fn check_out(&mut self, due: Instant, held: &ActiveHold, buyers: Option<&Buyers>) {
         let sale = Arc::clone(&self.sale);
         let labels = held.seats.iter();
-        let labels = labels.filter_map(|seat| sale.labels.get(*seat as usize));
+        let labels = labels.filter_map(|seat| sale.hall.labels.get(*seat as usize));
         let buyer_hold = payments::BuyerHold {
             user: self.session.user(),
             hold_id: held.hold_id,
@@ -341,10 +409,28 @@ pub(crate) struct SalePace {
 pub(crate) enum PaymentMode {
     /// The shop takes the payment itself, and confirms the hold.
     Shop,
-    /// Like [`Self::Shop`], but this percentage of holds is paid whatever the tempo, so the request mix is the same at any speed.
-    ShopUnpaced { percent: u64 },
+    /// Like [`Self::Shop`], but a fixed percentage of holds is paid whatever the tempo, so the request mix is the same at any speed.
+    ShopUnpaced(FixedMix),
     /// Through the grid's payment provider, optionally with buyers who do more than pay.
     Provider(Option<Buyers>),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FixedMix {
+    pub(crate) paying_percent: u64,
+    /// A new user takes over a connection after this many purchases; never if 0.
+    pub(crate) purchases: u32,
+    /// Whether events succeed each other. Buyers then also avoid held seats, so that the mix stays the same as an event fills.
+    pub(crate) is_successive: bool,
+}
+
+impl FixedMix {
+    /// The seats that successive events need for this many requests, with a tenth in reserve.
+    pub(crate) fn seats_for(self, requests: f64) -> f64 {
+        let quantity = f64::from(QUANTITIES.iter().sum::<u32>()) / QUANTITIES.len() as f64;
+        let purchases = requests / 2.0 * self.paying_percent as f64 / 100.0;
+        1.1 * purchases * quantity / SUCCESSOR_AT
+    }
 }
 
 /// Running on-sales.
@@ -353,6 +439,7 @@ pub(crate) struct RunningSales {
     pub(crate) recorder: Arc<Recorder>,
     /// When the first request is due.
     pub(crate) start: Instant,
+    /// The first event of each on-sale.
     sales: Vec<Arc<Sale>>,
     tasks: JoinSet<()>,
 }
@@ -374,18 +461,57 @@ impl RunningSales {
         events_on_sale: Vec<EventOnSale>,
         pacing: SalePace,
     ) -> anyhow::Result<Self> {
+        let sales = events_on_sale
+            .into_iter()
+            .map(|on_sale| Arc::new(Sale::new(&on_sale, Hall::of(&on_sale.map), pacing.clone())))
+            .collect();
+        Self::start_buyers(recorder, plan, sales, Duration::ZERO).await
+    }
+
+    /// Starts an on-sale for each list of events, which are sold in turn. All have the seats of `model`. The plan's duration
+    /// includes the warm-up.
+    pub(crate) async fn open_series(
+        plan: &Plan,
+        model: &EventOnSale,
+        series: &[Vec<Uuid>],
+        mix: FixedMix,
+        warm_up: Duration,
+    ) -> anyhow::Result<Self> {
+        let hall = Hall::of(&model.map);
+        let pacing = SalePace {
+            over: plan.duration,
+            share: 1.0,
+            payment_mode: PaymentMode::ShopUnpaced(mix),
+        };
+        let sales = series.iter().filter_map(|event_ids| {
+            let mut successor = None;
+            for &event_id in event_ids.iter().rev() {
+                let sale = Sale::new(model, Arc::clone(&hall), pacing.clone());
+                successor = Some(Arc::new(Sale {
+                    event_id,
+                    successor,
+                    ..sale
+                }));
+            }
+            successor
+        });
+        Self::start_buyers(None, plan, sales.collect(), warm_up).await
+    }
+
+    async fn start_buyers(
+        recorder: Option<Arc<Recorder>>,
+        plan: &Plan,
+        sales: Vec<Arc<Sale>>,
+        warm_up: Duration,
+    ) -> anyhow::Result<Self> {
         // Connecting takes time, so the real recorder starts afterwards.
-        let warm_up = Arc::new(Recorder::new(Instant::now(), plan.duration, 1)?);
-        let sessions = plan.connect(&warm_up).await?;
+        let connecting = Arc::new(Recorder::new(Instant::now(), plan.duration, 1)?);
+        let sessions = plan.connect(&connecting).await?;
         let start = Instant::now() + START_PAUSE;
         let recorder = match recorder {
             Some(shared) => shared,
-            None => Arc::new(Recorder::new(start, plan.duration, events_on_sale.len())?),
+            None => Arc::new(Recorder::new(start + warm_up, plan.duration, sales.len())?),
         };
-        let sales: Vec<Arc<Sale>> = events_on_sale
-            .into_iter()
-            .map(|on_sale| Arc::new(Sale::new(on_sale, start, pacing.clone())))
-            .collect();
         let mut tasks = JoinSet::new();
         for (number, session) in sessions.into_iter().enumerate() {
             let buyer = Buyer {
@@ -393,6 +519,8 @@ impl RunningSales {
                 sale: Arc::clone(&sales[number % sales.len()]),
                 sequence: SeededRng::new(plan.seed.rotate_left(17) ^ (number as u64 + 1)),
                 held: None,
+                start,
+                purchases: 0,
             };
             tasks.spawn(buyer.run(plan.pace(number, start)));
         }
@@ -417,10 +545,28 @@ impl RunningSales {
         Ok(())
     }
 
+    fn opened(&self) -> impl Iterator<Item = &Sale> {
+        self.sales.iter().flat_map(|first| first.series())
+    }
+
+    /// The event that each on-sale is selling now.
+    pub(crate) fn current_events(&self) -> impl Iterator<Item = Uuid> {
+        let current = self.sales.iter().filter_map(|first| first.series().last());
+        current.map(|sale| sale.event_id)
+    }
+
+    pub(crate) fn tickets(&self) -> usize {
+        self.opened().map(|sale| sale.ledger.sold_count()).sum()
+    }
+
+    pub(crate) fn has_run_out(&self) -> bool {
+        self.opened()
+            .any(|sale| sale.successor.is_none() && sale.sold_share() >= RUN_OUT_AT)
+    }
+
     /// The acknowledged writes, by event.
     pub(crate) fn close(&self) -> Vec<(Uuid, AcknowledgedWrites)> {
-        let sales = self.sales.iter();
-        sales
+        self.opened()
             .map(|sale| (sale.event_id, sale.ledger.close()))
             .collect()
     }

@@ -12,7 +12,7 @@ use crate::api::{Api, Money};
 use crate::seat_map::SeatMap;
 
 /// The seat limit per buyer in an "unlimited" copy.
-const UNLIMITED_SEATS: u32 = 1_000_000;
+pub(crate) const UNLIMITED_SEATS: u32 = 1_000_000;
 /// How long a hold lasts in a copy: long enough to be checked afterwards.
 const COPY_HOLD_SECONDS: u64 = 86_400;
 

@@ -27,6 +27,7 @@ use crate::api::Api;
 use crate::draw::{self, WaitingRoomStatus};
 use crate::harness::fault::Fault;
 use crate::harness::http_pool::HttpPool;
+use crate::harness::identity;
 use crate::harness::seeded_rng::SeededRng;
 use crate::output::Output;
 
@@ -142,10 +143,11 @@ impl Crowd {
         let body = body.map_or_else(Bytes::new, |body| body.to_string().into());
         while started.elapsed() < REQUEST_DEADLINE {
             let turn = self.turn.fetch_add(1, Ordering::Relaxed);
+            let (name, value) = identity::header(user);
             let request = Request::builder()
                 .method(method.clone())
                 .uri(path)
-                .header("x-user-id", user.to_string())
+                .header(name, value)
                 .header("idempotency-key", key)
                 .header("content-type", "application/json");
             let attempt = self.pool.request(turn, request, body.clone());

@@ -81,6 +81,7 @@ pub struct Context {
     admin_token_file: Option<PathBuf>,
     token_file: Option<PathBuf>,
     signers: Option<SignerSource>,
+    named_signer: Option<fn(Uuid) -> Option<String>>,
     resolved_database_url: Arc<OnceLock<String>>,
 }
 
@@ -99,6 +100,7 @@ impl Context {
             admin_token_file: global.admin_token_file,
             token_file: global.token_file,
             signers: None,
+            named_signer: None,
             resolved_database_url: Arc::default(),
         }
     }
@@ -120,6 +122,13 @@ impl Context {
     #[must_use]
     pub fn with_signers(mut self, signers: SignerSource) -> Self {
         self.signers = Some(signers);
+        self
+    }
+
+    /// Signs tokens with a key that the user has named, so they may go to a `--url` too.
+    #[must_use]
+    pub fn with_named_signer(mut self, sign: fn(Uuid) -> Option<String>) -> Self {
+        self.named_signer = Some(sign);
         self
     }
 
@@ -201,7 +210,7 @@ impl Context {
             (Some(token), _) => Some(fixed_signer(token)),
             // Like the admin token, the data directory's key is used only for that directory's gateways.
             (None, Some(signer_of)) if self.urls.is_empty() => signer_of(&self.data_dir)?,
-            (None, _) => None,
+            (None, _) => self.named_signer.map(|sign| Box::new(sign) as Signer),
         };
         Ok(api
             .with_admin_token(self.admin_token()?)

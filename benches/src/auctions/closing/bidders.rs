@@ -12,6 +12,7 @@ use uuid::Uuid;
 use super::model::AcceptedBid;
 use crate::api::{Api, Money};
 use crate::auctions::lots::{Bidder, STEP_MINOR, Sale, euros};
+use crate::harness::identity::api_as;
 use crate::harness::seeded_rng::SeededRng;
 
 /// A bidder's initial wallet balance, in cents.
@@ -184,7 +185,7 @@ impl SimulatedBidder {
     pub(super) async fn arrive(api: &Api, sale: &Sale<'_>, user: Uuid) -> anyhow::Result<Self> {
         let transfer = json!({"to": user, "money": euros(WALLET_MINOR)});
         let _: Value = api.post("/v1/wallets/transfer", &transfer, None).await?;
-        let user_api = api.as_user(user);
+        let user_api = api_as(api, user);
         let has_money = poll_until(async || Ok(wallet(&user_api).await?.0 > 0)).await?;
         ensure!(has_money, "a bidder's money does not arrive");
         let mut person = Self {

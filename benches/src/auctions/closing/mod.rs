@@ -27,6 +27,7 @@ use crate::auctions::history::{run_grid, steps_of};
 use crate::auctions::lots::{KEEP_OPEN_LOT, Sale, euros};
 use crate::context::Context;
 use crate::harness::fault::{kill_and_await_recovery, leader_of};
+use crate::harness::identity::api_as;
 use crate::harness::seeded_rng::SeededRng;
 use crate::output::{Output, with_commas};
 use crate::payments::top_up;
@@ -207,7 +208,7 @@ pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<
     }
     let paying = people.iter_mut().zip(&users);
     let paid = try_join_all(
-        paying.map(async |(bidder, user)| bidder.pay(&sale, &api.as_user(*user)).await),
+        paying.map(async |(bidder, user)| bidder.pay(&sale, &api_as(api, *user)).await),
     )
     .await?;
     let consignors_paid = accounts::pay_consignors(&sale).await?;

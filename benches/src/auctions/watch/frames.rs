@@ -1,7 +1,5 @@
 //! A minimal parser for the messages that a watcher receives.
 
-/// A masked pong without a payload.
-pub(super) const PONG: [u8; 6] = [0x8a, 0x80, 0, 0, 0, 0];
 /// The base of all bid amounts, in minor units, so that the first bid is above zero.
 pub(super) const FIRST_AMOUNT: u64 = 1_000;
 /// The start of the response to a successful upgrade.

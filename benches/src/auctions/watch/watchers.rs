@@ -29,6 +29,8 @@ use uuid::Uuid;
 
 use super::frames::{Frames, WatcherMessage};
 use crate::harness::endpoint::{Connection, Endpoint};
+use crate::harness::identity;
+use crate::harness::wire::PONG;
 use crate::output::Output;
 
 /// Watchers that connect from one local address.
@@ -346,10 +348,14 @@ impl Watcher {
                 ("/".to_owned(), text.to_owned())
             }
         };
+        let authorization = identity::user_token(self.user(options))
+            .filter(|_| matches!(options.handshake, Handshake::Gateway | Handshake::Saleroom))
+            .map(|token| format!("authorization: Bearer {token}\r\n"))
+            .unwrap_or_default();
         let request = format!(
             "GET {path} HTTP/1.1\r\nhost: {gateway}\r\nconnection: upgrade\r\n\
              upgrade: websocket\r\nsec-websocket-version: 13\r\n\
-             sec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
+             sec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==\r\n{authorization}\r\n"
         );
         stream.write_all(request.as_bytes()).await?;
         self.frames = Frames::after_upgrade();
@@ -373,12 +379,18 @@ impl Watcher {
         }
     }
 
+    fn user(&self, options: &WorkerOptions) -> Uuid {
+        Uuid::from_u128(
+            (0xf4_u128 << 96) | u128::from(options.local.to_bits()) << 64 | self.number as u128,
+        )
+    }
+
     /// The path of a gateway's WebSocket, and the subscription request.
     fn subscription_request(&self, options: &WorkerOptions) -> (String, String) {
-        let user = Uuid::from_u128(
-            (0xf4_u128 << 96) | u128::from(options.local.to_bits()) << 64 | self.number as u128,
-        );
-        let path = format!("/v1/ws?user_id={user}");
+        let path = match identity::uses_tokens() {
+            true => "/v1/ws".to_owned(),
+            false => format!("/v1/ws?user_id={}", self.user(options)),
+        };
         let from = Some(self.cursor.as_str()).filter(|cursor| !cursor.is_empty());
         if options.handshake == Handshake::Saleroom {
             let subscribe = json!({"type": "subscribe", "id": 1, "topic": "saleroom", "topic_id": options.auction, "from": from});
@@ -448,7 +460,7 @@ impl Watcher {
             match message {
                 WatcherMessage::Ping => {
                     // If the socket cannot take six bytes, the connection is failing anyway.
-                    let _ = stream.try_write(&super::frames::PONG);
+                    let _ = stream.try_write(&PONG);
                 }
                 WatcherMessage::Opened {
                     cursor: at,

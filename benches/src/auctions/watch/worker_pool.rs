@@ -7,6 +7,7 @@ use serde::de::DeserializeOwned;
 use tokio::process::Command;
 
 use super::watchers::{Connected, Resumed, WatcherStats};
+use crate::harness::identity;
 use crate::harness::worker::Worker;
 
 /// The timeout for a worker's reply.
@@ -16,7 +17,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
 pub(super) fn start(arguments: &[String]) -> anyhow::Result<Worker> {
     let program = crate::programs::current_exe()?;
     let mut command = Command::new(program);
-    command.args(crate::tls::arguments());
+    command.args(identity::worker_arguments());
     Worker::start(command.args(arguments).kill_on_drop(true), RESPONSE_TIMEOUT)
 }
 

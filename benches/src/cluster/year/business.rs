@@ -13,6 +13,7 @@ use uuid::Uuid;
 use super::ledger::{Ledger, RowKind};
 use crate::api::{Api, random_uuid};
 use crate::auctions::lots::{billing_party, euros};
+use crate::harness::identity::api_as;
 use crate::payments::submit_payment_page;
 
 /// The seats per row; each party buys a whole row.
@@ -111,7 +112,7 @@ impl<'a> Business<'a> {
         let CreatedId { id } = self.api.post("/v1/events", &event, None).await?;
         let buying = (0..parties).map(async |party| {
             let buyer = self.person(id, party.into());
-            let (api, holds) = (self.api.as_user(buyer), format!("/v1/events/{id}/holds"));
+            let (api, holds) = (api_as(self.api, buyer), format!("/v1/events/{id}/holds"));
             let hold: CreatedId = api
                 .post(&holds, &json!({"quantity": PARTY_SEATS}), None)
                 .await?;
@@ -145,7 +146,7 @@ impl<'a> Business<'a> {
 
     async fn pay(&self, buyer: Uuid, event_id: Uuid, hold_id: Uuid) -> anyhow::Result<()> {
         let (api, hold) = (
-            self.api.as_user(buyer),
+            api_as(self.api, buyer),
             json!({"event_id": event_id, "hold_id": hold_id}),
         );
         let order: Value = api.post("/v1/orders/check-out", &hold, None).await?;
@@ -179,7 +180,7 @@ impl<'a> Business<'a> {
         });
         let CreatedId { id } = self.api.post("/v1/auctions", &lot, None).await?;
         for number in 1..=BIDS_OF_AUCTION {
-            let bidder = self.api.as_user(self.person(id, number));
+            let bidder = api_as(self.api, self.person(id, number));
             let (bids, amount) = (format!("/v1/auctions/{id}/bids"), number.to_string());
             let bid = bidder.post(&bids, &json!({"amount": amount}), None).await?;
             self.ledger.expect(RowKind::Bids, id, &[bid])?;
@@ -208,7 +209,7 @@ impl<'a> Business<'a> {
         let lots: Vec<_> = (1..=LOTS_OF_SALE).map(lot).collect();
         send(self.api, "saleroom/set-lots", json!({"lots": lots})).await?;
         send(self.api, "saleroom/publish", json!({})).await?;
-        let bidder = |number| self.api.as_user(self.person(id, number % BIDDERS_OF_SALE));
+        let bidder = |number| api_as(self.api, self.person(id, number % BIDDERS_OF_SALE));
         let register = async |number| {
             send(
                 &bidder(number),
@@ -261,7 +262,7 @@ impl<'a> Business<'a> {
             "I cannot find my tickets. ".repeat(10)
         );
         let (client, question) = (
-            self.api.as_user(self.person(reference, 0)),
+            api_as(self.api, self.person(reference, 0)),
             json!({"subject": "My tickets", "text": text}),
         );
         let CreatedId { id } = client.post("/v1/requests/file", &question, None).await?;

@@ -11,6 +11,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::api::Api;
+use crate::harness::identity::api_as;
 
 const READS_IN_FLIGHT_MAX: usize = 16;
 
@@ -45,7 +46,7 @@ impl RowKind {
             Self::Tickets => return api.list(&format!("/v1/events/{id}/tickets")).await,
             Self::Bids => return api.list(&format!("/v1/auctions/{id}/bids")).await,
             Self::Orders => (
-                api.as_user(id)
+                api_as(api, id)
                     .get("/v1/me/archive/orders?limit=1000")
                     .await?,
                 "orders",

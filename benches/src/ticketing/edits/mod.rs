@@ -25,6 +25,7 @@ use tokio::process::Command;
 use uuid::Uuid;
 
 use crate::api::Api;
+use crate::harness::identity;
 use crate::harness::worker::Worker;
 use crate::output::Output;
 use crate::payments::Provider;
@@ -63,7 +64,7 @@ impl EditsPlan {
         let processes = self.buyers.div_ceil(VISITORS_PER_PROCESS_MAX);
         let start = |first| {
             let mut command = Command::new(&program);
-            command.args(crate::tls::arguments());
+            command.args(identity::worker_arguments());
             command.args([
                 "visitors".to_owned(),
                 format!("--gateways={}", self.gateways.join(",")),

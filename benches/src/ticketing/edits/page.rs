@@ -14,6 +14,7 @@ use uuid::Uuid;
 
 use super::hall::{EventVersion, Layout};
 use crate::harness::http_pool::HttpPool;
+use crate::harness::identity;
 use crate::harness::session::GatewayAddresses;
 
 /// Connections that a process opens at a time.
@@ -62,7 +63,8 @@ impl Site {
     async fn layout(&self, turn: usize, user: Uuid, version: u32) -> Option<Layout> {
         let _turn = self.fetching.acquire().await.ok()?;
         let path = format!("/v1/events/{}/layout?version={version}", self.event_id);
-        let request = hyper::Request::get(path).header("x-user-id", user.to_string());
+        let (name, value) = identity::header(user);
+        let request = hyper::Request::get(path).header(name, value);
         let (_, body) = self.http.request(turn, request, Bytes::new()).await.ok()?;
         serde_json::from_slice(&body).ok()
     }
