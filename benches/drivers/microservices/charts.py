@@ -6,6 +6,7 @@ import math
 from html import escape
 
 WIDTH = 760
+TIMELINE_HEIGHT = 220
 # Distinguishable with colour blindness.
 SIDE_COLOURS = ("#0072b2", "#d55e00")
 PART_COLOURS = ("#009e73", "#56b4e9", "#e69f00", "#cc79a7")
@@ -45,18 +46,24 @@ def ticks(largest: float) -> list[int]:
 
 def timeline(title: str, series: dict[str, Points]) -> str:
     """Each point is a time in seconds and a value."""
-    left, right, top, bottom = 62, WIDTH - 24, 58, 190
+    left, right, top, bottom = 62, WIDTH - 24, 58, TIMELINE_HEIGHT - 30
     times, values = (ticks(max(point[axis] for own in series.values() for point in own)) for axis in (0, 1))
     per_second, per_value = (right - left) / times[-1], (bottom - top) / values[-1]
     shapes = [text(left + time * per_second, bottom + 18, f"{time} s", "middle") for time in times]
     for value in values:
         y = bottom - value * per_value
         shapes += [box(left, y, right - left, 1, GRID_COLOUR), text(left - 6, y + 4, f"{value:,}", "end")]
-    colours = dict(zip(series, SIDE_COLOURS, strict=True))
+    colours = dict(zip(series, SIDE_COLOURS[: len(series)], strict=True))
     for name, own in series.items():
         points = " ".join(f"{left + time * per_second:.0f},{bottom - value * per_value:.0f}" for time, value in own)
         shapes.append(f'<polyline points="{points}" fill="none" stroke="{colours[name]}" stroke-width="2"/>')
-    return document(title, bottom + 30, colours, shapes)
+    return document(title, TIMELINE_HEIGHT, colours, shapes)
+
+
+def column(timelines: list[str]) -> str:
+    """One picture with the timelines below each other."""
+    shapes = [f'<g transform="translate(0 {row * TIMELINE_HEIGHT})">{one}</g>' for row, one in enumerate(timelines)]
+    return document("", len(timelines) * TIMELINE_HEIGHT, {}, shapes)
 
 
 def stacked_bars(title: str, bars: dict[str, dict[str, float]]) -> str:

@@ -54,7 +54,8 @@ def await_quiet(sides: list[Side]) -> None:
     say("the servers are still busy, which may slow down the next run")
 
 
-def measure(sides: list[Side], options: Namespace) -> None:
+def measure(sides: list[Side], options: Namespace) -> dict[str, Runs]:
+    found = {}
     for side in sides:
         side.run(Work("load", 16, LOAD_S_MAX, 1, None), 50)
     for batch, workload in product(options.batches, options.workloads):
@@ -66,10 +67,13 @@ def measure(sides: list[Side], options: Namespace) -> None:
             for side in chosen[::-1] if number % 2 else chosen:
                 await_quiet(sides)
                 runs[side.name].append(side.run(work, batch))
-        print(f"\n{comparison_text(f'{workload}, batches of {batch}', runs)}\n")
+        title = f"{workload}, batches of {batch}"
+        print(f"\n{comparison_text(title, runs)}\n")
+        found[title] = runs
+    return found
 
 
-def compare_rates(directory: Path, options: Namespace) -> None:
+def compare_rates(directory: Path, options: Namespace) -> dict[str, Runs]:
     with (
         running_grid(os.environ["GRID"], directory, options.partitions, has_database=False) as grid,
         running_etcd(os.environ["ETCD"], directory) as (etcd_ports, etcd_pids),
@@ -85,4 +89,4 @@ def compare_rates(directory: Path, options: Namespace) -> None:
             Side(default.name, [*ycsb, f"--redis=127.0.0.1:{default.ports[0]}"], default.pids),
         ]
         print(f"{options.records:,} records, {options.connections} connections; each operation counts as a request")
-        measure(sides, options)
+        return measure(sides, options)

@@ -1,0 +1,131 @@
+"""The command line of benches/write-performance-page."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import resource
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+from compare_spaces import positive
+from results import say
+
+from .deployment import generator
+from .goals import goals_text
+from .page import PAGE, write_page
+from .parts import MODERATE, PARTS, PEER_ROUNDS_MAX, configured
+from .sale import Sale, costs_text, run_sale
+from .store import OURS, read_results
+
+PROFILES = ("release", "dist")
+MODES = {"run": "only one sale on GRID, with its costs by thread", "page": "only write the page from stored results"}
+
+
+def command_line() -> argparse.ArgumentParser:
+    helps = {name: " ".join([part.help, *(f"${one}" for one in part.programs)]) for name, part in PARTS.items()} | MODES
+    parser = argparse.ArgumentParser(
+        prog="benches/write-performance-page",
+        description=f"Measures the build $GRID, prints its figures beside the goals, and writes\n{PAGE}.",
+        epilog="\n".join(["parts:", *(f"  {name:15}{text}" for name, text in helps.items())]),
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    add = parser.add_argument
+    add("parts", nargs="*", metavar="PART", help="[all whose programs exist]")
+    add("--profile", choices=PROFILES, help="of GRID and BEFORE [the name of GRID's folder]")
+    add("--results", type=Path, default=Path("target/performance"), metavar="DIR", help="[%(default)s]")
+    add("--again", action="store_true", help="measure the parts again although they have results")
+    add("--no-page", action="store_true", help="leave the page as it is")
+    add("--attach", metavar="COMMAND", help="`run` starts it after the warm-up, with $NODES, $POSTMASTER and $DATA")
+    add("--minutes", type=float, default=10, metavar="N", help="of `confirm` [%(default)s]")
+    for name, default, text in (
+        ("pairs", 5, f"runs of each side; the last three parts make at most {PEER_ROUNDS_MAX}"),
+        ("seconds", None, "of each run in a pair [2 to 60, by part]"),
+        ("probe-seconds", 20, "of each probe in a search"),
+        ("guess", 5000, "the first rate of `search`"),
+        ("before-guess", 3000, "the first rate of `search-before`"),
+        ("rate", None, "of `run` [saturated]; of `confirm` and `sustained` [from the search]"),
+        ("before-rate", None, "the baseline's rate in `sustained` [from its search]"),
+        ("moderate-rate", MODERATE.rate, "of `one-sale` and `hundred-sales`"),
+        ("buyers", 20_000, "of `crowd`"),
+    ):
+        add(f"--{name}", type=positive, default=default, metavar="N", help=f"{text} [{default}]" if default else text)
+    add = parser.add_argument_group("changes to the sales' scenarios, which the page describes").add_argument
+    add("--events", type=positive, metavar="N", help="simultaneous on-sales")
+    add("--connections", type=positive, metavar="N")
+    add("--watchers", type=int, metavar="N", help="subscribers of the seat maps")
+    add("--purchases", type=int, metavar="N", help="until a new buyer connects; 0 keeps connections open")
+    add("--paying", type=int, metavar="PERCENT", help="of holds")
+    add("--warm-up", type=int, metavar="SECONDS")
+    add("--plain", dest="secure", action="store_const", const=False, help="without tokens, TLS and quotas")
+    add("--database", action=argparse.BooleanOptionalAction, help="for `run` and `security`")
+    add("--check", action="store_const", const=True, help="read all tickets back from the grid")
+    return parser
+
+
+def arguments() -> argparse.Namespace:
+    parser = command_line()
+    options = parser.parse_intermixed_args()
+    if options.parts == ["page"]:
+        options.parts = []
+        return options
+    for program in (os.environ[OURS], generator()):
+        if not os.access(program, os.X_OK):
+            parser.error(f"there is no {program}: cargo build --release -p grid-cli -p benches, or set GRID")
+    if options.parts == ["run"]:
+        return options
+    if options.attach:
+        parser.error("--attach would distort stored results: use it with `run`")
+    options.profile = options.profile or Path(os.environ[OURS]).parent.name
+    if options.profile not in PROFILES:
+        parser.error("the folder of GRID does not name its profile: add --profile")
+    named, options.parts = options.parts, []
+    for name in named or PARTS:
+        if name not in PARTS:
+            parser.error(f"{name} is not a part: choose from {', '.join(PARTS)}; or give `run` or `page` alone")
+        missing = " and ".join(one for one in PARTS[name].programs if not shutil.which(os.environ.get(one, "")))
+        if not missing:
+            options.parts.append(name)
+        elif named:
+            parser.error(f"{name} lacks a program: set {missing}")
+        else:
+            say(f"{name} is left out, because it lacks a program: set {missing}")
+    return options
+
+
+def main() -> None:
+    options = arguments()
+    _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
+    if options.parts == ["run"]:
+        sale = configured(Sale(seconds=MODERATE.seconds), options)
+        print(costs_text(run_sale(os.environ[OURS], sale, attach=options.attach)))
+        return
+    problems = []
+    for name in options.parts:
+        say(name)
+        options.current = name
+        try:
+            PARTS[name].measure(options)
+        except (SystemExit, subprocess.SubprocessError, OSError) as error:
+            say(str(error))
+            problems.append(f"{name} failed: see above, and run it again")
+    results, conflicts = read_results(options.results)
+    print(goals_text(results))
+    if conflicts:
+        problems += [*conflicts, "the page is not written from mixed results: measure these again, or delete them"]
+    elif not results:
+        problems.append(f"the page is not written, because {options.results} has no results: measure a part")
+    elif not options.no_page:
+        write_page(results)
+        say(f"wrote {PAGE}")
+    sys.exit("\n".join(problems) or None)
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except KeyboardInterrupt:
+        sys.exit("interrupted: the same command without --again continues after the last complete run")

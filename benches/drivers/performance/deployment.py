@@ -1,0 +1,127 @@
+"""A private grid with the settings of a deployment: tokens, TLS, rate limits, quotas and PostgreSQL."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any
+from urllib.request import Request
+
+from grid_servers import CATCH_UP_TIMEOUT_S, NODES, START_TIMEOUT_S, Grid
+from microservices.client import WITHOUT_PROXY
+from microservices.postgres import psql
+from microservices.stack import scratch_directory
+from runs import ended
+
+POLL_INTERVAL_S = 0.2
+SETTINGS = """
+[gateway.identity]
+mode = "token"
+# A cashier's token would bypass the buyers' quotas.
+buyers_may_confirm = true
+
+[gateway.edge]
+exempt = []
+
+[gateway.tls]
+listen = "127.0.0.1:0"
+certificate_file = "{directory}/gateway.crt"
+key_file = "{directory}/gateway.key"
+"""
+CREATE_CERTIFICATE = (
+    "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost -keyout gateway.key "
+    "-out gateway.crt -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE"
+)
+
+
+def generator() -> str:
+    return str(Path(os.environ["GRID"]).resolve().with_name("grid-load"))
+
+
+def fetch(request: Request) -> str:
+    with WITHOUT_PROXY.open(request, timeout=START_TIMEOUT_S) as response:
+        return str(response.read().decode())
+
+
+class Deployment:
+    def __init__(self, program: str, data: Path, tls_urls: list[str], has_database: bool) -> None:
+        self.grid = Grid(program, data, has_database)
+        self.data, self._tls_urls = data, tls_urls
+        self.nodes = self.grid.nodes()
+        self._described = json.loads((data / "grid.json").read_text())
+        self.plain_url = f"http://127.0.0.1:{self._described['nodes'][0]['gateway_port']}"
+        pid_file = data / "postgres/data/postmaster.pid"
+        if has_database and not pid_file.exists():
+            raise SystemExit("the grid has started no PostgreSQL server: apt-get install postgresql")
+        self.postmaster = int(pid_file.read_text().split()[0]) if has_database else None
+
+    def load_command(self, *words: str) -> list[str]:
+        command = [generator(), "--json", f"--data-dir={self.data}"]
+        if not self._tls_urls:
+            return [*command, *words]
+        command += [f"--url={','.join(self._tls_urls)}", f"--ca-file={self.data.parent}/gateway.crt"]
+        command += [f"--admin-token-file={self.data}/admin.token"]
+        return [*command, *words, f"--identity-key={self.data}/identity.key"]
+
+    def metrics(self, *names: str) -> list[float]:
+        """The sums over all nodes and labels."""
+        text = "\n".join(map(fetch, self.grid.metrics_requests()))
+        return [sum(map(float, re.findall(rf"^{name}\b.* (\S+)$", text, re.MULTILINE))) for name in names]
+
+    def sql_totals(self) -> dict[str, float]:
+        url = json.loads((self.data / "grid.json").read_text())["database_url"]
+        [[wal_bytes]] = psql(url, "SELECT pg_current_wal_insert_lsn() - '0/0'")
+        rows, transactions = self.metrics("pump_flush_rows_sum", "pump_flush_rows_count")
+        return {"wal_bytes": float(wal_bytes), "rows": rows, "transactions": transactions}
+
+    def await_sql(self) -> None:
+        """Polls a node, because the session of `grid pump status` would add to PostgreSQL's processor time."""
+        request = Request(f"{self.plain_url}/admin/v1/status", headers=dict(self.grid.metrics_requests()[0].headers))
+        deadline, idle_polls = time.monotonic() + CATCH_UP_TIMEOUT_S, 0
+        while time.monotonic() < deadline:
+            statuses = [node.get("status") or {} for node in json.loads(fetch(request))["nodes"]]
+            pumps = [status.get("attached", {}).get("pump") or {} for status in statuses]
+            lags = [writer["behind_ms"] for pump in pumps for writer in pump.get("writers", []) if writer["active"]]
+            idle_polls = idle_polls + 1 if lags == [0] * self._described["partitions"] else 0
+            # A writer with a backlog can report no lag between a commit and its next read.
+            if idle_polls > 1:
+                return
+            time.sleep(POLL_INTERVAL_S)
+        raise SystemExit(f"SQL has not caught up in {CATCH_UP_TIMEOUT_S} s: try a lower rate")
+
+
+def ready_document(up: subprocess.Popen[str], output: Path, log: Path) -> Any:
+    deadline = time.monotonic() + START_TIMEOUT_S
+    while up.poll() is None and time.monotonic() < deadline:
+        with suppress(json.JSONDecodeError):
+            document, _ = json.JSONDecoder().raw_decode(output.read_text())
+            if "tls_gateways" in document:
+                return document
+        time.sleep(POLL_INTERVAL_S)
+    raise SystemExit(f"the grid does not start:\n{output.read_text()}{log.read_text()}")
+
+
+@contextmanager
+def deployed(program: str, *options: str, is_secure: bool = True, has_database: bool = True) -> Iterator[Deployment]:
+    """Starts a new grid with further `options` for `grid up`, and stops it."""
+    with scratch_directory() as directory:
+        data, output, log = directory / "grid", directory / "ready.json", directory / "grid.log"
+        command = [program, "--json", f"--data-dir={data}", "up", f"--nodes={NODES}", "--port=0", *options]
+        command += [] if has_database else ["--no-database"]
+        if is_secure:
+            subprocess.run(CREATE_CERTIFICATE.split(), cwd=directory, check=True, capture_output=True)
+            (directory / "spacegrid.toml").write_text(SETTINGS.format(directory=directory))
+            command += ["--tls", f"--config={directory}/spacegrid.toml"]
+        with output.open("w") as stdout, log.open("w") as stderr:
+            up = subprocess.Popen(command, stdout=stdout, stderr=stderr, process_group=0, text=True)
+        with ended(up):
+            deployment = Deployment(program, data, ready_document(up, output, log)["tls_gateways"], has_database)
+            if has_database:
+                deployment.await_sql()
+            yield deployment

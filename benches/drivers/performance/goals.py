@@ -1,0 +1,124 @@
+"""The figures that have a goal, and whether they meet it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from math import inf
+from statistics import linear_regression, median
+from typing import Any
+
+from microservices.sections import at
+from tables import table
+
+from .store import BEFORE, DIST, OURS, Results
+
+# The commit to which the goals refer.
+BASELINE = "ad812fe"
+CONFIRMATION_S = 600
+RATE_GOAL_PER_S = 10_000
+P50, P99 = "figures.latency.p50_ms", "figures.latency.p99_ms"
+
+
+@dataclass(frozen=True)
+class Goal:
+    """A bound for the median ratio of two sides."""
+
+    title: str
+    part: str
+    figure: str
+    least: float = 0
+    most: float = inf
+    sides: tuple[str, str] = (OURS, BEFORE)
+
+
+MODERATE_PARTS = ("one-sale", "hundred-sales")
+GOALS = [
+    Goal("successful requests/s", "sustained", "succeeded_per_s", least=1.5),
+    *(Goal("pump and PostgreSQL, µs", part, "sql.total_us", most=0.6) for part in ("sustained", *MODERATE_PARTS)),
+    *(Goal("nodes, µs", part, "nodes_us", most=0.6) for part in MODERATE_PARTS),
+    *(Goal("p50, ms", part, P50, most=1) for part in MODERATE_PARTS),
+    Goal("requests/s beside plain", "security", "succeeded_per_s", least=0.85, sides=(OURS, "plain")),
+    *(Goal(f"{kind}s/s", "saturated", f"{kind}.requests_per_s", least=1) for kind in ("hold", "bid")),
+    *(
+        Goal(f"{kind}s/s beside Redis", part, f"{kind}.requests_per_s", least=1, sides=(side, "everysec"))
+        for part, side in (("saturated", OURS), ("dist", DIST))
+        for kind in ("hold", "bid")
+    ),
+]
+
+
+def ratio(ours: list[Any], theirs: list[Any], figure: str) -> float:
+    """The median of the pairs' ratios."""
+    pairs = zip(map(at(figure), ours), map(at(figure), theirs), strict=True)
+    return median(one / other if other else inf for one, other in pairs)
+
+
+def is_cut_short(run: Any) -> bool:
+    return bool(run.get("gave_up") or run.get("ran_out_of_seats"))
+
+
+def goal_row(goal: Goal, results: Results) -> list[str]:
+    title, bound = f"{goal.part}: {goal.title}", f"≥ {goal.least}" if goal.least else f"≤ {goal.most}"
+    if goal.part not in results:
+        return [title, "", "", "", bound, "", "not measured"]
+    ours, theirs = (results[goal.part]["runs"][side] for side in goal.sides)
+    found = ratio(ours, theirs, goal.figure)
+    verdict = "met" if goal.least <= found <= goal.most else "MISSED"
+    if goal.part == "sustained":
+        passed = [sum(run["sustained"] for run in own) for own in (ours, theirs)]
+        verdict = verdict if 2 * min(passed) > len(ours) else "OPEN: lower --rate or --before-rate"
+        verdict += f" ({passed[0]} and {passed[1]} runs sustained)"
+    elif any(is_cut_short(run) or run.get("figures", {}).get("failed") for run in ours + theirs):
+        verdict = "OPEN: a run ended early or had failed requests"
+    medians = [f"{median(map(at(goal.figure), own)):,.1f}" for own in (ours, theirs)]
+    return [title, *medians, f"{found:.2f}", bound, str(len(ours)), verdict]
+
+
+def confirmation_text(run: Any) -> str:
+    figures = run["figures"]
+    return (
+        f"The grid {'sustained' if run['sustained'] else '**did not sustain**'} "
+        f"**{run['succeeded_per_s']:,.0f} successful requests/s** in a run of {figures['seconds'] / 60:.1f} minutes. "
+        f"Latency was {at(P50)(run):,.1f} ms at p50 and {at(P99)(run):,.0f} ms at p99, SQL was "
+        f"{run['sql_lag']['p99_ms'] / 1000:.2f} s behind at p99, and {figures['failed']:,} requests failed."
+    )
+
+
+def memory_text(run: Any) -> str:
+    samples = run["memory_mb"]
+    times, sizes = zip(*samples[-max(2, len(samples) // 4) :], strict=True)
+    text = (
+        f"The largest node went from {samples[0][1]:,.0f} to {sizes[-1]:,.0f} MB while {run['tickets']:,} tickets were "
+        f"sold, which stay in memory. Its trend in the last quarter of the run was "
+        f"{60 * linear_regression(times, sizes).slope:+,.1f} MB a minute."
+    )
+    counts = [f"{count:,.0f} after {at_s:.0f} s" for at_s, count in run["idempotency_records"][-3:]]
+    return f"{text} A node's idempotency records numbered {', '.join(counts)}." if counts else text
+
+
+def crowd_text(run: Any) -> str:
+    crowd = run["at_once"]
+    return (
+        f"{crowd['people']:,} buyers connected in {crowd['connected_in_s']:.1f} s, with "
+        f"{crowd['connection_retries']:,} retries, and {crowd['without_tickets']:,} were left without tickets. "
+        f"The run's checks, which reconcile the provider, the grid and SQL, {'passed' if run['ok'] else '**failed**'}."
+    )
+
+
+def goals_text(results: Results) -> str:
+    header = ["figure", "this build", "other", "ratio", "goal", "pairs", ""]
+    lines = [table(header, [goal_row(goal, results) for goal in GOALS], left=(0, 6))]
+    if "confirm" in results:
+        [run], sale = results["confirm"]["runs"][OURS], results["confirm"]["settings"][OURS]
+        counts = run["sustained"] and sale["seconds"] >= CONFIRMATION_S
+        checks = {f"{RATE_GOAL_PER_S:,} requests/s": run["succeeded_per_s"] >= RATE_GOAL_PER_S}
+        if "sustained" in results:
+            paired = results["sustained"]["settings"][OURS]
+            is_same_scenario = paired | {name: sale[name] for name in ("rate", "seconds", "check")} == sale
+            checks["the pairs' rate and scenario"] = is_same_scenario and sale["rate"] >= paired["rate"]
+        lines += [confirmation_text(run), memory_text(run)]
+        lines += [f"ten minutes at {name}: {'met' if counts and ok else 'MISSED'}" for name, ok in checks.items()]
+    if "crowd" in results:
+        lines.append(crowd_text(results["crowd"]["runs"][OURS][0]))
+    lines += [f"{name}: not measured" for name in ("confirm", "crowd") if name not in results]
+    return "\n".join(lines).replace("**", "")

@@ -1,0 +1,233 @@
+"""The measurements, each of which can run alone."""
+
+from __future__ import annotations
+
+import json
+import math
+import os
+import re
+import shutil
+import subprocess
+import sys
+from argparse import Namespace
+from collections.abc import Callable, Iterable
+from dataclasses import asdict, dataclass, fields, replace
+from functools import partial
+from typing import Any
+
+from gateways import VENUE
+from grid_servers import Grid
+from microservices.stack import scratch_directory
+from redis_servers import Redis, running_redis
+from results import say
+from runs import Work
+from tables import figures_of
+from ycsb_rates import compare_rates
+
+from .deployment import deployed
+from .sale import SET_UP_TIMEOUT_S, Sale, run_sale
+from .store import BEFORE, DIST, OURS, Record, origin
+
+SEARCHES = {OURS: "search", BEFORE: "search-before"}
+SEARCH_STEP = 1.25
+SEARCH_RESOLUTION = 1.07
+SEARCH_RATE_MIN = 100
+# A short probe passes although a backlog is growing slowly, so longer runs take this share of its rate.
+PROBE_SHARE = 0.95
+MODERATE = Sale(rate=2000, seconds=10, warm_up=2, connections=1000, watchers=0, purchases=0)
+OPEN_CONNECTIONS = replace(MODERATE, rate=0, seconds=5, database=False)
+SHORT_RUN_S = 3
+PEER_ROUNDS_MAX = 3
+CROWD_WITHIN_S = 10
+PAYMENT_FAULTS = "declines late repeats fails slow-banks pending failed foreign disputes nonsense returns"
+
+
+def configured(sale: Sale, options: Namespace, **fixed: Any) -> Sale:
+    """The command line overrides the scenario, except for the fields that define the part."""
+    given = {field.name: value for field in fields(Sale) if (value := getattr(options, field.name)) is not None}
+    return replace(sale, **(given | fixed))
+
+
+def record(name: str, options: Namespace, sides: Iterable[str], settings: dict[str, Any]) -> Record:
+    again = options.again and name == options.current
+    return Record(options.results / f"{name}.json", origin(sides, options.profile), settings, again)
+
+
+def versions(*variables: str) -> dict[str, str]:
+    outputs = {name: subprocess.check_output([os.environ[name], "--version"], text=True) for name in variables}
+    return {name: re.findall(r"\d+\.\d+\.\d+", output)[0] for name, output in outputs.items()}
+
+
+def bounds(probes: list[Any]) -> tuple[float, float]:
+    """The highest rate that passed, and the lowest that failed."""
+    return (
+        max((probe["rate"] for probe in probes if probe["sustained"]), default=0),
+        min((probe["rate"] for probe in probes if not probe["sustained"]), default=math.inf),
+    )
+
+
+def next_rate(probes: list[Any], guess: int) -> int | None:
+    """Takes growing steps away from the guess until the outcome changes, and then bisects."""
+    passed, failed = bounds(probes)
+    if not probes:
+        return guess
+    if failed <= passed * SEARCH_RESOLUTION:
+        return None
+    if passed and failed < math.inf:
+        return round(math.sqrt(passed * failed))
+    step = SEARCH_STEP ** min(len(probes), 2)
+    return round(passed * step if passed else failed / step)
+
+
+def search(side: str, options: Namespace) -> int:
+    sale = configured(Sale(), options, rate=0, seconds=options.probe_seconds, database=True, check=False)
+    stored = record(SEARCHES[side], options, [side], asdict(sale))
+    probes = stored.runs.setdefault(side, [])
+    while rate := next_rate(probes, options.guess if side == OURS else options.before_guess):
+        if rate < SEARCH_RATE_MIN:
+            raise SystemExit(f"{side} sustains no rate: fix the cause that the probes report, and search with --again")
+        say(f"  probing {side} at {rate:,} requests/s")
+        stored.add(side, run_sale(os.environ[side], replace(sale, rate=rate), is_probe=True) | {"rate": rate})
+    passed, failed = bounds(probes)
+    rate = int(round(PROBE_SHARE * passed, -1))
+    say(f"  {side} passed {passed:,} and failed {failed:,} requests/s; longer runs take {rate:,}")
+    return rate
+
+
+def sales_in_pairs(options: Namespace, sales: dict[str, Sale], pairs: int) -> None:
+    builds = {side: BEFORE if side == BEFORE else OURS for side in sales}
+    stored = record(options.current, options, builds.values(), {side: asdict(sale) for side, sale in sales.items()})
+    stored.alternate({side: partial(run_sale, os.environ[builds[side]], sales[side]) for side in sales}, pairs)
+
+
+def sustained(options: Namespace) -> None:
+    rates = {OURS: options.rate or search(OURS, options), BEFORE: options.before_rate or search(BEFORE, options)}
+    sales = {side: configured(Sale(), options, rate=rate, database=True) for side, rate in rates.items()}
+    sales_in_pairs(options, sales, options.pairs)
+
+
+def confirm(options: Namespace) -> None:
+    rate, seconds = options.rate or search(OURS, options), math.ceil(60 * options.minutes)
+    sales_in_pairs(options, {OURS: configured(Sale(), options, rate=rate, seconds=seconds, database=True)}, 1)
+
+
+def moderate(events: int, options: Namespace) -> None:
+    sale = configured(MODERATE, options, rate=options.moderate_rate, events=events, database=True)
+    sales_in_pairs(options, {OURS: sale, BEFORE: sale}, options.pairs)
+
+
+def security(options: Namespace) -> None:
+    sale = configured(OPEN_CONNECTIONS, options, rate=0, purchases=0, secure=True)
+    sales_in_pairs(options, {OURS: sale, "plain": replace(sale, secure=False)}, options.pairs)
+
+
+def crowd(options: Namespace) -> None:
+    def run() -> Any:
+        with deployed(os.environ[OURS], "--demo", "--demo-pictures=0") as deployment:
+            event = deployment.grid.gateways.said("import", "venue", VENUE)["event_id"]
+            words = [f"--event={event}", f"--buyers={options.buyers}", f"--webhook-gateway={deployment.plain_url}"]
+            words += [f"--connect-within={CROWD_WITHIN_S}s", f"--at-once={CROWD_WITHIN_S}s"]
+            command = deployment.load_command("payments", *words, *(f"--{name}=0" for name in PAYMENT_FAULTS.split()))
+            done = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False, timeout=SET_UP_TIMEOUT_S)
+        # A failed check still has a report, which the page shows.
+        if '"at_once"' not in done.stdout:
+            raise SystemExit(f"this ended with {done.returncode}: {' '.join(command)}\n{done.stdout}")
+        return json.loads(done.stdout)
+
+    record("crowd", options, [OURS], {"buyers": options.buyers}).alternate({OURS: run}, 1)
+
+
+def saturated(builds: list[str], options: Namespace) -> None:
+    """The builds and Redis share each round, so that one run of a build serves all its comparisons."""
+    seconds, connections = options.seconds or SHORT_RUN_S, options.connections or MODERATE.connections
+
+    def load(servers: Grid | Redis) -> dict[str, Any]:
+        runs = {}
+        for kind in ("hold", "bid"):
+            servers.load(Work(kind, connections, 1, 1, None))
+            runs[kind] = asdict(servers.load(Work(kind, connections, seconds, 1, None)))
+            say(f"    {runs[kind]['requests_per_s']:,.0f} {kind}s/s, {runs[kind]['servers_us']:.1f} µs")
+        return runs
+
+    def on_grid(build: str) -> Any:
+        with deployed(os.environ[build], is_secure=False, has_database=False) as deployment:
+            return load(Grid(os.environ[OURS], deployment.data, has_database=False))
+
+    def on_redis(appendfsync: str) -> Any:
+        with scratch_directory() as directory, running_redis(os.environ["REDIS"], directory) as settings:
+            return load(next(redis for redis in settings if redis.appendfsync == appendfsync))
+
+    sides: dict[str, Callable[[], Any]] = {build: partial(on_grid, build) for build in builds}
+    sides |= {appendfsync: partial(on_redis, appendfsync) for appendfsync in ("everysec", "always")}
+    settings = {"seconds": seconds, "connections": connections, "versions": versions("REDIS")}
+    record(options.current, options, builds, settings).alternate(sides, options.pairs)
+
+
+def same_sale(options: Namespace) -> None:
+    stores = {"REDIS": "redis-sale"} | ({"TARANTOOL": "tarantool"} if shutil.which(os.environ["TARANTOOL"]) else {})
+    if "TARANTOOL" not in stores:
+        say("  Tarantool is left out: apt-get install tarantool")
+    settings = {"pairs": min(options.pairs, PEER_ROUNDS_MAX), "seconds": options.seconds or SHORT_RUN_S}
+    command = [sys.executable, "benches/drivers/writes/compare.py", "--json", "--no-layers", "--work=hold,sale"]
+    command += [f"--sides={','.join(stores.values())}", *(f"--{name}={value}" for name, value in settings.items())]
+    stored = record("same-sale", options, [OURS], {**settings, "versions": versions(*stores, "BUN")})
+    stored.alternate({OURS: lambda: json.loads(subprocess.check_output(command, env=os.environ | {BEFORE: ""}))}, 1)
+
+
+def spaces(options: Namespace) -> None:
+    settings = {"rounds": min(options.pairs, PEER_ROUNDS_MAX), "seconds": options.seconds or 2}
+    settings |= {"workloads": "ABC", "batches": [1, 16], "connections": 256, "records": 50_000, "partitions": None}
+
+    def run() -> Any:
+        with scratch_directory() as directory:
+            found = compare_rates(directory, Namespace(**settings))
+        return {title: {side: figures_of(own) for side, own in runs.items()} for title, runs in found.items()}
+
+    record("spaces", options, [OURS], {**settings, "versions": versions("REDIS", "ETCD")}).alternate({OURS: run}, 1)
+
+
+def unit_figures(build: str, part: str, settings: dict[str, int]) -> dict[str, list[float]]:
+    with deployed(os.environ[build], is_secure=False, has_database=False) as deployment:
+        deployment.grid.gateways.said("import", "venue", VENUE)
+        words = [f"--part={part}", f"--rounds={settings['rounds']}", f"--duration={settings['seconds']}s"]
+        command = deployment.load_command("units", *words, f"--connections={settings['connections']}")
+        report = json.loads(subprocess.check_output(command, timeout=SET_UP_TIMEOUT_S))
+    return {figure["name"]: figure["rounds"] for figure in report["figures"]}
+
+
+def http(options: Namespace) -> None:
+    settings = {"rounds": 1, "seconds": options.seconds or SHORT_RUN_S, "connections": options.connections or 200}
+    stored = record("http", options, [OURS, BEFORE], settings)
+    stored.alternate({side: partial(unit_figures, side, "http", settings) for side in (OURS, BEFORE)}, options.pairs)
+
+
+def units(options: Namespace) -> None:
+    settings = {"rounds": min(options.pairs, PEER_ROUNDS_MAX), "seconds": options.seconds or SHORT_RUN_S}
+    settings["connections"] = options.connections or MODERATE.connections
+    record("units", options, [OURS], settings).alternate({OURS: partial(unit_figures, OURS, "costs", settings)}, 1)
+
+
+@dataclass(frozen=True)
+class Part:
+    help: str
+    measure: Callable[[Namespace], object]
+    # The variables that must name a program, besides GRID.
+    programs: tuple[str, ...] = ()
+
+
+PARTS = {
+    "search-before": Part("find the baseline's sustained rate", partial(search, BEFORE), (BEFORE,)),
+    "search": Part("find this build's sustained rate", partial(search, OURS)),
+    "confirm": Part("hold that rate for --minutes, and record the memory", confirm),
+    "sustained": Part("pairs at the two rates, with the costs of SQL", sustained, (BEFORE,)),
+    "one-sale": Part("costs and latency at a moderate rate", partial(moderate, 1), (BEFORE,)),
+    "hundred-sales": Part("the same in a hundred on-sales", partial(moderate, 100), (BEFORE,)),
+    "security": Part("tokens and TLS against neither, on open connections", security),
+    "crowd": Part("--buyers connect within ten seconds, and pay", crowd),
+    "saturated": Part("holds and bids beside bare Redis", partial(saturated, [BEFORE, OURS]), (BEFORE, "REDIS")),
+    "dist": Part("the same for the profile-guided build", partial(saturated, [DIST]), (DIST, "REDIS")),
+    "http": Part("a counter command over HTTP", http, (BEFORE,)),
+    "same-sale": Part("the sale on Redis, and on Tarantool if it is installed", same_sale, ("REDIS", "BUN")),
+    "spaces": Part("YCSB beside etcd and Redis", spaces, ("REDIS", "ETCD")),
+    "units": Part("the commands of deployed units", units),
+}

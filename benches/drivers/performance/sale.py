@@ -1,0 +1,190 @@
+"""One run of `grid load sales` on a new grid, and its costs per request."""
+
+from __future__ import annotations
+
+import json
+import os
+import select
+import subprocess
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import Any
+
+from results import say
+from runs import PATIENCE_S, ended
+from tables import table
+
+from .deployment import Deployment, deployed
+from .usage import Usage, UsageMeter
+
+SAMPLE_INTERVAL_S = 1
+# Metrics cost the nodes more than /proc does, so only long runs read them.
+RECORDS_EVERY_SAMPLES = 90
+SET_UP_TIMEOUT_S = 1800
+SEATS_ON_SALE = 100_000
+EVENT_SEATS_MIN, EVENT_SEATS_MAX = 1000, 50_000
+
+
+@dataclass(frozen=True)
+class Sale:
+    """The defaults are the scenario of the sustained rate."""
+
+    # Requests per second; 0 saturates the grid.
+    rate: int = 0
+    seconds: int = 60
+    warm_up: int = 3
+    events: int = 1
+    connections: int = 2000
+    watchers: int = 200
+    # A new user with a new connection takes over after this many purchases; 0 keeps the connections open.
+    purchases: int = 1
+    paying: int = 20
+    secure: bool = True
+    database: bool = True
+    check: bool = False
+
+    def arguments(self) -> list[str]:
+        seats = min(max(SEATS_ON_SALE // self.events, EVENT_SEATS_MIN), EVENT_SEATS_MAX)
+        words = ["sales", "--stepwise", "--successive", f"--events={self.events}", f"--seats={seats}"]
+        words += [f"--connections={self.connections}", f"--watchers={self.watchers}", f"--paying={self.paying}"]
+        words += [f"--purchases={self.purchases}", f"--warm-up={self.warm_up}s", f"--duration={self.seconds}s"]
+        words += [f"--rate={self.rate}", "--give-up"] if self.rate else []
+        words += ["--sql-lag"] if self.database else []
+        return [*words, "--no-database" if self.check else "--no-check"]
+
+
+class Steps:
+    """Follows the phases that the load generator announces with --stepwise."""
+
+    def __init__(self, process: subprocess.Popen[str]) -> None:
+        assert process.stdin and process.stderr
+        self._input, self._errors, self._received = process.stdin, process.stderr.fileno(), "\n"
+
+    def until(self, phase: str, timeout_s: float) -> Iterator[None]:
+        """Yields at every sample interval until the phase begins."""
+        deadline = time.monotonic() + timeout_s
+        while f"\n{phase}" not in self._received:
+            if time.monotonic() > deadline:
+                raise SystemExit(f"the load generator has not announced `{phase}` in {timeout_s} s:{self._received}")
+            if not select.select([self._errors], [], [], SAMPLE_INTERVAL_S)[0]:
+                yield
+            elif chunk := os.read(self._errors, 4096):
+                self._received += chunk.decode(errors="replace")
+            else:
+                raise EOFError(self._received)
+
+    def wait(self, phase: str) -> None:
+        for _ in self.until(phase, SET_UP_TIMEOUT_S):
+            pass
+
+    def go(self) -> None:
+        print("go", file=self._input, flush=True)
+
+
+@contextmanager
+def attached(command: str | None, deployment: Deployment) -> Iterator[None]:
+    """Starts a shell command, such as a profiler, and waits for it at the end."""
+    if not command:
+        yield
+        return
+    variables = {"NODES": ",".join(map(str, deployment.nodes)), "POSTMASTER": str(deployment.postmaster or "")}
+    environment = os.environ | variables | {"DATA": str(deployment.data)}
+    with ended(subprocess.Popen(command, shell=True, env=environment, text=True)) as process:
+        yield
+        if process.wait():
+            say(f"the attached command ended with {process.returncode}")
+
+
+def run_sale(program: str, sale: Sale, *, is_probe: bool = False, attach: str | None = None) -> dict[str, Any]:
+    """A probe does not wait for SQL after the load, and so has no SQL costs."""
+    pipe, has_sql_costs = subprocess.PIPE, sale.database and not is_probe
+    with deployed(program, is_secure=sale.secure, has_database=sale.database) as grid:
+        command = grid.load_command(*sale.arguments())
+        with ended(subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True)) as load:
+            steps, meter, records = Steps(load), UsageMeter(grid), []
+            try:
+                steps.wait("created")
+                totals = grid.sql_totals() if has_sql_costs else {}
+                created = meter.read()
+                steps.go()
+                steps.wait("started")
+                samples = [meter.read()]
+                with attached(attach, grid):
+                    for _ in steps.until("ended", sale.seconds + PATIENCE_S):
+                        samples.append(meter.read())
+                        if len(samples) % RECORDS_EVERY_SAMPLES == 0:
+                            [count] = grid.metrics("grid_remembered_commands")
+                            records.append((samples[-1].at_s - samples[0].at_s, count / len(grid.nodes)))
+                    samples.append(meter.read())
+                    if has_sql_costs:
+                        grid.await_sql()
+                    written = meter.read()
+            except EOFError as errors:
+                raise SystemExit(f"this failed: {' '.join(command)}{errors}{load.communicate()[0]}") from None
+            if has_sql_costs:
+                totals = {name: total - totals[name] for name, total in grid.sql_totals().items()}
+            output, messages = load.communicate("go\n", SET_UP_TIMEOUT_S)
+    if load.returncode:
+        raise SystemExit(f"this ended with {load.returncode}: {' '.join(command)}\n{messages}{output}")
+    run: dict[str, Any] = json.loads(output)
+    requests = max(1, run["figures"]["requests"])
+    run |= node_costs(samples[0], samples[-1], requests)
+    run["memory_mb"] = [(sample.at_s - samples[0].at_s, sample.largest_node_mb) for sample in samples]
+    run["idempotency_records"] = records
+    if has_sql_costs:
+        # The pump is idle only before the warm-up and after the catch-up, so its costs cover both.
+        warm_up_requests = sale.warm_up * (sale.rate or run["figures"]["requests_per_s"])
+        run["sql"] = sql_costs(created, written, totals, requests + warm_up_requests)
+        run["sql"]["catch_up_s"] = written.at_s - samples[-1].at_s
+    say(f"    {summary(run)}")
+    return run
+
+
+def node_costs(start: Usage, end: Usage, requests: int) -> dict[str, Any]:
+    switches = end.switches - start.switches
+    return {
+        "nodes_us": 1e6 * (end.nodes_s - start.nodes_s) / requests,
+        "switches": switches.total() / requests,
+        "threads": {
+            name: {"us": ns / 1e3 / requests, "switches": switches[name] / requests}
+            for name, ns in (end.thread_ns - start.thread_ns).most_common()
+        },
+    }
+
+
+def sql_costs(start: Usage, end: Usage, totals: dict[str, float], requests: float) -> dict[str, float]:
+    pump_us = sum(ns for name, ns in (end.thread_ns - start.thread_ns).items() if name.startswith("pump")) / 1e3
+    if not pump_us:
+        raise SystemExit("no thread named `pump` has run: this build's pump cannot be measured")
+    database_us = 1e6 * (end.database_s - start.database_s)
+    times = {"pump_us": pump_us, "database_us": database_us, "total_us": pump_us + database_us}
+    return {name: total / requests for name, total in (totals | times).items()}
+
+
+def summary(run: dict[str, Any]) -> str:
+    figures, latency = run["figures"], run["figures"]["latency"]
+    words = [f"{run['succeeded_per_s']:,.0f} successes/s", f"nodes {run['nodes_us']:.0f} µs"]
+    words += [f"p50 {latency['p50_ms']:.1f} ms", f"p99 {latency['p99_ms']:.0f} ms"]
+    if run["sql_lag"]:
+        words += [f"SQL lag {run['sql_lag']['p99_ms']:.0f} ms", "sustained" if run["sustained"] else "NOT sustained"]
+    problems = {name: figures.get(name) for name in ("failed", "errors", "other_errors", "refusals")}
+    problems |= {name: run[name] for name in ("gave_up", "ran_out_of_seats")}
+    problems["missed lag samples"] = run["sql_lag"] and run["sql_lag"]["missed"]
+    problems["lost watchers"] = run["watchers"] and run["watchers"]["disconnects"]
+    return ", ".join(words + [f"{name}: {value}" for name, value in problems.items() if value])
+
+
+def costs_text(run: dict[str, Any]) -> str:
+    rows = [["nodes", f"{run['nodes_us']:.1f}", f"{run['switches']:.3f}"]]
+    rows += [[f"  {name}", f"{own['us']:.1f}", f"{own['switches']:.3f}"] for name, own in run["threads"].items()]
+    rows += [["load generator", f"{run['own_cpu_us_per_request']:.1f}", ""]]
+    lines = [table(["per request", "µs", "context switches"], rows)]
+    if sql := run.get("sql"):
+        lines += [
+            f"with {sql['catch_up_s']:.1f} s of catch-up: pump {sql['pump_us']:.1f} µs + PostgreSQL "
+            f"{sql['database_us']:.1f} µs = {sql['total_us']:.1f} µs; {sql['wal_bytes']:.0f} WAL bytes, "
+            f"{sql['rows']:.2f} rows, {sql['transactions']:.4f} transactions"
+        ]
+    return "\n".join([*lines, f"largest node: {run['memory_mb'][0][1]:.0f} MB, then {run['memory_mb'][-1][1]:.0f} MB"])
