@@ -14,6 +14,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
+use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
@@ -41,6 +42,9 @@ const HEADERS_MAX: usize = 64;
 const HTTP_BUFFER_BYTES_MAX: usize = 32 << 10;
 /// The pause after a failed `accept`, typically because the system has run out of sockets.
 const ACCEPT_RETRY_MS: u64 = 50;
+/// The connections that may wait for `accept`; the kernel lowers it to `net.core.somaxconn`. Further clients try again after a second
+/// or more. The standard library's 128 overflow during one short stall when an on-sale opens.
+const ACCEPT_BACKLOG_MAX: i32 = 32_767;
 
 /// A listener for client connections.
 #[derive(Debug)]
@@ -56,6 +60,7 @@ impl Listener {
         encryption: Option<TlsTerminator>,
     ) -> io::Result<Self> {
         listener.set_nonblocking(true)?;
+        SockRef::from(&listener).listen(ACCEPT_BACKLOG_MAX)?;
         Ok(Self {
             address: listener.local_addr()?,
             listener: TcpListener::from_std(listener)?,
