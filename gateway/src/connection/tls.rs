@@ -5,8 +5,9 @@
 //!                                              └ no: the old one stays; the job fails
 //! ```
 //!
-//! Session tickets allow resumption, so that a mass reconnect does not cost a signature per client. 0-RTT is disabled, because an
-//! eavesdropper could replay an early request.
+//! Session tickets allow resumption, so that a mass reconnect does not cost a signature per client. The clients store them, so
+//! their number has no limit. Each certificate gets new ticket keys, because a resumed session never sees the certificate. 0-RTT is
+//! disabled, because an eavesdropper could replay an early request.
 //!
 //! By design, the listener does not request client certificates, obtain certificates from a CA, or close connections when the
 //! certificate is replaced.
@@ -21,8 +22,6 @@ use parking_lot::RwLock;
 use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::server::{ClientHello, ResolvesServerCert};
-use rustls::sign::CertifiedKey;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
@@ -88,19 +87,8 @@ struct PemFiles {
     key: Vec<u8>,
 }
 
-/// The certificate that is presented to new connections.
-#[derive(Debug)]
-struct CurrentCertificate(RwLock<Arc<CertifiedKey>>);
-
-impl ResolvesServerCert for CurrentCertificate {
-    fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        Some(Arc::clone(&self.0.read()))
-    }
-}
-
 pub(crate) struct TlsTerminator {
-    acceptor: TlsAcceptor,
-    presented: Arc<CurrentCertificate>,
+    acceptor: RwLock<TlsAcceptor>,
     certificate_file: PathBuf,
     key_file: PathBuf,
     /// The hashes of the files as read at start-up.
@@ -117,19 +105,8 @@ impl TlsTerminator {
     /// Loads the certificate and its key.
     pub(crate) fn new(certificate_file: PathBuf, key_file: PathBuf) -> Result<Self, TlsError> {
         let texts = read(&certificate_file, &key_file)?;
-        let certified = certified(&texts, &certificate_file, &key_file)?;
-        let presented = Arc::new(CurrentCertificate(RwLock::new(Arc::new(certified))));
-        let provider = Arc::new(ring::default_provider());
-        let mut config = rustls::ServerConfig::builder_with_provider(provider)
-            .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])
-            .map_err(TlsError::Unavailable)?
-            .with_no_client_auth()
-            .with_cert_resolver(Arc::<CurrentCertificate>::clone(&presented));
-        config.alpn_protocols = vec![b"http/1.1".to_vec()];
-        config.ticketer = ring::Ticketer::new().map_err(TlsError::Unavailable)?;
         Ok(Self {
-            acceptor: TlsAcceptor::from(Arc::new(config)),
-            presented,
+            acceptor: RwLock::new(acceptor(&texts, &certificate_file, &key_file)?),
             certificate_file,
             key_file,
             loaded: digest(&texts),
@@ -141,7 +118,8 @@ impl TlsTerminator {
     /// # Errors
     /// If the handshake or the connection fails.
     pub(crate) async fn accept(&self, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
-        self.acceptor.accept(stream).await
+        let acceptor = self.acceptor.read().clone();
+        acceptor.accept(stream).await
     }
 
     /// Reloads the certificate whenever its files change. Never returns.
@@ -168,9 +146,9 @@ impl TlsTerminator {
 
     fn reload(&self, found: Result<PemFiles, TlsError>) -> Result<(), TlsError> {
         let (certificate_file, key_file) = (&self.certificate_file, &self.key_file);
-        match found.and_then(|texts| certified(&texts, certificate_file, key_file)) {
-            Ok(certified) => {
-                *self.presented.0.write() = Arc::new(certified);
+        match found.and_then(|texts| acceptor(&texts, certificate_file, key_file)) {
+            Ok(acceptor) => {
+                *self.acceptor.write() = acceptor;
                 metrics::counter!("gateway_tls_reloads_total").increment(1);
                 tracing::info!(file = %certificate_file.display(), "reloaded the TLS certificate for new connections");
                 Ok(())
@@ -210,11 +188,11 @@ fn read(certificate_file: &PathBuf, key_file: &PathBuf) -> Result<PemFiles, TlsE
     })
 }
 
-fn certified(
+fn acceptor(
     texts: &PemFiles,
     certificate_file: &PathBuf,
     key_file: &PathBuf,
-) -> Result<CertifiedKey, TlsError> {
+) -> Result<TlsAcceptor, TlsError> {
     let empty = |file: &PathBuf, what| TlsError::Empty {
         file: file.clone(),
         what,
@@ -229,7 +207,16 @@ fn certified(
         key_file: key_file.clone(),
         source,
     };
-    CertifiedKey::from_der(chain, key, &ring::default_provider()).map_err(unfit)
+    let provider = Arc::new(ring::default_provider());
+    let mut config = rustls::ServerConfig::builder_with_provider(provider)
+        .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])
+        .map_err(TlsError::Unavailable)?
+        .with_no_client_auth()
+        .with_single_cert(chain, key)
+        .map_err(unfit)?;
+    config.alpn_protocols = vec![b"http/1.1".to_vec()];
+    config.ticketer = ring::Ticketer::new().map_err(TlsError::Unavailable)?;
+    Ok(TlsAcceptor::from(Arc::new(config)))
 }
 
 #[cfg(test)]
@@ -237,7 +224,10 @@ mod tests {
     use std::path::Path;
 
     use rustls::pki_types::ServerName;
+    use rustls::{ClientConnection, HandshakeKind};
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
+    use tokio_rustls::TlsConnector;
 
     use super::*;
 
@@ -253,13 +243,10 @@ mod tests {
         TlsTerminator::new(directory.join("crt"), directory.join("key"))
     }
 
-    /// The certificate that is presented to a client with this TLS version.
-    async fn presented(
-        encryption: &TlsTerminator,
+    fn connector(
         trusted: &CertificateDer<'static>,
         version: &'static rustls::SupportedProtocolVersion,
-    ) -> io::Result<CertificateDer<'static>> {
-        let listener = TcpListener::bind("127.0.0.1:0").await?;
+    ) -> TlsConnector {
         let mut roots = rustls::RootCertStore::empty();
         roots.add(trusted.clone()).expect("a certificate");
         let provider = Arc::new(ring::default_provider());
@@ -268,7 +255,14 @@ mod tests {
             .expect("known")
             .with_root_certificates(roots)
             .with_no_client_auth();
-        let connector = tokio_rustls::TlsConnector::from(Arc::new(config));
+        TlsConnector::from(Arc::new(config))
+    }
+
+    async fn connect(
+        encryption: &TlsTerminator,
+        connector: &TlsConnector,
+    ) -> io::Result<ClientConnection> {
+        let listener = TcpListener::bind("127.0.0.1:0").await?;
         let address = listener.local_addr()?;
         let near = async {
             let (stream, _) = listener.accept().await?;
@@ -282,9 +276,21 @@ mod tests {
                 .await
         };
         let (near, far) = tokio::join!(near, far);
-        near?;
-        let far = far?;
-        let (_, session) = far.get_ref();
+        let (mut near, mut far) = (near?, far?);
+        // In TLS 1.3 the client gets its tickets with its first read.
+        near.write_u8(0).await?;
+        near.flush().await?;
+        far.read_u8().await?;
+        Ok(far.into_inner().1)
+    }
+
+    /// The certificate that is presented to a client with this TLS version.
+    async fn presented(
+        encryption: &TlsTerminator,
+        trusted: &CertificateDer<'static>,
+        version: &'static rustls::SupportedProtocolVersion,
+    ) -> io::Result<CertificateDer<'static>> {
+        let session = Box::pin(connect(encryption, &connector(trusted, version))).await?;
         assert_eq!(session.protocol_version(), Some(version.version));
         let chain = session.peer_certificates().expect("it has one");
         Ok(chain[0].clone())
@@ -338,5 +344,23 @@ mod tests {
         assert!(refused().contains("no secret key"), "{}", refused());
         std::fs::write(path.join("crt"), "nothing").expect("written");
         assert!(refused().contains("no certificate"), "{}", refused());
+    }
+
+    #[tokio::test]
+    async fn sessions_resume_until_the_certificate_is_reloaded() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let trusted = issue(directory.path());
+        let encryption = encryption(directory.path()).expect("it fits");
+        for version in [&rustls::version::TLS12, &rustls::version::TLS13] {
+            let client = connector(&trusted, version);
+            for _ in 0..2 {
+                for kind in [HandshakeKind::Full, HandshakeKind::Resumed] {
+                    let session = Box::pin(connect(&encryption, &client)).await;
+                    assert_eq!(session.expect("trusted").handshake_kind(), Some(kind));
+                }
+                let files = read(&encryption.certificate_file, &encryption.key_file);
+                encryption.reload(files).expect("reloaded");
+            }
+        }
     }
 }
