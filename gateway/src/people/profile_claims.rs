@@ -32,8 +32,12 @@ impl Default for ProfileClaimsCache {
 }
 
 impl ProfileClaimsCache {
-    /// Caches the OpenID Connect claims `name` and `email`, if either is present.
-    pub(super) fn remember(&self, user: UserId, claims: &BTreeMap<String, Value>) {
+    /// Caches and returns the OpenID Connect claims `name` and `email`, if either is present.
+    pub(super) fn remember(
+        &self,
+        user: UserId,
+        claims: &BTreeMap<String, Value>,
+    ) -> Option<ProfileClaims> {
         let text = |name: &str| {
             let text = claims.get(name)?.as_str()?.trim();
             (1..=TEXT_BYTES_MAX)
@@ -42,7 +46,7 @@ impl ProfileClaimsCache {
         };
         let (name, mail) = (text("name"), text("email"));
         if name.is_none() && mail.is_none() {
-            return;
+            return None;
         }
         // Some providers send this boolean as a string.
         let is_proven = claims
@@ -53,7 +57,12 @@ impl ProfileClaimsCache {
             mail,
             is_proven,
         };
-        self.0.insert(user, profile_claims);
+        self.insert(user, &profile_claims);
+        Some(profile_claims)
+    }
+
+    pub(super) fn insert(&self, user: UserId, claims: &ProfileClaims) {
+        self.0.insert(user, claims.clone());
     }
 
     pub(super) fn of(&self, user: UserId) -> Option<ProfileClaims> {

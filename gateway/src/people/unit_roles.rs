@@ -31,6 +31,10 @@ pub struct UnitRoles(u32);
 impl UnitRoles {
     /// The table was full. Only calls to units fail then.
     const NOT_STORED: Self = Self(u32::MAX);
+
+    pub(super) fn is_stored(self) -> bool {
+        self != Self::NOT_STORED
+    }
 }
 
 #[derive(Debug, Default)]

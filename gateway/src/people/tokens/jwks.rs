@@ -7,6 +7,7 @@
 
 use std::path::PathBuf;
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use axum::body::Bytes;
@@ -59,6 +60,7 @@ enum KeyLocation {
 pub(crate) struct KeySource {
     location: KeyLocation,
     cached: RwLock<Option<KeySet>>,
+    version: AtomicU64,
     /// When the last fetch began; held during one.
     fetching: tokio::sync::Mutex<Option<Instant>>,
     refresh: Duration,
@@ -97,11 +99,17 @@ impl KeySource {
         Self {
             location,
             cached: RwLock::new(keys),
+            version: AtomicU64::new(0),
             fetching: tokio::sync::Mutex::new(None),
             refresh,
             refresh_min,
             job: OnceLock::new(),
         }
+    }
+
+    /// Rises after each successful fetch, which may have withdrawn a key.
+    pub(crate) fn version(&self) -> u64 {
+        self.version.load(Ordering::Acquire)
     }
 
     /// Finds a token's key, and refetches the keys if it is unknown.
@@ -143,7 +151,10 @@ impl KeySource {
         let fetched = self.fetch().await;
         let result = if fetched.is_ok() { "ok" } else { "failed" };
         metrics::counter!("gateway_identity_key_fetches_total", "result" => result).increment(1);
-        let stored = fetched.map(|keys| *self.cached.write() = Some(keys));
+        let stored = fetched.map(|keys| {
+            *self.cached.write() = Some(keys);
+            self.version.fetch_add(1, Ordering::Release);
+        });
         if let Some(job) = self.job.get() {
             job.report(stored);
         }

@@ -7,4 +7,5 @@ pub(crate) mod jwks;
 mod keys;
 pub(crate) mod own_key;
 mod provider_client;
+mod verified;
 pub mod verifier;

@@ -18,9 +18,10 @@ use super::issuers::RestrictedKey;
 use super::jwks::{KeySource, KeysError};
 use super::keys::NoKey;
 use super::own_key::{IdentityPublicKey, OWN_AUDIENCE, OWN_ISSUER};
+use super::verified::{TokenHash, Verified, VerifiedTokens};
 use crate::failure::{Detail, Failure};
 use crate::people::caller::Caller;
-use crate::people::profile_claims::ProfileClaimsCache;
+use crate::people::profile_claims::{ProfileClaims, ProfileClaimsCache};
 use crate::people::roles::{Role, Roles};
 use crate::people::unit_roles::UnitRoleSets;
 use crate::protocol::code::ErrorCode;
@@ -155,6 +156,7 @@ pub(crate) struct Verifier {
     algorithms: Vec<Algorithm>,
     leeway_s: u64,
     life_max_s: u64,
+    verified: VerifiedTokens,
     pub(crate) profile_claims: ProfileClaimsCache,
 }
 
@@ -241,6 +243,7 @@ impl Verifier {
                 .collect(),
             leeway_s: settings.leeway_s,
             life_max_s: settings.token_life_max_s,
+            verified: VerifiedTokens::default(),
             profile_claims: ProfileClaimsCache::default(),
         })
     }
@@ -262,6 +265,33 @@ impl Verifier {
         if token.len() > TOKEN_BYTES_MAX {
             return Err(TokenError::Malformed);
         }
+        let hash = TokenHash::of(token);
+        let provider = self.provider.as_ref();
+        let keys_version = provider.map_or(0, |provider| provider.keys.version());
+        if let Some(known) = self.verified.get(hash, now_s, keys_version) {
+            if let Some(profile) = &known.profile {
+                self.profile_claims.insert(known.caller.user, profile);
+            }
+            return Ok(known.caller);
+        }
+        // Boxed, so that the future of every request has no room for a fetch of keys.
+        let (caller, profile) = Box::pin(self.verify_uncached(token, now_s, sets)).await?;
+        let verified = Verified {
+            caller,
+            profile,
+            valid_s: now_s..caller.expires_at_s.unwrap_or(now_s),
+            keys_version,
+        };
+        self.verified.insert(hash, verified);
+        Ok(caller)
+    }
+
+    async fn verify_uncached(
+        &self,
+        token: &str,
+        now_s: u64,
+        sets: &UnitRoleSets,
+    ) -> Result<(Caller, Option<ProfileClaims>), TokenError> {
         let header = decode_header(token).map_err(|error| match error.kind() {
             // The parser rejects unknown algorithms such as `none`.
             ErrorKind::Json(_) => TokenError::Algorithm,
@@ -285,7 +315,7 @@ impl Verifier {
             }
             let claims = self.check(token, (&own.key, Algorithm::EdDSA), &own.rules, now_s)?;
             let caller = caller(&claims, &own.rules);
-            return match &own.restricted {
+            let caller = match &own.restricted {
                 Some(restricted) if !restricted.may_sign_for(&caller) => Err(TokenError::Claims),
                 Some(_) => Ok(caller),
                 // The operator issues tokens of the grid's own key, mostly to machines and door scanners.
@@ -295,6 +325,7 @@ impl Verifier {
                     ..caller
                 }),
             };
+            return Ok((caller?, None));
         }
         if !self.algorithms.contains(&header.alg) {
             return Err(TokenError::Algorithm);
@@ -314,8 +345,8 @@ impl Verifier {
         let mut caller = caller(&claims, rules);
         caller.has_second_factor = claims.has_method(&provider.second_factor_amr);
         caller.unit_roles = unit_roles(&claims, rules);
-        self.profile_claims.remember(caller.user, claims.others());
-        Ok(caller)
+        let profile = self.profile_claims.remember(caller.user, claims.others());
+        Ok((caller, profile))
     }
 
     fn check(
