@@ -79,5 +79,6 @@ fn run(build: Build, global: GlobalArgs, matches: &ArgMatches) -> anyhow::Result
     let outcome = runtime.block_on(dispatch::run(build, context, command, matches));
     // A blocking task, such as a read of standard input, must not delay the exit.
     runtime.shutdown_background();
+    security::audit_log::finish();
     outcome
 }

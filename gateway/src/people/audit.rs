@@ -7,11 +7,16 @@
 //! Rejections cost an attacker nothing, so at most [`REJECTIONS_PER_S_MAX`] a second are recorded, and the
 //! next record counts the skipped ones. All logins and purchases are recorded.
 
+use std::fmt::Debug;
+use std::io::Write as _;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use processing_unit::UserId;
+use serde::Serialize;
+use tracing::Event;
+use tracing::field::{Field, Visit};
 use uuid::Uuid;
 
 use super::caller::Caller;
@@ -23,6 +28,8 @@ pub const AUDIT_LOG: &str = "audit";
 const REJECTIONS_PER_S_MAX: u32 = 200;
 /// A longer `Origin` is truncated in the log.
 const ORIGIN_CHARS_MAX: usize = 200;
+/// Room for the line of a purchase.
+const LINE_BYTES: usize = 320;
 
 #[derive(Debug)]
 struct Window {
@@ -144,6 +151,40 @@ pub(super) fn record_login(outcome: &'static str, caller: &Caller) {
         user = %caller.user,
         address = %caller.address
     );
+}
+
+/// A record as a line of JSON: `timestamp`, then its fields. A generic formatter would be compiled in the crate that installs the
+/// logger, which is not optimised.
+pub fn audit_line(record: &Event<'_>) -> Vec<u8> {
+    let mut line = Line(Vec::with_capacity(LINE_BYTES));
+    let _ = write!(line.0, r#"{{"timestamp":"{:.6}""#, jiff::Timestamp::now());
+    record.record(&mut line);
+    line.0.extend_from_slice(b"}\n");
+    line.0
+}
+
+/// An open JSON object. Writing to it cannot fail.
+struct Line(Vec<u8>);
+
+impl Line {
+    fn add(&mut self, field: &Field, value: &impl Serialize) {
+        let _ = write!(self.0, r#","{}":"#, field.name());
+        let _ = serde_json::to_writer(&mut self.0, value);
+    }
+}
+
+impl Visit for Line {
+    fn record_u64(&mut self, field: &Field, value: u64) {
+        self.add(field, &value);
+    }
+
+    fn record_str(&mut self, field: &Field, value: &str) {
+        self.add(field, &value);
+    }
+
+    fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
+        self.add(field, &format_args!("{value:?}"));
+    }
 }
 
 #[cfg(test)]

@@ -17,11 +17,13 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::time::Duration;
 
 use data_pump::line_files::end_partial_line;
-use gateway::AUDIT_LOG;
+use gateway::{AUDIT_LOG, audit_line};
 use grid::jobs::{Job, JobSpec, Jobs};
-use tracing::Subscriber;
+use parking_lot::Mutex;
+use tracing::{Event, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::layer::Context;
 use tracing_subscriber::registry::LookupSpan;
 
 /// The size at which the file is rotated.
@@ -32,6 +34,10 @@ const FILES_MAX: u32 = 8;
 const RECORDS_MAX: usize = 16_384;
 /// How often the count of lost records is written again while that fails and no record arrives.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// Records collect for this long after a write. Each purchase would otherwise wake the thread, and cost a write of its own.
+const BATCH_PAUSE: Duration = Duration::from_millis(20);
+/// How long an exiting process waits for its last records.
+const EXIT_WAIT: Duration = Duration::from_secs(1);
 
 /// There is no grace period, because every failure loses records.
 static JOB: JobSpec = JobSpec::new(
@@ -45,23 +51,19 @@ static JOB: JobSpec = JobSpec::new(
 
 static RECORDS: OnceLock<SyncSender<Vec<u8>>> = OnceLock::new();
 static LOST: AtomicU64 = AtomicU64::new(0);
+/// The thread holds this until it finds the queue empty.
+static WRITING: Mutex<()> = Mutex::new(());
 
-/// Enqueues one formatted record per write.
-#[derive(Clone, Copy)]
+/// Formats and enqueues each record.
 struct Records;
 
-impl Write for Records {
-    fn write(&mut self, record: &[u8]) -> io::Result<usize> {
+impl<S: Subscriber> Layer<S> for Records {
+    fn on_event(&self, record: &Event<'_>, _: Context<'_, S>) {
         if let Some(records) = RECORDS.get()
-            && records.try_send(record.to_vec()).is_err()
+            && records.try_send(audit_line(record)).is_err()
         {
             LOST.fetch_add(1, Ordering::Relaxed);
         }
-        Ok(record.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
     }
 }
 
@@ -73,15 +75,7 @@ fn audit_targets() -> Targets {
 
 /// The tracing layer that collects audit records. They are discarded until [`open`] is called.
 pub(crate) fn layer<S: Subscriber + for<'a> LookupSpan<'a>>() -> impl Layer<S> {
-    tracing_subscriber::fmt::layer()
-        .json()
-        .flatten_event(true)
-        .with_target(false)
-        .with_level(false)
-        .with_current_span(false)
-        .with_span_list(false)
-        .with_writer(|| Records)
-        .with_filter(audit_targets())
+    Records.with_filter(audit_targets())
 }
 
 /// Starts writing records to `audit.log` in a node's directory. Call it once per process.
@@ -101,6 +95,13 @@ pub(crate) fn open(directory: &Path) -> io::Result<()> {
         .map(drop)
 }
 
+/// Waits for the records that are being collected. Call it before the process exits.
+pub(crate) fn finish() {
+    if WRITING.try_lock_for(EXIT_WAIT).is_none() {
+        tracing::warn!("the last records of audit.log may be missing: check the disk");
+    }
+}
+
 fn write_records(mut file: AuditFile, records: &Receiver<Vec<u8>>, job: &Job) {
     loop {
         let first = match records.recv_timeout(RETRY_PAUSE) {
@@ -109,15 +110,19 @@ fn write_records(mut file: AuditFile, records: &Receiver<Vec<u8>>, job: &Job) {
             Err(RecvTimeoutError::Timeout) => continue,
             Err(RecvTimeoutError::Disconnected) => return,
         };
-        job.working();
-        let lost = LOST.swap(0, Ordering::Relaxed);
-        // Flushing first keeps each retry from adding another count to the buffer.
-        let written = file
-            .writer
-            .flush()
-            .and_then(|()| write(&mut file, &first, records, lost));
-        if job.report(written).is_none() {
-            LOST.fetch_add(lost + u64::from(!first.is_empty()), Ordering::Relaxed);
+        let _writing = WRITING.lock();
+        for first in std::iter::once(first).chain(records.try_iter()) {
+            job.working();
+            let lost = LOST.swap(0, Ordering::Relaxed);
+            // Flushing first keeps each retry from adding another count to the buffer.
+            let written = file
+                .writer
+                .flush()
+                .and_then(|()| write(&mut file, &first, records, lost));
+            if job.report(written).is_none() {
+                LOST.fetch_add(lost + u64::from(!first.is_empty()), Ordering::Relaxed);
+            }
+            std::thread::sleep(BATCH_PAUSE);
         }
     }
 }
@@ -196,6 +201,8 @@ impl AuditFile {
 
 #[cfg(test)]
 mod tests {
+    use tracing_subscriber::layer::SubscriberExt as _;
+
     use super::*;
 
     #[test]
@@ -250,5 +257,21 @@ mod tests {
         drop(file);
         let again = AuditFile::open(path, 100).expect("a file");
         assert_eq!(again.bytes, 9, "it goes on where it was");
+    }
+
+    #[test]
+    fn a_record_is_one_line_of_json_whatever_its_fields_contain() {
+        let (sender, records) = sync_channel(1);
+        RECORDS.set(sender).expect("no other test opens the log");
+        let (text, absent) = ("a\"\n", None::<&str>);
+        tracing::subscriber::with_default(tracing_subscriber::registry().with(layer()), || {
+            tracing::info!(target: AUDIT_LOG, text = text, shown = %text, absent, count = 2_u64);
+        });
+        let line = String::from_utf8(records.try_recv().expect("a record")).expect("UTF-8");
+        let (start, fields) = line.split_once("\",").expect("fields");
+        let time = start.strip_prefix(r#"{"timestamp":""#).expect("a time");
+        assert!(time.parse::<jiff::Timestamp>().is_ok(), "{line}");
+        let expected = r#""text":"a\"\n","shown":"a\"\n","count":2}"#;
+        assert_eq!(fields.strip_suffix('\n'), Some(expected));
     }
 }
