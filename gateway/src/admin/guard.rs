@@ -1,20 +1,18 @@
-//! Middleware that authenticates operators, enforces the access of each admin route, and writes the audit log.
+//! Authenticates operators, enforces the access of each admin route, and writes the audit log.
 
 use std::net::IpAddr;
 
 use axum::extract::Request;
-use axum::middleware::Next;
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 
 use super::access::DenialReason;
 use super::routes::{GUARDED, PREFIX};
 use super::table::{Access, access_of};
-use crate::connection::http::Problem;
 use crate::failure::{Detail, Failure};
 use crate::people::audit::AUDIT_LOG;
 use crate::people::{Bearer, PeerAddress};
 use crate::protocol::code::ErrorCode;
-use crate::shared::SharedState;
+use crate::shared::Shared;
 
 /// A longer path is truncated in the audit log.
 const PATH_CHARS_MAX: usize = 200;
@@ -31,7 +29,7 @@ pub(super) fn mark_dry_run(mut response: Response, is_dry_run: bool) -> Response
 }
 
 /// Written when it is dropped, because a change may take effect although its client has disconnected.
-struct AuditRecord {
+pub(crate) struct AuditRecord {
     action: String,
     operator: String,
     address: IpAddr,
@@ -50,37 +48,43 @@ fn method_and_path(request: &Request) -> String {
     format!("{} {path}", request.method())
 }
 
-async fn audited(operator: String, address: IpAddr, request: Request, next: Next) -> Response {
-    let mut record = AuditRecord {
-        action: method_and_path(&request),
-        operator,
-        address,
-        via: match request.headers().contains_key("x-console") {
-            true => "console",
-            false => "api",
-        },
-        outcome: "unknown",
-    };
-    let response = next.run(request).await;
-    let extensions = response.extensions();
-    record.outcome = match extensions.get::<ErrorCode>() {
-        Some(code) => code.as_str(),
-        None if !response.status().is_success() => ErrorCode::BadRequest.as_str(),
-        None if extensions.get::<DryRun>().is_some() => "dry_run",
-        None => "ok",
-    };
-    response
+impl AuditRecord {
+    fn new(operator: String, address: IpAddr, request: &Request) -> Self {
+        Self {
+            action: method_and_path(request),
+            operator,
+            address,
+            via: match request.headers().contains_key("x-console") {
+                true => "console",
+                false => "api",
+            },
+            outcome: "unknown",
+        }
+    }
+
+    pub(crate) fn set_outcome(&mut self, response: &Response) {
+        let extensions = response.extensions();
+        self.outcome = match extensions.get::<ErrorCode>() {
+            Some(code) => code.as_str(),
+            None if !response.status().is_success() => ErrorCode::BadRequest.as_str(),
+            None if extensions.get::<DryRun>().is_some() => "dry_run",
+            None => "ok",
+        };
+    }
 }
 
 /// Rejects an admin request with `401 unauthenticated` if it lacks a valid token, and with `403 forbidden` if the token lacks
 /// the access. A standalone gateway rejects all admin requests with `421 wrong_gateway`.
-pub(crate) async fn guard(shared: SharedState, mut request: Request, next: Next) -> Response {
+///
+/// Returns the record of a request that is audited.
+pub(crate) fn guard(
+    shared: &Shared,
+    request: &mut Request,
+) -> Result<Option<AuditRecord>, Failure> {
     if !request.uri().path().starts_with(GUARDED) {
-        return next.run(request).await;
+        return Ok(None);
     }
-    let Some(admin) = &shared.admin else {
-        return Problem::from(Failure::wrong_gateway()).into_response();
-    };
+    let admin = shared.admin()?;
     let peer = request.extensions().get::<PeerAddress>().copied();
     let address = shared.identity.address_of(peer, request.headers());
     let token = Bearer::of(request.headers()).token();
@@ -93,11 +97,11 @@ pub(crate) async fn guard(shared: SharedState, mut request: Request, next: Next)
             let (reason, name) = (denial.reason.as_str(), denial.operator.as_deref());
             // Tools probe for routes that only some grids have, which is no cause for a warning.
             if denial.reason != DenialReason::UnknownRoute {
-                admin.refused(reason, &request);
+                admin.refused(reason, request);
             }
             let audit = &shared.identity.audit;
-            audit.refused_operator(address, reason, name, &method_and_path(&request));
-            return Problem::from(failure_of(denial.reason)).into_response();
+            audit.refused_operator(address, reason, name, &method_and_path(request));
+            return Err(failure_of(denial.reason));
         }
     };
     let is_audited = match access {
@@ -106,10 +110,7 @@ pub(crate) async fn guard(shared: SharedState, mut request: Request, next: Next)
         None => !request.method().is_safe(),
     };
     request.extensions_mut().insert(operator.clone());
-    match is_audited {
-        true => Box::pin(audited(operator.name, address, request, next)).await,
-        false => next.run(request).await,
-    }
+    Ok(is_audited.then(|| AuditRecord::new(operator.name, address, request)))
 }
 
 fn failure_of(denied: DenialReason) -> Failure {

@@ -328,11 +328,6 @@ impl Call {
         std::iter::once(self.path).chain(standard)
     }
 
-    /// Whether `pattern` is one of [`Self::paths`].
-    pub(crate) fn has_path(&self, pattern: &str) -> bool {
-        self.path == pattern || self.alias.is_some_and(|alias| alias.path == pattern)
-    }
-
     /// Whether the call changes state.
     #[must_use]
     pub fn is_command(&self) -> bool {

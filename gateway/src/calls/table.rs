@@ -42,19 +42,25 @@ impl TopicKind {
 pub struct CallTable {
     calls: Vec<Call>,
     by_name: FixedHashMap<&'static str, usize>,
+    by_path: FixedHashMap<&'static str, Vec<usize>>,
     topics: Vec<TopicKind>,
 }
 
 impl CallTable {
     pub fn new(mut calls: Vec<Call>, topics: Vec<TopicKind>) -> Self {
         let mut by_name = FixedHashMap::default();
+        let mut by_path = FixedHashMap::<_, Vec<usize>>::default();
         for (number, call) in calls.iter_mut().enumerate() {
             call.number = number;
             by_name.extend([(call.standard_name(), number), (call.name, number)]);
+            for path in call.paths() {
+                by_path.entry(path).or_default().push(number);
+            }
         }
         Self {
             calls,
             by_name,
+            by_path,
             topics,
         }
     }
@@ -62,6 +68,12 @@ impl CallTable {
     /// Finds a call by its standard or its released name.
     pub fn named(&self, name: &str) -> Option<&Call> {
         self.calls.get(*self.by_name.get(name)?)
+    }
+
+    /// The calls of a route's pattern, which differ in their methods.
+    pub(crate) fn at_path<'a>(&'a self, pattern: &str) -> impl Iterator<Item = &'a Call> + use<'a> {
+        let numbers = self.by_path.get(pattern).into_iter().flatten();
+        numbers.map(move |number| &self.calls[*number])
     }
 
     pub fn topic(&self, name: &str) -> Option<&TopicKind> {

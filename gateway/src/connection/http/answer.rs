@@ -1,7 +1,8 @@
 //! Builds the successful responses of HTTP handlers.
 
+use axum::body::Body;
 use axum::http::{HeaderValue, StatusCode, header};
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use serde::Serialize;
 
 use super::problem::Problem;
@@ -13,6 +14,8 @@ use crate::protocol::code::ErrorCode;
 const POSITION_HEADER: &str = "grid-position";
 /// The maximum age of the data returned by a bounded-staleness read, in milliseconds.
 const AGE_HEADER: &str = "grid-age-ms";
+/// The headers of a usual response, with those that the middleware adds.
+const USUAL_HEADERS: usize = 12;
 
 fn serialise(value: &impl Serialize) -> Result<Vec<u8>, Failure> {
     serde_json::to_vec(value)
@@ -47,7 +50,10 @@ pub(super) fn json_response(
     read_position: Option<ReadPosition>,
 ) -> Response {
     let json = HeaderValue::from_static("application/json");
-    let mut response = (status, [(header::CONTENT_TYPE, json)], body).into_response();
+    let mut response = Response::new(Body::from(body));
+    *response.status_mut() = status;
+    response.headers_mut().reserve(USUAL_HEADERS);
+    response.headers_mut().insert(header::CONTENT_TYPE, json);
     let Some(read_position) = read_position else {
         return response;
     };

@@ -59,10 +59,7 @@ pub(super) fn call_of(table: &'static CallTable, request: &Request) -> Option<&'
         Method::PUT => call.takes_put,
         ref method => call.method == method,
     };
-    table
-        .iter()
-        .filter(|call| call.has_path(pattern))
-        .find(has_method)
+    table.at_path(pattern).find(has_method)
 }
 
 /// A request's cost against the rate limits of its IP address and its user.

@@ -1,29 +1,48 @@
 //! Authenticates and authorises a request before its handler runs.
 //!
-//! Admin routes have passed their own guard by then. An operator may name the user for whom they act.
+//! Admin routes pass their own guard first. An operator may name the user for whom they act.
 
 use axum::extract::{MatchedPath, Request};
 use axum::http::request::Parts;
 use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
 
-use super::calls::{call_of, cost};
-use super::problem::{HttpResult, Problem, no_method};
+use super::calls::cost;
+use super::problem::{Problem, no_method};
+use crate::admin::guard::guard;
 use crate::admin::routes::PREFIX;
 use crate::calls::{Call, RawRequest};
 use crate::failure::Failure;
 use crate::people::authorisation::{self, RoutePermission};
 use crate::people::{Caller, Identified, PeerAddress};
 use crate::protocol::code::ErrorCode;
-use crate::shared::{Shared, SharedState};
+use crate::shared::Shared;
 use crate::units::routes::{FIND_PATH, HANDLER_PATH};
 
 /// Forwards the request with its [`Identified`] caller, or responds with the rejection.
-pub(super) async fn identify(shared: SharedState, request: Request, next: Next) -> HttpResult {
-    let call = call_of(shared.calls, &request);
+pub(super) async fn identify(
+    shared: &Shared,
+    call: Option<&Call>,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    let record = match guard(shared, &mut request) {
+        Ok(record) => record,
+        Err(failure) => return Problem::from(failure).into_response(),
+    };
     let (mut parts, body) = request.into_parts();
-    let identified = identified(&shared, call, &parts).await?;
-    parts.extensions.insert(identified);
-    Ok(next.run(Request::from_parts(parts, body)).await)
+    let identified = identified(shared, call, &parts).await;
+    let response = match identified {
+        Ok(identified) => {
+            parts.extensions.insert(identified);
+            next.run(Request::from_parts(parts, body)).await
+        }
+        Err(problem) => problem.into_response(),
+    };
+    if let Some(mut record) = record {
+        record.set_outcome(&response);
+    }
+    response
 }
 
 async fn identified(
@@ -50,7 +69,7 @@ async fn identified(
     let pattern = pattern.as_str();
     let route_permission = match call {
         Some(call) => RoutePermission::For(call.action),
-        None if shared.calls.iter().any(|call| call.has_path(pattern)) => RoutePermission::NoMethod,
+        None if shared.calls.at_path(pattern).next().is_some() => RoutePermission::NoMethod,
         None if matches!(pattern, HANDLER_PATH | FIND_PATH) => RoutePermission::NoMethod,
         None => authorisation::route_permission(&request.method, pattern, shared.app.route_rules()),
     };

@@ -1,5 +1,8 @@
 //! The outermost middleware: checks the host name and proxy headers, rate-limits by IP address, and adds the CORS and
 //! default security headers.
+//!
+//! An API request then passes [`observe`] and `identify`. They are plain calls, because for each request, each layer of a router
+//! clones and boxes all layers within it.
 
 use axum::extract::Request;
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
@@ -9,7 +12,9 @@ use axum::response::{IntoResponse, Response};
 use super::calls::{call_of, cost};
 use super::cors::Cors;
 use super::discard;
+use super::observe::observe;
 use super::problem::Problem;
+use crate::calls::Call;
 use crate::edge::Peer;
 use crate::failure::Failure;
 use crate::people::PeerAddress;
@@ -37,18 +42,44 @@ const HEADERS: [(HeaderName, HeaderValue); 5] = [
     ),
 ];
 
-/// Forwards the request, or responds with `forbidden` or `rate_limited`.
+/// The middleware of pages and WebSocket upgrades.
 pub(super) async fn limit(shared: SharedState, request: Request, next: Next) -> Response {
     let request = discard::on_rejection(request);
     let cors = Cors::of(&shared.identity, &request);
-    let preflight = cors.as_ref().and_then(|cors| cors.preflight(&request));
-    let mut response = match (admit(&shared, &request), preflight) {
-        (Ok(()), None) => next.run(request).await,
-        (Ok(()), Some(passed)) => passed,
+    if let Some(response) = early_response(&shared, None, cors.as_ref(), &request) {
+        return with_headers(response, cors);
+    }
+    with_headers(next.run(request).await, cors)
+}
+
+/// The middleware of all other routes.
+pub(super) async fn limit_api(shared: SharedState, request: Request, next: Next) -> Response {
+    let request = discard::on_rejection(request);
+    let cors = Cors::of(&shared.identity, &request);
+    let call = call_of(shared.calls, &request);
+    if let Some(response) = early_response(&shared, call, cors.as_ref(), &request) {
+        return with_headers(response, cors);
+    }
+    with_headers(observe(&shared, call, request, next).await, cors)
+}
+
+/// The response to a preflight, `forbidden` or `rate_limited`; `None` if the request may go on.
+fn early_response(
+    shared: &Shared,
+    call: Option<&Call>,
+    cors: Option<&Cors>,
+    request: &Request,
+) -> Option<Response> {
+    let preflight = cors.and_then(|cors| cors.preflight(request));
+    match (admit(shared, call, request), preflight) {
+        (Ok(()), preflight) => preflight,
         // A page cannot read a failed preflight, so the real request gets the 429.
-        (Err(failure), Some(passed)) if failure.code != ErrorCode::Forbidden => passed,
-        (Err(failure), _) => Problem::from(failure).into_response(),
-    };
+        (Err(failure), Some(passed)) if failure.code != ErrorCode::Forbidden => Some(passed),
+        (Err(failure), _) => Some(Problem::from(failure).into_response()),
+    }
+}
+
+fn with_headers(mut response: Response, cors: Option<Cors>) -> Response {
     if response.status() != StatusCode::SWITCHING_PROTOCOLS {
         let headers = response.headers_mut();
         for (name, value) in HEADERS {
@@ -61,7 +92,7 @@ pub(super) async fn limit(shared: SharedState, request: Request, next: Next) -> 
     response
 }
 
-fn admit(shared: &Shared, request: &Request) -> Result<(), Failure> {
+fn admit(shared: &Shared, call: Option<&Call>, request: &Request) -> Result<(), Failure> {
     // Health checkers use arbitrary host names, and these routes reveal nothing sensitive.
     if !matches!(request.uri().path(), "/health" | "/ready") {
         shared
@@ -73,7 +104,6 @@ fn admit(shared: &Shared, request: &Request) -> Result<(), Failure> {
     };
     let address = PeerAddress(peer.address);
     let client = shared.identity.address_of(Some(address), request.headers());
-    let call = call_of(shared.calls, request);
     let cost = cost(call, request.uri(), &|path| shared.app.route_cost(path));
     shared.edge.request(peer, client, cost)
 }

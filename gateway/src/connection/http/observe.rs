@@ -1,4 +1,4 @@
-//! Middleware for API requests, but not pages: request IDs, admission control, metrics and common response headers.
+//! The stage for API requests, but not pages: request IDs, admission control, metrics and common response headers.
 
 use std::time::{Duration, Instant};
 
@@ -10,17 +10,18 @@ use grid::trace::HttpExchange;
 use grid::{CommandClass, REQUEST_LOG};
 use tracing::Instrument;
 
-use super::calls::call_of;
+use super::identify::identify;
 use super::ignored_fields::IgnoredFields;
 use super::problem::Problem;
 use crate::body_budget::SMALL_BYTES_MAX;
+use crate::calls::Call;
 use crate::connection::admission::WorkPermit;
 use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::observe::tracer::RequestSpan;
 use crate::people::PeerAddress;
 use crate::protocol::code::ErrorCode;
-use crate::shared::{Shared, SharedState};
+use crate::shared::Shared;
 
 /// The maximum length of a client-supplied request ID. A longer one is replaced.
 const REQUEST_ID_BYTES_MAX: usize = 128;
@@ -28,7 +29,12 @@ const REQUEST_ID_BYTES_MAX: usize = 128;
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
 /// Checks the request's origin, applies admission control, records metrics and adds the common response headers.
-pub(super) async fn observe(shared: SharedState, mut request: Request, next: Next) -> Response {
+pub(super) async fn observe(
+    shared: &Shared,
+    call: Option<&Call>,
+    mut request: Request,
+    next: Next,
+) -> Response {
     let started = Instant::now();
     let kind = match *request.method() {
         _ if !is_client_api(request.uri().path()) => RequestKind::HttpOperator,
@@ -37,7 +43,7 @@ pub(super) async fn observe(shared: SharedState, mut request: Request, next: Nex
     };
     // A take may wait for an entry, which must not count against the latency objective.
     let may_wait = request.uri().path() == "/v1/space-takes";
-    let request_id = request_id(&shared, request.headers());
+    let request_id = request_id(shared, request.headers());
     let span = tracing::debug_span!(
         target: REQUEST_LOG,
         "request",
@@ -46,16 +52,17 @@ pub(super) async fn observe(shared: SharedState, mut request: Request, next: Nex
         path = request.uri().path()
     );
     let peer = request.extensions().get::<PeerAddress>().copied();
-    let traced = start_span(&shared, kind, &request);
+    let traced = start_span(shared, kind, call, &request);
     let ignored_fields = IgnoredFields::default();
     if matches!(*request.method(), Method::POST | Method::PUT) {
         request.extensions_mut().insert(ignored_fields.clone());
     }
     let (uri, headers) = (request.uri(), request.headers());
     let mut response = if shared.identity.admits_origin(peer, uri, headers) {
-        match admit(&shared, &request) {
+        match admit(shared, call, &request) {
             Ok(permit) => {
-                let serving = next.run(request).instrument(span);
+                // Boxed, because this future would otherwise have room for it twice.
+                let serving = Box::pin(identify(shared, call, request, next)).instrument(span);
                 let response = match traced {
                     Some((traced, ..)) => Box::pin(traced.context.scope(serving)).await,
                     None => serving.await,
@@ -94,6 +101,7 @@ pub(super) async fn observe(shared: SharedState, mut request: Request, next: Nex
 fn start_span(
     shared: &Shared,
     kind: RequestKind,
+    call: Option<&Call>,
     request: &Request,
 ) -> Option<(RequestSpan, &'static str, Box<HttpExchange>)> {
     if kind == RequestKind::HttpOperator {
@@ -104,7 +112,7 @@ fn start_span(
     let route = request.extensions().get::<MatchedPath>();
     Some((
         span,
-        call_of(shared.calls, request).map_or("other", |call| call.name),
+        call.map_or("other", |call| call.name),
         Box::new(HttpExchange {
             method: request.method().to_string(),
             route: route.map(|route| route.as_str().to_owned()),
@@ -133,12 +141,15 @@ fn is_client_api(path: &str) -> bool {
 
 /// Admits a request by its announced length. Routes outside the client API are exempt, so that the grid can still be monitored
 /// under overload.
-fn admit(shared: &Shared, request: &Request) -> Result<Option<WorkPermit>, Failure> {
+fn admit(
+    shared: &Shared,
+    call: Option<&Call>,
+    request: &Request,
+) -> Result<Option<WorkPermit>, Failure> {
     let path = request.uri().path();
     if !is_client_api(path) {
         return Ok(None);
     }
-    let call = call_of(shared.calls, request);
     let class = call.map_or(CommandClass::New, |call| call.class);
     let announced = request
         .headers()

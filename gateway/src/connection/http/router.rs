@@ -11,7 +11,7 @@ use axum::routing::{any, get};
 
 use super::admin_fields::{self, AdminFields};
 use super::problem::{Problem, no_method};
-use super::{calls, identify, limit, observe, probes, route};
+use super::{calls, limit, probes, route};
 use crate::admin;
 use crate::connection::console_socket;
 use crate::connection::upgrade::upgrade;
@@ -27,7 +27,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         // Each listener builds the same table.
         access.table.get_or_init(|| admin.table);
     }
-    let observed = Router::new()
+    let api = Router::new()
         .merge(probes::routes())
         .nest(
             admin::routes::PREFIX,
@@ -41,16 +41,14 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .merge(crate::spaces::rest::routes())
         .fallback(fallback)
         .method_not_allowed_fallback(async || no_method())
-        .layer(from_fn_with_state(Arc::clone(&shared), identify::identify))
-        .layer(from_fn_with_state(Arc::clone(&shared), admin::guard::guard))
-        .layer(from_fn_with_state(Arc::clone(&shared), observe::observe));
+        .layer(from_fn_with_state(Arc::clone(&shared), limit::limit_api));
     Router::new()
         .route("/v1/ws", any(upgrade))
         .route("/ws", any(upgrade))
         .route("/admin/live", any(console_socket::upgrade))
-        .merge(observed)
         .merge(shared.app.pages())
         .layer(from_fn_with_state(Arc::clone(&shared), limit::limit))
+        .merge(api)
         .with_state(shared)
 }
 
