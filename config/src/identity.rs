@@ -274,6 +274,8 @@ impl Network {
 
     /// Whether the network contains an address. An IPv4-mapped IPv6 address is treated as IPv4.
     #[must_use]
+    // Gateways call this for each request, and this crate is not optimised.
+    #[inline]
     pub fn contains(&self, address: IpAddr) -> bool {
         let has_same_prefix = |ours: u128, theirs: u128, bits: u32| {
             let host_bits = bits - self.prefix_bits;

@@ -210,7 +210,8 @@ impl Session {
         let cost = call_message.map_or(1, |call_message| {
             call_message.call.cost.of(call_message.raw())
         });
-        self.shared.edge.message(&self.quota, cost)?;
+        let received = self.last_received.into_std();
+        self.shared.edge.message(&self.quota, cost, received)?;
         let (caller, address) = (Some(&self.caller), self.caller.address);
         let allowed = self.shared.identity.authorise(caller, address, action);
         allowed.inspect_err(|failure| {

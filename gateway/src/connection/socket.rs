@@ -81,6 +81,11 @@ impl Socket {
             ConnectionSocket::Shared(outlet) if inner.is_between_messages() => outlet
                 .stream()
                 .is_ok_and(|stream| stream.poll_read_ready(cx).is_pending()),
+            ConnectionSocket::Tls(stream) if inner.is_between_messages() => {
+                let (stream, session) = stream.get_ref();
+                // The session wants to read only when it holds no decrypted bytes.
+                session.wants_read() && stream.poll_read_ready(cx).is_pending()
+            }
             _ => false,
         }
     }

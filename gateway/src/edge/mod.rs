@@ -346,11 +346,12 @@ impl Edge {
     }
 
     /// Charges a WebSocket message as `cost` requests.
-    pub fn message(&self, quota: &Quota, cost: u64) -> Result<(), Failure> {
+    pub fn message(&self, quota: &Quota, cost: u64, received: Instant) -> Result<(), Failure> {
         let Some((limiters, limit, excess)) = &quota.charged_to else {
             return Ok(());
         };
-        let taken = limiters.requests.take_many(cost, *limit, self.now_ns());
+        let now_ns = received.saturating_duration_since(self.started).as_nanos() as u64;
+        let taken = limiters.requests.take_many(cost, *limit, now_ns);
         taken.map_err(|wait_ms| self.refuse(*excess, wait_ms))
     }
 }

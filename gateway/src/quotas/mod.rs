@@ -281,7 +281,7 @@ fn network_of(address: IpAddr) -> u128 {
 /// # Errors
 /// `quota_exceeded`, with a time to wait; `rate_limited` while the caller's status cannot be read.
 pub async fn charge(shared: &Shared, caller: Caller, usage: Usage) -> Result<Charge<'_>, Failure> {
-    if !apply_to(shared, &caller) {
+    if usage.amount == 0 || !apply_to(shared, &caller) {
         return Ok(Charge::default());
     }
     let mut class = Class::by_token(shared, caller);
