@@ -7,7 +7,7 @@
 //! ```
 //!
 //! The hub never waits for a connection. If the queue is full, the connection is marked as a slow consumer and its queue is
-//! dropped immediately, so a slow client cannot grow memory. State updates are never queued: the subscription is marked as behind,
+//! dropped immediately, so a slow client cannot grow memory. State updates never pile up: the subscription is marked as behind,
 //! and gets one catch-up update when the client reads again. Only a topic's latest merged update is queued.
 //!
 //! Invariant: the bytes of two messages never interleave. The hub writes only while the connection's task does not have write
@@ -112,7 +112,8 @@ impl Outlet {
             return false;
         }
         let is_free = !state.task_writes && state.queue.is_empty() && state.rest.is_empty();
-        let verdict = state.subscriptions.action_for(delivery, is_free);
+        let keeps_up = is_free || state.may_queue_state(delivery, self.queue_max);
+        let verdict = state.subscriptions.action_for(delivery, keeps_up);
         match verdict {
             DeliveryAction::Nothing => return false,
             DeliveryAction::TooSlow => self.disconnect(state, EndReason::SlowConsumer),
@@ -319,6 +320,18 @@ impl Outlet {
 }
 
 impl State {
+    /// With TLS every event is queued, so other topics' events do not show that the client is slow. Its catch-up update would be
+    /// built for it alone, from the topic's whole state.
+    fn may_queue_state(&self, delivery: &Delivery, queue_max: usize) -> bool {
+        delivery.if_slow == IfSlow::CatchUp
+            && !self.task_writes
+            && self.queue.len() < queue_max / 2
+            && self
+                .queue
+                .iter()
+                .all(|queued| queued.topic != delivery.topic)
+    }
+
     /// Replaces the topic's last queued event with this one, if both are [`IfSlow::KeepLatest`].
     fn replaces_queued(&mut self, delivery: &Arc<Delivery>) -> bool {
         if delivery.if_slow != IfSlow::KeepLatest {
@@ -496,5 +509,23 @@ mod tests {
         assert!(all[10..10 + text.len()].iter().all(|byte| *byte == b'x'));
         assert_eq!(&all[10 + text.len()..], b"task");
         assert_eq!(outlet.take().expect("still there").cursor, at(2));
+    }
+
+    #[test]
+    fn a_queue_takes_one_state_update_of_each_topic() {
+        let outlet = Outlet::detached(16);
+        let topics = [1, 2].map(|id| Topic::Event(Uuid::from_u128(id)));
+        for topic in topics {
+            assert!(outlet.begin(topic));
+            outlet.opened(topic, at(0)).expect("current");
+        }
+        assert!(outlet.release_writer());
+        for (index, is_merged) in [(1, false), (2, true)] {
+            for topic in topics {
+                let update = Delivery::new((topic, at(index)), b"", IfSlow::CatchUp);
+                assert_eq!(outlet.push(&update), is_merged);
+            }
+        }
+        assert_eq!(outlet.waiting(), 2);
     }
 }

@@ -182,8 +182,12 @@ impl Subscriptions {
             .collect()
     }
 
-    /// Decides how to handle an event from the hub. State updates are skipped unless the socket `is_free`.
-    pub(crate) fn action_for(&mut self, delivery: &Arc<Delivery>, is_free: bool) -> DeliveryAction {
+    /// Decides how to handle an event from the hub. State updates are skipped unless the client `keeps_up`.
+    pub(crate) fn action_for(
+        &mut self,
+        delivery: &Arc<Delivery>,
+        keeps_up: bool,
+    ) -> DeliveryAction {
         let held_max = self.held_max;
         let Some(place) = self.position(delivery.topic) else {
             return DeliveryAction::Nothing;
@@ -197,7 +201,7 @@ impl Subscriptions {
             }
             Stage::Live { after, .. } if delivery.cursor <= *after => DeliveryAction::Nothing,
             Stage::Live { is_behind, .. }
-                if delivery.if_slow == IfSlow::CatchUp && (*is_behind || !is_free) =>
+                if delivery.if_slow == IfSlow::CatchUp && (*is_behind || !keeps_up) =>
             {
                 *is_behind = true;
                 DeliveryAction::Behind
