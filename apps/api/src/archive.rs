@@ -6,6 +6,7 @@ use app_api_core::calls::query_with;
 use app_api_core::protocol::view::{AuctionView, EventView, OwnBidView, OwnTicketView};
 use app_api_core::ticketing::event_details::event_with;
 use app_api_core::ticketing::queries::EventsQuery;
+use app_api_core::ticketing::signing::sign_all;
 use app_api_core::ticketing::views::own_ticket;
 use app_api_core::{ContextExt, CoreExt, convert};
 use app_rules::archive::ended::Kind;
@@ -209,9 +210,10 @@ async fn tickets(
         tickets.sort_by_key(|own| own.ticket.ticket_id);
         tickets
     };
-    let tickets = holdings_of(context, (Kind::Event, list), by_id).await?;
+    let tickets = Vec::from_iter(holdings_of(context, (Kind::Event, list), by_id).await?);
     let signer = &context.shared.core().signer;
-    Ok(Page::only(tickets.map(|own| own_ticket(own, signer))))
+    let items = sign_all(signer, tickets, own_ticket).await?;
+    Ok(Page { items, next: None })
 }
 
 async fn orders(context: CallContext<'_>, (): (), list: FirstOnes) -> Result<OwnOrders, Failure> {

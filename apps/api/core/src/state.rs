@@ -26,7 +26,7 @@ pub struct CoreState {
     pub payments: OnceLock<PaymentSetup>,
     /// The settings that all ticket documents share.
     pub issuer: Arc<Issuer>,
-    pub signer: TicketSigner,
+    pub signer: Arc<TicketSigner>,
 }
 
 impl CoreState {
@@ -46,7 +46,7 @@ impl CoreState {
             purchases: PurchaseLog::default(),
             payments: OnceLock::new(),
             issuer: Arc::new(ticket_issuer(setup.settings, setup.ticket_key)?),
-            signer: TicketSigner::new(setup.ticket_key),
+            signer: Arc::new(TicketSigner::new(setup.ticket_key)),
         })
     }
 }

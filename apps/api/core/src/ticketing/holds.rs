@@ -14,6 +14,7 @@ use uuid::Uuid;
 
 use super::code_quota::PRICE_CODE_QUOTA;
 use super::shared_codes::{Retries, is_used_up};
+use super::signing::sign_all;
 use super::views::ticket;
 use super::waiting_room;
 use crate::calls::context::ContextExt;
@@ -278,7 +279,7 @@ async fn confirm_as_cashier(
     };
     let reply = context.grid().execute_box_office(operation, command).await;
     let reply = reply.map_err(|failure| failure.with_upgrade_hint("payments that shops report"));
-    tickets(context.shared, event_id, reply?, payment_reference)
+    tickets(context.shared, event_id, reply?, payment_reference).await
 }
 
 async fn confirm_as_buyer(
@@ -298,7 +299,7 @@ async fn confirm_as_buyer(
         payment_reference: payment_reference.clone(),
     };
     let reply = context.grid().execute_box_office(operation, command).await;
-    tickets(context.shared, event_id, reply?, payment_reference)
+    tickets(context.shared, event_id, reply?, payment_reference).await
 }
 
 /// The tickets of a buyer whose payment has arrived.
@@ -312,7 +313,7 @@ async fn fetch_bought(
         box_office::Answer::Sale(Some(sale)) if sale.buyer == context.by.user() => {
             let reference = sale.payment_reference.clone();
             let reply = box_office::Reply::AlreadyConfirmed(sale);
-            tickets(context.shared, event_id, reply, reference)
+            tickets(context.shared, event_id, reply, reference).await
         }
         box_office::Answer::Sale(_) => {
             let text = "the shop has not reported this payment yet: try again in a few seconds. Reporting a payment needs the role cashier";
@@ -324,7 +325,7 @@ async fn fetch_bought(
 }
 
 /// `payment_reference` is that of this request. Tickets that were already sold are returned with their own.
-fn tickets(
+async fn tickets(
     shared: &Shared,
     event_id: EventId,
     reply: box_office::Reply,
@@ -343,11 +344,11 @@ fn tickets(
             ));
         }
     };
-    let tickets = tickets.into_iter();
+    let views = sign_all(&shared.core().signer, tickets, move |sold, signer| {
+        ticket(sold, event_id, currency, signer)
+    });
     Ok(Tickets {
-        tickets: tickets
-            .map(|sold| ticket(sold, event_id, currency, &shared.core().signer))
-            .collect(),
+        tickets: views.await?,
         payment_reference,
     })
 }

@@ -8,5 +8,6 @@ pub mod map;
 pub mod queries;
 pub(crate) mod rejections;
 pub mod shared_codes;
+pub mod signing;
 pub mod views;
 pub mod waiting_room;

@@ -18,6 +18,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use uuid::Uuid;
 
+use super::signing::sign_all;
 use super::{event_details, views, waiting_room};
 use crate::calls::context::{ContextExt, check_visible, supports_schedules};
 use crate::grid::{no_event, scatter};
@@ -216,11 +217,12 @@ async fn tickets(
     let (Answer::Tickets(rows), read_position) = query_event(context, id, query).await? else {
         return Err(Failure::unexpected("expected tickets"));
     };
-    let rows = rows.ok_or_else(no_event)?.into_iter();
-    let views =
-        rows.map(|row| views::ticket_row(row, event_id, currency, &context.shared.core().signer));
+    let rows = rows.ok_or_else(no_event)?;
+    let views = sign_all(&context.shared.core().signer, rows, move |row, signer| {
+        views::ticket_row(row, event_id, currency, signer)
+    });
     Ok(Positioned(
-        Page::of(views.collect(), limit, |row| row.seat_index),
+        Page::of(views.await?, limit, |row| row.seat_index),
         read_position,
     ))
 }
@@ -252,14 +254,14 @@ async fn own_tickets(
     let (buyer, limit) = (context.by.user(), list.limit.get());
     let signer = &context.shared.core().signer;
     let query = |limit| UnitQuery::BoxOffice(Query::TicketsOf { buyer, limit });
-    let all = scatter::page(context.partitions(), limit, (query, tickets_of), |own| {
+    let mut all = scatter::page(context.partitions(), limit, (query, tickets_of), |own| {
         own.event_id
     })
     .await?;
-    Ok(all.map(|all| {
-        let rows = first(all, limit, |own| (own.event_id, own.ticket.ticket_id));
-        Page::only(rows.into_iter().map(|own| views::own_ticket(own, signer)))
-    }))
+    let rows = std::mem::take(&mut all.list);
+    let rows = first(rows, limit, |own| (own.event_id, own.ticket.ticket_id));
+    let items = sign_all(signer, rows, views::own_ticket).await?;
+    Ok(all.map(|_| Page { items, next: None }))
 }
 
 fn tickets_of(answer: UnitAnswer) -> Option<Vec<box_office::OwnTicketView>> {
