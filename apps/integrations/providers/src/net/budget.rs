@@ -4,9 +4,11 @@
 //! backs off when the provider throttles it. Busy nodes thus get the capacity that others leave unused.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use tokio::sync::Semaphore;
 
 /// The burst of a budget, in seconds of its rate.
 const BURST_S: f64 = 0.5;
@@ -19,6 +21,9 @@ const IN_FLIGHT_MAX: usize = 64;
 const IN_FLIGHT_RETRY_DELAY: Duration = Duration::from_millis(5);
 /// The longest sleep of a queued request, after which the budget may have grown.
 const SLEEP_MAX: Duration = Duration::from_millis(250);
+/// The requests of one endpoint and priority that poll for their turn. Later ones sleep in order of arrival: each poll counts the
+/// requests ahead, so thousands of open payments would keep a core busy.
+const POLLING_MAX: usize = 32;
 
 /// A request's priority, highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -121,6 +126,8 @@ struct Limiter {
     account: TokenBucket,
     endpoints: BTreeMap<&'static str, TokenBucket>,
     waiting: BTreeSet<Rank>,
+    /// The places in `waiting`: see [`POLLING_MAX`].
+    places: BTreeMap<(&'static str, Urgency), Arc<Semaphore>>,
     arrivals: u64,
     in_flight: usize,
 }
@@ -133,9 +140,15 @@ impl Limiter {
             account: TokenBucket::new(limits.account, 1.0, now),
             endpoints: BTreeMap::new(),
             waiting: BTreeSet::new(),
+            places: BTreeMap::new(),
             arrivals: 0,
             in_flight: 0,
         }
+    }
+
+    fn places(&mut self, endpoint: &'static str, urgency: Urgency) -> Arc<Semaphore> {
+        let known = self.places.entry((endpoint, urgency));
+        Arc::clone(known.or_insert_with(|| Arc::new(Semaphore::new(POLLING_MAX))))
     }
 
     fn enqueue(&mut self, endpoint: &'static str, urgency: Urgency) -> Rank {
@@ -222,6 +235,8 @@ impl Budget {
 
     /// Waits until a request to an endpoint may be sent.
     pub(crate) async fn acquire(&self, endpoint: &'static str, urgency: Urgency) -> Permit<'_> {
+        let places = self.0.lock().places(endpoint, urgency);
+        let _place = places.acquire().await;
         let rank = self.0.lock().enqueue(endpoint, urgency);
         let waiting = QueuedRequest(self, rank);
         loop {
@@ -256,6 +271,8 @@ impl Budget {
 #[cfg(test)]
 mod tests {
     use std::collections::VecDeque;
+
+    use futures_util::FutureExt as _;
 
     use super::*;
 
@@ -353,5 +370,20 @@ mod tests {
         assert!(budget.0.lock().waiting.is_empty());
         drop(permit);
         assert_eq!(budget.0.lock().in_flight, 0);
+    }
+
+    #[tokio::test]
+    async fn only_the_head_of_a_long_queue_polls_and_a_buyer_passes_it() {
+        let budget = Budget::new(STRIPE);
+        budget.0.lock().in_flight = IN_FLIGHT_MAX;
+        let watch = |_| Box::pin(budget.acquire("session", Urgency::Watch));
+        let mut watches: Vec<_> = (0..POLLING_MAX + 5).map(watch).collect();
+        for watch in &mut watches {
+            assert!(watch.now_or_never().is_none());
+        }
+        assert_eq!(budget.0.lock().waiting.len(), POLLING_MAX);
+        budget.0.lock().in_flight = 0;
+        let buyer = budget.acquire("session", Urgency::BuyerReturned);
+        assert!(buyer.now_or_never().is_some());
     }
 }
