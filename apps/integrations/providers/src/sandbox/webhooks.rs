@@ -3,13 +3,14 @@
 //!
 //! A payment's webhooks carry the grid's metadata. Those of refunds and disputes identify the payment only by its reference.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use app_rules::payments::payment::{DisputeState, ProviderRefundState};
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use tokio::sync::Semaphore;
 
 use super::Provider;
 use super::ledger::{ScheduledState, StoredDispute, StoredPayment, StoredRefund};
@@ -23,6 +24,8 @@ const LATE: Duration = Duration::from_secs(3);
 const TRIES_MAX: u32 = 8;
 /// The first retry delay. It doubles each time, to two minutes in all.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
+/// The most concurrent deliveries. Further ones wait.
+const DELIVERIES_MAX: usize = 128;
 
 /// The endpoint and signing secret of the sandbox's webhooks, as at Stripe.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -32,20 +35,29 @@ pub struct WebhookEndpoint {
     /// The key of their HMAC signatures.
     #[serde(default)]
     pub secret: String,
+    /// All deliveries share their connections, because a gateway limits the new connections of an address.
+    #[serde(skip)]
+    sender: Arc<OnceLock<Option<(Service, Semaphore)>>>,
 }
 
 impl WebhookEndpoint {
     /// Sends a webhook until the receiver accepts it or the attempts are used up.
     async fn send(self, body: String) {
-        let Ok(service) = Service::new(&self.url, None, |_| None) else {
+        let sender = self.sender.get_or_init(|| {
+            let service = Service::new(&self.url, None, |_| None).ok()?;
+            Some((service, Semaphore::new(DELIVERIES_MAX)))
+        });
+        let Some((service, places)) = sender else {
             return;
         };
         for failures in 0..TRIES_MAX {
+            let place = places.acquire().await;
             let request = service
                 .post("")
                 .header("stripe-signature", self.signature(&body));
             let request = request.header("content-type", "application/json");
             let result = service.send(request, body.clone()).await;
+            drop(place);
             if result.is_ok_and(|response| response.status().is_success()) {
                 return;
             }
