@@ -141,12 +141,12 @@ impl Queues {
         self.all.iter().filter_map(Queue::next).min()
     }
 
-    /// Waits for an attempt to end. Every queue is polled each time, so that a busy one starves no other.
+    /// Waits for an attempt to end. All ended attempts of all queues are collected, because each return costs a scan.
     pub(super) async fn join_next(&mut self) {
         std::future::poll_fn(|context| {
             let mut poll = Poll::Pending;
             for queue in &mut self.all {
-                if queue.join_next(context) {
+                while queue.join_next(context) {
                     poll = Poll::Ready(());
                 }
             }
