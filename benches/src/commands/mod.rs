@@ -136,6 +136,8 @@ pub(crate) enum LoadCommand {
     #[command(hide = true)]
     Visitors(VisitorsArgs),
     #[command(hide = true)]
+    Payers,
+    #[command(hide = true)]
     Watchers(WatchersArgs),
     #[command(hide = true)]
     BareWriter(BareWriterArgs),
@@ -231,7 +233,7 @@ impl LoadCommand {
             Self::Neighbours(_) | Self::Transfers(_) | Self::Desk(_) | Self::Year(_) => 1,
             Self::Closing(_) | Self::WatchSale(_) | Self::Watchers(_) | Self::BareWriter(_) => 1,
             Self::Edits(_) | Self::Visitors(_) | Self::Units(_) | Self::Live(_) => 1,
-            Self::Elastic(_) | Self::Sales(_) | Self::Ycsb(_) => 1,
+            Self::Elastic(_) | Self::Sales(_) | Self::Ycsb(_) | Self::Payers => 1,
             Self::Snapshot(args) => args.common.threads,
             Self::Recovery(args) => args.threads,
             Self::PumpLag(args) => args.common.threads,
@@ -244,11 +246,11 @@ impl LoadCommand {
 
 /// Runs the workload, checks the result and prints the report.
 pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Result<()> {
-    use LoadCommand::{BareWriter, Idle, Visitors, Watchers, Ycsb};
+    use LoadCommand::{BareWriter, Idle, Payers, Visitors, Watchers, Ycsb};
 
     let needs_apps = !matches!(
         command,
-        Idle(_) | Visitors(_) | Watchers(_) | BareWriter(_) | Ycsb(_)
+        Idle(_) | Payers | Visitors(_) | Watchers(_) | BareWriter(_) | Ycsb(_)
     );
     let text = "this grid has no applications (--no-apps), and this workload needs them";
     if needs_apps && context.local_grid_lacks_apps() {
@@ -293,6 +295,7 @@ async fn dispatch(context: &Context, command: LoadCommand) -> anyhow::Result<()>
         LoadCommand::Storm(args) => watch::storm(context, args).await,
         LoadCommand::Edits(args) => edits::run(context, args).await,
         LoadCommand::Visitors(args) => visitors::run(args).await,
+        LoadCommand::Payers => crate::payments::run_payers().await,
         LoadCommand::Watchers(args) => watch::watchers(args).await,
         LoadCommand::BareWriter(args) => watch::bare_writer(args),
     }

@@ -2,7 +2,6 @@
 
 mod steps;
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use clap::builder::RangedI64ValueParser;
@@ -72,6 +71,12 @@ pub(crate) struct PaymentsArgs {
     /// 5s. Reports the time from payment to tickets
     #[arg(long, value_name = "DURATION", conflicts_with_all = ["rate", "kills", "cancel", "away"])]
     at_once: Option<SignedDuration>,
+    /// With --at-once, let the buyers arrive evenly within this time [default: a few connect at a time]
+    #[arg(long, value_name = "DURATION", requires = "at_once")]
+    connect_within: Option<SignedDuration>,
+    /// The http:// address of the gateway that gets the sandbox's webhooks [default: the first gateway]
+    #[arg(long, value_name = "URL")]
+    webhook_gateway: Option<String>,
 }
 
 /// Options for the simulated behaviour of the payment provider and the banks.
@@ -161,7 +166,7 @@ pub(super) async fn run(context: &Context, args: &PaymentsArgs) -> anyhow::Resul
         context,
         api: &api,
         args,
-        provider: Arc::new(Provider::find(&api).await?),
+        provider: Provider::find(&api).await?,
         event,
         map: SeatMap::read(&api, event_id).await?,
     };

@@ -7,44 +7,62 @@
 //!
 //! Each buyer has a connection and subscribes to the `own` topic, as the tickets page does. Like that page, a buyer who returns
 //! from paying refreshes the order once.
+//!
+//! The buyers run in worker processes, because a process may have too few open files for all. A worker reads its [`Share`] as
+//! a line of JSON, and answers when its buyers have their pages. The next line lets them pay, and is answered with their outcomes.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
+use futures_util::future::try_join_all;
 use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
 use spacegrid_client::{Incoming, Request, Socket};
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::process::Command;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::JoinSet;
 use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
 
-use super::Provider;
+use super::submit_payment_page;
+use crate::harness::identity;
+use crate::harness::plan::CONNECTING_MAX;
 use crate::harness::seeded_rng::SeededRng;
 use crate::harness::session::GatewayAddresses;
 use crate::harness::wire::BestSeatsReply;
+use crate::harness::worker::Worker;
 use crate::output::Output;
 
 /// The most concurrent requests to payment pages. The process's file descriptors are needed for the buyers' connections.
 const PAYING_AT_A_TIME: usize = 8;
-/// The most concurrent connection attempts.
-const CONNECTING_MAX: usize = 64;
+const BUYERS_PER_PROCESS_MAX: usize = 8_000;
 /// The timeout for any step: longer than a hold lasts during a checkout.
 const RUN_TIMEOUT: Duration = Duration::from_secs(1_200);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 const LATENCY_MS_MAX: u64 = 3_600_000;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) struct PaymentBurstPlan {
     pub(crate) gateways: Vec<String>,
     pub(crate) event_id: Uuid,
     pub(crate) people: usize,
     /// The seats per buyer.
     pub(crate) seats: u32,
+    /// Buyers arrive evenly over this time, however slow the gateways are. `None`: a few connect at a time.
+    pub(crate) connect_within: Option<Duration>,
     /// All pay within this time.
     pub(crate) within: Duration,
     pub(crate) seed: u64,
+}
+
+/// The buyers of one worker process: every `step`th, from `first` on.
+#[derive(Deserialize, Serialize)]
+struct Share {
+    plan: PaymentBurstPlan,
+    first: usize,
+    step: usize,
 }
 
 #[derive(Debug, Serialize)]
@@ -57,6 +75,14 @@ struct Percentiles {
 #[derive(Debug, Serialize)]
 pub(crate) struct PaymentBurstReport {
     people: usize,
+    /// The time from the first arrival until the last buyer was connected.
+    connected_in_s: f64,
+    /// Failed connection attempts, and lost connections.
+    connection_retries: usize,
+    /// The time from a buyer's arrival until the WebSocket is open.
+    connect: Percentiles,
+    /// The time from then until the seats are held.
+    hold: Percentiles,
     /// The time from checkout until the payment page is available.
     page: Percentiles,
     /// The time from payment to tickets.
@@ -76,10 +102,16 @@ impl PaymentBurstReport {
             )
         };
         format!(
-            "{} buyers at once; a page to pay at after {}\n\
+            "{} buyers connected in {:.1} s, with {} retries; each after {}\n\
+             they held seats after {}\n\
+             they had a page to pay at after {}\n\
              after paying they had their tickets after {}\n\
              {} paid in time and have none\n",
             self.people,
+            self.connected_in_s,
+            self.connection_retries,
+            took(&self.connect),
+            took(&self.hold),
             took(&self.page),
             took(&self.tickets),
             self.without_tickets,
@@ -124,7 +156,9 @@ struct Order {
 
 struct Buyer {
     target: Arc<GatewayAddresses>,
-    number: usize,
+    /// Selects the gateway, and grows after a failure.
+    gateway: usize,
+    attempts: usize,
     user: Uuid,
     socket: Option<Socket>,
     last_request_id: u64,
@@ -142,14 +176,15 @@ impl Buyer {
     /// Connects to any available gateway, and subscribes to the `own` topic.
     async fn connect(&mut self) {
         while self.socket.is_none() {
-            if let Ok(mut socket) = self.target.open(self.number, self.user).await {
+            self.attempts += 1;
+            if let Ok(mut socket) = self.target.open(self.gateway, self.user).await {
                 let own = r#"{"type":"subscribe","id":0,"topic":"own"}"#;
                 if socket.send(own.into()).await.is_ok() {
                     self.socket = Some(socket);
                     return;
                 }
             }
-            self.number += 1;
+            self.gateway += 1;
             tokio::time::sleep(RETRY_PAUSE).await;
         }
     }
@@ -164,7 +199,7 @@ impl Buyer {
         };
         let Ok(text) = received else {
             self.socket = None;
-            self.number += 1;
+            self.gateway += 1;
             return None;
         };
         match spacegrid_client::read(text.as_str()) {
@@ -180,12 +215,12 @@ impl Buyer {
                 let wait = code
                     .is_retryable()
                     .then(|| retry_after.unwrap_or(RETRY_PAUSE));
-                Some(CallResponse::Refused(format!("{code:?}"), wait))
+                Some(CallResponse::Refused(text.as_str().to_owned(), wait))
             }
             Incoming::Goodbye { retry_after } => {
                 tokio::time::sleep(retry_after).await;
                 self.socket = None;
-                self.number += 1;
+                self.gateway += 1;
                 None
             }
             _ => {
@@ -219,8 +254,8 @@ impl Buyer {
                         tokio::time::sleep(wait).await;
                         break;
                     }
-                    Some(CallResponse::Refused(code, None)) => {
-                        anyhow::bail!("a buyer was refused: {code}")
+                    Some(CallResponse::Refused(rejection, None)) => {
+                        anyhow::bail!("a buyer was rejected: {rejection}")
                     }
                     None => {}
                 }
@@ -239,7 +274,13 @@ impl Buyer {
     }
 }
 
+#[derive(Deserialize, Serialize)]
 struct BuyerOutcome {
+    /// Since the first arrival.
+    connected_at: Duration,
+    connection_retries: usize,
+    connect: Duration,
+    hold: Duration,
     page: Duration,
     tickets: Duration,
     stage: String,
@@ -247,22 +288,29 @@ struct BuyerOutcome {
 
 struct Shared {
     plan: PaymentBurstPlan,
-    provider: Arc<Provider>,
+    first_arrival: Instant,
+    http: reqwest::Client,
     connecting: Semaphore,
     paying: Semaphore,
 }
 
+/// `part` is the buyer's place in the crowd, from 0 to 1.
 async fn buy(
     shared: Arc<Shared>,
     mut buyer: Buyer,
+    part: f64,
     at_payment_page: mpsc::Sender<()>,
     mut go: watch::Receiver<Instant>,
 ) -> anyhow::Result<BuyerOutcome> {
     let event_id = shared.plan.event_id;
+    let arrival = shared.plan.connect_within.unwrap_or_default().mul_f64(part);
+    tokio::time::sleep_until((shared.first_arrival + arrival).into()).await;
     {
         let _turn = shared.connecting.acquire().await?;
         buyer.connect().await;
     }
+    let connected = Instant::now();
+    let connected_at = connected.duration_since(shared.first_arrival);
     let quantity = shared.plan.seats;
     let hold = Request::HoldBest {
         event_id,
@@ -291,12 +339,11 @@ async fn buy(
         }
     }
     let start = *go.borrow_and_update();
-    let part = buyer.number as f64 / shared.plan.people as f64;
-    let turn = start + shared.plan.within.mul_f64(part.fract());
+    let turn = start + shared.plan.within.mul_f64(part);
     tokio::time::sleep_until(turn.into()).await;
     {
         let _turn = shared.paying.acquire().await?;
-        shared.provider.pay(&url).await?;
+        submit_payment_page(&shared.http, &url, "pay").await?;
     }
     let paid = Instant::now();
     let order_id = order.order_id;
@@ -309,6 +356,10 @@ async fn buy(
     let _ = buyer.request(refresh).await;
     let order = buyer.until(has_outcome).await;
     Ok(BuyerOutcome {
+        connected_at,
+        connection_retries: buyer.attempts - 1,
+        connect: connected_at.saturating_sub(arrival),
+        hold: began.duration_since(connected),
         page,
         tickets: paid.elapsed(),
         stage: order.stage,
@@ -320,61 +371,94 @@ fn has_outcome(order: &Order) -> bool {
     !matches!(order.stage.as_str(), "opening" | "open" | "promised")
 }
 
-impl PaymentBurstReport {
-    pub(crate) async fn run(
-        output: Output,
-        provider: Arc<Provider>,
-        plan: PaymentBurstPlan,
-    ) -> anyhow::Result<Self> {
-        let target = Arc::new(GatewayAddresses::new(&plan.gateways)?);
-        let people = plan.people;
-        let mut sequence = SeededRng::new(plan.seed);
-        let shared = Arc::new(Shared {
-            plan,
-            provider,
-            connecting: Semaphore::new(CONNECTING_MAX),
-            paying: Semaphore::new(PAYING_AT_A_TIME),
-        });
-        let (at_payment_page, mut arrived) = mpsc::channel(people.max(1));
-        let (start, go) = watch::channel(Instant::now());
-        let mut buying = JoinSet::new();
-        for number in 0..people {
-            let buyer = Buyer {
-                target: Arc::clone(&target),
-                number,
-                user: sequence.uuid(),
-                socket: None,
-                last_request_id: 0,
-                order: None,
-            };
-            let shared = Arc::clone(&shared);
-            buying.spawn(buy(shared, buyer, at_payment_page.clone(), go.clone()));
-        }
-        drop((at_payment_page, go));
-        let all = async {
-            let bar = output.bar(people as u64, "buyers at the payment page");
-            for _ in 0..people {
-                tokio::select! {
-                    _ = arrived.recv() => bar.inc(1),
-                    Some(ended) = buying.join_next() => {
-                        ended?.context("a buyer did not get as far as the payment page")?;
-                    }
+/// Runs a worker process.
+pub(crate) async fn run_payers() -> anyhow::Result<()> {
+    const ORPHANED: &str = "`grid load payments`, which starts this process, has ended";
+    // The parent process parses the output.
+    let output = Output { json: true };
+    let mut lines = BufReader::new(tokio::io::stdin()).lines();
+    let share = lines.next_line().await?.context(ORPHANED)?;
+    let Share { plan, first, step } = serde_json::from_str(&share)?;
+    let target = Arc::new(GatewayAddresses::new(&plan.gateways)?);
+    let people = plan.people;
+    let mut sequence = SeededRng::new(plan.seed ^ ((first as u64) << 32));
+    let shared = Arc::new(Shared {
+        http: http_client::plain(),
+        first_arrival: Instant::now(),
+        connecting: Semaphore::new(plan.connect_within.map_or(CONNECTING_MAX, |_| people)),
+        paying: Semaphore::new(PAYING_AT_A_TIME),
+        plan,
+    });
+    let (at_payment_page, mut arrived) = mpsc::channel(people.max(1));
+    let (start, go) = watch::channel(Instant::now());
+    let mut buying = JoinSet::new();
+    for (gateway, number) in (first..people).step_by(step).enumerate() {
+        let buyer = Buyer {
+            target: Arc::clone(&target),
+            gateway,
+            attempts: 0,
+            user: sequence.uuid(),
+            socket: None,
+            last_request_id: 0,
+            order: None,
+        };
+        let (shared, part) = (Arc::clone(&shared), number as f64 / people as f64);
+        buying.spawn(buy(
+            shared,
+            buyer,
+            part,
+            at_payment_page.clone(),
+            go.clone(),
+        ));
+    }
+    let (count, mut at_page) = (buying.len(), 0);
+    let mut outcomes = Vec::with_capacity(count);
+    while outcomes.len() < count {
+        tokio::select! {
+            _ = arrived.recv() => {
+                at_page += 1;
+                if at_page == count {
+                    output.result(&count, String::new)?;
                 }
             }
-            bar.finish_and_clear();
-            start.send_replace(Instant::now());
-            let bar = output.bar(people as u64, "payments completed");
-            let mut outcomes = Vec::with_capacity(people);
-            while let Some(bought) = buying.join_next().await {
-                outcomes.push(bought??);
-                bar.inc(1);
+            line = lines.next_line() => {
+                line?.context(ORPHANED)?;
+                start.send_replace(Instant::now());
             }
-            bar.finish_and_clear();
-            anyhow::Ok(outcomes)
-        };
-        let outcomes = tokio::time::timeout(RUN_TIMEOUT, all)
+            Some(bought) = buying.join_next() => outcomes.push(bought??),
+        }
+    }
+    output.result(&outcomes, String::new)
+}
+
+impl PaymentBurstReport {
+    pub(crate) async fn run(output: Output, plan: &PaymentBurstPlan) -> anyhow::Result<Self> {
+        let people = plan.people;
+        let step = people.div_ceil(BUYERS_PER_PROCESS_MAX);
+        let _spinner = output.spinner("buyers check out and pay");
+        let mut workers = Vec::new();
+        for first in 0..step {
+            let mut command = Command::new(crate::programs::current_exe()?);
+            command.args(identity::worker_arguments()).arg("payers");
+            let mut worker = Worker::start(command.kill_on_drop(true), RUN_TIMEOUT)?;
+            let share = Share {
+                plan: plan.clone(),
+                first,
+                step,
+            };
+            worker.send(&serde_json::to_string(&share)?).await?;
+            workers.push(worker);
+        }
+        try_join_all(workers.iter_mut().map(Worker::receive::<usize>))
             .await
-            .context("timed out waiting for the outcome of some payments")??;
+            .context("some buyers did not get as far as the payment page")?;
+        for worker in &mut workers {
+            worker.send("pay").await?;
+        }
+        let outcomes = try_join_all(workers.iter_mut().map(Worker::receive::<Vec<BuyerOutcome>>))
+            .await
+            .context("some buyers did not learn the outcome of their payment")?;
+        let outcomes: Vec<BuyerOutcome> = outcomes.into_iter().flatten().collect();
         ensure!(outcomes.len() == people, "some buyers were lost");
         let of = |time: fn(&BuyerOutcome) -> Duration| {
             percentiles(&outcomes.iter().map(time).collect::<Vec<_>>())
@@ -383,6 +467,13 @@ impl PaymentBurstReport {
         let told_otherwise: Vec<String> = others.map(|outcome| outcome.stage.clone()).collect();
         Ok(Self {
             people,
+            connected_in_s: of(|outcome| outcome.connected_at)?.max_s,
+            connection_retries: outcomes
+                .iter()
+                .map(|outcome| outcome.connection_retries)
+                .sum(),
+            connect: of(|outcome| outcome.connect)?,
+            hold: of(|outcome| outcome.hold)?,
             page: of(|outcome| outcome.page)?,
             tickets: of(|outcome| outcome.tickets)?,
             without_tickets: told_otherwise.len() as u64,

@@ -15,7 +15,7 @@ mod reconciliation;
 mod sandbox;
 pub(crate) mod transfers;
 
-pub(crate) use at_once::{PaymentBurstPlan, PaymentBurstReport};
+pub(crate) use at_once::{PaymentBurstPlan, PaymentBurstReport, run_payers};
 pub(crate) use buyers::{ActionCounts, BehaviourShares, BuyerHold, Buyers};
 pub(crate) use reconciliation::{Order, PaymentRecords, Reconciliation, await_settled, orders};
 pub(crate) use sandbox::{Provider, submit_payment_page, top_up};

@@ -229,18 +229,27 @@ impl PaymentRecords {
     }
 }
 
+fn by_order(provider_payments: &[Payment]) -> BTreeMap<Uuid, Vec<&Payment>> {
+    let mut payments: BTreeMap<Uuid, Vec<&Payment>> = BTreeMap::new();
+    for payment in provider_payments {
+        let of_order = payments.entry(payment.payment_id).or_default();
+        of_order.push(payment);
+    }
+    payments
+}
+
 /// Fills in each order's payment reference, which the grid shows only to the buyer. It is the order's paid payment that no refund
 /// names separately.
 fn fill_payment_references(orders: &mut [Order], provider_payments: &[Payment]) {
+    let mut payments = by_order(provider_payments);
     for order in orders {
         let is_own = |payment: &&Payment| {
             let name = Some(payment.reference.as_str());
             let mut refunds = order.refunds.iter();
-            payment.payment_id == order.order_id
-                && payment.is_paid()
-                && !refunds.any(|refund| refund.payment_reference.as_deref() == name)
+            payment.is_paid() && !refunds.any(|refund| refund.payment_reference.as_deref() == name)
         };
-        let own = provider_payments.iter().find(is_own);
+        let opened = payments.remove(&order.order_id).unwrap_or_default();
+        let own = opened.into_iter().find(is_own);
         order.payment_reference = own.map(|payment| payment.reference.clone());
     }
 }
@@ -269,12 +278,8 @@ fn differences(
 ) -> Vec<String> {
     let mut found = Vec::new();
     let mut refunded_by_grid = refunded_by_grid(orders);
-    let mut payments: BTreeMap<Uuid, Vec<&Payment>> = BTreeMap::new();
+    let mut payments = by_order(provider_payments);
     for payment in provider_payments {
-        payments
-            .entry(payment.payment_id)
-            .or_default()
-            .push(payment);
         let refunded = refunded_by_grid
             .remove(payment.reference.as_str())
             .unwrap_or(0);

@@ -159,11 +159,6 @@ impl Provider {
         Ok(())
     }
 
-    /// Pays at a payment's page.
-    pub(super) async fn pay(&self, url: &str) -> anyhow::Result<()> {
-        submit_payment_page(&self.http, url, "pay").await
-    }
-
     /// The completed payments for an event, each with its order ID.
     pub(crate) async fn completed_payments(
         &self,

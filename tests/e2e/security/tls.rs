@@ -138,20 +138,21 @@ fn issue(directory: &Path) -> rustls::pki_types::CertificateDer<'static> {
     made.cert.der().clone()
 }
 
-/// Starts a grid with the certificate that `issue` has written.
-fn up_with_tls_port(directory: &Path, nodes: &str) -> Grid {
+/// Writes a configuration with the certificate that `issue` has written, and returns its flag.
+fn tls_port_config(directory: &Path, other_settings: &str) -> String {
     let config = directory.join("grid.toml");
     let settings = format!(
         "[gateway.tls]\nlisten = \"127.0.0.1:0\"\nreload_interval_ms = 50\n\
-         certificate_file = \"{0}/crt\"\nkey_file = \"{0}/key\"\n",
+         certificate_file = \"{0}/crt\"\nkey_file = \"{0}/key\"\n{other_settings}",
         directory.display()
     );
     std::fs::write(&config, settings).expect("written");
-    let config = config.to_str().expect("UTF-8");
-    Grid::up_with(
-        &directory.join("data"),
-        &["--no-database", nodes, "--config", config],
-    )
+    format!("--config={}", config.display())
+}
+
+fn up_with_tls_port(directory: &Path, nodes: &str) -> Grid {
+    let config = tls_port_config(directory, "");
+    Grid::up_with(&directory.join("data"), &["--no-database", nodes, &config])
 }
 
 /// The response to `GET /ready` over TLS, for a client that trusts only this certificate.
@@ -286,5 +287,57 @@ async fn one_tls_address_serves_commands_and_loads_and_a_wrong_set_up_names_its_
             "{words}: {printed}"
         );
     }
+    running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn on_sales_and_a_paying_crowd_run_with_tokens_tls_and_quotas() {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    issue(folder.path());
+    // The crowd gets past this quota only from several source addresses.
+    let settings = "[gateway.identity]\nmode = \"token\"\nbuyers_may_confirm = true\n\
+                    [gateway.edge]\nexempt = []\n\
+                    [gateway.quotas]\npayments = { address = 5 }\n";
+    let config = tls_port_config(folder.path(), settings);
+    let data = folder.path().join("data");
+    let (running, _sandbox) = Grid::up_with_sandbox(&data, &["--nodes=1", &config]).await;
+    let load = |words: &str| {
+        let line = format!(
+            "--url={0} --ca-file={1}/crt --tls-server-name=localhost \
+             --admin-token-file={1}/data/admin.token \
+             load {words} --identity-key={1}/data/identity.key",
+            text(&running.ready["tls_gateways"][0]),
+            folder.path().display()
+        );
+        let arguments: Vec<&str> = line.split_whitespace().collect();
+        tokio::task::block_in_place(|| running.run(&arguments)).done()
+    };
+
+    let sql_lag = if running.has_database() {
+        "--sql-lag"
+    } else {
+        ""
+    };
+    let sales = load(&format!(
+        "sales --successive --seats=50 --paying=100 --connections=4 --watchers=2 --rate=90 \
+         --warm-up=200ms --duration=1200ms {sql_lag}"
+    ));
+    assert!(
+        sales["check"]["in_grid"].as_u64() > Some(50),
+        "more than one event: {sales}"
+    );
+    assert_eq!(sales["figures"]["failed"], 0, "{sales}");
+    assert_eq!(sales["watchers"]["disconnects"], 0, "{sales}");
+    assert_eq!(sales["sql_lag"].is_object(), running.has_database());
+
+    let events = running.run(&["event", "list"]).done();
+    let crowd = load(&format!(
+        "payments --event={} --webhook-gateway={} --buyers=12 --connect-within=100ms \
+         --at-once=100ms --declines=0 --late=0 --repeats=0 --fails=0 --slow-banks=0 --foreign=0 \
+         --disputes=0 --nonsense=0",
+        text(&events["events"][0]["event_id"]),
+        running.gateway(0)
+    ));
+    assert_eq!(crowd["settled"]["stages"]["paid"], 12, "{crowd}");
     running.stop().await;
 }

@@ -1,6 +1,5 @@
 //! The steps of `grid load payments`: an on-sale with injected faults, then settlement and cancellation.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jiff::SignedDuration;
@@ -50,7 +49,7 @@ pub(super) struct PaymentsRun<'a> {
     pub(super) context: &'a Context,
     pub(super) api: &'a Api,
     pub(super) args: &'a PaymentsArgs,
-    pub(super) provider: Arc<Provider>,
+    pub(super) provider: Provider,
     pub(super) event: EventView,
     pub(super) map: SeatMap,
 }
@@ -76,7 +75,10 @@ impl PaymentsRun<'_> {
 
     fn sandbox_settings(&self, away: Duration, late_percent: u8) -> Value {
         let (args, money) = (self.args, &self.args.money);
-        let gateway = self.api.gateways().first();
+        let gateway = args
+            .webhook_gateway
+            .as_ref()
+            .or(self.api.gateways().first());
         let gateway = gateway.filter(|_| args.webhooks == Switch::On);
         let webhooks =
             gateway.map(|gateway| json!({"url": format!("{gateway}/v1/payment-news/sandbox")}));
@@ -320,16 +322,20 @@ impl PaymentsRun<'_> {
             let text = format!("--buyers: the sale has {free} seats");
             return Err(Failure::Usage(text).into());
         }
+        let connect_within = self
+            .args
+            .connect_within
+            .map(|time| positive_duration(time, "--connect-within"));
         let crowd = PaymentBurstPlan {
             gateways: self.api.gateways().to_vec(),
             event_id: on_sale.event_id,
             people: people as usize,
             seats: seats as u32,
+            connect_within: connect_within.transpose()?,
             within: positive_duration(within, "--at-once")?,
             seed: random_uuid()?.as_u128() as u64,
         };
-        let provider = Arc::clone(&self.provider);
-        let at_once = PaymentBurstReport::run(self.context.output, provider, crowd).await?;
+        let at_once = PaymentBurstReport::run(self.context.output, &crowd).await?;
         let settled = self.settle(on_sale.event_id, Instant::now()).await?;
         Ok(PaymentsReport {
             ok: settled.ok && at_once.without_tickets == 0,
