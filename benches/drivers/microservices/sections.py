@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial
-from statistics import median
 from typing import Any
+
+from page_tables import Figure, at, cell, number, table
 
 from .charts import Points, stacked_bars, timeline
 from .code_size import PARTS, lines_of
@@ -15,7 +15,6 @@ from .tuning import LIGHT
 
 # The results of each side, or of each tuning step.
 Runs = dict[str, list[Any]]
-Figure = Callable[[Any], float]
 
 
 @dataclass(frozen=True)
@@ -25,37 +24,12 @@ class Section:
     chart: str = ""
 
 
-def number(value: float) -> str:
-    return f"{value:,.0f}" if value >= 10 or value == round(value) else f"{value:#.2g}".rstrip(".")
-
-
-def cell(values: Iterable[float]) -> str:
-    """The median and the range."""
-    ordered = sorted(values)
-    low, middle, high = map(number, (ordered[0], median(ordered), ordered[-1]))
-    return middle if low == high else f"{middle} ({low} to {high})"
-
-
-def table(header: list[str], rows: list[list[str]]) -> str:
-    head, *body = (f"| {' | '.join(row)} |" for row in [header, *rows])
-    return "\n".join([head, "|" + "---|" * len(header), *body])
-
-
 def rows_of(runs: Runs, figures: dict[str, Figure]) -> list[list[str]]:
     return [[label, *(cell(map(figure, own)) for own in runs.values())] for label, figure in figures.items()]
 
 
 def part(runs: Runs, name: str) -> Runs:
     return {side: [run[name] for run in own] for side, own in runs.items()}
-
-
-def at(path: str) -> Figure:
-    def read(value: Any) -> float:
-        for key in path.split("."):
-            value = value[key]
-        return float(value)
-
-    return read
 
 
 def latency(kind: str, statistic: str) -> Figure:

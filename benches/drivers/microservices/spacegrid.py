@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import Any
 
 from grid_servers import Grid, running_grid
+from scratch import scratch_directory
 
 from .client import WITHOUT_PROXY
 from .postgres import psql
-from .stack import scratch_directory
 from .waiting import TIMEOUT_S, wait_until
 
 # Each poll starts a process and a database session, which would slow the pump down.

@@ -8,7 +8,6 @@ import secrets
 import signal
 import subprocess
 import sys
-import tempfile
 from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -18,6 +17,7 @@ from functools import partial
 from pathlib import Path
 
 from ports import free_ports
+from scratch import scratch_directory
 
 from .client import http
 from .postgres import COMMAND_TIMEOUT_S, ReplicatedDatabase
@@ -177,16 +177,6 @@ class Stack:
         for log in sorted(self.directory.glob("*.log")):
             lines = log.read_text(errors="replace").splitlines()
             print(f"---- {log.name}", *lines[-LOG_LINES_SHOWN:], sep="\n", file=sys.stderr)
-
-
-@contextmanager
-def scratch_directory() -> Iterator[Path]:
-    """Also turns SIGTERM into an interrupt, so that the servers in the directory are stopped."""
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    with tempfile.TemporaryDirectory(prefix="sale.") as name:
-        # Under root, PostgreSQL runs as another user.
-        Path(name).chmod(0o711)
-        yield Path(name)
 
 
 @contextmanager

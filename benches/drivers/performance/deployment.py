@@ -11,15 +11,15 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
-from urllib.request import Request
+from urllib.request import ProxyHandler, Request, build_opener
 
 from grid_servers import CATCH_UP_TIMEOUT_S, NODES, START_TIMEOUT_S, Grid
-from microservices.client import WITHOUT_PROXY
 from microservices.postgres import psql
-from microservices.stack import scratch_directory
 from runs import ended
+from scratch import scratch_directory
 
 POLL_INTERVAL_S = 0.2
+WITHOUT_PROXY = build_opener(ProxyHandler({}))
 SETTINGS = """
 [gateway.identity]
 mode = "token"

@@ -7,7 +7,7 @@ from math import inf
 from statistics import linear_regression, median
 from typing import Any
 
-from microservices.sections import at
+from page_tables import at
 from tables import table
 
 from .store import BEFORE, DIST, OURS, Results

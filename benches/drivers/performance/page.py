@@ -12,8 +12,7 @@ from string import Template
 from typing import Any
 
 from microservices.charts import Points, column, timeline
-from microservices.page import PICTURES
-from microservices.sections import at, cell, table
+from page_tables import at, cell, table
 
 from .goals import BASELINE, P50, P99, confirmation_text, crowd_text, is_cut_short, memory_text, ratio
 from .parts import bounds
@@ -21,7 +20,7 @@ from .sale import Sale
 from .store import BEFORE, DIST, OURS, Results
 
 PAGE = Path("docs/reference/performance.md")
-CHART = PICTURES / "performance-sustained.svg"
+CHART = Path("docs/pictures/performance-sustained.svg")
 CHART_POINTS_MAX = 150
 NAMES = {
     OURS: "this build",

@@ -17,10 +17,10 @@ from typing import Any
 
 from gateways import VENUE
 from grid_servers import Grid
-from microservices.stack import scratch_directory
 from redis_servers import Redis, running_redis
 from results import say
 from runs import Work
+from scratch import scratch_directory
 from tables import figures_of
 from ycsb_rates import compare_rates
 
