@@ -2,27 +2,30 @@
 //! lists, arrays and types are derived from that.
 //!
 //! ```text
-//!   INSERT INTO bids AS t (bid_id, at) SELECT u.bid_id, ('epoch' + u.at …)
-//!   FROM UNNEST($1::UUID[], $2::INT8[]) AS u (bid_id, at) ON CONFLICT …
+//!   INSERT INTO bids AS t (bid_id, at) SELECT u.bid_id, u.at
+//!   FROM (SELECT unnest($1::uuid[]), unnest($2::timestamptz[])) AS u (bid_id, at) ON CONFLICT …
 //! ```
 //!
-//! In SQL fragments, `t` is the existing row and `u` the incoming one.
+//! In SQL fragments, `t` is the existing row and `u` the incoming one. `unnest` is in a select list, where it streams its values;
+//! in a `FROM` list, the server would first store them.
 //!
-//! Invariant: a statement's text consists only of constants and depends on no row, so it is safe from injection and is prepared
+//! Invariant: a statement's text consists only of constants and contains no value, so it is safe from injection and is prepared
 //! once per connection.
 
-use std::net::IpAddr;
-
-use sqlx::error::BoxDynError;
 use sqlx::postgres::{PgArguments, PgRow};
-use sqlx::{Arguments, AssertSqlSafe, Encode, FromRow, PgConnection, Postgres, Type, TypeInfo};
+use sqlx::{Arguments, AssertSqlSafe, FromRow, PgConnection};
 
+use super::binary::{self, Array, Time, Value};
 use super::values::Millis;
+
+/// Below this many rows, the second round trip of a `COPY` costs more than it saves.
+const COPY_ROWS_MIN: usize = 64;
 
 /// How an insert treats rows that already exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InsertMode {
-    /// The fastest mode. An existing row in `changes` is an error.
+    /// An existing row is an error, which saves an index lookup per row and allows `COPY`. So is, with `COPY`, a column that is wider
+    /// or narrower than its Rust type. After an error, retry with [`Self::Tolerant`].
     Fast,
     /// Existing rows are left unchanged.
     Tolerant,
@@ -56,9 +59,7 @@ struct Column {
 pub struct Columns<I> {
     rows: I,
     columns: Vec<Column>,
-    /// The arguments of `UNNEST`: each array's name and its typed parameter.
-    arrays: Vec<(&'static str, String)>,
-    arguments: Result<PgArguments, BoxDynError>,
+    arrays: Vec<Array>,
 }
 
 impl<I: ExactSizeIterator + Clone> Columns<I> {
@@ -69,63 +70,49 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
             rows,
             columns: Vec::new(),
             arrays: Vec::new(),
-            arguments: Ok(PgArguments::default()),
         })
     }
 
     /// Adds a column whose SQL type follows from its Rust type.
-    pub fn column<'q, T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
-    where
-        Vec<T>: Encode<'q, Postgres> + Type<Postgres>,
-    {
-        self.array(name, value).sql(name, format!("u.{name}"))
+    pub fn column<T: Value>(mut self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self {
+        self.arrays
+            .push(Array::of(name, self.rows.clone().map(value)));
+        self.sql(name, format!("u.{name}"))
     }
 
     /// Adds a key column.
-    pub fn key<'q, T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
-    where
-        Vec<T>: Encode<'q, Postgres> + Type<Postgres>,
-    {
+    pub fn key<T: Value>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self {
         self.column(name, value).on_conflict(OnConflict::Key)
     }
 
     /// Adds a column that keeps its value where the new one is `None`.
-    pub fn if_known<'q, T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
-    where
-        Vec<T>: Encode<'q, Postgres> + Type<Postgres>,
-    {
+    pub fn if_known<T: Value>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self {
         self.column(name, value).on_conflict(OnConflict::IfKnown)
     }
 
-    /// Adds a `timestamptz` column, which is bound as milliseconds.
+    /// Adds a `timestamptz` column.
     pub fn time<T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
     where
         T: Into<Option<Millis>>,
     {
-        let time = format!("'epoch'::timestamptz + u.{name} * interval '1 millisecond'");
-        self.array(name, |row| value(row).into()).sql(name, time)
+        self.column(name, |row| value(row).into().map(Time))
     }
 
-    /// Adds a `jsonb` column, which is bound as text.
-    pub fn json<'a, T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
+    /// Adds a `jsonb` column. It is bound as text, because the server is slow to receive a large `jsonb[]`.
+    pub fn json<'a, T>(mut self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
     where
         T: Into<Option<&'a str>>,
     {
-        let json = format!("u.{name}::jsonb");
-        self.array(name, |row| value(row).into()).sql(name, json)
+        let texts = self.rows.clone().map(|row| value(row).into());
+        let mut array = Array::of::<Option<&str>>(name, texts);
+        array.is_json = true;
+        self.arrays.push(array);
+        self.sql(name, format!("u.{name}::jsonb"))
     }
 
-    /// Adds an `inet` column, which is bound as text.
-    pub fn address(self, name: &'static str, value: impl Fn(I::Item) -> IpAddr) -> Self {
-        let address = format!("u.{name}::inet");
-        self.array(name, |row| value(row).to_string())
-            .sql(name, address)
-    }
-
-    /// Adds the column `partition`, which is bound once for all rows.
-    pub fn partition(mut self, partition: i32) -> Self {
-        let parameter = self.bind(partition);
-        self.sql("partition", parameter)
+    /// Adds the column `partition`, which is the same in all rows.
+    pub fn partition(self, partition: i32) -> Self {
+        self.column("partition", |_| partition)
     }
 
     /// Adds a column that an SQL expression computes, without a bound value.
@@ -156,39 +143,37 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         self
     }
 
-    fn array<'q, T>(mut self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
-    where
-        Vec<T>: Encode<'q, Postgres> + Type<Postgres>,
-    {
-        let parameter = self.bind(self.rows.clone().map(value).collect::<Vec<_>>());
-        self.arrays.push((name, parameter));
-        self
-    }
-
-    /// Binds a value, and returns its placeholder with a type cast. An encoding error is returned when the statement runs.
-    fn bind<'q, T: Encode<'q, Postgres> + Type<Postgres>>(&mut self, value: T) -> String {
-        if let Ok(arguments) = &mut self.arguments
-            && let Err(error) = arguments.add(value)
-        {
-            self.arguments = Err(error);
-        }
-        let number = self.arguments.as_ref().map_or(0, Arguments::len);
-        format!("${number}::{}", T::type_info().name())
-    }
-
-    /// Inserts the rows. Existing rows are left unchanged, except with [`InsertMode::Replace`].
+    /// Inserts the rows.
     pub fn insert(self, table: &str, mode: InsertMode) -> Statement {
         match mode {
             InsertMode::Replace => self.replace(table, ""),
-            InsertMode::Fast | InsertMode::Tolerant => self.insert_or(table, "DO NOTHING"),
+            InsertMode::Tolerant => self.insert_or(table, "ON CONFLICT DO NOTHING"),
+            InsertMode::Fast if self.suits_copy() => {
+                let names = list(self.arrays.iter().map(|array| array.name), ", ");
+                Statement {
+                    sql: format!("COPY {table} ({names}) FROM STDIN (FORMAT binary)"),
+                    arrays: self.arrays,
+                    is_copy: true,
+                }
+            }
+            InsertMode::Fast => self.insert_or(table, ""),
         }
+    }
+
+    /// `COPY` cannot compute a column from an SQL expression.
+    fn suits_copy(&self) -> bool {
+        let given = self.columns.iter().filter(|column| column.value.is_some());
+        self.rows.len() >= COPY_ROWS_MIN && given.count() == self.arrays.len()
     }
 
     /// Upserts the rows. `condition` is empty, or a `WHERE` clause that limits which existing rows are overwritten.
     pub fn replace(self, table: &str, condition: &str) -> Statement {
         let keys = list(self.keys(), ", ");
         let set = self.assignments(|column| Some(format!("EXCLUDED.{}", column.name)));
-        self.insert_or(table, &format!("({keys}) DO UPDATE SET {set} {condition}"))
+        self.insert_or(
+            table,
+            &format!("ON CONFLICT ({keys}) DO UPDATE SET {set} {condition}"),
+        )
     }
 
     fn insert_or(self, table: &str, conflict: &str) -> Statement {
@@ -196,9 +181,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         let names = list(given.clone().map(|column| column.name), ", ");
         let values = list(given.filter_map(|column| column.value.as_deref()), ", ");
         self.within(|rows| {
-            format!(
-                "INSERT INTO {table} AS t ({names}) SELECT {values} FROM {rows} ON CONFLICT {conflict}"
-            )
+            format!("INSERT INTO {table} AS t ({names}) SELECT {values} FROM {rows} {conflict}")
         })
     }
 
@@ -213,13 +196,16 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         })
     }
 
-    /// Builds a custom statement around the `UNNEST` expression. Times in that expression are still milliseconds.
+    /// Builds a custom statement around the subquery `u`.
     pub fn within(self, sql: impl FnOnce(&str) -> String) -> Statement {
-        let names = list(self.arrays.iter().map(|(name, _)| *name), ", ");
-        let arrays = list(self.arrays.iter().map(|(_, array)| array.as_str()), ", ");
+        let names = list(self.arrays.iter().map(|array| array.name), ", ");
+        let numbered = self.arrays.iter().zip(1_usize..);
+        let calls =
+            numbered.map(|(array, number)| format!("unnest(${number}::{}[])", array.element.0));
         Statement {
-            sql: sql(&format!("UNNEST({arrays}) AS u ({names})")),
-            arguments: self.arguments,
+            sql: sql(&format!("(SELECT {}) AS u ({names})", list(calls, ", "))),
+            arrays: self.arrays,
+            is_copy: false,
         }
     }
 
@@ -253,7 +239,16 @@ fn list<T: std::borrow::Borrow<str>>(parts: impl Iterator<Item = T>, between: &s
 /// SQL text with its bound values.
 pub struct Statement {
     sql: String,
-    arguments: Result<PgArguments, BoxDynError>,
+    arrays: Vec<Array>,
+    is_copy: bool,
+}
+
+fn bind(arrays: Vec<Array>) -> Result<PgArguments, sqlx::Error> {
+    let mut arguments = PgArguments::default();
+    for array in arrays {
+        arguments.add(array).map_err(sqlx::Error::Encode)?;
+    }
+    Ok(arguments)
 }
 
 /// Runs a statement, if there is one, and returns how many rows it wrote.
@@ -261,10 +256,13 @@ pub async fn execute(
     connection: &mut PgConnection,
     statement: Option<Statement>,
 ) -> Result<u64, sqlx::Error> {
-    let Some(Statement { sql, arguments }) = statement else {
+    let Some(statement) = statement else {
         return Ok(0);
     };
-    let query = sqlx::query_with(AssertSqlSafe(sql), arguments.map_err(sqlx::Error::Encode)?);
+    if statement.is_copy {
+        return binary::copy(connection, &statement.sql, &statement.arrays).await;
+    }
+    let query = sqlx::query_with(AssertSqlSafe(statement.sql), bind(statement.arrays)?);
     Ok(query.execute(connection).await?.rows_affected())
 }
 
@@ -273,10 +271,10 @@ pub async fn fetch<T: for<'r> FromRow<'r, PgRow> + Send + Unpin>(
     connection: &mut PgConnection,
     statement: Option<Statement>,
 ) -> Result<Vec<T>, sqlx::Error> {
-    let Some(Statement { sql, arguments }) = statement else {
+    let Some(statement) = statement else {
         return Ok(Vec::new());
     };
-    let query = sqlx::query_as_with(AssertSqlSafe(sql), arguments.map_err(sqlx::Error::Encode)?);
+    let query = sqlx::query_as_with(AssertSqlSafe(statement.sql), bind(statement.arrays)?);
     query.fetch_all(connection).await
 }
 
@@ -302,28 +300,47 @@ mod tests {
 
     #[test]
     fn each_list_of_a_statement_follows_from_the_columns() {
-        let rows = "UNNEST($2::INT4[], $3::INT8[]) AS u (id, at)";
-        let at = "'epoch'::timestamptz + u.at * interval '1 millisecond'";
+        let rows = "(SELECT unnest($1::int4[]), unnest($2::int4[]), unnest($3::timestamptz[])) \
+                    AS u (partition, id, at)";
         let insert = format!(
             "INSERT INTO things AS t (partition, id, at, state) \
-             SELECT $1::INT4, u.id, {at}, 'new' FROM {rows} ON CONFLICT"
+             SELECT u.partition, u.id, u.at, 'new' FROM {rows}"
         );
         let of = |mode| text(&[(1, None)], mode).expect("there are rows");
-        assert_eq!(of(Some(InsertMode::Fast)), format!("{insert} DO NOTHING"));
+        assert_eq!(of(Some(InsertMode::Fast)), insert);
+        assert_eq!(
+            of(Some(InsertMode::Tolerant)),
+            format!("{insert} ON CONFLICT DO NOTHING")
+        );
         assert_eq!(
             of(Some(InsertMode::Replace)),
             format!(
-                "{insert} (id) DO UPDATE SET at = coalesce(EXCLUDED.at, t.at), \
+                "{insert} ON CONFLICT (id) DO UPDATE SET at = coalesce(EXCLUDED.at, t.at), \
                  state = EXCLUDED.state, owner = EXCLUDED.owner"
             )
         );
         assert_eq!(
             of(None),
             format!(
-                "UPDATE things t SET at = coalesce({at}, t.at), state = 'new' FROM {rows} \
+                "UPDATE things t SET at = coalesce(u.at, t.at), state = 'new' FROM {rows} \
                  WHERE t.id = u.id AND t.version <= u.version"
             )
         );
+    }
+
+    #[test]
+    fn only_many_new_rows_without_expressions_are_copied() {
+        let ids = |rows: usize| Columns::of(0..rows).expect("rows").key("id", |_| 1_i32);
+        let many = || ids(COPY_ROWS_MIN).defaults(&["owner"]);
+        let copy = many().insert("things", InsertMode::Fast);
+        assert_eq!(copy.sql, "COPY things (id) FROM STDIN (FORMAT binary)");
+        for (columns, mode) in [
+            (ids(COPY_ROWS_MIN - 1), InsertMode::Fast),
+            (many().sql("state", "'new'"), InsertMode::Fast),
+            (many(), InsertMode::Tolerant),
+        ] {
+            assert!(!columns.insert("things", mode).is_copy);
+        }
     }
 
     #[test]

@@ -1,8 +1,7 @@
 //! Writes a batch's rows with one statement per set. Columns are bound as arrays, so a batch needs few round trips and reuses
 //! prepared plans.
 //!
-//! Times are bound as milliseconds and converted to `timestamptz` in the statement. Inserts skip existing rows, except with
-//! [`InsertMode::Replace`]. Updates skip rows of a later version.
+//! The [`InsertMode`] decides how inserts treat existing rows. Updates skip rows of a later version.
 
 use data_pump::projections::changes::{self, ChangeRow};
 use data_pump::projections::records::{self, RecordRows};

@@ -19,7 +19,8 @@ mod upload;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use data_pump::projections::statement_builder::{Columns, InsertMode, execute};
+use data_pump::projections::statement_builder::{Columns, InsertMode, Statement, execute};
+use data_pump::projections::values::int;
 use data_pump::pump::{
     DATABASE_FINDINGS, DATABASE_REMEDY, DatabaseRoute, PumpContext, Uploader, WRITE_WAIT,
     WriterFailure,
@@ -108,21 +109,26 @@ async fn write_records(shared: &Arc<PumpContext>, records: &Records) -> Result<(
 }
 
 async fn write(connection: &mut PgConnection, records: &Records) -> Result<(), sqlx::Error> {
+    let mut written = execute(connection, insert(records, InsertMode::Fast)).await;
+    if let Err(sqlx::Error::Database(_)) = written {
+        // An earlier upload may have stored some of the records.
+        written = execute(connection, insert(records, InsertMode::Tolerant)).await;
+    }
+    written.map(drop)
+}
+
+fn insert(records: &Records, mode: InsertMode) -> Option<Statement> {
     let lines = records.first_line..u32::MAX;
-    let insert = Columns::of(lines.zip(&records.purchases)).map(|columns| {
-        columns
-            .key("file", |_| records.file)
-            .key("line", |(line, _)| i64::from(line))
-            .time("at", |(_, row)| row.at_ms)
-            .column("operation", |(_, row)| row.operation.as_str())
-            .column("person", |(_, row)| row.person)
-            .address("address", |(_, row)| row.address)
-            .column("event_id", |(_, row)| row.event_id)
-            .column("subject", |(_, row)| row.subject)
-            .column("outcome", |(_, row)| row.outcome.as_str())
-            .column("times", |(_, row)| i64::from(row.times))
-            .insert("purchases", InsertMode::Tolerant)
-    });
-    execute(connection, insert).await?;
-    Ok(())
+    let columns = Columns::of(lines.zip(&records.purchases))?
+        .key("file", |_| records.file)
+        .key("line", |(line, _)| line.cast_signed())
+        .time("at", |(_, row)| row.at_ms)
+        .column("operation", |(_, row)| row.operation.as_str())
+        .column("person", |(_, row)| row.person)
+        .column("address", |(_, row)| row.address)
+        .column("event_id", |(_, row)| row.event_id)
+        .column("subject", |(_, row)| row.subject)
+        .column("outcome", |(_, row)| row.outcome.as_str())
+        .column("times", |(_, row)| int(row.times));
+    Some(columns.insert("purchases", mode))
 }

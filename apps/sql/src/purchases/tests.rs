@@ -236,6 +236,29 @@ async fn a_repeated_batch_is_stored_once_with_all_fields() {
     );
 }
 
+#[tokio::test]
+async fn a_large_batch_that_overlaps_a_copied_one_adds_only_its_new_records() {
+    let Some(database) = TestDatabase::start().await else {
+        return;
+    };
+    let mut connection = database.migrated().await;
+    let records = |count: u32| Records {
+        file: Uuid::from_u128(9),
+        first_line: 0,
+        purchases: (0..count).map(purchase).collect(),
+    };
+    let copy = insert(&records(100), InsertMode::Fast);
+    assert_eq!(execute(&mut connection, copy).await.expect("copied"), 100);
+    write(&mut connection, &records(150)).await.expect("stored");
+    let counts: (i64, i64) = sqlx::query_as(
+        "SELECT count(*), count(DISTINCT (at, operation, address, times)) FROM purchases",
+    )
+    .fetch_one(&mut connection)
+    .await
+    .expect("counted");
+    assert_eq!(counts, (150, 1));
+}
+
 #[test]
 fn a_full_batch_of_the_largest_records_is_split_into_deposits_that_a_node_accepts() {
     let largest = Purchase {

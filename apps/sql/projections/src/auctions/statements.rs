@@ -83,7 +83,7 @@ pub(crate) fn bids(sets: &RowSets, mode: InsertMode) -> Option<Statement> {
         .on_conflict(OnConflict::Never)
         .column("seq", |row| row.seq)
         .on_conflict(OnConflict::Never)
-        .sql("version", "u.log_index")
+        .column("version", |row| row.log_index)
         .defaults(&["withdrawn"]);
     Some(columns.insert("bids", mode))
 }

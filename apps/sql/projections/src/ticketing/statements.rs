@@ -57,7 +57,7 @@ fn seat_columns<'a, I: ExactSizeIterator<Item = &'a SeatRow> + Clone>(
         .column("label", |row| row.label.as_str())
         .column("price", |row| row.price)
         .column("version", |row| row.version);
-    Some(columns.sql("state", "'available'"))
+    Some(columns.column("state", |_| "available"))
 }
 
 pub(crate) fn seats(rows: &[SeatRow], mode: InsertMode) -> Option<Statement> {
@@ -198,13 +198,13 @@ pub(crate) fn ticket_ends(sets: &RowSets) -> Option<Statement> {
         .column("ticket_id", |(key, _)| key.1)
         .column("seat_index", |(_, ended)| ended.seat_index)
         .column("reason", |(_, ended)| ended.reason)
-        .column("at_ms", |(_, ended)| ended.at);
+        .time("ended_at", |(_, ended)| ended.at);
     Some(columns.within(|rows| {
         format!(
             "WITH ended AS (
                  DELETE FROM tickets t USING {rows}
                  WHERE t.event_id = u.event_id AND t.seat_index = u.seat_index AND t.ticket_id = u.ticket_id
-                 RETURNING t.*, u.reason, 'epoch'::timestamptz + u.at_ms * interval '1 millisecond' AS ended_at
+                 RETURNING t.*, u.reason, u.ended_at
              )
              INSERT INTO ended_tickets ({NAMES}) SELECT {NAMES} FROM ended ON CONFLICT DO NOTHING"
         )
