@@ -147,7 +147,7 @@ async fn sessions_get_a_lower_priority_where_the_kernel_has_autogroups() {
         return;
     }
     wait_until("the backend's session steps back", || {
-        group().is_ok_and(|line| line.trim().ends_with("nice 10"))
+        group().is_ok_and(|line| line.trim().ends_with("nice 4"))
     });
     drop(connection);
     database.stop().await.expect("stops by itself");
@@ -170,8 +170,8 @@ async fn sessions_get_a_lower_priority_but_the_server_does_not() {
     database.stop().await.expect("stops by itself");
 }
 
-/// Niceness 10 with the default scheduling policy: a small but nonzero CPU share on a busy machine.
-const SESSIONS_SHARE: (i64, i64) = (10, 0);
+/// Niceness 4 with the default scheduling policy: a reduced CPU share on a busy machine.
+const SESSIONS_SHARE: (i64, i64) = (4, 0);
 
 /// A process's niceness and scheduling policy.
 fn share(pid: i32) -> (i64, i64) {

@@ -15,8 +15,9 @@ use std::fs;
 
 use rustix::process::{Pid, setpriority_process};
 
-/// From 0 to 19. At 10, a session gets a tenth of the CPU time of a normal process that competes for the same core.
-const SESSION_NICENESS: u8 = 10;
+/// From 0 to 19. At 4, a session gets two fifths of the CPU time of a normal process that competes for the same core. One session
+/// writes all of a hot partition, and with a much smaller share it falls behind on a busy machine.
+const SESSION_NICENESS: u8 = 4;
 
 /// The server's child processes whose priority is already lowered.
 #[derive(Debug, Default)]

@@ -1,25 +1,18 @@
-//! Throttles partition writers in favour of client requests when the database shares a machine with the nodes.
+//! Throttles partition writers with a backlog in favour of client requests, when the database shares a machine with the nodes.
 //!
-//! While client write latency is high, a writer rests after each transaction. The rest is a multiple of the transaction's
-//! duration, times the number of the node's writers with pending changes. Together they then load the database as much as a
-//! single writer would. A resting writer reads ahead, so that it stays within the feed's recent changes. The length of the rest
-//! depends on the writer's lag:
+//! A throttled writer rests after each transaction. The rest is a multiple of the transaction's duration, times the number of the
+//! node's writers with pending changes. Together they then load the database as much as a single writer would. A resting writer
+//! reads ahead, so that it stays within the feed's recent changes. The length of the rest depends on the writer's lag:
 //!
 //! ```text
-//!   0 ──────────── BEHIND_MAX ─────────── BACKLOG_MIN ───────────────── BACKLOG_MAX ──────────►
-//!     frequent rests,          full speed:              backlog: rests get     full speed
-//!     small writes             catches up at once       shorter and shorter
+//!   0 ─────────────────── BACKLOG_MIN ───────────────── BACKLOG_MAX ──────────►
+//!     full speed: keeps up           backlog: rests get             full speed
+//!     with the sale                  shorter and shorter
 //! ```
-//!
-//! On a saturated machine ([`SATURATED_COMMAND_DELAY`]) there is no full-speed phase before the backlog. The writer keeps
-//! resting, because any CPU time that it used would be taken from buyers.
 //!
 //! A backlog would keep a CPU busy for minutes. A writer with a backlog therefore uses short transactions and rests whenever
 //! clients are active, even at low latency. While any process runs on a CPU, at any priority, the scheduler does not see that CPU
 //! as idle, and leaves the nodes queued on another one.
-//!
-//! Reports therefore lag by about half a second during an on-sale. After a tenfold load or a database outage they lag for longer,
-//! but buyers are not delayed.
 //!
 //! Three alternatives are not enough. With niceness alone, the scheduler lets a process finish its time slice, and the database
 //! runs in the gaps between syncs. With a rest every few hundred rows, each wait costs a turn on the CPU, and the writers fall
@@ -30,27 +23,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-/// Client latency counts as high when entries take this long from proposal to apply.
-const BUSY_COMMIT_DELAY: Duration = Duration::from_millis(5);
-/// The machine counts as saturated when entries take this long.
-const SATURATED_COMMIT_DELAY: Duration = Duration::from_millis(12);
-/// The machine also counts as saturated when commands of this node's clients take this long. Other nodes may execute them.
-const SATURATED_COMMAND_DELAY: Duration = Duration::from_millis(25);
 /// Clients count as active when entries take this long. An idle grid is faster.
 const ACTIVE_COMMIT_DELAY: Duration = Duration::from_micros(1_500);
 /// Clients also count as active when commands take this long.
 const ACTIVE_COMMAND_DELAY: Duration = Duration::from_millis(3);
-/// A rest lasts this many times the preceding transaction's duration, per writer with pending changes.
-const REST_FACTOR: u32 = 9;
 /// A node's writers stop reading ahead when they buffer this many changes in total. A change takes about 200 bytes.
 pub(super) const BUFFERED_CHANGES_MAX: usize = 250_000;
-/// A rest ends early enough for the oldest pending change to be written within this lag.
-const BEHIND_MAX: Duration = Duration::from_millis(450);
-/// The lag from which a writer has a backlog.
-const BACKLOG_MIN: Duration = Duration::from_secs(5);
+/// The lag from which a writer has a backlog. A failover or a large new event must stay below it, because a resting writer
+/// cannot catch up with a fast sale.
+const BACKLOG_MIN: Duration = Duration::from_secs(15);
 /// The approximate number of changes per transaction during a backlog.
 const BACKLOG_CHANGES_MAX: usize = 2_000;
-/// Replaces `REST_FACTOR` during a backlog. It decreases linearly with the lag, to zero at `BACKLOG_MAX`.
+/// A rest lasts this many times the preceding transaction's duration, per writer with pending changes. The factor decreases
+/// linearly with the lag, to zero at `BACKLOG_MAX`.
 const BACKLOG_REST_FACTOR: u32 = 4;
 /// The lag from which a writer never rests: the log is retained until it is written, and would fill the disk.
 const BACKLOG_MAX: Duration = Duration::from_secs(600);
@@ -125,29 +110,17 @@ pub(super) struct Latencies {
 }
 
 impl Latencies {
-    /// Whether latency is high enough that the database competes with clients for the machine.
-    fn are_high(self) -> bool {
-        self.entries >= BUSY_COMMIT_DELAY || self.indicate_saturation()
-    }
-
-    fn indicate_saturation(self) -> bool {
-        self.entries >= SATURATED_COMMIT_DELAY || self.commands >= SATURATED_COMMAND_DELAY
-    }
-
     fn indicate_clients(self) -> bool {
         self.entries >= ACTIVE_COMMIT_DELAY || self.commands >= ACTIVE_COMMAND_DELAY
     }
 
     pub(super) fn should_throttle(self, behind: Duration) -> bool {
-        match is_backlog(behind) {
-            true => self.indicate_clients(),
-            false => self.are_high(),
-        }
+        is_backlog(behind) && self.indicate_clients()
     }
 
     /// The most changes per transaction for a writer with this lag. `usual` is the limit without throttling.
     pub(super) fn transaction_changes(self, behind: Duration, usual: usize) -> usize {
-        match is_backlog(behind) && self.indicate_clients() {
+        match self.should_throttle(behind) {
             true => usual.min(BACKLOG_CHANGES_MAX),
             false => usual,
         }
@@ -162,16 +135,8 @@ impl PacingInput {
         }
         let writers = u32::try_from(self.writers.max(1)).unwrap_or(u32::MAX);
         let for_each_writer = self.took.saturating_mul(writers);
-        if is_backlog(self.behind) {
-            let left = 1.0 - self.behind.div_duration_f64(BACKLOG_MAX);
-            return for_each_writer.mul_f64(f64::from(BACKLOG_REST_FACTOR) * left);
-        }
-        let rest = for_each_writer.saturating_mul(REST_FACTOR);
-        if self.waits.indicate_saturation() && self.behind < BACKLOG_MIN {
-            return rest;
-        }
-        // Assume that the next transaction takes about as long as the last one.
-        rest.min(BEHIND_MAX.saturating_sub(self.behind + self.took))
+        let left = 1.0 - self.behind.div_duration_f64(BACKLOG_MAX);
+        for_each_writer.mul_f64(f64::from(BACKLOG_REST_FACTOR) * left)
     }
 }
 
@@ -203,59 +168,6 @@ mod tests {
     }
 
     #[test]
-    fn a_writer_rests_only_while_clients_wait_and_within_its_bounds() {
-        let busy = PacingInput {
-            waits: entries_take(11),
-            took: Duration::from_millis(50),
-            writers: 1,
-            behind: Duration::from_millis(20),
-        };
-        assert_eq!(busy.rest(), Duration::from_millis(380));
-        let among_others = PacingInput { writers: 4, ..busy };
-        assert_eq!(among_others.rest(), Duration::from_millis(380));
-        let quick = PacingInput {
-            took: Duration::from_millis(5),
-            ..among_others
-        };
-        assert_eq!(quick.rest(), Duration::from_millis(180));
-        let without_rest = [
-            PacingInput {
-                waits: entries_take(4),
-                ..busy
-            },
-            PacingInput {
-                behind: Duration::from_millis(420),
-                ..busy
-            },
-        ];
-        for situation in without_rest {
-            assert_eq!(situation.rest(), Duration::ZERO, "{situation:?}");
-        }
-        let slow = PacingInput {
-            took: Duration::from_secs(9),
-            ..busy
-        };
-        assert_eq!(slow.rest(), Duration::ZERO);
-    }
-
-    #[test]
-    fn on_a_saturated_machine_a_writer_goes_on_resting_while_it_falls_behind() {
-        let waits = Latencies {
-            entries: Duration::ZERO,
-            commands: SATURATED_COMMAND_DELAY,
-        };
-        assert!(entries_take(12).indicate_saturation());
-        let saturated = |behind_ms| PacingInput {
-            waits,
-            took: Duration::from_millis(50),
-            writers: 2,
-            behind: Duration::from_millis(behind_ms),
-        };
-        let rests = [0, 450, 4_999, 5_000].map(|behind_ms| saturated(behind_ms).rest().as_millis());
-        assert_eq!(rests, [900, 900, 900, 396]);
-    }
-
-    #[test]
     fn a_larger_backlog_is_written_faster_while_clients_are_active() {
         let with_backlog = |behind_s, entries| PacingInput {
             waits: entries_take(entries),
@@ -264,10 +176,10 @@ mod tests {
             behind: Duration::from_secs(behind_s),
         };
         let rests = |entries_ms| {
-            [4, 5, 300, 599, 600].map(|s| with_backlog(s, entries_ms).rest().as_millis())
+            [14, 15, 300, 599, 600].map(|s| with_backlog(s, entries_ms).rest().as_millis())
         };
-        assert_eq!(rests(11), [0, 595, 300, 1, 0]);
-        assert_eq!(rests(2), [0, 595, 300, 1, 0], "client latency is low");
+        assert_eq!(rests(200), [0, 585, 300, 1, 0]);
+        assert_eq!(rests(2), [0, 585, 300, 1, 0], "client latency is low");
         assert_eq!(rests(1), [0; 5], "clients are idle");
     }
 
@@ -276,7 +188,10 @@ mod tests {
         let changes = |entries_ms, behind_s| {
             entries_take(entries_ms).transaction_changes(Duration::from_secs(behind_s), 10_000)
         };
-        assert_eq!(changes(2, 5), BACKLOG_CHANGES_MAX);
-        assert_eq!([changes(2, 4), changes(1, 5), changes(2, 600)], [10_000; 3]);
+        assert_eq!(changes(2, 15), BACKLOG_CHANGES_MAX);
+        assert_eq!(
+            [changes(2, 14), changes(1, 15), changes(2, 600)],
+            [10_000; 3]
+        );
     }
 }
