@@ -8,11 +8,10 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct PumpSettings {
-    /// The most changes in one SQL transaction. Only a pump that is catching up reaches it, and larger batches merge more updates
-    /// of the same seats. Default 10,000.
+    /// The most changes in one SQL transaction. Larger batches merge more updates of the same seats. Default 10,000.
     pub batch_changes_max: usize,
     /// How long a change waits to be batched. It is multiplied by the number of partitions that this node writes, up to 250 ms.
-    /// Default 50 ms.
+    /// A busy partition is written once in 20 intervals, but at least once a second. Default 50 ms.
     pub flush_interval_ms: u64,
     /// SQL connections of the node's pump. Default 2; 1 for a database that allows only one.
     pub connections_max: u32,

@@ -22,7 +22,7 @@ use crate::output::{table, with_commas};
 use crate::writers::Writers;
 
 /// The target for the p99 of the database's lag, in ms.
-const LAG_GOAL_MS: f64 = 1_000.0;
+const LAG_GOAL_MS: f64 = 2_000.0;
 /// The target for the p99 latency with the pump, as a multiple of that without it.
 const RATIO_GOAL: f64 = 1.1;
 /// How long the pump may take to catch up after a pause.

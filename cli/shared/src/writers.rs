@@ -8,7 +8,7 @@ use crate::api::Api;
 use crate::view::{CheckpointComparisons, ClusterView, WriterView};
 
 /// Lag up to this is normal and causes no warning.
-const NORMAL_LAG_MS_MAX: u64 = 1_000;
+const NORMAL_LAG_MS_MAX: u64 = 2_000;
 /// The status timeout for commands that need the lag only for a warning.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 

@@ -8,6 +8,7 @@
 //! and a throttled writer reads ahead only a bounded amount.
 
 pub(crate) mod backoff;
+mod batching;
 mod checkpoint_poll;
 mod claim;
 mod clock;

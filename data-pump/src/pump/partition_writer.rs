@@ -21,6 +21,7 @@ use sqlx::PgConnection;
 use tokio::sync::watch;
 
 use super::backoff::Backoff;
+use super::batching::Batching;
 use super::checkpoint_poll::{POLL_INTERVAL, check_checkpoint};
 use super::connections::WRITE_WAIT;
 use super::error::{SessionEnd, WriteError, WriterFailure};
@@ -45,9 +46,9 @@ use crate::schema::SchemaError;
 const IDLE_CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a writer waits for the schema before it reports the wait in its status.
 const SCHEMA_REPORT_AFTER: Duration = Duration::from_secs(5);
-/// The upper limit when the batching delay is scaled by the number of active writers.
-const GATHER_WAIT_MAX: Duration = Duration::from_millis(250);
-/// How often a resting writer checks whether client latency is still high.
+/// With this much unwritten log, a busy partition does not wait for its period. Large values would need too much memory.
+const LONG_BATCH_BYTES_MAX: u64 = 4 << 20;
+/// How often a resting writer checks whether clients are still active.
 const REST_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The minimum batching delay for a single-connection database, where each round opens a new connection.
 const SINGLE_FLUSH_INTERVAL: Duration = Duration::from_millis(200);
@@ -222,6 +223,9 @@ impl PartitionWriter {
         let mut reader = Reader::new(&self.shared, from);
         let mut pending = Pending::new(position.applied_index);
         let mut roots = RootSchedule::new(&self.shared, &self.status);
+        let interval_ms = self.shared.settings.flush_interval_ms;
+        let partitions = self.shared.client.layout().partitions();
+        let mut batching = Batching::new(interval_ms, self.partition.0, partitions, Instant::now());
         let mut checkpoint_at = Instant::now();
         let mut polled_at = Instant::now();
         loop {
@@ -261,7 +265,9 @@ impl PartitionWriter {
                 continue;
             }
             if pending.changes > 0 {
-                self.gather(&mut pending, &mut reader, stop).await?;
+                self.gather(&batching, &mut pending, &mut reader, stop)
+                    .await?;
+                batching.close(pending.changes, Instant::now(), wall_clock_ms());
             } else if checkpoint_at.elapsed() < IDLE_CHECKPOINT_INTERVAL {
                 continue;
             }
@@ -377,9 +383,10 @@ impl PartitionWriter {
         Ok(position)
     }
 
-    /// Waits briefly for more changes, to amortise the commit's fsync.
+    /// Collects more changes, until the batch is due or nearly full.
     async fn gather(
         &self,
+        batching: &Batching,
         pending: &mut Pending,
         reader: &mut Reader,
         stop: &mut watch::Receiver<bool>,
@@ -390,18 +397,21 @@ impl PartitionWriter {
             }
         });
         let settings = &self.shared.settings;
-        // An fsync costs the same for one row as for a thousand, so a node's writers together commit about once per interval.
-        let writers = self.shared.active_writers.load(Ordering::Relaxed).max(1);
-        let interval = Duration::from_millis(settings.flush_interval_ms);
-        let mut wait = interval.saturating_mul(u32::try_from(writers).unwrap_or(u32::MAX));
-        wait = wait.min(interval.max(GATHER_WAIT_MAX));
+        let mut wait = batching.short_wait(self.shared.active_writers.load(Ordering::Relaxed));
         if self.shared.connections.is_single() {
             wait = wait.max(SINGLE_FLUSH_INTERVAL);
         }
         // Changes read during a rest or a write have already used part of the delay.
         let waited = pending.oldest_at_ms().map_or(Duration::ZERO, age);
-        let deadline = Instant::now() + wait.saturating_sub(waited);
-        while pending.changes < settings.batch_changes_max {
+        let soon = Instant::now() + wait.saturating_sub(waited);
+        let (client, written_index) = (&self.shared.client, self.confirmed_index.unwrap_or(0));
+        // The last slice needs room, or its end would become a small transaction of its own.
+        let nearly_full = settings.batch_changes_max - settings.batch_changes_max / 8;
+        while pending.changes < nearly_full {
+            let deadline = match client.log_bytes_after(self.partition, written_index) {
+                LONG_BATCH_BYTES_MAX.. => soon,
+                _ => soon.max(batching.next_at()),
+            };
             tokio::select! {
                 _ = stop.wait_for(|stop| *stop) => return Ok(()),
                 () = tokio::time::sleep_until(deadline.into()) => return Ok(()),
