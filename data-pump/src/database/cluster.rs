@@ -43,6 +43,8 @@ const SETTINGS: &[(&str, &str)] = &[
     ("wal_writer_flush_after", "256kB"),
     ("autovacuum", "on"),
     ("autovacuum_vacuum_cost_delay", "10ms"),
+    // Growing tables are analysed every minute, at a cost that rises with this sample size. The default is 100.
+    ("default_statistics_target", "30"),
     ("jit", "off"),
     ("log_line_prefix", "%m [%p] "),
     ("cluster_name", "spacegrid"),
