@@ -5,7 +5,7 @@ use grid_core::Timestamp;
 use super::definition::Space;
 use super::entry::Reason;
 use super::filter::{LAST, starting_with};
-use super::record::{Header, NEVER};
+use super::record::{Header, NEVER, Record};
 use super::table::{BYTES_PER_FUEL, CHANGE_FUEL, Coverage, IndexTree, Step, Table, Work};
 use super::tree::Wanted;
 
@@ -64,9 +64,15 @@ impl Table {
         }
     }
 
+    fn first(&self, wanted: Wanted) -> Option<Record<'_>> {
+        let all = starting_with(&[]);
+        let handle = self.keys.range(&self.heap, &all, wanted, false).next()?;
+        Some(self.heap.get(*handle))
+    }
+
     /// Ends a slice of the leases and entries whose time is over. In a dropped space, that is all entries.
     pub(crate) fn expire(&mut self, work: &mut Work<'_>) {
-        let (now, all) = (work.clock.now, starting_with(&[]));
+        let now = work.clock.now;
         let (wanted, reason) = match self.settings.is_dropped {
             true => (Wanted::All, Reason::Dropped),
             false => (Wanted::Expired(now), Reason::Expired),
@@ -78,18 +84,18 @@ impl Table {
                 .first()
                 .filter(|(at, _)| *at <= now)
                 .and_then(|(_, id)| self.get(*id));
-            let step = match lapsed.or_else(|| self.keys.range(&all, wanted, false).next()) {
+            let step = match lapsed.or_else(|| self.first(wanted)) {
                 Some(record) if record.is_live(now) && !self.settings.is_dropped => {
                     let header = Header {
                         leased_until: Timestamp::ZERO,
-                        ..record.header()
+                        ..record.header
                     };
-                    Step::store(record.with(header), Reason::Lapsed)
+                    Step::set_header(record, header, Reason::Lapsed)
                 }
                 Some(record) => Step::remove(record, reason, work.clock),
                 None => return,
             };
-            self.commit(work, &step);
+            self.commit(work, step);
         }
         work.fuel *= BACKLOG_WEIGHT;
     }
@@ -98,12 +104,11 @@ impl Table {
     pub(super) fn reclaim(&mut self, work: &mut Work<'_>, len: u64) {
         let now = work.clock.now;
         while self.len > len && self.keys.first_expiry().is_some_and(|at| at <= now) {
-            let all = starting_with(&[]);
-            let Some(record) = self.keys.range(&all, Wanted::Expired(now), false).next() else {
+            let Some(record) = self.first(Wanted::Expired(now)) else {
                 return;
             };
             let step = Step::remove(record, Reason::Expired, work.clock);
-            self.commit(work, &step);
+            self.commit(work, step);
         }
     }
 
@@ -134,12 +139,16 @@ impl Table {
         } else {
             Vec::new()..end
         };
-        for record in self.keys.range(&rest, Wanted::All, !fills) {
-            index.replace((!fills).then_some(record), fills.then_some(record));
+        for &handle in self.keys.range(&self.heap, &rest, Wanted::All, !fills) {
+            match fills {
+                true => index.add(&self.heap, handle),
+                false => index.remove(&self.heap, handle),
+            }
+            let record = self.heap.get(handle);
             work.fuel += CHANGE_FUEL + record.size() / BYTES_PER_FUEL;
             if work.fuel >= SLICE_FUEL {
                 // A key followed by NUL is the lowest key above it.
-                index.coverage.end = record.key().bytes().chain(fills.then_some(0)).collect();
+                index.coverage.end = record.key.bytes().chain(fills.then_some(0)).collect();
                 work.fuel *= BACKLOG_WEIGHT;
                 return;
             }

@@ -9,7 +9,7 @@ use super::filter::{Filter, Page};
 use super::rejection::{Code, Rejection};
 use crate::interface::Roles;
 use crate::json::Json;
-use crate::limits::{BATCH_OPERATIONS_MAX, LEASE_MS_MAX, TTL_MS_MAX};
+use crate::limits::{BATCH_OPERATIONS_MAX, ID_BYTES_MAX, LEASE_MS_MAX, TTL_MS_MAX};
 
 /// The rights of a request's sender.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -150,6 +150,9 @@ fn check_lease(lease_ms: u64) -> Result<(), Rejection> {
 impl Operation {
     fn check(&self) -> Result<(), Rejection> {
         match self.edit {
+            _ if !(1..=ID_BYTES_MAX).contains(&self.key.text.len()) => {
+                Err(Code::BadRequest.with(format!("a key has 1 to {ID_BYTES_MAX} bytes")))
+            }
             Edit::Write { ttl_ms, .. }
             | Edit::Patch { ttl_ms, .. }
             | Edit::Increment { ttl_ms, .. }

@@ -1,13 +1,13 @@
 //! Spaces: units with a [`Definition`] in place of a module, whose native handlers store JSON entries by key.
 //!
 //! ```text
-//!   Command ──► transaction ──► Table ─┬─ records by slot (snapshots store these)
+//!   Command ──► transaction ──► Table ─┬─ a heap of records, listed by slot (snapshots store these)
 //!   deadline ─► maintenance ──►   │    └─ trees by key and by index, and the leases (derived)
 //!   Query ────► reads ────────────┘
 //! ```
 //!
 //! Deployment, limits, scheduling and SQL records are those of units. An entry is a `Record` instead of an entity, which needs
-//! about twice the memory for its cells, totals and listing.
+//! several times the memory for its cells, totals and listing.
 //!
 //! Invariants: a partition never repeats a version; each change of a record emits one [`EntryChange`]; an expiry or the end of a
 //! lease takes effect with the log's time, however late its change is emitted; no outcome depends on the shape of a tree.
@@ -15,6 +15,7 @@
 pub mod definition;
 mod entry;
 mod filter;
+mod heap;
 mod maintenance;
 mod messages;
 mod partition;
@@ -22,6 +23,8 @@ mod reads;
 mod record;
 mod rejection;
 mod table;
+#[cfg(test)]
+mod tests;
 mod transaction;
 mod tree;
 mod values;

@@ -4,18 +4,19 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use grid_core::{CodecError, Slot, SlotMap, Timestamp, codec};
-use serde_bytes::Bytes;
 use uuid::Uuid;
 
 use super::definition::Space;
 use super::entry::Entry;
+use super::heap::Heap;
 use super::record::Record;
 use super::table::{Clock, Coverage, Settings, SlotRecords, Table};
+use crate::limits::ID_BYTES_MAX;
 
 /// The state in the home slot.
 type Home = (Clock, Vec<(String, Settings, Vec<Coverage>)>);
 /// A slot's part of a snapshot, with the records of each space.
-type Encoded<'a, H> = (Option<H>, Vec<(&'a str, Vec<&'a Bytes>)>);
+type Encoded<'a, H> = (Option<H>, Vec<(&'a str, Vec<Record<'a>>)>);
 
 #[derive(Debug, Default)]
 pub(crate) struct Spaces {
@@ -64,20 +65,16 @@ impl Spaces {
         slot: Slot,
         start: Bound<Uuid>,
     ) -> impl Iterator<Item = (Uuid, &str, impl FnOnce() -> Entry)> {
-        let range = (start.map(Uuid::into_bytes), Bound::Unbounded);
         let sources = self.tables.iter().filter_map(|(name, table)| {
-            let records = table
-                .slots
-                .get(slot)?
-                .records
-                .range::<uuid::Bytes, _>(range);
+            let handles = table.slots.get(slot)?.records.handles(&table.heap, start);
+            let records = handles.map(move |handle| table.heap.get(handle));
             Some((name.as_str(), records.peekable()))
         });
         let mut sources: Vec<_> = sources.collect();
         std::iter::from_fn(move || {
             let heads = sources
                 .iter_mut()
-                .filter_map(|source| Some((source.1.peek()?.id(), source)));
+                .filter_map(|source| Some((source.1.peek()?.id, source)));
             let (id, (name, records)) = heads.min_by_key(|(id, _)| *id)?;
             let record = records.next()?;
             Some((id, *name, move || record.entry(Timestamp::ZERO)))
@@ -94,7 +91,7 @@ impl Spaces {
             records: self
                 .tables
                 .values()
-                .map(|table| table.slots.clone())
+                .map(|table| (table.slots.clone(), table.heap.view()))
                 .collect(),
         }
     }
@@ -116,8 +113,11 @@ impl Spaces {
             let invalid =
                 || CodecError::Decode(format!("an entry of the space `{name}` is invalid"));
             let table = self.add(name);
-            for bytes in records {
-                table.set(&Record::parse(bytes).ok_or_else(invalid)?, true);
+            for record in records {
+                if !(1..=ID_BYTES_MAX).contains(&record.key.len()) {
+                    return Err(invalid());
+                }
+                table.restore(record);
             }
         }
         Ok(rest)
@@ -139,7 +139,7 @@ impl Spaces {
 pub(crate) struct SpacesView {
     home: Home,
     /// For each space in `home`.
-    records: Vec<SlotMap<SlotRecords>>,
+    records: Vec<(SlotMap<SlotRecords>, Heap)>,
 }
 
 impl SpacesView {
@@ -147,14 +147,17 @@ impl SpacesView {
     pub(crate) fn slots(&self) -> impl Iterator<Item = Slot> {
         self.records
             .iter()
-            .flat_map(SlotMap::iter)
+            .flat_map(|(slots, _)| slots.iter())
             .map(|(slot, _)| slot)
     }
 
     /// False for every slot of a partition that never had a space.
     pub(crate) fn has(&self, slot: Slot, is_home: bool) -> bool {
         (is_home && (self.home.0 != Clock::default() || !self.records.is_empty()))
-            || self.records.iter().any(|slots| slots.get(slot).is_some())
+            || self
+                .records
+                .iter()
+                .any(|(slots, _)| slots.get(slot).is_some())
     }
 
     pub(crate) fn encode_slot(
@@ -163,18 +166,18 @@ impl SpacesView {
         is_home: bool,
         out: &mut Vec<u8>,
     ) -> Result<(), CodecError> {
-        let spaces = self
-            .home
-            .1
-            .iter()
-            .zip(&self.records)
-            .filter_map(|((name, ..), slots)| {
-                let records = slots.get(slot)?.records.iter();
-                Some((
-                    name.as_str(),
-                    records.map(|record| Bytes::new(record.bytes())).collect(),
-                ))
-            });
+        let spaces =
+            self.home
+                .1
+                .iter()
+                .zip(&self.records)
+                .filter_map(|((name, ..), (slots, heap))| {
+                    let handles = slots.get(slot)?.records.handles(heap, Bound::Unbounded);
+                    Some((
+                        name.as_str(),
+                        handles.map(|handle| heap.get(handle)).collect(),
+                    ))
+                });
         let encoded: Encoded<'_, &Home> = (is_home.then_some(&self.home), spaces.collect());
         codec::encode_into(&encoded, out)
     }

@@ -4,6 +4,7 @@ use grid_core::Timestamp;
 
 use super::definition::{ENTRY_TYPE, Permission, Space};
 use super::filter::{Filter, Page, PageRow, Plan, starting_with};
+use super::heap::Heap;
 use super::messages::{Answer, Caller, Found, Query, Read, Source};
 use super::record::Record;
 use super::rejection::{Code, Rejection};
@@ -14,7 +15,7 @@ use crate::ordering::Index;
 use crate::status::{IndexStatus, UnitStatus};
 
 /// A record that can be taken, with the indexed values by which it was chosen.
-type Candidate<'a> = (&'a [u8], &'a Record);
+type Candidate<'a> = (&'a [u8], Record<'a>);
 
 pub(super) fn admit(
     space: &Space,
@@ -34,12 +35,17 @@ fn name_of(index: &Index) -> String {
     paths.join(",")
 }
 
-fn page<'a>(items: impl Iterator<Item = &'a (impl Item + 'a)>, limit: u32, now: Timestamp) -> Page {
+fn page<'a>(
+    heap: &Heap,
+    items: impl Iterator<Item = &'a (impl Item + 'a)>,
+    limit: u32,
+    now: Timestamp,
+) -> Page {
     let (mut page, mut bytes) = (Page::default(), 0);
     for item in items {
         let row = PageRow {
-            position: item.position().to_vec(),
-            entry: item.record().entry(now),
+            position: item.position(heap).to_vec(),
+            entry: heap.get(item.handle()).entry(now),
         };
         if !page.push(row, limit, &mut bytes) {
             break;
@@ -48,17 +54,24 @@ fn page<'a>(items: impl Iterator<Item = &'a (impl Item + 'a)>, limit: u32, now: 
     page
 }
 
-fn candidate<'a>(tree: &'a Tree<impl Item>, plan: Plan, now: Timestamp) -> Option<Candidate<'a>> {
+fn candidate<'a>(
+    heap: &'a Heap,
+    tree: &'a Tree<impl Item>,
+    plan: Plan,
+    now: Timestamp,
+) -> Option<Candidate<'a>> {
     let first = tree
-        .range(&plan.bounds, Wanted::Available(now), false)
+        .range(heap, &plan.bounds, Wanted::Available(now), false)
         .next()?;
-    let values = first.position().strip_suffix(first.record().key_bytes())?;
-    let equals = first.position().to_vec()..starting_with(values).end.min(plan.bounds.end);
+    let values = first
+        .position(heap)
+        .strip_suffix(heap.key(first.handle()))?;
+    let equals = first.position(heap).to_vec()..starting_with(values).end.min(plan.bounds.end);
     // While the removal of expired entries lags, they hide the oldest live one. The key decides then.
     let oldest = tree
-        .oldest(&equals)
-        .filter(|item| item.record().is_live(now));
-    Some((values, oldest.unwrap_or(first).record()))
+        .oldest(heap, &equals)
+        .filter(|item| heap.get(item.handle()).is_live(now));
+    Some((values, heap.get(oldest.unwrap_or(first).handle())))
 }
 
 impl Table {
@@ -86,11 +99,11 @@ impl Table {
         Ok(match source {
             Source::Key(key) => self
                 .get(key.id)
-                .filter(|record| record.is_live(now) && record.header().lease(now).is_none())
+                .filter(|record| record.is_live(now) && record.header.lease(now).is_none())
                 .map(|record| (&[][..], record)),
             Source::Filter { filter, .. } => match self.plan(filter)? {
-                (plan, Some(index)) => candidate(index, plan, now),
-                (plan, None) => candidate(&self.keys, plan, now),
+                (plan, Some(index)) => candidate(&self.heap, index, plan, now),
+                (plan, None) => candidate(&self.heap, &self.keys, plan, now),
             },
         })
     }
@@ -124,15 +137,22 @@ impl Table {
                 if let Some(cursor) = after {
                     plan.resume(cursor, *reverse)?;
                 }
-                let (bounds, live) = (&plan.bounds, Wanted::Live(now));
+                let (heap, bounds, live) = (&self.heap, &plan.bounds, Wanted::Live(now));
                 Ok(Found::Page(match index {
-                    Some(index) => page(index.range(bounds, live, *reverse), *limit, now),
-                    None => page(self.keys.range(bounds, live, *reverse), *limit, now),
+                    Some(index) => {
+                        page(heap, index.range(heap, bounds, live, *reverse), *limit, now)
+                    }
+                    None => page(
+                        heap,
+                        self.keys.range(heap, bounds, live, *reverse),
+                        *limit,
+                        now,
+                    ),
                 }))
             }
             Read::Peek(source) => {
                 let rank = |(values, record): Candidate<'_>| {
-                    [values, &record.header().arrival.to_be_bytes()].concat()
+                    [values, &record.header.arrival.to_be_bytes()].concat()
                 };
                 Ok(Found::Peek(self.next_to_take(source, now)?.map(rank)))
             }

@@ -1,15 +1,17 @@
 //! One space's records in a partition, with the orderings that follow from them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
 
 use grid_core::{Slot, SlotMap, Timestamp};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::entry::{Entry, EntryChange, Reason, feed_key};
+use super::entry::{EntryChange, Reason, feed_key};
 use super::filter::{LAST, position, starting_with};
-use super::record::Record;
-use super::tree::{Indexed, Item, Tree, Wanted};
+use super::heap::{Directory, Handle, Heap};
+use super::record::{Header, NEVER, Record};
+use super::tree::{Indexed, Item, Summary, Tree, Wanted};
 use crate::json::Json;
 use crate::ordering::{Index, extract};
 
@@ -51,7 +53,7 @@ pub(crate) struct Work<'a> {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct SlotRecords {
-    pub(super) records: BTreeSet<Record>,
+    pub(super) records: Directory,
     pub(super) bytes: u64,
 }
 
@@ -97,16 +99,15 @@ impl IndexTree {
         self.coverage.is_declared && self.coverage.end == [LAST]
     }
 
-    fn covers(&self, record: &Record) -> bool {
-        record.key_bytes() < &self.coverage.end[..]
+    fn covers(&self, record: Record<'_>) -> bool {
+        record.key.as_bytes() < &self.coverage.end[..]
     }
 
     /// Adds a record to the totals, or subtracts it. Returns its position.
-    fn count(&mut self, record: &Record, adjust: fn(&mut u64, u64)) -> Option<Vec<u8>> {
-        let (index, value) = (&self.coverage.index, record.value());
-        let Some(position) = position(Some(index), record.key(), |path| {
-            extract::field(value, path)
-        }) else {
+    fn count(&mut self, record: Record<'_>, adjust: fn(&mut u64, u64)) -> Option<Vec<u8>> {
+        let (index, value) = (&self.coverage.index, record.value);
+        let Some(position) = position(Some(index), record.key, |path| extract::field(value, path))
+        else {
             let has_field = extract::field(value, &index.fields.first()?.path).is_some();
             adjust(&mut self.skipped, has_field.into());
             return None;
@@ -119,46 +120,65 @@ impl IndexTree {
         Some(position)
     }
 
-    pub(super) fn replace(&mut self, old: Option<&Record>, new: Option<&Record>) {
-        let from = old.and_then(|old| self.count(old, |total, amount| *total -= amount));
-        let to = new.and_then(|new| self.count(new, |total, amount| *total += amount));
-        if let Some(from) = from.filter(|from| Some(from) != to.as_ref()) {
-            self.tree.remove(&from);
+    pub(super) fn add(&mut self, heap: &Heap, handle: Handle) {
+        if let Some(position) = self.count(heap.get(handle), |total, amount| *total += amount) {
+            self.tree.insert(heap, (position[..].into(), handle));
         }
-        if let Some((to, new)) = to.zip(new) {
-            self.tree.insert((to[..].into(), new.clone()));
+    }
+
+    pub(super) fn remove(&mut self, heap: &Heap, handle: Handle) {
+        if let Some(position) = self.count(heap.get(handle), |total, amount| *total -= amount) {
+            self.tree.remove(heap, &position);
         }
     }
 }
 
-/// A change of one record.
+/// A change of one record, with the content of its change event.
+#[derive(Clone)]
 pub(super) struct Step {
-    /// The new record, or the one to remove.
-    pub(super) record: Record,
+    pub(super) id: Uuid,
+    pub(super) header: Header,
+    pub(super) key: String,
+    pub(super) value: Json,
     pub(super) reason: Reason,
-    /// The version in the change event.
-    pub(super) version: u64,
 }
 
 impl Step {
-    pub(super) fn store(record: Record, reason: Reason) -> Self {
+    pub(super) fn set_header(record: Record<'_>, header: Header, reason: Reason) -> Self {
         Self {
-            version: record.header().version,
-            record,
+            id: record.id,
+            header,
+            key: record.key.to_owned(),
+            value: record.json(),
             reason,
         }
     }
 
-    pub(super) fn remove(record: &Record, reason: Reason, clock: &mut Clock) -> Self {
-        Self {
-            record: record.clone(),
-            reason,
+    pub(super) fn remove(record: Record<'_>, reason: Reason, clock: &mut Clock) -> Self {
+        let header = Header {
             version: clock.next_version(),
+            arrival: 0,
+            expires_at: NEVER,
+            leased_until: Timestamp::ZERO,
+            deliveries: 0,
+        };
+        Self {
+            id: record.id,
+            header,
+            key: record.key.to_owned(),
+            value: Json::null(),
+            reason,
         }
     }
 
-    pub(super) fn result(&self) -> Option<&Record> {
-        (!self.reason.removes()).then_some(&self.record)
+    pub(super) fn result(&self) -> Option<Record<'_>> {
+        (!self.reason.removes()).then(|| Record {
+            id: self.id,
+            header: self.header,
+            key: &self.key,
+            value: self.value.as_str(),
+            shared: Some(&self.value),
+        })
     }
 }
 
@@ -167,8 +187,9 @@ pub(crate) struct Table {
     name: String,
     feed: Uuid,
     pub(super) settings: Settings,
+    pub(super) heap: Heap,
     pub(super) slots: SlotMap<SlotRecords>,
-    pub(super) keys: Tree<Record>,
+    pub(super) keys: Tree<Handle>,
     pub(super) indexes: Vec<IndexTree>,
     /// The end of each lease, with the record's partition key.
     pub(super) leases: BTreeSet<(Timestamp, Uuid)>,
@@ -185,9 +206,13 @@ impl Table {
         }
     }
 
+    fn find(&self, id: Uuid) -> Option<Handle> {
+        self.slots.get(Slot::of(id))?.records.find(&self.heap, id)
+    }
+
     /// The record may have expired.
-    pub(super) fn get(&self, id: Uuid) -> Option<&Record> {
-        self.slots.get(Slot::of(id))?.records.get(id.as_bytes())
+    pub(super) fn get(&self, id: Uuid) -> Option<Record<'_>> {
+        Some(self.heap.get(self.find(id)?))
     }
 
     /// The logical size, with the indexes.
@@ -195,66 +220,74 @@ impl Table {
         self.record_bytes + self.indexes.iter().map(|index| index.bytes).sum::<u64>()
     }
 
-    /// Stores or removes a record, and returns the earlier one.
-    pub(super) fn set(&mut self, record: &Record, exists: bool) -> Option<Record> {
-        let (id, new) = (record.id(), exists.then_some(record));
-        let slot = self.slots.get_mut(Slot::of(id));
-        let old = if exists {
-            self.keys.insert(record.clone());
-            slot.records.replace(record.clone())
-        } else {
-            self.keys.remove(record.key_bytes());
-            slot.records.take(record)
-        };
-        let (before, after) = (
-            old.as_ref().map_or(0, Record::size),
-            new.map_or(0, Record::size),
-        );
-        slot.bytes = slot.bytes + after - before;
-        if slot.records.is_empty() {
+    /// Replaces the record with this partition key. `old` is the result of [`Self::find`].
+    fn set(&mut self, id: Uuid, old: Option<Handle>, new: Option<Record<'_>>) {
+        let (heap, slot) = (&mut self.heap, self.slots.get_mut(Slot::of(id)));
+        let lease = |record: Record<'_>| Some((record.header.lease(Timestamp::ZERO)?, id));
+        if let Some(handle) = old {
+            let record = heap.get(handle);
+            slot.bytes -= record.size();
+            self.record_bytes -= record.size();
+            self.len -= 1;
+            if let Some(ended) = lease(record) {
+                self.leases.remove(&ended);
+            }
+            for index in self.indexes.iter_mut().filter(|index| index.covers(record)) {
+                index.remove(heap, handle);
+            }
+            if new.is_none() {
+                self.keys.remove(heap, record.key.as_bytes());
+                slot.records.remove(heap, id);
+                heap.remove(handle);
+            }
+        }
+        if let Some(record) = new {
+            let handle = if let Some(handle) = old {
+                let before = Summary::new(heap.header(handle));
+                heap.replace(handle, record);
+                if before != Summary::new(record.header) {
+                    self.keys.refresh(heap, record.key.as_bytes());
+                }
+                handle
+            } else {
+                let handle = heap.insert(record);
+                slot.records.insert(heap, handle);
+                self.keys.insert(heap, handle);
+                handle
+            };
+            slot.bytes += record.size();
+            self.record_bytes += record.size();
+            self.len += 1;
+            self.leases.extend(lease(record));
+            for index in self.indexes.iter_mut().filter(|index| index.covers(record)) {
+                index.add(heap, handle);
+            }
+        }
+        if slot.bytes == 0 {
             self.slots.clear(Slot::of(id));
         }
-        self.record_bytes = self.record_bytes + after - before;
-        self.len = self.len + u64::from(exists) - u64::from(old.is_some());
-        let lease = |record: &Record| Some((record.header().lease(Timestamp::ZERO)?, id));
-        if let Some(ended) = old.as_ref().and_then(lease) {
-            self.leases.remove(&ended);
-        }
-        self.leases.extend(new.and_then(lease));
-        for index in self.indexes.iter_mut().filter(|index| index.covers(record)) {
-            index.replace(old.as_ref(), new);
-        }
-        old
+    }
+
+    /// Stores a record without a change event.
+    pub(super) fn restore(&mut self, record: Record<'_>) {
+        self.set(record.id, self.find(record.id), Some(record));
     }
 
     /// Applies a step, and emits its change event.
-    pub(super) fn commit(&mut self, work: &mut Work<'_>, step: &Step) {
-        let Step {
-            record,
-            reason,
-            version,
-        } = step;
-        let old = self.set(record, !reason.removes());
-        work.fuel +=
-            (CHANGE_FUEL + record.size() / BYTES_PER_FUEL) * (1 + self.indexes.len() as u64);
-        let entry = match reason.removes() {
-            false => record.entry(Timestamp::ZERO),
-            true => Entry {
-                key: record.key().to_owned(),
-                value: Json::null(),
-                version: *version,
-                expires_at: None,
-                leased_until: None,
-                deliveries: 0,
-            },
-        };
+    pub(super) fn commit(&mut self, work: &mut Work<'_>, step: Step) {
+        let (handle, new) = (self.find(step.id), step.result());
+        let old = handle.map(|handle| self.heap.get(handle));
+        let bytes = new.or(old).map_or(0, Record::size);
+        work.fuel += (CHANGE_FUEL + bytes / BYTES_PER_FUEL) * (1 + self.indexes.len() as u64);
+        let before = old.map(|old| self.indexed_values(old));
+        self.set(step.id, handle, new);
         (work.emit)(EntryChange {
             space: self.name.clone(),
             feed: self.feed,
-            id: record.id(),
-            reason: *reason,
-            entry,
-            before: old.map(|old| self.indexed_values(&old)),
+            id: step.id,
+            reason: step.reason,
+            entry: step.header.entry(step.key, step.value, Timestamp::ZERO),
+            before,
             is_exported: self.settings.is_exported,
         });
     }
@@ -265,25 +298,28 @@ impl Table {
             .map(|coverage| &coverage.index)
     }
 
-    fn indexed_values(&self, record: &Record) -> BTreeMap<String, Json> {
+    fn indexed_values(&self, record: Record<'_>) -> BTreeMap<String, Json> {
         let fields = self.declared_indexes().flat_map(|index| &index.fields);
         let values = fields.filter_map(|field| {
-            let value = extract::field(record.value(), &field.path)?;
+            let value = extract::field(record.value, &field.path)?;
             field.encode(value, &mut Vec::new()).ok()?;
             Some((field.path.clone(), Json::from_checked(value)))
         });
         values.collect()
     }
 
-    fn records(&self) -> impl Iterator<Item = &Record> {
-        self.slots.iter().flat_map(|(_, slot)| &slot.records)
+    fn handles(&self) -> impl Iterator<Item = Handle> {
+        let slots = self.slots.iter();
+        slots.flat_map(|(_, slot)| slot.records.handles(&self.heap, Bound::Unbounded))
     }
 
     /// Builds an index from a snapshot, whose slots come in any order.
     pub(super) fn restore_index(&mut self, coverage: Coverage) {
         let mut index = IndexTree::new(coverage);
-        for record in self.records() {
-            index.replace(None, index.covers(record).then_some(record));
+        for handle in self.handles() {
+            if index.covers(self.heap.get(handle)) {
+                index.add(&self.heap, handle);
+            }
         }
         self.indexes.push(index);
     }
@@ -291,8 +327,8 @@ impl Table {
     /// Whether all derived state follows from the records.
     pub(super) fn is_consistent(&self, clock: Clock) -> bool {
         let mut rebuilt = Self::default();
-        for record in self.records() {
-            rebuilt.set(record, true);
+        for handle in self.handles() {
+            rebuilt.restore(self.heap.get(handle));
         }
         for index in &self.indexes {
             rebuilt.restore_index(index.coverage.clone());
@@ -306,21 +342,24 @@ impl Table {
             (table.len, table.bytes(), slots)
         };
         let mut indexes = self.indexes.iter().zip(&rebuilt.indexes);
-        self.records()
-            .all(|record| record.header().version <= clock.last_version)
+        let heaps = [&self.heap, &rebuilt.heap];
+        self.handles()
+            .all(|handle| self.heap.header(handle).version <= clock.last_version)
             && (totals(self), &self.leases) == (totals(&rebuilt), &rebuilt.leases)
-            && is_same(&self.keys, &rebuilt.keys)
+            && is_same([&self.keys, &rebuilt.keys], heaps)
             && indexes.all(|(a, b)| {
-                (a.entries, a.skipped) == (b.entries, b.skipped) && is_same(&a.tree, &b.tree)
+                (a.entries, a.skipped) == (b.entries, b.skipped)
+                    && is_same([&a.tree, &b.tree], heaps)
             })
     }
 }
 
-fn is_same<T: Item>(tree: &Tree<T>, rebuilt: &Tree<T>) -> bool {
+fn is_same<T: Item>(trees: [&Tree<T>; 2], heaps: [&Heap; 2]) -> bool {
     let all = starting_with(&[]);
-    let [found, expected] = [tree, rebuilt].map(|tree| {
-        let items = tree.range(&all, Wanted::All, false);
-        items.map(|item| (item.position(), item.record().bytes()))
+    let [found, expected] = [0, 1].map(|side| {
+        let heap = heaps[side];
+        let items = trees[side].range(heap, &all, Wanted::All, false);
+        items.map(move |item| (item.position(heap), heap.get(item.handle()).id))
     });
-    tree.is_sound() && found.eq(expected)
+    trees[0].is_sound(heaps[0]) && found.eq(expected)
 }

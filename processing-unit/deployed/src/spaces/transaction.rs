@@ -47,7 +47,7 @@ impl Table {
         };
         transaction.check_growth(Slot::of(command.key()), bytes_max)?;
         for step in transaction.steps {
-            self.commit(work, &step);
+            self.commit(work, step);
         }
         self.reclaim(work, len);
         Ok(done)
@@ -76,11 +76,15 @@ fn conflict(version: u64) -> Rejection {
 }
 
 /// The record, if it is leased under this version.
-fn leased(record: Option<&Record>, version: u64, now: Timestamp) -> Result<&Record, Rejection> {
+fn leased(
+    record: Option<Record<'_>>,
+    version: u64,
+    now: Timestamp,
+) -> Result<Record<'_>, Rejection> {
     let reason = match record {
         None => "no longer exists",
-        Some(record) if record.header().version != version => "has another version by now",
-        Some(record) if record.header().lease(now).is_none() => "is not leased any more",
+        Some(record) if record.header.version != version => "has another version by now",
+        Some(record) if record.header.lease(now).is_none() => "is not leased any more",
         Some(record) => return Ok(record),
     };
     Err(Code::LeaseLost.with(format!(
@@ -107,12 +111,13 @@ impl Transaction<'_, '_> {
             )));
         }
         let now = self.work.clock.now;
-        let staged = self.steps.iter().rfind(|step| step.record.id() == key.id);
-        let stored = staged
-            .map_or_else(|| self.table.get(key.id), Step::result)
-            .cloned();
-        let old = stored.as_ref().filter(|record| record.is_live(now));
-        let version = old.map_or(0, |record| record.header().version);
+        let staged = self.steps.iter().rfind(|step| step.id == key.id).cloned();
+        let stored = match &staged {
+            Some(step) => step.result(),
+            None => self.table.get(key.id),
+        };
+        let old = stored.filter(|record| record.is_live(now));
+        let version = old.map_or(0, |record| record.header.version);
         if condition
             .as_ref()
             .is_some_and(|condition| !condition.holds(version))
@@ -121,9 +126,12 @@ impl Transaction<'_, '_> {
         }
         let mut number = None;
         let step = self.edit(key, old, edit, &mut number)?;
-        let header = step.as_ref().map_or(old, Step::result).map(Record::header);
+        let header = step
+            .as_ref()
+            .map_or(old, Step::result)
+            .map(|record| record.header);
         if let Some(step) = step {
-            self.sizes.0 += stored.as_ref().map_or(0, Record::size);
+            self.sizes.0 += stored.map_or(0, Record::size);
             self.sizes.1 += step.result().map_or(0, Record::size);
             self.steps.push(step);
         }
@@ -139,7 +147,7 @@ impl Transaction<'_, '_> {
     fn edit(
         &mut self,
         key: &Key,
-        old: Option<&Record>,
+        old: Option<Record<'_>>,
         edit: &Edit,
         number: &mut Option<Json>,
     ) -> Result<Option<Step>, Rejection> {
@@ -148,10 +156,10 @@ impl Transaction<'_, '_> {
             None | Some(0) => NEVER,
             Some(ttl_ms) => NEVER.min(now + ttl_ms),
         };
-        let old_deadline = old.map(|old| old.header().expires_at);
+        let old_deadline = old.map(|old| old.header.expires_at);
         Ok(Some(match edit {
             Edit::Write { value, ttl_ms } => {
-                self.write(key, old, value.as_str(), deadline(*ttl_ms))?
+                self.write(key, old, value.clone(), deadline(*ttl_ms))?
             }
             Edit::Patch { patch, ttl_ms } => {
                 let target = old.ok_or_else(|| {
@@ -164,16 +172,21 @@ impl Transaction<'_, '_> {
                 self.write(
                     key,
                     old,
-                    &patched(target.value(), patch.as_str()),
+                    Json::from_checked(&patched(target.value, patch.as_str())),
                     expires_at,
                 )?
             }
             Edit::Increment { field, by, ttl_ms } => {
                 self.work.fuel += old.map_or(0, Record::size);
                 let (value, sum) =
-                    incremented(old.map(Record::value), field.as_deref(), by.as_str())?;
+                    incremented(old.map(|old| old.value), field.as_deref(), by.as_str())?;
                 *number = Some(sum);
-                self.write(key, old, &value, old_deadline.unwrap_or(deadline(*ttl_ms)))?
+                self.write(
+                    key,
+                    old,
+                    Json::from_checked(&value),
+                    old_deadline.unwrap_or(deadline(*ttl_ms)),
+                )?
             }
             Edit::Delete => {
                 return Ok(old.map(|old| Step::remove(old, Reason::Deleted, self.work.clock)));
@@ -188,9 +201,9 @@ impl Transaction<'_, '_> {
                 let old = leased(old, *version, now)?;
                 let header = Header {
                     leased_until: now + *lease_ms,
-                    ..old.header()
+                    ..old.header
                 };
-                Step::store(old.with(header), Reason::Renewed)
+                Step::set_header(old, header, Reason::Renewed)
             }
             Edit::Release { version } => {
                 let old = leased(old, *version, now)?;
@@ -199,9 +212,9 @@ impl Transaction<'_, '_> {
                     version,
                     arrival: version,
                     leased_until: Timestamp::ZERO,
-                    ..old.header()
+                    ..old.header
                 };
-                Step::store(old.with(header), Reason::Released)
+                Step::set_header(old, header, Reason::Released)
             }
         }))
     }
@@ -209,10 +222,11 @@ impl Transaction<'_, '_> {
     fn write(
         &mut self,
         key: &Key,
-        old: Option<&Record>,
-        value: &str,
+        old: Option<Record<'_>>,
+        json: Json,
         expires_at: Timestamp,
     ) -> Result<Step, Rejection> {
+        let value = json.as_str();
         if value.len() > VALUE_BYTES_MAX {
             return Err(Code::TooLarge.with(format!(
                 "the value would exceed {} KiB: spread it over several entries",
@@ -234,7 +248,10 @@ impl Transaction<'_, '_> {
                 field.encode(scalar, &mut encoded).map_err(invalid)?;
             }
         }
-        let (old, version) = (old.map(Record::header), self.work.clock.next_version());
+        let (old, version) = (
+            old.map(|record| record.header),
+            self.work.clock.next_version(),
+        );
         let header = Header {
             version,
             arrival: old.map_or(version, |old| old.arrival),
@@ -245,10 +262,13 @@ impl Transaction<'_, '_> {
                 .unwrap_or_default(),
             deliveries: old.map_or(0, |old| old.deliveries),
         };
-        Ok(Step::store(
-            Record::new(key.id, header, &key.text, value),
-            Reason::Written,
-        ))
+        Ok(Step {
+            id: key.id,
+            header,
+            key: key.text.clone(),
+            value: json,
+            reason: Reason::Written,
+        })
     }
 
     fn take(&mut self, take: &Take) -> Reply {
@@ -265,13 +285,13 @@ impl Transaction<'_, '_> {
                 let header = Header {
                     version: self.work.clock.next_version(),
                     leased_until: now + lease_ms,
-                    deliveries: record.header().deliveries.saturating_add(1),
-                    ..record.header()
+                    deliveries: record.header.deliveries.saturating_add(1),
+                    ..record.header
                 };
-                Step::store(record.with(header), Reason::Leased)
+                Step::set_header(record, header, Reason::Leased)
             }
         };
-        let entry = step.record.entry(now);
+        let entry = step.result().unwrap_or(record).entry(now);
         self.steps.push(step);
         Ok(Done::Taken(Box::new(entry)))
     }

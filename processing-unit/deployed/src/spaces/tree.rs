@@ -1,110 +1,103 @@
-//! An AVL tree of entries by position, in which each node summarises its subtree.
+//! A B+ tree of entries by position, in which each node summarises its subtree.
 //!
 //! The summaries find the oldest entry of any range, and skip any number of leased or expired entries, in O(log n). A library's
 //! ordered maps cannot do that, and further maps by age and by deadline would take more memory.
 
-use std::cmp::Ordering;
+use std::ops::Range;
 
 use grid_core::Timestamp;
 
-use super::record::Record;
+use super::heap::{Handle, Heap};
+use super::record::{Header, NEVER};
 use crate::ordering::Bounds;
 
+/// A node splits when it has this many items or children. Unit tests need deep trees of few items.
+const NODE_WIDTH_MAX: usize = if cfg!(test) { 8 } else { 128 };
+
 pub(super) trait Item {
-    fn position(&self) -> &[u8];
-    fn record(&self) -> &Record;
+    fn position<'a>(&'a self, heap: &'a Heap) -> &'a [u8];
+    fn handle(&self) -> Handle;
 }
 
-impl Item for Record {
-    fn position(&self) -> &[u8] {
-        self.key_bytes()
+impl Item for Handle {
+    fn position<'a>(&'a self, heap: &'a Heap) -> &'a [u8] {
+        heap.key(*self)
     }
 
-    fn record(&self) -> &Record {
-        self
+    fn handle(&self) -> Handle {
+        *self
     }
 }
 
 /// A record with its position in an index.
-pub(super) type Indexed = (Box<[u8]>, Record);
+pub(super) type Indexed = (Box<[u8]>, Handle);
 
 impl Item for Indexed {
-    fn position(&self) -> &[u8] {
+    fn position<'a>(&'a self, _: &'a Heap) -> &'a [u8] {
         &self.0
     }
 
-    fn record(&self) -> &Record {
-        &self.1
-    }
-}
-
-/// A time in 48 bits, so that a node fills one cache line.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Time(u16, u16, u16);
-
-const _: () = assert!(size_of::<Node<Record>>() <= 64);
-
-impl Time {
-    const fn new(at: Timestamp) -> Self {
-        let ms = at.as_millis();
-        Self((ms >> 32) as u16, (ms >> 16) as u16, ms as u16)
-    }
-
-    const fn get(self) -> Timestamp {
-        Timestamp::from_millis((self.0 as u64) << 32 | (self.1 as u64) << 16 | self.2 as u64)
+    fn handle(&self) -> Handle {
+        self.1
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Summary {
+pub(super) struct Summary {
     first_unleased_arrival: u64,
-    last_unleased_expiry: Time,
-    first_expiry: Time,
-    last_expiry: Time,
-    height: u8,
+    last_unleased_expiry: Timestamp,
+    first_expiry: Timestamp,
+    last_expiry: Timestamp,
 }
 
 impl Summary {
-    fn of(item: &impl Item) -> Self {
-        let header = item.record().header();
-        let expiry = Time::new(header.expires_at);
+    const EMPTY: Self = Self {
+        first_unleased_arrival: u64::MAX,
+        last_unleased_expiry: Timestamp::ZERO,
+        first_expiry: NEVER,
+        last_expiry: Timestamp::ZERO,
+    };
+
+    pub(super) fn new(header: Header) -> Self {
         let (first_unleased_arrival, last_unleased_expiry) = match header.leased_until {
-            Timestamp::ZERO => (header.arrival, expiry),
-            _ => (u64::MAX, Time(0, 0, 0)),
+            Timestamp::ZERO => (header.arrival, header.expires_at),
+            _ => (u64::MAX, Timestamp::ZERO),
         };
         Self {
             first_unleased_arrival,
             last_unleased_expiry,
-            first_expiry: expiry,
-            last_expiry: expiry,
-            height: 1,
+            first_expiry: header.expires_at,
+            last_expiry: header.expires_at,
         }
     }
 
-    fn above(self, child: &Self) -> Self {
+    fn of(heap: &Heap, item: &impl Item) -> Self {
+        Self::new(heap.header(item.handle()))
+    }
+
+    fn merge(self, other: Self) -> Self {
         Self {
             first_unleased_arrival: self
                 .first_unleased_arrival
-                .min(child.first_unleased_arrival),
-            last_unleased_expiry: self.last_unleased_expiry.max(child.last_unleased_expiry),
-            first_expiry: self.first_expiry.min(child.first_expiry),
-            last_expiry: self.last_expiry.max(child.last_expiry),
-            height: self.height.max(child.height + 1),
+                .min(other.first_unleased_arrival),
+            last_unleased_expiry: self.last_unleased_expiry.max(other.last_unleased_expiry),
+            first_expiry: self.first_expiry.min(other.first_expiry),
+            last_expiry: self.last_expiry.max(other.last_expiry),
         }
     }
 
     fn has(&self, wanted: Wanted) -> bool {
         match wanted {
             Wanted::All => true,
-            Wanted::Live(now) => now < self.last_expiry.get(),
-            Wanted::Available(now) => now < self.last_unleased_expiry.get(),
-            Wanted::Expired(now) => self.first_expiry.get() <= now,
+            Wanted::Live(now) => now < self.last_expiry,
+            Wanted::Available(now) => now < self.last_unleased_expiry,
+            Wanted::Expired(now) => self.first_expiry <= now,
             Wanted::ArrivedBy(arrival) => self.first_unleased_arrival <= arrival,
         }
     }
 }
 
-/// The entries that a search visits. Skipping the others is free.
+/// The entries that a search visits. It skips each subtree that has none.
 #[derive(Clone, Copy)]
 pub(super) enum Wanted {
     All,
@@ -116,181 +109,202 @@ pub(super) enum Wanted {
     ArrivedBy(u64),
 }
 
+/// A node has either items or children. Only the root may be empty.
 #[derive(Debug)]
-struct Node<T> {
-    item: T,
-    /// The lower positions, then the higher.
-    children: [Tree<T>; 2],
+pub(super) struct Tree<T> {
+    items: Vec<T>,
+    children: Vec<Self>,
     summary: Summary,
 }
 
-impl<T: Item> Node<T> {
-    fn summarise(&self) -> Summary {
-        let mut summary = Summary::of(&self.item);
-        for child in &self.children {
-            if let Some(child) = &child.0 {
-                summary = summary.above(&child.summary);
-            }
+impl<T> Default for Tree<T> {
+    fn default() -> Self {
+        Self {
+            items: Vec::new(),
+            children: Vec::new(),
+            summary: Summary::EMPTY,
         }
-        summary
-    }
-
-    /// How much higher the child on this side is than the other.
-    fn lean(&self, side: usize) -> u8 {
-        let height = |tree: &Tree<T>| tree.0.as_ref().map_or(0, |node| node.summary.height);
-        height(&self.children[side]).saturating_sub(height(&self.children[1 - side]))
-    }
-
-    /// Lifts the child on this side into the node's place.
-    fn rotate(self: &mut Box<Self>, side: usize) {
-        let mut other = self.children[side]
-            .0
-            .take()
-            .expect("the higher side has a node");
-        self.children[side].0 = other.children[1 - side].0.take();
-        self.summary = self.summarise();
-        std::mem::swap(self, &mut other);
-        self.children[1 - side].0 = Some(other);
-        self.summary = self.summarise();
-    }
-
-    /// Restores the balance after a change below. Returns whether the summary has changed.
-    fn repair(self: &mut Box<Self>) -> bool {
-        let before = self.summary;
-        match (0..2).find(|side| self.lean(*side) > 1) {
-            Some(side) => {
-                if let Some(child) = &mut self.children[side].0
-                    && child.lean(1 - side) > 0
-                {
-                    child.rotate(1 - side);
-                }
-                self.rotate(side);
-            }
-            None => self.summary = self.summarise(),
-        }
-        self.summary != before
     }
 }
 
-#[derive(Debug)]
-pub(super) struct Tree<T>(Option<Box<Node<T>>>);
-
-impl<T> Default for Tree<T> {
-    fn default() -> Self {
-        Self(None)
-    }
+fn upper_half<T>(all: &mut Vec<T>) -> Vec<T> {
+    let mut upper = Vec::with_capacity(all.len());
+    upper.extend(all.drain(all.len() / 2..));
+    upper
 }
 
 impl<T: Item> Tree<T> {
-    /// Replaces any item at the same position. Returns whether the root's summary has changed.
-    pub(super) fn insert(&mut self, item: T) -> bool {
-        let Some(node) = &mut self.0 else {
-            self.0 = Some(Box::new(Node {
-                summary: Summary::of(&item),
-                item,
-                children: Default::default(),
-            }));
-            return true;
-        };
-        match item.position().cmp(node.item.position()) {
-            Ordering::Equal => {
-                node.item = item;
-                node.repair()
+    fn width(&self) -> usize {
+        self.items.len() + self.children.len()
+    }
+
+    fn first(&self) -> &T {
+        self.children
+            .first()
+            .map_or_else(|| &self.items[0], Self::first)
+    }
+
+    fn summarise(&self, heap: &Heap) -> Summary {
+        let items = self.items.iter().map(|item| Summary::of(heap, item));
+        let children = self.children.iter().map(|child| child.summary);
+        items.chain(children).fold(Summary::EMPTY, Summary::merge)
+    }
+
+    /// The child that covers a position or, in a leaf, the number of items below it.
+    fn search(&self, heap: &Heap, position: &[u8]) -> usize {
+        match self.children.get(1..) {
+            Some(later) => later.partition_point(|child| child.first().position(heap) <= position),
+            None => self
+                .items
+                .partition_point(|item| item.position(heap) < position),
+        }
+    }
+
+    /// The items within the bounds, or the children that may have some.
+    fn span(&self, heap: &Heap, bounds: &Bounds) -> Range<usize> {
+        let end = self.search(heap, &bounds.end) + usize::from(!self.children.is_empty());
+        self.search(heap, &bounds.start)..end
+    }
+
+    /// The item's position must be new.
+    pub(super) fn insert(&mut self, heap: &Heap, item: T) {
+        if let Some(upper) = self.insert_and_split(heap, item) {
+            let lower = std::mem::take(self);
+            self.children = vec![lower, upper];
+            self.summary = self.summarise(heap);
+        }
+    }
+
+    /// Returns the upper half of a node that has become full.
+    fn insert_and_split(&mut self, heap: &Heap, item: T) -> Option<Self> {
+        self.summary = self.summary.merge(Summary::of(heap, &item));
+        let at = self.search(heap, item.position(heap));
+        match self.children.get_mut(at) {
+            Some(child) => {
+                let upper = child.insert_and_split(heap, item)?;
+                self.children.insert(at + 1, upper);
             }
-            order => node.children[usize::from(order.is_gt())].insert(item) && node.repair(),
+            None => self.items.insert(at, item),
+        }
+        if self.width() < NODE_WIDTH_MAX {
+            return None;
+        }
+        let mut upper = Self {
+            items: upper_half(&mut self.items),
+            children: upper_half(&mut self.children),
+            summary: Summary::EMPTY,
+        };
+        (self.summary, upper.summary) = (self.summarise(heap), upper.summarise(heap));
+        Some(upper)
+    }
+
+    /// Updates the summaries after the header of the record at this position has changed.
+    pub(super) fn refresh(&mut self, heap: &Heap, position: &[u8]) {
+        if !self.children.is_empty() {
+            let at = self.search(heap, position);
+            self.children[at].refresh(heap, position);
+        }
+        self.summary = self.summarise(heap);
+    }
+
+    /// The heap must still have the record.
+    pub(super) fn remove(&mut self, heap: &Heap, position: &[u8]) {
+        self.remove_and_join(heap, position);
+        while self.children.len() == 1 {
+            *self = self.children.remove(0);
         }
     }
 
-    /// Returns whether the root's summary has changed.
-    pub(super) fn remove(&mut self, position: &[u8]) -> bool {
-        let Some(node) = &mut self.0 else {
-            return false;
-        };
-        let order = position.cmp(node.item.position());
-        if order.is_ne() {
-            return node.children[usize::from(order.is_gt())].remove(position) && node.repair();
+    fn remove_and_join(&mut self, heap: &Heap, position: &[u8]) {
+        let at = self.search(heap, position);
+        if let Some(child) = self.children.get_mut(at) {
+            child.remove_and_join(heap, position);
+            if child.width() == 0 {
+                self.children.remove(at);
+            }
+            self.join_if_sparse(at);
+            self.join_if_sparse(at.saturating_sub(1));
+        } else if self.items.get(at).map(|item| item.position(heap)) == Some(position) {
+            self.items.remove(at);
         }
-        let Some(successor) = node.children[1].pop_first() else {
-            self.0 = node.children[0].0.take();
-            return true;
-        };
-        node.item = successor;
-        node.repair()
+        self.summary = self.summarise(heap);
     }
 
-    fn pop_first(&mut self) -> Option<T> {
-        let node = self.0.as_mut()?;
-        if let Some(first) = node.children[0].pop_first() {
-            node.repair();
-            return Some(first);
+    /// Joins a child with the next one, if that leaves room for insertions.
+    fn join_if_sparse(&mut self, at: usize) {
+        if let Some([lower, upper]) = self.children.get_mut(at..at + 2)
+            && lower.width() + upper.width() <= NODE_WIDTH_MAX / 4 * 3
+        {
+            lower.items.append(&mut upper.items);
+            lower.children.append(&mut upper.children);
+            lower.summary = lower.summary.merge(upper.summary);
+            self.children.remove(at + 1);
         }
-        let higher = node.children[1].0.take();
-        std::mem::replace(&mut self.0, higher).map(|node| node.item)
     }
 
     pub(super) fn first_expiry(&self) -> Option<Timestamp> {
-        Some(self.0.as_ref()?.summary.first_expiry.get())
+        (self.width() > 0).then_some(self.summary.first_expiry)
     }
 
     /// The wanted items within the bounds, in the order of their positions.
     pub(super) fn range<'a>(
         &'a self,
+        heap: &Heap,
         bounds: &Bounds,
         wanted: Wanted,
         reverse: bool,
     ) -> impl Iterator<Item = &'a T> {
-        let (near, far) = (usize::from(reverse), usize::from(!reverse));
-        let (mut path, mut next) = (Vec::new(), self);
+        let mut path = vec![(self, self.span(heap, bounds))];
         std::iter::from_fn(move || {
             loop {
-                while let Some(node) = next.0.as_deref().filter(|node| node.summary.has(wanted)) {
-                    next = match node.item.position() {
-                        position if position < &bounds.start[..] => &node.children[1],
-                        position if position >= &bounds.end[..] => &node.children[0],
-                        _ => {
-                            path.push(node);
-                            &node.children[near]
-                        }
-                    };
-                }
-                let node = path.pop()?;
-                next = &node.children[far];
-                if Summary::of(&node.item).has(wanted) {
-                    return Some(&node.item);
+                let (node, mut rest) = path.pop()?;
+                let is_wanted = |at: &usize| match node.children.get(*at) {
+                    Some(child) => child.summary.has(wanted),
+                    None => Summary::of(heap, &node.items[*at]).has(wanted),
+                };
+                let found = match reverse {
+                    true => rest.rfind(is_wanted),
+                    false => rest.find(is_wanted),
+                };
+                let Some(at) = found else { continue };
+                path.push((node, rest));
+                match node.children.get(at) {
+                    Some(child) => path.push((child, child.span(heap, bounds))),
+                    None => return Some(&node.items[at]),
                 }
             }
         })
     }
 
     /// The oldest item within the bounds that is not leased. It may have expired.
-    pub(super) fn oldest(&self, bounds: &Bounds) -> Option<&T> {
-        let arrival = self.first_arrival(Some(&bounds.start), Some(&bounds.end));
-        self.range(bounds, Wanted::ArrivedBy(arrival.min(u64::MAX - 1)), false)
-            .next()
+    pub(super) fn oldest(&self, heap: &Heap, bounds: &Bounds) -> Option<&T> {
+        let arrival = self.first_arrival(heap, bounds, [true; 2]);
+        let wanted = Wanted::ArrivedBy(arrival.min(u64::MAX - 1));
+        self.range(heap, bounds, wanted, false).next()
     }
 
-    fn first_arrival(&self, start: Option<&[u8]>, end: Option<&[u8]>) -> u64 {
-        let Some(node) = &self.0 else {
-            return u64::MAX;
-        };
-        let [lower, higher] = &node.children;
-        match (start, end) {
-            (None, None) => node.summary.first_unleased_arrival,
-            (Some(bound), _) if node.item.position() < bound => higher.first_arrival(start, end),
-            (_, Some(bound)) if node.item.position() >= bound => lower.first_arrival(start, end),
-            _ => Summary::of(&node.item)
-                .first_unleased_arrival
-                .min(lower.first_arrival(start, None))
-                .min(higher.first_arrival(None, end)),
+    /// `cuts` says whether the start and the end of the bounds may lie within this node.
+    fn first_arrival(&self, heap: &Heap, bounds: &Bounds, cuts: [bool; 2]) -> u64 {
+        if cuts == [false; 2] {
+            return self.summary.first_unleased_arrival;
         }
+        let Range { start, end } = self.span(heap, bounds);
+        let arrivals = (start..end).map(|at| match self.children.get(at) {
+            Some(child) => {
+                let cuts = [cuts[0] && at == start, cuts[1] && at + 1 == end];
+                child.first_arrival(heap, bounds, cuts)
+            }
+            None => Summary::of(heap, &self.items[at]).first_unleased_arrival,
+        });
+        arrivals.min().unwrap_or(u64::MAX)
     }
 
-    /// Whether every node is balanced, and has the right summary.
-    pub(super) fn is_sound(&self) -> bool {
-        self.0.as_ref().is_none_or(|node| {
-            node.summary == node.summarise()
-                && node.lean(0) + node.lean(1) <= 1
-                && node.children.iter().all(Self::is_sound)
-        })
+    /// Whether every node has a valid width and the right summary.
+    pub(super) fn is_sound(&self, heap: &Heap) -> bool {
+        let is_sound = |child: &Self| child.width() > 0 && child.is_sound(heap);
+        self.summary == self.summarise(heap)
+            && self.width() < NODE_WIDTH_MAX
+            && (self.items.is_empty() || self.children.is_empty())
+            && self.children.iter().all(is_sound)
     }
 }
