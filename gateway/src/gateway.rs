@@ -36,6 +36,7 @@ use crate::people::tokens::jwks;
 use crate::quotas::Quotas;
 use crate::response_cache::ResponseCache;
 use crate::shared::Shared;
+use crate::spaces::reads::EntryReads;
 use crate::tasks::Tasks;
 use crate::topics::Hub;
 use crate::units::Catalog;
@@ -163,6 +164,7 @@ impl Gateway {
         let permits = Arc::new(Semaphore::new(settings.connections_max));
         let shared = Arc::new(Shared {
             units: Catalog::new(grid.layout),
+            entry_reads: EntryReads::new(grid.layout),
             response_cache: ResponseCache::default(),
             tracer: Tracer::new(&settings.tracing),
             grid,

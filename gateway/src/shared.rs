@@ -23,6 +23,7 @@ use crate::pages::folder::WebFiles;
 use crate::people::Identity;
 use crate::quotas::Quotas;
 use crate::response_cache::ResponseCache;
+use crate::spaces::reads::EntryReads;
 use crate::tasks::Tasks;
 use crate::topics::Hub;
 use crate::units::Catalog;
@@ -61,6 +62,7 @@ pub struct Shared {
     /// The progress of outbox jobs, once their runner has started.
     pub(crate) job_progress: OnceLock<JobProgressSource>,
     pub(crate) units: Catalog,
+    pub(crate) entry_reads: EntryReads,
     pub(crate) response_cache: ResponseCache,
     pub(crate) tracer: Tracer,
 }

@@ -35,6 +35,7 @@ const MAY_SPAWN: &[&str] = &[
     "gateway/src/connection/http/discard.rs",
     "gateway/src/connection/upgrade.rs",
     "gateway/src/connection/watches.rs",
+    "gateway/src/spaces/reads.rs",
     "grid/src/client/commands.rs",
     "grid/src/cluster/elastic/requests.rs",
     "grid/src/cluster/spool_files.rs",

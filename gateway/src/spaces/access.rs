@@ -10,9 +10,11 @@ use processing_unit::units::spaces::{
 };
 use processing_unit::units::{self, Kind, Role, Roles};
 use processing_unit::{Actor, LEVEL_SPACES, UserId, messages};
+use uuid::Uuid;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::errors::{failure_of, no_space};
+use super::reads::of_space;
 use crate::calls::Operation;
 use crate::convert::now;
 use crate::failure::Failure;
@@ -256,18 +258,40 @@ impl Access {
         read: Read,
         consistency: grid::Read,
     ) -> Result<(Found, Cursor), Failure> {
-        let request = units::Query::Space(spaces::Query {
+        let request = self.request(read, consistency);
+        let (answer, position) = query(&shared.grid, request, consistency).await?;
+        Ok((
+            self.finish(shared, Kind::Query, of_space(answer)?)?,
+            position,
+        ))
+    }
+
+    /// A cheaper [`Self::read`] for a linearizable [`Read::Entry`].
+    pub(super) async fn read_latest(&self, shared: &Shared, id: Uuid) -> Result<Found, Failure> {
+        let partition = shared.grid.layout.partition_of(id);
+        let local = shared.grid.client.read_under_lease(partition, |state| {
+            let request = self.request(Read::Entry(id), grid::Read::Linearizable);
+            Some(of_space(shared.kind.units(state)?.query(&request)))
+        });
+        let answer = match local.flatten() {
+            Some(answer) => answer,
+            None => {
+                let reads = &shared.entry_reads;
+                reads
+                    .read(&shared.grid, &self.space.name, &self.caller, id)
+                    .await
+            }
+        };
+        self.finish(shared, Kind::Query, answer?)
+    }
+
+    fn request(&self, read: Read, consistency: grid::Read) -> units::Query {
+        units::Query::Space(spaces::Query {
             space: self.space.name.clone(),
             caller: self.caller.clone(),
             stale_at: matches!(consistency, grid::Read::Stale).then(now),
             read,
-        });
-        match query(&shared.grid, request, consistency).await? {
-            (units::Answer::Space(answer), position) => {
-                Ok((self.finish(shared, Kind::Query, answer)?, position))
-            }
-            _ => Err(Failure::unexpected("a space's answer was expected")),
-        }
+        })
     }
 
     fn finish<T>(

@@ -191,12 +191,16 @@ pub(crate) async fn read_entry(
     key: &str,
     stale: Option<bool>,
 ) -> Result<Option<SpaceEntry>, Failure> {
-    let key = Key::new(&access.space.name, key).map_err(Failure::bad_request)?;
-    let consistency = match stale {
-        Some(true) => grid::Read::Stale,
-        _ => grid::Read::Linearizable,
+    let id = Key::id_of(&access.space.name, key).map_err(Failure::bad_request)?;
+    let found = match stale {
+        Some(true) => {
+            Box::pin(access.read(shared, Read::Entry(id), grid::Read::Stale))
+                .await?
+                .0
+        }
+        _ => access.read_latest(shared, id).await?,
     };
-    match access.read(shared, Read::Entry(key), consistency).await?.0 {
+    match found {
         Found::Entry(entry) => Ok(entry.map(SpaceEntry::from)),
         _ => Err(Failure::unexpected("an entry was expected")),
     }

@@ -16,7 +16,7 @@ use crate::feed::filtered::{FeedKeys, FilteredFeed};
 use crate::feed::{Feed, Reach, Reader, ReplayPriority};
 use crate::node_id::NodeId;
 use crate::platform::{self, remaining, whole_ms};
-use crate::replica::member::ReplicaAnswer;
+use crate::replica::member::{RaftMember, ReplicaAnswer};
 use crate::replica::state::resume_after;
 use crate::service::wire::{
     FeedHeader, Freshness, QueryReply, QueryRequest, SERVICE_FEED, SERVICE_FILTERED_FEED,
@@ -220,6 +220,26 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
 }
 
 impl Router {
+    /// Calls `read` with the local state, if this node holds the leader's lease. Such a read is linearizable, and needs no
+    /// encoding. `read` must be quick, because it blocks new entries from being applied. After `None`, send a query.
+    pub fn read_under_lease<T>(
+        &self,
+        partition: PartitionId,
+        read: impl FnOnce(&dyn Partition) -> T,
+    ) -> Option<T> {
+        self.lease_holder(partition)?.replica.read_loaded(read)
+    }
+
+    /// Also counts a query.
+    fn lease_holder(&self, partition: PartitionId) -> Option<Arc<RaftMember>> {
+        let member = self.replica(partition)?;
+        let is_leader = member.leadership.borrow().is_local;
+        (is_leader && member.replica.is_in_service() && member.group.holds_lease()).then(|| {
+            member.queries.increment(1);
+            member
+        })
+    }
+
     #[async_recursion]
     async fn route_query(
         &self,

@@ -248,7 +248,9 @@ pub(super) fn encode_answer(
         None => QueryReply::Answer,
         Some(_) => QueryReply::Stale,
     };
-    let mut reply = codec::encode(&kind)?;
+    // The kind takes one byte, and each number at most nine.
+    let mut reply = Vec::with_capacity(1 + answer.len() + 2 * 9);
+    codec::encode_into(&kind, &mut reply)?;
     reply.extend_from_slice(answer);
     codec::encode_into(&index, &mut reply)?;
     if let Some(age_ms) = age_ms {

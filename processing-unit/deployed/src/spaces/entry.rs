@@ -38,19 +38,26 @@ impl Key {
     /// # Errors
     /// A message that states the rule.
     pub fn new(space: &str, text: &str) -> Result<Self, String> {
+        Ok(Self {
+            id: Self::id_of(space, text)?,
+            text: text.to_owned(),
+        })
+    }
+
+    /// Only the partition key.
+    ///
+    /// # Errors
+    /// As [`Self::new`].
+    pub fn id_of(space: &str, text: &str) -> Result<Uuid, String> {
         if text.is_empty() || text.len() > ID_BYTES_MAX || text.contains(char::is_control) {
             return Err(format!(
                 "a key has 1 to {ID_BYTES_MAX} bytes and no control characters"
             ));
         }
         let plain = key_of(&["spacegrid-entity", space, ENTRY_TYPE, text]);
-        let id = group_of(text).map_or(plain, |group| {
+        Ok(group_of(text).map_or(plain, |group| {
             cached_member_key(plain, (space, group), true)
-        });
-        Ok(Self {
-            text: text.to_owned(),
-            id,
-        })
+        }))
     }
 
     /// See [`group_of`].

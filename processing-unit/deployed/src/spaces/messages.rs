@@ -266,8 +266,10 @@ pub struct Query {
 /// The content of a [`Query`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Read {
-    /// One entry.
-    Entry(Key),
+    /// One entry, by its [`Key::id`].
+    Entry(Uuid),
+    /// Several entries of one partition.
+    Entries(Vec<Uuid>),
     /// The partition's part of a page.
     Page {
         /// [`Filter::route`], or the partition's key in [`home_keys`](crate::home_keys).
@@ -290,7 +292,11 @@ impl Query {
     #[must_use]
     pub const fn key(&self) -> Uuid {
         match &self.read {
-            Read::Entry(key) => key.id,
+            Read::Entry(id) => *id,
+            Read::Entries(ids) => match ids.as_slice() {
+                [first, ..] => *first,
+                [] => Uuid::nil(),
+            },
             Read::Page { home, .. } => *home,
             Read::Peek(source) => source.key(),
         }
@@ -305,6 +311,8 @@ pub type Answer = Result<Found, Rejection>;
 pub enum Found {
     /// `None` if it is absent or has expired.
     Entry(Option<Entry>),
+    /// In the order of the request.
+    Entries(Vec<Option<Entry>>),
     /// Combine the partitions' pages with [`Page::merge`].
     Page(Page),
     /// The rank of the next entry. Among partitions, the lowest rank is the fairest choice.

@@ -1,6 +1,7 @@
 //! Answers a space's queries, and finds the entry for a take.
 
 use grid_core::Timestamp;
+use uuid::Uuid;
 
 use super::definition::{ENTRY_TYPE, Permission, Space};
 use super::filter::{Filter, Page, PageRow, Plan, starting_with};
@@ -112,15 +113,17 @@ impl Table {
     pub(crate) fn query(&self, space: &Space, query: &Query, now: Timestamp) -> Answer {
         let now = now.max(query.stale_at.unwrap_or_default());
         let permission = match query.read {
-            Read::Entry(_) | Read::Page { .. } => Permission::Read,
+            Read::Entry(_) | Read::Entries(_) | Read::Page { .. } => Permission::Read,
             Read::Peek(_) => Permission::Take,
         };
         admit(space, &query.caller, permission)?;
+        let entry = |id: &Uuid| {
+            let record = self.get(*id).filter(|record| record.is_live(now));
+            record.map(|record| record.entry(now))
+        };
         match &query.read {
-            Read::Entry(key) => {
-                let record = self.get(key.id).filter(|record| record.is_live(now));
-                Ok(Found::Entry(record.map(|record| record.entry(now))))
-            }
+            Read::Entry(id) => Ok(Found::Entry(entry(id))),
+            Read::Entries(ids) => Ok(Found::Entries(ids.iter().map(entry).collect())),
             Read::Page { limit, .. } if !(1..=FIND_ROWS_MAX).contains(limit) => {
                 Err(Code::BadRequest.with(format!(
                     "a page has 1 to {FIND_ROWS_MAX} entries: follow its cursor for more"

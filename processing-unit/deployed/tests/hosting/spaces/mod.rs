@@ -152,7 +152,7 @@ impl Grid {
     }
 
     fn get(&self, text: &str) -> Option<Entry> {
-        match self.read_as(anyone(), false, Read::Entry(key(text))) {
+        match self.read_as(anyone(), false, Read::Entry(key(text).id)) {
             Ok(Found::Entry(entry)) => entry,
             other => panic!("{other:?}"),
         }

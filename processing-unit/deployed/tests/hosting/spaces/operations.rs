@@ -240,7 +240,7 @@ fn each_permission_admits_only_its_operations() {
             will_retry: false,
         };
         [
-            code(grid.read_as(caller(), false, Read::Entry(key("k")))),
+            code(grid.read_as(caller(), false, Read::Entry(key("k").id))),
             code(grid.act_as(caller(), Action::One(operation("k", Edit::Delete)))),
             code(grid.act_as(caller(), Action::Take(take))),
             code(grid.act_as(
@@ -289,4 +289,15 @@ fn spaces_and_units_share_only_names_and_record_pages() {
         });
         assert_eq!(rest, Answer::Rows(records[at + 1..].to_vec()));
     }
+}
+
+#[test]
+fn several_entries_are_read_in_the_order_of_the_request() {
+    let mut grid = Grid::with_space("{}");
+    grid.put("{g}a", "1");
+    grid.put("{g}b", "2");
+    let keys = ["{g}b", "{g}absent", "{g}a", "{g}b"];
+    let read = Read::Entries(keys.map(|text| key(text).id).into());
+    let expected = Found::Entries(keys.map(|text| grid.get(text)).into());
+    assert_eq!(grid.read_as(anyone(), false, read), Ok(expected));
 }
