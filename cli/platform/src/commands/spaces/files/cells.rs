@@ -31,6 +31,18 @@ pub(super) fn is_long_id(cell: &str) -> bool {
     is_long_number(cell.trim()) && !cell.contains('.')
 }
 
+/// Whether the cell is in a spreadsheet's scientific format and shows every digit before the point, such as 7E+00 or 1.25E+02.
+pub(super) fn is_complete_scientific(cell: &str) -> bool {
+    let Some((start, exponent)) = cell.trim().split_once("E+") else {
+        return false;
+    };
+    let places = start.split_once('.').map_or(0, |(_, digits)| digits.len());
+    is_number(start)
+        && !is_long_number(start)
+        && is_digits(exponent)
+        && exponent.parse::<usize>().is_ok_and(|shift| shift <= places)
+}
+
 /// Rejects what a spreadsheet leaves of a long number, such as 1.23457E+17.
 pub(super) fn check_not_rounded(cell: &str) -> Result<(), String> {
     match cell.split_once("E+") {
@@ -50,7 +62,7 @@ pub(super) fn literal(cell: &str) -> Option<&str> {
     let word = ["true", "false", "null"]
         .into_iter()
         .find(|word| word.eq_ignore_ascii_case(cell));
-    word.or((is_compound || is_number(cell)).then_some(cell))
+    word.or((is_compound || is_number(cell) || is_complete_scientific(cell)).then_some(cell))
 }
 
 pub(super) fn string(text: &str) -> String {

@@ -16,6 +16,8 @@ use super::rules::Rules;
 use super::text::{bad_line, decode};
 
 const ERRORS_SHOWN_MAX: usize = 20;
+/// About this many keys' hashes are in memory at once. A longer file is checked in several passes, as are those of unit tests.
+const PASS_KEYS_MAX: u64 = if cfg!(test) { 2 } else { 4_000_000 };
 /// Titles and remarks may precede the headings.
 const HEADING_LINE_MAX: u64 = 30;
 /// The fields of an entry in the API. The grid assigns the last three anew.
@@ -336,7 +338,9 @@ impl Reader {
         }
         let (mut key, mut whole, mut expiry, mut fields) = ("", None, Expiry::Unstated, Vec::new());
         for (column, cell) in self.columns.iter().zip(row) {
-            if !column.is_named_as_text {
+            let is_key = column.name == self.key.as_deref().unwrap_or("key");
+            let is_number = !is_key && !column.is_text() && cells::is_complete_scientific(cell);
+            if !column.is_named_as_text && !is_number {
                 cells::check_not_rounded(cell)?;
             }
             let exported = || match column.is_named_as_text {
@@ -371,35 +375,40 @@ impl Reader {
         }
     }
 
-    /// Checks and counts all entries, and returns to the first. Only each key's hash and line stay in memory.
+    /// Checks and counts all entries, and returns to the first. Each pass looks for duplicates in its share of the keys.
     pub(crate) fn check(&mut self, rules: &Rules, progress: impl Fn(u64)) -> anyhow::Result<u64> {
-        let (mut seen, mut errors, mut bad) = (BTreeMap::new(), Vec::new(), 0_u64);
-        while let Some((line, row)) = self.read()? {
-            progress(line);
-            let checked =
-                row.and_then(
-                    |row| match seen.insert(rules.check(&row.key, &row.value)?, line) {
-                        Some(earlier) => {
-                            Err(format!("the key `{}` is also in line {earlier}", row.key))
-                        }
-                        None => Ok(()),
-                    },
-                );
-            if let Err(reason) = checked {
-                bad += 1;
-                if errors.len() < ERRORS_SHOWN_MAX {
-                    errors.push(format!("line {line}: {reason}"));
+        let passes = self.lines.div_ceil(PASS_KEYS_MAX).max(1);
+        let (mut errors, mut bad, mut entries) = (BTreeMap::new(), 0_u64, 0);
+        for pass in 0..passes {
+            let mut seen = BTreeMap::new();
+            while let Some((line, row)) = self.read()? {
+                progress((pass * self.lines + line) / passes);
+                let checked = row.and_then(|row| Ok((rules.check(&row.key, &row.value)?, row.key)));
+                let error = match checked {
+                    Ok((hash, key)) if hash.as_u64_pair().0 % passes == pass => seen
+                        .insert(hash, line)
+                        .map(|earlier| format!("the key `{key}` is also in line {earlier}")),
+                    Ok(_) => None,
+                    Err(reason) => (pass == 0).then_some(reason),
+                };
+                if let Some(reason) = error {
+                    bad += 1;
+                    errors.insert(line, format!("line {line}: {reason}"));
+                    if errors.len() > ERRORS_SHOWN_MAX {
+                        errors.pop_last();
+                    }
                 }
             }
+            entries += seen.len() as u64;
+            self.rewind()?;
         }
         if bad > 0 {
             return Err(Failure::BadInput(format!(
                 "nothing was written; lines with errors: {bad}\n{}",
-                errors.join("\n")
+                Vec::from_iter(errors.into_values()).join("\n")
             ))
             .into());
         }
-        self.rewind()?;
-        Ok(seen.len() as u64)
+        Ok(entries)
     }
 }

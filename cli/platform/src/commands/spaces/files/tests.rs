@@ -75,6 +75,15 @@ fn an_export_is_not_read_as_a_plain_table() {
 }
 
 #[test]
+fn a_scientific_number_is_read_unless_it_has_lost_digits_or_is_no_quantity() {
+    let rows = read(b"id,age,sum\na,7E+00,-1.255E+02\n", Some("id")).expect("valid");
+    assert_eq!(rows[0].value.as_str(), r#"{"id":"a","age":7,"sum":-125.5}"#);
+    for file in ["id,age\na,1.2E+02", "id,code\na,7E+00", "id\n7E+00"] {
+        assert!(read(file.as_bytes(), Some("id")).is_err(), "{file}");
+    }
+}
+
+#[test]
 fn errors_name_their_lines() {
     let cases: [(&[u8], &str); 10] = [
         (

@@ -74,6 +74,8 @@ pub(super) fn decode(
     known = marked_encoding(&chunk).or(known);
     let mut decoder = known.unwrap_or(UTF_8).new_decoder_with_bom_removal();
     let (mut copy, mut line) = (tempfile::tempfile().context(NO_ROOM)?, 1);
+    // Some files end their lines with a carriage return alone.
+    let mut returns = 0;
     loop {
         if known.is_none() && !chunk.is_ascii() {
             // The first letter beyond ASCII may be cut off at the end of the chunk.
@@ -89,6 +91,7 @@ pub(super) fn decode(
         let (result, _) =
             decoder.decode_to_string_without_replacement(&chunk, &mut text, chunk.is_empty());
         line += text.matches('\n').count() as u64;
+        returns += text.matches('\r').count() as u64;
         if result != DecoderResult::InputEmpty {
             let name = decoder.encoding().name();
             return Err(bad_line(
@@ -99,7 +102,7 @@ pub(super) fn decode(
         copy.write_all(text.as_bytes()).context(NO_ROOM)?;
         if chunk.is_empty() {
             copy.rewind()?;
-            return Ok((copy, line));
+            return Ok((copy, u64::max(line, returns + 1)));
         }
         chunk.clear();
         read(CHUNK_BYTES, &mut chunk)?;
