@@ -4,12 +4,16 @@
 
 use std::convert::Infallible;
 
-use bytes::{BufMut, Bytes};
+use bytes::{Buf, BufMut, Bytes};
 
 /// A final text frame.
 const FINAL_TEXT: u8 = 0x81;
 /// The longest payload whose length is in the second byte.
 const SHORT_BYTES_MAX: usize = 125;
+/// A long frame starts this far into its buffer. For each recipient, TLS copies it to 5 bytes behind the start of a page, and some
+/// AMD processors copy several times slower when the source lies a few bytes earlier in its own page.
+const LONG_OFFSET_BYTES: usize = 64;
+const LONG_BYTES_MIN: usize = 2 << 10;
 
 /// A text message with its frame header.
 #[derive(Clone, Debug)]
@@ -20,12 +24,15 @@ pub struct Frame {
 
 impl Frame {
     pub fn text(payload: &[u8]) -> Self {
-        let mut wire = Vec::new();
+        let offset = match payload.len() < LONG_BYTES_MIN {
+            true => 0,
+            false => LONG_OFFSET_BYTES,
+        };
+        let mut wire = vec![0; offset];
         let head = write(&[payload], &mut wire);
-        Self {
-            wire: wire.into(),
-            head,
-        }
+        let mut wire = Bytes::from(wire);
+        wire.advance(offset);
+        Self { wire, head }
     }
 
     /// The frame of a text that consists of these parts, in a pooled buffer. Only for a message that is sent once and dropped.
