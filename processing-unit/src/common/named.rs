@@ -3,6 +3,8 @@
 //! The log, snapshots and messages between nodes store types by position, so such types can gain
 //! no field. A [`Named`] value is MessagePack with names: a field that is `None` is left out, and an unknown one is rejected.
 
+use std::cell::Cell;
+
 use grid_core::CodecError;
 use grid_core::codec::Appending;
 use rmp_serde::encode::write_named;
@@ -16,6 +18,13 @@ use super::msgpack;
 const INITIAL_CAPACITY_BYTES: usize = 384;
 /// A smaller initial capacity for messages and outbox jobs, which stay in memory.
 const MESSAGE_BYTES: usize = 128;
+/// A thread frees a larger buffer after its use.
+const SCRATCH_BYTES_MAX: usize = 64 << 10;
+
+thread_local! {
+    /// An empty buffer for the next [`Named`] value. A nested value finds it taken, and allocates its own.
+    static SCRATCH: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
+}
 
 /// A value that is stored with its field names. In JSON it is the value alone.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -26,9 +35,15 @@ impl<T: Serialize> Serialize for Named<T> {
         if serializer.is_human_readable() {
             return self.0.serialize(serializer);
         }
-        let mut bytes = Vec::with_capacity(INITIAL_CAPACITY_BYTES);
+        let mut bytes = SCRATCH.take();
+        bytes.reserve(INITIAL_CAPACITY_BYTES);
         write_named(&mut Appending(&mut bytes), &self.0).map_err(S::Error::custom)?;
-        serializer.serialize_bytes(&bytes)
+        let result = serializer.serialize_bytes(&bytes);
+        if bytes.capacity() <= SCRATCH_BYTES_MAX {
+            bytes.clear();
+            SCRATCH.set(bytes);
+        }
+        result
     }
 }
 
