@@ -15,6 +15,7 @@ mod auctions;
 mod hosts;
 mod payments;
 pub mod planner;
+pub mod purchases;
 pub mod rows;
 pub mod statements;
 mod ticketing;

@@ -10,7 +10,6 @@
 //!
 //! Invariant: the file's ID and the line number identify a record, so repeated writes store it only once.
 
-mod records;
 mod spool;
 #[cfg(test)]
 mod tests;
@@ -19,8 +18,9 @@ mod upload;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use data_pump::projections::statement_builder::{Columns, InsertMode, Statement, execute};
-use data_pump::projections::values::int;
+pub use app_projections::purchases::Purchase;
+use app_projections::purchases::{Records, insert};
+use data_pump::projections::statement_builder::{InsertMode, execute};
 use data_pump::pump::{
     DATABASE_FINDINGS, DATABASE_REMEDY, DatabaseRoute, PumpContext, Uploader, WRITE_WAIT,
     WriterFailure,
@@ -29,8 +29,6 @@ use grid::jobs::{Job, JobSpec};
 use grid::{Deposit, Router};
 use sqlx::PgConnection;
 
-pub use self::records::Purchase;
-use self::records::Records;
 use self::upload::{Destination, spool_and_upload};
 
 pub(crate) const DELETE_EXPIRED: &str =
@@ -60,7 +58,7 @@ pub fn uploader(folder: PathBuf, take: Box<dyn Fn() -> Vec<Purchase> + Send + Sy
 
 /// Writes a standalone gateway's records. Returns any other deposit.
 pub(crate) async fn store_deposit(pump: &Arc<PumpContext>, deposit: Deposit) -> Option<Deposit> {
-    let Ok(records) = serde_json::from_slice::<Records>(&deposit.payload) else {
+    let Ok(records) = Records::from_deposit(&deposit.payload) else {
         return Some(deposit);
     };
     if !records.are_plausible() {
@@ -115,20 +113,4 @@ async fn write(connection: &mut PgConnection, records: &Records) -> Result<(), s
         written = execute(connection, insert(records, InsertMode::Tolerant)).await;
     }
     written.map(drop)
-}
-
-fn insert(records: &Records, mode: InsertMode) -> Option<Statement> {
-    let lines = records.first_line..u32::MAX;
-    let columns = Columns::of(lines.zip(&records.purchases))?
-        .key("file", |_| records.file)
-        .key("line", |(line, _)| line.cast_signed())
-        .time("at", |(_, row)| row.at_ms)
-        .column("operation", |(_, row)| row.operation.as_str())
-        .column("person", |(_, row)| row.person)
-        .column("address", |(_, row)| row.address)
-        .column("event_id", |(_, row)| row.event_id)
-        .column("subject", |(_, row)| row.subject)
-        .column("outcome", |(_, row)| row.outcome.as_str())
-        .column("times", |(_, row)| int(row.times));
-    Some(columns.insert("purchases", mode))
 }

@@ -6,11 +6,10 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 
+use app_projections::purchases::{Purchase, RECORDS_MAX, Records};
 use data_pump::line_files::end_partial_line;
 use data_pump::pump::spool_files::{self, CURRENT_FILE};
 use uuid::Uuid;
-
-use super::records::{Purchase, RECORDS_MAX, Records};
 
 /// The current file is rotated at this size, because a restarted process uploads a file from its first line.
 const FILE_BYTES_MAX: u64 = 16 << 20;
@@ -38,8 +37,7 @@ impl Spool {
         end_partial_line(&mut file)?;
         let mut lines = Vec::new();
         for purchase in purchases {
-            serde_json::to_writer(&mut lines, purchase)?;
-            lines.push(b'\n');
+            purchase.write_line(&mut lines)?;
         }
         file.write_all(&lines)?;
         if file.metadata()?.len() >= FILE_BYTES_MAX {
@@ -75,10 +73,7 @@ impl BatchReader {
             && let Some(line) = self.lines.next()
         {
             self.next_line += 1;
-            // The file may come from a standalone gateway, which is the least trusted process.
-            if let Ok(purchase) = serde_json::from_slice::<Purchase>(&line?)
-                && purchase.is_plausible()
-            {
+            if let Some(purchase) = Purchase::from_line(&line?) {
                 purchases.push(purchase);
                 continue;
             }

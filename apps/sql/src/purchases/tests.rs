@@ -5,13 +5,13 @@ use std::fs::{self, OpenOptions};
 use std::io::Write;
 use std::net::IpAddr;
 
+use app_projections::purchases::RECORDS_MAX;
 use data_pump::pump::spool_files::{self, CURRENT_FILE};
 use grid::jobs::Jobs;
 use tempfile::TempDir;
 use tokio::sync::watch;
 use uuid::Uuid;
 
-use super::records::RECORDS_MAX;
 use super::spool::Spool;
 use super::upload::PERIOD;
 use super::*;

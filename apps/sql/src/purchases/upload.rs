@@ -7,12 +7,12 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use app_projections::purchases::{Purchase, Records};
 use data_pump::pump::spool_files;
 use grid::jobs::{Job, JobSpec, Jobs};
 use tokio::sync::watch;
 use uuid::Uuid;
 
-use super::records::{Purchase, Records};
 use super::spool::{BatchReader, Spool};
 
 /// How often records are spooled and uploaded, and how often a failed batch is retried.
