@@ -17,7 +17,7 @@ impl Context<'_> {
     }
 
     fn own_group(&self) -> &str {
-        group_of(self.id.get_or_init(|| self.call.host.entity_id()))
+        group_of(self.id.get_or_init(|| self.call.host().entity_id()))
     }
 
     /// Changes another entity of this group. `change` gets its state and its context, as a command does. The grid commits the

@@ -4,14 +4,15 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::answers::{Answer, ReplyInput};
-use crate::codec;
-use crate::context::{Context, encode, from_stored};
+use crate::codec::{self, Lent};
+use crate::context::{Context, from_stored, lend};
 use crate::error::{Error, Result};
 
+#[inline(always)]
 fn input<I: DeserializeOwned>(context: &Context<'_>) -> Result<I, codec::Error> {
-    let bytes = context.call.host.input();
+    let bytes = Lent::new(context.call.host().input());
     // Callers send an empty object to a handler that takes `()`.
-    codec::from_slice(&bytes).or_else(|error| match bytes == codec::EMPTY_OBJECT {
+    codec::from_slice(&bytes).or_else(|error| match *bytes == *codec::EMPTY_OBJECT {
         true => codec::from_slice(codec::NULL).map_err(|_| error),
         false => Err(error),
     })
@@ -22,6 +23,7 @@ fn stored_input<I: DeserializeOwned>(context: &Context<'_>) -> I {
     input(context).unwrap_or_else(|error| panic!("unreadable input: {error}"))
 }
 
+#[inline(always)]
 fn callers_input<I: DeserializeOwned>(context: &Context<'_>) -> Result<I> {
     input(context).map_err(|error| Error::bad_request(error.to_string()))
 }
@@ -33,20 +35,23 @@ pub(crate) fn update<S, O>(
 where
     S: Default + Serialize + DeserializeOwned,
 {
-    let stored = context.host().get("", "");
-    let mut state = stored
-        .as_ref()
-        .map_or_else(S::default, |bytes| from_stored("", "", bytes));
+    let stored = context.host().get("", "").map(Lent::new);
+    let (mut state, exists) = match &stored {
+        Some(bytes) => (from_stored("", "", bytes), true),
+        None => (S::default(), false),
+    };
+    // Comparing costs fuel, and with interface 2 the grid drops an unchanged state itself.
+    let stored = stored.filter(|_| !codec::IS_BINARY);
     let output = change(&mut state, context)?;
     if context.is_deleted {
         context.host().delete_entity();
         return Ok(output);
     }
-    let bytes = encode(&state);
+    let bytes = lend(&state);
     let is_changed = match stored {
-        // Comparing costs fuel, and with interface 2 the grid drops an unchanged state itself.
-        Some(stored) => codec::IS_BINARY || stored != bytes,
-        None => context.has_written || codec::to_vec(&S::default()).ok().as_ref() != Some(&bytes),
+        Some(stored) => *stored != *bytes,
+        None if exists || context.has_written => true,
+        None => codec::to_vec(&S::default()).ok().as_deref() != Some(&*bytes),
     };
     if is_changed {
         context.host().put("", "", &bytes);
@@ -66,7 +71,7 @@ where
 {
     let input = callers_input(context)?;
     let output = update(context, |state, context| handler(state, context, input))?;
-    context.call.host.reply(&encode(&output));
+    context.call.host().reply(&lend(&output));
     Ok(())
 }
 
@@ -83,7 +88,7 @@ where
     let input = callers_input(context)?;
     let state = context.read("", "").unwrap_or_default();
     let output = handler(&state, context, input)?;
-    context.call.host.reply(&encode(&output));
+    context.call.host().reply(&lend(&output));
     Ok(())
 }
 
@@ -123,7 +128,7 @@ pub fn row_migration<Old: DeserializeOwned, New: Serialize>(
     handler: fn(&str, Old) -> Result<New>,
 ) -> Result {
     let (key, old): (String, Old) = stored_input(context);
-    context.call.host.reply(&encode(&handler(&key, old)?));
+    context.call.host().reply(&lend(&handler(&key, old)?));
     Ok(())
 }
 
@@ -138,7 +143,7 @@ where
 {
     if let Some(old) = context.read("", "") {
         let new = handler(old, context)?;
-        context.host().put("", "", &encode(&new));
+        context.host().put("", "", &lend(&new));
     }
     Ok(())
 }

@@ -36,6 +36,7 @@ macro_rules! import {
 #[rustfmt::skip]
 macro_rules! common_methods {
     () => {
+        #[inline(always)]
         fn input(&self) -> Vec<u8> { fetch(import::input()).unwrap_or_default() }
         fn entity_id(&self) -> String { fetch_text(import::entity_id()).unwrap_or_default() }
         fn caller(&self) -> Option<String> { fetch_text(import::caller()) }
@@ -64,17 +65,24 @@ use v1::import;
 #[cfg(not(feature = "interface-1"))]
 use v2::import;
 
+use crate::codec::Lent;
 use crate::context::encode;
 use crate::declare::Unit;
 use crate::host::Host;
 
-struct Grid;
+pub(crate) struct Grid;
 
 /// Fetches the value whose length the last import has returned; -1 means no value.
 #[inline(always)]
 fn fetch(length: i32) -> Option<Vec<u8>> {
+    fetch_into(Lent::buffer, length)
+}
+
+/// `allocate` returns an empty vector with at least the given capacity.
+#[inline(always)]
+fn fetch_into(allocate: impl FnOnce(usize) -> Vec<u8>, length: i32) -> Option<Vec<u8>> {
     let length = usize::try_from(length).ok()?;
-    let mut bytes = Vec::with_capacity(length);
+    let mut bytes = allocate(length);
     // SAFETY: `read` initialises exactly `length` bytes, which fit.
     unsafe {
         import::read(bytes.as_mut_ptr());
@@ -87,7 +95,7 @@ fn fetch(length: i32) -> Option<Vec<u8>> {
 #[inline(always)]
 fn fetch_text(length: i32) -> Option<String> {
     // SAFETY: the grid's IDs and keys are UTF-8.
-    Some(unsafe { String::from_utf8_unchecked(fetch(length)?) })
+    Some(unsafe { String::from_utf8_unchecked(fetch_into(Vec::with_capacity, length)?) })
 }
 
 fn set_up(unit: &Unit) {
@@ -104,6 +112,7 @@ fn set_up(unit: &Unit) {
 pub fn init(unit: &Unit) {
     set_up(unit);
     allocator::prepare_for_calls();
+    Lent::prepare_for_calls();
 }
 
 /// The body of the export `spacegrid_call`.

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::context::{Context, encode, from_stored};
+use crate::context::{Context, encode, from_stored, lend};
 use crate::host::Host;
 use crate::types::Row;
 
@@ -17,6 +17,14 @@ const BATCH_ROWS_MAX: usize = if cfg!(feature = "interface-1") {
 } else {
     128
 };
+
+/// A number with leading zeros, so that such keys sort as their numbers do. It equals `format!("{number:0width$}")`, for a
+/// fraction of the fuel.
+#[must_use]
+#[inline]
+pub fn padded(number: impl Into<u64>, width: usize) -> String {
+    crate::codec::padded(number.into(), width)
+}
 
 impl Context<'_> {
     /// Reads a row of the collection that is declared for `R`.
@@ -60,7 +68,7 @@ impl Context<'_> {
     ) {
         for (key, old) in Scan::new(self, collection, Keys::ALL) {
             match convert(old) {
-                Some(row) => self.host().put(collection, &key, &encode(&row)),
+                Some(row) => self.host().put(collection, &key, &lend(&row)),
                 None => self.host().delete(collection, &key),
             }
         }
@@ -86,7 +94,7 @@ impl<R: Serialize + DeserializeOwned> Collection<R> {
     /// Like [`Context::put`].
     pub fn put(&self, context: &mut Context<'_>, key: &str, row: &R) {
         context.has_written = true;
-        context.host().put(self.0, key, &encode(row));
+        context.host().put(self.0, key, &lend(row));
     }
 
     /// Like [`Context::remove`].

@@ -76,6 +76,16 @@ fn rejected_tasks_are_kept_and_a_deleted_entity_loses_its_timers() -> Result {
 }
 
 #[test]
+fn a_padded_number_equals_its_formatted_text() {
+    for number in [0, 7, 10, 999_999, 1_000_000, u64::MAX] {
+        for width in [0, 1, 6, 20, 25] {
+            let key = spacegrid_sdk::scans::padded(number, width);
+            assert_eq!(key, format!("{number:0width$}"));
+        }
+    }
+}
+
+#[test]
 fn floats_are_read_back_unchanged() -> Result {
     // The workspace turns the feature on too, which would hide its absence from a unit's own build.
     assert!(include_str!("../Cargo.toml").contains("\"float_roundtrip\""));

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use spacegrid_sdk::answers::Answer;
 use spacegrid_sdk::prelude::*;
+use spacegrid_sdk::scans::padded;
 
 #[cfg(test)]
 mod tests;
@@ -98,7 +99,7 @@ struct Receipt {
 
 /// Padded, because keys sort by their bytes.
 fn key(seat: u32) -> String {
-    format!("{seat:06}")
+    padded(seat, 6)
 }
 
 fn open(show: &mut Show, _: &mut Context, input: Open) -> Result {

@@ -2,6 +2,10 @@
 #![allow(unsafe_code, reason = "bounds and UTF-8 checks cost fuel")]
 
 use std::marker::PhantomData;
+use std::mem::ManuallyDrop;
+use std::ops::Deref;
+use std::ptr::null_mut;
+use std::sync::atomic::{AtomicPtr, Ordering::Relaxed};
 
 pub(super) const NULL: u8 = 0;
 pub(super) const FALSE: u8 = 1;
@@ -183,6 +187,74 @@ impl<'a> Iterator for Fields<'a> {
     }
 }
 
+#[inline(always)]
+pub(crate) fn padded(number: u64, width: usize) -> String {
+    let (mut digits, mut rest) = (vec![b'0'; width.max(1)], number);
+    for digit in digits.iter_mut().rev() {
+        *digit = b'0' | (rest % 10) as u8;
+        rest /= 10;
+    }
+    match rest {
+        // SAFETY: digits are ASCII.
+        0 => unsafe { String::from_utf8_unchecked(digits) },
+        _ => number.to_string(),
+    }
+}
+
+/// Most values fit into this capacity.
+const SPARE_BYTES: usize = 512;
+/// Null, or the allocation of a vector with the capacity [`SPARE_BYTES`]. Only modules set it, because they have no threads.
+static SPARE: AtomicPtr<u8> = AtomicPtr::new(null_mut());
+
+/// A value on its way to or from the host. The next value reuses its buffer, which saves two calls of the allocator.
+pub(crate) struct Lent(ManuallyDrop<Vec<u8>>);
+
+impl Lent {
+    #[inline(always)]
+    pub(crate) const fn new(bytes: Vec<u8>) -> Self {
+        Self(ManuallyDrop::new(bytes))
+    }
+
+    /// Leaves a spare buffer in the memory from which every call starts.
+    #[cfg(target_family = "wasm")]
+    pub(crate) fn prepare_for_calls() {
+        drop(Self::new(Self::buffer(SPARE_BYTES)));
+    }
+
+    /// An empty vector with at least this capacity.
+    #[inline(always)]
+    pub(crate) fn buffer(capacity: usize) -> Vec<u8> {
+        let spare = SPARE.load(Relaxed);
+        if spare.is_null() || capacity > SPARE_BYTES {
+            return Vec::with_capacity(capacity);
+        }
+        SPARE.store(null_mut(), Relaxed);
+        // SAFETY: see `SPARE`, which no longer owns the allocation.
+        unsafe { Vec::from_raw_parts(spare, 0, SPARE_BYTES) }
+    }
+}
+
+impl Deref for Lent {
+    type Target = [u8];
+
+    #[inline(always)]
+    fn deref(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl Drop for Lent {
+    #[inline(always)]
+    fn drop(&mut self) {
+        let is_wanted = cfg!(target_family = "wasm") && SPARE.load(Relaxed).is_null();
+        match is_wanted && self.0.capacity() == SPARE_BYTES {
+            true => SPARE.store(self.0.as_mut_ptr(), Relaxed),
+            // SAFETY: the vector is not used again.
+            false => unsafe { ManuallyDrop::drop(&mut self.0) },
+        }
+    }
+}
+
 pub(super) struct Writer(Vec<u8>);
 
 /// A module has at most 16 MiB of memory, so every length fits.
@@ -194,7 +266,7 @@ const fn header(tag: u8, length: usize) -> [u8; 4] {
 impl Writer {
     #[inline(always)]
     pub(super) fn new() -> Self {
-        Self(Vec::with_capacity(512))
+        Self(Lent::buffer(SPARE_BYTES))
     }
 
     #[inline(always)]

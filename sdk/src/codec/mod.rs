@@ -12,6 +12,7 @@ mod keys;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+pub(crate) use bytes::{Lent, padded};
 pub use error::Error;
 
 use bytes::{Value, Writer};

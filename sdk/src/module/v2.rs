@@ -38,6 +38,7 @@ impl Host for Grid {
         fetch_text(import::new_id()).unwrap_or_default()
     }
 
+    #[inline(always)]
     fn get(&self, collection: &str, key: &str) -> Option<Vec<u8>> {
         fetch(import!(get(collection, key)))
     }
