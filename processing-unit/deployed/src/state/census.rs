@@ -7,7 +7,7 @@ use grid_core::Timestamp;
 use uuid::Uuid;
 
 use crate::ordering::push_owner;
-use crate::store::cell::{SHARED, UNINDEXED};
+use crate::store::cell::{SHARED, UNINDEXED, head};
 use crate::store::{CellRef, Names, Totals};
 
 /// An entity's logical size beyond its names and cells: its places in the maps.
@@ -34,6 +34,13 @@ pub(super) struct Stage {
     pub(super) generation: u32,
 }
 
+/// An entry of an index over all entities, after its [`head`].
+type SharedEntry = (u128, Box<[u8]>);
+
+pub(super) fn shared_entry(bytes: &[u8]) -> SharedEntry {
+    (head(bytes), bytes.into())
+}
+
 fn shapes(totals: &Totals) -> impl Iterator<Item = u32> {
     std::iter::once(totals.shape.0).chain(totals.unconverted.iter().map(|(shape, _)| *shape))
 }
@@ -58,7 +65,7 @@ pub(super) struct Census {
     /// By index number: the entries (`false`) and the skipped rows (`true`). Includes those of remains, as does `shared`.
     pub(super) entries: BTreeMap<(u32, bool), u64>,
     /// The indexes over all entities of a type. Each [entry](crate::ordering) follows the number of its index.
-    pub(super) shared: BTreeSet<Box<[u8]>>,
+    pub(super) shared: BTreeSet<SharedEntry>,
     /// The keys of deleted entities that have remains.
     pub(super) deleted: BTreeSet<Uuid>,
     pub(super) deleted_rows: u64,
@@ -133,8 +140,8 @@ impl Census {
                 _ => push_owner(&mut shared, id, entry.row_key),
             }
             match exists {
-                true => self.shared.insert(shared[..].into()),
-                false => self.shared.remove(&shared[..]),
+                true => self.shared.insert(shared_entry(&shared)),
+                false => self.shared.remove(&shared_entry(&shared)),
             };
         }
     }

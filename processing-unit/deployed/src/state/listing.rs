@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use grid_core::{Slot, SlotMap, Timestamp};
 
+use super::census::shared_entry;
 use super::entities::{Entities, SlotEntities};
 use super::versions::{Versions, unknown_unit};
 use crate::find::{Find, Found, FoundRow};
@@ -57,7 +58,9 @@ impl CapturedPage {
         let number = index.number.to_be_bytes();
         let [start, end] = [bounds.start, bounds.end].map(|bound| [&number, &bound[..]].concat());
         let mut entries = cell::directed(
-            census.shared.range::<[u8], _>(cell::between(&start, &end)),
+            census
+                .shared
+                .range(shared_entry(&start)..shared_entry(&end)),
             find.range.reverse,
         );
         let count = find.range.limit as usize
@@ -69,7 +72,7 @@ impl CapturedPage {
         let positions: Vec<_> = entries
             .by_ref()
             .take(count)
-            .map(|entry| entry[number.len()..].to_vec())
+            .map(|(_, entry)| entry[number.len()..].to_vec())
             .collect();
         Ok(Self {
             versions: Arc::clone(versions),

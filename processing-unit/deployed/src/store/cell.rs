@@ -120,9 +120,21 @@ pub(super) fn append(value: &impl Serialize, out: &mut Vec<u8>) {
     codec::encode_into(value, out).expect("numbers and texts can be encoded");
 }
 
-/// A key's length, the key and its value in one allocation. Cells compare by key.
+/// A key's first 16 bytes, padded with zeros. Keys with different heads sort as their heads do. A tree that stores the head
+/// beside each pointer decides most comparisons without a cache miss for the key.
+pub(crate) fn head(key: &[u8]) -> u128 {
+    let (mut bytes, length) = ([0; 16], key.len().min(16));
+    bytes[..length].copy_from_slice(&key[..length]);
+    u128::from_be_bytes(bytes)
+}
+
+/// Cells compare by key.
 #[derive(Clone, Debug)]
-pub(crate) struct Cell(Arc<[u8]>);
+pub(crate) struct Cell {
+    head: u128,
+    /// The key's length, the key and its value.
+    bytes: Arc<[u8]>,
+}
 
 impl Cell {
     pub(crate) fn new(key_parts: &[&[u8]], value: &impl Serialize) -> Self {
@@ -133,7 +145,16 @@ impl Cell {
             bytes.extend_from_slice(part);
         }
         append(value, &mut bytes);
-        Self(bytes.into())
+        CellRef(&bytes).to_cell()
+    }
+
+    /// A cell without a value, to search a tree by heads. `None` if the key is too long for any cell.
+    pub(super) fn probe(key: &[u8]) -> Option<Self> {
+        let length = u16::try_from(key.len()).ok()?.to_le_bytes();
+        Some(Self {
+            head: head(key),
+            bytes: length.iter().chain(key).copied().collect(),
+        })
     }
 
     pub(crate) fn row(key: &str, shape: ShapeId, value: &str) -> Self {
@@ -160,7 +181,7 @@ impl Cell {
     }
 
     pub(crate) fn view(&self) -> CellRef<'_> {
-        CellRef(&self.0)
+        CellRef(&self.bytes)
     }
 
     pub(crate) fn key(&self) -> &[u8] {
@@ -175,8 +196,10 @@ impl Borrow<[u8]> for Cell {
 }
 
 impl Ord for Cell {
+    #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        self.key().cmp(other.key())
+        let by_head = self.head.cmp(&other.head);
+        by_head.then_with(|| self.key().cmp(other.key()))
     }
 }
 
@@ -234,7 +257,10 @@ impl<'a> CellRef<'a> {
     }
 
     pub(crate) fn to_cell(self) -> Cell {
-        Cell(self.0.into())
+        Cell {
+            head: head(self.key()),
+            bytes: self.0.into(),
+        }
     }
 
     pub(crate) fn key(self) -> &'a [u8] {

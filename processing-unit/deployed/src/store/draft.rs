@@ -175,7 +175,7 @@ impl Draft {
         found.and_then(CellRef::value).unwrap_or(0)
     }
 
-    /// Replaces or removes one cell, and none that derives from it. Returns the cell that was there.
+    /// Replaces or removes one cell, and none that derives from it. `new` has this key. Returns the cell that was there.
     fn replace(&mut self, key: &[u8], new: Option<&Cell>) -> Option<Cell> {
         let Patch {
             address,
@@ -183,8 +183,15 @@ impl Draft {
             changes,
             ..
         } = &mut self.patch;
-        let stored = self.base.as_ref().and_then(|base| base.get(key));
-        let old = match changes.remove_entry(key) {
+        let stored = self.base.as_ref().and_then(|base| match new {
+            Some(new) => base.find(new),
+            None => base.get(key),
+        });
+        let changed = match new {
+            Some(new) => changes.remove_entry(new),
+            None => changes.remove_entry(key),
+        };
+        let old = match changed {
             Some((cell, exists)) => exists.then_some(cell),
             None => stored.map(CellRef::to_cell),
         };

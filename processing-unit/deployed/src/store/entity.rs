@@ -183,7 +183,20 @@ impl Entity {
                 .skip(2)
                 .map(CellRef)
                 .find(|cell| cell.key() == key),
-            Self::Large(tree) => tree.cells.get(key).map(Cell::view),
+            // Every call reads the state, whose empty key comes first.
+            Self::Large(tree) if key.is_empty() => {
+                let first = tree.cells.get_min()?.view();
+                first.key().is_empty().then_some(first)
+            }
+            Self::Large(_) => self.find(&Cell::probe(key)?),
+        }
+    }
+
+    /// The stored cell with the same key.
+    pub(super) fn find(&self, like: &Cell) -> Option<CellRef<'_>> {
+        match self {
+            Self::Packed(_) => self.get(like.key()),
+            Self::Large(tree) => tree.cells.get(like).map(Cell::view),
         }
     }
 

@@ -8,7 +8,7 @@ use grid_core::{Timestamp, codec};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-use super::{CellRef, Draft, Entity, Timer, cell};
+use super::{Cell, CellRef, Draft, Entity, Timer, cell};
 use crate::json::Json;
 use crate::names::Address;
 
@@ -94,6 +94,23 @@ proptest! {
         }
         assert!(matches!(draft.base(), Some(Entity::Packed(_))));
     }
+}
+
+#[test]
+fn cells_sort_by_their_whole_keys() {
+    let mut keys = Vec::new();
+    for length in [0, 1, 14, 15, 16, 17] {
+        for end in ["", "\0", "\0\0", "\0a", "a", "é"] {
+            keys.push("k".repeat(length) + end);
+        }
+    }
+    for left in &keys {
+        let probe = Cell::probe(left.as_bytes()).unwrap();
+        for right in &keys {
+            assert_eq!(probe.cmp(&Cell::row(right, (1, 1), "0")), left.cmp(right));
+        }
+    }
+    assert!(Cell::probe("k".repeat(1 << 16).as_bytes()).is_none());
 }
 
 #[test]
