@@ -112,7 +112,11 @@ impl Unit {
             }
         }
         // Holds and bids add little, and the next one records the new size.
-        let may_jump = matches!(command, Command::Domain(_)) || adds_data && bytes_before == 0;
+        let may_jump = match &command {
+            // Units and spaces have byte limits of their own.
+            Command::Domain(Named(issued)) => !matches!(issued.command, domains::Command::Units(_)),
+            _ => adds_data && bytes_before == 0,
+        };
         let reply = self.dispatch(context, command);
         if may_jump {
             self.domains.watch(&mut self.large, entity);

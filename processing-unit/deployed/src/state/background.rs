@@ -195,13 +195,17 @@ impl Units {
         self.schedule();
     }
 
-    /// A unit's next steps, in the order of their turns.
-    fn steps(&self, name: &str, unit: &Unit) -> impl Iterator<Item = Step> + use<> {
+    fn lanes(&self, name: &str, unit: &Unit) -> [[Option<Step>; 3]; 3] {
         let home = self.registry.home.unwrap_or_default();
-        let mut lanes = match self.spaces.table(name) {
+        match self.spaces.table(name) {
             Some(table) if !table.is_gone() => unit.space_lanes(table, home, &self.suspended),
             _ => unit.lanes(self.entities.census(name), home, &self.suspended),
-        };
+        }
+    }
+
+    /// A unit's next steps, in the order of their turns.
+    fn steps(&self, name: &str, unit: &Unit) -> impl Iterator<Item = Step> + use<> {
+        let mut lanes = self.lanes(name, unit);
         lanes.rotate_left(unit.next_turn().into());
         lanes.into_iter().flatten().flatten()
     }
@@ -218,7 +222,10 @@ impl Units {
 
     pub(super) fn schedule(&mut self) {
         let deadlines = self.registry.units.iter().filter_map(|(name, unit)| {
-            let earliest = self.steps(name, unit).map(|step| step.at).min()?;
+            // This runs after every command, and the steps are large, so they are read in place.
+            let lanes = self.lanes(name, unit);
+            let steps = lanes.as_flattened().iter().flatten();
+            let earliest = steps.map(|step| step.at).min()?;
             Some(earliest.max(unit.background.ready_at()))
         });
         let due = deadlines.min();
