@@ -16,6 +16,7 @@ from grid_servers import NODES, running_grid
 # Each part's options, and those that --small changes.
 PARTS: dict[str, tuple[dict[str, str], dict[str, str]]] = {
     "costs": ({"duration": "3s"}, {}),
+    "http": ({"duration": "3s", "connections": "200"}, {}),
     "board": ({"duration": "1500ms"}, {"size": "20000"}),
     "migration": ({"duration": "3s"}, {"size": "50000"}),
     "rollback": ({}, {"size": "50000"}),

@@ -70,7 +70,7 @@ pub(crate) async fn run(
     let mut rounds = Vec::new();
     for round in 0..plan.rounds {
         let (hold_us, holds_per_s) = phases.holds().await?;
-        let (counter_us, counters_per_s) = phases.counters(round).await?;
+        let (counter_us, counters_per_s) = phases.counters(round, None).await?;
         let alone = phases.copy_event(round).await?;
         let (sale_p50_ms, _) = phases.sale(alone, 0).await?;
         let beside = phases.copy_event(round).await?;

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::phases::{Phases, call_data};
-use super::{UnitsPlan, board};
+use super::{UnitsPlan, board, modules};
 use crate::context::Context;
 use crate::harness::machine::Machine;
 use crate::harness::report::median;
@@ -39,6 +39,8 @@ const REST: Duration = Duration::from_secs(4);
 pub(crate) enum Part {
     /// Processor time of a counter command and a unit's hold, beside a built-in hold
     Costs,
+    /// Processor time of a counter command over HTTP, with module interface 1
+    Http,
     /// An update and the top 100 at 5,000 and 500,000 rows, also during a snapshot
     Board,
     /// A ticket sale before and while 500,000 rows in its partition are migrated
@@ -108,7 +110,8 @@ pub(crate) async fn run(
     let phases = Phases::prepare(context, plan, event_id).await?;
     let mut figures = Figures::default();
     let result = match part {
-        Part::Costs => Box::pin(costs(&phases, &mut figures)).await,
+        Part::Costs => Box::pin(costs(&phases, event_id, &mut figures)).await,
+        Part::Http => Box::pin(http(&phases, &mut figures)).await,
         Part::Board => Box::pin(board::sizes(&phases, event_id, &mut figures)).await,
         Part::Migration => Box::pin(board::migration(&phases, &mut figures)).await,
         Part::Rollback => Box::pin(board::rollback(&phases, &mut figures)).await,
@@ -192,7 +195,7 @@ async fn unit_holds(phases: &Phases<'_>, round: u32) -> anyhow::Result<f64> {
     Ok(phases.cost(before, &recorder)?.0)
 }
 
-async fn costs(phases: &Phases<'_>, figures: &mut Figures) -> anyhow::Result<()> {
+async fn costs(phases: &Phases<'_>, event_id: Uuid, figures: &mut Figures) -> anyhow::Result<()> {
     for (module, unit) in [("counter-2", "counter"), ("seats", "seats")] {
         deploy(phases, module).await?;
         lift_limits(phases, unit).await?;
@@ -200,12 +203,33 @@ async fn costs(phases: &Phases<'_>, figures: &mut Figures) -> anyhow::Result<()>
     for round in 0..phases.plan.rounds {
         let (built_in, _) = phases.holds().await?;
         figures.add("built-in hold, µs", built_in, None);
-        let (counter, _) = phases.counters(round).await?;
+        let (counter, _) = phases.counters(round, None).await?;
         figures.add("counter, µs", counter, None);
         let hold = unit_holds(phases, round).await?;
         figures.add("unit's hold, µs", hold, None);
         figures.add("counter / built-in hold", counter / built_in, Some(2.0));
         figures.add("unit's hold / built-in hold", hold / built_in, Some(4.0));
+        // The built-in holds go to one partition at a time, where more commands share each log entry.
+        let (together, _) = phases.counters(round, Some(event_id)).await?;
+        figures.add("counter in one partition, µs", together, None);
+        figures.add(
+            "counter in one partition / built-in hold",
+            together / built_in,
+            None,
+        );
+        let (by_http, _) = phases.http_counters().await?;
+        figures.add("counter by HTTP, µs", by_http, None);
+    }
+    Ok(())
+}
+
+/// Uses only the module and the routes of feature level 24, so that it also measures a grid of that release.
+async fn http(phases: &Phases<'_>, figures: &mut Figures) -> anyhow::Result<()> {
+    phases.deploy(modules::COUNTER, "").await?;
+    for _ in 0..phases.plan.rounds {
+        let (cost, rate) = phases.http_counters().await?;
+        figures.add("counter by HTTP, µs", cost, None);
+        figures.add("counters by HTTP a second", rate, None);
     }
     Ok(())
 }

@@ -17,7 +17,9 @@ use super::UnitsPlan;
 use crate::api::{Api, random_uuid};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::harness::plan::{Plan, START_PAUSE};
+use crate::harness::http_pool::HttpPool;
+use crate::harness::identity;
+use crate::harness::plan::{CONNECTING_MAX, Plan, START_PAUSE};
 use crate::harness::recorder::{Kind, Recorder, RunStats};
 use crate::harness::session::{GatewayAddresses, Outcome};
 use crate::harness::usage::Usage;
@@ -28,6 +30,7 @@ use crate::ticketing::onsale::{self, EventOnSale};
 use crate::ticketing::venue::{EventView, create};
 
 const UNITS: [&str; 4] = ["counter", "load_spin", "seats", "features"];
+const ADD_ONE: &str = r#"{"amount":1}"#;
 const STALL_MAX: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The connections that share the calls to the faulty unit. A gateway limits each connection's rate.
@@ -261,21 +264,68 @@ impl<'a> Phases<'a> {
     }
 
     /// Each connection adds to a counter of its own. Each reply must equal the number of the connection's acknowledged commands.
-    pub(super) async fn counters(&self, round: u32) -> anyhow::Result<(f64, f64)> {
+    /// The counters lie in all partitions, or in that of the event `beside`.
+    pub(super) async fn counters(
+        &self,
+        round: u32,
+        beside: Option<Uuid>,
+    ) -> anyhow::Result<(f64, f64)> {
         let (plan, mut before) = (self.phase(None), Duration::ZERO);
-        let data = move |number: u64, _: u64| {
-            Some(call_data(
-                &format!("counter/counter/{round}-{number}"),
-                "add",
-                r#"{"amount":1}"#,
-            ))
-        };
+        let mut calls = Vec::new();
+        for number in 0..plan.connections {
+            let mut entity = format!("counter/counter/{round}-{number}");
+            if let Some(event_id) = beside {
+                entity = self.entity_beside(&format!("{entity}-"), event_id)?;
+            }
+            calls.push(call_data(&entity, "add", ADD_ONE));
+        }
+        let calls = Arc::new(calls);
+        let data = move |number: u64, _: u64| calls.get(number as usize).cloned();
         let is_right = |replies: u64, reply: &CounterReply| reply.value == replies + 1;
         let on_start = || before = self.processor_time();
         let recorder = self
             .unit_calls::<CounterReply>(&plan, "unit_command", data, is_right, on_start)
             .await?;
         self.cost(before, &recorder)
+    }
+
+    /// Like [`Self::counters`], over HTTP.
+    pub(super) async fn http_counters(&self) -> anyhow::Result<(f64, f64)> {
+        let plan = &self.plan.phase;
+        let mut clients = Vec::new();
+        for gateway in 0..plan.connections {
+            let user = random_uuid()?;
+            clients.push(HttpCounter {
+                pool: HttpPool::new(&plan.gateways)?,
+                gateway,
+                path: format!("/v1/units/counter/counter/{user}/add"),
+                identity: identity::header(user),
+                value: 0,
+            });
+        }
+        // The first command opens the connection, and is not measured.
+        for some in clients.chunks_mut(CONNECTING_MAX) {
+            let first: Vec<_> = some.iter_mut().map(HttpCounter::add).collect();
+            futures_util::future::try_join_all(first).await?;
+        }
+        let (before, start) = (self.processor_time(), Instant::now());
+        let (end, mut tasks) = (start + plan.duration, JoinSet::new());
+        for mut client in clients {
+            tasks.spawn(async move {
+                while Instant::now() < end {
+                    client.add().await?;
+                }
+                anyhow::Ok(client.value - 1)
+            });
+        }
+        let counts = tasks.join_all().await;
+        let done = counts.into_iter().sum::<anyhow::Result<u64>>()? as f64;
+        let used = self.processor_time().saturating_sub(before);
+        ensure!(done > 0.0, "no command was sent: raise --duration");
+        Ok((
+            used.as_secs_f64() * 1e6 / done,
+            done / start.elapsed().as_secs_f64(),
+        ))
     }
 
     pub(super) async fn copy_event(&self, round: u32) -> anyhow::Result<Uuid> {
@@ -356,6 +406,37 @@ pub(super) fn call_data(entity: &str, name: &str, input: &str) -> String {
 #[derive(serde::Deserialize)]
 struct CounterReply {
     value: u64,
+}
+
+/// One user's HTTP connection and counter.
+struct HttpCounter {
+    pool: HttpPool,
+    gateway: usize,
+    path: String,
+    identity: (&'static str, String),
+    value: u64,
+}
+
+impl HttpCounter {
+    async fn add(&mut self) -> anyhow::Result<()> {
+        self.value += 1;
+        let request = hyper::Request::post(self.path.as_str())
+            .header(self.identity.0, self.identity.1.as_str())
+            .header("idempotency-key", format!("add-{}", self.value))
+            .header("content-type", "application/json");
+        let response = self.pool.request(self.gateway, request, ADD_ONE.into());
+        let (status, body) = tokio::time::timeout(STALL_MAX, response)
+            .await
+            .context("a counter command got no response: see `grid status`")??;
+        let reply = serde_json::from_slice::<CounterReply>(&body);
+        ensure!(
+            reply.is_ok_and(|reply| reply.value == self.value),
+            "a counter should be at {}, but the response is {status} {}",
+            self.value,
+            String::from_utf8_lossy(&body)
+        );
+        Ok(())
+    }
 }
 
 /// An entity's partition key, as `docs/reference/units.md` defines it.
