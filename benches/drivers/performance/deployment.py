@@ -87,7 +87,7 @@ class Deployment:
         while time.monotonic() < deadline:
             statuses = [node.get("status") or {} for node in json.loads(fetch(request))["nodes"]]
             pumps = [status.get("attached", {}).get("pump") or {} for status in statuses]
-            lags = [writer["behind_ms"] for pump in pumps for writer in pump.get("writers", []) if writer["active"]]
+            lags = [writer["behind_ms"] for pump in pumps for writer in pump.get("lanes", []) if writer["active"]]
             idle_polls = idle_polls + 1 if lags == [0] * self._described["partitions"] else 0
             # A writer with a backlog can report no lag between a commit and its next read.
             if idle_polls > 1:
