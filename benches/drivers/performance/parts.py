@@ -17,6 +17,7 @@ from typing import Any
 
 from gateways import VENUE
 from grid_servers import Grid
+from microservices.process_tree import kill
 from redis_servers import Redis, running_redis
 from results import say
 from runs import Work
@@ -155,7 +156,10 @@ def saturated(builds: list[str], options: Namespace) -> None:
 
     def on_redis(appendfsync: str) -> Any:
         with scratch_directory() as directory, running_redis(os.environ["REDIS"], directory) as settings:
-            return load(next(redis for redis in settings if redis.appendfsync == appendfsync))
+            runs = load(next(redis for redis in settings if redis.appendfsync == appendfsync))
+            # Redis can put off a graceful shutdown, and its data is not needed.
+            kill(settings[0].pids)
+            return runs
 
     sides: dict[str, Callable[[], Any]] = {build: partial(on_grid, build) for build in builds}
     sides |= {appendfsync: partial(on_redis, appendfsync) for appendfsync in ("everysec", "always")}
