@@ -106,6 +106,9 @@ def run_sale(program: str, sale: Sale, *, is_probe: bool = False, attach: str | 
             steps, meter, records = Steps(load), UsageMeter(grid), []
             try:
                 steps.wait("created")
+                if sale.database:
+                    # The rows of the new seats must not count towards the requests.
+                    grid.await_sql()
                 totals = grid.sql_totals() if has_sql_costs else {}
                 created = meter.read()
                 steps.go()
