@@ -27,6 +27,8 @@ const READ_BYTES_MAX: usize = 4 << 20;
 const ROOM_WAIT: Duration = Duration::from_millis(1_500);
 /// Polling interval while waiting for disk space.
 const DISK_SPACE_POLL: Duration = Duration::from_millis(100);
+/// How often an outdated replication stream checks whether its follower has installed a snapshot.
+const OUTDATED_STREAM_PAUSE: Duration = Duration::from_millis(100);
 
 const KIND_BLANK: u8 = 0;
 const KIND_NORMAL: u8 = 1;
@@ -385,7 +387,14 @@ impl RaftLogReader<TypeConfig> for LogStore {
         start: u64,
         end: u64,
     ) -> Result<Vec<Entry>, io::Error> {
-        self.read(start..end, READ_BYTES_MAX)
+        let read = self.read(start..end, READ_BYTES_MAX);
+        let purged = self.metadata.lock().purged;
+        if read.is_err() && purged.is_some_and(|purged| start <= purged.index) {
+            // Only an outdated stream asks for these entries, and an error would stop the node; see `purge_delay`.
+            tokio::time::sleep(OUTDATED_STREAM_PAUSE).await;
+            return Ok(Vec::new());
+        }
+        read
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
@@ -533,7 +542,9 @@ mod tests {
         store.blocking_append([after]).await.unwrap();
         let state = store.get_log_state().await.unwrap();
         assert_eq!(state.last_log_id, Some(at(21)));
-        assert!(store.limited_get_log_entries(5, 22).await.is_err());
+        assert!(store.try_get_log_entries(5..22).await.is_err());
+        let replicated = store.limited_get_log_entries(5, 22).await;
+        assert!(replicated.unwrap().is_empty());
     }
 
     #[tokio::test]

@@ -43,6 +43,7 @@ pub(super) struct PacedAppends<S> {
     progress: Arc<FollowerProgress>,
     sent_at: Option<Instant>,
     is_spare: bool,
+    has_ended: bool,
 }
 
 impl<S: Stream<Item = Append> + Unpin> PacedAppends<S> {
@@ -52,17 +53,23 @@ impl<S: Stream<Item = Append> + Unpin> PacedAppends<S> {
             progress,
             sent_at: None,
             is_spare: false,
+            has_ended: false,
         }
     }
 
     /// The next append, when it is due on a node with this `utilisation`.
     pub(super) async fn next(&mut self, utilisation: f64) -> Option<Append> {
+        if self.has_ended {
+            return None;
+        }
         let append = match self.sent_at.filter(|_| utilisation >= BUSY_UTILISATION) {
             Some(sent_at) => self.merge_until(sent_at + DELAY_MAX).await?,
             None => self.input.next().await?,
         };
         self.check_spare(&append);
         self.sent_at = Some(Instant::now());
+        // The committed entries that the follower lacks are purged. openraft reconsiders its position only between streams.
+        self.has_ended = append.entries.is_empty() && append.prev_log_id < append.leader_commit;
         Some(append)
     }
 
@@ -158,6 +165,12 @@ mod tests {
             sent(&appends, 1, BUSY).await,
             [(2, 2, NOW), (3, 1, DELAY_MAX), (4, 1, DELAY_MAX)]
         );
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stream_ends_when_its_next_entries_are_purged() {
+        let appends = [(1, 2, 9), (2, 2, 9), (2, 2, 9), (2, 2, 9)];
+        assert_eq!(sent(&appends, 1, 0.0).await, [(2, 9, NOW), (2, 9, NOW)]);
     }
 
     #[tokio::test(start_paused = true)]

@@ -1,9 +1,9 @@
 //! Keeps purged log entries readable for a grace period.
 //!
 //! openraft purges a log range when no replication stream is sending it. A late report that an old connection has closed can make
-//! openraft overlook a stream that has just restarted and still needs that range. A stream that cannot read its next entry stops
-//! the whole group. So the log store frees entries later than openraft requests. By then every stream has passed those entries or
-//! has switched to a snapshot.
+//! openraft overlook a stream that has just restarted and still needs that range. So the log store frees entries later than
+//! openraft requests. If such an outdated stream outlasts the grace period, it reads no entries, `pacing` ends it, and its
+//! follower continues from the snapshot that openraft is sending.
 //!
 //! `purge` records the purge point here. The retention task runs once per second and frees the points that are old enough.
 //!
