@@ -98,6 +98,8 @@ pub(super) fn fill_with_zeros(path: &Path, bytes: u64, stop: &AtomicBool) -> io:
         file.sync_data()?;
         left -= part as u64;
     }
+    // Linux caches these large writes in large folios, and each later small write or sync would walk a whole folio.
+    fs::evict_page_cache(&file);
     file.set_len(bytes)?;
     file.sync_all()
 }
