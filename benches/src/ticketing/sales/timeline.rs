@@ -13,8 +13,9 @@ use crate::writers::Writers;
 
 /// The resolution of the timeline.
 pub(super) const WINDOW: Duration = Duration::from_millis(250);
-/// Each sample makes every node report on every partition.
-const SAMPLE_PAUSE: Duration = Duration::from_secs(1);
+/// Each sample makes every node report on every partition. A busy pump writes once a second, and this pause meets every phase of
+/// that cycle.
+const SAMPLE_PAUSE: Duration = Duration::from_millis(618);
 const SAMPLE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A run is hopeless after this many consecutive windows beyond one of the next two limits.
 const HOPELESS_WINDOWS: usize = 12;
