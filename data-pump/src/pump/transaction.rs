@@ -24,7 +24,7 @@ use super::trail::{ChainLink, StoredTrail, Trail};
 use crate::application::Application;
 use crate::archive::LogArchiver;
 use crate::columns::{index_of, log_index, partition_number};
-use crate::database::{ErrorAction, classify};
+use crate::database::{ErrorAction, classify, sqlstate};
 use crate::projections::rows::WriteOutcome;
 use crate::projections::statement_builder::InsertMode;
 use crate::projections::values::LoggedChange;
@@ -146,7 +146,7 @@ impl WritePosition {
                 tracker.add_blocked(&mut transaction, &blocked).await?;
                 tracker.commit(transaction).await?
             }
-            Err(error) if classify(&error) == ErrorAction::DeadLetter => {
+            Err(error) if needs_slow_path(&error) => {
                 transaction.rollback().await?;
                 self.write_by_bisection(connection, &batch).await?
             }
@@ -240,6 +240,13 @@ impl WritePosition {
             None => Err(fence_error(connection, self.partition).await),
         }
     }
+}
+
+/// Whether the database rejected a row, or perhaps only `COPY`. Unlike `INSERT`, `COPY` fails under row-level security (0A000) and
+/// for a column that an operator has widened (08P01).
+fn needs_slow_path(error: &sqlx::Error) -> bool {
+    classify(error) == ErrorAction::DeadLetter
+        || matches!(sqlstate(error).as_deref(), Some("0A000" | "08P01"))
 }
 
 /// Determines why the checkpoint update matched no row.
