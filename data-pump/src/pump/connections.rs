@@ -35,10 +35,11 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 const ROUND_MAX: Duration = Duration::from_millis(250);
 
 /// Session settings for all pump connections. The updates join a small array with a large table. That is cheap only through the
-/// table's key, so other plans are disabled, regardless of a new table's statistics. The timeouts release the lock on the
-/// checkpoint row if a pump hangs.
+/// table's key, so other plans are disabled, regardless of a new table's statistics. Plans are not cached, because a plan for a
+/// table of a few rows would still read all of it once it has grown. The timeouts release the lock on the checkpoint
+/// row if a pump hangs.
 pub(super) const SESSION: &str = "SET jit = off; SET enable_hashjoin = off; SET enable_mergejoin = off; \
-     SET enable_seqscan = off; SET statement_timeout = '60s'; \
+     SET enable_seqscan = off; SET plan_cache_mode = force_custom_plan; SET statement_timeout = '60s'; \
      SET idle_in_transaction_session_timeout = '60s'";
 
 /// The connection pool.

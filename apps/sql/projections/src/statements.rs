@@ -1,5 +1,5 @@
 //! Writes a batch's rows with one statement per set. Columns are bound as arrays, so a batch needs few round trips and reuses
-//! prepared plans.
+//! prepared statements.
 //!
 //! The [`InsertMode`] decides how inserts treat existing rows. Updates skip rows of a later version.
 
