@@ -63,7 +63,7 @@ pub use no_apps::{PLATFORM_CALLS, no_apps};
 pub use observe::activity::Activity;
 pub use observe::request_stats::ServedRequests;
 pub use pages::folder::WebFiles;
-pub use people::audit::{AUDIT_LOG, audit_line};
+pub use people::audit::{AUDIT_LOG, audit_line, is_operator_record};
 pub use people::login::Mode;
 pub use people::tokens::jwks::KeysError;
 pub use people::tokens::own_key::{

@@ -163,6 +163,11 @@ pub fn audit_line(record: &Event<'_>) -> Vec<u8> {
     line.0
 }
 
+/// Whether the record is of an admin request or a console login, and so must not wait for a batch.
+pub fn is_operator_record(record: &Event<'_>) -> bool {
+    record.fields().any(|field| field.name() == "operator")
+}
+
 /// An open JSON object. Writing to it cannot fail.
 struct Line(Vec<u8>);
 

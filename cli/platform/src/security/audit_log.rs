@@ -14,10 +14,11 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
+use std::thread::Thread;
 use std::time::Duration;
 
 use data_pump::line_files::end_partial_line;
-use gateway::{AUDIT_LOG, audit_line};
+use gateway::{AUDIT_LOG, audit_line, is_operator_record};
 use grid::jobs::{Job, JobSpec, Jobs};
 use parking_lot::Mutex;
 use tracing::{Event, Subscriber};
@@ -35,6 +36,7 @@ const RECORDS_MAX: usize = 16_384;
 /// How often the count of lost records is written again while that fails and no record arrives.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// Records collect for this long after a write. Each purchase would otherwise wake the thread, and cost a write of its own.
+/// An operator's record ends the pause.
 const BATCH_PAUSE: Duration = Duration::from_millis(20);
 /// How long an exiting process waits for its last records.
 const EXIT_WAIT: Duration = Duration::from_secs(1);
@@ -50,6 +52,7 @@ static JOB: JobSpec = JobSpec::new(
 .explained_by(&["disk_full"]);
 
 static RECORDS: OnceLock<SyncSender<Vec<u8>>> = OnceLock::new();
+static WRITER: OnceLock<Thread> = OnceLock::new();
 static LOST: AtomicU64 = AtomicU64::new(0);
 /// The thread holds this until it finds the queue empty.
 static WRITING: Mutex<()> = Mutex::new(());
@@ -63,6 +66,11 @@ impl<S: Subscriber> Layer<S> for Records {
             && records.try_send(audit_line(record)).is_err()
         {
             LOST.fetch_add(1, Ordering::Relaxed);
+        }
+        if is_operator_record(record)
+            && let Some(writer) = WRITER.get()
+        {
+            writer.unpark();
         }
     }
 }
@@ -103,6 +111,7 @@ pub(crate) fn finish() {
 }
 
 fn write_records(mut file: AuditFile, records: &Receiver<Vec<u8>>, job: &Job) {
+    WRITER.get_or_init(std::thread::current);
     loop {
         let first = match records.recv_timeout(RETRY_PAUSE) {
             Ok(record) => record,
@@ -122,7 +131,7 @@ fn write_records(mut file: AuditFile, records: &Receiver<Vec<u8>>, job: &Job) {
             if job.report(written).is_none() {
                 LOST.fetch_add(lost + u64::from(!first.is_empty()), Ordering::Relaxed);
             }
-            std::thread::sleep(BATCH_PAUSE);
+            std::thread::park_timeout(BATCH_PAUSE);
         }
     }
 }
