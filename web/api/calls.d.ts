@@ -5252,7 +5252,7 @@ export type SpaceEntry = {
   leased_until?: string;
   /** Any JSON. */
   value: unknown;
-  /** Rises with each write, take and release, and never repeats. It is below 2^53. */
+  /** Rises with each write, take and release; after a restore, only if the clock is past the last write. It is below 2^53. */
   version: number;
 };
 

@@ -5,7 +5,10 @@ import type { FoundPage, Paging, Spacegrid, SpacegridError, Subscription } from 
 export interface Entry<Value = any> {
   key: string;
   value: Value;
-  /** Grows with each write and take, also across deletions and restores, so it serves as a fencing token. */
+  /**
+   * Grows with each write and take, also across deletions, so it serves as a fencing token.
+   * After a restore, that needs a clock that is past the lost grid's last write.
+   */
   version: number;
   expires_at?: string;
   leased_until?: string;

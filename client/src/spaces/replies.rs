@@ -11,7 +11,8 @@ pub struct Entry<T> {
     pub key: String,
     /// Up to 64 KiB of JSON.
     pub value: T,
-    /// Grows with each write and take, also across deletions and restores, so it serves as a fencing token.
+    /// Grows with each write and take, also across deletions, so it serves as a fencing token.
+    /// After a restore, that needs a clock that is past the lost grid's last write.
     pub version: u64,
     /// The end of the entry's lifetime, in RFC 3339.
     pub expires_at: Option<String>,

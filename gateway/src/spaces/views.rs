@@ -19,7 +19,7 @@ pub(crate) struct SpaceEntry {
     /// Any JSON.
     #[schemars(with = "Value")]
     pub(super) value: Json,
-    /// Rises with each write, take and release, and never repeats. It is below 2^53.
+    /// Rises with each write, take and release; after a restore, only if the clock is past the last write. It is below 2^53.
     pub(super) version: u64,
     /// From this time on, the entry is absent.
     #[serde(skip_serializing_if = "Option::is_none")]
