@@ -35,6 +35,7 @@ mod supervisor;
 #[cfg(test)]
 mod tests;
 mod timeouts;
+mod writeback;
 
 use async_recursion::async_recursion;
 

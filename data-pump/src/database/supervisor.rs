@@ -21,6 +21,7 @@ use nix::unistd::Pid;
 use super::DatabaseError;
 use super::niceness::Sessions;
 use super::run_as::{ChildLifetime, Identity};
+use super::writeback::Writeback;
 
 /// Startup timeout. It allows for crash recovery, which replays up to 2 GiB of WAL.
 const READY_WAIT: Duration = Duration::from_secs(120);
@@ -180,6 +181,7 @@ fn start_once(spec: &ServerSpec) -> Result<Child, DatabaseError> {
 /// Restarts the server whenever it dies, until a stop is requested.
 fn watch(spec: &ServerSpec, mut child: Child, stopped: &Receiver<()>) -> Result<(), DatabaseError> {
     let mut sessions = Sessions::default();
+    let mut writeback = Writeback::default();
     loop {
         match stopped.recv_timeout(WATCH_PAUSE) {
             Err(RecvTimeoutError::Timeout) => {}
@@ -189,6 +191,7 @@ fn watch(spec: &ServerSpec, mut child: Child, stopped: &Receiver<()>) -> Result<
             if let Some(server) = recorded_pid(&spec.data) {
                 sessions.lower_priority(server);
             }
+            writeback.advance(&spec.data);
             continue;
         };
         tracing::warn!(%status, "the private database died; starting it again");
