@@ -34,7 +34,7 @@ SEARCH_STEP = 1.25
 SEARCH_RESOLUTION = 1.07
 SEARCH_RATE_MIN = 100
 # A short probe passes although a backlog is growing slowly, so longer runs take this share of its rate.
-PROBE_SHARE = 0.95
+PROBE_SHARE = 0.8
 MODERATE = Sale(rate=2000, seconds=10, warm_up=2, connections=1000, watchers=0, purchases=0)
 OPEN_CONNECTIONS = replace(MODERATE, rate=0, seconds=5, database=False)
 SHORT_RUN_S = 3

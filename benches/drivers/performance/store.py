@@ -35,9 +35,15 @@ def machine() -> str:
     return f"{processor}, {memory_gib:.0f} GiB, Linux {platform.release().partition('-')[0]}"
 
 
+def dist_profile() -> str:
+    """scripts/build-dist leaves its training's result beside the program's folder."""
+    is_trained = (Path(os.environ[DIST]).parent.parent / "pgo/merged.profdata").exists()
+    return "dist" if is_trained else "dist --no-pgo"
+
+
 def origin(sides: Iterable[str], profile: str) -> dict[str, Any]:
     builds = {
-        side: {"sha256": sha256(os.environ[side]), "profile": "dist" if side == DIST else profile}
+        side: {"sha256": sha256(os.environ[side]), "profile": dist_profile() if side == DIST else profile}
         for side in sides
         if side in (OURS, BEFORE, DIST)
     }
