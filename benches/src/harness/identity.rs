@@ -4,7 +4,8 @@
 
 use std::ffi::OsString;
 use std::path::PathBuf;
-use std::sync::OnceLock;
+use std::sync::{Mutex, OnceLock};
+use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -18,11 +19,15 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::api::Api;
 use crate::data_dir::parse_secret;
 use crate::failure::Failure;
+use crate::harness::seeded_rng::SeededRng;
 
 /// A session that lasts longer reconnects with a new token.
 const TOKEN_LIFE_S: i64 = 3_600;
+/// About 400 MB of tokens. Further users get theirs when they connect.
+const PREPARED_USERS_MAX: usize = 1_000_000;
 
 static ISSUER: OnceLock<Issuer> = OnceLock::new();
+static PREPARED_USERS: Mutex<Vec<(Uuid, Box<str>)>> = Mutex::new(Vec::new());
 
 #[derive(Debug, Args)]
 pub(crate) struct IdentityArgs {
@@ -109,6 +114,30 @@ fn token(user: Uuid, roles: &str) -> Option<String> {
 /// A token without a staff role, so that all quotas apply. `None` without `--identity-key`.
 pub(crate) fn user_token(user: Uuid) -> Option<String> {
     token(user, r#"["bidder"]"#)
+}
+
+/// Signs the tokens of `count` new users before a run, because signing during it takes processor time from the grid. Does
+/// nothing if they might expire during the run.
+pub(crate) fn prepare_users(count: usize, seed: u64, run: Duration) {
+    if run.as_secs() < TOKEN_LIFE_S.unsigned_abs() / 2
+        && let Ok(mut users) = PREPARED_USERS.lock()
+    {
+        let mut sequence = SeededRng::new(seed);
+        let signed = std::iter::from_fn(|| {
+            let user = sequence.uuid();
+            Some((user, Box::<str>::from(user_token(user)?.as_str())))
+        });
+        *users = signed.take(count.min(PREPARED_USERS_MAX)).collect();
+    }
+}
+
+/// A new user and their token. The user is `fallback` if no prepared one is left.
+pub(crate) fn next_user(fallback: Uuid) -> (Uuid, Option<String>) {
+    let prepared = PREPARED_USERS.lock().ok().and_then(|mut users| users.pop());
+    match prepared {
+        Some((user, token)) => (user, Some(token.into_string())),
+        None => (fallback, user_token(fallback)),
+    }
 }
 
 /// A token for set-up and checks. `None` without `--identity-key`.

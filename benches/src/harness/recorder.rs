@@ -140,7 +140,7 @@ pub(crate) struct RunStats {
     /// Covers all completed requests.
     pub(crate) latency: Latency,
     pub(crate) latency_by_kind: BTreeMap<&'static str, Latency>,
-    /// The load generator's own part of the latency: from a request's scheduled time until it is sent.
+    /// From a request's scheduled time until it is sent. Includes waiting for the connection's previous response or handshake.
     pub(crate) send_delay: Latency,
     /// Business rejections, by code.
     pub(crate) refusals: BTreeMap<&'static str, u64>,

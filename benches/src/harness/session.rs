@@ -198,10 +198,11 @@ impl Session {
     }
 
     /// Reconnects as another user. If that fails, the next request reconnects.
-    pub(crate) async fn change_user(&mut self, user: Uuid) {
+    pub(crate) async fn change_user(&mut self, user: Uuid, token: Option<String>) {
         self.user = user;
         self.socket = None;
-        self.socket = self.connect().await.ok();
+        let opening = Box::pin(self.target.open_with(self.gateway, user, token, ""));
+        self.socket = opening.await.ok();
     }
 
     /// Waits until the next request is due. Meanwhile it reads the socket as real clients do, and reconnects after a `goodbye` or a

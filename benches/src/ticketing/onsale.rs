@@ -14,6 +14,7 @@ use spacegrid_client::Request;
 use tokio::task::JoinSet;
 use uuid::Uuid;
 
+use crate::harness::identity;
 use crate::harness::pace::Pace;
 use crate::harness::plan::{Plan, START_PAUSE};
 use crate::harness::recorder::{Kind, Recorder};
@@ -209,8 +210,8 @@ impl Buyer {
         };
         if self.purchases == purchases_max {
             self.purchases = 0;
-            let next_in_line = self.sequence.uuid();
-            self.session.change_user(next_in_line).await;
+            let (user, token) = identity::next_user(self.sequence.uuid());
+            self.session.change_user(user, token).await;
         }
     }
 
@@ -425,11 +426,20 @@ pub(crate) struct FixedMix {
 }
 
 impl FixedMix {
+    fn purchases_in(self, requests: f64) -> f64 {
+        requests / 2.0 * self.paying_percent as f64 / 100.0
+    }
+
+    /// The users who take over a connection during this many requests.
+    pub(crate) fn new_users_for(self, requests: f64) -> usize {
+        let purchases = self.purchases_in(requests) as usize;
+        purchases.checked_div(self.purchases as usize).unwrap_or(0)
+    }
+
     /// The seats that successive events need for this many requests, with a tenth in reserve.
     pub(crate) fn seats_for(self, requests: f64) -> f64 {
         let quantity = f64::from(QUANTITIES.iter().sum::<u32>()) / QUANTITIES.len() as f64;
-        let purchases = requests / 2.0 * self.paying_percent as f64 / 100.0;
-        1.1 * purchases * quantity / SUCCESSOR_AT
+        1.1 * self.purchases_in(requests) * quantity / SUCCESSOR_AT
     }
 }
 

@@ -20,6 +20,7 @@ use uuid::Uuid;
 use crate::api::Api;
 use crate::failure::Failure;
 use crate::harness::check::Check;
+use crate::harness::identity;
 use crate::harness::plan::Plan;
 use crate::harness::recorder::RunStats;
 use crate::harness::report::Stopwatch;
@@ -252,12 +253,15 @@ pub(crate) async fn run(
     {
         return Err(Failure::Usage("--sql-lag needs a grid with a database".to_owned()).into());
     }
+    let load = &plan.load;
+    let requests = load.rate.unwrap_or(0.0) * load.duration.as_secs_f64();
+    // The plan's own seed would repeat the first connection's user.
+    identity::prepare_users(plan.mix.new_users_for(requests), !load.seed, load.duration);
     let (first, series) = create_events(api, plan).await?;
     let mut steps = Steps::new(plan.is_stepwise);
     steps
         .pause_at(&format!("created {}", first.event_id))
         .await?;
-    let load = &plan.load;
     let target = GatewayAddresses::new(&load.gateways)?;
     let mut subscriber = None;
     if plan.measures_map_age {
