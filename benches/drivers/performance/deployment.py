@@ -34,9 +34,12 @@ listen = "127.0.0.1:0"
 certificate_file = "{directory}/gateway.crt"
 key_file = "{directory}/gateway.key"
 """
-CREATE_CERTIFICATE = (
+# The generator verifies the authority's signature in every handshake, which is cheapest with RSA.
+CREATE_CERTIFICATES = (
+    "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=authority -keyout ca.key -out ca.crt",
     "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost -keyout gateway.key "
-    "-out gateway.crt -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE"
+    "-out gateway.crt -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE "
+    "-CA ca.crt -CAkey ca.key",
 )
 
 
@@ -65,7 +68,7 @@ class Deployment:
         command = [generator(), "--json", f"--data-dir={self.data}"]
         if not self._tls_urls:
             return [*command, *words]
-        command += [f"--url={','.join(self._tls_urls)}", f"--ca-file={self.data.parent}/gateway.crt"]
+        command += [f"--url={','.join(self._tls_urls)}", f"--ca-file={self.data.parent}/ca.crt"]
         command += [f"--admin-token-file={self.data}/admin.token"]
         return [*command, *words, f"--identity-key={self.data}/identity.key"]
 
@@ -115,7 +118,8 @@ def deployed(program: str, *options: str, is_secure: bool = True, has_database: 
         command = [program, "--json", f"--data-dir={data}", "up", f"--nodes={NODES}", "--port=0", *options]
         command += [] if has_database else ["--no-database"]
         if is_secure:
-            subprocess.run(CREATE_CERTIFICATE.split(), cwd=directory, check=True, capture_output=True)
+            for line in CREATE_CERTIFICATES:
+                subprocess.run(line.split(), cwd=directory, check=True, capture_output=True)
             (directory / "spacegrid.toml").write_text(SETTINGS.format(directory=directory))
             command += ["--tls", f"--config={directory}/spacegrid.toml"]
         with output.open("w") as stdout, log.open("w") as stderr:
