@@ -29,7 +29,7 @@ def command_line() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="benches/write-performance-page",
         description=f"Measures the build $GRID, prints its figures beside the goals, and writes\n{PAGE}.",
-        epilog="\n".join(["parts:", *(f"  {name:15}{text}" for name, text in helps.items())]),
+        epilog="\n".join(["parts:", *(f"  {name:20}{text}" for name, text in helps.items())]),
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     add = parser.add_argument
@@ -39,13 +39,14 @@ def command_line() -> argparse.ArgumentParser:
     add("--again", action="store_true", help="measure the parts again although they have results")
     add("--no-page", action="store_true", help="leave the page as it is")
     add("--attach", metavar="COMMAND", help="`run` starts it after the warm-up, with $NODES, $POSTMASTER and $DATA")
-    add("--minutes", type=float, default=10, metavar="N", help="of `confirm` [%(default)s]")
+    add("--minutes", type=float, default=14, metavar="N", help="of `confirm` [%(default)s]")
     for name, default, text in (
         ("pairs", 5, f"runs of each side; the last three parts make at most {PEER_ROUNDS_MAX}"),
         ("seconds", None, "of each run in a pair [2 to 60, by part]"),
         ("probe-seconds", 20, "of each probe in a search"),
         ("guess", 5000, "the first rate of `search`"),
         ("before-guess", 3000, "the first rate of `search-before`"),
+        ("open-guess", 13_000, "the first rate of `search-open` and `search-open-before`"),
         ("rate", None, "of `run` [saturated]; of `confirm` and `sustained` [from the search]"),
         ("before-rate", None, "the baseline's rate in `sustained` [from its search]"),
         ("moderate-rate", MODERATE.rate, "of `one-sale` and `hundred-sales`"),

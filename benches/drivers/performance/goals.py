@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
+from itertools import accumulate
 from math import inf
 from statistics import linear_regression, median
 from typing import Any
@@ -10,11 +12,14 @@ from typing import Any
 from page_tables import at
 from tables import table
 
+from .sale import RECORDS_EXPIRE_S
 from .store import BEFORE, DIST, OURS, Results
 
 # The commit to which the goals refer.
 BASELINE = "ad812fe"
 CONFIRMATION_S = 600
+# Over a shorter time, single snapshots and changes of event decide the trend of the memory.
+TREND_MIN_S = 120
 RATE_GOAL_PER_S = 10_000
 P50, P99 = "figures.latency.p50_ms", "figures.latency.p99_ms"
 
@@ -84,16 +89,34 @@ def confirmation_text(run: Any) -> str:
     )
 
 
+def after_expiry(series: Iterable[tuple[float, float]]) -> list[tuple[float, float]]:
+    return [(at_s, value) for at_s, value in series if at_s >= RECORDS_EXPIRE_S]
+
+
+def trend_per_s(series: Iterable[tuple[float, float]]) -> float:
+    times, values = zip(*after_expiry(series), strict=True)
+    return linear_regression(times, values).slope
+
+
 def memory_text(run: Any) -> str:
-    samples = run["memory_mb"]
-    times, sizes = zip(*samples[-max(2, len(samples) // 4) :], strict=True)
+    memory, windows = run["memory_mb"], run["windows"]
     text = (
-        f"The largest node went from {samples[0][1]:,.0f} to {sizes[-1]:,.0f} MB while {run['tickets']:,} tickets were "
-        f"sold, which stay in memory. Its trend in the last quarter of the run was "
-        f"{60 * linear_regression(times, sizes).slope:+,.1f} MB a minute."
+        f"The largest node went from {memory[0][1]:,.0f} to {memory[-1][1]:,.0f} MB while {run['tickets']:,} tickets "
+        f"were sold, which stay in memory. Idempotency records expire after {RECORDS_EXPIRE_S // 60} minutes."
     )
-    counts = [f"{count:,.0f} after {at_s:.0f} s" for at_s, count in run["idempotency_records"][-3:]]
-    return f"{text} A node's idempotency records numbered {', '.join(counts)}." if counts else text
+    remaining_s = memory[-1][0] - RECORDS_EXPIRE_S
+    counts = [count for _, count in after_expiry(run["idempotency_records"])]
+    if remaining_s < TREND_MIN_S or not counts:
+        return f"{text} The run was too short to show the memory's trend after that."
+    ends = accumulate(window["seconds"] for window in windows)
+    tickets_per_s = trend_per_s(zip(ends, (window["tickets"] for window in windows), strict=True))
+    mb_per_s = trend_per_s(memory)
+    per_ticket = f", or {1e6 * mb_per_s / tickets_per_s:+,.0f} bytes per ticket sold" if tickets_per_s else ""
+    return (
+        f"{text}\nIn the {remaining_s / 60:.1f} minutes after that, the memory's linear trend was "
+        f"{60 * mb_per_s:+,.1f} MB a minute{per_ticket}. A node's records went from {counts[0]:,.0f} to "
+        f"{counts[-1]:,.0f} in that time, with a peak of {max(counts):,.0f}."
+    )
 
 
 def crowd_text(run: Any) -> str:

@@ -15,7 +15,7 @@ from microservices.charts import Points, column, timeline
 from page_tables import at, cell, table
 
 from .goals import BASELINE, P50, P99, confirmation_text, crowd_text, is_cut_short, memory_text, ratio
-from .parts import bounds
+from .parts import OPEN_SEARCHES, SEARCHES, bounds
 from .sale import Sale
 from .store import BEFORE, DIST, OURS, Results
 
@@ -179,8 +179,7 @@ def units(part: Any) -> list[str]:
 
 
 SECTIONS: dict[str, Callable[[Any], list[str]]] = {
-    "search": partial(search, OURS),
-    "search-before": partial(search, BEFORE),
+    **{name: partial(search, side) for names in (SEARCHES, OPEN_SEARCHES) for side, name in names.items()},
     "confirm": confirm,
     **dict.fromkeys(("sustained", "one-sale", "hundred-sales", "security"), sales),
     "crowd": crowd,

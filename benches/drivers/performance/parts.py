@@ -30,6 +30,7 @@ from .sale import SET_UP_TIMEOUT_S, Sale, run_sale
 from .store import BEFORE, DIST, OURS, Record, origin
 
 SEARCHES = {OURS: "search", BEFORE: "search-before"}
+OPEN_SEARCHES = {OURS: "search-open", BEFORE: "search-open-before"}
 SEARCH_STEP = 1.25
 SEARCH_RESOLUTION = 1.07
 SEARCH_RATE_MIN = 100
@@ -80,18 +81,21 @@ def next_rate(probes: list[Any], guess: int) -> int | None:
     return round(passed * step if passed else failed / step)
 
 
-def search(side: str, options: Namespace) -> int:
+def search(side: str, options: Namespace, *, stays_open: bool = False) -> int:
     sale = configured(Sale(), options, rate=0, seconds=options.probe_seconds, database=True, check=False)
-    stored = record(SEARCHES[side], options, [side], asdict(sale))
+    name, guess = SEARCHES[side], options.guess if side == OURS else options.before_guess
+    if stays_open:
+        name, guess, sale = OPEN_SEARCHES[side], options.open_guess, replace(sale, purchases=0)
+    stored = record(name, options, [side], asdict(sale))
     probes = stored.runs.setdefault(side, [])
-    while rate := next_rate(probes, options.guess if side == OURS else options.before_guess):
+    while rate := next_rate(probes, guess):
         if rate < SEARCH_RATE_MIN:
             raise SystemExit(f"{side} sustains no rate: fix the cause that the probes report, and search with --again")
         say(f"  probing {side} at {rate:,} requests/s")
         stored.add(side, run_sale(os.environ[side], replace(sale, rate=rate), is_probe=True) | {"rate": rate})
     passed, failed = bounds(probes)
     rate = int(round(PROBE_SHARE * passed, -1))
-    say(f"  {side} passed {passed:,} and failed {failed:,} requests/s; longer runs take {rate:,}")
+    say(f"  {side} passed {passed:,} and failed {failed:,} requests/s; a longer run would take {rate:,}")
     return rate
 
 
@@ -224,6 +228,10 @@ PARTS = {
     "search": Part("find this build's sustained rate", partial(search, OURS)),
     "confirm": Part("hold that rate for --minutes, and record the memory", confirm),
     "sustained": Part("pairs at the two rates, with the costs of SQL", sustained, (BEFORE,)),
+    "search-open-before": Part(
+        "probe the baseline on open connections", partial(search, BEFORE, stays_open=True), (BEFORE,)
+    ),
+    "search-open": Part("probe this build on open connections", partial(search, OURS, stays_open=True)),
     "one-sale": Part("costs and latency at a moderate rate", partial(moderate, 1), (BEFORE,)),
     "hundred-sales": Part("the same in a hundred on-sales", partial(moderate, 100), (BEFORE,)),
     "security": Part("tokens and TLS against neither, on open connections", security),

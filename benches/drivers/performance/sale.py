@@ -20,8 +20,9 @@ from .deployment import Deployment, deployed
 from .usage import Usage, UsageMeter
 
 SAMPLE_INTERVAL_S = 1
-# Metrics cost the nodes more than /proc does, so only long runs read them.
-RECORDS_EVERY_SAMPLES = 90
+RECORDS_EXPIRE_S = 600
+# Metrics cost the nodes more than /proc does, so a run reads them only once idempotency records expire.
+RECORDS_EVERY_SAMPLES = 15
 SET_UP_TIMEOUT_S = 1800
 SEATS_ON_SALE = 100_000
 EVENT_SEATS_MIN, EVENT_SEATS_MAX = 1000, 50_000
@@ -117,9 +118,10 @@ def run_sale(program: str, sale: Sale, *, is_probe: bool = False, attach: str | 
                 with attached(attach, grid):
                     for _ in steps.until("ended", sale.seconds + PATIENCE_S):
                         samples.append(meter.read())
-                        if len(samples) % RECORDS_EVERY_SAMPLES == 0:
+                        at_s = samples[-1].at_s - samples[0].at_s
+                        if at_s >= RECORDS_EXPIRE_S and len(samples) % RECORDS_EVERY_SAMPLES == 0:
                             [count] = grid.metrics("grid_remembered_commands")
-                            records.append((samples[-1].at_s - samples[0].at_s, count / len(grid.nodes)))
+                            records.append((at_s, count / len(grid.nodes)))
                     samples.append(meter.read())
                     if has_sql_costs:
                         grid.await_sql()

@@ -47,8 +47,7 @@ def origin(sides: Iterable[str], profile: str) -> dict[str, Any]:
         for side in sides
         if side in (OURS, BEFORE, DIST)
     }
-    # The baseline's search only chooses a rate, which the pairs then test. It therefore outlasts a new generator.
-    return {"machine": machine(), **builds, **({} if list(builds) == [BEFORE] else {"generator": sha256(generator())})}
+    return {"machine": machine(), **builds, "generator": sha256(generator())}
 
 
 class Record:
