@@ -19,7 +19,6 @@ use std::time::Duration;
 
 use grid::jobs::{JobSpec, Jobs};
 use parking_lot::RwLock;
-use rustls::CipherSuite;
 use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -29,13 +28,6 @@ use tokio_rustls::server::TlsStream;
 
 /// The first byte of every TLS connection: a handshake record.
 const HANDSHAKE_RECORD: u8 = 22;
-/// Chosen whenever a client offers them. OpenSSL and rustls would ask for AES-256 with SHA-384, a hash that few processors
-/// accelerate. The usual key exchanges have a strength of 128 bits either way.
-const PREFERRED_SUITES: [CipherSuite; 3] = [
-    CipherSuite::TLS13_AES_128_GCM_SHA256,
-    CipherSuite::TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
-    CipherSuite::TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
-];
 
 static JOB: JobSpec = JobSpec::new(
     "gateway_certificate",
@@ -215,16 +207,13 @@ fn acceptor(
         key_file: key_file.clone(),
         source,
     };
-    let mut provider = ring::default_provider();
-    let suites = &mut provider.cipher_suites;
-    suites.sort_by_key(|suite| !PREFERRED_SUITES.contains(&suite.suite()));
-    let mut config = rustls::ServerConfig::builder_with_provider(Arc::new(provider))
+    let provider = Arc::new(ring::default_provider());
+    let mut config = rustls::ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])
         .map_err(TlsError::Unavailable)?
         .with_no_client_auth()
         .with_single_cert(chain, key)
         .map_err(unfit)?;
-    config.ignore_client_order = true;
     config.alpn_protocols = vec![b"http/1.1".to_vec()];
     config.ticketer = ring::Ticketer::new().map_err(TlsError::Unavailable)?;
     Ok(TlsAcceptor::from(Arc::new(config)))
@@ -303,8 +292,6 @@ mod tests {
     ) -> io::Result<CertificateDer<'static>> {
         let session = Box::pin(connect(encryption, &connector(trusted, version))).await?;
         assert_eq!(session.protocol_version(), Some(version.version));
-        let suite = session.negotiated_cipher_suite().expect("negotiated");
-        assert!(PREFERRED_SUITES.contains(&suite.suite()));
         let chain = session.peer_certificates().expect("it has one");
         Ok(chain[0].clone())
     }
