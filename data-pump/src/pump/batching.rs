@@ -14,6 +14,8 @@ const PERIOD_MS_MAX: u64 = 1_000;
 /// A partition is busy once it has had this rate of changes for `BUSY_AFTER`.
 const BUSY_CHANGES_PER_S: f64 = 16.0;
 const BUSY_AFTER: Duration = Duration::from_secs(2);
+/// A rush is recognised sooner, after this many changes. Small transactions would take processor time from its first buyers.
+const BUSY_AFTER_CHANGES: f64 = 1_000.0;
 
 pub(super) struct Batching {
     interval: Duration,
@@ -21,7 +23,7 @@ pub(super) struct Batching {
     phase_ms: u64,
     /// When the last batch was closed.
     closed_at: Instant,
-    /// How long the partition has had the rate of a busy one.
+    /// The progress towards `BUSY_AFTER`.
     busy_for: Duration,
     /// Only a full batch is closed before this time.
     next_at: Instant,
@@ -57,9 +59,11 @@ impl Batching {
     /// Records a complete batch. Phases follow the wall clock, which the nodes share.
     pub(super) fn close(&mut self, changes: usize, now: Instant, wall_clock_ms: u64) {
         let elapsed = now.duration_since(self.closed_at);
+        // Idle time before a burst must not count.
+        let by_time = elapsed.min(self.interval.max(SHORT_WAIT_MAX));
+        let by_changes = BUSY_AFTER.mul_f64(changes as f64 / BUSY_AFTER_CHANGES);
         self.busy_for = match changes as f64 >= BUSY_CHANGES_PER_S * elapsed.as_secs_f64() {
-            // Idle time before a burst must not count.
-            true => self.busy_for + elapsed.min(self.interval.max(SHORT_WAIT_MAX)),
+            true => self.busy_for + by_time.max(by_changes),
             false => Duration::ZERO,
         };
         (self.closed_at, self.next_at) = (now, now);
@@ -94,6 +98,11 @@ mod tests {
         let times = |partition| closing_times(50, partition, &[100; 11]);
         assert_eq!(times(0)[6..], [1_750, 2_000, 3_000, 4_000, 5_000]);
         assert_eq!(times(4)[6..], [1_750, 2_000, 2_750, 3_600, 4_600]);
+    }
+
+    #[test]
+    fn a_rush_is_written_once_a_period_almost_from_its_start() {
+        assert_eq!(closing_times(50, 0, &[600; 4]), [250, 500, 1_250, 2_000]);
     }
 
     #[test]
