@@ -89,7 +89,7 @@ def compare_memory(directory: Path, options: Namespace) -> None:
 
         payload = write(grids[0], entries)
         write(grids[1], CONTROL_KEYS, f"--passes={options.thousands}")
-        expiry = time.monotonic() + IDEMPOTENCY_LIFETIME_S + 1
+        expiry = time.monotonic() + IDEMPOTENCY_LIFETIME_S + 2
         write(grids[0], entries, f"--redis=127.0.0.1:{redis.ports[0]}", "--wait-for-replica")
         grown = growth()
         if (stored := int(ask(redis.ports[1], "DBSIZE"))) != entries:
@@ -99,9 +99,6 @@ def compare_memory(directory: Path, options: Namespace) -> None:
         if not options.no_wait:
             say("waiting ten minutes for the idempotency records to expire")
             time.sleep(max(0, expiry - time.monotonic()))
-            # A partition drops expired records when it applies a command.
-            for one in grids:
-                write(one, CONTROL_KEYS)
             report("after their expiry", grids, growth(), entries, payload)
         # This fails if a read does not find its entry.
         grids[0].gateways.said("load", "ycsb", "c", f"--records={entries}", "--batch=16", "--duration=1s")

@@ -272,6 +272,11 @@ pub trait Partition: Any + Send + Sync {
     /// The memory of the idempotency records, in bytes.
     fn remembered_bytes(&self) -> usize;
 
+    /// The earliest time at which an entry would free expired idempotency records.
+    fn next_record_expiry(&self) -> Option<Timestamp> {
+        None
+    }
+
     /// See [`Space::largest_entities`].
     fn largest_entities(&self) -> Vec<EntitySize>;
 
@@ -358,6 +363,10 @@ impl<S: Space> Partition for PartitionState<S> {
 
     fn remembered_bytes(&self) -> usize {
         self.idempotency.bytes()
+    }
+
+    fn next_record_expiry(&self) -> Option<Timestamp> {
+        self.idempotency.next_expiry()
     }
 
     fn largest_entities(&self) -> Vec<EntitySize> {

@@ -396,6 +396,12 @@ impl IdempotencyRecords {
         }
     }
 
+    /// The earliest time at which [`Self::expire`] evicts records because of their age.
+    pub(crate) fn next_expiry(&self) -> Option<Timestamp> {
+        let oldest = self.chunks.front().filter(|chunk| chunk.is_full())?;
+        Some(oldest.records.last()?.at + (LIFETIME_MS + 1))
+    }
+
     /// The number of records.
     #[must_use]
     pub fn len(&self) -> usize {

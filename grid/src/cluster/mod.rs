@@ -51,7 +51,7 @@ mod revocations;
 #[cfg(test)]
 mod scaling_tests;
 mod server;
-mod space;
+pub(crate) mod space;
 mod spool_files;
 mod step;
 #[cfg(test)]

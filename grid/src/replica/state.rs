@@ -35,6 +35,8 @@ const FEED_CHANGES_MAX: usize = 20_000;
 /// A feed read also ends with the batch that brings it to this many bytes.
 const FEED_READ_BYTES_MAX: usize = 8 << 20;
 
+/// Every entry frees expired idempotency records. A partition without an entry for this long after an expiry gets a tick.
+const RECORD_CLEAN_UP_DELAY_MS: u64 = 1_000;
 /// How many slow queries a replica computes at a time; the others wait until their deadlines.
 const SLOW_QUERIES_MAX: usize = 1;
 
@@ -83,8 +85,10 @@ struct LeaderWork {
 
 impl LeaderWork {
     fn of(state: &dyn Partition) -> Self {
+        let expiry = state.next_record_expiry();
+        let clean_up = expiry.map(|expiry| expiry + RECORD_CLEAN_UP_DELAY_MS);
         Self {
-            deadline: state.next_deadline(),
+            deadline: state.next_deadline().into_iter().chain(clean_up).min(),
             messages_sent: state.post().messages().sent(),
             jobs_opened: state.post().outbox().opened(),
         }
@@ -161,7 +165,7 @@ impl ReplicaState {
             compared_index: AtomicU64::new(0),
             apply_seconds: metrics::histogram!("grid_apply_seconds"),
             applied: watch::Sender::new(index),
-            deadline: watch::Sender::new(state.next_deadline()),
+            deadline: watch::Sender::new(LeaderWork::of(&*state).deadline),
             messages_sent: watch::Sender::new(state.post().messages().sent()),
             jobs_opened: watch::Sender::new(state.post().outbox().opened()),
             state: RwLock::new(DeferredDrop::new(state)),
@@ -395,7 +399,7 @@ impl ReplicaState {
         self.applied.subscribe()
     }
 
-    /// Watches the earliest deadline in the state.
+    /// Watches the time at which the state next needs a tick.
     pub(crate) fn deadline(&self) -> watch::Receiver<Option<Timestamp>> {
         self.deadline.subscribe()
     }
@@ -539,9 +543,37 @@ pub(crate) fn resume_after(cursor: Cursor) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use grid_core::ChangeBatch;
+    use grid_core::idempotency::LIFETIME_MS;
+    use grid_core::{ChangeBatch, CommandRecord, Entry, IdempotencyKey, PartitionState, codec};
 
     use super::*;
+    use crate::cluster::space::{MapCommand, MapSpace};
+
+    #[test]
+    fn an_idle_partition_gets_ticks_until_its_expired_records_are_freed() {
+        let mut state = PartitionState::<MapSpace>::new(PartitionId(0));
+        let body = codec::encode(&MapCommand::ForgetRemoved).expect("the command encodes");
+        let mut apply = |now, keys: std::ops::Range<u128>| {
+            let mut entry = Entry::tick(now, 0);
+            entry.commands.extend(keys.map(|key| CommandRecord {
+                key: IdempotencyKey(key),
+                fingerprint: 0,
+                body: &body,
+            }));
+            let bytes = entry.encode().expect("the entry encodes");
+            let index = state.applied_index() + 1;
+            state.apply(index, &bytes).expect("the entry applies");
+            (state.remembered_commands(), LeaderWork::of(&state).deadline)
+        };
+        let [early, late] = [1_000, 60_000].map(Timestamp::from_millis);
+        let due = |written| written + (LIFETIME_MS + 1 + RECORD_CLEAN_UP_DELAY_MS);
+        assert_eq!(apply(early, 0..1000), (1000, None));
+        assert_eq!(apply(early, 1000..2000), (2000, Some(due(early))));
+        assert_eq!(apply(late, 2000..2050), (2050, Some(due(early))));
+        assert_eq!(apply(due(early), 0..0), (1026, Some(due(late))));
+        // A chunk that is not full stays, and must not cause ticks without end.
+        assert_eq!(apply(due(late), 0..0), (2, None));
+    }
 
     #[test]
     fn a_burst_is_dropped_once_it_is_old_and_a_quiet_partition_keeps_old_changes() {
