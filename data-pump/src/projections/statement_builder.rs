@@ -24,8 +24,8 @@ const COPY_ROWS_MIN: usize = 64;
 /// How an insert treats rows that already exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InsertMode {
-    /// An existing row is an error, which saves an index lookup per row and allows `COPY`. So is, with `COPY`, a column that is wider
-    /// or narrower than its Rust type. After an error, retry with [`Self::Tolerant`].
+    /// An existing row is an error, which saves an index lookup per row and allows `COPY`. So is, with `COPY`, a column whose type
+    /// differs from its Rust type. After an error, retry with [`Self::Tolerant`].
     Fast,
     /// Existing rows are left unchanged.
     Tolerant,
@@ -150,8 +150,9 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
             InsertMode::Tolerant => self.insert_or(table, "ON CONFLICT DO NOTHING"),
             InsertMode::Fast if self.suits_copy() => {
                 let names = list(self.arrays.iter().map(|array| array.name), ", ");
+                let check = type_check(&self.arrays);
                 Statement {
-                    sql: format!("COPY {table} ({names}) FROM STDIN (FORMAT binary)"),
+                    sql: format!("COPY {table} ({names}) FROM STDIN (FORMAT binary) {check}"),
                     arrays: self.arrays,
                     is_copy: true,
                 }
@@ -234,6 +235,19 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
 
 fn list<T: std::borrow::Borrow<str>>(parts: impl Iterator<Item = T>, between: &str) -> String {
     parts.collect::<Vec<_>>().join(between)
+}
+
+/// A clause that accepts every row, but fails to parse (42883) if a column has another type: only arrays of one type are comparable.
+/// A binary `COPY` carries no types, so it would store a small `int8` as 0 in a column that an operator has changed to `numeric`.
+fn type_check(arrays: &[Array]) -> String {
+    let comparisons = arrays.iter().map(|array| {
+        let element = match array.is_json {
+            true => "jsonb",
+            false => array.element.0,
+        };
+        format!("ARRAY[{}] = NULL::{element}[]", array.name)
+    });
+    format!("WHERE true OR {}", list(comparisons, " OR "))
 }
 
 /// SQL text with its bound values.
@@ -333,7 +347,10 @@ mod tests {
         let ids = |rows: usize| Columns::of(0..rows).expect("rows").key("id", |_| 1_i32);
         let many = || ids(COPY_ROWS_MIN).defaults(&["owner"]);
         let copy = many().insert("things", InsertMode::Fast);
-        assert_eq!(copy.sql, "COPY things (id) FROM STDIN (FORMAT binary)");
+        assert_eq!(
+            copy.sql,
+            "COPY things (id) FROM STDIN (FORMAT binary) WHERE true OR ARRAY[id] = NULL::int4[]"
+        );
         for (columns, mode) in [
             (ids(COPY_ROWS_MIN - 1), InsertMode::Fast),
             (many().sql("state", "'new'"), InsertMode::Fast),

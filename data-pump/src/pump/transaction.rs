@@ -243,10 +243,10 @@ impl WritePosition {
 }
 
 /// Whether the database rejected a row, or perhaps only `COPY`. Unlike `INSERT`, `COPY` fails under row-level security (0A000) and
-/// for a column that an operator has widened (08P01).
+/// for a column whose type an operator has changed (42883).
 fn needs_slow_path(error: &sqlx::Error) -> bool {
     classify(error) == ErrorAction::DeadLetter
-        || matches!(sqlstate(error).as_deref(), Some("0A000" | "08P01"))
+        || matches!(sqlstate(error).as_deref(), Some("0A000" | "42883"))
 }
 
 /// Determines why the checkpoint update matched no row.
