@@ -372,6 +372,30 @@ async fn a_deadline_fires_by_itself() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stopping_node_proposes_no_tick() {
+    let cluster = Cluster::start(1, 2, NodeSettings::default()).await;
+    cluster.founded().await;
+    cluster.nodes[&1].stop_ticks();
+    let client = cluster.client(1);
+    let due = Command::AddAfter {
+        wait_ms: 0,
+        number: 9,
+    };
+    let set = client.execute(P0, request(1, due), far_deadline()).await;
+    set.expect("the command is executed");
+    // A tick would share a sync with one of these entries.
+    for key in 0..100 {
+        let other = request(key, Command::Add(1));
+        let added = client.execute(PartitionId(1), other, far_deadline()).await;
+        added.expect("the command is executed");
+    }
+    let total = client.query(P0, (), Read::Linearizable, far_deadline());
+    assert_eq!(total.await.expect("answered").answer, 0);
+    let next = client.execute(P0, request(2, Command::Add(1)), far_deadline());
+    assert_eq!(next.await.expect("the command is executed").reply, 10);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_without_a_replica_forwards_commands_queries_and_feeds() {
     let cluster = Cluster::start(4, 4, NodeSettings::default()).await;
     let client = cluster.client(4);

@@ -128,6 +128,11 @@ impl RunningNode {
         self.components.local_state.leaving.set_clients(false);
     }
 
+    /// Stops proposing ticks before a shutdown, so that the pump can write the log to its end. The next leader fires the deadlines.
+    pub fn stop_ticks(&self) {
+        self.components.resources.stop_ticks.cancel();
+    }
+
     /// Transfers each leadership in turn to a caught-up follower, and accepts no new ones. Returns when none is left, when no
     /// follower can take the remaining ones, or at the deadline. The node keeps running as a follower until it is stopped.
     #[async_recursion]

@@ -58,6 +58,7 @@ pub(crate) struct NodeResources {
     policy: watch::Receiver<Arc<Policy>>,
     pub(crate) clock: Arc<GridClock>,
     pub(crate) pacer: Arc<EntryPacer>,
+    pub(crate) stop_ticks: CancellationToken,
     utilisation: Arc<Utilisation>,
     /// The grid's feature level, from the last applied map; see [`grid_core::Space::RULES`].
     pub(crate) feature_level: Arc<AtomicU16>,
@@ -104,6 +105,7 @@ impl NodeResources {
             settings,
             clock: Arc::new(clock),
             pacer: Arc::default(),
+            stop_ticks: CancellationToken::new(),
             utilisation: Arc::default(),
             feature_level: Arc::new(AtomicU16::new(LEVEL_FIRST)),
             recovered: Mutex::new(recovered),
@@ -218,6 +220,7 @@ impl NodeResources {
             submissions: queue,
             admission: Arc::clone(&admission),
             pacer: Arc::clone(&self.pacer),
+            stop_ticks: self.stop_ticks.clone(),
             utilisation: Arc::clone(&self.utilisation),
             leadership: leadership.subscribe(),
             clock: Arc::clone(&self.clock),

@@ -135,6 +135,7 @@ pub(crate) struct Proposer {
     pub(crate) feature_level: Arc<AtomicU16>,
     pub(crate) policy: watch::Receiver<Arc<Policy>>,
     pub(crate) stop: CancellationToken,
+    pub(crate) stop_ticks: CancellationToken,
     pub(crate) metrics: ProposerMetrics,
 }
 
@@ -256,6 +257,7 @@ impl Proposer {
         let mut waiting: Vec<Submission> = Vec::new();
         let mut last_tick: Option<(Timestamp, Instant)> = None;
         let mut not_before = None;
+        let mut may_tick = true;
         loop {
             let Ok(permit) = Arc::clone(&in_flight).acquire_owned().await else {
                 return;
@@ -263,7 +265,7 @@ impl Proposer {
             let mut tick = false;
             while waiting.is_empty() && !tick {
                 let due = *deadline.borrow_and_update();
-                let due = due.filter(|_| self.leadership.borrow().is_local);
+                let due = due.filter(|_| may_tick && self.leadership.borrow().is_local);
                 // The branches are ordered from least to most often ready, so that none starves another. An entry with commands
                 // also fires the due deadlines, so the tick can come last.
                 tokio::select! {
@@ -277,7 +279,10 @@ impl Proposer {
                         }
                         record_dequeued(&self.admission, &self.metrics, &waiting);
                     }
-                    () = until_due(&self.clock, due, last_tick) => tick = is_due(&self.clock, due),
+                    () = until_due(&self.clock, due, last_tick) => {
+                        may_tick = !self.stop_ticks.is_cancelled();
+                        tick = may_tick && is_due(&self.clock, due);
+                    }
                 }
                 if tick {
                     last_tick = due.map(|due| (due, monotonic_now()));

@@ -168,6 +168,7 @@ async fn shut_down(
         }
         StopReason::Failed(reason) => tracing::error!(reason, "the node stops"),
     }
+    node.stop_ticks();
     gateway.shutdown().await;
     let is_leaving = matches!(end, StopReason::Leaving);
     let mut has_handed_over_packs = false;
