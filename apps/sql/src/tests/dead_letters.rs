@@ -185,23 +185,45 @@ async fn a_refused_change_dead_letters_its_entity_and_the_rest_goes_on() {
     assert_eq!(found, expected);
 }
 
+async fn change_amount_type(connection: &mut PgConnection, sql_type: &str) {
+    // A column's type cannot be changed while views depend on it.
+    let sql = format!(
+        r"DO $$ DECLARE shown text; BEGIN
+            FOR shown IN SELECT viewname FROM pg_views WHERE viewname LIKE 'report\_%' LOOP
+                EXECUTE format('DROP VIEW IF EXISTS %I CASCADE', shown);
+            END LOOP;
+          END $$;
+          ALTER TABLE bids ALTER COLUMN amount TYPE {sql_type}"
+    );
+    execute(connection, &sql).await;
+}
+
+#[tokio::test]
+async fn a_large_batch_keeps_its_amounts_in_a_column_changed_to_numeric() {
+    let Some(database) = TestDatabase::start().await else {
+        return;
+    };
+    let mut connection = database.migrated().await;
+    change_amount_type(&mut connection, "numeric").await;
+    let mut position = open(&mut connection, 1).await.expect("first");
+    let bids = (1..=100).map(|bid| bid_placed(3, 1_000 + u128::from(bid), 5_000, bid));
+    let entries = [
+        entry(1, vec![item_created(2, "Chair"), auction_created(3, 2)]),
+        entry(2, bids.collect()),
+    ];
+    let written = write(&mut position, &mut connection, &entries).await;
+    assert_eq!(counts(&written.expect("written")), (0, 0));
+    let total = number(&mut connection, "SELECT sum(amount)::bigint FROM bids").await;
+    assert_eq!(total, 500_000);
+}
+
 #[tokio::test]
 async fn a_number_out_of_range_dead_letters_and_a_nul_does_not() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };
     let mut connection = database.migrated().await;
-    // A column's type cannot be changed while views depend on it.
-    execute(
-        &mut connection,
-        r"DO $$ DECLARE shown text; BEGIN
-            FOR shown IN SELECT viewname FROM pg_views WHERE viewname LIKE 'report\_%' LOOP
-                EXECUTE format('DROP VIEW IF EXISTS %I CASCADE', shown);
-            END LOOP;
-          END $$;
-          ALTER TABLE bids ALTER COLUMN amount TYPE integer",
-    )
-    .await;
+    change_amount_type(&mut connection, "integer").await;
     let mut position = open(&mut connection, 1).await.expect("first");
     let entries = [
         entry(
