@@ -34,7 +34,8 @@ use crate::service::wire::BatchAck;
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// How long receipts accumulate, so that they share one entry.
 const RECEIPTS_WAIT: Duration = Duration::from_millis(20);
-/// The most attempts to propose one receipt.
+/// The most attempts to propose the receipt of a partition that is behind, which may leave no trace in the state. Other receipts
+/// are proposed until the term ends, because their messages wait for them.
 const RECEIPT_TRIES_MAX: u32 = 8;
 /// The most messages per read of the state.
 const READ_MAX: usize = 4_096;
@@ -299,7 +300,8 @@ impl RelayTerm {
                     || (!receipt.is_present
                         && acknowledged.mark.number >= receipt.mark.number
                         && acknowledged.answers >= receipt.answers);
-                *tries == 0 || (!is_committed && *tries < RECEIPT_TRIES_MAX)
+                let may_retry = !receipt.is_present || *tries < RECEIPT_TRIES_MAX;
+                *tries == 0 || (!is_committed && may_retry)
             });
         });
     }
@@ -317,7 +319,7 @@ impl RelayTerm {
             if self.member.submit_delivery(delivery).is_err() {
                 return;
             }
-            *tries += 1;
+            *tries = tries.saturating_add(1);
         }
     }
 }

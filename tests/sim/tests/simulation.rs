@@ -36,6 +36,9 @@ fn seeds_that_once_failed_pass() {
     // A node's disk fills just before it gets a new replica.
     let (passed, text) = simulate(&["run", "--seed", "205"]);
     assert!(passed, "{text}");
+    // The first eight proposals of a receipt are not committed.
+    let (passed, text) = simulate(&["run", "--seed", "102"]);
+    assert!(passed, "{text}");
     // A node closes a replica while it still waits to found that replica's group.
     let (passed, text) = simulate(&["run", "--seed", "3", "--elastic"]);
     assert!(passed, "{text}");
