@@ -18,6 +18,7 @@ from runs import Run, Work, ended
 NODES = 3
 START_TIMEOUT_S = 60
 CATCH_UP_TIMEOUT_S = 300
+IDEMPOTENCY_LIFETIME_S = 600
 
 
 class Grid:

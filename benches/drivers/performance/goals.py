@@ -9,10 +9,10 @@ from math import inf
 from statistics import linear_regression, median
 from typing import Any
 
+from grid_servers import IDEMPOTENCY_LIFETIME_S
 from page_tables import at
 from tables import table
 
-from .sale import RECORDS_EXPIRE_S
 from .store import BEFORE, DIST, OURS, Results
 
 # The commit to which the goals refer.
@@ -90,7 +90,7 @@ def confirmation_text(run: Any) -> str:
 
 
 def after_expiry(series: Iterable[tuple[float, float]]) -> list[tuple[float, float]]:
-    return [(at_s, value) for at_s, value in series if at_s >= RECORDS_EXPIRE_S]
+    return [(at_s, value) for at_s, value in series if at_s >= IDEMPOTENCY_LIFETIME_S]
 
 
 def trend_per_s(series: Iterable[tuple[float, float]]) -> float:
@@ -102,9 +102,9 @@ def memory_text(run: Any) -> str:
     memory, windows = run["memory_mb"], run["windows"]
     text = (
         f"The largest node went from {memory[0][1]:,.0f} to {memory[-1][1]:,.0f} MB while {run['tickets']:,} tickets "
-        f"were sold, which stay in memory. Idempotency records expire after {RECORDS_EXPIRE_S // 60} minutes."
+        f"were sold, which stay in memory. Idempotency records expire after {IDEMPOTENCY_LIFETIME_S // 60} minutes."
     )
-    remaining_s = memory[-1][0] - RECORDS_EXPIRE_S
+    remaining_s = memory[-1][0] - IDEMPOTENCY_LIFETIME_S
     counts = [count for _, count in after_expiry(run["idempotency_records"])]
     if remaining_s < TREND_MIN_S or not counts:
         return f"{text} The run was too short to show the memory's trend after that."

@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
+from grid_servers import IDEMPOTENCY_LIFETIME_S
 from results import say
 from runs import PATIENCE_S, ended
 from tables import table
@@ -20,7 +21,6 @@ from .deployment import Deployment, deployed
 from .usage import Usage, UsageMeter
 
 SAMPLE_INTERVAL_S = 1
-RECORDS_EXPIRE_S = 600
 # Metrics cost the nodes more than /proc does, so a run reads them only once idempotency records expire.
 RECORDS_EVERY_SAMPLES = 15
 SET_UP_TIMEOUT_S = 1800
@@ -119,7 +119,7 @@ def run_sale(program: str, sale: Sale, *, is_probe: bool = False, attach: str | 
                     for _ in steps.until("ended", sale.seconds + PATIENCE_S):
                         samples.append(meter.read())
                         at_s = samples[-1].at_s - samples[0].at_s
-                        if at_s >= RECORDS_EXPIRE_S and len(samples) % RECORDS_EVERY_SAMPLES == 0:
+                        if at_s >= IDEMPOTENCY_LIFETIME_S and len(samples) % RECORDS_EVERY_SAMPLES == 0:
                             [count] = grid.metrics("grid_remembered_commands")
                             records.append((at_s, count / len(grid.nodes)))
                     samples.append(meter.read())

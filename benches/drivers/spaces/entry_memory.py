@@ -14,7 +14,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from urllib.request import ProxyHandler, build_opener
 
-from grid_servers import Grid, running_grid
+from grid_servers import IDEMPOTENCY_LIFETIME_S, Grid, running_grid
 from redis_servers import running_redis
 from resp import ask
 from results import say
@@ -22,7 +22,6 @@ from tables import table
 
 CONTROL_KEYS = 1000
 LOAD_S_MAX = 1800
-IDEMPOTENCY_LIFETIME_S = 600
 # Memory is at rest when it has fallen by less than 1 % in this time.
 REST_S = 4
 
