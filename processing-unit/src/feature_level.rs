@@ -62,6 +62,8 @@ pub const LEVEL_OPERATORS: u16 = 27;
 pub const LEVEL_LARGE_UNITS: u16 = 28;
 /// Spaces store entries without a module.
 pub const LEVEL_SPACES: u16 = 29;
+/// When the provider's share of an order is reversed outside the grid, the wallet's share is refunded too.
+pub const LEVEL_SPLIT_PAYMENT_REVERSAL: u16 = 30;
 
 /// The newest level that this build knows.
-pub const LEVEL_NEWEST: u16 = LEVEL_SPACES;
+pub const LEVEL_NEWEST: u16 = LEVEL_SPLIT_PAYMENT_REVERSAL;

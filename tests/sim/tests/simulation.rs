@@ -36,6 +36,9 @@ fn seeds_that_once_failed_pass() {
     // A node's disk fills just before it gets a new replica.
     let (passed, text) = simulate(&["run", "--seed", "205"]);
     assert!(passed, "{text}");
+    // The card's share of an order is refunded at the provider, and a wallet paid the rest.
+    let (passed, text) = simulate(&["run", "--seed", "101"]);
+    assert!(passed, "{text}");
     // The first eight proposals of a receipt are not committed.
     let (passed, text) = simulate(&["run", "--seed", "102"]);
     assert!(passed, "{text}");

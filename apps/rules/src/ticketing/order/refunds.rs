@@ -18,7 +18,7 @@ use super::holders::notify_of_end;
 use super::messages::{Done, Rejection, SettleRefund};
 use super::model::{Dispute, Order, Refund, RefundDetail, RefundStage};
 use super::space::{OrderSpace, check_capacity, invalid, tracks_payments};
-use crate::feature_level::LEVEL_ACCESS_CONTROL;
+use crate::feature_level::{LEVEL_ACCESS_CONTROL, LEVEL_SPLIT_PAYMENT_REVERSAL};
 use crate::ids::{EventId, HoldId};
 use crate::messages::Context;
 use crate::money::Money;
@@ -307,6 +307,9 @@ impl OrderSpace {
         if after == order {
             return;
         }
+        if after.refunded_minor() > order.refunded_minor() {
+            self.refund_wallet_share(context, &mut after);
+        }
         let mut disputes = after.disputes.iter();
         let is_lost = disputes.any(|dispute| dispute.state == DisputeState::Lost);
         // A refund issued at the provider may be a goodwill gesture, so it only blocks check-in, and the host decides.
@@ -318,6 +321,18 @@ impl OrderSpace {
             return;
         }
         self.store(context, number, &after);
+    }
+
+    /// Refunds the wallet's share of an order once nothing is left at the provider, unless that share covers the valid tickets.
+    /// The order is then unpaid. Otherwise a buyer could pay one cent from the wallet, charge the rest back, and keep the tickets.
+    fn refund_wallet_share(&mut self, context: Context, order: &mut Order) {
+        if context.feature_level() < LEVEL_SPLIT_PAYMENT_REVERSAL {
+            return;
+        }
+        let rest = order.total.minor - order.refunded_minor();
+        if rest > 0 && left_at_provider(order) == 0 && order.is_underpaid() {
+            self.refund_amount(context, order, (order.total.with(rest), Vec::new()), true);
+        }
     }
 
     fn apply_reported_refund(
@@ -500,7 +515,11 @@ impl Order {
             (RefundStage::Sent, _) | (_, Some(RefundDetail::WithBank)) => false,
             (RefundStage::UnderWay, _) => newest.millis_since(refund.since.0) > LATE_MS,
         };
-        let is_underpaid = self.refundable() > self.total.minor - self.refunded_minor();
-        self.is_disputed() || self.refunds.iter().any(is_stuck) || is_underpaid
+        self.is_disputed() || self.refunds.iter().any(is_stuck) || self.is_underpaid()
+    }
+
+    /// Whether the valid tickets cost more than the unrefunded part of the payment.
+    fn is_underpaid(&self) -> bool {
+        self.refundable() > self.total.minor - self.refunded_minor()
     }
 }

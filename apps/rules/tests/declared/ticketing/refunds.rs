@@ -9,7 +9,9 @@ use app_rules::ticketing::order::{
     PAYMENT_GRACE_MS, RefreshOrder, RefundDetail, RefundStage, RetryRefunds, ReturnTickets,
     SetPayments, SettleRefund, Stage, TransferTicket,
 };
-use app_rules::{HoldId, LEVEL_ACCESS_CONTROL, LEVEL_ORDERS, LEVEL_PAYMENT_TRACKING, UserId};
+use app_rules::{
+    HoldId, LEVEL_ACCESS_CONTROL, LEVEL_ORDERS, LEVEL_PAYMENT_TRACKING, LEVEL_SPACES, UserId,
+};
 use grid_core::Timestamp;
 
 use crate::test_grid::{TestGrid, money, user};
@@ -17,6 +19,7 @@ use crate::ticketing::orders::{
     EVENT, HOLD_MS, PRICE, buy, check_out, checkout_opened, current_order, grid_with_seats,
     grid_with_seats_at_level, hold, host, payment_jobs, rejection_of, return_tickets,
 };
+use crate::ticketing::theatre::Theatre;
 
 const DAY_MS: u64 = 24 * 3_600_000;
 
@@ -503,6 +506,109 @@ fn a_disputed_payment_blocks_check_in_until_the_bank_has_decided() {
         assert_eq!(refunded_minor(&mut grid, &order), money);
         assert_eq!(payment_jobs(&mut grid), []);
     }
+}
+
+/// Buys two seats: `by_card` at the provider, and the rest with the wallet's whole balance.
+fn buy_with_wallet_and_card(grid: &mut TestGrid, by_card: i64) -> Order {
+    let (buyer, from_wallet) = (user(1), 2 * PRICE - by_card);
+    grid.pay_in(buyer, from_wallet);
+    let hold_id = hold(grid, buyer, &[1, 2]).expect("free");
+    let checkout = Checkout {
+        event_id: EVENT,
+        hold_id,
+        with: Vec::new(),
+        from_wallet: Some(money(from_wallet)),
+    };
+    execute(grid, buyer, checkout);
+    grid.deliver_all();
+    grid.finish_job_of(EVENT.0, &checkout_opened());
+    grid.finish_job_of(EVENT.0, &TaskResult::Paid);
+    let order = current_order(grid, hold_id);
+    assert_eq!((order.stage, balance(grid, &order)), (Stage::Paid, 0));
+    order
+}
+
+fn balance(grid: &mut TestGrid, order: &Order) -> i64 {
+    grid.deliver_all();
+    grid.check();
+    grid.available(order.buyer, "EUR")
+}
+
+#[test]
+fn a_full_refund_at_the_provider_refunds_the_wallets_share_once_and_blocks_check_in() {
+    let mut grid = grid_with_seats(2);
+    let by_card = 2 * PRICE - 1;
+    let order = buy_with_wallet_and_card(&mut grid, by_card);
+    let part = provider_refund(by_card - 1, ProviderRefundState::Sent);
+    review(&mut grid, &order, &part);
+    assert_eq!(balance(&mut grid, &order), 0);
+    assert_eq!(scan(&mut grid, &order.tickets[0]), Ok(()));
+
+    let all = provider_refund(by_card, ProviderRefundState::Sent);
+    for _ in 0..2 {
+        review(&mut grid, &order, &all);
+        assert_eq!(balance(&mut grid, &order), 1);
+    }
+    let at_door = scan(&mut grid, &order.tickets[1]);
+    assert_eq!(at_door, Err(order::Rejection::TicketEnded {}));
+    return_tickets(&mut grid, host(), &order).expect("the host is authorised");
+    assert_eq!(balance(&mut grid, &order), 1);
+    assert_eq!(payment_jobs(&mut grid), []);
+}
+
+#[test]
+fn a_chargeback_refunds_the_wallets_share_and_frees_the_seats() {
+    for (end, tickets, refund) in [(DisputeState::Won, 2, 0), (DisputeState::Lost, 0, PRICE)] {
+        let mut grid = grid_with_seats(2);
+        let order = buy_with_wallet_and_card(&mut grid, PRICE);
+        review(&mut grid, &order, &disputed(DisputeState::Open));
+        assert_eq!(balance(&mut grid, &order), 0);
+        review(&mut grid, &order, &disputed(end));
+        assert_eq!(balance(&mut grid, &order), refund);
+        let now = current_order(&mut grid, order.order_id);
+        assert_eq!(now.tickets.len(), tickets);
+        assert_eq!(hold(&mut grid, user(2), &[1, 2]).is_ok(), tickets == 0);
+    }
+}
+
+#[test]
+fn a_ticket_stays_valid_if_only_the_refund_of_another_is_made_at_the_provider() {
+    let mut grid = grid_with_seats(2);
+    let order = buy_with_wallet_and_card(&mut grid, PRICE);
+    let command = ReturnTickets {
+        event_id: EVENT,
+        order_id: order.order_id,
+        tickets: Some(vec![order.tickets[0].ticket_id]),
+        to_wallet: false,
+    };
+    execute(&mut grid, host(), command);
+    finish_job(&mut grid, is_refund, &TaskResult::Declined);
+    let reversals = provider_refund(PRICE, ProviderRefundState::Sent);
+    finish_job(&mut grid, is_review, &TaskResult::Reviewed(reversals));
+    assert_eq!(balance(&mut grid, &order), 0);
+    assert_eq!(scan(&mut grid, &order.tickets[1]), Ok(()));
+}
+
+#[test]
+fn a_chargeback_after_a_return_does_not_refund_the_return_fee_from_the_wallets_share() {
+    let mut theatre = Theatre(grid_with_seats(2));
+    theatre.set_policy(&[(0, 25)]);
+    let grid = &mut theatre.0;
+    let order = buy_with_wallet_and_card(grid, PRICE);
+    return_tickets(grid, order.buyer, &order).expect("the policy allows it");
+    finish_job(grid, is_refund, &TaskResult::Paid);
+    review(grid, &order, &disputed(DisputeState::Lost));
+    assert_eq!(balance(grid, &order), 0);
+}
+
+#[test]
+fn at_an_older_feature_level_the_host_takes_back_the_tickets_of_a_reversed_split_payment() {
+    let mut grid = grid_with_seats_at_level(LEVEL_SPACES, 2);
+    let order = buy_with_wallet_and_card(&mut grid, PRICE);
+    review(&mut grid, &order, &disputed(DisputeState::Lost));
+    assert_eq!(balance(&mut grid, &order), 0);
+    return_tickets(&mut grid, host(), &order).expect("the tickets are still valid");
+    assert_eq!(balance(&mut grid, &order), PRICE);
 }
 
 #[test]
