@@ -368,10 +368,7 @@ impl IdempotencyRecords {
     /// Like [`Self::expire`], and also evicts the oldest records while the replies exceed `reply_bytes_max`.
     pub(crate) fn expire_within(&mut self, now: Timestamp, reply_bytes_max: usize) {
         while let Some(chunk) = self.chunks.front() {
-            let is_expired = chunk
-                .records
-                .last()
-                .is_some_and(|last| now.millis_since(last.at) > LIFETIME_MS);
+            let is_expired = self.next_expiry().is_some_and(|expiry| now >= expiry);
             let is_over_limit = self.len > RECORDS_MAX || self.reply_bytes > reply_bytes_max;
             if !(chunk.is_full() && (is_expired || is_over_limit)) {
                 return;

@@ -147,7 +147,7 @@ impl ReplicaState {
         memory: Arc<Memory>,
         feed_bytes_max: usize,
     ) -> Self {
-        let index = state.applied_index();
+        let (index, work) = (state.applied_index(), LeaderWork::of(&*state));
         let ring = Ring::at(index, feed_bytes_max);
         let mut trail = HashTrail::default();
         trail.restart(index, state.hash());
@@ -165,9 +165,9 @@ impl ReplicaState {
             compared_index: AtomicU64::new(0),
             apply_seconds: metrics::histogram!("grid_apply_seconds"),
             applied: watch::Sender::new(index),
-            deadline: watch::Sender::new(LeaderWork::of(&*state).deadline),
-            messages_sent: watch::Sender::new(state.post().messages().sent()),
-            jobs_opened: watch::Sender::new(state.post().outbox().opened()),
+            deadline: watch::Sender::new(work.deadline),
+            messages_sent: watch::Sender::new(work.messages_sent),
+            jobs_opened: watch::Sender::new(work.jobs_opened),
             state: RwLock::new(DeferredDrop::new(state)),
             ring: Mutex::new(DeferredDrop::new(ring)),
             fault: Mutex::new(None),
@@ -502,14 +502,14 @@ impl Ring {
         (batches, upto)
     }
 
+    /// An entry without changes also drops old batches, so that ticks free the ring of a partition whose rush is over.
     fn push(&mut self, batch: Arc<dyn Batch>, bytes: usize) {
         self.upto = batch.index();
-        if batch.count() == 0 {
-            return;
-        }
         let (now, old_bytes_max) = (batch.at(), self.bytes_max / FEED_OLD_SHARE);
-        self.bytes += bytes;
-        self.batches.push_back((batch, bytes));
+        if batch.count() > 0 {
+            self.bytes += bytes;
+            self.batches.push_back((batch, bytes));
+        }
         while self.batches.len() > 1
             && let Some((oldest, bytes)) = self.batches.front()
         {
@@ -575,17 +575,20 @@ mod tests {
         assert_eq!(apply(due(late), 0..0), (2, None));
     }
 
+    fn batch(index: u64, at_ms: u64, changes: usize) -> Arc<dyn Batch> {
+        Arc::new(ChangeBatch {
+            index,
+            at: Timestamp::from_millis(at_ms),
+            hash: StateHash::default(),
+            changes: vec![(); changes],
+        })
+    }
+
     #[test]
     fn a_burst_is_dropped_once_it_is_old_and_a_quiet_partition_keeps_old_changes() {
         let mut ring = Ring::at(0, 100 * FEED_OLD_SHARE);
         let mut push = |index, at_ms| {
-            let batch = ChangeBatch {
-                index,
-                at: Timestamp::from_millis(at_ms),
-                hash: StateHash::default(),
-                changes: vec![()],
-            };
-            ring.push(Arc::new(batch), 10);
+            ring.push(batch(index, at_ms, 1), 10);
             ring.floor
         };
         assert_eq!((1..=99).map(|index| push(index, 0)).max(), Some(0));
@@ -596,16 +599,22 @@ mod tests {
     }
 
     #[test]
+    fn an_entry_without_changes_drops_an_old_burst() {
+        let mut ring = Ring::at(0, 100 * FEED_OLD_SHARE);
+        for index in 1..=99 {
+            ring.push(batch(index, 0, 1), 10);
+        }
+        ring.push(batch(100, FEED_FRESH_MS, 0), 10);
+        assert_eq!((ring.floor, ring.bytes), (0, 990));
+        ring.push(batch(101, FEED_FRESH_MS + 1, 0), 10);
+        assert_eq!((ring.floor, ring.upto, ring.bytes), (98, 101, 10));
+    }
+
+    #[test]
     fn one_read_ends_with_the_batch_that_makes_it_long_enough() {
         let mut ring = Ring::at(0, usize::MAX);
         for index in 1..=5 {
-            let batch = ChangeBatch {
-                index,
-                at: Timestamp::from_millis(0),
-                hash: StateHash::default(),
-                changes: vec![(); FEED_CHANGES_MAX / 2],
-            };
-            ring.push(Arc::new(batch), 1);
+            ring.push(batch(index, 0, FEED_CHANGES_MAX / 2), 1);
         }
         ring.upto = 9;
         let read = |after| {
