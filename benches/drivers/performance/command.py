@@ -39,7 +39,7 @@ def command_line() -> argparse.ArgumentParser:
     add("--again", action="store_true", help="measure the parts again although they have results")
     add("--no-page", action="store_true", help="leave the page as it is")
     add("--attach", metavar="COMMAND", help="`run` starts it after the warm-up, with $NODES, $POSTMASTER and $DATA")
-    add("--minutes", type=float, default=14, metavar="N", help="of `confirm` [%(default)s]")
+    add("--minutes", type=float, default=14, metavar="N", help="of `confirm` and `confirm-open` [%(default)s]")
     for name, default, text in (
         ("pairs", 5, f"runs of each side; the last three parts make at most {PEER_ROUNDS_MAX}"),
         ("seconds", None, "of each run in a pair [2 to 60, by part]"),
@@ -49,6 +49,7 @@ def command_line() -> argparse.ArgumentParser:
         ("open-guess", 13_000, "the first rate of `search-open` and `search-open-before`"),
         ("rate", None, "of `run` [saturated]; of `confirm` and `sustained` [from the search]"),
         ("before-rate", None, "the baseline's rate in `sustained` [from its search]"),
+        ("open-rate", None, "of `confirm-open` [from its search]"),
         ("moderate-rate", MODERATE.rate, "of `one-sale` and `hundred-sales`"),
         ("buyers", 20_000, "of `crowd`"),
     ):

@@ -122,6 +122,10 @@ def confirm(part: Any) -> list[str]:
     return [confirmation_text(run), scenario(Sale(**part["settings"][OURS])), picture, memory_text(run)]
 
 
+def confirm_open(part: Any) -> list[str]:
+    return [confirmation_text(part["runs"][OURS][0]), scenario(Sale(**part["settings"][OURS]))]
+
+
 def crowd(part: Any) -> list[str]:
     [run] = part["runs"][OURS]
     steps = {"connect": "the connection", "hold": "the hold", "page": "the payment page", "tickets": "the tickets"}
@@ -181,6 +185,7 @@ def units(part: Any) -> list[str]:
 SECTIONS: dict[str, Callable[[Any], list[str]]] = {
     **{name: partial(search, side) for names in (SEARCHES, OPEN_SEARCHES) for side, name in names.items()},
     "confirm": confirm,
+    "confirm-open": confirm_open,
     **dict.fromkeys(("sustained", "one-sale", "hundred-sales", "security"), sales),
     "crowd": crowd,
     "saturated": partial(saturated, OURS),

@@ -111,9 +111,10 @@ def sustained(options: Namespace) -> None:
     sales_in_pairs(options, sales, options.pairs)
 
 
-def confirm(options: Namespace) -> None:
-    rate, seconds = options.rate or search(OURS, options), math.ceil(60 * options.minutes)
-    sales_in_pairs(options, {OURS: configured(Sale(), options, rate=rate, seconds=seconds, database=True)}, 1)
+def confirm(options: Namespace, *, stays_open: bool = False) -> None:
+    rate = (options.open_rate if stays_open else options.rate) or search(OURS, options, stays_open=stays_open)
+    sale = configured(Sale(), options, rate=rate, seconds=math.ceil(60 * options.minutes), database=True)
+    sales_in_pairs(options, {OURS: replace(sale, purchases=0) if stays_open else sale}, 1)
 
 
 def moderate(events: int, options: Namespace) -> None:
@@ -232,6 +233,7 @@ PARTS = {
         "probe the baseline on open connections", partial(search, BEFORE, stays_open=True), (BEFORE,)
     ),
     "search-open": Part("probe this build on open connections", partial(search, OURS, stays_open=True)),
+    "confirm-open": Part("hold that rate for --minutes", partial(confirm, stays_open=True)),
     "one-sale": Part("costs and latency at a moderate rate", partial(moderate, 1), (BEFORE,)),
     "hundred-sales": Part("the same in a hundred on-sales", partial(moderate, 100), (BEFORE,)),
     "security": Part("tokens and TLS against neither, on open connections", security),
