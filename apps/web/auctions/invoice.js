@@ -77,7 +77,7 @@ function showPaying({ invoice, payment, deposit, bank }, own) {
   sayOnce(at("pay-stand"), kind, text);
   show(at("pay-until"), payment !== "promised");
   show(at("pay-ways"), payment !== "promised");
-  at("pay-deposit").textContent = deposit ? t("Apply my deposit of {money}", { money: money(deposit) }) : "";
+  at("pay-deposit").textContent = deposit ? t("Apply my deposit of {money}", { money: money(deposit) }) : t("Apply the deposit");
   show(at("pay-deposit-part"), Boolean(deposit) && payment !== "promised");
   show(at("pay-transfer"), Boolean(bank) && payment !== "promised");
   showWallet(invoice, own);
