@@ -63,7 +63,7 @@ fn a_lost_disk_taken_for_the_old_one_is_found() {
 /// A node that once was the only voter reads that membership in the log it receives, and elects itself.
 #[test]
 fn a_vote_before_the_log_is_complete_is_found() {
-    find("early-voter", 15);
+    find("early-voter", 5);
 }
 
 #[test]
