@@ -128,6 +128,10 @@ impl Order {
         own.map(|refund| refund.money.minor).sum()
     }
 
+    pub(super) fn unrefunded_minor(&self) -> i64 {
+        self.total.minor - self.refunded_minor()
+    }
+
     /// The buyer's view of the order.
     #[must_use]
     pub fn buyer_view(&self) -> Self {

@@ -58,7 +58,7 @@ fn deduct(order: &mut Order, command: &RefundOrder) -> Result<(), Rejection> {
     if !named.unwrap_or_default().iter().all(is_known) {
         return Err(Rejection::TicketEnded {});
     }
-    let unrefunded = order.total.minor - order.refunded_minor();
+    let unrefunded = order.unrefunded_minor();
     let retained = match named {
         Some(_) => 0,
         None => (unrefunded - order.refundable()).max(0),

@@ -82,7 +82,7 @@ impl OrderSpace {
         let until = box_office.starts_at(event_id)?.into();
         let percent = 100;
         let in_full = [Deadline { until, percent }];
-        let unrefunded = (order.total.minor - order.refunded_minor()).max(0);
+        let unrefunded = order.unrefunded_minor().max(0);
         let view = |ticket: &OrderTicket| {
             let admission = self.admission(event_id, ticket.ticket_id);
             let deadlines = match ticket.moved_from.is_some() || self.is_cancelled(event_id) {

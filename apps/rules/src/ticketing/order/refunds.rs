@@ -329,7 +329,7 @@ impl OrderSpace {
         if context.feature_level() < LEVEL_SPLIT_PAYMENT_REVERSAL {
             return;
         }
-        let rest = order.total.minor - order.refunded_minor();
+        let rest = order.unrefunded_minor();
         if rest > 0 && left_at_provider(order) == 0 && order.is_underpaid() {
             self.refund_amount(context, order, (order.total.with(rest), Vec::new()), true);
         }
@@ -473,7 +473,7 @@ fn record_external_refund(
     (minor, stage, detail): (i64, RefundStage, RefundDetail),
     reference: &str,
 ) {
-    let minor = minor.min(order.total.minor - order.refunded_minor());
+    let minor = minor.min(order.unrefunded_minor());
     if minor <= 0 {
         return;
     }
@@ -520,6 +520,6 @@ impl Order {
 
     /// Whether the valid tickets cost more than the unrefunded part of the payment.
     fn is_underpaid(&self) -> bool {
-        self.refundable() > self.total.minor - self.refunded_minor()
+        self.refundable() > self.unrefunded_minor()
     }
 }

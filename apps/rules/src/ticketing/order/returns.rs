@@ -176,7 +176,7 @@ impl OrderSpace {
         let mut money = order.total.with(tickets.iter().map(share).sum());
         if is_tracked {
             // A part may have been refunded at the provider.
-            let left = order.total.minor - order.refunded_minor();
+            let left = order.unrefunded_minor();
             money = money.with(money.minor.min(left).max(0));
         }
         let seats: Vec<String> = tickets.iter().map(|ticket| ticket.seat.clone()).collect();
