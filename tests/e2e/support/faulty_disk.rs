@@ -35,42 +35,7 @@ impl Drop for SmallDisk {
     }
 }
 
-/// A preload library that delays and fails syncs. A control file holds the delay in milliseconds and the error number.
-const FAULTY_SYNC: &str = r#"
-#define _GNU_SOURCE
-#include <dlfcn.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <time.h>
-#include <unistd.h>
-
-static int fault(void) {
-    const char *path = getenv("FAULTY_DISK");
-    char text[64] = {0};
-    int wait_ms = 0, error = 0;
-    if (!path) return 0;
-    int file = open(path, O_RDONLY | O_CLOEXEC);
-    if (file < 0) return 0;
-    ssize_t length = read(file, text, sizeof text - 1);
-    close(file);
-    if (length <= 0 || sscanf(text, "%d %d", &wait_ms, &error) != 2) return 0;
-    struct timespec wait = {wait_ms / 1000, (wait_ms % 1000) * 1000000L};
-    nanosleep(&wait, NULL);
-    return error;
-}
-
-static int sync_with(const char *name, int file) {
-    int error = fault();
-    if (error) { errno = error; return -1; }
-    int (*real)(int) = (int (*)(int))dlsym(RTLD_NEXT, name);
-    return real(file);
-}
-
-int fsync(int file) { return sync_with("fsync", file); }
-int fdatasync(int file) { return sync_with("fdatasync", file); }
-"#;
+const FAULTY_SYNC: &str = include_str!("faulty_disk.c");
 
 /// Injects delays and failures into the nodes' syncs.
 pub(crate) struct FaultySync {
