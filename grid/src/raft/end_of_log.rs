@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use grid_core::codec;
-use openraft::raft::{VoteRequest, VoteResponse};
+use openraft::raft::VoteResponse;
 
-use super::network::{RaftEnvelope, RaftRequest, SERVICE_RAFT};
-use super::types::{LeaderTerm, LogId, TypeConfig, Vote};
+use super::network::SERVICE_RAFT;
+use super::types::{LogId, TypeConfig, Vote};
+use super::wire::{self, RaftRequest};
 use crate::node_id::NodeId;
 use crate::transport::{Lane, Transport};
 
@@ -21,19 +22,18 @@ pub(crate) async fn fetch_end_of_log(
     // A pre-vote response contains the voter's last log ID, and a pre-vote changes no state. This holds for all versions. The
     // request claims a log longer than any real one, because a candidate with a shorter log may get no response. Its term is
     // below every leader's, so no voter grants it.
-    let beyond = LogId {
-        leader_id: LeaderTerm::new(u64::MAX),
-        index: u64::MAX,
-    };
-    let request = VoteRequest::<TypeConfig>::new(Vote::new(0, own), Some(beyond));
-    let envelope = RaftEnvelope {
-        group,
-        request: RaftRequest::PreVote(request),
-    };
-    let payload = codec::encode(&envelope).ok()?;
+    let request = RaftRequest::PreVote(wire::VoteRequest {
+        vote: Vote::new(0, own).into(),
+        last: Some(wire::LogId {
+            term: u64::MAX,
+            index: u64::MAX,
+        }),
+        is_transfer: false,
+    });
+    let payload = codec::encode(&(group, request)).ok()?;
     let reply = transport
         .request(peer, Lane::Control, SERVICE_RAFT, payload.into(), wait)
         .await;
-    let response: VoteResponse<TypeConfig> = codec::decode(&reply.ok()?).ok()?;
-    response.last_log_id
+    let reply: wire::VoteReply = codec::decode(&reply.ok()?).ok()?;
+    VoteResponse::<TypeConfig>::from(reply).last_log_id
 }

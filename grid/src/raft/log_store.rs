@@ -16,6 +16,7 @@ use tokio::sync::oneshot;
 
 use super::purge_delay::PurgeDelay;
 use super::types::{Entry, EntryBytes, LeaderTerm, LogId, TypeConfig, Vote};
+use super::wire;
 use crate::platform::monotonic_now;
 use crate::replica::halt::HaltFile;
 use crate::wal::{DurableCallback, RecoveredGroup, Wal, WalEntry};
@@ -68,19 +69,12 @@ impl LogStore {
     ) -> Result<Self, io::Error> {
         let mut metadata = LogMetadata::default();
         if let Some(recovered) = recovered {
-            let vote = recovered.vote.as_deref().map(codec::decode).transpose();
-            metadata.vote = vote.map_err(invalid)?;
-            let committed = recovered
-                .committed
-                .as_deref()
-                .map(codec::decode)
-                .transpose();
-            metadata.committed = committed.map_err(invalid)?;
+            metadata.vote = decoded::<wire::Vote, _>(recovered.vote.as_deref())?;
+            metadata.committed = decoded::<wire::LogId, _>(recovered.committed.as_deref())?;
             if let Some((index, meta)) = &recovered.purged {
                 metadata.purged = Some(log_id(*index, meta)?);
             }
-            let floor = recovered.floor.as_deref().map(codec::decode).transpose();
-            metadata.floor = floor.map_err(invalid)?;
+            metadata.floor = decoded::<wire::LogId, _>(recovered.floor.as_deref())?;
         }
         // The commit marker is flushed with the next WAL write. It may reach the disk before the entries that it covers, if other
         // replicas synced those first. After a power cut it can therefore point beyond the end of the log. Such a marker is
@@ -197,8 +191,8 @@ impl LogStore {
     async fn forget(&self, floor: Option<LogId>) -> io::Result<RecoveredGroup> {
         let vote = self.metadata.lock().vote;
         let remains = RecoveredGroup {
-            vote: encoded(vote.as_ref())?,
-            floor: encoded(floor.as_ref())?,
+            vote: encoded(vote.map(wire::Vote::from).as_ref())?,
+            floor: encoded(floor.map(wire::LogId::from).as_ref())?,
             ..RecoveredGroup::default()
         };
         let (done, receiver) = completion();
@@ -313,6 +307,13 @@ fn encoded<T: serde::Serialize>(value: Option<&T>) -> io::Result<Option<Bytes>> 
     Ok(encoded.map(Bytes::from))
 }
 
+fn decoded<W: serde::de::DeserializeOwned, T: From<W>>(
+    bytes: Option<&[u8]>,
+) -> io::Result<Option<T>> {
+    let stored = bytes.map(codec::decode::<W>).transpose().map_err(invalid)?;
+    Ok(stored.map(T::from))
+}
+
 fn log_id(index: u64, meta: &[u8]) -> io::Result<LogId> {
     let term = meta.get(..8).and_then(|bytes| bytes.try_into().ok());
     let term = term.ok_or_else(|| invalid("an entry's term is missing"))?;
@@ -335,7 +336,9 @@ fn to_wal(entry: Entry) -> io::Result<WalEntry> {
         EntryPayload::Normal(bytes) => (KIND_NORMAL, bytes.0),
         EntryPayload::Membership(membership) => (
             KIND_MEMBERSHIP,
-            codec::encode(&membership).map_err(invalid)?.into(),
+            codec::encode(&wire::Members::from(&membership))
+                .map_err(invalid)?
+                .into(),
         ),
     };
     Ok(WalEntry {
@@ -351,7 +354,8 @@ fn from_wal(entry: WalEntry) -> io::Result<Entry> {
         Some(&KIND_BLANK) => EntryPayload::Blank,
         Some(&KIND_NORMAL) => EntryPayload::Normal(EntryBytes(entry.payload)),
         Some(&KIND_MEMBERSHIP) => {
-            EntryPayload::Membership(codec::decode(&entry.payload).map_err(invalid)?)
+            let members: wire::Members = codec::decode(&entry.payload).map_err(invalid)?;
+            EntryPayload::Membership(members.into())
         }
         _ => return Err(invalid("an entry's kind is unknown")),
     };
@@ -418,7 +422,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
-        let bytes = codec::encode(vote).map_err(invalid)?;
+        let bytes = codec::encode(&wire::Vote::from(*vote)).map_err(invalid)?;
         let (done, receiver) = completion();
         self.wal.save_vote(self.group, bytes.into(), done);
         completed(receiver).await?;
@@ -428,7 +432,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), io::Error> {
         if let Some(committed) = committed {
-            let bytes = codec::encode(&committed).map_err(invalid)?;
+            let bytes = codec::encode(&wire::LogId::from(committed)).map_err(invalid)?;
             self.wal.save_committed(self.group, bytes.into());
             self.metadata.lock().committed = Some(committed);
         }

@@ -35,6 +35,7 @@ mod server;
 mod snapshot_receiver;
 mod state_machine;
 mod types;
+mod wire;
 
 pub(crate) use end_of_log::fetch_end_of_log;
 pub(crate) use group::{Group, GroupOptions};
@@ -43,6 +44,7 @@ pub(crate) use group_store::GroupStore;
 pub(crate) use linearizable::ReadRejection;
 pub(crate) use log_store::LogStore;
 pub(crate) use membership::{MembershipChange, MembershipError};
-pub(crate) use network::{SERVICE_APPEND_STREAM, SERVICE_RAFT, SERVICE_SNAPSHOT, SnapshotHeader};
+pub(crate) use network::{SERVICE_APPEND_STREAM, SERVICE_RAFT, SERVICE_SNAPSHOT};
 pub(crate) use server::decode_envelope;
 pub(crate) use types::{LogId, ProposalError, SnapshotPosition};
+pub(crate) use wire::SnapshotHeader;

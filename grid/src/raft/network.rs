@@ -27,8 +27,8 @@ use openraft::raft::{
 };
 use openraft::storage::Snapshot;
 use parking_lot::Mutex;
+use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 #[cfg(not(feature = "sim"))]
 use tokio::io::AsyncReadExt;
 use tokio::sync::Semaphore;
@@ -36,7 +36,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::acknowledgements::Acknowledgements;
 use super::pacing::{FollowerProgress, PacedAppends};
-use super::types::{AppendResult, SnapshotMeta, TypeConfig, Vote};
+use super::types::{AppendResult, SnapshotMeta, SnapshotPosition, TypeConfig, Vote};
+use super::wire::{self, RaftRequest, SnapshotHeader};
 use crate::cluster::disks::DiskApprovals;
 use crate::platform::{self, AsyncFile, Utilisation, monotonic_now};
 use crate::snapshot::SnapshotFile;
@@ -58,37 +59,6 @@ const SNAPSHOT_CHUNKS_IN_FLIGHT_MAX: usize = 8;
 pub(super) const SNAPSHOT_STALL: Duration = Duration::from_secs(10);
 /// The minimum timeout of an append, because a peer under load may be slow to sync.
 const APPEND_TIMEOUT_MIN: Duration = Duration::from_millis(2_000);
-
-/// A Raft request, addressed to a group's replica on another node.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct RaftEnvelope {
-    pub(crate) group: u32,
-    pub(crate) request: RaftRequest,
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(bound = "")]
-pub(crate) enum RaftRequest {
-    Append(AppendEntriesRequest<TypeConfig>),
-    Vote(VoteRequest<TypeConfig>),
-    PreVote(VoteRequest<TypeConfig>),
-    TransferLeader(TransferLeaderRequest<TypeConfig>),
-}
-
-impl RaftRequest {
-    pub(crate) fn is_leadership_transfer(&self) -> bool {
-        matches!(self, Self::TransferLeader(_))
-    }
-}
-
-/// The first message of a snapshot stream.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct SnapshotHeader {
-    pub(crate) group: u32,
-    pub(crate) vote: Vote,
-    pub(crate) meta: SnapshotMeta,
-    pub(crate) bytes: u64,
-}
 
 /// Creates a group's RPC clients, one per peer and purpose.
 #[derive(Clone)]
@@ -175,10 +145,7 @@ impl Peer {
         request: RaftRequest,
         timeout: Duration,
     ) -> Result<T, RPCError<TypeConfig>> {
-        let payload = encoded(&RaftEnvelope {
-            group: self.network.group,
-            request,
-        })?;
+        let payload = encoded(&(self.network.group, request))?;
         let reply = self
             .network
             .transport
@@ -209,8 +176,8 @@ impl Peer {
         let bytes = file.metadata().await.map_err(io)?.len();
         let header = SnapshotHeader {
             group: self.network.group,
-            vote,
-            meta,
+            vote: vote.into(),
+            position: SnapshotPosition(meta),
             bytes,
         };
         let (sender, mut receiver) = self
@@ -240,7 +207,7 @@ impl Peer {
             if reply.is_empty() {
                 unacknowledged = unacknowledged.saturating_sub(1);
             } else {
-                return Ok(decoded(&reply)?);
+                return Ok(SnapshotResponse::new(decoded::<wire::Vote>(&reply)?.into()));
             }
         }
     }
@@ -288,7 +255,9 @@ impl AppendReplies {
                     // Replies come in the order of the requests.
                     let answered = self.in_flight.lock().pop_front();
                     self.window.add_permits(1);
-                    let result: Result<AppendResult, _> = codec::decode(&bytes).map_err(|_| None);
+                    let result = codec::decode::<wire::StreamReply>(&bytes)
+                        .map(AppendResult::from)
+                        .map_err(|_| None);
                     if let Some((term, sent)) = answered {
                         let took = platform::since(sent);
                         self.seconds.record(took.as_secs_f64());
@@ -315,8 +284,9 @@ impl RaftNetworkV2<TypeConfig> for Peer {
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
         let (term, sent) = (rpc.vote.leader_id.term, monotonic_now());
-        let pending = self.call(RaftRequest::Append(rpc), option.hard_ttl());
-        let response: AppendEntriesResponse<TypeConfig> = pending.await?;
+        let pending =
+            self.call::<wire::AppendReply>(RaftRequest::Append(rpc.into()), option.hard_ttl());
+        let response: AppendEntriesResponse<TypeConfig> = pending.await?.into();
         if response.is_success() {
             self.network.acknowledged.record(self.target, term, sent);
         }
@@ -377,7 +347,9 @@ impl RaftNetworkV2<TypeConfig> for Peer {
                     permit.forget();
                     let term = request.vote.leader_id.term;
                     in_flight.lock().push_back((term, monotonic_now()));
-                    let Ok(bytes) = encoded(&request) else { return };
+                    let Ok(bytes) = encoded(&wire::Append::from(request)) else {
+                        return;
+                    };
                     if sender.send(bytes).await.is_err() {
                         return;
                     }
@@ -410,7 +382,9 @@ impl RaftNetworkV2<TypeConfig> for Peer {
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
         self.check_voucher()?;
-        self.call(RaftRequest::Vote(rpc), option.hard_ttl()).await
+        let request = RaftRequest::Vote(rpc.into());
+        let reply: wire::VoteReply = self.call(request, option.hard_ttl()).await?;
+        Ok(reply.into())
     }
 
     async fn pre_vote(
@@ -419,8 +393,9 @@ impl RaftNetworkV2<TypeConfig> for Peer {
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
         self.check_voucher()?;
-        self.call(RaftRequest::PreVote(rpc), option.hard_ttl())
-            .await
+        let request = RaftRequest::PreVote(rpc.into());
+        let reply: wire::VoteReply = self.call(request, option.hard_ttl()).await?;
+        Ok(reply.into())
     }
 
     async fn full_snapshot(
@@ -448,7 +423,9 @@ impl RaftNetworkV2<TypeConfig> for Peer {
         request: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, RPCError<TypeConfig>> {
-        self.call(RaftRequest::TransferLeader(request), option.hard_ttl())
-            .await
+        let request = RaftRequest::TransferLeader(request.into());
+        let reply: Result<(), wire::TransferRejection> =
+            self.call(request, option.hard_ttl()).await?;
+        Ok(reply.map_err(Into::into))
     }
 }

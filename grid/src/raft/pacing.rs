@@ -16,15 +16,13 @@ use std::time::Duration;
 use futures_util::stream::Fuse;
 use futures_util::{Stream, StreamExt};
 use openraft::LogIdOptionExt;
-use openraft::raft::AppendEntriesRequest;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::types::{LogId, TypeConfig};
+use super::types::{Append, LogId};
 
 use crate::platform::BUSY_UTILISATION;
 
 const DELAY_MAX: Duration = Duration::from_millis(20);
-type Append = AppendEntriesRequest<TypeConfig>;
 
 /// The index after the last entry that a follower has acknowledged on one stream.
 #[derive(Default)]

@@ -4,68 +4,63 @@ use std::sync::Arc;
 
 use futures_util::StreamExt;
 use grid_core::codec;
-use openraft::raft::AppendEntriesRequest;
 
 use super::group::Group;
-use super::network::{RaftEnvelope, RaftRequest};
+use super::types::Append;
 #[cfg(feature = "planted-bugs")]
 use super::types::AppendResult;
-use super::types::TypeConfig;
+use super::wire::{self, RaftRequest};
 use crate::transport::{Replier, StreamReceiver, StreamSender};
 
 /// Decodes a peer's request and the number of the group that it addresses.
 pub(crate) fn decode_envelope(payload: &[u8]) -> Option<(u32, RaftRequest)> {
-    let envelope: RaftEnvelope = codec::decode(payload).ok()?;
-    Some((envelope.group, envelope.request))
+    codec::decode(payload).ok()
 }
 
 impl Group {
     /// Serves a request from another replica of this group.
     pub(crate) async fn serve(&self, request: RaftRequest, reply: Replier) {
-        if matches!(request, RaftRequest::Append(_)) {
-            self.contact.record();
+        // Without a response the replier is dropped, which the peer sees as a failure.
+        if let Some(bytes) = self.respond(request).await {
+            reply.send(bytes.into());
         }
-        let bytes = match request {
-            RaftRequest::Append(request)
-                if !request.entries.is_empty() && !self.log.wait_for_room().await =>
-            {
-                None
+    }
+
+    async fn respond(&self, request: RaftRequest) -> Option<Vec<u8>> {
+        let encoded = match request {
+            RaftRequest::Append(request) => {
+                self.contact.record();
+                let request = Append::from(request);
+                if !request.entries.is_empty() && !self.log.wait_for_room().await {
+                    return None;
+                }
+                let result = self.raft.append_entries(request).await.ok()?;
+                codec::encode(&wire::AppendReply::from(result))
             }
-            RaftRequest::Append(request) => self
-                .raft
-                .append_entries(request)
-                .await
-                .ok()
-                .map(|reply| codec::encode(&reply)),
             // Deny the vote as if this replica still had its dropped entries; see [`LogStore::floor`].
             RaftRequest::Vote(request) | RaftRequest::PreVote(request)
-                if self.log.must_deny_vote(request.last_log_id.as_ref()) =>
+                if self
+                    .log
+                    .must_deny_vote(request.last.map(Into::into).as_ref()) =>
             {
-                None
+                return None;
             }
             RaftRequest::Vote(request) => {
                 self.lease.await_prior_lease_expiry().await;
-                let reply = self.raft.vote(request).await;
-                reply.ok().map(|reply| codec::encode(&reply))
+                let reply = self.raft.vote(request.into()).await.ok()?;
+                codec::encode(&wire::VoteReply::from(reply))
             }
-            RaftRequest::PreVote(request) => self
-                .raft
-                .pre_vote(request)
-                .await
-                .ok()
-                .map(|reply| codec::encode(&reply)),
-            RaftRequest::TransferLeader(_) if !self.accepts_leadership().await => None,
-            RaftRequest::TransferLeader(request) => self
-                .raft
-                .handle_transfer_leader(request)
-                .await
-                .ok()
-                .map(|reply| codec::encode(&reply)),
+            RaftRequest::PreVote(request) => {
+                let reply = self.raft.pre_vote(request.into()).await.ok()?;
+                codec::encode(&wire::VoteReply::from(reply))
+            }
+            RaftRequest::TransferLeader(_) if !self.accepts_leadership().await => return None,
+            RaftRequest::TransferLeader(request) => {
+                let reply = self.raft.handle_transfer_leader(request.into()).await;
+                codec::encode(&reply.ok()?.map_err(wire::TransferRejection::from))
+            }
         };
-        // Without a response the replier is dropped, which the peer sees as a failure.
-        if let Some(Ok(bytes)) = bytes {
-            reply.send(bytes.into());
-        }
+        encoded.ok()
     }
 
     /// Serves a stream of append requests. If the disk is full, the stream ends without accepting the entries. The leader still
@@ -75,7 +70,7 @@ impl Group {
         let requests =
             futures_util::stream::unfold((receiver, log), |(mut receiver, log)| async move {
                 let bytes = receiver.recv().await?.ok()?;
-                let request: AppendEntriesRequest<TypeConfig> = codec::decode(&bytes).ok()?;
+                let request = Append::from(codec::decode::<wire::Append>(&bytes).ok()?);
                 if !request.entries.is_empty() && !log.wait_for_room().await {
                     return None;
                 }
@@ -90,7 +85,7 @@ impl Group {
         let replies = self.raft.stream_append(requests);
         futures_util::pin_mut!(replies);
         while let Some(Ok(result)) = replies.next().await {
-            let Ok(bytes) = codec::encode(&result) else {
+            let Ok(bytes) = codec::encode(&wire::StreamReply::from(result)) else {
                 return;
             };
             if sender.send(bytes.into()).await.is_err() {
@@ -104,7 +99,7 @@ impl Group {
     async fn serve_appends_too_early(
         &self,
         sender: StreamSender,
-        requests: impl futures_util::Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + 'static,
+        requests: impl futures_util::Stream<Item = Append> + Send + 'static,
     ) {
         let (forward, received) = tokio::sync::mpsc::channel(64);
         let received = futures_util::stream::unfold(received, |mut received| async move {
@@ -123,7 +118,7 @@ impl Group {
             if forward.send(request).await.is_err() {
                 return;
             }
-            let Ok(bytes) = codec::encode(&early) else {
+            let Ok(bytes) = codec::encode(&wire::StreamReply::from(early)) else {
                 return;
             };
             if sender.send(bytes.into()).await.is_err() {

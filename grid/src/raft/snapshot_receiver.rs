@@ -10,9 +10,10 @@ use openraft::raft::SnapshotResponse;
 use openraft::storage::Snapshot;
 
 use super::group::Group;
-use super::network::{SNAPSHOT_STALL, SnapshotHeader};
+use super::network::SNAPSHOT_STALL;
 use super::state_machine::check_position;
-use super::types::{SnapshotPosition, TypeConfig};
+use super::types::TypeConfig;
+use super::wire::{self, SnapshotHeader};
 use crate::platform;
 use crate::replica::state::ReplicaState;
 use crate::snapshot::{self, transfer};
@@ -59,7 +60,7 @@ impl Group {
                     .map(platform::DeferredDrop::new),
             );
             snapshot::discard(&file.path);
-            match installed.map(|response| codec::encode(&response)) {
+            match installed.map(|response| codec::encode(&wire::Vote::from(response.vote))) {
                 // If the leader has disconnected, it will retry.
                 Ok(Ok(response)) => return drop(sender.send(Bytes::from(response)).await),
                 Ok(Err(error)) => tracing::error!(%error, "a response cannot be encoded"),
@@ -76,8 +77,8 @@ impl Group {
         replica: &Arc<ReplicaState>,
         header: SnapshotHeader,
     ) -> io::Result<SnapshotResponse<TypeConfig>> {
-        let position = SnapshotPosition(header.meta.clone());
-        if header.meta.last_log_id > self.log.committed() {
+        let position = header.position.clone();
+        if position.0.last_log_id > self.log.committed() {
             let (snapshots, replica) = (self.snapshots.clone(), Arc::clone(replica));
             let decoding = platform::blocking(move || {
                 if header.bytes >= UNLOAD_BYTES_MIN
@@ -94,11 +95,11 @@ impl Group {
             decoding.await.map_err(io::Error::other)??;
         }
         let snapshot = Snapshot {
-            meta: header.meta,
+            meta: header.position.0,
             snapshot: self.snapshots.incoming(),
         };
         self.raft
-            .install_full_snapshot(header.vote, snapshot)
+            .install_full_snapshot(header.vote.into(), snapshot)
             .await
             .map_err(io::Error::other)
     }

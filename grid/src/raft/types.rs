@@ -100,13 +100,15 @@ pub(crate) type LogId = LogIdOf<TypeConfig>;
 pub(crate) type LeaderTerm = CommittedLeaderId<u64>;
 pub(crate) type Vote = openraft::type_config::alias::VoteOf<TypeConfig>;
 pub(crate) type Entry = openraft::type_config::alias::EntryOf<TypeConfig>;
+pub(crate) type Append = openraft::raft::AppendEntriesRequest<TypeConfig>;
+pub(crate) type Members = openraft::Membership<u64, ()>;
 pub(crate) type Membership = openraft::type_config::alias::StoredMembershipOf<TypeConfig>;
 pub(crate) type SnapshotMeta = openraft::type_config::alias::SnapshotMetaOf<TypeConfig>;
 pub(crate) type WriteResult = ClientWriteResult<TypeConfig>;
 pub(crate) type AppendResult = StreamAppendResult<TypeConfig>;
 
 /// A snapshot's Raft metadata: its last log ID and membership.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SnapshotPosition(pub(crate) SnapshotMeta);
 
 impl SnapshotPosition {
@@ -117,7 +119,7 @@ impl SnapshotPosition {
             index,
         };
         let voters: BTreeSet<u64> = voters.iter().copied().collect();
-        let membership = openraft::Membership::new_with_defaults(vec![voters], []);
+        let membership = Members::new_with_defaults(vec![voters], []);
         Self(SnapshotMeta {
             last_log_id: Some(log_id),
             last_membership: Membership::new(Some(log_id), membership),
