@@ -1,7 +1,7 @@
 //! The part of openraft's runtime interface, most of it, that every runtime of this crate delegates to tokio.
 
 /// Defines the `AsyncRuntime` items that delegate unchanged to the [`TokioRuntime`](openraft_rt_tokio::TokioRuntime) in
-/// `self.0`. It omits the items in which the runtimes differ: random numbers, `sleep_until` and blocking work.
+/// `self.0`. It omits the items in which the runtimes differ: random numbers, `timeout_at` and blocking work.
 macro_rules! delegated_to_tokio {
     () => {
         type JoinError = <TokioRuntime as AsyncRuntime>::JoinError;
@@ -35,11 +35,8 @@ macro_rules! delegated_to_tokio {
             TokioRuntime::timeout(duration, future)
         }
 
-        fn timeout_at<R, F: Future<Output = R> + OptionalSend>(
-            deadline: Self::Instant,
-            future: F,
-        ) -> Self::Timeout<R, F> {
-            TokioRuntime::timeout_at(deadline, future)
+        fn sleep_until(deadline: Self::Instant) -> Self::Sleep {
+            TokioRuntime::sleep_until(deadline)
         }
 
         fn is_panic(join_error: &Self::JoinError) -> bool {

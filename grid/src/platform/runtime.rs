@@ -1,8 +1,8 @@
 //! tokio as openraft's runtime, with timer coalescing.
 //!
-//! Every Raft group ticks about thirty times a second, each on its own schedule. An idle node with many groups would therefore
-//! wake up hundreds of times a second for almost no work. Once a process has called [`align_timers`], openraft's sleeps end at
-//! shared, evenly spaced instants: the groups tick together, and their messages to one peer are sent together. This crate's
+//! Every Raft group has its own timers for heartbeats and elections. An idle node with many groups would therefore
+//! wake up hundreds of times a second for almost no work. Once a process has called [`align_timers`], those timers end at
+//! shared, evenly spaced instants: the groups wake together, and their messages to one peer are sent together. This crate's
 //! periodic tasks ([`pause`]) wake at the same instants. Each process has its own origin for these instants, so nodes do not
 //! start elections simultaneously. Everything else is delegated to tokio.
 //!
@@ -20,8 +20,7 @@ use openraft_rt_tokio::{TokioInstant, TokioRuntime};
 use super::delegation::delegated_to_tokio;
 
 /// The spacing of the aligned instants, in eighteenths of the heartbeat interval. A heartbeat is due one interval after the
-/// previous one and is sent at the third instant, after 7/6 of the interval. That matches openraft's own five ticks per
-/// interval, with half as many ticks.
+/// previous one and is sent at the third instant, after 7/6 of the interval.
 const EIGHTEENTHS_OF_A_HEARTBEAT: u32 = 7;
 
 /// Shorter sleeps are not aligned, because they must not be prolonged: openraft sleeps for microseconds to batch completed
@@ -76,7 +75,7 @@ pub(crate) async fn pause(duration: Duration) {
     TokioRuntime::sleep_until(aligned(TokioInstant::now() + duration)).await;
 }
 
-/// openraft's runtime with aligned sleeps; see the module documentation.
+/// openraft's runtime with aligned deadlines; see the module documentation.
 #[derive(Debug)]
 pub(crate) struct GridRuntime(TokioRuntime);
 
@@ -85,8 +84,11 @@ impl AsyncRuntime for GridRuntime {
 
     type ThreadLocalRng = <TokioRuntime as AsyncRuntime>::ThreadLocalRng;
 
-    fn sleep_until(deadline: TokioInstant) -> Self::Sleep {
-        TokioRuntime::sleep_until(aligned(deadline))
+    fn timeout_at<R, F: Future<Output = R> + OptionalSend>(
+        deadline: Self::Instant,
+        future: F,
+    ) -> Self::Timeout<R, F> {
+        TokioRuntime::timeout_at(aligned(deadline), future)
     }
 
     fn thread_rng() -> Self::ThreadLocalRng {

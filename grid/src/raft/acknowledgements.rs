@@ -1,11 +1,8 @@
 //! Tracks when each voter last acknowledged this replica as leader. The leader lease is based on these times.
 //!
-//! openraft tracks such times too, but not per request. It credits a response to every request with the same or
-//! an earlier log position, even to requests sent after that response. This is unsafe for a leader that was
-//! paused, because its process was stopped or its machine migrated. On resuming, that leader finds old responses
-//! in its sockets and at once sends a new commit index. It credits the next old response to the new request, and
-//! then serves reads under a lease that it does not have, although another leader has replaced it. So this
-//! module credits each response only to its own request, as of the time that request was sent.
+//! openraft infers such times from log positions. This module credits each response only to its own request, as of the time that
+//! request was sent. That matters for a leader that was paused: on resuming, it finds old responses in its sockets. If it credited
+//! one to a new request, it would serve reads under a lease that it does not have.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

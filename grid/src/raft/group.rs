@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use grid_config::ClusterSettings;
@@ -64,7 +65,7 @@ fn configuration(cluster: &ClusterSettings) -> Config {
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         install_snapshot_timeout: 60_000,
-        // A restarted leader that resumed its old term would serve linearizable reads from a possibly stale commit index.
+        // Otherwise a restarted leader would campaign at once, even if it has diverged or lacks entries.
         enable_leader_restore: Some(false),
         // A leader that can send but not receive would keep its followers from electing another leader. So a leader without a
         // quorum repeatedly stops sending for the length of a lease plus an election.
@@ -92,6 +93,7 @@ impl Group {
             transport: options.transport,
             node: options.node,
             group: log.group(),
+            lease: Duration::from_millis(options.cluster.election_timeout_max_ms),
             acknowledged: Arc::clone(&acknowledged),
             disk_approvals: options.disk_approvals,
             utilisation: options.utilisation,

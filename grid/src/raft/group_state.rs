@@ -104,7 +104,7 @@ impl Group {
             purged_index: index(&metrics.purged),
             fault,
             voters: membership.voter_ids().collect(),
-            learners: membership.learner_ids().collect(),
+            learners: membership.non_write_voter_ids().collect(),
             voters_change: membership.get_joint_config().len() > 1,
             quorum_silent_ms: quorum.map(silent_ms),
             missing_until: self.log.missing_until(),

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use openraft::ChangeMembers;
 use openraft::async_runtime::watch::WatchReceiver;
+use openraft::impls::ChangeMembers;
 use serde::{Deserialize, Serialize};
 
 use super::group::Group;
@@ -65,7 +65,7 @@ impl Group {
         Ok(GroupView {
             leader: metrics.id,
             voters: membership.voter_ids().collect(),
-            learners: membership.learner_ids().collect(),
+            learners: membership.non_write_voter_ids().collect(),
             is_joint: membership.get_joint_config().len() > 1,
             last_index: metrics.last_log_index.unwrap_or(0),
             matched: replication

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use futures_util::{Stream, StreamExt, stream};
+use futures_util::{Stream, stream};
 use grid_core::codec;
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{
@@ -22,8 +22,8 @@ use openraft::network::{
     RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential,
 };
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use openraft::storage::Snapshot;
 use parking_lot::Mutex;
@@ -36,7 +36,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::acknowledgements::Acknowledgements;
 use super::pacing::{FollowerProgress, PacedAppends};
-use super::types::{AppendResult, SnapshotMeta, SnapshotPosition, TypeConfig, Vote};
+use super::types::{AppendResult, SnapshotMeta, SnapshotPosition, TypeConfig, Vote, last_of};
 use super::wire::{self, RaftRequest, SnapshotHeader};
 use crate::cluster::disks::DiskApprovals;
 use crate::platform::{self, AsyncFile, Utilisation, monotonic_now};
@@ -66,6 +66,7 @@ pub(crate) struct PeerNetwork {
     pub(crate) transport: Transport,
     pub(crate) node: u64,
     pub(crate) group: u32,
+    pub(crate) lease: Duration,
     pub(crate) acknowledged: Arc<Acknowledgements>,
     /// The peers that have vouched for this node's disk. Only their votes count.
     pub(crate) disk_approvals: Arc<DiskApprovals>,
@@ -281,21 +282,25 @@ impl RaftNetworkV2<TypeConfig> for Peer {
     async fn append_entries(
         &mut self,
         rpc: AppendEntriesRequest<TypeConfig>,
-        option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
+        _option: RPCOption,
+    ) -> Result<AppendResult, RPCError<TypeConfig>> {
         let (term, sent) = (rpc.vote.leader_id.term, monotonic_now());
+        let (previous, last) = (rpc.prev_log_id, last_of(&rpc));
+        // openraft suggests the heartbeat interval as the timeout, but a later reply still renews the lease.
         let pending =
-            self.call::<wire::AppendReply>(RaftRequest::Append(rpc.into()), option.hard_ttl());
-        let response: AppendEntriesResponse<TypeConfig> = pending.await?.into();
-        if response.is_success() {
+            self.call::<wire::AppendReply>(RaftRequest::Append(rpc.into()), self.network.lease);
+        let result = pending.await?.into_result(previous, last);
+        let result =
+            result.ok_or_else(|| rpc_error(&TransportError::Rejected { peer: self.target }))?;
+        if result.is_ok() {
             self.network.acknowledged.record(self.target, term, sent);
         }
-        Ok(response)
+        Ok(result)
     }
 
     fn stream_append<'s, S>(
         &'s mut self,
-        mut input: S,
+        input: S,
         option: RPCOption,
     ) -> BoxFuture<
         's,
@@ -308,12 +313,6 @@ impl RaftNetworkV2<TypeConfig> for Peer {
             return stream_append_sequential(self, input, option);
         }
         Box::pin(async move {
-            // openraft backs off from an unreachable peer only when `input` is polled. An attempt that failed before the first
-            // poll would be retried at once.
-            let Some(first) = input.next().await else {
-                let empty: BoxStream<'s, _> = Box::pin(stream::empty());
-                return Ok(empty);
-            };
             let header = encoded(&self.network.group)?;
             let (sender, receiver) = self
                 .network
@@ -334,10 +333,7 @@ impl RaftNetworkV2<TypeConfig> for Peer {
             };
             let (in_flight, window) = (Arc::clone(&replies.in_flight), Arc::clone(&replies.window));
             let (stop, input_ended) = (replies.stop.clone(), replies.input_ended.clone());
-            let mut input = PacedAppends::new(
-                stream::iter([first]).chain(input),
-                Arc::clone(&replies.progress),
-            );
+            let mut input = PacedAppends::new(input, Arc::clone(&replies.progress));
             let utilisation = Arc::clone(&self.network.utilisation);
             tokio::spawn(stop.run_until_cancelled_owned(async move {
                 while let Some(request) = input.next(utilisation.share()).await {
@@ -401,7 +397,7 @@ impl RaftNetworkV2<TypeConfig> for Peer {
     async fn full_snapshot(
         &mut self,
         vote: Vote,
-        snapshot: Snapshot<super::types::LeaderTerm, u64, (), SnapshotFile>,
+        snapshot: Snapshot<super::types::LeaderTerm, super::types::Members, SnapshotFile>,
         cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {

@@ -47,11 +47,16 @@ impl Group {
             }
             RaftRequest::Vote(request) => {
                 self.lease.await_prior_lease_expiry().await;
-                let reply = self.raft.vote(request.into()).await.ok()?;
+                let followed = self.raft.with_raft_state(|state| *state.vote_ref()).await;
+                let reply = self
+                    .raft
+                    .vote(request.for_voter(followed.ok()))
+                    .await
+                    .ok()?;
                 codec::encode(&wire::VoteReply::from(reply))
             }
             RaftRequest::PreVote(request) => {
-                let reply = self.raft.pre_vote(request.into()).await.ok()?;
+                let reply = self.raft.pre_vote(request.for_voter(None)).await.ok()?;
                 codec::encode(&wire::VoteReply::from(reply))
             }
             RaftRequest::TransferLeader(_) if !self.accepts_leadership().await => return None,
@@ -113,8 +118,7 @@ impl Group {
         });
         futures_util::pin_mut!(requests);
         while let Some(request) = requests.next().await {
-            let last = request.entries.last().map(|entry| entry.log_id);
-            let early: AppendResult = Ok(last.or(request.prev_log_id));
+            let early: AppendResult = Ok(super::types::last_of(&request));
             if forward.send(request).await.is_err() {
                 return;
             }

@@ -22,7 +22,9 @@ use tokio::sync::{oneshot, watch};
 
 use super::log_store::LogStore;
 use super::types::SnapshotPosition;
-use super::types::{ApplyReply, Entry, LeaderTerm, LogId, Membership, SnapshotMeta, TypeConfig};
+use super::types::{
+    ApplyReply, Entry, LeaderTerm, LogId, Members, Membership, SnapshotMeta, TypeConfig,
+};
 use crate::cluster::META;
 use crate::platform;
 use crate::recovery::replay_cost::ReplayMark;
@@ -35,7 +37,7 @@ const REPLAY_READ_BYTES: usize = 1 << 20;
 /// The time that a backup gets to open its snapshot's file.
 const BACKUP_OPEN_WAIT: Duration = Duration::from_secs(5);
 
-type StoredSnapshot = Snapshot<LeaderTerm, u64, (), SnapshotFile>;
+type StoredSnapshot = Snapshot<LeaderTerm, Members, SnapshotFile>;
 
 /// One replica's state machine. The state itself is shared with the readers.
 pub(crate) struct StateMachine {

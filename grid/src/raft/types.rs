@@ -7,8 +7,8 @@ use bytes::Bytes;
 use grid_core::erased::Outcomes;
 use openraft::errors::ClientWriteError;
 use openraft::impls::leader_id_std::LeaderId;
+use openraft::raft::ClientWriteResult;
 use openraft::raft::responder::Responder;
-use openraft::raft::{ClientWriteResult, StreamAppendResult};
 use openraft::type_config::alias::LogIdOf;
 use openraft::vote::leader_id_std::CommittedLeaderId;
 use serde::{Deserialize, Serialize};
@@ -42,10 +42,9 @@ impl fmt::Display for EntryBytes {
     }
 }
 
-/// The entry's outcomes, which `apply` returns to the proposer on the leader. Never serialised.
-#[derive(Default, Serialize, Deserialize)]
+/// The entry's outcomes, which `apply` returns to the proposer on the leader.
+#[derive(Default)]
 pub(crate) struct ApplyReply {
-    #[serde(skip)]
     pub(crate) outcomes: Option<Box<dyn Outcomes>>,
 }
 
@@ -82,8 +81,10 @@ impl openraft::RaftTypeConfig for TypeConfig {
     type Term = u64;
     type LeaderId = LeaderId<u64, u64>;
     type Vote = openraft::impls::Vote<Self::LeaderId>;
-    type Payload = openraft::EntryPayload<Self::D, Self::NodeId, Self::Node>;
-    type Entry = openraft::Entry<CommittedLeaderId<u64>, Self::Payload>;
+    type Membership = Members;
+    type MembershipEdit = openraft::impls::ChangeMembers<u64, ()>;
+    type Payload = openraft::impls::EntryPayload<Self::D, Members>;
+    type Entry = openraft::impls::Entry<CommittedLeaderId<u64>, Self::Payload>;
     type AsyncRuntime = crate::platform::Runtime;
     type Responder<T>
         = Callback<T>
@@ -101,11 +102,17 @@ pub(crate) type LeaderTerm = CommittedLeaderId<u64>;
 pub(crate) type Vote = openraft::type_config::alias::VoteOf<TypeConfig>;
 pub(crate) type Entry = openraft::type_config::alias::EntryOf<TypeConfig>;
 pub(crate) type Append = openraft::raft::AppendEntriesRequest<TypeConfig>;
-pub(crate) type Members = openraft::Membership<u64, ()>;
+pub(crate) type Members = openraft::impls::Membership<u64, ()>;
 pub(crate) type Membership = openraft::type_config::alias::StoredMembershipOf<TypeConfig>;
 pub(crate) type SnapshotMeta = openraft::type_config::alias::SnapshotMetaOf<TypeConfig>;
 pub(crate) type WriteResult = ClientWriteResult<TypeConfig>;
-pub(crate) type AppendResult = StreamAppendResult<TypeConfig>;
+pub(crate) type AppendResult = openraft::raft::AppendResult<TypeConfig>;
+
+/// Where the follower's log matches the leader's once it has accepted `append`.
+pub(super) fn last_of(append: &Append) -> Option<LogId> {
+    let last = append.entries.last().map(|entry| entry.log_id);
+    last.or(append.prev_log_id)
+}
 
 /// A snapshot's Raft metadata: its last log ID and membership.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

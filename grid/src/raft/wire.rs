@@ -72,7 +72,10 @@ impl From<&types::Members> for Members {
     fn from(members: &types::Members) -> Self {
         Self {
             voters: members.get_joint_config().clone(),
-            nodes: members.voter_ids().chain(members.learner_ids()).collect(),
+            nodes: members
+                .voter_ids()
+                .chain(members.non_write_voter_ids())
+                .collect(),
         }
     }
 }
@@ -214,27 +217,34 @@ pub(super) enum AppendReply {
     HigherVote(Vote),
 }
 
-impl From<raft::AppendEntriesResponse<TypeConfig>> for AppendReply {
-    fn from(reply: raft::AppendEntriesResponse<TypeConfig>) -> Self {
-        match reply {
-            raft::AppendEntriesResponse::Success => Self::Success,
-            raft::AppendEntriesResponse::PartialSuccess(id) => {
-                Self::PartialSuccess(id.map(Into::into))
-            }
-            raft::AppendEntriesResponse::Conflict => Self::Conflict,
-            raft::AppendEntriesResponse::HigherVote(vote) => Self::HigherVote(vote.into()),
+/// The released messages have no room for a hint.
+fn conflict(log_id: types::LogId) -> raft::AppendError<TypeConfig> {
+    raft::AppendError::Conflict { log_id, hint: None }
+}
+
+impl From<types::AppendResult> for AppendReply {
+    fn from(result: types::AppendResult) -> Self {
+        match result {
+            Ok(_) => Self::Success,
+            Err(raft::AppendError::Conflict { .. }) => Self::Conflict,
+            Err(raft::AppendError::HigherVote(vote)) => Self::HigherVote(vote.into()),
         }
     }
 }
 
-impl From<AppendReply> for raft::AppendEntriesResponse<TypeConfig> {
-    fn from(reply: AppendReply) -> Self {
-        match reply {
-            AppendReply::Success => Self::Success,
-            AppendReply::PartialSuccess(id) => Self::PartialSuccess(id.map(Into::into)),
-            AppendReply::Conflict => Self::Conflict,
-            AppendReply::HigherVote(vote) => Self::HigherVote(vote.into()),
-        }
+impl AppendReply {
+    /// The result of a request with the entries after `previous` up to `last`; `None` if the reply does not fit that request.
+    pub(super) fn into_result(
+        self,
+        previous: Option<types::LogId>,
+        last: Option<types::LogId>,
+    ) -> Option<types::AppendResult> {
+        Some(match self {
+            Self::Success => Ok(last),
+            Self::PartialSuccess(matched) => Ok(matched.map(Into::into)),
+            Self::Conflict => Err(conflict(previous?)),
+            Self::HigherVote(vote) => Err(raft::AppendError::HigherVote(vote.into())),
+        })
     }
 }
 
@@ -252,10 +262,10 @@ impl From<types::AppendResult> for StreamReply {
     fn from(result: types::AppendResult) -> Self {
         Self(match result {
             Ok(matched) => Ok(matched.map(Into::into)),
-            Err(raft::StreamAppendError::Conflict(log_id)) => {
+            Err(raft::AppendError::Conflict { log_id, .. }) => {
                 Err(AppendRejection::Conflict(log_id.into()))
             }
-            Err(raft::StreamAppendError::HigherVote(vote)) => {
+            Err(raft::AppendError::HigherVote(vote)) => {
                 Err(AppendRejection::HigherVote(vote.into()))
             }
         })
@@ -266,9 +276,9 @@ impl From<StreamReply> for types::AppendResult {
     fn from(reply: StreamReply) -> Self {
         match reply.0 {
             Ok(matched) => Ok(matched.map(Into::into)),
-            Err(AppendRejection::Conflict(id)) => Err(raft::StreamAppendError::Conflict(id.into())),
+            Err(AppendRejection::Conflict(id)) => Err(conflict(id.into())),
             Err(AppendRejection::HigherVote(vote)) => {
-                Err(raft::StreamAppendError::HigherVote(vote.into()))
+                Err(raft::AppendError::HigherVote(vote.into()))
             }
         }
     }
@@ -287,17 +297,24 @@ impl From<raft::VoteRequest<TypeConfig>> for VoteRequest {
         Self {
             vote: request.vote.into(),
             last: request.last_log_id.map(Into::into),
-            is_transfer: request.leadership_transfer,
+            is_transfer: request.leadership_transfer_from.is_some(),
         }
     }
 }
 
-impl From<VoteRequest> for raft::VoteRequest<TypeConfig> {
-    fn from(request: VoteRequest) -> Self {
-        Self {
-            vote: request.vote.into(),
-            last_log_id: request.last.map(Into::into),
-            leadership_transfer: request.is_transfer,
+impl VoteRequest {
+    /// A transfer overrides only the lease of the leader that asked for it. A term has one leader, so the voter's own vote,
+    /// `followed`, names that leader if it is of the previous term.
+    pub(super) fn for_voter(self, followed: Option<types::Vote>) -> raft::VoteRequest<TypeConfig> {
+        let has_asked = |leader: &types::Vote| {
+            self.is_transfer
+                && leader.committed
+                && leader.leader_id.term.checked_add(1) == Some(self.vote.term)
+        };
+        raft::VoteRequest {
+            vote: self.vote.into(),
+            last_log_id: self.last.map(Into::into),
+            leadership_transfer_from: followed.filter(has_asked),
         }
     }
 }
@@ -453,8 +470,8 @@ mod tests {
         check(&replies, "00 01010109 02 0307010201");
         let results = [
             Ok(Some(at(9))),
-            Err(raft::StreamAppendError::Conflict(at(9))),
-            Err(raft::StreamAppendError::HigherVote(leader())),
+            Err(conflict(at(9))),
+            Err(raft::AppendError::HigherVote(leader())),
         ];
         let received = check(
             &results.clone().map(StreamReply::from),
@@ -498,6 +515,30 @@ mod tests {
             Err(TransferRejection::LogNotFlushed(Some(at(9).into()), None)),
         ];
         let _ = check(&replies, "00 01000701020108010300 010101010900");
+    }
+
+    #[test]
+    fn a_delayed_transfer_does_not_override_the_lease_of_another_leader() {
+        let overridden = |request: VoteRequest, followed| {
+            request.for_voter(Some(followed)).leadership_transfer_from
+        };
+        assert_eq!(overridden(transfer_vote(), leader()), Some(leader()));
+        for term in [6, 8] {
+            assert_eq!(
+                overridden(transfer_vote(), types::Vote::new_committed(term, 1)),
+                None
+            );
+        }
+        assert_eq!(
+            overridden(
+                VoteRequest {
+                    is_transfer: false,
+                    ..transfer_vote()
+                },
+                leader()
+            ),
+            None
+        );
     }
 
     #[test]

@@ -23,8 +23,11 @@ impl AsyncRuntime for SimulatedRuntime {
 
     type ThreadLocalRng = SmallRng;
 
-    fn sleep_until(deadline: Self::Instant) -> Self::Sleep {
-        TokioRuntime::sleep_until(deadline)
+    fn timeout_at<R, F: Future<Output = R> + OptionalSend>(
+        deadline: Self::Instant,
+        future: F,
+    ) -> Self::Timeout<R, F> {
+        TokioRuntime::timeout_at(deadline, future)
     }
 
     fn thread_rng() -> SmallRng {
