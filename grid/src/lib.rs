@@ -90,7 +90,7 @@ pub use recovery::founding::Founding;
 pub use recovery::rebuild::Rebuilt;
 #[cfg(not(feature = "sim"))]
 pub use recovery::salvage;
-pub use transport::{certificate_names, gateway_certificate_name};
+pub use transport::{LinkStatus, certificate_names, gateway_certificate_name};
 
 /// The `tracing` target for log lines about individual requests. It is off by default; enable it with
 /// `RUST_LOG=info,request=debug`. Each line identifies a command by its idempotency key.

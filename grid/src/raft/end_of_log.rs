@@ -1,13 +1,12 @@
-//! Lets a node that has no data of a group find out where a peer's log of that group ends.
+//! Finds out where a peer's log of a group ends.
 
 use std::time::Duration;
 
 use grid_core::codec;
 use openraft::raft::VoteResponse;
 
-use super::network::SERVICE_RAFT;
 use super::types::{LogId, TypeConfig, Vote};
-use super::wire::{self, RaftRequest};
+use super::wire::{self, RaftRequest, SERVICE_RAFT};
 use crate::node_id::NodeId;
 use crate::transport::{Lane, Transport};
 
@@ -19,6 +18,19 @@ pub(crate) async fn fetch_end_of_log(
     group: u32,
     wait: Duration,
 ) -> Option<LogId> {
+    fetch_vote_and_log(transport, own, peer, group, wait)
+        .await?
+        .1
+}
+
+/// The peer's vote and the ID of its last entry.
+pub(super) async fn fetch_vote_and_log(
+    transport: &Transport,
+    own: NodeId,
+    peer: NodeId,
+    group: u32,
+    wait: Duration,
+) -> Option<(Vote, Option<LogId>)> {
     // A pre-vote response contains the voter's last log ID, and a pre-vote changes no state. This holds for all versions. The
     // request claims a log longer than any real one, because a candidate with a shorter log may get no response. Its term is
     // below every leader's, so no voter grants it.
@@ -35,5 +47,6 @@ pub(crate) async fn fetch_end_of_log(
         .request(peer, Lane::Control, SERVICE_RAFT, payload.into(), wait)
         .await;
     let reply: wire::VoteReply = codec::decode(&reply.ok()?).ok()?;
-    VoteResponse::<TypeConfig>::from(reply).last_log_id
+    let reply = VoteResponse::<TypeConfig>::from(reply);
+    Some((reply.vote, reply.last_log_id))
 }

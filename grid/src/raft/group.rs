@@ -91,7 +91,6 @@ impl Group {
         let acknowledged = Arc::new(Acknowledgements::default());
         let network = PeerNetwork {
             transport: options.transport,
-            node: options.node,
             group: log.group(),
             lease: Duration::from_millis(options.cluster.election_timeout_max_ms),
             acknowledged: Arc::clone(&acknowledged),

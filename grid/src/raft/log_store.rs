@@ -21,8 +21,9 @@ use crate::platform::monotonic_now;
 use crate::replica::halt::HaltFile;
 use crate::wal::{DurableCallback, RecoveredGroup, Wal, WalEntry};
 
-/// The most bytes of entries that are read from the log at once to be sent to one peer.
-const READ_BYTES_MAX: usize = 4 << 20;
+/// The most bytes of entries that are read from the log at once to be sent to one peer. Small appends let the
+/// partitions take turns on a narrow link.
+const READ_BYTES_MAX: usize = 128 << 10;
 
 /// How long a leader's entries wait for free disk space before their append stream ends. Shorter than the sender's timeout.
 const ROOM_WAIT: Duration = Duration::from_millis(1_500);

@@ -19,6 +19,7 @@
 //! nodes are members (`cluster`).
 
 mod acknowledgements;
+mod append_stream;
 mod end_of_log;
 mod group;
 mod group_state;
@@ -44,7 +45,6 @@ pub(crate) use group_store::GroupStore;
 pub(crate) use linearizable::ReadRejection;
 pub(crate) use log_store::LogStore;
 pub(crate) use membership::{MembershipChange, MembershipError};
-pub(crate) use network::{SERVICE_APPEND_STREAM, SERVICE_RAFT, SERVICE_SNAPSHOT};
 pub(crate) use server::decode_envelope;
 pub(crate) use types::{LogId, ProposalError, SnapshotPosition};
-pub(crate) use wire::SnapshotHeader;
+pub(crate) use wire::{SERVICE_APPEND_STREAM, SERVICE_RAFT, SERVICE_SNAPSHOT, SnapshotHeader};

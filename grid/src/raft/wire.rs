@@ -11,6 +11,13 @@ use serde::{Deserialize, Serialize};
 
 use super::types::{self, EntryBytes, LeaderTerm, TypeConfig};
 
+/// Service: one [`RaftRequest`], one reply.
+pub(crate) const SERVICE_RAFT: u8 = 1;
+/// Service: a stream of append requests, a reply to each.
+pub(crate) const SERVICE_APPEND_STREAM: u8 = 2;
+/// Service: a snapshot in chunks, acknowledged one by one.
+pub(crate) const SERVICE_SNAPSHOT: u8 = 3;
+
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct LogId {
     pub(super) term: u64,

@@ -16,10 +16,7 @@ const SYNC_EVERY_BYTES: u64 = 8 << 20;
 
 /// The peer's next message, unless it is silent for `stall`.
 pub(crate) async fn next(receiver: &mut StreamReceiver, stall: Duration) -> io::Result<Bytes> {
-    let message = tokio::time::timeout(stall, receiver.recv()).await?;
-    message
-        .ok_or_else(|| io::Error::other("the peer ended the transfer"))?
-        .map_err(io::Error::other)
+    receiver.reply_within(stall).await.map_err(io::Error::other)
 }
 
 /// Writes `bytes` of chunks to a synced file, and acknowledges each chunk with an empty message.
@@ -33,7 +30,10 @@ pub(crate) async fn receive(
     let mut out = AsyncFile::create(&file.path).await?;
     let (mut received, mut synced) = (0, 0);
     while received < bytes {
-        let chunk = next(receiver, stall).await?;
+        let chunk = receiver
+            .chunk_within(stall)
+            .await
+            .map_err(io::Error::other)?;
         received += chunk.len() as u64;
         if received > bytes {
             return Err(io::Error::other("the peer sent more than it announced"));

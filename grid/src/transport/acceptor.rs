@@ -5,7 +5,7 @@
 //! * At most [`HANDSHAKES_MAX`] handshakes are in progress at a time.
 //! * Each member has one connection per lane. A newer connection replaces the older one, whose other end must be gone.
 //! * At most [`GUESTS_MAX`] guests (non-members) are connected, each for at most [`GUEST_TIME`].
-//! * Gateways have at most [`GATEWAY_CONNECTIONS_MAX`] connections in total. They are pinged, and may use only the services
+//! * Gateways have at most [`GATEWAY_CONNECTIONS_MAX`] connections in total. They may use only the services
 //!   that the handler allows for gateways.
 
 use std::collections::BTreeMap;
@@ -176,7 +176,6 @@ impl Acceptor {
         };
         let connection = Connection::new(hello.from, hello.lane, self.stop.child_token());
         connection.mark_guest();
-        connection.mark_gateway();
         let handler = Arc::new(GatewayHandler {
             handler: Arc::clone(&self.handler),
             rejections: Arc::clone(&self.rejections),

@@ -21,6 +21,7 @@ use tokio_util::sync::{CancellationToken, WaitForCancellationFuture};
 use super::error::TransportError;
 use super::frame::{Frame, Kind, PAYLOAD_BYTES_MAX};
 use super::lane::Lane;
+use super::link::Link;
 use super::outbound::{Outbound, OverflowPolicy, PushError};
 use super::stream::{StreamReceiver, StreamSender, StreamState};
 
@@ -55,11 +56,11 @@ pub(super) struct Connection {
     requests: Mutex<Table<ReplyTo>>,
     streams: Mutex<Table<Arc<StreamState>>>,
     next_id: AtomicU64,
+    link: Link,
+    /// The bytes read from the socket.
     received: AtomicU64,
     /// A guest may disconnect at any time, so its disconnect is not logged.
     is_guest: AtomicBool,
-    /// A gateway may vanish silently while this side expects no reply, so it is pinged.
-    is_gateway: AtomicBool,
     closed: CancellationToken,
 }
 
@@ -73,9 +74,9 @@ impl Connection {
             requests: Mutex::default(),
             streams: Mutex::default(),
             next_id: AtomicU64::new(1),
+            link: Link::default(),
             received: AtomicU64::new(0),
             is_guest: AtomicBool::new(false),
-            is_gateway: AtomicBool::new(false),
             closed,
         })
     }
@@ -93,17 +94,6 @@ impl Connection {
         self.is_guest.load(Ordering::Relaxed)
     }
 
-    /// Marks the connection as dialled by a gateway.
-    pub(super) fn mark_gateway(&self) {
-        self.is_gateway.store(true, Ordering::Relaxed);
-    }
-
-    /// Whether the peer is pinged even when nothing is sent to it. That applies while a stream is open, and always to gateways:
-    /// an undetected dead connection would occupy one of their limited slots.
-    pub(super) fn is_probed(&self) -> bool {
-        self.is_gateway.load(Ordering::Relaxed) || self.has_streams()
-    }
-
     pub(super) fn lane(&self) -> Lane {
         self.lane
     }
@@ -112,13 +102,16 @@ impl Connection {
         &self.outbound
     }
 
-    /// A counter that increases whenever bytes arrive.
+    pub(super) fn link(&self) -> &Link {
+        &self.link
+    }
+
     pub(super) fn received(&self) -> u64 {
         self.received.load(Ordering::Relaxed)
     }
 
-    pub(super) fn note_received(&self) {
-        self.received.fetch_add(1, Ordering::Relaxed);
+    pub(super) fn note_received(&self, bytes: usize) {
+        self.received.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 
     pub(super) fn closed(&self) -> WaitForCancellationFuture<'_> {
@@ -133,6 +126,7 @@ impl Connection {
     pub(super) fn close(&self) {
         self.closed.cancel();
         self.outbound.close();
+        self.link.close();
         let requests = {
             let mut table = self.requests.lock();
             table.closed = true;
@@ -160,18 +154,6 @@ impl Connection {
             );
             self.close();
         }
-    }
-
-    fn has_streams(&self) -> bool {
-        !self.streams.lock().entries.is_empty()
-    }
-
-    /// Queues a ping or a pong. If the queue is full, the frames already in it serve the same purpose.
-    pub(super) fn probe(&self, kind: Kind) {
-        // No probe is needed: a closed connection is over, and a full queue already has frames to send.
-        let _ = self
-            .outbound
-            .push(Frame::bare(kind, 0), OverflowPolicy::Reject);
     }
 
     /// Queues a request without waiting, and returns the future of its reply.

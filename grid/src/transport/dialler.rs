@@ -1,5 +1,6 @@
 //! Maintains one connection to one peer on one lane: dials, performs the handshake, and redials when the connection ends.
 
+use std::collections::VecDeque;
 use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,6 +28,8 @@ const BACKOFF_MIN: Duration = Duration::from_millis(20);
 const BACKOFF_MAX: Duration = Duration::from_millis(1_000);
 /// A connection that lasted this long counts as stable: losing it resets the backoff.
 const STABLE_AFTER: Duration = Duration::from_millis(1_000);
+/// Connections that ended in silence are reported for this long. Each takes over a second, which bounds their number.
+const TIMEOUTS_REPORTED_FOR: Duration = Duration::from_secs(300);
 
 /// A connection and the peer's incarnation (disk ID).
 #[derive(Clone, Debug)]
@@ -40,6 +43,7 @@ struct DialledConnection {
 pub(super) struct LaneSlot {
     current: RwLock<Option<DialledConnection>>,
     rejection: RwLock<Option<HandshakeRejection>>,
+    timeouts: RwLock<VecDeque<Instant>>,
 }
 
 impl LaneSlot {
@@ -60,6 +64,21 @@ impl LaneSlot {
         {
             connected.connection.close();
         }
+    }
+
+    /// The number of recent connections that ended in silence.
+    pub(super) fn recent_timeouts(&self) -> usize {
+        let timeouts = self.timeouts.read();
+        timeouts
+            .iter()
+            .filter(|at| at.elapsed() < TIMEOUTS_REPORTED_FOR)
+            .count()
+    }
+
+    fn record_timeout(&self) {
+        let mut timeouts = self.timeouts.write();
+        timeouts.retain(|at| at.elapsed() < TIMEOUTS_REPORTED_FOR);
+        timeouts.push_back(Instant::now());
     }
 
     /// Why the last handshake was rejected, if it was.
@@ -139,6 +158,9 @@ impl Dialler {
                     *self.slot.rejection.write() = None;
                     *self.slot.current.write() = Some(connected);
                     connection.closed().await;
+                    if !connection.link().is_responsive() {
+                        self.slot.record_timeout();
+                    }
                     *self.slot.current.write() = None;
                     self.losses
                         .send_modify(|losses| *losses = losses.wrapping_add(1));

@@ -42,7 +42,7 @@ pub(super) enum Kind {
     Close,
     /// A side lost messages of the stream, or cannot hold another stream.
     Reset,
-    /// Requests a `Pong`, to check whether a silent peer is still alive.
+    /// Requests a `Pong`, which shows that the peer has read everything before it.
     Ping,
     /// Answers a `Ping`.
     Pong,
@@ -61,12 +61,6 @@ impl Kind {
             Self::Ping => 8,
             Self::Pong => 9,
         }
-    }
-
-    /// Whether this is a ping or a pong. These frames do not arm the silence check; otherwise two idle nodes would ping each
-    /// other forever.
-    pub(super) fn is_probe(self) -> bool {
-        matches!(self, Self::Ping | Self::Pong)
     }
 }
 

@@ -5,7 +5,7 @@
 pub(crate) enum Lane {
     /// Consensus and forwarded requests.
     Control,
-    /// Snapshots and replays.
+    /// Snapshots, feeds, and the entries for a follower that is catching up.
     Bulk,
 }
 

@@ -30,6 +30,8 @@ mod frame;
 mod handler;
 mod handshake;
 mod lane;
+mod link;
+mod link_status;
 mod outbound;
 mod peers;
 mod reader;
@@ -39,6 +41,7 @@ mod stream;
 mod tasks;
 mod tls_error;
 mod visit;
+mod window;
 mod wire;
 
 #[cfg(test)]
@@ -63,6 +66,7 @@ pub(crate) use handshake::{
     ANY_GRID, FINGERPRINT_BYTES_MAX, HandshakeRejection, RejectionReason, Role,
 };
 pub(crate) use lane::Lane;
+pub use link_status::LinkStatus;
 pub(crate) use peers::{PeerSpec, PeerTable};
 pub(crate) use security::{Security, SecurityError};
 pub use security::{certificate_names, gateway_certificate_name};
@@ -317,6 +321,33 @@ impl Transport {
     /// Whether the control lane to the peer is currently connected.
     pub(crate) fn is_reachable(&self, peer: u64) -> bool {
         self.connection(peer, Lane::Control).is_ok()
+    }
+
+    /// Whether the lane is connected, and the peer has answered on it within about a second.
+    pub(crate) fn is_responsive(&self, peer: u64, lane: Lane) -> bool {
+        self.connection(peer, lane)
+            .is_ok_and(|connection| connection.link().is_responsive())
+    }
+
+    /// Whether the peer is responsive, and its build reports routes and forwards requests.
+    pub(crate) fn can_forward(&self, peer: u64) -> bool {
+        self.connection(peer, Lane::Control)
+            .is_ok_and(|connection| {
+                connection.link().is_responsive() && connection.link().can_forward()
+            })
+    }
+
+    /// The shortest recent round trip to a connected peer.
+    pub(crate) fn distance(&self, peer: u64) -> Option<Duration> {
+        self.connection(peer, Lane::Control).ok()?.link().distance()
+    }
+
+    pub(crate) fn links(&self) -> Vec<LinkStatus> {
+        let peers = self.inner.peers.read();
+        peers
+            .iter()
+            .map(|(node, peer)| LinkStatus::of(*node, &peer.slots))
+            .collect()
     }
 
     /// A counter that changes whenever any connection that this node dialled is lost.

@@ -16,10 +16,10 @@ use bytes::{Buf, Bytes, BytesMut};
 use parking_lot::Mutex;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 use tokio::sync::Notify;
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 
 use super::connection::Connection;
-use super::frame::{Frame, Kind, PAYLOAD_BYTES_MAX};
+use super::frame::{Frame, PAYLOAD_BYTES_MAX};
 
 /// The maximum number of queued frames per connection. At the limit, requests are rejected and stream senders wait.
 const OUTBOUND_FRAMES_MAX: usize = 65_536;
@@ -146,20 +146,6 @@ impl Outbound {
     }
 }
 
-/// The timeouts with which the writer detects a stalled or dead peer.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct WriteTimeouts {
-    /// The connection is closed if a write makes no progress for this long.
-    pub(super) write_stall: Duration,
-    /// The writer sends a ping if it has sent a frame and received nothing for this long.
-    pub(super) ping_after: Duration,
-    /// The connection is closed if nothing is received for this long despite pings.
-    pub(super) silence: Duration,
-    /// The ping interval on an idle connection that has an open stream or leads to a gateway. A side that only waits for
-    /// messages sends nothing, so it would not otherwise notice a dead peer.
-    pub(super) probe_streams: Duration,
-}
-
 /// Why a writer ended.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum WriteEnd {
@@ -167,114 +153,41 @@ pub(super) enum WriteEnd {
     Closed,
     #[error("the peer stopped reading")]
     Stalled,
-    #[error("the peer fell silent")]
-    Silent,
     #[error("writing failed: {0}")]
     Io(#[from] io::Error),
 }
 
-/// Detects a peer that is gone although its socket is not: a cut cable or a lost machine sends no
-/// FIN, and the system would retransmit for minutes. Costs nothing while nothing is sent and no stream
-/// is open.
-struct SilenceCheck {
-    timeouts: WriteTimeouts,
-    armed: Option<Armed>,
-}
-
-struct Armed {
-    check_at: Instant,
-    /// The connection's receive counter when the check was armed.
-    received: u64,
-    /// The timeout runs from the first ping, not from the send, because the write itself may have been slow.
-    pinged_at: Option<Instant>,
-}
-
-impl SilenceCheck {
-    fn sent(&mut self, received: u64) {
-        if self.armed.is_none() {
-            self.armed = Some(Armed {
-                check_at: Instant::now() + self.timeouts.ping_after,
-                received,
-                pinged_at: None,
-            });
-        }
-    }
-
-    async fn due(&self, is_probed: bool) {
-        match &self.armed {
-            Some(armed) => tokio::time::sleep_until(armed.check_at).await,
-            None if is_probed => tokio::time::sleep(self.timeouts.probe_streams).await,
-            None => std::future::pending().await,
-        }
-    }
-
-    /// Runs the check when it is due. Returns `Ok(true)` if a ping should be sent.
-    fn check(&mut self, received: u64) -> Result<bool, WriteEnd> {
-        let Some(armed) = self.armed.as_mut() else {
-            self.sent(received);
-            return Ok(true);
-        };
-        if armed.received != received {
-            self.armed = None;
-            return Ok(false);
-        }
-        let now = Instant::now();
-        let pinged_at = *armed.pinged_at.get_or_insert(now);
-        if now.duration_since(pinged_at) >= self.timeouts.silence {
-            return Err(WriteEnd::Silent);
-        }
-        armed.check_at = now + self.timeouts.ping_after;
-        Ok(true)
-    }
-}
-
-/// Writes queued frames until the connection ends, and returns the reason.
+/// Writes queued frames until the connection ends, and returns the reason. A write may make no progress for `stall`.
 pub(super) async fn write_frames<W: AsyncWrite + Unpin>(
     connection: &Connection,
     mut socket: W,
-    timeouts: WriteTimeouts,
+    stall: Duration,
 ) -> WriteEnd {
     let outbound = connection.outbound();
     let mut batch: Vec<Frame> = Vec::new();
     let mut buffer = WriteBuffer::default();
-    let mut silence = SilenceCheck {
-        timeouts,
-        armed: None,
-    };
     let closed = connection.closed();
     tokio::pin!(closed);
     loop {
         outbound.take(&mut batch);
         if batch.is_empty() {
             tokio::select! {
-                biased;
-                () = &mut closed => return WriteEnd::Closed,
-                // Other tasks are often about to push too. Yield so that all ready tasks run first and their frames join the
-                // same write.
-                () = outbound.work.notified() => tokio::task::yield_now().await,
-                () = silence.due(connection.is_probed()) => match silence.check(connection.received()) {
-                    Ok(true) => connection.probe(Kind::Ping),
-                    Ok(false) => {}
-                    Err(end) => return end,
-                },
+            biased;
+            () = &mut closed => return WriteEnd::Closed,
+            // Other tasks are often about to push too. Yield so that all ready tasks run first and their frames join the
+            // same write.
+            () = outbound.work.notified() => tokio::task::yield_now().await,
             }
             continue;
-        }
-        if batch.iter().any(|frame| !frame.kind.is_probe()) {
-            silence.sent(connection.received());
         }
         let write = async {
             for frame in batch.drain(..) {
                 buffer.add(frame);
                 if buffer.bytes >= WRITE_BYTES {
-                    buffer
-                        .write(&mut socket, timeouts.write_stall, outbound)
-                        .await?;
+                    buffer.write(&mut socket, stall, outbound).await?;
                 }
             }
-            buffer
-                .write(&mut socket, timeouts.write_stall, outbound)
-                .await
+            buffer.write(&mut socket, stall, outbound).await
         };
         let outcome = tokio::select! {
             biased;

@@ -5,6 +5,7 @@
 //! requests go to the [`Handler`].
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncReadExt};
@@ -13,12 +14,16 @@ use super::connection::{Connection, Replier};
 use super::error::TransportError;
 use super::frame::{Decoded, Frame, FrameError, Kind, decode};
 use super::handler::Handler;
+use super::link::{PONG_ANSWER, PONG_PROGRESS};
 use super::stream::StreamState;
+use crate::platform::{monotonic_now, since};
 
 /// The number of bytes that the reader requests from the socket at a time.
 const READ_BYTES: usize = 64 * 1024;
 /// The reader reserves a new buffer when the current one has less free space than this.
 const READ_BYTES_MIN: usize = 16 * 1024;
+/// While one frame takes longer than this to arrive, the peer's pings wait behind it, so the reader reports its progress.
+const PROGRESS_PERIOD: Duration = Duration::from_millis(250);
 
 /// Why a reader ended.
 #[derive(Debug, thiserror::Error)]
@@ -44,10 +49,15 @@ pub(super) async fn read_frames<R: AsyncRead + Unpin>(
     let closed = connection.closed();
     tokio::pin!(closed);
     let mut buffer = BytesMut::with_capacity(READ_BYTES);
+    let mut incomplete_since = None;
     loop {
         let missing_bytes = loop {
             match decode(&mut buffer) {
                 Ok(Decoded::Frame(frame)) => {
+                    incomplete_since = None;
+                    if frame.kind != Kind::Ping {
+                        connection.link().record_answer();
+                    }
                     let handled = match handler {
                         Some(handler) => serve(connection, handler, frame),
                         None => receive(connection, frame),
@@ -60,6 +70,13 @@ pub(super) async fn read_frames<R: AsyncRead + Unpin>(
                 Err(error) => return error.into(),
             }
         };
+        if !buffer.is_empty()
+            && since(*incomplete_since.get_or_insert_with(monotonic_now)) >= PROGRESS_PERIOD
+        {
+            incomplete_since = Some(monotonic_now());
+            connection.link().record_answer();
+            connection.send_or_close(Frame::bare(Kind::Pong, PONG_PROGRESS));
+        }
         if buffer.capacity() - buffer.len() < missing_bytes.max(READ_BYTES_MIN) {
             buffer.reserve(missing_bytes.max(READ_BYTES));
         }
@@ -70,7 +87,7 @@ pub(super) async fn read_frames<R: AsyncRead + Unpin>(
         };
         match read {
             Ok(0) => return ReadEnd::EndOfStream,
-            Ok(_) => connection.note_received(),
+            Ok(bytes) => connection.note_received(bytes),
             Err(error) => return error.into(),
         };
     }
@@ -82,8 +99,8 @@ fn handle_common(connection: &Arc<Connection>, frame: Frame) -> Result<(), ReadE
         Kind::Data => connection.stream_message(frame.id, frame.payload),
         Kind::Close => connection.stream_ended(frame.id, TransportError::StreamClosed),
         Kind::Reset => connection.stream_ended(frame.id, TransportError::StreamReset),
-        Kind::Ping => connection.probe(Kind::Pong),
-        Kind::Pong => {}
+        Kind::Ping => connection.send_or_close(Frame::bare(Kind::Pong, PONG_ANSWER)),
+        Kind::Pong => connection.link().record_pong(frame.id),
         Kind::Request { .. } | Kind::Reply | Kind::Reject | Kind::Open { .. } => {
             return Err(ReadEnd::Misplaced(frame.kind));
         }

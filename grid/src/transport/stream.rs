@@ -1,7 +1,8 @@
 //! Streams: ordered messages both ways between two nodes, over a connection they share with
 //! requests and other streams.
 //!
-//! A stream has no flow control on the wire. The receiver's queue is bounded, and an overflow resets the stream, so that a slow
+//! All streams of a connection share its [window](super::window), which protects the network but not the reader.
+//! The receiver's queue is bounded, and an overflow resets the stream, so that a slow
 //! reader of one stream never blocks the connection. **Senders must keep their own window**, well below [`STREAM_QUEUE_MAX`]
 //! unacknowledged messages. The protocol on top of the stream defines the acknowledgements.
 //!
@@ -12,6 +13,7 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -28,6 +30,8 @@ use super::outbound::PushError;
 pub(crate) const STREAM_QUEUE_MAX: usize = 1024;
 /// The maximum number of unread bytes on one stream; the first message is always accepted. An overflow resets the stream.
 pub(crate) const STREAM_QUEUE_BYTES_MAX: usize = 2 * PAYLOAD_BYTES_MAX;
+/// More than pings and acknowledgements amount to within a timeout.
+const TRANSFER_BYTES_MIN: u64 = 256 << 10;
 
 #[derive(Debug, Default)]
 struct Inbox {
@@ -140,16 +144,16 @@ pub(crate) struct StreamSender {
 }
 
 impl StreamSender {
-    /// Queues a message, waiting while the connection's queue is full. Success does not mean that the message arrived.
+    /// Queues a message, waiting while the connection's window is full. Success does not mean that the message arrived.
     ///
     /// # Errors
     /// The reason why the stream has ended, or [`TransportError::TooLarge`].
     pub(crate) async fn send(&self, message: Bytes) -> Result<(), TransportError> {
         let frame = self.state.frame(message)?;
-        self.state
-            .connection
-            .outbound()
-            .push_when_room(frame)
+        let connection = &self.state.connection;
+        connection
+            .link()
+            .send(connection.outbound(), frame)
             .await
             .map_err(|error| self.state.transport_error(&error))
     }
@@ -185,6 +189,39 @@ pub(crate) struct StreamReceiver {
 }
 
 impl StreamReceiver {
+    /// The next message. The time that this side's messages need to reach the peer does not count towards `timeout`.
+    pub(crate) async fn reply_within(
+        &mut self,
+        timeout: Duration,
+    ) -> Result<Bytes, TransportError> {
+        let connection = Arc::clone(&self.state.connection);
+        let stalled = async {
+            tokio::time::sleep(timeout / 2).await;
+            connection.link().flush(connection.outbound()).await;
+            tokio::time::sleep(timeout / 2).await;
+        };
+        tokio::select! {
+            biased;
+            message = self.recv() => message.unwrap_or(Err(TransportError::StreamClosed)),
+            () = stalled => Err(TransportError::Timeout { peer: connection.peer() }),
+        }
+    }
+
+    /// Like [`Self::reply_within`], and keeps waiting while the peer's window is busy with other transfers.
+    pub(crate) async fn chunk_within(
+        &mut self,
+        timeout: Duration,
+    ) -> Result<Bytes, TransportError> {
+        loop {
+            let before = self.state.connection.received();
+            match self.reply_within(timeout).await {
+                Err(TransportError::Timeout { .. })
+                    if self.state.connection.received() - before >= TRANSFER_BYTES_MIN => {}
+                ended => return ended,
+            }
+        }
+    }
+
     /// Returns the next message, or `None` once the stream has ended and all messages have been read. If the stream ended other
     /// than by a close, one `Err` follows the last message. Cancel-safe.
     pub(crate) async fn recv(&mut self) -> Option<Result<Bytes, TransportError>> {

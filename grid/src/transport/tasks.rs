@@ -1,4 +1,4 @@
-//! The reader task and the writer task of a connection, and their timeouts.
+//! The tasks of a connection, which read, write and ping, and their timeouts.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,26 +7,40 @@ use tokio_util::task::TaskTracker;
 
 use super::connection::{CloseOnDrop, Connection};
 use super::handler::Handler;
-use super::outbound::{WriteEnd, WriteTimeouts, write_frames};
+use super::outbound::{WriteEnd, write_frames};
 use super::reader::{ReadEnd, read_frames};
 use super::wire::{self, PeerSocket};
+use crate::platform;
 
 /// A peer that accepts no bytes for this long is disconnected.
-const WRITE_STALL_MS: u64 = 10_000;
-/// A peer that is silent for this long after something was sent to it is pinged.
-const PING_AFTER_MS: u64 = 1_000;
-/// A peer with which a stream is open is pinged this often, though nothing is sent to it.
-const PROBE_STREAMS_MS: u64 = 5_000;
+const WRITE_STALL: Duration = Duration::from_secs(10);
+/// The dialling side routes requests by the answers to its pings.
+const DIALLER_PING_PERIOD: Duration = Duration::from_millis(500);
+/// The accepting side pings only to free the connections of vanished peers.
+const ACCEPTOR_PING_PERIOD: Duration = Duration::from_millis(2_500);
 /// A peer that is silent for this long in spite of pings is disconnected.
-const SILENCE_MAX_MS: u64 = 5_000;
+const SILENCE_MAX: Duration = Duration::from_secs(5);
 
-/// Starts the two tasks of a connection. When one ends the other does too.
+/// When one of the tasks ends, the others do too.
 pub(super) fn spawn_tasks(
     connection: &Arc<Connection>,
     wire: PeerSocket,
     handler: Option<Arc<dyn Handler>>,
     tasks: &TaskTracker,
 ) {
+    let period = if handler.is_some() {
+        ACCEPTOR_PING_PERIOD
+    } else {
+        DIALLER_PING_PERIOD
+    };
+    let pinging = CloseOnDrop(Arc::clone(connection));
+    tasks.spawn(async move {
+        tokio::select! {
+            biased;
+            () = pinging.0.closed() => {}
+            () = ping_until_silent(&pinging.0, period) => log_end(&pinging.0, &"the peer fell silent", false),
+        }
+});
     let (read, write) = wire::split(wire);
     let reading = CloseOnDrop(Arc::clone(connection));
     tasks.spawn(async move {
@@ -35,15 +49,16 @@ pub(super) fn spawn_tasks(
     });
     let writing = CloseOnDrop(Arc::clone(connection));
     tasks.spawn(async move {
-        let timeouts = WriteTimeouts {
-            write_stall: Duration::from_millis(WRITE_STALL_MS),
-            ping_after: Duration::from_millis(PING_AFTER_MS),
-            silence: Duration::from_millis(SILENCE_MAX_MS),
-            probe_streams: Duration::from_millis(PROBE_STREAMS_MS),
-        };
-        let end = write_frames(&writing.0, write, timeouts).await;
+        let end = write_frames(&writing.0, write, WRITE_STALL).await;
         log_end(&writing.0, &end, matches!(end, WriteEnd::Closed));
     });
+}
+
+pub(super) async fn ping_until_silent(connection: &Connection, period: Duration) {
+    while period * connection.link().check() < SILENCE_MAX {
+        connection.link().ping(connection.outbound());
+        platform::pause(period).await;
+    }
 }
 
 fn log_end(connection: &Connection, end: &dyn std::fmt::Display, expected: bool) {

@@ -141,66 +141,65 @@ async fn a_full_queue_rejects_frames_and_waiting_senders_resume_when_it_drains()
 }
 
 #[tokio::test]
-async fn a_peer_that_stops_reading_or_falls_silent_is_disconnected() {
-    let short_stall = WriteTimeouts {
-        write_stall: Duration::from_millis(20),
-        ping_after: Duration::from_millis(5),
-        silence: LONG_TIMEOUT,
-        probe_streams: LONG_TIMEOUT,
-    };
+async fn a_peer_that_stops_reading_is_disconnected() {
     let connection = Connection::new(2, Lane::Control, CancellationToken::new());
     let (near, _far) = tokio::io::duplex(16);
     let (_sender, _receiver) = connection
         .open_stream(ECHO, Bytes::from(vec![0; 1024]))
         .expect("there is room");
-    let end = write_frames(&connection, near, short_stall).await;
+    let end = write_frames(&connection, near, Duration::from_millis(20)).await;
     assert!(matches!(end, WriteEnd::Stalled), "{end}");
-
-    let short_silence = WriteTimeouts {
-        write_stall: LONG_TIMEOUT,
-        silence: Duration::from_millis(20),
-        ..short_stall
-    };
-    let connection = Connection::new(2, Lane::Control, CancellationToken::new());
-    let (near, mut far) = tokio::io::duplex(1024 * 1024);
-    let (_sender, _receiver) = connection
-        .open_stream(ECHO, Bytes::new())
-        .expect("there is room");
-    let end = write_frames(&connection, near, short_silence).await;
-    assert!(matches!(end, WriteEnd::Silent), "{end}");
-    let mut wire = Vec::new();
-    far.read_to_end(&mut wire).await.expect("memory");
-    assert!(wire.len() > 14, "it was pinged before it was given up");
 }
 
-/// A side that waits for a stream's next message sends nothing. A dead peer must not leave it waiting forever.
-#[tokio::test]
-async fn a_stream_that_only_listens_notices_that_its_peer_is_gone() {
-    let timeouts = WriteTimeouts {
-        write_stall: LONG_TIMEOUT,
-        ping_after: Duration::from_millis(5),
-        silence: Duration::from_millis(20),
-        probe_streams: Duration::from_millis(10),
+/// Whether a connection lasts a minute with a peer that sends `first`, and then `repeated` ten times a second. Also returns
+/// whether the peer counts as responsive in the end.
+async fn survives(first: &[u8], repeated: &[u8]) -> (bool, bool) {
+    let connection = Connection::new(2, Lane::Control, CancellationToken::new());
+    let (near, mut far) = tokio::io::duplex(1024);
+    let peer = async {
+        far.write_all(first).await.expect("memory");
+        for _ in 0..600 {
+            far.write_all(repeated).await.expect("memory");
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
     };
+    let has_lasted = tokio::select! {
+        () = peer => true,
+        () = tasks::ping_until_silent(&connection, Duration::from_millis(500)) => false,
+        end = reader::read_frames(&connection, near, None) => panic!("{end}"),
+    };
+    (has_lasted, connection.link().is_responsive())
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_answers_and_progress_keep_a_connection_open() {
+    let head = |kind, bytes| {
+        let mut head = bytes::BytesMut::new();
+        frame::Frame::new(kind, 0, vec![0; bytes].into()).put_head(&mut head);
+        head
+    };
+    assert_eq!(survives(&[], &[]).await, (false, false));
+    let (ping, pong) = (head(frame::Kind::Ping, 0), head(frame::Kind::Pong, 0));
+    assert_eq!(survives(&[], &ping).await, (false, false), "a one-way cut");
+    assert_eq!(survives(&[], &pong).await, (true, true));
+    let large = head(frame::Kind::Data, 1_000);
+    assert_eq!(survives(&large, &[0]).await, (true, true), "a narrow link");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reply_times_out_only_after_the_request_has_arrived() {
     let connection = Connection::new(2, Lane::Bulk, CancellationToken::new());
-    let (near, mut far) = tokio::io::duplex(1024 * 1024);
-    let (_sender, _receiver) = connection
+    let (_sender, mut receiver) = connection
         .open_stream(ECHO, Bytes::new())
         .expect("there is room");
-    let receiving = Arc::clone(&connection);
-    let peer = async {
-        // The peer responds to the opening frame, then goes silent.
-        let mut opening = [0; 14];
-        far.read_exact(&mut opening).await.expect("memory");
-        receiving.note_received();
-        std::future::pending::<()>().await;
-    };
-    tokio::select! {
-        () = peer => {}
-        end = write_frames(&connection, near, timeouts) => {
-            assert!(matches!(end, WriteEnd::Silent), "{end}");
-        }
-    }
+    let mut reply = std::pin::pin!(receiver.reply_within(Duration::from_secs(1)));
+    assert!(
+        tokio::time::timeout(LONG_TIMEOUT, &mut reply)
+            .await
+            .is_err()
+    );
+    connection.link().record_pong(link::PONG_ANSWER);
+    assert_eq!(reply.await, Err(TransportError::Timeout { peer: 2 }));
 }
 
 #[tokio::test(flavor = "multi_thread")]

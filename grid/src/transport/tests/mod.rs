@@ -18,7 +18,7 @@ use super::handshake::{
     Hello, PROTOCOL_VERSION, RejectionReason, hello_message, introduce, read_hello_and_welcome,
     read_rejection,
 };
-use super::outbound::{WriteEnd, WriteTimeouts, write_frames};
+use super::outbound::{WriteEnd, write_frames};
 use super::*;
 
 mod connections;
