@@ -99,7 +99,12 @@ async fn campaign_in_turns(components: &Components, mut lost: BTreeMap<Partition
                     campaign(components, *partition).await;
                 }
             }
-            tokio::time::sleep(CAMPAIGN_GAP).await;
+            // The pre-vote and the vote take a round trip each.
+            let nodes = components.nodes().into_iter();
+            let distance = nodes
+                .filter_map(|node| components.transport.distance(node))
+                .max();
+            tokio::time::sleep(CAMPAIGN_GAP + 2 * distance.unwrap_or_default()).await;
         }
     }
 }

@@ -7,6 +7,9 @@
 //! The spacing of rounds grows with the commit latency, with the node's utilisation, and with the number of partitions that have
 //! a steady flow of commands (a *stream*). It is bounded, because it adds to a buyer's latency. A large batch is proposed at once,
 //! and so is a lone command on an idle partition.
+//!
+//! With distant replicas, waiting for the entry in flight would cost a second round trip. There, entries follow each other at a
+//! fraction of the round trip: see [`Pipeline`].
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -17,8 +20,17 @@ use grid_core::entry::ENTRY_COMMANDS_MAX;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, mpsc};
 
-/// The most entries that are proposed but not yet applied.
-pub(super) const ENTRIES_IN_FLIGHT_MAX: usize = 4;
+/// Bounds the entries that are proposed but not yet applied. With distant replicas each takes one slot.
+pub(super) const IN_FLIGHT_SLOTS: u32 = 32;
+/// With near replicas, four entries are in flight at most.
+const NEAR_ENTRY_SLOTS: u32 = IN_FLIGHT_SLOTS / 4;
+/// The remaining slots cover syncs and jitter.
+const ENTRIES_PER_ROUND_TRIP: u32 = 20;
+/// Replicas count as distant from this round trip.
+const DISTANT_MIN: Duration = Duration::from_millis(4);
+/// The same for a busy node, whose own queues lengthen round trips, and which cannot afford more entries for little gain.
+const BUSY_DISTANT_MIN: Duration = Duration::from_millis(30);
+const DISTANCE_CHECK_PERIOD: Duration = Duration::from_millis(500);
 /// A batch of this many commands is proposed as soon as an in-flight slot is free.
 const PIPELINED_COMMANDS_MIN: usize = 256;
 /// An entry with at least this many commands indicates a stream.
@@ -78,30 +90,68 @@ impl EntryPacer {
     }
 }
 
+/// Whether a partition's small entries wait for those in flight.
+#[derive(Debug, Default)]
+pub(super) struct Pipeline {
+    /// The time between entries; `None` with near replicas.
+    gap: Option<Duration>,
+    next_check: Option<Instant>,
+    /// From this time the next entry does not wait.
+    next_entry: Option<Instant>,
+}
+
+impl Pipeline {
+    /// Records an entry that is proposed at `now`. `distance` returns the round trip to a majority.
+    pub(super) fn record_entry(
+        &mut self,
+        now: Instant,
+        utilisation: f64,
+        distance: impl FnOnce() -> Duration,
+    ) {
+        if self.next_check.is_none_or(|due| due <= now) {
+            let threshold = if utilisation < BUSY_UTILISATION {
+                DISTANT_MIN
+            } else {
+                BUSY_DISTANT_MIN
+            };
+            let distance = distance();
+            self.gap = (distance >= threshold).then_some(distance / ENTRIES_PER_ROUND_TRIP);
+            self.next_check = Some(now + DISTANCE_CHECK_PERIOD);
+        }
+        self.next_entry = self.gap.map(|gap| now + gap);
+    }
+
+    /// The slots that the next entry takes.
+    pub(super) fn slots(&self) -> u32 {
+        self.gap.map_or(NEAR_ENTRY_SLOTS, |_| 1)
+    }
+}
+
 /// Receives submissions into `waiting` until the next entry is due, and calls `taken` with each received chunk. The caller holds
-/// one permit of `in_flight`. Returns `false` if the channel or the semaphore is closed.
+/// that entry's slots of `in_flight`. Returns `false` if the channel or the semaphore is closed.
 pub(super) async fn gather<T>(
     submissions: &mut mpsc::Receiver<T>,
     waiting: &mut Vec<T>,
-    in_flight: &Semaphore,
+    (in_flight, pipeline): (&Semaphore, &Pipeline),
     not_before: Option<Instant>,
     mut taken: impl FnMut(&[T]),
 ) -> bool {
-    let all_others = ENTRIES_IN_FLIGHT_MAX as u32 - 1;
-    let mut others_applied = false;
+    let all_others = IN_FLIGHT_SLOTS - pipeline.slots();
+    let mut may_follow = false;
     let spacing = until(not_before);
     tokio::pin!(spacing);
     while waiting.len() < PIPELINED_COMMANDS_MIN {
         let (previous_len, room) = (waiting.len(), ENTRY_COMMANDS_MAX - waiting.len());
         tokio::select! {
             biased;
-            acquired = in_flight.acquire_many(all_others), if !others_applied => {
+            acquired = in_flight.acquire_many(all_others), if !may_follow => {
                 if acquired.is_err() {
                     return false;
                 }
-                others_applied = true;
+                may_follow = true;
             }
-            () = &mut spacing, if others_applied => return true,
+            () = until(pipeline.next_entry), if !may_follow && pipeline.gap.is_some() => may_follow = true,
+            () = &mut spacing, if may_follow => return true,
             count = submissions.recv_many(waiting, room) => {
                 if count == 0 {
                     return false;
@@ -144,8 +194,8 @@ mod tests {
         others: u32,
         spacing: Option<Duration>,
     ) -> (Fixture, Option<OwnedSemaphorePermit>) {
-        let in_flight = Arc::new(Semaphore::new(ENTRIES_IN_FLIGHT_MAX));
-        let take = |count| Arc::clone(&in_flight).acquire_many_owned(count);
+        let in_flight = Arc::new(Semaphore::new(IN_FLIGHT_SLOTS as usize));
+        let take = |count: u32| Arc::clone(&in_flight).acquire_many_owned(count * NEAR_ENTRY_SLOTS);
         let own = take(1).await.expect("it is open");
         let other_entries = match others {
             0 => None,
@@ -161,7 +211,7 @@ mod tests {
                 gather(
                     &mut submissions,
                     &mut waiting,
-                    &semaphore,
+                    (&semaphore, &Pipeline::default()),
                     not_before,
                     |_| ()
                 )
@@ -247,6 +297,33 @@ mod tests {
         assert!(!fixture.waiting.is_finished(), "an entry is in flight");
         drop(other_entries);
         assert_eq!(fixture.ended().await, (1, ms(5)));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn with_distant_replicas_a_small_batch_does_not_wait_for_the_entry_in_flight() {
+        for (distance, utilisation, expected) in [
+            (240, 1.0, Some(12)),
+            (20, 0.0, Some(1)),
+            (20, 1.0, None),
+            (1, 0.0, None),
+        ] {
+            let (start, mut pipeline) = (tokio::time::Instant::now(), Pipeline::default());
+            pipeline.record_entry(start.into_std(), utilisation, || ms(distance));
+            let in_flight = Semaphore::new((IN_FLIGHT_SLOTS - 2 * pipeline.slots()) as usize);
+            let ((_sender, mut submissions), mut waiting) = (mpsc::channel(1), vec![0]);
+            let gathering = gather(
+                &mut submissions,
+                &mut waiting,
+                (&in_flight, &pipeline),
+                None,
+                |_| (),
+            );
+            let waited = tokio::time::timeout(ms(1_000), gathering)
+                .await
+                .ok()
+                .map(|_| start.elapsed());
+            assert_eq!(waited, expected.map(ms), "{distance} ms at {utilisation}");
+        }
     }
 
     #[tokio::test(start_paused = true)]

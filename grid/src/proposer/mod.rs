@@ -26,7 +26,7 @@ use tokio::sync::{Semaphore, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use batching::EntryPacer;
-use batching::{ENTRIES_IN_FLIGHT_MAX, gather};
+use batching::{IN_FLIGHT_SLOTS, Pipeline, gather};
 
 use crate::REQUEST_LOG;
 use crate::clock::GridClock;
@@ -252,14 +252,16 @@ fn entropy() -> u128 {
 impl Proposer {
     /// Runs until `stop` is cancelled or an input channel closes.
     pub(crate) async fn run(mut self) {
-        let in_flight = Arc::new(Semaphore::new(ENTRIES_IN_FLIGHT_MAX));
+        let in_flight = Arc::new(Semaphore::new(IN_FLIGHT_SLOTS as usize));
+        let mut pipeline = Pipeline::default();
         let mut deadline = self.replica.deadline();
         let mut waiting: Vec<Submission> = Vec::new();
         let mut last_tick: Option<(Timestamp, Instant)> = None;
         let mut not_before = None;
         let mut may_tick = true;
         loop {
-            let Ok(permit) = Arc::clone(&in_flight).acquire_owned().await else {
+            let slots = Arc::clone(&in_flight).acquire_many_owned(pipeline.slots());
+            let Ok(permit) = slots.await else {
                 return;
             };
             let mut tick = false;
@@ -307,17 +309,17 @@ impl Proposer {
                 continue;
             }
             let taken = |taken: &[_]| record_dequeued(&self.admission, &self.metrics, taken);
-            let submissions = &mut self.submissions;
-            if !gather(submissions, &mut waiting, &in_flight, not_before, taken).await {
+            let (submissions, ahead) = (&mut self.submissions, (&*in_flight, &pipeline));
+            if !gather(submissions, &mut waiting, ahead, not_before, taken).await {
                 return;
             }
             let batch = take_batch(&mut waiting);
             let delay = self.replica.commit_delay().average();
             let (partition, now) = (self.replica.partition(), monotonic_now());
             let weight = batch.iter().map(Submission::weight).sum();
-            not_before =
-                self.pacer
-                    .next_round(partition, weight, delay, self.utilisation.share(), now);
+            let busy = self.utilisation.share();
+            not_before = self.pacer.next_round(partition, weight, delay, busy, now);
+            pipeline.record_entry(now, busy, || self.group.quorum_distance());
             self.propose(batch, permit).await;
         }
     }

@@ -48,6 +48,7 @@ pub(crate) struct Group {
     pub(super) contact: Arc<LeaderContact>,
     pub(super) snapshots: SnapshotStore,
     pub(super) log: LogStore,
+    pub(super) transport: Transport,
     snapshots_ended: watch::Receiver<u64>,
 }
 
@@ -90,7 +91,7 @@ impl Group {
             .map_err(|error| StartError::Raft(error.to_string()))?;
         let acknowledged = Arc::new(Acknowledgements::default());
         let network = PeerNetwork {
-            transport: options.transport,
+            transport: options.transport.clone(),
             group: log.group(),
             lease: Duration::from_millis(options.cluster.election_timeout_max_ms),
             acknowledged: Arc::clone(&acknowledged),
@@ -126,6 +127,7 @@ impl Group {
             contact: Arc::new(LeaderContact::new(options.cluster.election_timeout_max_ms)),
             snapshots,
             log,
+            transport: options.transport,
             snapshots_ended,
         };
         group.begin_elections();
@@ -174,6 +176,17 @@ impl Group {
             .client_write_ff(EntryBytes(entry), Some(callback))
             .await
             .map_err(|_| ProposalError::NotLeader(None))
+    }
+
+    /// The round trip to the nearest majority of the voters; zero if it is unknown.
+    pub(crate) fn quorum_distance(&self) -> Duration {
+        let voters = self.state().voters;
+        let others = voters
+            .iter()
+            .filter_map(|voter| self.transport.distance(*voter));
+        let mut distances: Vec<_> = others.chain([Duration::ZERO]).collect();
+        distances.sort_unstable();
+        distances.get(voters.len() / 2).copied().unwrap_or_default()
     }
 
     /// If this replica leads, begins a leadership transfer to the most up-to-date other voter.
