@@ -46,7 +46,7 @@ impl Grid {
         Self {
             layout: client.layout(),
             epoch: epoch(client.grid_id()),
-            client,
+            client: client.failing_fast(),
             command_counts: CommandCounts::default(),
             keys,
             request_timeout: Duration::from_millis(request_timeout_ms),

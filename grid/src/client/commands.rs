@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::task::{Context, Poll};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 // Used to box exported futures, so that other crates do not compile them again.
 use async_recursion::async_recursion;
@@ -13,7 +13,8 @@ use grid_config::WalSync;
 use grid_core::{CodecError, Cursor, IdempotencyKey, Outcome, PartitionId, Space, codec};
 
 use super::await_commit;
-use super::{ATTEMPT_TIMEOUT, NodeClient, Router, SpaceClient};
+use super::doubt::Doubt;
+use super::{ATTEMPT_TIMEOUT, NodeClient, ROUTE_CHECK_PERIOD, Route, Router, SpaceClient};
 use crate::buffer_pool::pooled_bytes;
 use crate::error::{COMMAND_BYTES_MAX, GridError};
 use crate::node_id::NodeId;
@@ -25,7 +26,7 @@ use crate::service::wire::{
     ErasedOutcome, ExecuteReply, ExecuteRequest, SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED,
 };
 use crate::trace;
-use crate::transport::{Lane, PendingReply, TransportError};
+use crate::transport::{PendingReply, TransportError};
 
 /// The retry delay returned to a client when the send queue to the leader's node is full.
 const FORWARDING_RETRY_AFTER_MS: u64 = 100;
@@ -119,11 +120,18 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
     ) -> impl Future<Output = Result<Executed<S::Reply>, GridError>> + use<'a, S, H> {
         self.as_ref()
             .route_command(command, deadline)
-            .map(|encoded_outcome| {
+            .map(|routed| {
+                let (encoded_outcome, doubt) = routed?;
                 // If decoding fails, the command was applied by a build whose reply this build cannot read.
-                let decoded = encoded_outcome?.read(|bytes| S::wire_codec().decode_outcome(bytes));
+                let decoded = encoded_outcome.read(|bytes| S::wire_codec().decode_outcome(bytes));
                 let (outcome, index) = decoded.ok_or(GridError::OutcomeUnknown)?;
-                executed(command.partition, outcome, index)
+                let executed = executed(command.partition, outcome, index)
+                    .map_err(|error| doubt.resolve(error))?;
+                // A transient reply is not recorded under the key, so an earlier attempt can still be applied after it.
+                match doubt.is_raised() && S::is_transient(&executed.reply) {
+                    true => Err(GridError::OutcomeUnknown),
+                    false => Ok(executed),
+                }
             })
     }
 }
@@ -132,6 +140,12 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
 enum PendingAttempt {
     Local(OutcomeReceiver),
     Remote(PendingReply),
+}
+
+struct SentAttempt {
+    pending: PendingAttempt,
+    route: Route,
+    until: Instant,
 }
 
 impl Future for PendingAttempt {
@@ -165,69 +179,89 @@ impl Router {
         &self,
         command: &EncodedCommand,
         deadline: Instant,
-    ) -> Result<ErasedOutcome, GridError> {
+    ) -> Result<(ErasedOutcome, Doubt), GridError> {
         if command.body.len() > COMMAND_BYTES_MAX {
             return Err(GridError::CommandTooLarge);
         }
         let sent_at = monotonic_now();
-        let encoded_outcome = match self.attempt(command, sent_at, deadline).await {
-            Attempt::Done(encoded_outcome) => encoded_outcome,
+        let mut first = self.begin(command, sent_at, deadline);
+        if let Ok(sent) = &mut first {
+            let until = sent.until.min(sent_at + ROUTE_CHECK_PERIOD);
+            if let Ok(ended) = tokio::time::timeout_at(until.into(), &mut sent.pending).await {
+                first = Err(ended);
+            }
+        }
+        let routed = match first {
+            Err(Attempt::Done(encoded_outcome)) => (encoded_outcome, Doubt::default()),
             first => self.retry(command, first, deadline).await?,
         };
         self.grid_view
             .command_delay
             .record(platform::since(sent_at));
-        Ok(encoded_outcome)
+        Ok(routed)
     }
 
     #[async_recursion]
     async fn retry(
         &self,
         command: &EncodedCommand,
-        mut attempt: Attempt,
+        mut attempt: Result<SentAttempt, Attempt>,
         deadline: Instant,
-    ) -> Result<ErasedOutcome, GridError> {
-        let (mut may_be_applied, mut is_halted) = (false, false);
+    ) -> Result<(ErasedOutcome, Doubt), GridError> {
+        let (partition, mut doubt, mut is_halted) = (command.partition, Doubt::default(), false);
         loop {
-            match attempt {
-                Attempt::Done(encoded_outcome) => return Ok(encoded_outcome),
-                Attempt::Failed(error) => return Err(error),
-                Attempt::Unknown => may_be_applied = true,
-                Attempt::NotLeader(leader) => self.cache_leader(command.partition, leader),
+            let ended = match attempt {
+                Ok(sent) => self.await_attempt(partition, sent).await,
+                Err(ended) => ended,
+            };
+            match ended {
+                Attempt::Done(encoded_outcome) => return Ok((encoded_outcome, doubt)),
+                #[cfg(feature = "planted-bugs")]
+                Attempt::Failed(error) if platform::simulated::is_planted("forgotten-doubt") => {
+                    return Err(error);
+                }
+                // Only a recorded reply can end the doubt, so it is worth waiting for.
+                Attempt::Failed(GridError::Overloaded { retry_after_ms }) if doubt.is_raised() => {
+                    tokio::time::sleep(
+                        Duration::from_millis(retry_after_ms).min(remaining(deadline)),
+                    )
+                    .await;
+                }
+                Attempt::Failed(error) => return Err(doubt.resolve(error)),
+                Attempt::Unknown => doubt.raise(),
+                Attempt::NotLeader(leader) => self.cache_leader(partition, leader),
             }
-            if is_halted || remaining(deadline).is_zero() {
-                return Err(match may_be_applied {
-                    true => GridError::OutcomeUnknown,
-                    false => GridError::Unavailable,
-                });
+            if is_halted || self.gives_up_on(partition) {
+                break;
             }
-            self.pause(command.partition, deadline).await;
-            is_halted = self.is_halted(command.partition);
-            attempt = self.attempt(command, monotonic_now(), deadline).await;
+            self.pause(partition, deadline).await;
+            // An attempt without time for its reply would only turn a rejection into doubt.
+            if remaining(deadline).is_zero() {
+                break;
+            }
+            is_halted = self.is_halted(partition);
+            attempt = self.begin(command, monotonic_now(), deadline);
+        }
+        Err(doubt.resolve(GridError::Unavailable))
+    }
+
+    async fn await_attempt(&self, partition: PartitionId, sent: SentAttempt) -> Attempt {
+        let rerouted =
+            self.until_rerouted(partition, sent.route, || self.grid_view.leader(partition));
+        tokio::select! {
+            biased;
+            ended = sent.pending => ended,
+            _ = tokio::time::timeout_at(sent.until.into(), rerouted) => Attempt::Unknown,
         }
     }
 
-    fn attempt(
-        &self,
-        command: &EncodedCommand,
-        now: Instant,
-        deadline: Instant,
-    ) -> impl Future<Output = Attempt> + use<> {
-        match self.begin(command, now, deadline) {
-            Ok((pending, until)) => tokio::time::timeout_at(until.into(), pending)
-                .map(|ended| ended.unwrap_or(Attempt::Unknown))
-                .left_future(),
-            Err(attempt) => std::future::ready(attempt).right_future(),
-        }
-    }
-
-    /// Sends a command to the leader. Returns the pending attempt and its deadline, or `Err` if the attempt ended immediately.
+    /// Sends a command to the leader. Returns `Err` if the attempt ended immediately.
     fn begin(
         &self,
         command: &EncodedCommand,
         now: Instant,
         deadline: Instant,
-    ) -> Result<(PendingAttempt, Instant), Attempt> {
+    ) -> Result<SentAttempt, Attempt> {
         let EncodedCommand {
             partition,
             key,
@@ -236,11 +270,17 @@ impl Router {
             ref body,
         } = *command;
         let leader = self.leader(partition).map_err(Attempt::Failed)?;
-        let node = leader.ok_or(Attempt::NotLeader(None))?;
+        let node = leader
+            .filter(|_| !self.gives_up_on(partition))
+            .ok_or(Attempt::NotLeader(None))?;
         if node == self.grid_view.node {
             let member = self.replica(partition).ok_or(Attempt::NotLeader(None))?;
             let receiver = member.begin(command.clone(), now, deadline);
-            return Ok((PendingAttempt::Local(receiver), deadline));
+            return Ok(SentAttempt {
+                pending: PendingAttempt::Local(receiver),
+                route: (node, None),
+                until: deadline,
+            });
         }
         let timeout = deadline.saturating_duration_since(now).min(ATTEMPT_TIMEOUT);
         let message = ExecuteRequest {
@@ -263,9 +303,13 @@ impl Router {
                 ),
             };
         let payload = payload.map_err(|_| Attempt::Failed(GridError::Malformed))?;
-        let transport = &self.grid_view.transport;
-        match transport.send_request(node, Lane::Control, service, payload) {
-            Ok(pending) => Ok((PendingAttempt::Remote(pending), now + timeout)),
+        let route = self.route_to(node);
+        match self.grid_view.send(route, service, payload, timeout) {
+            Ok(pending) => Ok(SentAttempt {
+                pending: PendingAttempt::Remote(pending),
+                route,
+                until: now + timeout,
+            }),
             Err(error) => Err(attempt_from_transport_error(&error)),
         }
     }

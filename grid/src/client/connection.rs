@@ -31,7 +31,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::client::jobs::{JOB_REPORTS, report_problems};
-use crate::client::{Router, RoutingClient, SpaceClient};
+use crate::client::{Router, RoutingClient, SpaceClient, route_finder};
 use crate::cluster::elastic::reporter;
 use crate::cluster::grid_view::GridView;
 use crate::cluster::{ClusterMap, Heartbeat, HeartbeatReply, SERVICE_HEARTBEAT, peer_specs};
@@ -230,6 +230,9 @@ impl Connection {
         );
         let mut all = vec![
             jobs.run(&REFRESHER, |job| refresher.run(stop.clone(), job)),
+            jobs.run(&route_finder::JOB, |job| {
+                route_finder::run(router.clone(), stop.clone(), job)
+            }),
             jobs.run(&JOB_REPORTS, |job| {
                 report_problems(router, announced.subscribe(), stop.clone(), job)
             }),

@@ -51,10 +51,11 @@ impl NodeClient {
         for node in holders {
             let outcome = if node == components.node {
                 Some(execute_on_leader(components, request.clone()).await)
-            } else if components.has_elastic_services() {
-                components
-                    .call(node, SERVICE_LEADER_COMMAND, &request, remaining(deadline))
-                    .await
+            } else if components.has_elastic_services() && components.has_route(node) {
+                let reply =
+                    components.call(node, SERVICE_LEADER_COMMAND, &request, remaining(deadline));
+                // The node may have executed the command.
+                reply.await.or(Some(Err(OperationError::TimedOut)))
             } else {
                 None
             };

@@ -9,6 +9,7 @@
 pub(crate) mod admin;
 mod commands;
 pub(crate) mod connection;
+pub(crate) mod doubt;
 mod each;
 mod inquiries;
 mod jobs;
@@ -17,6 +18,7 @@ mod observers;
 pub(crate) mod pack_copies;
 mod reads;
 mod relay;
+pub(crate) mod route_finder;
 pub(crate) mod snapshot_stream;
 
 use std::marker::PhantomData;
@@ -34,7 +36,9 @@ use crate::leadership::Leadership;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::remaining;
+use crate::raft::ProposalError;
 use crate::replica::member::{CommitReceiver, RaftMember};
+use crate::transport::Lane;
 
 pub use crate::proposer::command::EncodedCommand;
 pub use commands::{CommandRequest, Executed};
@@ -43,8 +47,13 @@ pub use relay::OpenJobs;
 
 /// The timeout of one attempt to reach a leader. After it, the client looks up the leader again.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(3_000);
+/// How often a pending attempt checks whether its route is still the right one.
+const ROUTE_CHECK_PERIOD: Duration = Duration::from_millis(250);
 /// The pause before a retry, unless the leader changes sooner.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
+
+/// The node that gets a request, and the peer that forwards it, if any.
+type Route = (NodeId, Option<NodeId>);
 
 /// An untyped handle on the grid for any process that can reach its nodes. It is cheap to clone. Commands, queries and change
 /// feeds need the space's types, and go through a [`SpaceClient`].
@@ -53,6 +62,7 @@ pub struct Router {
     pub(crate) grid_view: Arc<GridView>,
     /// The local node, if this process is a node.
     components: Option<Arc<Components>>,
+    fails_fast: bool,
 }
 
 impl std::fmt::Debug for Router {
@@ -144,6 +154,16 @@ impl<S, H> Deref for SpaceClient<S, H> {
     }
 }
 
+impl<S> RoutingClient<S> {
+    /// Makes requests fail before their deadline while this process [is cut off](Router::is_cut_off) from their partition, so that
+    /// callers can turn to another gateway.
+    #[must_use]
+    pub fn failing_fast(mut self) -> Self {
+        self.handle.fails_fast = true;
+        self
+    }
+}
+
 impl<S> GridClient<S> {
     /// Returns a client with only the operations that need no local node.
     #[must_use]
@@ -158,6 +178,7 @@ impl NodeClient {
             router: Router {
                 grid_view: Arc::clone(&components.grid_view),
                 components: Some(Arc::clone(&components)),
+                fails_fast: false,
             },
             components,
         }
@@ -198,6 +219,7 @@ impl Router {
         Self {
             grid_view,
             components: None,
+            fails_fast: false,
         }
     }
 
@@ -306,10 +328,14 @@ impl Router {
         {
             return Ok(leader);
         }
-        Ok(self.first_reachable(&self.grid_view.holders(partition)))
+        Ok(self
+            .remote_replicas(partition, Lane::Control)
+            .first()
+            .copied())
     }
 
-    /// A reachable node that has a replica and is not in `excluded`. Prefers this node, then the leader.
+    /// A reachable node that has a replica and is not in `excluded`. Prefers this node, unless its replica is stale and another
+    /// is known to be fresh.
     fn nearest(
         &self,
         partition: PartitionId,
@@ -317,18 +343,68 @@ impl Router {
     ) -> Result<Option<NodeId>, GridError> {
         self.check_partition(partition)?;
         let own = self.serving_replica(partition);
-        let leader = self.grid_view.leader(partition);
-        let others = leader.into_iter().chain(self.grid_view.holders(partition));
-        let others = others.filter(|node| self.grid_view.transport.is_reachable(*node));
-        let mut all = own.map(|_| self.grid_view.node).into_iter().chain(others);
-        Ok(all.find(|node| !excluded.contains(node)))
+        let own = own.filter(|_| !excluded.contains(&self.grid_view.node));
+        let is_outdated = |member: &RaftMember| {
+            self.grid_view.routes.leader(partition).is_some() && !member.is_current()
+        };
+        if own.as_deref().is_some_and(|member| !is_outdated(member)) {
+            return Ok(Some(self.grid_view.node));
+        }
+        let mut others = self.remote_replicas(partition, Lane::Control).into_iter();
+        let other = others.find(|node| !excluded.contains(node));
+        let behind_detour = || {
+            self.grid_view.leader(partition).filter(|leader| {
+                !excluded.contains(leader) && self.grid_view.detour(*leader).is_some()
+            })
+        };
+        Ok(other
+            .or(own.map(|_| self.grid_view.node))
+            .or_else(behind_detour))
     }
 
-    fn first_reachable(&self, holders: &[NodeId]) -> Option<NodeId> {
-        holders
-            .iter()
-            .copied()
-            .find(|node| self.grid_view.transport.is_reachable(*node))
+    /// The connected nodes with a replica, best first: those that answer on `lane`, those that are known to be fresh, the leader.
+    fn remote_replicas(&self, partition: PartitionId, lane: Lane) -> Vec<NodeId> {
+        let view = &self.grid_view;
+        let (leader, fresh) = (
+            view.leader(partition),
+            view.routes.fresh_replicas(partition),
+        );
+        let followers = view
+            .holders(partition)
+            .into_iter()
+            .filter(|node| Some(*node) != leader);
+        let mut nodes: Vec<_> = leader.into_iter().chain(followers).collect();
+        nodes.retain(|node| view.transport.is_reachable(*node));
+        nodes.sort_by_cached_key(|node| {
+            (
+                !view.transport.is_responsive(*node, lane),
+                !fresh.contains(node),
+            )
+        });
+        nodes
+    }
+
+    fn route_to(&self, node: NodeId) -> Route {
+        (node, self.grid_view.detour(node))
+    }
+
+    /// Returns when an attempt on the route `taken` should be abandoned: `target` names another node, the direct link has been
+    /// replaced by a detour, or this process is cut off. A node that is merely slow keeps its requests.
+    async fn until_rerouted(
+        &self,
+        partition: PartitionId,
+        taken: Route,
+        target: impl Fn() -> Option<NodeId>,
+    ) {
+        let is_better = |route: Route| route.0 != taken.0 || (route != taken && route.1.is_some());
+        loop {
+            tokio::time::sleep(ROUTE_CHECK_PERIOD).await;
+            if self.gives_up_on(partition)
+                || target().is_some_and(|node| is_better(self.route_to(node)))
+            {
+                return;
+            }
+        }
     }
 
     /// Caches the leader of a partition without a local replica. `None` clears a wrong hint.
@@ -364,7 +440,7 @@ impl Router {
 /// Waits until a submission that has no reply, such as a checkpoint or a delivery, is committed.
 async fn await_commit(commit_receiver: CommitReceiver, deadline: Instant) -> Result<(), GridError> {
     match tokio::time::timeout_at(deadline.into(), commit_receiver).await {
+        Ok(Ok(Err(ProposalError::Unknown)) | Err(_)) | Err(_) => Err(GridError::OutcomeUnknown),
         Ok(Ok(result)) => result.map_err(|_| GridError::Unavailable),
-        Ok(Err(_)) | Err(_) => Err(GridError::OutcomeUnknown),
     }
 }

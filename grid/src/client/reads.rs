@@ -164,7 +164,7 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
         Feed::of(router.follow_at(partition, from, ReplayPriority::Normal))
     }
 
-    /// Switches a remote feed to the local replica, once that replica can serve the feed's cursor from memory. This avoids
+    /// Switches a remote feed to the local replica, once that replica is current and can serve the feed's cursor from memory. This avoids
     /// encoding, sending and decoding change events that are available locally.
     pub fn bring_home(&self, feed: &mut Feed<S>) {
         if let Some(local) = self.local_replacement(feed) {
@@ -185,11 +185,12 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
         }
         let at = feed.cursor();
         let member = self.as_ref().serving_replica(at.partition)?;
-        let is_recent = member.replica.is_recent(resume_after(at));
+        let is_recent = member.replica.is_recent(resume_after(at)) && member.is_current();
         is_recent.then(|| Feed::of(member.feed(Some(at), ReplayPriority::Normal)))
     }
 
-    /// Like [`Self::follow`], for the change events of `keys` only.
+    /// Like [`Self::follow`], for the change events of `keys` only. The feed ends with [`FeedError::Stopped`](crate::FeedError::Stopped)
+    /// when its replica hears no leader or lags behind it. Following again picks another replica.
     #[must_use]
     pub fn follow_keys(
         &self,
@@ -204,8 +205,12 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
         } else {
             SERVICE_FEED
         };
-        let feed =
-            Feed::of(router.follow_through(service, partition, from, ReplayPriority::Normal));
+        let feed = Feed::of(
+            match router.replica(partition).filter(|member| member.is_fresh()) {
+                Some(member) => member.feed(from, ReplayPriority::Normal),
+                None => router.follow_remote(service, partition, from, ReplayPriority::Normal),
+            },
+        );
         let is_filtered = can_filter && feed.is_remote();
         FilteredFeed::new(feed, Arc::clone(keys), is_filtered)
     }
@@ -215,7 +220,12 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
     #[must_use]
     pub fn replay(&self, partition: PartitionId, from: Cursor, reach: Reach) -> Feed<S> {
         let router = self.as_ref();
-        Feed::of(router.follow_at(partition, Some(from), reach.into()))
+        Feed::of(
+            match router.nearest(partition, &[]) == Ok(Some(router.grid_view.node)) {
+                true => router.follow_at(partition, Some(from), reach.into()),
+                false => router.follow_remote(SERVICE_REPLAY, partition, Some(from), reach.into()),
+            },
+        )
     }
 }
 
@@ -250,19 +260,34 @@ impl Router {
     ) -> Result<ErasedAnswer, GridError> {
         let (mut excluded, mut is_halted) = (Vec::new(), false);
         loop {
-            let target = match read {
-                Read::Linearizable => self.leader(partition)?,
+            let choose = || match read {
+                Read::Linearizable => self.leader(partition),
                 Read::Stale | Read::StaleWithin(_) | Read::AtLeast(_) => {
-                    self.nearest(partition, &excluded)?
+                    self.nearest(partition, &excluded)
                 }
             };
+            let target = choose()?;
             let answer = match target {
-                Some(node) if node == self.grid_view.node => {
-                    self.query_local(partition, query, read, deadline).await
+                Some(_) if read == Read::Linearizable && self.gives_up_on(partition) => {
+                    Err(QueryReply::NotYet)
                 }
                 Some(node) => {
-                    self.query_remote(node, partition, query, read, deadline)
-                        .await?
+                    let attempt = async {
+                        match node == self.grid_view.node {
+                            true => Ok(self.query_local(partition, query, read, deadline).await),
+                            false => {
+                                self.query_remote(node, partition, query, read, deadline)
+                                    .await
+                            }
+                        }
+                    };
+                    let rerouted =
+                        self.until_rerouted(partition, self.route_to(node), || choose().ok()?);
+                    tokio::select! {
+                        biased;
+                        answer = attempt => answer?,
+                        () = rerouted => Err(QueryReply::NotYet),
+                    }
                 }
                 None => Err(QueryReply::NotLeader(None)),
             };
@@ -282,7 +307,7 @@ impl Router {
                 }
                 excluded.clear();
             }
-            if is_halted || remaining(deadline).is_zero() {
+            if is_halted || self.gives_up_on(partition) || remaining(deadline).is_zero() {
                 return Err(GridError::Unavailable);
             }
             self.pause(partition, deadline).await;
@@ -363,23 +388,22 @@ impl Router {
         from: Option<Cursor>,
         priority: ReplayPriority,
     ) -> Reader {
-        self.follow_through(SERVICE_FEED, partition, from, priority)
+        match self.serving_replica(partition) {
+            Some(member) => member.feed(from, priority),
+            None => self.follow_remote(SERVICE_FEED, partition, from, priority),
+        }
     }
 
     /// `service` is used for a remote feed that is no replay.
-    fn follow_through(
+    fn follow_remote(
         &self,
         service: u8,
         partition: PartitionId,
         from: Option<Cursor>,
         priority: ReplayPriority,
     ) -> Reader {
-        if let Some(member) = self.serving_replica(partition) {
-            return member.feed(from, priority);
-        }
-        let node = match self.nearest(partition, &[]) {
-            Ok(Some(node)) if node != self.grid_view.node => node,
-            _ => return Reader::unavailable(partition, from),
+        let Some(&node) = self.remote_replicas(partition, Lane::Bulk).first() else {
+            return Reader::unavailable(partition, from);
         };
         let header = FeedHeader { partition, from };
         let (service, header) = match priority.reach() {

@@ -5,7 +5,7 @@
 //!           ◄─ a newer map, the leaders, new revocations, the other gateways ──────────┘
 //! ```
 //!
-//! [`may_request`] and [`may_follow`] are the allow-list: commands, queries, change feeds, the report above, a user's own
+//! [`may_request`] and [`may_follow`] are the allow-list: commands, queries, routes, change feeds, the report above, a user's own
 //! logout, [`deposits`](super::deposits), spool files, [`inquiries`](super::inquiries), key checks, load reports, monitoring data and reservations. Node-to-node
 //! services (consensus, membership, rebuilding, node status) are excluded. A new service is denied until it is added here.
 //!
@@ -25,8 +25,8 @@ use super::revocations::{Revocation, RevocationUpdate};
 use crate::health::status::GatewayEntry;
 use crate::platform::monotonic_now;
 use crate::service::wire::{
-    SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED, SERVICE_FEED, SERVICE_FILTERED_FEED, SERVICE_QUERY,
-    SERVICE_QUERY_EACH, SERVICE_REPLAY,
+    SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED, SERVICE_FEED, SERVICE_FILTERED_FEED, SERVICE_FORWARD,
+    SERVICE_QUERY, SERVICE_QUERY_EACH, SERVICE_REPLAY, SERVICE_ROUTES,
 };
 
 /// A gateway's [`Heartbeat`], answered with a [`HeartbeatReply`].
@@ -71,6 +71,8 @@ pub(crate) fn may_request(service: u8) -> bool {
             | SERVICE_BROADCAST
             | SERVICE_QUERY_EACH
             | SERVICE_EXECUTE_TRACED
+            | SERVICE_ROUTES
+            | SERVICE_FORWARD
     )
 }
 
@@ -213,8 +215,8 @@ mod tests {
             .collect();
         assert_eq!(
             allowed,
-            [10, 11, 30, 31, 50, 51, 52, 53, 54, 55, 56, 57, 60],
-            "commands, queries, reports, logouts, deposits, spool files, keys, inquiries, load, reservations, monitoring"
+            [10, 11, 30, 31, 35, 36, 50, 51, 52, 53, 54, 55, 56, 57, 60],
+            "commands, queries, routes, reports, logouts, deposits, spool files, keys, inquiries, load, reservations, monitoring"
         );
         let followed: Vec<u8> = (0..=u8::MAX)
             .filter(|service| may_follow(*service))

@@ -184,9 +184,13 @@ pub(super) fn update_since(components: &Components, epoch: u64) -> GossipUpdate 
     }
 }
 
-/// Fetches new revocations from the meta leader, unless this node has its own replica of the meta group.
+/// Fetches new revocations from the meta leader, unless this node has a current replica of the meta group.
 async fn fetch_revocations(components: &Components, round: usize) {
-    if components.replicas.is_serving(META) {
+    if components
+        .replicas
+        .meta()
+        .is_some_and(|meta| meta.is_current())
+    {
         return;
     }
     let Some(node) = meta_leader(components, round).filter(|node| *node != components.node) else {

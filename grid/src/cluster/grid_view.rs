@@ -20,13 +20,15 @@ use super::elastic::policy::{Policy, Rank};
 use super::gateways::Gateways;
 use super::map::{ClusterMap, META};
 use super::revocations::{RevocationUpdate, Revocations};
+use super::routes::{Routes, forwarding_service};
 use crate::health::smoothed_delay::SmoothedDelay;
 use crate::health::status::NodeStatus;
 use crate::jobs::Jobs;
 use crate::leadership::Leadership;
 use crate::node_id::NodeId;
-use crate::service::wire::SERVICE_STATUS;
-use crate::transport::{Lane, Transport, TransportError};
+use crate::platform::whole_ms;
+use crate::service::wire::{ForwardHeader, SERVICE_STATUS};
+use crate::transport::{Lane, PendingReply, Transport, TransportError};
 
 /// Builds of this feature level and later know the placement policy, filtered feeds, batched queries and traced commands.
 const ELASTIC_LEVEL: u16 = 22;
@@ -55,6 +57,7 @@ pub(crate) struct GridView {
     /// Latency of the commands from this process's clients, on whichever node they execute.
     pub(crate) command_delay: SmoothedDelay,
     pub(crate) transport: Transport,
+    pub(crate) routes: Routes,
 }
 
 impl GridView {
@@ -84,6 +87,7 @@ impl GridView {
             jobs: Jobs::default(),
             command_delay: SmoothedDelay::for_commands(),
             transport,
+            routes: Routes::default(),
         }
     }
 
@@ -137,16 +141,39 @@ impl GridView {
         }
     }
 
-    /// The connected members, excluding this node.
+    /// The connected members, excluding this node. Those that have fallen silent come last.
     pub(crate) fn reachable(&self) -> Vec<NodeId> {
         let mut nodes = self.nodes();
         nodes.retain(|node| *node != self.node && self.transport.is_reachable(*node));
+        nodes.sort_by_key(|node| !self.is_responsive(*node));
         nodes
     }
 
-    /// The last known leader of a group.
+    /// Whether `node` is this node, or answers on the direct link.
+    pub(crate) fn is_responsive(&self, node: NodeId) -> bool {
+        node == self.node || self.transport.is_responsive(node, Lane::Control)
+    }
+
+    /// See [`Routes::detour`].
+    pub(crate) fn detour(&self, node: NodeId) -> Option<NodeId> {
+        self.routes.detour(node, |node| self.is_responsive(node))
+    }
+
+    pub(crate) fn has_route(&self, node: NodeId) -> bool {
+        self.is_responsive(node) || self.detour(node).is_some()
+    }
+
+    /// The last known leader of a group. A stale replica misses elections, so a peer's newer report overrides it.
     pub(crate) fn leader(&self, partition: PartitionId) -> Option<NodeId> {
-        self.leaderships.get(&partition)?.borrow().leader
+        let known = *self.leaderships.get(&partition)?.borrow();
+        match self.routes.leader(partition) {
+            Some((term, leader))
+                if leader != self.node && (term > known.term || known.leader.is_none()) =>
+            {
+                Some(leader)
+            }
+            _ => known.leader,
+        }
     }
 
     /// Caches the leader of a group in which this process is not a voter. A term of 0 means unknown.
@@ -154,7 +181,7 @@ impl GridView {
         if let Some(cached) = self.leaderships.get(&partition) {
             cached.send_if_modified(|cached| {
                 let is_older = leader.is_some() && term != 0 && term < cached.term;
-                if is_older || cached.leader == leader {
+                if is_older || (cached.leader == leader && term <= cached.term) {
                     return false;
                 }
                 *cached = Leadership {
@@ -186,7 +213,32 @@ impl GridView {
             .send_if_modified(|cached| Arc::make_mut(cached).learn(update));
     }
 
-    /// Sends a request on the control lane, with `wait` as its timeout.
+    /// Sends a request on the control lane, through the peer `detour` if there is one and the service allows it.
+    pub(crate) fn send(
+        &self,
+        (to, detour): (NodeId, Option<NodeId>),
+        service: u8,
+        payload: Bytes,
+        wait: Duration,
+    ) -> Result<PendingReply, TransportError> {
+        let Some((peer, forwarding)) = detour.zip(forwarding_service(service)) else {
+            return self
+                .transport
+                .send_request(to, Lane::Control, service, payload);
+        };
+        let header = ForwardHeader {
+            to,
+            service,
+            remaining_ms: whole_ms(wait),
+        };
+        let mut request =
+            codec::encode(&header).map_err(|_| TransportError::Unreachable { peer })?;
+        request.extend_from_slice(&payload);
+        self.transport
+            .send_request(peer, Lane::Control, forwarding, request.into())
+    }
+
+    /// Sends a request by the current route, with `wait` as its timeout.
     pub(crate) async fn request(
         &self,
         peer: NodeId,
@@ -194,9 +246,9 @@ impl GridView {
         payload: Vec<u8>,
         wait: Duration,
     ) -> Result<Bytes, TransportError> {
-        self.transport
-            .request(peer, Lane::Control, service, payload.into(), wait)
-            .await
+        let reply = self.send((peer, self.detour(peer)), service, payload.into(), wait)?;
+        let replied = tokio::time::timeout(wait, reply).await;
+        replied.unwrap_or(Err(TransportError::Timeout { peer }))
     }
 
     /// Fetches a node's status; `None` if it does not respond in time.

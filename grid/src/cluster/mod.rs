@@ -48,6 +48,7 @@ mod plan;
 mod reconciler;
 mod rejection;
 mod revocations;
+pub(crate) mod routes;
 #[cfg(test)]
 mod scaling_tests;
 mod server;

@@ -215,7 +215,8 @@ impl<S: Space> std::fmt::Debug for FilteredFeed<S> {
 }
 
 impl<S: Space> FilteredFeed<S> {
-    pub(crate) fn new(feed: Feed<S>, keys: Arc<FeedKeys>, is_filtered: bool) -> Self {
+    pub(crate) fn new(mut feed: Feed<S>, keys: Arc<FeedKeys>, is_filtered: bool) -> Self {
+        feed.reader.stop_when_stale();
         Self {
             feed,
             keys,

@@ -17,6 +17,7 @@ pub(crate) mod pieces;
 use std::any::Any;
 use std::marker::PhantomData;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -25,6 +26,7 @@ use grid_core::wire_codec::Prefix;
 use grid_core::{ChangeBatch, Cursor, PartitionId, Space, codec};
 use tokio::sync::watch;
 
+use crate::platform::monotonic_now;
 use crate::raft::Group;
 use crate::replica::state::{RecentChanges, ReplicaState, resume_after};
 use crate::snapshot::SnapshotStore;
@@ -34,6 +36,8 @@ use history::HistoryReplay;
 pub(crate) use history::ReplaySlots;
 pub use pace::Reach;
 pub(crate) use pace::ReplayPriority;
+
+const FRESHNESS_CHECK_PERIOD: Duration = Duration::from_millis(500);
 
 /// The change events of a range of consecutive entries.
 #[derive(Clone, Debug)]
@@ -72,7 +76,7 @@ pub enum FeedError {
     /// The cursor is beyond the end of the log, so it belongs to a different history. Take a snapshot.
     #[error("the cursor is beyond the end of the log")]
     CursorAhead,
-    /// The replica has stopped or is unreachable. Follow again later from the same cursor.
+    /// The replica has stopped, is unreachable or, for a filtered feed, is stale. Follow again later from the same cursor.
     #[error("the replica has stopped")]
     Stopped,
 }
@@ -224,6 +228,8 @@ pub(crate) struct Reader {
     cursor: Cursor,
     /// The cursor is not known yet. The peer sends it with the first slice.
     is_cursor_unknown: bool,
+    /// Set for a reader that stops when its source is stale.
+    next_check: Option<Instant>,
 }
 
 impl Reader {
@@ -241,6 +247,7 @@ impl Reader {
             },
             cursor,
             is_cursor_unknown: false,
+            next_check: None,
         }
     }
 
@@ -259,6 +266,7 @@ impl Reader {
             },
             cursor: from.unwrap_or(Cursor::after_entry(partition, 0)),
             is_cursor_unknown: from.is_none(),
+            next_check: None,
         }
     }
 
@@ -268,7 +276,14 @@ impl Reader {
             origin: Origin::Unavailable,
             cursor: from.unwrap_or(Cursor::after_entry(partition, 0)),
             is_cursor_unknown: from.is_none(),
+            next_check: None,
         }
+    }
+
+    /// Makes reads fail with [`FeedError::Stopped`] once the local replica is stale, or the remote node does not answer. That node
+    /// checks its own replica.
+    pub(crate) fn stop_when_stale(&mut self) {
+        self.next_check = Some(monotonic_now());
     }
 
     /// The position up to which change events have been read.
@@ -304,27 +319,55 @@ impl Reader {
     pub(crate) fn next(&mut self) -> BoxFuture<'_, Result<Slice, FeedError>> {
         let after = resume_after(self.cursor);
         Box::pin(async move {
-            match &mut self.origin {
-                Origin::Local {
-                    source,
-                    applied,
-                    replaying,
-                } => next_local(source, applied, replaying, after).await,
-                Origin::Remote {
-                    sender,
-                    receiver,
-                    ack_pending,
-                    pieces,
-                } => loop {
-                    if let Some(message) =
-                        pieces.join(next_frame(sender, receiver, ack_pending).await?)
+            while let Some(due) = self.next_check {
+                let now = monotonic_now();
+                if due > now {
+                    if let Ok(slice) =
+                        tokio::time::timeout_at(due.into(), self.origin.next(after)).await
                     {
-                        return Ok(Slice::Remote(message));
+                        return slice;
                     }
-                },
-                Origin::Unavailable => Err(FeedError::Stopped),
+                } else if self.origin.is_fresh() {
+                    self.next_check = Some(now + FRESHNESS_CHECK_PERIOD);
+                } else {
+                    return Err(FeedError::Stopped);
+                }
             }
+            self.origin.next(after).await
         })
+    }
+}
+
+impl Origin {
+    fn is_fresh(&self) -> bool {
+        match self {
+            Self::Local { source, .. } => source.group.is_fresh(),
+            Self::Remote { sender, .. } => sender.is_responsive(),
+            Self::Unavailable => false,
+        }
+    }
+
+    /// Cancel safe.
+    async fn next(&mut self, after: u64) -> Result<Slice, FeedError> {
+        match self {
+            Self::Local {
+                source,
+                applied,
+                replaying,
+            } => next_local(source, applied, replaying, after).await,
+            Self::Remote {
+                sender,
+                receiver,
+                ack_pending,
+                pieces,
+            } => loop {
+                if let Some(message) = pieces.join(next_frame(sender, receiver, ack_pending).await?)
+                {
+                    return Ok(Slice::Remote(message));
+                }
+            },
+            Self::Unavailable => Err(FeedError::Stopped),
+        }
     }
 }
 

@@ -48,6 +48,12 @@ fn publish_node(status: &NodeStatus) {
         gauge!("grid_start_replayed_entries").set(start.replayed_entries as f64);
     }
     gauge!("grid_peers_unreachable").set(status.unreachable.len() as f64);
+    for link in status.links() {
+        let peer = [("peer", link.node_id.to_string())];
+        gauge!("grid_peer_link_up", &peer).set(flag(link.is_working));
+        gauge!("grid_peer_round_trip_seconds", &peer)
+            .set(link.round_trip_us.unwrap_or(0) as f64 / 1e6);
+    }
     if let Some(memory) = &status.memory {
         gauge!("grid_memory_used_bytes").set(memory.used_bytes as f64);
         gauge!("grid_memory_limit_bytes").set(memory.limit_bytes as f64);

@@ -12,6 +12,7 @@
 //! The grid has the state of its worst partition. If all partitions are healthy but a node is not, the grid is degraded.
 
 pub(crate) mod gauges;
+pub(crate) mod link_reports;
 pub(crate) mod smoothed_delay;
 pub(crate) mod status;
 

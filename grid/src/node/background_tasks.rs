@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
-use crate::client::NodeClient;
+use crate::client::{NodeClient, Router, route_finder};
 use crate::clock;
 use crate::cluster;
 use crate::cluster::elastic::{coordinator, reporter};
@@ -62,6 +62,9 @@ fn cluster_jobs(components: &Arc<Components>) -> Vec<Task> {
         }),
         jobs.run(&cluster::RECONCILER_JOB, |job| {
             cluster::reconcile(node(), stop(), job)
+        }),
+        jobs.run(&route_finder::JOB, |job| {
+            route_finder::run(Router::clone(&client()), stop(), job)
         }),
         jobs.run(&sync::JOB, |job| sync::run(node(), stop(), job)),
         jobs.run(&DEPARTURE, |_| cluster::leave(node(), stop())),

@@ -15,6 +15,7 @@ use crate::cluster::inquiries::Inquiries;
 use crate::cluster::local_state::LocalState;
 use crate::cluster::map::NodeInfo;
 use crate::cluster::observers::Observers;
+use crate::health::link_reports::{LINKS, STALE_PARTITIONS};
 use crate::health::status::{NodeStatus, StartStatus};
 use crate::jobs::remote::GatewayJobs;
 use crate::node::replica_table::ReplicaTable;
@@ -94,6 +95,14 @@ impl Components {
 
     pub(crate) fn status(&self) -> NodeStatus {
         let replicas = self.replicas.partitions();
+        let stale = replicas
+            .iter()
+            .filter(|(_, member)| !member.group.is_fresh());
+        let stale: Vec<_> = stale.map(|(partition, _)| partition).collect();
+        let link_reports = [
+            (LINKS.to_owned(), serde_json::json!(self.transport.links())),
+            (STALE_PARTITIONS.to_owned(), serde_json::json!(stale)),
+        ];
         NodeStatus {
             node_id: self.node,
             grid_id: format!("{:032x}", self.grid_id),
@@ -117,6 +126,7 @@ impl Components {
                 .read()
                 .iter()
                 .map(|(name, provider)| ((*name).to_owned(), provider()))
+                .chain(link_reports)
                 .collect(),
             replicas: replicas.iter().map(|(_, member)| member.status()).collect(),
             unreachable: self.transport.unreachable(),

@@ -10,6 +10,7 @@ use super::types::Append;
 #[cfg(feature = "planted-bugs")]
 use super::types::AppendResult;
 use super::wire::{self, RaftRequest};
+use crate::platform::monotonic_now;
 use crate::transport::{Replier, StreamReceiver, StreamSender};
 
 /// Decodes a peer's request and the number of the group that it addresses.
@@ -34,7 +35,12 @@ impl Group {
                 if !request.entries.is_empty() && !self.log.wait_for_room().await {
                     return None;
                 }
+                let (leader, committed) = (request.vote.leader_id.voted_for, request.leader_commit);
+                let arrived_at = monotonic_now();
                 let result = self.raft.append_entries(request).await.ok()?;
+                if result.is_ok() {
+                    self.record_heartbeat(leader, arrived_at, committed);
+                }
                 codec::encode(&wire::AppendReply::from(result))
             }
             // Deny the vote as if this replica still had its dropped entries; see [`LogStore::floor`].

@@ -42,8 +42,9 @@ pub(super) async fn serve(
     let member = components
         .replicas
         .get(header.partition)
-        .filter(|member| member.is_serving())?;
+        .filter(|member| member.is_fresh())?;
     let mut reader = member.feed(header.from, ReplayPriority::Normal);
+    reader.stop_when_stale();
     let mut subscription = Subscription {
         sender,
         receiver,

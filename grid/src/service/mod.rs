@@ -2,6 +2,7 @@
 
 mod clients;
 mod filtered_feed;
+mod forwarding;
 pub(crate) mod wire;
 
 use std::sync::{Arc, OnceLock};
@@ -25,10 +26,10 @@ use crate::transport::{Handler, Replier, StreamReceiver, StreamSender};
 use clients::{execute, feed, query, query_each, receive_batch};
 use wire::{
     SERVICE_BACKUP, SERVICE_DIGEST, SERVICE_DIVERGED, SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED,
-    SERVICE_FEED, SERVICE_FETCH, SERVICE_FILTERED_FEED, SERVICE_HASHES, SERVICE_LEADER_COMMAND,
-    SERVICE_MESSAGE_BATCH, SERVICE_PROVIDED, SERVICE_QUERY, SERVICE_QUERY_EACH, SERVICE_READ_INDEX,
-    SERVICE_REBUILD, SERVICE_REPLAY, SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT, reply_with,
-    spawn_decoded,
+    SERVICE_FEED, SERVICE_FETCH, SERVICE_FILTERED_FEED, SERVICE_FORWARD, SERVICE_FORWARD_FOR_NODE,
+    SERVICE_HASHES, SERVICE_LEADER_COMMAND, SERVICE_MESSAGE_BATCH, SERVICE_PROVIDED, SERVICE_QUERY,
+    SERVICE_QUERY_EACH, SERVICE_READ_INDEX, SERVICE_REBUILD, SERVICE_REPLAY, SERVICE_ROUTES,
+    SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT, reply_with, spawn_decoded,
 };
 
 /// Serves the peers. Requests get no reply until the node's components exist and have been set.
@@ -42,6 +43,23 @@ impl Services {
     pub(crate) fn open(&self, components: Arc<Components>) {
         // The node calls this once. A second call would be a bug, and is ignored.
         let _ = self.components.set(components);
+    }
+}
+
+fn serve_raft(components: &Components, from: u64, payload: &[u8], reply: Replier) {
+    let Some((group, request)) = decode_envelope(payload) else {
+        return;
+    };
+    if !components.resources.disk_approvals.is_approved_by(from) {
+        return;
+    }
+    // A node that is about to stop ignores leadership transfers. The sender stays leader or tries another node.
+    if request.is_leadership_transfer() && components.local_state.is_draining() {
+        return;
+    }
+    if let Some(member) = components.replicas.group(PartitionId(group)) {
+        let group = member.group.clone();
+        tokio::spawn(async move { group.serve(request, reply).await });
     }
 }
 
@@ -66,21 +84,10 @@ impl Handler for Services {
                 let components = Arc::clone(components);
                 tokio::spawn(async move { receive_batch(&components, &payload, reply).await });
             }
-            SERVICE_RAFT => {
-                let Some((group, request)) = decode_envelope(&payload) else {
-                    return;
-                };
-                if !components.resources.disk_approvals.is_approved_by(from) {
-                    return;
-                }
-                // A node that is about to stop ignores leadership transfers. The sender stays leader or tries another node.
-                if request.is_leadership_transfer() && components.local_state.is_draining() {
-                    return;
-                }
-                if let Some(member) = components.replicas.group(PartitionId(group)) {
-                    let group = member.group.clone();
-                    tokio::spawn(async move { group.serve(request, reply).await });
-                }
+            SERVICE_RAFT => serve_raft(components, from, &payload, reply),
+            SERVICE_ROUTES => reply_with(reply, &forwarding::report(components)),
+            SERVICE_FORWARD | SERVICE_FORWARD_FOR_NODE => {
+                forwarding::forward(components, service, &payload, reply)
             }
             SERVICE_QUERY => {
                 let components = Arc::clone(components);

@@ -47,6 +47,12 @@ pub(crate) const SERVICE_FILTERED_FEED: u8 = 32;
 pub(crate) const SERVICE_PROVIDED: u8 = 33;
 /// Service: an operator's command for a partition's leader.
 pub(crate) const SERVICE_LEADER_COMMAND: u8 = 34;
+/// Service: the nodes that this node reaches, and its fresh replicas.
+pub(crate) const SERVICE_ROUTES: u8 = 35;
+/// Service: pass a client's request, which follows a [`ForwardHeader`], on to another node.
+pub(crate) const SERVICE_FORWARD: u8 = 36;
+/// Service: like [`SERVICE_FORWARD`], for the requests that only nodes may send.
+pub(crate) const SERVICE_FORWARD_FOR_NODE: u8 = 37;
 
 /// Service: running hashes at given indexes.
 pub(crate) const SERVICE_HASHES: u8 = 40;
@@ -62,6 +68,13 @@ pub(crate) const SERVICE_MEMORY: u8 = 45;
 pub(crate) const SERVICE_BACKUP: u8 = 49;
 /// Reads a node's copies of newly archived entities.
 pub(crate) const SERVICE_PACK_COPIES: u8 = 48;
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ForwardHeader {
+    pub(crate) to: u64,
+    pub(crate) service: u8,
+    pub(crate) remaining_ms: u64,
+}
 
 /// A command forwarded to the leader.
 #[derive(Serialize, Deserialize)]

@@ -169,6 +169,10 @@ impl StreamSender {
             .map_err(|error| self.state.transport_error(&error))
     }
 
+    pub(crate) fn is_responsive(&self) -> bool {
+        self.state.connection.link().is_responsive()
+    }
+
     /// The node at the other end.
     #[cfg(test)]
     pub(crate) fn peer(&self) -> u64 {

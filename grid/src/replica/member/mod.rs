@@ -53,6 +53,16 @@ impl RaftMember {
         self.serving.load(Ordering::Relaxed)
     }
 
+    /// Whether subscribers may follow this replica; see [`Group::is_fresh`].
+    pub(crate) fn is_fresh(&self) -> bool {
+        self.is_serving() && self.replica.is_in_service() && self.group.is_fresh()
+    }
+
+    /// See [`Group::is_current`].
+    pub(crate) fn is_current(&self) -> bool {
+        self.is_serving() && self.replica.is_in_service() && self.group.is_current()
+    }
+
     /// Checks that the state may be copied.
     pub(crate) fn check_in_service(&self) -> Result<(), OperationError> {
         match self.replica.outage() {
