@@ -8,48 +8,35 @@ import socket
 import subprocess
 import threading
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from concurrent.futures import Future
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from gateways import Gateways
+from links import HOST, Link, Relay
 from ports import free_ports
 from readiness import await_ready
 from runs import ended
 
-HOST = "127.0.0.1"
 NODES = (1, 2, 3)
 FAR = 3
-CHUNK_BYTES = 1 << 16
 
 
 class Relays:
-    """TCP relays in a thread of their own. Each direction is delayed by half of `round_trip_s`."""
+    """TCP relays in a thread of their own. Both directions have the delay of `link`."""
 
     def __init__(self) -> None:
-        self.round_trip_s = 0.0
+        self.link = Link()
         self._loop = asyncio.new_event_loop()
+        # The loop keeps no reference to a waiting task.
+        self._running: list[Future[None]] = []
         threading.Thread(target=self._loop.run_forever, daemon=True).start()
 
     def to(self, port: int) -> int:
         """Starts a relay to a local port, and returns its own port."""
-
-        async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            with suppress(OSError):
-                far_reader, far_writer = await asyncio.open_connection(HOST, port)
-                await asyncio.gather(self._copy(reader, far_writer), self._copy(far_reader, writer))
-            writer.close()
-
-        server = asyncio.run_coroutine_threadsafe(asyncio.start_server(serve, HOST, 0), self._loop).result()
-        return int(server.sockets[0].getsockname()[1])
-
-    async def _copy(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        due = 0.0
-        with suppress(OSError):
-            while chunk := await reader.read(CHUNK_BYTES):
-                # Strictly later than the previous chunk, so that a change of the delay reorders nothing.
-                due = max(due + 1e-6, self._loop.time() + self.round_trip_s / 2)
-                self._loop.call_at(due, writer.write, chunk)
-        self._loop.call_at(due + 1e-6, writer.close)
+        relay = Relay(port, lambda _: (self.link, self.link))
+        self._running.append(asyncio.run_coroutine_threadsafe(relay.run(), self._loop))
+        return relay.port
 
 
 @contextmanager

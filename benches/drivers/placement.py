@@ -136,7 +136,7 @@ def distance(pairs: int) -> None:
     with tempfile.TemporaryDirectory() as directory, grid_with_far_node(GRID, Path(directory), relays) as grid:
 
         def measure(round_trip_s: float, zones: str) -> Figures:
-            relays.round_trip_s = round_trip_s
+            relays.link.delay_s = round_trip_s / 2
             grid.said("placement", "set", f"--leader-zones={zones}")
             await_placement(grid)
             latency = load(grid, "bidding", f"--rate={DISTANCE_RATE}", "--connections=100")["latency"]
