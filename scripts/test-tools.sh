@@ -57,6 +57,10 @@ want_microservices_libraries() {
 # The tools that both the microservices and the tests of clients and the exporter need.
 want_nats_and_websockets() {
     want_unpacked nats-server nats-server target/nats-server
+    want_websockets
+}
+
+want_websockets() {
     # Debian 12's package is too old for the sample client.
     export PYTHONPATH="$PWD/target/python${PYTHONPATH:+:$PYTHONPATH}"
     local python="${TEST_PYTHON:-python3}"
@@ -100,6 +104,20 @@ install_microservices_tools() {
     # Debian's package redis-server has only this link, and a service that it would start.
     have redis-server || { mkdir -p target/redis && ln -sf "$(command -v redis-check-rdb)" target/redis/redis-server; }
     export PYTHONPATH="$PWD/benches/drivers:$PWD/benches/drivers/common:$PYTHONPATH" PYTHONDONTWRITEBYTECODE=1
+}
+
+# Everything that benches/drivers/faults needs.
+install_drill_tools() {
+    if ! "${TEST_PYTHON:-python3}" -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
+        echo "Python 3.11 or later is missing: install it as python3, or set TEST_PYTHON" >&2
+        return 2
+    fi
+    have cc || want_package build-essential
+    want_websockets
+    # They include `ws`, which the JavaScript client needs.
+    want_node_tools
+    install_wanted || return
+    export PYTHONPATH="$PWD/benches/drivers:$PWD/benches/drivers/common:$PWD/client/python:$PYTHONPATH" PYTHONDONTWRITEBYTECODE=1
 }
 
 # For plain ./test.

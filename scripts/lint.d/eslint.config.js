@@ -12,7 +12,7 @@ export default defineConfig(
   },
   { files: ["**/tests/**/*.js"], languageOptions: { globals: globals.browser } },
   { files: ["examples/*/page/*.js"], languageOptions: { globals: globals.browser } },
-  { files: ["scripts/**/*.js", "benches/peers/**/*.js", "client/npm/*.js"], languageOptions: { globals: globals.node } },
+  { files: ["scripts/**/*.js", "benches/**/*.js", "client/npm/*.js"], languageOptions: { globals: globals.node } },
   { files: ["benches/peers/**/*.js"], languageOptions: { globals: { Bun: "readonly" } } },
   {
     files: ["web/**/*.js", "apps/web/**/*.js"],

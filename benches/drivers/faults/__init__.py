@@ -1,0 +1,1 @@
+"""A grid under load, for benches/measure-faults and scripts/upgrade-drill."""
