@@ -1,6 +1,7 @@
 //! Three real nodes over real sockets and files in one process.
 
 mod backlog;
+mod cut_off;
 mod deprecated;
 mod halts;
 mod large_state;

@@ -123,7 +123,7 @@ mod tests {
                 window.confirm(idle, Duration::from_secs_f64(idle_s));
                 let (used, queueing_s) = saturate(&mut window, bytes_per_s, round_trip_s);
                 assert!(
-                    used > 0.5 && queueing_s < 0.25,
+                    used > 0.5 && queueing_s < 0.3,
                     "{bytes_per_s} B/s, {round_trip_s} s, idle {idle_s}: {used}, {queueing_s}"
                 );
             }

@@ -192,6 +192,8 @@ async fn an_isolated_follower_causes_no_election_and_serves_no_outdated_reads() 
         .crowd
         .await_holds(&[leader, other], PROGRESS_HOLDS)
         .await;
+    // The follower reaches the leader through the third node.
+    cluster.crowd.await_holds(&[isolated], PROGRESS_HOLDS).await;
     // The follower can no longer bound its staleness, so it forwards the read to a replica that can.
     wait_for("another replica serves the follower's reads", async || {
         let is_served = cluster
