@@ -99,7 +99,8 @@ impl openraft::RaftTypeConfig for TypeConfig {
 
 pub(crate) type LogId = LogIdOf<TypeConfig>;
 pub(crate) type LeaderTerm = CommittedLeaderId<u64>;
-pub(crate) type Vote = openraft::type_config::alias::VoteOf<TypeConfig>;
+/// Not `VoteOf`: a `From` impl for that projection conflicts with blanket `From` impls in dependent crates.
+pub(crate) type Vote = openraft::impls::Vote<LeaderId<u64, u64>>;
 pub(crate) type Entry = openraft::type_config::alias::EntryOf<TypeConfig>;
 pub(crate) type Append = openraft::raft::AppendEntriesRequest<TypeConfig>;
 pub(crate) type Members = openraft::impls::Membership<u64, ()>;
