@@ -60,7 +60,7 @@ impl GridError {
     }
 }
 
-/// The reason why an administrative operation failed. Nothing was changed.
+/// The reason why an administrative operation failed. After `Unreachable`, `TimedOut` or `Failed` it may still have had an effect.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum OperationError {
     /// The node has no replica of the partition. See `grid partition show`.

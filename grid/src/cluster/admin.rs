@@ -16,6 +16,7 @@ use super::plan::{Conditions, Move, plan};
 use super::reconciler::{conditions, surveyed_conditions};
 use super::space::{MapCommand, MapSpace, Rejection};
 use crate::client::NodeClient;
+use crate::client::doubt::Doubt;
 use crate::error::GridError;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
@@ -110,6 +111,16 @@ pub(super) enum AdminRequest {
     Change(MemberChange),
     /// Raise the grid to the newest feature level of its members.
     FollowNewest,
+}
+
+impl AdminRequest {
+    fn is_write(&self) -> bool {
+        match self {
+            Self::Status => false,
+            Self::Change(change) => !change.dry_run,
+            Self::FollowNewest => true,
+        }
+    }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -347,8 +358,8 @@ impl NodeClient {
     /// background: see [`Self::membership`].
     ///
     /// # Errors
-    /// [`GridError::Unavailable`] if no quorum of the meta group responds in time. The change may still have been committed,
-    /// and is safe to retry. The inner result carries the grid's [`Rejection`].
+    /// [`GridError::Unavailable`] if no quorum of the meta group responds in time, or [`GridError::OutcomeUnknown`] if the change
+    /// may still be committed. It is safe to retry. The inner result carries the grid's [`Rejection`].
     #[async_recursion]
     pub async fn change_members(
         &self,
@@ -371,8 +382,8 @@ impl NodeClient {
     /// this call, any node can be rolled back to the older build. Afterwards none can.
     ///
     /// # Errors
-    /// [`GridError::Unavailable`] if no quorum of the meta group responds in time. The change may still have been committed,
-    /// and is safe to retry. The inner result may be [`Rejection::OlderNodes`].
+    /// [`GridError::Unavailable`] if no quorum of the meta group responds in time, or [`GridError::OutcomeUnknown`] if the change
+    /// may still be committed. It is safe to retry. The inner result may be [`Rejection::OlderNodes`].
     #[async_recursion]
     pub async fn raise_feature_level(
         &self,
@@ -390,9 +401,14 @@ async fn call_meta_leader(
     request: AdminRequest,
     deadline: Instant,
 ) -> Result<AdminReply, GridError> {
-    let mut attempt = 0;
+    let (mut attempt, mut doubt) = (0, Doubt::default());
     loop {
-        let reply = match meta_leader(components, attempt) {
+        let leader = meta_leader(components, attempt);
+        // A leader whose commit times out replies `NotLeader` too, so no failed attempt proves anything.
+        if leader.is_some() && request.is_write() {
+            doubt.raise();
+        }
+        let reply = match leader {
             Some(node) if node == components.node => {
                 Some(handle_admin_request(components, request.clone()).await)
             }
@@ -410,7 +426,7 @@ async fn call_meta_leader(
             None => components.note_leader(META, None, 0),
         }
         if remaining(deadline).is_zero() {
-            return Err(GridError::Unavailable);
+            return Err(doubt.resolve(GridError::Unavailable));
         }
         attempt += 1;
         tokio::time::sleep(RETRY_PAUSE.min(remaining(deadline))).await;

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::map::{ClusterMap, META};
 use super::messages::SERVICE_META;
 use super::space::{MapCommand, MapReply, MapSpace, Rejection};
+use crate::client::doubt::Doubt;
 use crate::error::GridError;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
@@ -18,7 +19,6 @@ use crate::proposer::admission::CommandClass;
 use crate::proposer::command::EncodedCommand;
 use crate::raft::ProposalError;
 use crate::replica::member::RaftMember;
-use crate::transport::TransportError;
 
 /// Timeout of one request to the meta leader.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(2_000);
@@ -83,7 +83,7 @@ pub(super) async fn execute_meta(
     command: &MapCommand,
     deadline: Instant,
 ) -> Result<MapReply, GridError> {
-    let mut may_be_committed = false;
+    let mut doubt = Doubt::default();
     let mut attempt = 0;
     loop {
         let timeout = remaining(deadline).min(ATTEMPT_TIMEOUT);
@@ -97,25 +97,26 @@ pub(super) async fn execute_meta(
             let response = components
                 .request(node, SERVICE_META, payload, timeout)
                 .await;
-            may_be_committed |= response
-                .as_ref()
-                .is_err_and(TransportError::may_have_been_sent);
-            response.ok().and_then(|bytes| codec::decode(&bytes).ok())
+            match response {
+                Ok(bytes) => Some(codec::decode(&bytes).unwrap_or(MetaReply::Unknown)),
+                Err(error) => {
+                    if error.may_have_been_sent() {
+                        doubt.raise();
+                    }
+                    None
+                }
+            }
         } else {
             None
         };
         match reply {
             Some(MetaReply::Decided(reply)) => return Ok(reply),
             Some(MetaReply::NotLeader(leader)) => components.note_leader(META, leader, 0),
-            Some(MetaReply::Unknown) => may_be_committed = true,
+            Some(MetaReply::Unknown) => doubt.raise(),
             None => components.note_leader(META, None, 0),
         }
         if remaining(deadline).is_zero() {
-            return Err(if may_be_committed {
-                GridError::OutcomeUnknown
-            } else {
-                GridError::Unavailable
-            });
+            return Err(doubt.resolve(GridError::Unavailable));
         }
         attempt += 1;
         tokio::time::sleep(RETRY_PAUSE.min(remaining(deadline))).await;

@@ -17,6 +17,7 @@ use super::load::{DriverReport, GridLoad};
 use super::policy::{LeaderPreferences, Policy, Rank, ScaleEvent, ScaleTarget};
 use super::settings::ScalingSettings;
 use super::status::{PartitionPlacement, PlacementStatus, ScaleStatus};
+use crate::client::doubt::Doubt;
 use crate::client::{NodeClient, Router};
 use crate::cluster::decisions::{Decision, Remedy, decide};
 use crate::cluster::gateways::SERVICE_RESERVE;
@@ -77,6 +78,17 @@ enum Response {
 }
 
 impl Request {
+    fn is_write(&self) -> bool {
+        match self {
+            Self::Scale | Self::Driver(_) => false,
+            Self::Placement { leaders, dry_run } => leaders.is_some() && !dry_run,
+            Self::SetScaling(_)
+            | Self::Reserve { .. }
+            | Self::Release { .. }
+            | Self::Decide(..) => true,
+        }
+    }
+
     fn service(&self) -> u8 {
         match self {
             Self::Reserve { .. } => SERVICE_RESERVE,
@@ -318,7 +330,7 @@ impl Router {
             let (followed, needed) = (self.feature_level(), grid_view.elastic_level);
             return Ok(Err(Rejection::UpgradeUnfinished { followed, needed }));
         }
-        let mut attempt = 0;
+        let (mut attempt, mut doubt) = (0, Doubt::default());
         loop {
             // The known leader may be outdated, so every other attempt goes to another replica.
             let holders = grid_view.holders(META);
@@ -327,6 +339,10 @@ impl Router {
                 .leader(META)
                 .filter(|_| attempt % 2 == 0)
                 .or(other);
+            // A leader whose commit times out replies `Retry` too, so no failed attempt proves anything.
+            if node.is_some() && request.is_write() {
+                doubt.raise();
+            }
             let response = match (node, self.node()) {
                 (Some(node), Some(components)) if node == components.node => {
                     Some(answer(components, request.clone()).await)
@@ -345,7 +361,7 @@ impl Router {
                 Some(response) => return Ok(Ok(response)),
             }
             if remaining(deadline).is_zero() {
-                return Err(GridError::Unavailable);
+                return Err(doubt.resolve(GridError::Unavailable));
             }
             attempt += 1;
             tokio::time::sleep(RETRY_PAUSE.min(remaining(deadline))).await;
@@ -376,7 +392,7 @@ impl Router {
     /// the other processes have had time to learn of the reservation.
     ///
     /// # Errors
-    /// [`GridError::Unavailable`]; retry with the same token. The inner error is the grid's rejection.
+    /// [`GridError::Unavailable`] or [`GridError::OutcomeUnknown`]; retry with the same token. The inner error is the grid's rejection.
     #[async_recursion]
     pub async fn reserve_partition(&self, token: Uuid, deadline: Instant) -> PolicyResult<Uuid> {
         let entity = match self
@@ -441,7 +457,7 @@ impl NodeClient {
     /// Returns the autoscaler's state, after replacing its settings if some are given.
     ///
     /// # Errors
-    /// [`GridError::Unavailable`]; the call is safe to retry. The inner error is the grid's rejection.
+    /// [`GridError::Unavailable`] or [`GridError::OutcomeUnknown`]; the call is safe to retry. The inner error is the grid's rejection.
     #[async_recursion]
     pub async fn scale(
         &self,
