@@ -36,6 +36,8 @@ pub enum Detail {
     OfDomain(serde_json::Value),
 }
 
+const OUTCOME_UNKNOWN: Detail = Detail::Outcome { outcome: "unknown" };
+
 fn one_field<S: Serializer>(name: &str, value: &impl Serialize, to: S) -> Result<S::Ok, S::Error> {
     to.collect_map([(name, value)])
 }
@@ -67,6 +69,28 @@ impl Failure {
         retry_after_ms: u64,
     ) -> Self {
         Self::new(code, message).with(Detail::RetryAfter { retry_after_ms })
+    }
+
+    /// The error of a request that may have been applied, wholly or in part.
+    pub(crate) fn outcome_unknown(message: impl Into<Cow<'static, str>>) -> Self {
+        Self::new(ErrorCode::Unavailable, message).with(OUTCOME_UNKNOWN)
+    }
+
+    pub(crate) fn is_outcome_unknown(&self) -> bool {
+        self.detail == Some(OUTCOME_UNKNOWN)
+    }
+
+    /// The error of a request whose later step failed with `self`. [`crate::effects`] applies this to outages and limits. A
+    /// handler applies it where a domain can reject a step after the request's main effect.
+    pub fn after_applied_step(self) -> Self {
+        if self.is_outcome_unknown() {
+            return self;
+        }
+        Self::outcome_unknown(format!(
+            "the request may have been applied in part: retry with the same key, or read the current state. One step failed with {}: {}",
+            self.name(),
+            self.message
+        ))
     }
 
     /// A domain's rejection, with its specific code.
@@ -149,10 +173,7 @@ impl From<GridError> for Failure {
     fn from(error: GridError) -> Self {
         let (code, detail) = match error {
             GridError::Unavailable => (ErrorCode::Unavailable, None),
-            GridError::OutcomeUnknown => {
-                let outcome = "unknown";
-                (ErrorCode::Unavailable, Some(Detail::Outcome { outcome }))
-            }
+            GridError::OutcomeUnknown => (ErrorCode::Unavailable, Some(OUTCOME_UNKNOWN)),
             GridError::Overloaded { retry_after_ms } => {
                 let detail = Detail::RetryAfter { retry_after_ms };
                 (ErrorCode::Overloaded, Some(detail))

@@ -32,6 +32,7 @@ pub mod calls;
 pub mod connection;
 pub mod convert;
 mod edge;
+pub mod effects;
 mod error;
 mod failure;
 mod gateway;

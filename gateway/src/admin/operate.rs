@@ -50,10 +50,11 @@ impl From<OperationError> for Failure {
             OperationError::NotHeld => ErrorCode::NotFound,
             OperationError::Leads | OperationError::Diverged => ErrorCode::BadRequest,
             OperationError::Failed(_) => ErrorCode::Internal,
-            OperationError::NoLeader
-            | OperationError::Busy
-            | OperationError::Unreachable { .. }
-            | OperationError::TimedOut => ErrorCode::Unavailable,
+            OperationError::NoLeader | OperationError::Busy => ErrorCode::Unavailable,
+            // The node may have got the request, and may still be working on it.
+            OperationError::Unreachable { .. } | OperationError::TimedOut => {
+                return Self::outcome_unknown(error.to_string());
+            }
         };
         Self::new(code, error.to_string())
     }

@@ -73,6 +73,8 @@ pub(super) async fn retry(shared: SharedState, Query(options): Query<RetryOption
         node.order_leader(partition, order, shared.grid.deadline())
     });
     let results = retries.buffer_unordered(RETRIES_AT_A_TIME);
-    results.try_for_each(async |_| Ok(())).await?;
+    let all = results.try_for_each(async |_| Ok(())).await;
+    // Other jobs were retried before the error, or at the same time.
+    all.map_err(|error| Failure::from(error).after_applied_step())?;
     ok(&json!({"retried": retried, "has_more": has_more}))
 }

@@ -15,9 +15,9 @@ use super::guard::entity_in;
 use super::operation::Requester;
 use super::raw_request::{PathValues, RawRequest};
 use crate::body_budget::{Lane, Reservation, parsing_bytes};
+use crate::effects;
 use crate::failure::Failure;
 use crate::people::Caller;
-use crate::protocol::code::ErrorCode;
 use crate::protocol::shape;
 use crate::protocol::text::Text;
 use crate::quotas;
@@ -119,7 +119,7 @@ impl LargeRequest {
         let address = address.map(|part| part.as_deref().map(|part| Text(part.into())));
         let by = (&*self.shared, self.requester());
         let work = self.call.begin(by, (&address, raw), Read::Linearizable);
-        work?.await
+        effects::track(work?).await
     }
 
     fn requester(&self) -> Requester<'_> {
@@ -139,5 +139,5 @@ fn context_for<'a>(shared: &'a Shared, by: Requester<'a>, call: &Call) -> CallCo
 
 fn stopped() -> Failure {
     let text = "the request was interrupted: send it again with the same key";
-    Failure::new(ErrorCode::Unavailable, text)
+    Failure::outcome_unknown(text)
 }

@@ -13,6 +13,7 @@ use serde::Serialize;
 use uuid::Uuid;
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::effects;
 use crate::failure::Failure;
 use crate::grid::{CommandKey, Grid};
 use crate::people::Caller;
@@ -147,10 +148,14 @@ impl Operation {
             .command_body(&Envelope::new(Issued { by, command }));
         let command = self.with_body(body.ok());
         let executed = grid.client.execute_encoded(&command, grid.deadline());
-        executed
-            .await?
-            .reply
+        let reply = executed.await.inspect_err(effects::observe)?.reply;
+        reply
             .into_content()
+            .inspect(|done| {
+                if !matches!(done, Done::Units(reply) if reply.is_transient()) {
+                    effects::record();
+                }
+            })
             .map_err(|rejection| match rejection {
                 Rejection::Budget(budget::Rejection::MemoryFull {}) => {
                     Failure::new(ErrorCode::MemoryFull, rejection.to_string())

@@ -15,6 +15,7 @@ use super::strays;
 use crate::body_budget::SMALL_BYTES_MAX;
 use crate::calls::large::LargeRequest;
 use crate::calls::{CallResult, RawRequest, Requester, Work};
+use crate::effects;
 use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::people::Caller;
@@ -150,18 +151,23 @@ async fn batched<'a>(
     }
 }
 
-fn start<'a>(shared: &'a Arc<Shared>, caller: &Caller, call: &'a OwnedCall) -> Work<'a> {
+fn start<'a>(
+    shared: &'a Arc<Shared>,
+    caller: &Caller,
+    call: &'a OwnedCall,
+) -> impl Future<Output = Result<CallResult, Failure>> + use<'a> {
     let message = call.message();
     let span = tracing::debug_span!(target: REQUEST_LOG, "request", id = call.id(), kind = message.call.name);
     let begun = match call.strays.is_empty() {
         true => span.in_scope(|| begin(shared, (caller, call.key()), message)),
         false => Ok(begin_with_strays(shared, *caller, call)),
     };
-    match traced(shared, message.call.name, call.traceparent(), begun) {
+    let work: Work<'a> = match traced(shared, message.call.name, call.traceparent(), begun) {
         Ok(work) if span.is_disabled() => work,
         Ok(work) => Box::pin(work.instrument(span)),
         Err(failure) => Box::pin(std::future::ready(Err(failure))),
-    }
+    };
+    effects::track(work)
 }
 
 /// Counts a finished call in the metrics, and serialises its result.

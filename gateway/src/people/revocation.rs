@@ -14,6 +14,7 @@ use uuid::Uuid;
 
 use super::caller::Caller;
 use super::tokens::issuers::TOKEN_LIFE_S;
+use crate::effects;
 use crate::grid::Grid;
 
 /// An upper bound on the time to issue a token, plus the gateway's clock skew.
@@ -70,9 +71,7 @@ impl RevocationList {
             not_before_s,
             forget_at_s: not_before_s + self.retention_s,
         };
-        grid.client
-            .revoke(revocation, now_s, grid.deadline())
-            .await?;
+        commit(grid, revocation, now_s).await?;
         Ok(not_before_s)
     }
 
@@ -89,6 +88,13 @@ impl RevocationList {
             not_before_s,
             forget_at_s: not_before_s + TOKEN_LIFE_S + ISSUING_S_MAX,
         };
-        grid.client.revoke(revocation, now_s, grid.deadline()).await
+        commit(grid, revocation, now_s).await
     }
+}
+
+async fn commit(grid: &Grid, revocation: Revocation, now_s: u64) -> Result<(), GridError> {
+    let revoking = grid.client.revoke(revocation, now_s, grid.deadline());
+    revoking.await.inspect_err(effects::observe)?;
+    effects::record();
+    Ok(())
 }

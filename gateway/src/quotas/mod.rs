@@ -20,6 +20,7 @@ use uuid::Uuid;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::body_budget::SMALL_BYTES_MAX;
+use crate::effects;
 use crate::failure::Failure;
 use crate::people::{Caller, Role};
 use crate::protocol::code::{ErrorCode, QUOTA_EXCEEDED};
@@ -201,6 +202,7 @@ impl Charge<'_> {
 
     /// Refunds the use if the work was rejected. After `unavailable` the work may have been done.
     pub fn settle<T>(&self, result: Result<T, Failure>) -> Result<T, Failure> {
+        let result = result.map_err(effects::resolve);
         if matches!(&result, Err(failure) if failure.code != ErrorCode::Unavailable) {
             self.refund();
         }

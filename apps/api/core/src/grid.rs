@@ -20,7 +20,7 @@ use futures_util::FutureExt as _;
 use gateway::cache::Cache;
 use gateway::calls::Operation;
 use gateway::grid::{Grid, ReadPosition};
-use gateway::{ErrorCode, Failure, Pending};
+use gateway::{ErrorCode, Failure, Pending, effects};
 use grid::{EncodedCommand, Executed, GridError, Read, RoutingClient};
 use grid_core::{Cursor, PartitionId, Space};
 use uuid::Uuid;
@@ -113,7 +113,7 @@ impl AppGrid {
                     ..
                 })
                 | Err(GridError::Malformed)) => self.execute_again(executed, command),
-                executed => return check_admitted(executed?.reply),
+                executed => return check_admitted(reply_of(executed)?),
             };
             check_admitted(retry.await?)
         }
@@ -159,7 +159,7 @@ impl AppGrid {
             command.body = body.into();
             executed = self.client.execute_encoded(&command, self.deadline()).await;
         }
-        match executed?.reply {
+        match reply_of(executed)? {
             Reply::Away(pack) => self.execute_archived(pack, command).await,
             reply => Ok(reply),
         }
@@ -323,6 +323,23 @@ fn named_form(body: &[u8]) -> Option<Vec<u8>> {
     codec
         .encode_command(&Command::Domain(Named(compact.into_domain()?)))
         .ok()
+}
+
+/// Unwraps a command's result, and records its [`effects`] for the current request.
+fn reply_of(executed: Result<Executed<Reply>, GridError>) -> Result<Reply, GridError> {
+    let reply = executed.inspect_err(effects::observe)?.reply;
+    let is_applied = match &reply {
+        Reply::Auction(result) => result.is_ok(),
+        Reply::BoxOffice(result) => result.is_ok(),
+        Reply::WaitingRoom(result) => result.is_ok(),
+        Reply::Domain(Named(result)) => result.is_ok(),
+        Reply::LotBid(_) => true,
+        Reply::Away(_) | Reply::Preparing => false,
+    };
+    if is_applied {
+        effects::record();
+    }
+    Ok(reply)
 }
 
 /// Converts the rejections that commands of all domains can get, so that no handler needs to know them.

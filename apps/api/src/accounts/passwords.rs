@@ -6,7 +6,7 @@ use app_rules::accounts::handle::HandleOp;
 use app_rules::accounts::person::Rejection;
 use credentials::password;
 use gateway::people::random;
-use gateway::{Failure, Shared};
+use gateway::{Failure, Shared, effects};
 use uuid::Uuid;
 
 use super::keys::Purpose;
@@ -46,10 +46,11 @@ pub(super) async fn check(
 ) -> Result<String, Failure> {
     let counted = [*user.as_bytes(), device.unwrap_or_default().into_bytes()].concat();
     let tries = shared.logins().keys().name(Purpose::Tries, &counted);
-    store::act(shared.app_grid(), tries, HandleOp::TryPassword {}).await?;
+    let count = |step| effects::scope(store::act(shared.app_grid(), tries, step));
+    count(HandleOp::TryPassword {}).await?;
     let verify = move || password::verify(&typed, hash.as_deref()).then_some(hash);
     let matched = shared.state().hashing.run(verify).await?.flatten();
     let matched = matched.ok_or_else(|| store::refused(Rejection::WrongLogin {}))?;
-    store::act(shared.app_grid(), tries, HandleOp::PasswordWasRight {}).await?;
+    count(HandleOp::PasswordWasRight {}).await?;
     Ok(matched)
 }

@@ -8,7 +8,7 @@ use app_rules::{LEVEL_SALE_ARCHIVING, LEVEL_TICKET_DELIVERY, UserId};
 use gateway::calls::Requester;
 use gateway::grid::CommandKey;
 use gateway::people::Caller;
-use gateway::{Failure, Shared};
+use gateway::{Failure, Shared, effects};
 use uuid::Uuid;
 
 use super::store::{self, refused};
@@ -55,7 +55,8 @@ pub(crate) async fn count_for_recipient(
     let mailbox = mailbox_of(shared, address).await?;
     let key = (key.of_part(b"count_code"), "count_code");
     let counting = Command::Mailbox(CountCode { mailbox });
-    calls::execute(shared.app_grid(), key, caller.actor(), counting).await?;
+    let counted = calls::execute(shared.app_grid(), key, caller.actor(), counting);
+    effects::scope(counted).await?;
     Ok(())
 }
 

@@ -8,7 +8,7 @@ use app_rules::{LEVEL_ACCESS_CONTROL, LEVEL_ACCOUNTS, UserId};
 use gateway::calls::CallContext;
 use gateway::grid::CommandKey;
 use gateway::people::random;
-use gateway::{Failure, Shared};
+use gateway::{Failure, Shared, effects};
 use uuid::Uuid;
 
 use super::handles::{HandleKey, Name};
@@ -40,7 +40,7 @@ pub(crate) async fn naming(shared: &Shared) -> Result<&HandleKey, Failure> {
     shared
         .state()
         .naming
-        .get_or_try_init(|| Box::pin(load()))
+        .get_or_try_init(|| effects::scope(Box::pin(load())))
         .await
 }
 

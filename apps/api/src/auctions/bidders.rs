@@ -109,7 +109,8 @@ pub(super) async fn register(
     let paddle = as_caller(context, &fingerprint, command(reputation)).await?;
     // After the registration, so that a rejected one sends no code. Registering again repeats this step.
     if let Some(mail) = sent.mail {
-        Box::pin(adopt_address(context, mail)).await?;
+        let adopted = Box::pin(adopt_address(context, mail)).await;
+        adopted.map_err(Failure::after_applied_step)?;
     }
     Ok(paddle)
 }

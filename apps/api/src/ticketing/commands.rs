@@ -87,7 +87,8 @@ async fn create_event(
             event_id,
             time_zone: zone,
         };
-        calls::execute(shared.app_grid(), key, requester.caller.actor(), set.into()).await?;
+        let setting = calls::execute(shared.app_grid(), key, requester.caller.actor(), set.into());
+        setting.await.map_err(Failure::after_applied_step)?;
     }
     Ok(EventCreated {
         event_id: event_id.0,
@@ -139,7 +140,8 @@ pub(crate) async fn create(
     };
     if let Some(edit) = edit {
         let key = (key.of_part(b"first_edit"), "edit_event");
-        calls::execute(grid, key, by, Box::new(edit).into()).await?;
+        let editing = calls::execute(grid, key, by, Box::new(edit).into());
+        editing.await.map_err(Failure::after_applied_step)?;
     }
     Ok(seats)
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use axum::extract::Path;
 use axum::http::Uri;
-use futures_util::future::try_join_all;
+use futures_util::future::join_all;
 use processing_unit::LEVEL_UNITS;
 use processing_unit::messages::Done;
 use processing_unit::units::compatibility::{Break, Class, deployment_breaks, rollback_breaks};
@@ -431,6 +431,10 @@ async fn resolve_failed(
         Reply::Found(count) => count,
         _ => 0,
     };
-    let found: u64 = try_join_all(commands).await?.into_iter().map(count).sum();
+    // Every command runs to its end, so that an error accounts for the effects of the others.
+    let replies = join_all(commands).await.into_iter();
+    let found = replies
+        .map(|reply| reply.map(count))
+        .sum::<Result<u64, _>>()?;
     ok(&json!({"unit": unit, "found": found}))
 }

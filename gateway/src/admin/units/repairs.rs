@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use axum::extract::Path;
-use futures_util::future::try_join_all;
+use futures_util::future::join_all;
 use processing_unit::units::compatibility::check_value;
 use processing_unit::units::limits::{
     KEY_BYTES_MAX, PAGE_ITEMS_MAX, PAYLOAD_BYTES_MAX, TASK_BYTES_MAX, VALUE_BYTES_MAX,
@@ -287,6 +287,8 @@ pub(super) async fn resolve(
             },
         )
     });
-    let found: u64 = try_join_all(commands).await?.into_iter().sum();
+    // Every command runs to its end, so that an error accounts for the effects of the others.
+    let counts = join_all(commands).await.into_iter();
+    let found = counts.sum::<Result<u64, _>>()?;
     ok(&json!({"unit": unit, "found": found}))
 }

@@ -12,6 +12,7 @@ use super::problem::{Problem, no_method};
 use crate::admin::guard::guard;
 use crate::admin::routes::PREFIX;
 use crate::calls::{Call, RawRequest};
+use crate::effects;
 use crate::failure::Failure;
 use crate::people::authorisation::{self, RoutePermission};
 use crate::people::{Caller, Identified, PeerAddress};
@@ -35,7 +36,7 @@ pub(super) async fn identify(
     let response = match identified {
         Ok(identified) => {
             parts.extensions.insert(identified);
-            next.run(Request::from_parts(parts, body)).await
+            effects::scope(next.run(Request::from_parts(parts, body))).await
         }
         Err(problem) => problem.into_response(),
     };

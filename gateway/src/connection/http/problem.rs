@@ -4,6 +4,7 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::Serialize;
 
+use crate::effects;
 use crate::failure::{Detail, Failure};
 use crate::protocol::code::ErrorCode;
 
@@ -34,7 +35,7 @@ impl Problem {
 
 impl<F: Into<Failure>> From<F> for Problem {
     fn from(failure: F) -> Self {
-        let failure = failure.into();
+        let failure = effects::resolve(failure.into());
         Self(Box::new(problem(status(&failure), &failure)))
     }
 }

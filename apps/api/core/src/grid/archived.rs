@@ -12,7 +12,7 @@ use grid::{EncodedCommand, Read};
 use grid_core::IdempotencyKey;
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::AppGrid;
+use super::{AppGrid, reply_of};
 
 /// The retry delay suggested to clients while the database is unreachable.
 const RETRY_AFTER_MS: u64 = 2_000;
@@ -88,7 +88,7 @@ impl AppGrid {
             }
             let seed = [&command.key.0.to_le_bytes()[..], &pack.digest.0].concat();
             command.key = IdempotencyKey(xxh3_128(&seed));
-            match self.client.execute_encoded(&command, deadline).await?.reply {
+            match reply_of(self.client.execute_encoded(&command, deadline).await)? {
                 Reply::Away(newer) => pack = newer,
                 reply => return Ok(reply),
             }

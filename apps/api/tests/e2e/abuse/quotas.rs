@@ -7,7 +7,7 @@ use serde_json::json;
 use super::public::{CAFE_IP, EXEMPT_IP, HOME_IP, Visitor, code, create_event, public_grid};
 use crate::accounts::identity_provider::bearer;
 use crate::accounts::mock_services::MockServices;
-use crate::harness::{Grid, person, text};
+use crate::harness::{Grid, in_hours, person, text};
 
 const EXCEEDED: &str = "quota_exceeded";
 
@@ -259,5 +259,41 @@ async fn mode_trusted_has_no_quotas() {
             .await;
         assert!(status.is_success(), "{made}");
     }
+    grid.stop().await;
+}
+
+#[tokio::test]
+async fn a_quota_that_stops_a_later_step_does_not_deny_the_earlier_one() {
+    let grid = public_grid(|settings| settings.quotas.mails = per_day(0, 1, 0)).await;
+    let host = Visitor::with_role(&grid, (person(1), "host"), EXEMPT_IP);
+    let party = json!({"name": "Hall & Sons", "address": "Quay 1"});
+    let terms =
+        json!({"title": "Sale", "currency": "EUR", "first_end": in_hours(2), "issuer": party});
+    let sale = text(&host.call_ok("create_sale", json!({"terms": terms})).await["sale_id"]);
+    let lot =
+        json!({"label": "1", "title": "Clock", "start": {"amount": "1.00", "currency": "EUR"}});
+    host.call_ok("set_lots", json!({"sale_id": sale, "lots": [lot]}))
+        .await;
+    host.call_ok("publish_sale", json!({"sale_id": sale})).await;
+    let [ann, ben] =
+        [2, 3].map(|number| Visitor::with_role(&grid, (person(number), "bidder"), CAFE_IP));
+    ann.call_ok("set_person", json!({"mail": "ann@example.com"}))
+        .await;
+    let mail = "ben@example.com";
+    assert_eq!(
+        ben.error_code("set_person", json!({"mail": mail})).await,
+        EXCEEDED
+    );
+
+    // The paddle is issued before the code for the address is sent.
+    let path = app_api::CALLS
+        .named("register_to_bid")
+        .expect("a call")
+        .path;
+    let request = json!({"sale_id": sale, "billing": party, "mail": mail});
+    let error = ben.post(path, &request).await;
+    assert_eq!(code(&error), "unavailable", "{error}");
+    assert_eq!(error["data"], json!({"outcome": "unknown"}));
+    assert!(text(&error["detail"]).contains(EXCEEDED), "{error}");
     grid.stop().await;
 }
