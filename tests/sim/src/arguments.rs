@@ -45,7 +45,7 @@ pub(crate) struct Run {
     pub(crate) first_failure: bool,
     /// Inject a bug that the simulation must detect: skip-fsync, ignore-sync-error, reply-before-commit,
     /// drop-dedup-record, endless-lease, believe-own-clock, same-disk, old-disk, early-voter, same-epoch,
-    /// lost-letter, repeated-letter, late-letter.
+    /// lost-letter, repeated-letter, late-letter, forgotten-doubt.
     #[arg(long)]
     pub(crate) bug: Option<String>,
     /// Number of partitions, overriding the number derived from the seed.

@@ -66,6 +66,7 @@ fn plant(bug: &str) -> io::Result<()> {
         | "same-disk"
         | "old-disk"
         | "early-voter"
+        | "forgotten-doubt"
         | "lost-letter"
         | "repeated-letter"
         | "late-letter"

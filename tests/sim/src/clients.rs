@@ -140,6 +140,8 @@ pub(crate) struct Clients {
     next_key: u128,
     layout: SlotLayout,
     is_closing: bool,
+    /// Whether clients give up every rejected command, since a retry would hide that it was executed.
+    drops_rejected: bool,
     pub(crate) counts: Counts,
 }
 
@@ -172,6 +174,7 @@ impl Clients {
             next_key: 1,
             layout,
             is_closing: false,
+            drops_rejected: plan.is_overloaded(),
             counts: Counts::default(),
             shows,
             market,
@@ -192,6 +195,7 @@ impl Clients {
     /// Stops the random workload. From now on, commands with an unknown outcome are retried until they get a reply.
     pub(crate) fn close(&mut self) {
         self.is_closing = true;
+        self.drops_rejected = false;
         for (partition, command) in self.shows.final_commands(self.layout) {
             let job = self.command(partition, command, 0);
             self.queued_jobs.push(job);
@@ -404,11 +408,15 @@ impl Clients {
         if let Some(error) = &error {
             check(history, &RunEvent::Failed(error))?;
         }
-        job.is_not_executed &= error == Some(GridError::Unavailable);
+        job.is_not_executed &= matches!(
+            error,
+            Some(GridError::Unavailable | GridError::Overloaded { .. })
+        );
         let Some(key) = job.key() else {
             return Ok(());
         };
-        if !job.must_succeed && self.random.chance(GIVE_UP_PERCENT) {
+        let is_dropped = self.drops_rejected && job.is_not_executed;
+        if !job.must_succeed && (is_dropped || self.random.chance(GIVE_UP_PERCENT)) {
             if job.is_not_executed {
                 let partition = job.partition;
                 return check(history, &RunEvent::NotExecuted { partition, key });

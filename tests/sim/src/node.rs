@@ -22,6 +22,8 @@ use crate::provider::Provider;
 use crate::requests::{FeedBatch, Operation, REQUEST_TIMEOUT_MS, Request, RequestId, Response};
 
 const PORT: u16 = 7_000;
+/// Replaces [`REQUEST_TIMEOUT_MS`] under overload, so that the router retries an attempt that has timed out.
+const OVERLOAD_REQUEST_TIMEOUT_MS: u64 = 8_000;
 /// How often a node polls for requests.
 const INBOX_PERIOD: Duration = Duration::from_millis(2);
 /// How often a node checks for partitions whose change feed it does not follow yet.
@@ -98,6 +100,10 @@ fn options(plan: &Plan, node: u64, listener: Listener, seeds: Vec<String>) -> No
             snapshot_every_entries: plan.snapshot_every_entries,
             feed_bytes_max: plan.feed_bytes_max,
             log_keep_bytes: 0,
+            proposal_queue_max: match plan.is_overloaded() {
+                true => 1,
+                false => NodeSettings::default().proposal_queue_max,
+            },
             zone: if plan.is_elastic {
                 zone(node)
             } else {
@@ -136,11 +142,16 @@ pub(crate) async fn run(plan: Plan, node: u64, shared: Rc<RefCell<Shared>>) -> t
         Rc::clone(&shared.borrow().provider),
     ));
     shared.borrow_mut().client = Some(client.clone());
+    let timeout = Duration::from_millis(match plan.is_overloaded() {
+        true => OVERLOAD_REQUEST_TIMEOUT_MS,
+        false => REQUEST_TIMEOUT_MS,
+    });
     let serving = async {
         loop {
             let requests = std::mem::take(&mut shared.borrow_mut().inbox);
             for request in requests {
-                tokio::task::spawn_local(serve(client.clone(), request, Rc::clone(&shared)));
+                let served = serve(client.clone(), request, timeout, Rc::clone(&shared));
+                tokio::task::spawn_local(served);
             }
             tokio::time::sleep(INBOX_PERIOD).await;
         }
@@ -160,8 +171,13 @@ pub(crate) async fn run(plan: Plan, node: u64, shared: Rc<RefCell<Shared>>) -> t
     std::future::pending().await
 }
 
-async fn serve(client: GridClient<Unit>, request: Request, shared: Rc<RefCell<Shared>>) {
-    let deadline = (Instant::now() + Duration::from_millis(REQUEST_TIMEOUT_MS)).into_std();
+async fn serve(
+    client: GridClient<Unit>,
+    request: Request,
+    timeout: Duration,
+    shared: Rc<RefCell<Shared>>,
+) {
+    let deadline = (Instant::now() + timeout).into_std();
     let Request {
         request_id,
         partition,

@@ -51,14 +51,18 @@ pub enum Scenario {
     OldDisk,
     /// A grid begins with one node, grows, and the first node loses its disk.
     WipedFounder,
+    /// Many clients overfill a tiny queue, while all disks stall and leaders crash. Retries of commands with an unknown outcome
+    /// are then rejected as overloaded.
+    Overload,
 }
 
 impl Scenario {
-    /// Each scenario is chosen for 8% of the seeds.
+    /// The scenarios about disks get 8% of the seeds each. Of the rest, seed 19 and every twentieth after it get the overload.
     fn of(seed: u64) -> Option<Self> {
         match Random::new(seed, 5).between(0, 99) {
             0..8 => Some(Self::OldDisk),
             8..16 => Some(Self::WipedFounder),
+            _ if seed % 20 == 19 => Some(Self::Overload),
             _ => None,
         }
     }
@@ -68,6 +72,9 @@ impl Scenario {
 const SCENARIO_MS: u64 = 25_000;
 /// The same with the autoscaler: long enough to grow, shrink and grow again.
 const ELASTIC_MS: u64 = 25_000;
+/// The same for [`Scenario::Overload`].
+const OVERLOAD_MS: u64 = 18_000;
+const OVERLOAD_CLIENTS: usize = 16;
 
 /// Which kinds of faults a run has.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -202,18 +209,30 @@ impl Plan {
     }
 
     fn with_scenario(self, scenario: Scenario) -> Self {
+        let (partitions, clients, safety_ms) = match scenario {
+            Scenario::Overload => (1, OVERLOAD_CLIENTS, OVERLOAD_MS),
+            Scenario::OldDisk | Scenario::WipedFounder => {
+                (self.partitions, self.clients, SCENARIO_MS)
+            }
+        };
         Self {
             scenario: Some(scenario),
             nodes: match scenario {
-                Scenario::OldDisk => 3,
+                Scenario::OldDisk | Scenario::Overload => 3,
                 Scenario::WipedFounder => 1,
             },
-            safety_ms: SCENARIO_MS,
+            partitions,
+            clients,
+            safety_ms,
             // A new replica gets the whole log, old memberships included.
             snapshot_every_entries: u64::MAX,
             faults: FaultMix::default(),
             ..self
         }
+    }
+
+    pub(crate) fn is_overloaded(&self) -> bool {
+        self.scenario == Some(Scenario::Overload)
     }
 
     /// How many nodes' clocks may be wrong at a time.

@@ -76,6 +76,12 @@ fn a_dropped_dedup_record_is_found() {
     is_found_by("once", "drop-dedup-record", 0);
 }
 
+/// Seed 19 is the first with the overload scenario.
+#[test]
+fn a_rejection_after_an_unknown_attempt_is_found() {
+    is_found_by("refused_is_not_done", "forgotten-doubt", 19);
+}
+
 #[test]
 fn a_lease_that_never_ends_is_found() {
     is_found_by("linearizable", "endless-lease", 125);

@@ -1,7 +1,7 @@
 //! Scripted scenarios: sequences of faults that random injection would rarely produce. A run with a scenario has no other
 //! faults.
 
-use grid::simulation::{self, CrashLoss};
+use grid::simulation::{self, CrashLoss, DiskFaults};
 
 use super::{FaultKind, Faults};
 use crate::cluster::Cluster;
@@ -19,6 +19,14 @@ const MISSED_MS: u64 = 1_500;
 const OUTAGE_MS: u64 = 5_000;
 /// The latency to the node that receives the whole log.
 const SLOW_MS: u64 = 120;
+/// A sync that outlasts one attempt of the router, but not the request.
+const STALLED_SYNC_MS: u64 = 4_000;
+/// A sync that keeps entries replicated but uncommitted most of the time.
+const SLOW_SYNC_MS: u64 = 100;
+/// How long new syncs are delayed.
+const DEGRADED_MS: u64 = 500;
+/// Time for an election, and for the clients to resume.
+const RECOVERY_MS: u64 = 3_000;
 
 pub(super) struct ScenarioProgress {
     scenario: Option<Scenario>,
@@ -66,6 +74,7 @@ impl Faults {
         let pause_ms = match scenario {
             Scenario::OldDisk => self.old_disk(cluster, step, now_ms),
             Scenario::WipedFounder => self.wiped_founder(cluster, step, now_ms),
+            Scenario::Overload => self.overload(cluster, step, now_ms),
         };
         if let Some(pause_ms) = pause_ms {
             self.count += 1;
@@ -102,6 +111,30 @@ impl Faults {
             }
             _ => None,
         }
+    }
+
+    /// Stalls all disks once. Then it repeatedly crashes the leader while its followers sync entries, which the next leader
+    /// commits. Both leave many attempts unknown, and their retries reach the queue together.
+    fn overload(&mut self, cluster: &mut Cluster<'_>, step: u32, now_ms: u64) -> Option<u64> {
+        let leader = cluster.leaders().first().copied()?;
+        let (sync_delay_ms, pause_ms) = match step {
+            0 => (STALLED_SYNC_MS, STALLED_SYNC_MS + RECOVERY_MS),
+            _ if step % 2 == 1 => (SLOW_SYNC_MS, DEGRADED_MS),
+            _ => {
+                self.crash_until(cluster, leader, now_ms + RESTART_MS);
+                return Some(RECOVERY_MS);
+            }
+        };
+        simulation::trace_note(&format!("all syncs take {sync_delay_ms} ms"));
+        for node in cluster.up() {
+            let faults = DiskFaults {
+                sync_delay_ms,
+                ..DiskFaults::default()
+            };
+            simulation::disk_faults(node, faults);
+            self.heal_at(FaultKind::DiskDegraded(node), now_ms + DEGRADED_MS);
+        }
+        Some(pause_ms)
     }
 
     /// A grid founded by one node grows to three, and then the founder loses its disk.
