@@ -61,6 +61,7 @@ const MAY_SPAWN: &[&str] = &[
     "cli/platform/src/commands/server/process.rs",
     "cli/platform/src/recovery/restore_partitions.rs",
     "cli/platform/src/supervise/child.rs",
+    "cli/shared/src/streams.rs",
     "data-pump/src/audit/verify/mod.rs",
     "data-pump/src/bare_rate.rs",
     "data-pump/src/database/",

@@ -51,6 +51,7 @@ pub fn main(build: Build) -> ExitCode {
     let matches = help::with_groups(cli::definition(build.apps)).get_matches_from(arguments);
     let global = GlobalArgs::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let output = Output { json: global.json };
+    let _last_lines = process::logging::FinishOnDrop;
     failure::report_outcome(output, run(build, global, &matches))
 }
 
@@ -63,7 +64,7 @@ fn run(build: Build, global: GlobalArgs, matches: &ArgMatches) -> anyhow::Result
         // The files hold data of buyers and bidders, so only their owner may read them.
         umask(Mode::S_IRWXG | Mode::S_IRWXO);
     }
-    process::logging::init(&command);
+    process::logging::init(&command)?;
     #[cfg(feature = "jemalloc")]
     if command.is_server() {
         process::allocator::prepare();

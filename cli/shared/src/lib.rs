@@ -20,6 +20,7 @@ pub mod private_file;
 pub mod programs;
 pub mod quick_build;
 pub mod rolling;
+pub mod streams;
 pub mod svg;
 pub mod tls;
 pub mod token;

@@ -11,6 +11,8 @@ use comfy_table::{ContentArrangement, Table, presets};
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 
+use crate::streams::STDOUT;
+
 /// A progress bar appears only if the work takes longer than this.
 const BAR_AFTER: Duration = Duration::from_secs(1);
 
@@ -114,8 +116,7 @@ pub fn plain(text: &str) -> Cow<'_, str> {
 
 /// Writes one line, ignoring a broken pipe.
 fn line(text: &str) -> anyhow::Result<()> {
-    let mut out = std::io::stdout().lock();
-    match writeln!(out, "{text}").and_then(|()| out.flush()) {
+    match (&STDOUT).write_all(format!("{text}\n").as_bytes()) {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
         written => Ok(written?),
     }

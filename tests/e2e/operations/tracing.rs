@@ -21,9 +21,13 @@ async fn a_request_id_is_logged_by_the_gateway_and_every_replica() {
     assert_eq!(response.headers()["x-request-id"], "order-4711");
     assert!(response.status().is_success());
 
-    let log = nodes.log(2);
-    let line = log.lines().find(|line| line.contains("order-4711"));
-    let line = line.expect("the gateway names the request");
+    let line = wait_for("the gateway names the request", async || {
+        let log = nodes.log(2);
+        log.lines()
+            .find(|line| line.contains("order-4711"))
+            .map(str::to_owned)
+    })
+    .await;
     let command = line
         .split_whitespace()
         .find(|word| word.starts_with("command="))
@@ -33,10 +37,10 @@ async fn a_request_id_is_logged_by_the_gateway_and_every_replica() {
         log.lines()
             .any(|line| line.contains(command) && line.contains("proposed"))
     };
-    assert!(
-        (1..=3).any(proposed),
-        "{command} was proposed by its leader"
-    );
+    wait_for("its leader has proposed it", async || {
+        (1..=3).any(proposed).then_some(())
+    })
+    .await;
     for node in 1..=3 {
         wait_for("every replica has applied it", async || {
             let log = nodes.log(node);

@@ -2,9 +2,13 @@
 //!
 //! Log lines may contain untrusted input. Control characters are escaped, so that they cannot control the reader's terminal.
 
+use std::backtrace::{Backtrace, BacktraceStatus};
 use std::io::{self, Write};
+use std::panic::PanicHookInfo;
+use std::time::Duration;
 
 use cli_shared::output::plain;
+use cli_shared::streams::{self, STDERR};
 use tracing::Subscriber;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::registry::LookupSpan;
@@ -14,8 +18,24 @@ use tracing_subscriber::{EnvFilter, Layer, fmt};
 use crate::cli::Command;
 use crate::security::audit_log;
 
+/// How long a panic waits for its message to be written, in case the process aborts next.
+const PANIC_WAIT: Duration = Duration::from_millis(100);
+
+/// Writes the queued lines when `main` returns or unwinds.
+pub(crate) struct FinishOnDrop;
+
+impl Drop for FinishOnDrop {
+    fn drop(&mut self) {
+        streams::finish();
+    }
+}
+
 /// Installs the logger. Nodes and gateways default to level `info`, and other commands to `warn`.
-pub(crate) fn init(command: &Command) {
+pub(crate) fn init(command: &Command) -> io::Result<()> {
+    if command.is_server() || matches!(command, Command::Up(_)) {
+        streams::detach()?;
+        std::panic::set_hook(Box::new(report_panic));
+    }
     let default = if command.is_server() {
         "info,openraft=error,audit=off"
     } else {
@@ -23,10 +43,27 @@ pub(crate) fn init(command: &Command) {
     };
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(default));
     tracing_subscriber::registry()
-        .with(lines(command.logs_json(), io::stderr).with_filter(filter))
+        .with(lines(command.logs_json(), || &STDERR).with_filter(filter))
         .with(audit_log::layer())
         .with(super::recent_errors::layer("openraft"))
         .init();
+    Ok(())
+}
+
+/// Replaces the default hook, which blocks on standard error. A node survives most panics, so it must not hang in one.
+fn report_panic(panic: &PanicHookInfo<'_>) {
+    let thread = std::thread::current();
+    let mut text = format!(
+        "thread '{}' {panic}\n",
+        thread.name().unwrap_or("<unnamed>")
+    );
+    let backtrace = Backtrace::capture();
+    if backtrace.status() == BacktraceStatus::Captured {
+        text += &format!("stack backtrace:\n{backtrace}");
+    }
+    // Writes to a detached stream cannot fail.
+    let _ = PlainLines(&STDERR).write_all(text.as_bytes());
+    STDERR.drain(PANIC_WAIT);
 }
 
 /// A layer that writes text or JSON lines to the writer that `open` returns.

@@ -308,6 +308,7 @@ pub(super) const SECTIONS: &[Section] = &[
             Gauge Count grid_job_unhealthy [each name] "1 while a background job has failed for longer than its grace period, hangs, or has stopped"
             Gauge Seconds grid_job_last_success_timestamp_seconds [each name] "Unix time of the job's last success; 0 without one since the process started"
             Gauge Count grid_job_backlog [each name] "items that wait for the job, such as log entries or emails"
+            Counter Count grid_log_lines_dropped_total [] "log lines lost because standard error was stalled or not writable"
             Gauge Count process_open_fds [] "open file descriptors"
             Gauge Count process_max_fds [] "the file descriptor limit"
             Gauge Bytes process_resident_memory_bytes [] "resident memory"

@@ -4,8 +4,9 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use cli_shared::streams::STDERR;
 use grid_config::Settings;
-use metrics::gauge;
+use metrics::{counter, gauge};
 use nix::sys::resource::{Resource, getrlimit};
 use x509_parser::pem::Pem;
 
@@ -38,6 +39,7 @@ impl ProcessGauges {
     /// Updates the gauges.
     pub(crate) fn publish(&self) {
         gauge!("grid_build_info", "version" => env!("CARGO_PKG_VERSION")).set(1.0);
+        counter!("grid_log_lines_dropped_total").absolute(STDERR.dropped_lines());
         let now_s = jiff::Timestamp::now().as_second();
         for (label, file) in &self.certificates {
             // The code that uses a certificate reports it if it is unreadable.

@@ -80,6 +80,7 @@ impl Instance {
         // The metrics recorder and the audit log can be installed only once in a process.
         let mut again = Command::new(cli_shared::programs::current_exe()?);
         crate::security::audit_log::finish();
+        cli_shared::streams::finish();
         let error = again.args(std::env::args_os().skip(1)).exec();
         Err(error).context("cannot restart the node")
     }

@@ -3,6 +3,7 @@
 use std::io::{IsTerminal, Write};
 
 use cli_shared::context::Context;
+use cli_shared::streams::STDOUT;
 use serde_json::{Value, json};
 
 use crate::common::confirm::read_yes;
@@ -36,11 +37,9 @@ pub(super) async fn prompt_for_confirmation(
 }
 
 async fn read_confirmation() -> anyhow::Result<bool> {
-    let mut out = std::io::stdout();
     write!(
-        out,
+        &STDOUT,
         "Is the clock right? All deadlines that are due by it will fire, which cannot be undone. [y/N] "
     )?;
-    out.flush()?;
     read_yes().await
 }
