@@ -4,7 +4,7 @@
 //! (`…@db1:5432,db2:5432/…`). All hosts are tried concurrently, and the writable one is preferred.
 //!
 //! Invariants:
-//! * Connecting ends within [`CONNECT_WAIT`].
+//! * Each step of connecting ends within [`CONNECT_WAIT`].
 //! * The server detects a client that disappears without closing its connection, and releases the client's locks.
 //! * If the address requires TLS, no data is sent in plain text.
 
@@ -155,6 +155,14 @@ async fn session_name(connection: &mut PgConnection) -> Result<String, sqlx::Err
 }
 
 async fn open(server: &PgConnectOptions, name: &str) -> Result<ProbedConnection, sqlx::Error> {
+    if !is_socket(server) {
+        // The driver's own lookups would pile up behind a stalled name server.
+        let lookup = resolver::resolve(server.get_host(), server.get_port());
+        within(CONNECT_WAIT, async {
+            lookup.await.map_err(sqlx::Error::Io)
+        })
+        .await?;
+    }
     let options = server.clone().application_name(name);
     let mut connection = match connect(&options).await {
         // Like psql, fall back to plain text if TLS is only preferred.

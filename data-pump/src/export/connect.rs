@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use async_nats::{Client, ConnectErrorKind, ConnectOptions};
+use async_nats::{Client, ConnectErrorKind, ConnectOptions, ServerAddr};
 use async_recursion::async_recursion;
 use grid_config::ExportSettings;
 
@@ -81,11 +81,29 @@ pub(super) fn connect_options(settings: &ExportSettings) -> Result<ConnectOption
     Ok(options)
 }
 
+/// Leaves out the brokers whose name lookups stall, because the client's own lookups would pile up. It reports all other errors.
+async fn without_stalled_names(urls: &[String]) -> Vec<String> {
+    let checks = urls.iter().map(|url| async move {
+        if let Ok(server) = url.parse::<ServerAddr>() {
+            let lookup = resolver::resolve(server.host(), server.port());
+            let _ = tokio::time::timeout(BROKER_WAIT, lookup).await.ok()?;
+        }
+        Some(url.clone())
+    });
+    let checked = futures_util::future::join_all(checks).await;
+    checked.into_iter().flatten().collect()
+}
+
 /// Reads the files again, so that renewed credentials need no restart.
 #[async_recursion]
 pub(super) async fn connect(settings: &ExportSettings) -> Result<Client, ExportError> {
     let options = connect_options(settings).map_err(ExportError::unavailable)?;
-    let connected = options.connect(&settings.nats_urls).await;
+    let urls = without_stalled_names(&settings.nats_urls).await;
+    if urls.is_empty() {
+        let text = "looking up the hosts of export.nats_urls has timed out; check the name server";
+        return Err(ExportError::Unavailable(text.to_owned()));
+    }
+    let connected = options.connect(&urls).await;
     connected.map_err(|error| {
         let hint = match error.kind() {
             ConnectErrorKind::Authentication | ConnectErrorKind::AuthorizationViolation => {

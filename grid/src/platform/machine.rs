@@ -55,9 +55,9 @@ pub(crate) mod fs {
 pub(crate) mod net {
     use std::io;
 
+    use tokio::net::TcpSocket;
     pub(crate) use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
     pub(crate) use tokio::net::{TcpListener, TcpStream};
-    use tokio::net::{TcpSocket, lookup_host};
 
     /// A bound socket, in the form that is passed to a node.
     pub(crate) type Listener = std::net::TcpListener;
@@ -68,12 +68,12 @@ pub(crate) mod net {
         TcpListener::from_std(listener)
     }
 
-    /// Connects to the first resolved address that accepts. Returns `NotFound` if the name does not resolve.
+    /// Connects to the first resolved address that accepts. Returns `NotFound` if the name has never resolved.
     pub(crate) async fn dial(address: &str) -> io::Result<TcpStream> {
         let unresolved =
             |error| io::Error::new(io::ErrorKind::NotFound, format!("{address}: {error}"));
         let mut last = None;
-        for address in lookup_host(address).await.map_err(unresolved)? {
+        for address in resolver::resolve_peer(address).await.map_err(unresolved)? {
             let socket = if address.is_ipv4() {
                 TcpSocket::new_v4()?
             } else {

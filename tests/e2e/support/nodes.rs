@@ -156,6 +156,15 @@ impl Nodes {
         self.run_node(id);
     }
 
+    /// From its next start, a node reaches its peers under this host name.
+    pub(crate) fn use_host_name(&mut self, id: u64, host: &str) {
+        for argument in self.arguments.get_mut(&id).expect("a node") {
+            if argument.starts_with("--members=") {
+                *argument = argument.replace("127.0.0.1", host);
+            }
+        }
+    }
+
     /// Starts a node, or starts it again after it was killed.
     pub(crate) fn run_node(&mut self, id: u64) {
         let log = std::fs::File::options()

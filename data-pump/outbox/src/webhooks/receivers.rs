@@ -106,7 +106,7 @@ impl AddressGuard {
             hosts: allowed.cloned().collect(),
             allows_http: settings.allow_http,
             resolve: Arc::new(|host, port| {
-                Box::pin(async move { Ok(tokio::net::lookup_host((host, port)).await?.collect()) })
+                Box::pin(async move { resolver::resolve(&host, port).await })
             }),
         }
     }

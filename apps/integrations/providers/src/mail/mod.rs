@@ -85,7 +85,7 @@ pub enum MailError {
 pub struct Mailer {
     /// `None` if no mail server is configured.
     server: Option<AsyncSmtpTransport<Tokio1Executor>>,
-    /// The server's host, for display.
+    /// The server's host, with the port if its URL has one.
     host: String,
     from: Mailbox,
     pages_url: String,
@@ -202,7 +202,14 @@ impl Mailer {
             Err(why) => return Attempt::Failed(why),
         };
         let began = Instant::now();
-        let sending = tokio::time::timeout(self.timeout, server.send(message));
+        let sending = tokio::time::timeout(self.timeout, async {
+            if self.server_failures.load(Ordering::Relaxed) > 0 {
+                // The transport's own lookups would pile up behind a stalled name server. It reports a failed lookup itself.
+                let host = self.host.trim_end_matches(|c: char| c.is_ascii_digit());
+                let _ = resolver::resolve(host.strip_suffix(':').unwrap_or(&self.host), 0).await;
+            }
+            server.send(message).await
+        });
         let (attempt, is_server_error) = match sending.await {
             Err(_) => (Attempt::Failed(timeout_error()), true),
             Ok(Ok(_)) => (Attempt::Done(MailOutcome::Sent), false),
