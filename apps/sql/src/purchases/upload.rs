@@ -5,12 +5,14 @@
 use std::io;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use app_projections::purchases::{Purchase, Records};
-use data_pump::pump::spool_files;
+use data_pump::pump::spool_files::{self, on_disk};
 use grid::jobs::{Job, JobSpec, Jobs};
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
+use tokio::task::spawn_blocking;
 use uuid::Uuid;
 
 use super::spool::{BatchReader, Spool};
@@ -26,6 +28,9 @@ static SPOOL: JobSpec = JobSpec::new(
     "check the free space and permissions of the named folder; if it is full, check the database with `grid pump status`. \
      A failed write is reported until the next record is written",
 );
+
+/// The lock keeps a rotation from closing the file during an append. Those records would miss the upload.
+type SharedSpool = Arc<Mutex<Spool>>;
 
 /// The receiver of uploads.
 pub(crate) trait Destination {
@@ -49,12 +54,19 @@ pub(crate) async fn spool_and_upload(
     jobs: Jobs,
 ) {
     let [writing, reading] = ["writing", "reading"].map(|part| jobs.register_for(&SPOOL, part));
-    let spool = Spool { folder };
+    let spool = Arc::new(Mutex::new(Spool { folder }));
     let (spooled, mut awaited) = watch::channel(());
+    let spool_new_records = || async {
+        let (spool, job) = (Arc::clone(&spool).lock_owned().await, writing.clone());
+        let purchases = take();
+        if let Err(error) = spawn_blocking(move || append(&spool, &purchases, &job)).await {
+            writing.failed(error);
+        }
+    };
     let spooling = async {
         loop {
             tokio::time::sleep(PERIOD).await;
-            append(&spool, &take(), &writing);
+            spool_new_records().await;
             spooled.send_replace(());
         }
     };
@@ -68,7 +80,7 @@ pub(crate) async fn spool_and_upload(
         () = spooling => {}
         () = uploading => {}
     }
-    append(&spool, &take(), &writing);
+    spool_new_records().await;
     let flushing = upload(&destination, &spool, OnFailure::Stop, &reading);
     if tokio::time::timeout(SHUTDOWN_WAIT, flushing).await.is_err() {
         tracing::debug!("the remaining purchase records stay in their files");
@@ -92,13 +104,21 @@ fn append(spool: &Spool, purchases: &[Purchase], job: &Job) {
 }
 
 /// Uploads all records that are in the spool now. An unreadable file does not block the others.
-async fn upload(destination: &impl Destination, spool: &Spool, on_failure: OnFailure, job: &Job) {
+async fn upload(
+    destination: &impl Destination,
+    spool: &SharedSpool,
+    on_failure: OnFailure,
+    job: &Job,
+) {
     let describe = |path: &Path, error: io::Error| format!("{}: {error}", path.display());
+    let spool = Arc::clone(spool).lock_owned().await;
+    let folder = spool.folder.clone();
+    let rotated = on_disk(&folder, move |_| spool_files::rotate(&spool.folder)).await;
     // A rename can fail on a full disk, where uploading the closed files frees space.
-    let mut outcome =
-        spool_files::rotate(&spool.folder).map_err(|error| describe(&spool.folder, error));
-    let files = spool_files::closed_files(&spool.folder).unwrap_or_else(|error| {
-        outcome = Err(describe(&spool.folder, error));
+    let mut outcome = rotated.map_err(|error| describe(&folder, error));
+    let files = on_disk(&folder, spool_files::closed_files).await;
+    let files = files.unwrap_or_else(|error| {
+        outcome = Err(describe(&folder, error));
         Vec::new()
     });
     for (file, path) in files {
@@ -120,8 +140,11 @@ async fn upload_file(
     path: &Path,
     on_failure: OnFailure,
 ) -> io::Result<ControlFlow<()>> {
-    let mut reader = BatchReader::open(file, path)?;
-    while let Some(records) = reader.next_batch()? {
+    let mut reader = on_disk(path, move |path| BatchReader::open(file, path)).await?;
+    loop {
+        let batch;
+        (batch, reader) = spawn_blocking(move || (reader.next_batch(), reader)).await?;
+        let Some(records) = batch? else { break };
         while !destination.store(&records).await {
             match on_failure {
                 OnFailure::Retry => tokio::time::sleep(PERIOD).await,
@@ -133,5 +156,7 @@ async fn upload_file(
         let lines = reader.damaged_lines;
         tracing::warn!(%file, lines, "skipped damaged lines of the purchase log");
     }
-    spool_files::remove(path).map(ControlFlow::Continue)
+    on_disk(path, spool_files::remove)
+        .await
+        .map(ControlFlow::Continue)
 }

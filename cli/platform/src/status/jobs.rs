@@ -45,11 +45,13 @@ pub async fn keep_writing(jobs: &Jobs, data_dir: &Path) -> Infallible {
         statuses.retain(|job| job.problem.is_some());
         if statuses.is_empty() {
             // Usually there is no file, and one that stays expires.
-            let _ = fs::remove_file(&path);
+            let _ = tokio::fs::remove_file(&path).await;
             continue;
         }
         let json = serde_json::to_vec(&statuses).unwrap_or_default();
-        if let Err(error) = private_file::replace(&path, &json)
+        let path = path.clone();
+        let writing = tokio::task::spawn_blocking(move || private_file::replace(&path, &json));
+        if let Ok(Err(error)) = writing.await
             && !std::mem::replace(&mut has_warned, true)
         {
             tracing::warn!("`grid doctor` cannot see this process's problems: {error:#}");

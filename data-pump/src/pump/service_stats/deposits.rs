@@ -143,7 +143,7 @@ pub(super) async fn write_spooled_hours(
     path: &Path,
 ) -> Result<(), String> {
     let unusable = |error: io::Error| format!("{}: {error}", path.display());
-    let content = std::fs::read(path).map_err(unusable)?;
+    let content = tokio::fs::read(path).await.map_err(unusable)?;
     let now_ms = wall_clock_ms();
     let hours: Vec<_> = String::from_utf8_lossy(&content)
         .lines()
@@ -162,7 +162,9 @@ pub(super) async fn write_spooled_hours(
     if damaged > 0 {
         tracing::warn!(path = %path.display(), lines = damaged, "skipped invalid lines of request statistics");
     }
-    spool_files::remove(path).map_err(unusable)
+    spool_files::on_disk(path, spool_files::remove)
+        .await
+        .map_err(unusable)
 }
 
 /// Writes the statistics and other uploads that gateways send to this node, one at a time, until the pump stops.

@@ -158,7 +158,9 @@ async fn record(
                 count_dropped(hours.read(now_ms, read()), route.has_database(job));
             }
             let files = match route {
-                DatabaseRoute::Pump(_) => spool_files::closed_files(folder),
+                DatabaseRoute::Pump(_) => {
+                    spool_files::on_disk(folder, spool_files::closed_files).await
+                }
                 DatabaseRoute::Nodes(_) => Ok(Vec::new()),
             };
             let backlog = hours.unwritten().count() + files.as_ref().map_or(1, Vec::len);
@@ -196,7 +198,11 @@ async fn record(
     )
     .await;
     let rows: Vec<_> = hours.unwritten().collect();
-    if let Err(error) = spool_hours(folder, gateway, objectives, &rows) {
+    let objectives = objectives.clone();
+    let saving = spool_files::on_disk(folder, move |folder| {
+        spool_hours(folder, gateway, &objectives, &rows)
+    });
+    if let Err(error) = saving.await {
         tracing::error!(%error, folder = %folder.display(), "the last request statistics can be neither written nor saved, and are lost");
     }
 }

@@ -44,6 +44,15 @@ pub static HANDOVER: JobSpec = JobSpec::new(
     "start the nodes that are down, and check the named nodes' disks; or bring the database back",
 );
 
+/// Runs file operations on the blocking pool. On the async thread, a hung disk would stop the whole process.
+pub async fn on_disk<T: Send + 'static>(
+    path: &Path,
+    work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
+) -> io::Result<T> {
+    let path = path.to_owned();
+    tokio::task::spawn_blocking(move || work(&path)).await?
+}
+
 fn path_of(folder: &Path, id: Uuid) -> PathBuf {
     folder.join(format!("{id}.jsonl"))
 }
@@ -139,11 +148,13 @@ fn parse(payload: &[u8]) -> Option<(&str, Uuid, &[u8])> {
 /// A closed file: its folder's name and its ID.
 type SpoolFile = (&'static str, Uuid);
 
-fn list(directory: &Path) -> Result<BTreeSet<SpoolFile>, SpoolError> {
+async fn list(directory: &Path) -> Result<BTreeSet<SpoolFile>, SpoolError> {
     let mut all = BTreeSet::new();
     for name in FOLDERS {
         let folder = directory.join(name);
-        let files = closed_files(&folder).map_err(|error| unusable(&folder, &error))?;
+        let files = on_disk(&folder, closed_files)
+            .await
+            .map_err(|error| unusable(&folder, &error))?;
         all.extend(files.into_iter().map(|(id, _)| (name, id)));
     }
     Ok(all)
@@ -169,7 +180,9 @@ async fn send(
         let Some(content) = content else { continue };
         let payload = [format!("{name}/{id}\n").into_bytes(), content].concat();
         match client.send_spool_file(payload.into()).await {
-            Ok(()) => remove(&path).map_err(|error| unusable(&path, &error))?,
+            Ok(()) => on_disk(&path, remove)
+                .await
+                .map_err(|error| unusable(&path, &error))?,
             // The files stay, for a database that the grid may get later.
             Err(SpoolError::NoDatabase) => break,
             Err(error) => return Err(error),
@@ -181,7 +194,7 @@ async fn send(
 /// Moves all closed files of a process's directory to other nodes, unless the grid has no database.
 #[async_recursion]
 pub async fn hand_over(client: &Router, directory: &Path) -> Result<(), SpoolError> {
-    send(client, directory, list(directory)?).await
+    send(client, directory, list(directory).await?).await
 }
 
 /// Like [`hand_over`], with retries for a few seconds. It logs a failure.
@@ -217,7 +230,7 @@ pub(super) async fn keep_handing_over(
     let handing_over = async {
         loop {
             // A file that is uploaded during the pause is skipped.
-            let files = list(&directory);
+            let files = list(&directory).await;
             job.set_backlog(files.as_ref().map_or(0, BTreeSet::len) as u64);
             tokio::time::sleep(GATEWAY_PERIOD).await;
             job.report(match files {
@@ -237,8 +250,8 @@ pub(super) async fn keep_handing_over(
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_file_that_is_sent_twice_is_stored_once_under_its_id() {
+    #[tokio::test]
+    async fn a_file_that_is_sent_twice_is_stored_once_under_its_id() {
         let node = tempfile::tempdir().expect("temporary directory");
         let (folder, id) = (node.path().join(PURCHASE_LOG_DIR), Uuid::from_u128(7));
         fs::create_dir(&folder).expect("made");
@@ -248,7 +261,7 @@ mod tests {
             store(node.path(), format!("purchases/{id}\na\nb\n").as_bytes()).expect("stored");
         }
         assert_eq!(
-            list(node.path()),
+            list(node.path()).await,
             Ok(BTreeSet::from([(PURCHASE_LOG_DIR, id)]))
         );
         assert_eq!(

@@ -86,7 +86,7 @@ pub(super) fn retry_pause(attempt: u32, requested: Option<Duration>) -> Duration
 }
 
 pub(super) struct Exporter {
-    options: Options,
+    options: Arc<Options>,
     job: Job,
     /// `None` after a failed request. The next one reads the files again, so renewed credentials need no restart.
     collector: Option<Collector>,
@@ -100,7 +100,7 @@ impl Exporter {
             collector: Collector::new(&options)
                 .map_err(|error| job.failed(error))
                 .ok(),
-            options,
+            options: Arc::new(options),
             job,
             has_overflowed: Arc::default(),
             last_warning: String::new(),
@@ -174,12 +174,17 @@ impl Exporter {
         0
     }
 
+    async fn take_collector(&mut self) -> anyhow::Result<Collector> {
+        if let Some(collector) = self.collector.take() {
+            return Ok(collector);
+        }
+        // Reading the system's certificates after each failure would delay requests.
+        let options = Arc::clone(&self.options);
+        tokio::task::spawn_blocking(move || Collector::new(&options)).await?
+    }
+
     async fn send(&mut self, body: &str, spans: usize) -> Outcome {
-        let collector = match self
-            .collector
-            .take()
-            .map_or_else(|| Collector::new(&self.options), Ok)
-        {
+        let collector = match self.take_collector().await {
             Ok(collector) => collector,
             Err(error) => return Outcome::failed(error),
         };
