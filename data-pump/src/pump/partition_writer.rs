@@ -229,6 +229,9 @@ impl PartitionWriter {
         let mut checkpoint_at = Instant::now();
         let mut polled_at = Instant::now();
         loop {
+            self.shared
+                .client
+                .note_checkpoint(self.partition, position.applied_index);
             let idle_at = checkpoint_at + IDLE_CHECKPOINT_INTERVAL;
             let has_progress =
                 pending.upto_index > position.applied_index || self.reporter.unreported() > 0;

@@ -83,6 +83,19 @@ impl NodeClient {
         member.replica.read_loaded(|state| state.pumped_index())
     }
 
+    /// Notes that the database has every change event up to `index`, without writing to the log. Nodes that must free log use it;
+    /// see also [`Self::record_pumped`].
+    pub fn note_checkpoint(&self, partition: PartitionId, index: u64) {
+        // A database that is ahead of this replica may hold another history.
+        if Some(index) <= self.applied_index(partition) {
+            self.components
+                .storage
+                .checkpoints
+                .lock()
+                .insert(partition.0, index);
+        }
+    }
+
     /// The approximate size of the partition's entries after `index` in this node's WAL, in bytes.
     #[must_use]
     pub fn log_bytes_after(&self, partition: PartitionId, index: u64) -> u64 {

@@ -19,7 +19,7 @@ use super::messages::SERVICE_SPOOL_FILE;
 use crate::client::{NodeClient, Router};
 use crate::node::components::Components;
 use crate::node_id::NodeId;
-use crate::platform::{self, fs};
+use crate::platform;
 use crate::service::wire::reply_with;
 use crate::transport::{Lane, Replier};
 
@@ -72,7 +72,8 @@ async fn receive(components: &Components, payload: Bytes) -> Result<(), SpoolErr
     let needed_bytes = reserve_bytes
         .saturating_mul(2)
         .saturating_add(payload.len() as u64);
-    if fs::disk_space(&directory).is_some_and(|space| space.free_bytes < needed_bytes) {
+    let space = *components.storage.space.lock();
+    if space.is_some_and(|space| space.free_bytes < needed_bytes) {
         return Err(failed("its disk is nearly full"));
     }
     if payload.is_empty() {

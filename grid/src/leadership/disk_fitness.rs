@@ -2,7 +2,7 @@
 //!
 //! | problem | begins | ends |
 //! |---|---|---|
-//! | full | free space is below the reserve | free space is 25% above the reserve |
+//! | full | free space is below the reserve | free space is 25% above the reserve, or above it in [`CHECKS_UNTIL_ROOM`] consecutive checks |
 //! | slow | syncs are slow in [`CHECKS_UNTIL_SLOW`] consecutive checks | syncs are fast in [`CHECKS_UNTIL_RECOVERED`] consecutive checks |
 //!
 //! Syncs are slow if their typical latency exceeds the threshold and is at least [`SLOWER_TIMES`] times another node's.
@@ -22,8 +22,31 @@ const CHECKS_UNTIL_SLOW: u32 = 3;
 /// Consecutive checks before a slow disk is declared healthy again.
 const CHECKS_UNTIL_RECOVERED: u32 = 30;
 
+/// Consecutive checks after which free space just above a threshold is enough. A small disk may never reach the margin.
+const CHECKS_UNTIL_ROOM: u32 = 10;
+
+/// Decides the level of free space from successive checks.
+#[derive(Debug, Default)]
+pub(crate) struct FullDiskDetector {
+    pub(crate) level: FreeSpaceLevel,
+    /// Consecutive checks in which only the hysteresis has kept the level.
+    contrary_checks: u32,
+}
+
+impl FullDiskDetector {
+    pub(crate) fn record(&mut self, room: Option<DiskSpace>, reserve_bytes: u64) -> FreeSpaceLevel {
+        let without_hysteresis = free_space_level(FreeSpaceLevel::Plenty, room, reserve_bytes);
+        self.level = free_space_level(self.level, room, reserve_bytes);
+        self.contrary_checks += 1;
+        if self.level == without_hysteresis || self.contrary_checks >= CHECKS_UNTIL_ROOM {
+            (self.level, self.contrary_checks) = (without_hysteresis, 0);
+        }
+        self.level
+    }
+}
+
 /// Classifies the free space against the reserve. `before` is the previous level, for hysteresis.
-pub(crate) fn free_space_level(
+fn free_space_level(
     before: FreeSpaceLevel,
     room: Option<DiskSpace>,
     reserve_bytes: u64,
@@ -62,8 +85,9 @@ pub(crate) fn is_better(other: &NodeStatus, problem: DiskProblem, own_sync_us: u
 }
 
 fn is_much_faster(other: &NodeStatus, own_sync_us: u64) -> bool {
-    let theirs = other.wal.usual_sync_us;
-    theirs.is_some_and(|theirs_us| theirs_us.saturating_mul(SLOWER_TIMES) <= own_sync_us)
+    // The other node may have too few recent syncs because this one holds up the writes.
+    let theirs_us = other.wal.usual_sync_us.unwrap_or(other.wal.last_sync_us);
+    theirs_us.saturating_mul(SLOWER_TIMES) < own_sync_us
 }
 
 /// Decides from successive checks of sync latency whether the disk is slow.
@@ -155,6 +179,16 @@ mod tests {
         assert_eq!(level(Scarce, 5_000), Plenty);
         assert_eq!(free_space_level(Scarce, None, 1_000), Plenty);
         assert_eq!(free_space_level(Plenty, free(0), 0), Plenty, "no reserve");
+    }
+
+    #[test]
+    fn a_disk_that_stays_just_above_its_reserve_becomes_writable() {
+        let mut detector = FullDiskDetector::default();
+        assert_eq!(detector.record(free(999), 1_000), FreeSpaceLevel::Low);
+        for _ in 1..CHECKS_UNTIL_ROOM {
+            assert_eq!(detector.record(free(1_100), 1_000), FreeSpaceLevel::Low);
+        }
+        assert_eq!(detector.record(free(1_100), 1_000), FreeSpaceLevel::Plenty);
     }
 
     #[test]

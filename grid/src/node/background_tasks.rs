@@ -21,7 +21,6 @@ use crate::replica::relay;
 use crate::storage::disk_guard;
 use crate::storage::retention::{self, RetentionPolicy};
 use crate::storage::scrubber::{self, Scrubber};
-use crate::wal::FreeSpaceLevel;
 
 // These jobs wait for rare events, so only their end is reported.
 static DEPARTURE: JobSpec =
@@ -34,9 +33,9 @@ static ABSTENTION: JobSpec = JobSpec::internal(
 static LOG_WATCH: JobSpec = JobSpec::internal("log_watch", "stops the node if its log fails");
 
 /// Spawns all background jobs. They run until the node stops.
-pub(super) fn spawn_all(components: &Arc<Components>, keep_for_pump: bool, level: FreeSpaceLevel) {
+pub(super) fn spawn_all(components: &Arc<Components>, keep_for_pump: bool) {
     let resources = &components.resources;
-    let mut all = local_jobs(components, keep_for_pump, level);
+    let mut all = local_jobs(components, keep_for_pump);
     all.extend(cluster_jobs(components));
     for task in all {
         resources.tasks.spawn(task.may_end_after(&resources.stop));
@@ -81,11 +80,7 @@ fn cluster_jobs(components: &Arc<Components>) -> Vec<Task> {
 }
 
 /// The jobs that look after this node's memory and files.
-fn local_jobs(
-    components: &Arc<Components>,
-    keep_for_pump: bool,
-    level: FreeSpaceLevel,
-) -> Vec<Task> {
+fn local_jobs(components: &Arc<Components>, keep_for_pump: bool) -> Vec<Task> {
     let (jobs, resources) = (&components.jobs, &components.resources);
     let settings = &resources.settings;
     let node = || Arc::clone(components);
@@ -117,7 +112,7 @@ fn local_jobs(
         }),
         jobs.run(&LOG_WATCH, |_| stop_on_wal_failure(node(), stop())),
         jobs.run(&disk_guard::JOB, |job| {
-            disk_guard::run(NodeClient::new(node()), level, stop(), job)
+            disk_guard::run(NodeClient::new(node()), stop(), job)
         }),
         jobs.run(&scrubber::JOB, |job| new_scrubber(job).run(stop())),
     ];

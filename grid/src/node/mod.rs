@@ -157,6 +157,10 @@ impl RunningNode {
         // The status callbacks may hold references to the node, which would form a cycle.
         self.components.attached.write().clear();
         self.components.observers.close();
-        self.components.storage.wal.close();
+        // On a hung disk this never ends, and the caller's time limit must still fire.
+        let wal = Arc::clone(&self.components.storage.wal);
+        if let Err(error) = crate::platform::blocking(move || wal.close()).await {
+            tracing::error!(%error, "the log was not closed");
+        }
     }
 }

@@ -29,7 +29,6 @@ use crate::service::Services;
 use crate::storage::Storage;
 use crate::storage::disk_guard;
 use crate::transport::{Handler, Role, Transport, TransportOptions};
-use crate::wal::FreeSpaceLevel;
 
 /// See [`GridNode::start`](super::GridNode::start).
 #[async_recursion]
@@ -109,8 +108,7 @@ pub(super) async fn start(
     let NodeResources { tasks, stop, .. } = &components.resources;
     let reserve_bytes = components.resources.settings.disk_reserve_bytes;
     // Check the free disk space before accepting the first command.
-    let level =
-        disk_guard::check_disk_space(&components.storage, FreeSpaceLevel::Plenty, reserve_bytes);
+    disk_guard::check_disk_space(&components.storage, reserve_bytes);
     services.open(Arc::clone(&components));
 
     let founding = Bootstrap {
@@ -126,7 +124,7 @@ pub(super) async fn start(
         Some(map) => open_replicas(&components, map, log_ms).await?,
         None => drop(tasks.spawn(founding.run(Arc::clone(&components), stop.clone()))),
     }
-    background_tasks::spawn_all(&components, options.keep_for_pump, level);
+    background_tasks::spawn_all(&components, options.keep_for_pump);
     Ok(components)
 }
 

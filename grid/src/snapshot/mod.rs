@@ -87,10 +87,13 @@ impl RetainedSnapshot {
 
 struct Inner {
     directory: PathBuf,
+    /// When the directory was last changed before it was opened, in ms since the Unix epoch.
+    directory_modified_ms: u64,
     grid_id: u128,
     partition: PartitionId,
     /// The type of space that the partition runs.
     kind: &'static dyn SpaceKind,
+    /// Never held during file I/O, because the async thread takes it.
     retained: Mutex<BTreeMap<u64, RetainedSnapshot>>,
     /// A corrupt file that no new snapshot has replaced yet.
     unreplaced_file: Mutex<Option<PathBuf>>,
@@ -142,6 +145,7 @@ impl SnapshotStore {
             }
         }
         let inner = Inner {
+            directory_modified_ms: fs::modified_ms(&directory).unwrap_or(0),
             directory,
             grid_id,
             partition,
@@ -344,7 +348,7 @@ impl SnapshotStore {
     /// Installs a received and verified snapshot, and removes all others.
     pub(crate) fn adopt(&self, file: &SnapshotFile, position: &SnapshotPosition) -> io::Result<()> {
         self.publish(&file.path, position)?;
-        self.remove_where(|index| index != position.index());
+        delete(self.take_where(|index| index != position.index()));
         Ok(())
     }
 
@@ -395,7 +399,7 @@ impl SnapshotStore {
         let since_ms = match retained.values().next_back() {
             Some(newest) => newest.written_at_ms,
             // Without snapshots, the directory's modification time is normally its creation time.
-            None => fs::modified_ms(&self.inner.directory).unwrap_or(0),
+            None => self.inner.directory_modified_ms,
         };
         (1..before_ms).contains(&since_ms)
     }
@@ -411,12 +415,12 @@ impl SnapshotStore {
     /// Removes the snapshots before `index`. Call it with the log's purged index: a removed file can reappear after a power
     /// failure, and the log no longer continues from it.
     pub(crate) fn forget_before(&self, index: u64) {
-        self.remove_where(|retained| retained < index);
+        delete(self.take_where(|retained| retained < index));
     }
 
     /// Removes the snapshots at and after `index`.
     pub(crate) fn forget_from(&self, index: u64) {
-        self.remove_where(|retained| retained >= index);
+        delete(self.take_where(|retained| retained >= index));
     }
 
     pub(crate) fn newest_index(&self) -> Option<u64> {
@@ -441,31 +445,28 @@ impl SnapshotStore {
         reservation
     }
 
-    /// Removes the snapshots that are not needed with the pump at `pumped_index`, see [`RetainedIndexes`]. Returns the replay
-    /// base's index if the pump has passed it. The log may be purged up to that index.
-    pub(crate) fn retain(&self, pumped_index: u64, margin: LogMargin<'_>) -> Option<u64> {
+    /// Takes the snapshots out of use that are not needed with the pump at `pumped_index`, see [`RetainedIndexes`]. Returns the
+    /// index up to which the log may be purged, which is the replay base's if the pump has passed it, and the files to [`delete`].
+    pub(crate) fn retain(
+        &self,
+        pumped_index: u64,
+        margin: LogMargin<'_>,
+    ) -> (Option<u64>, Vec<SnapshotFile>) {
         let indexes = self.indexes();
         let reserved = self.inner.reserved.lock().upgrade().map(|index| *index);
         let pumped_index = pumped_index.min(reserved.unwrap_or(u64::MAX));
         let chosen = RetainedIndexes::of(&indexes, pumped_index, margin);
         let keep = [chosen.base, chosen.next_base, chosen.newest, reserved];
         // A snapshot may have been finished meanwhile.
-        self.remove_where(|index| indexes.contains(&index) && !keep.contains(&Some(index)));
-        chosen.base.filter(|base| *base <= pumped_index)
+        let obsolete =
+            self.take_where(|index| indexes.contains(&index) && !keep.contains(&Some(index)));
+        (chosen.base.filter(|base| *base <= pumped_index), obsolete)
     }
 
-    fn remove_where(&self, is_obsolete: impl Fn(u64) -> bool) {
+    fn take_where(&self, is_obsolete: impl Fn(u64) -> bool) -> Vec<SnapshotFile> {
         let mut retained = self.inner.retained.lock();
-        retained.retain(|index, snapshot| {
-            let stays = !is_obsolete(*index);
-            // Freeing a large file's blocks takes long, and happens when its last handle is closed.
-            let _handle =
-                (!stays).then(|| platform::DeferredDrop::new(File::open(&snapshot.file.path)));
-            if !stays && let Err(error) = fs::remove_file(&snapshot.file.path) {
-                tracing::warn!(%error, "an old snapshot could not be removed");
-            }
-            stays
-        });
+        let obsolete = retained.extract_if(.., |index, _| is_obsolete(*index));
+        obsolete.map(|(_, snapshot)| snapshot.file).collect()
     }
 
     fn publish(&self, temporary: &Path, position: &SnapshotPosition) -> io::Result<SnapshotFile> {
@@ -484,6 +485,17 @@ impl SnapshotStore {
         *self.inner.unreplaced_file.lock() = None;
         *self.inner.failure.lock() = None;
         Ok(file)
+    }
+}
+
+/// Deletes snapshots that are out of use. Blocking.
+pub(crate) fn delete(obsolete: Vec<SnapshotFile>) {
+    for file in obsolete {
+        // Freeing a large file's blocks takes long, and happens when its last handle is closed.
+        let _handle = platform::DeferredDrop::new(File::open(&file.path));
+        if let Err(error) = fs::remove_file(&file.path) {
+            tracing::warn!(%error, "an old snapshot could not be removed");
+        }
     }
 }
 

@@ -11,16 +11,20 @@
 //! transfers any leadership that it wins. While the disk is rated slow, the node times syncs of a small probe file, because an
 //! idle WAL yields no measurements.
 //!
-//! `leadership::disk_fitness` rates the disk, and `retention` frees space.
+//! One loop measures and another acts, because a measurement hangs with the disk. `leadership::disk_fitness` rates the disk, and
+//! `retention` frees space.
 
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
 use crate::client::NodeClient;
+use crate::cluster::META;
 use crate::health::status::{DiskProblem, NodeStatus};
 use crate::jobs::{Job, JobSpec};
 use crate::leadership::disk_fitness::{self, SlowDiskDetector};
@@ -29,7 +33,7 @@ use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::{self, fs, monotonic_now};
 use crate::replica::member::RaftMember;
-use crate::storage::Storage;
+use crate::storage::{Storage, retention};
 use crate::wal::FreeSpaceLevel;
 
 const PERIOD: Duration = Duration::from_millis(1_000);
@@ -43,20 +47,18 @@ const PROBE_BYTES: usize = 4_096;
 pub(crate) static JOB: JobSpec =
     JobSpec::internal("disk_guard", "watches the disk's space and speed");
 
-/// Measures the free disk space and reports the resulting level to the WAL.
-pub(crate) fn check_disk_space(
-    storage: &Storage,
-    before: FreeSpaceLevel,
-    reserve: u64,
-) -> FreeSpaceLevel {
+/// Measures the free disk space and reports the resulting level to the WAL. Blocking.
+pub(crate) fn check_disk_space(storage: &Storage, reserve: u64) {
     let room = fs::disk_space(storage.directory.path());
+    *storage.space.lock() = room;
     if let Some(room) = room {
         storage
             .forecast
             .lock()
             .record(monotonic_now(), room.free_bytes);
     }
-    let level = disk_fitness::free_space_level(before, room, reserve);
+    let mut fullness = storage.fullness.lock();
+    let (before, level) = (fullness.level, fullness.record(room, reserve));
     if level != before {
         let free_bytes = room.map_or(0, |room| room.free_bytes);
         tracing::warn!(
@@ -67,7 +69,6 @@ pub(crate) fn check_disk_space(
         );
     }
     storage.wal.set_disk_level(level);
-    level
 }
 
 /// Writes and syncs a small file on the WAL's disk. Returns the sync time in microseconds, or `None` on failure.
@@ -84,19 +85,53 @@ fn probe(directory: &Path) -> Option<u64> {
 }
 
 /// Checks the disk every [`PERIOD`] until `stop` is cancelled.
-pub(crate) async fn run(
-    client: NodeClient,
-    mut level: FreeSpaceLevel,
-    stop: CancellationToken,
+pub(crate) async fn run(client: NodeClient, stop: CancellationToken, job: Job) {
+    let probed_us = Mutex::new(None);
+    let measuring = stop.run_until_cancelled(keep_measuring(&client.components, &probed_us));
+    futures_util::future::join(measuring, keep_rating(&client, &probed_us, &stop, job)).await;
+}
+
+/// Does all of the guard's file I/O. `probed_us` receives the result of the latest probe.
+async fn keep_measuring(components: &Components, probed_us: &Mutex<Option<u64>>) {
+    let reserve = components.resources.settings.disk_reserve_bytes;
+    loop {
+        platform::pause(PERIOD).await;
+        let storage = Arc::clone(&components.storage);
+        let mut measuring = platform::blocking(move || {
+            retention::delete_freed_segment(&storage.wal);
+            check_disk_space(&storage, reserve);
+            let is_slow = *storage.problem.lock() == Some(DiskProblem::Slow);
+            is_slow.then(|| probe(storage.directory.path())).flatten()
+        });
+        let measured = match tokio::time::timeout(PERIOD, &mut measuring).await {
+            Ok(measured) => measured,
+            Err(_) => {
+                *probed_us.lock() = Some(platform::whole_ms(PERIOD) * 1_000);
+                measuring.await
+            }
+        };
+        *probed_us.lock() = measured.ok().flatten();
+    }
+}
+
+async fn keep_rating(
+    client: &NodeClient,
+    probed_us: &Mutex<Option<u64>>,
+    stop: &CancellationToken,
     job: Job,
 ) {
     let components = &*client.components;
-    let settings = &components.resources.settings;
     let mut low_space_checks = 0;
-    let mut detector = SlowDiskDetector::new(settings.slow_sync_ms);
-    while job.next_round(PERIOD, &stop).await {
-        level = check_disk_space(&components.storage, level, settings.disk_reserve_bytes);
-        let (own_us, others) = check_sync_latency(&client, &mut detector).await;
+    let mut detector = SlowDiskDetector::new(components.resources.settings.slow_sync_ms);
+    while job.next_round(PERIOD, stop).await {
+        let own_us = components
+            .storage
+            .wal
+            .stats()
+            .usual_sync_us
+            .or(*probed_us.lock());
+        let others = check_sync_latency(client, &mut detector, own_us).await;
+        let level = components.storage.fullness.lock().level;
         // A brief shortage is normal while the next segment is being prepared. A lasting one means that it cannot be created.
         let is_short = components.storage.wal.free_space_level() > FreeSpaceLevel::Plenty;
         low_space_checks = if is_short { low_space_checks + 1 } else { 0 };
@@ -119,7 +154,7 @@ pub(crate) async fn run(
         }
         let others = match others {
             Some(others) => others,
-            None => peer_statuses(&client).await,
+            None => peer_statuses(client).await,
         };
         let fit: Vec<NodeId> = others
             .iter()
@@ -134,26 +169,18 @@ pub(crate) async fn run(
 async fn check_sync_latency(
     client: &NodeClient,
     detector: &mut SlowDiskDetector,
-) -> (Option<u64>, Option<Vec<NodeStatus>>) {
-    let components = &client.components;
-    let mut own_us = components.storage.wal.stats().usual_sync_us;
-    if detector.is_slow() && own_us.is_none() {
-        let directory = components.storage.directory.path().to_owned();
-        own_us = platform::blocking(move || probe(&directory))
-            .await
-            .ok()
-            .flatten();
-    }
+    own_us: Option<u64>,
+) -> Option<Vec<NodeStatus>> {
     if !detector.exceeds_threshold(own_us) {
         detector.record(own_us, false);
-        return (own_us, None);
+        return None;
     }
     let others = peer_statuses(client).await;
     detector.record(
         own_us,
         disk_fitness::any_much_faster(&others, own_us.unwrap_or(0)),
     );
-    (own_us, Some(others))
+    Some(others)
 }
 
 async fn peer_statuses(client: &NodeClient) -> Vec<NodeStatus> {
@@ -170,24 +197,22 @@ fn leads_any(components: &Components) -> bool {
         .any(|(_, member)| member.leadership.borrow().is_local)
 }
 
-/// Transfers each leadership to the eligible node in `fit` with the fewest leaderships. Stops at the first failed transfer, so
-/// that the next check starts from fresh status.
+/// Transfers each leadership to the eligible node in `fit` with the fewest leaderships. The transfers run together: this node sees
+/// a new leader only after it has synced its vote, which may never happen. The next check repeats those that have not begun.
 async fn transfer_leaderships(components: &Components, fit: &[NodeId]) {
     let mut leads = handover::leads(components);
-    for (_, member) in components.replicas.partitions() {
+    let mut transfers = Vec::new();
+    for (partition, member) in components.replicas.all() {
         let Some(to) = choose_successor(components, &member, fit, &leads) else {
             continue;
         };
-        if !transfer(components, &member, to).await {
-            return;
-        }
-        *leads.entry(to).or_insert(0) += 1;
+        *leads.entry(to).or_insert(0) += u32::from(partition != META);
+        metrics::counter!("grid_leaderships_moved_off_disk_total").increment(1);
+        tracing::info!(%partition, to, "a leadership is moved off this node's disk");
+        transfers
+            .push(async move { handover::transfer_leadership(&member, components.node, to).await });
     }
-    if let Some(meta) = components.replicas.meta()
-        && let Some(to) = choose_successor(components, &meta, fit, &leads)
-    {
-        transfer(components, &meta, to).await;
-    }
+    let _ = tokio::time::timeout(PERIOD, futures_util::future::join_all(transfers)).await;
 }
 
 /// Chooses the next leader for a group that this node leads.
@@ -205,9 +230,4 @@ fn choose_successor(
     candidates
         .filter(|node| fit.contains(node))
         .min_by_key(|node| (rank(*node), leads.get(node).copied().unwrap_or(0), *node))
-}
-
-async fn transfer(components: &Components, member: &RaftMember, to: NodeId) -> bool {
-    metrics::counter!("grid_leaderships_moved_off_disk_total").increment(1);
-    handover::transfer_leadership(member, components.node, to).await
 }

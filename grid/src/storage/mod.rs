@@ -1,19 +1,22 @@
 //! A node's disk: its directory and log, free space, log retention and scrubbing.
 
+mod checkpoints;
 mod disk_forecast;
 pub(crate) mod disk_guard;
 pub(crate) mod files;
 pub(crate) mod retention;
 pub(crate) mod scrubber;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 
 use crate::error::StartError;
 use crate::health::status::{DiskProblem, ScrubStatus, WalStatus};
+use crate::leadership::disk_fitness::FullDiskDetector;
 use crate::node::identity::NodeDirectory;
-use crate::platform::fs;
+use crate::platform::DiskSpace;
 use crate::wal::Wal;
 use disk_forecast::DiskForecast;
 
@@ -27,6 +30,11 @@ pub(crate) struct Storage {
     pub(crate) problem: Mutex<Option<DiskProblem>>,
     /// The scrubber's progress and findings.
     pub(crate) scrub: Mutex<ScrubStatus>,
+    /// The database's checkpoints as this node's pump last saw them, by partition; see [`checkpoints`].
+    pub(crate) checkpoints: Mutex<BTreeMap<u32, u64>>,
+    /// The disk guard's latest measurement. Asking the file system may block.
+    pub(crate) space: Mutex<Option<DiskSpace>>,
+    fullness: Mutex<FullDiskDetector>,
     forecast: Mutex<DiskForecast>,
 }
 
@@ -39,6 +47,9 @@ impl Storage {
             wal,
             problem: Mutex::default(),
             scrub: Mutex::default(),
+            checkpoints: Mutex::default(),
+            space: Mutex::default(),
+            fullness: Mutex::default(),
             forecast: Mutex::default(),
         })
     }
@@ -46,7 +57,7 @@ impl Storage {
     /// The storage part of the node's status.
     pub(crate) fn status(&self, reserve_bytes: u64) -> WalStatus {
         let wal = self.wal.stats();
-        let room = fs::disk_space(self.directory.path());
+        let room = *self.space.lock();
         let usable_bytes = room.map(|room| room.free_bytes.saturating_sub(reserve_bytes));
         WalStatus {
             segments: wal.segments,

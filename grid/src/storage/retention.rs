@@ -6,6 +6,7 @@
 //! * enough entries were applied since the last one;
 //! * a restart of the node would replay too much log (the replica with the largest share takes the snapshot);
 //! * the group pins old WAL segments: earlier if disk space is low, and at once if such a segment is corrupt;
+//! * the last attempt has failed;
 //! * the last one is a day old, so that erased personal data does not stay on the disks of a quiet grid.
 //!
 //! A snapshot costs as much as the state is large. So the first three reasons wait until the log has a size in proportion to the
@@ -32,10 +33,13 @@ use crate::node_id::NodeId;
 use crate::platform;
 use crate::replica::member::RaftMember;
 use crate::replica::sync_point::WRITING;
-use crate::snapshot::LogMargin;
+use crate::snapshot::{self, LogMargin};
+use crate::storage::checkpoints::{self, Checkpoints};
 use crate::wal::{FreeSpaceLevel, Wal};
 
 const PERIOD: Duration = Duration::from_millis(1_000);
+/// How often a node that must free log asks its peers for the database's checkpoints.
+const CHECKPOINTS_PERIOD: Duration = Duration::from_secs(2);
 /// How long to wait for a snapshot that is not being written.
 const SNAPSHOT_WAIT: Duration = Duration::from_secs(60);
 /// A scheduled snapshot is at least the usual interval divided by this after the previous snapshot.
@@ -133,13 +137,21 @@ pub(crate) async fn run(
     let (components, wal) = (&*components, &components.storage.wal);
     // The groups that have taken a snapshot because of the age limit, and have not purged their log since.
     let aged = Mutex::new(BTreeSet::new());
+    let checkpoints = Mutex::new(Checkpoints::new());
+    let checkpoint = |group: u32| checkpoints.lock().get(&group).copied().unwrap_or(0);
     let snapshots = async {
         while job.next_round(PERIOD, &stop).await {
             let mut pinning = pinning_groups(components);
             for (partition, member) in components.replicas.all() {
                 if !stop.is_cancelled()
                     && may_take_snapshot(&member)
-                    && is_due(components, &member, policy, &pinning)
+                    && is_due(
+                        components,
+                        &member,
+                        policy,
+                        &pinning,
+                        checkpoint(partition.0),
+                    )
                 {
                     if member.snapshots.is_older_than(age_cutoff_ms()) {
                         aged.lock().insert(partition);
@@ -161,7 +173,9 @@ pub(crate) async fn run(
             let pinning = pinning_groups(components);
             for (partition, member) in components.replicas.all() {
                 let has_old = member.snapshots.expired_upto(age_cutoff_ms()) > 0;
-                if let Some(base) = clean_up(&member, policy, pinning.contains(&partition.0)).await
+                let needs_room = is_short(wal) || pinning.contains(&partition.0);
+                if let Some(base) =
+                    clean_up(&member, policy, needs_room, checkpoint(partition.0)).await
                 {
                     if aged.lock().remove(&partition) || has_old {
                         // Rotate first, so that the purge record goes to a new segment. The old one can be freed once its last
@@ -171,10 +185,34 @@ pub(crate) async fn run(
                     member.group.purge_log(base).await;
                 }
             }
-            wal.delete_expired_freed(Timestamp::from_millis(age_cutoff_ms()));
         }
     };
-    futures_util::future::join(snapshots, clean_ups).await;
+    let collecting = async {
+        if !policy.keep_for_pump {
+            return;
+        }
+        checkpoints::publish(components);
+        loop {
+            platform::pause(CHECKPOINTS_PERIOD).await;
+            if is_short(wal) || !pinning_groups(components).is_empty() {
+                let collected = checkpoints::collect(components).await;
+                *checkpoints.lock() = collected;
+            }
+        }
+    };
+    futures_util::future::join3(snapshots, clean_ups, stop.run_until_cancelled(collecting)).await;
+}
+
+fn is_short(wal: &Wal) -> bool {
+    wal.free_space_level() > FreeSpaceLevel::Plenty
+}
+
+/// Deletes the segment that awaits reuse if it has reached the age limit, or if its space is needed. Blocking.
+pub(super) fn delete_freed_segment(wal: &Wal) {
+    wal.delete_expired_freed(match is_short(wal) && wal.stats().spare_ready {
+        true => platform::wall_now(),
+        false => Timestamp::from_millis(age_cutoff_ms()),
+    });
 }
 
 /// The error of a replica's latest snapshot, whether this job or an operator requested it.
@@ -197,15 +235,15 @@ impl RetentionPolicy {
         self.keep_for_pump && member.replica.partition() != META
     }
 
-    /// The applied index, and the index up to which no pump needs the log.
-    fn positions(self, member: &RaftMember) -> (u64, u64) {
+    /// The applied index, and the index up to which no pump needs the log. `checkpoint` comes from [`checkpoints`].
+    fn positions(self, member: &RaftMember, checkpoint: u64) -> (u64, u64) {
         let (applied, pumped) = member
             .replica
             .read(|state| (state.applied_index(), state.pumped_index()));
         (
             applied,
             if self.has_pump(member) {
-                pumped
+                pumped.max(checkpoint.min(applied))
             } else {
                 applied
             },
@@ -216,16 +254,15 @@ impl RetentionPolicy {
 /// The groups whose entries keep WAL segments that should be freed.
 fn pinning_groups(components: &Components) -> Vec<u32> {
     let (wal, replicas) = (&components.storage.wal, components.replicas.partitions());
+    if is_short(wal) {
+        return wal.groups_to_unpin(1);
+    }
     let state_bytes: u64 = replicas
         .iter()
         .map(|(_, member)| member.snapshots.newest_bytes())
         .sum();
     let segments_max = SEGMENTS_MIN.max(state_bytes / STATE_DIVISOR / wal.stats().segment_bytes);
-    let mut groups = wal.groups_to_unpin(usize::try_from(segments_max).unwrap_or(usize::MAX));
-    if wal.free_space_level() > FreeSpaceLevel::Plenty {
-        groups.extend(wal.pinned_by().map(|(_, group)| group));
-    }
-    groups
+    wal.groups_to_unpin(usize::try_from(segments_max).unwrap_or(usize::MAX))
 }
 
 /// A snapshot of a diverged state would be wrong too. A backup's snapshots go first, since their views cost memory while they wait.
@@ -246,8 +283,12 @@ fn is_due(
     member: &RaftMember,
     policy: RetentionPolicy,
     pinning: &[u32],
+    checkpoint: u64,
 ) -> bool {
-    let (partition, (applied, pumped)) = (member.replica.partition(), policy.positions(member));
+    let (partition, (applied, pumped)) = (
+        member.replica.partition(),
+        policy.positions(member, checkpoint),
+    );
     let newest = member.snapshots.newest_index().unwrap_or(0);
     if applied <= newest {
         return false;
@@ -257,6 +298,7 @@ fn is_due(
     let may_unpin =
         pumped > newest && !member.group.is_freeing() && member.snapshots.indexes().len() <= 1;
     member.snapshots.is_older_than(age_cutoff_ms())
+        || member.snapshots.failure().is_some()
         || (stagger.is_due(applied, newest, policy.snapshot_every_entries)
             && pays_off(member, stagger))
         || (may_unpin && pinning.contains(&partition.0))
@@ -283,13 +325,18 @@ async fn bound_replay(components: &Components, bytes_max: u64) {
 }
 
 /// Removes obsolete snapshots, and returns the index up to which the log can now be purged.
-async fn clean_up(member: &RaftMember, policy: RetentionPolicy, is_pinning: bool) -> Option<u64> {
+async fn clean_up(
+    member: &RaftMember,
+    policy: RetentionPolicy,
+    needs_room: bool,
+    checkpoint: u64,
+) -> Option<u64> {
     // Loading a new state needs the log.
     if !member.replica.is_in_service() || member.snapshots.loading().try_lock().is_err() {
         return None;
     }
     member.group.free_purged();
-    let (_, pumped) = policy.positions(member);
+    let (_, pumped) = policy.positions(member, checkpoint);
     // Never purge the log behind a snapshot that has not been decoded. Snapshots written by this process already have been.
     for (index, file) in member
         .snapshots
@@ -299,16 +346,22 @@ async fn clean_up(member: &RaftMember, policy: RetentionPolicy, is_pinning: bool
         let decoding = platform::in_background(move || snapshots.verify_decodes(index, &file));
         member.stop.run_until_cancelled(decoding).await?.ok()?;
     }
-    let margin = LogMargin {
-        bytes: match policy.has_pump(member) && !is_pinning {
-            true => policy.keep_behind_bytes,
-            false => 0,
+    let (base, obsolete) = member.snapshots.retain(
+        pumped,
+        LogMargin {
+            bytes: match policy.has_pump(member) && !needs_room {
+                true => policy.keep_behind_bytes,
+                false => 0,
+            },
+            bytes_after: &|index| member.wal.bytes_after(member.replica.partition().0, index),
+            expired_upto: member.snapshots.expired_upto(age_cutoff_ms()),
         },
-        bytes_after: &|index| member.wal.bytes_after(member.replica.partition().0, index),
-        expired_upto: member.snapshots.expired_upto(age_cutoff_ms()),
-    };
-    let base = member.snapshots.retain(pumped, margin)?;
-    (base > member.group.state().purged_index).then_some(base)
+    );
+    if !obsolete.is_empty() {
+        let deleting = platform::blocking(move || snapshot::delete(obsolete));
+        member.stop.run_until_cancelled(deleting).await?.ok()?;
+    }
+    base.filter(|base| *base > member.group.state().purged_index)
 }
 
 /// Takes a snapshot newer than index `newest`, however long the write takes. Returns `false` if it fails or does not begin.

@@ -139,11 +139,13 @@ impl Scrubber {
             let Err(what) = self.read_snapshot(check).await else {
                 continue;
             };
+            let (snapshots, damage) = (member.snapshots.clone(), what.to_string());
+            let setting_aside = platform::blocking(move || snapshots.set_aside(index, &what));
             // Ignore a snapshot that was removed during the check.
-            if !member.snapshots.set_aside(index, &what) {
+            if !setting_aside.await.unwrap_or(true) {
                 continue;
             }
-            self.record_damage(&path.display().to_string(), &what.to_string(), "snapshot");
+            self.record_damage(&path.display().to_string(), &damage, "snapshot");
             if member.replica.is_in_service() {
                 let newest = member.snapshots.newest_index().unwrap_or(0);
                 retention::take(member, newest).await;

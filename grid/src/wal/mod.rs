@@ -85,8 +85,11 @@ use writer::Writer;
 
 use crate::platform::fs::{self, File, TryLockError};
 
-/// The most operations that can be queued for the writer before callers block. Raft keeps far fewer in flight.
-const QUEUE_MAX: usize = 8_192;
+/// With this much queued for the writer, the log takes no entries from other leaders. The queue is bounded by rejecting work,
+/// because a caller that blocked on a hung disk would stop the whole node.
+const QUEUE_BYTES_FOR_ENTRIES_MAX: usize = 64 << 20;
+/// The same for new commands. It is higher, so that a replica that catches up causes no rejections.
+const QUEUE_BYTES_FOR_COMMANDS_MAX: usize = 256 << 20;
 
 /// An append is split into records of at most the segment size divided by this. No entry may be larger.
 const RECORD_DIVISOR: u64 = 2;
@@ -140,7 +143,7 @@ impl Wal {
             options.segment_bytes,
         ));
         let record_bytes_max = (options.segment_bytes / RECORD_DIVISOR) as usize;
-        let (queue, operations) = worker::queue(QUEUE_MAX);
+        let (queue, operations) = worker::queue();
         let writer = Writer::open(options, Arc::clone(&shared), recovery.groups, recovery.tail)?;
         let writer = Worker::start(writer, operations).map_err(io("cannot start a writer in"))?;
         let wal = Self {
@@ -154,8 +157,6 @@ impl Wal {
     }
 
     /// Runs `update_index` on the index and queues the operations that it returns, in one total order with all other submissions.
-    ///
-    /// Blocks while the queue is full, which also blocks other callers.
     fn submit(
         &self,
         done: Option<DurableCallback>,
@@ -169,6 +170,8 @@ impl Wal {
                 if let Some(last) = operations.last_mut() {
                     last.done = done;
                 }
+                let bytes = operations.iter().map(Operation::bytes).sum();
+                self.shared.queued_bytes.fetch_add(bytes, Ordering::Relaxed);
                 let rejected = operations
                     .into_iter()
                     .find_map(|next| sender.send(next).err());
@@ -373,15 +376,22 @@ impl Wal {
         Ok(Some((entry.index, entry.meta)))
     }
 
-    /// Whether to accept new commands: the log has not failed, and they would not use the reserve that is needed to free space.
+    /// Whether to accept new commands: the log keeps up, and they would not use the reserve that is needed to free space.
     /// See [`FreeSpaceLevel`].
     pub(crate) fn writable(&self) -> bool {
-        !self.shared.has_failed() && self.shared.free_space_level() == FreeSpaceLevel::Plenty
+        self.keeps_up(QUEUE_BYTES_FOR_COMMANDS_MAX)
+            && self.shared.free_space_level() == FreeSpaceLevel::Plenty
     }
 
     /// Whether to accept entries replicated from leaders on other nodes.
     pub(crate) fn accepts_entries(&self) -> bool {
-        !self.shared.has_failed() && self.shared.free_space_level() < FreeSpaceLevel::Scarce
+        self.keeps_up(QUEUE_BYTES_FOR_ENTRIES_MAX)
+            && self.shared.free_space_level() < FreeSpaceLevel::Scarce
+    }
+
+    fn keeps_up(&self, queue_bytes_max: usize) -> bool {
+        !self.shared.has_failed()
+            && self.shared.queued_bytes.load(Ordering::Relaxed) < queue_bytes_max
     }
 
     /// The lower of the free space on the disk and in the segments, as a level.
@@ -426,7 +436,7 @@ impl Wal {
             .store(true, Ordering::Relaxed);
     }
 
-    /// Deletes the file of a freed segment if it has been waiting for reuse since before `before`.
+    /// Deletes the file of a freed segment if it has been waiting for reuse since before `before`. Blocking.
     pub(crate) fn delete_expired_freed(&self, before: Timestamp) {
         self.shared.spares.delete_expired_freed(before);
     }

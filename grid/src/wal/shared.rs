@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -17,6 +17,9 @@ use super::spare::SpareState;
 use super::sync_times::SyncTimes;
 use super::{DurableCallback, WalStats};
 use crate::platform::monotonic_now;
+
+/// The approximate memory of a queued operation besides its body.
+const OPERATION_OVERHEAD_BYTES: usize = 512;
 
 /// A record queued for the writer.
 pub(super) struct Operation {
@@ -38,6 +41,10 @@ impl Operation {
             done: None,
         }
     }
+
+    pub(super) fn bytes(&self) -> usize {
+        self.body.len() + OPERATION_OVERHEAD_BYTES
+    }
 }
 
 #[derive(Debug)]
@@ -47,6 +54,8 @@ pub(super) struct Shared {
     pub(super) pins: Mutex<Pins>,
     /// Committed positions that wait for the next batch.
     pub(super) committed: Mutex<BTreeMap<u32, Bytes>>,
+    /// The size of the operations that the writer has not taken yet.
+    pub(super) queued_bytes: AtomicUsize,
     pub(super) spares: Arc<SpareState>,
     /// The reason for the log's failure. Once it is set, nothing more is written.
     pub(super) failure: watch::Sender<Option<String>>,
@@ -73,6 +82,7 @@ impl Shared {
             segments: Mutex::new(segments),
             pins: Mutex::new(pins),
             committed: Mutex::default(),
+            queued_bytes: AtomicUsize::new(0),
             spares: Arc::default(),
             failure: watch::Sender::new(None),
             free_space: FreeSpace::new(segment_bytes),
@@ -102,7 +112,7 @@ impl Shared {
             syncs: times.count,
             last_sync_us: times.last_us,
             slowest_sync_us: times.slowest_us(now),
-            usual_sync_us: times.median_us(now),
+            usual_sync_us: times.usual_us(now),
             spare_ready: self.spares.is_ready(),
             segment_bytes: self.segment_bytes,
         }

@@ -53,8 +53,8 @@ impl SpareState {
 
     /// Deletes a freed segment that has awaited reuse since before `before`, so that its purged data does not stay on disk.
     pub(super) fn delete_expired_freed(&self, before: Timestamp) {
-        let mut slot = self.freed.lock();
-        if let Some((freed, _)) = slot.take_if(|(_, since)| *since < before) {
+        let expired = self.freed.lock().take_if(|(_, since)| *since < before);
+        if let Some((freed, _)) = expired {
             remove(&freed);
         }
     }

@@ -1,4 +1,4 @@
-//! Tracks the WAL's sync latency: the recent maximum, for operators, and the median, which is used to detect a slow disk.
+//! Tracks the WAL's sync latency: the recent maximum, for operators, and the usual one, which is used to detect a slow disk.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -23,6 +23,8 @@ pub(super) struct SyncTimes {
     recent: VecDeque<(Instant, u64)>,
     /// The start time of the running sync, if any.
     began: Option<Instant>,
+    /// The start time of the running batch. A disk can also hang in a write, and then no sync begins.
+    pub(super) batch_began: Option<Instant>,
     pub(super) count: u64,
     pub(super) last_us: u64,
 }
@@ -34,6 +36,7 @@ impl SyncTimes {
             slowest_us: (0, 0),
             recent: VecDeque::new(),
             began: None,
+            batch_began: None,
             count: 0,
             last_us: 0,
         }
@@ -80,12 +83,32 @@ impl SyncTimes {
         self.slowest_us.0.max(self.slowest_us.1)
     }
 
-    /// The median time of the latest syncs, or `None` if there were too few. If a sync is hanging, the result is at least its
-    /// elapsed time.
-    pub(super) fn median_us(&self, now: Instant) -> Option<u64> {
-        let hanging = self.began.map(|began| now.saturating_duration_since(began));
-        let hanging = hanging.filter(|age| *age >= HANGING);
+    /// The median time of the latest syncs, or more if the disk has just become slow or hangs. `None` without enough evidence.
+    pub(super) fn usual_us(&self, now: Instant) -> Option<u64> {
+        let running = self.batch_began.or(self.began);
+        let age = running.map(|began| now.saturating_duration_since(began));
+        let hanging = age.filter(|age| *age >= HANGING);
         let hanging_us = hanging.map(|age| u64::try_from(age.as_micros()).unwrap_or(u64::MAX));
+        let latest_us = self.latest_us(now, running.is_some());
+        self.median_us(now).max(hanging_us).max(latest_us)
+    }
+
+    /// The faster of the last two syncs, while they are current. A slow disk yields few samples, so the earlier fast ones
+    /// dominate the median until they expire.
+    fn latest_us(&self, now: Instant, is_running: bool) -> Option<u64> {
+        let mut latest = self.recent.iter().rev();
+        let (ended, last_us) = *latest.next()?;
+        if now.saturating_duration_since(ended) > HANGING {
+            return None;
+        }
+        // A sync that hung keeps counting until the next one can show whether it hangs too.
+        if is_running && Duration::from_micros(last_us) >= HANGING {
+            return Some(last_us);
+        }
+        Some(last_us.min(latest.next()?.1))
+    }
+
+    fn median_us(&self, now: Instant) -> Option<u64> {
         let mut recent: Vec<u64> = self
             .recent
             .iter()
@@ -93,10 +116,10 @@ impl SyncTimes {
             .map(|(_, us)| *us)
             .collect();
         if recent.len() < RECENT_MIN {
-            return hanging_us;
+            return None;
         }
         recent.sort_unstable();
-        recent.get(recent.len() / 2).copied().max(hanging_us)
+        recent.get(recent.len() / 2).copied()
     }
 }
 
@@ -117,12 +140,12 @@ mod tests {
     fn one_slow_sync_raises_the_maximum_but_not_the_median() {
         let start = Instant::now();
         let mut times = SyncTimes::new(start);
-        assert_eq!(times.median_us(start), None);
+        assert_eq!(times.usual_us(start), None);
         for number in 0..20 {
             let took = if number == 10 { ms(800) } else { ms(2) };
             sync(&mut times, start + ms(number * 10), took);
         }
-        assert_eq!(times.median_us(start + ms(1_000)), Some(2_000));
+        assert_eq!(times.usual_us(start + ms(1_000)), Some(2_000));
         assert_eq!(times.slowest_us(start + ms(1_000)), 800_000);
         assert_eq!((times.count, times.last_us), (20, 2_000));
     }
@@ -134,9 +157,22 @@ mod tests {
         for number in 0..5 {
             sync(&mut times, start + ms(number * 600), ms(500));
         }
-        assert_eq!(times.median_us(start + ms(3_000)), Some(500_000));
-        assert_eq!(times.median_us(start + ms(30_000)), None);
+        assert_eq!(times.usual_us(start + ms(3_000)), Some(500_000));
+        assert_eq!(times.usual_us(start + ms(30_000)), None);
         assert_eq!(times.slowest_us(start + ms(60_000)), 0);
+    }
+
+    #[test]
+    fn a_busy_disk_that_turns_slow_shows_after_two_syncs() {
+        let start = Instant::now();
+        let mut times = SyncTimes::new(start);
+        for number in 0..100 {
+            sync(&mut times, start + ms(number), ms(1));
+        }
+        sync(&mut times, start + ms(100), ms(300));
+        assert_eq!(times.usual_us(start + ms(400)), Some(1_000));
+        sync(&mut times, start + ms(400), ms(300));
+        assert_eq!(times.usual_us(start + ms(700)), Some(300_000));
     }
 
     #[test]
@@ -144,9 +180,9 @@ mod tests {
         let start = Instant::now();
         let mut times = SyncTimes::new(start);
         times.begin(start);
-        assert_eq!(times.median_us(start + ms(900)), None);
-        assert_eq!(times.median_us(start + ms(5_000)), Some(5_000_000));
+        assert_eq!(times.usual_us(start + ms(900)), None);
+        assert_eq!(times.usual_us(start + ms(5_000)), Some(5_000_000));
         times.cancel();
-        assert_eq!(times.median_us(start + ms(5_000)), None);
+        assert_eq!(times.usual_us(start + ms(5_000)), None);
     }
 }

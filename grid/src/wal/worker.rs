@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Receiver, SendError, SyncSender, TrySendError, sync_channel};
+use std::sync::mpsc::{Receiver, SendError, Sender, SyncSender, channel, sync_channel};
 use std::thread::JoinHandle;
 
 use super::record::Kind;
@@ -13,7 +13,7 @@ use super::writer::Writer;
 /// The sending end of the writer's queue.
 #[derive(Debug)]
 pub(super) struct Queue {
-    operations: SyncSender<Operation>,
+    operations: Sender<Operation>,
     alarm: Arc<Alarm>,
 }
 
@@ -49,16 +49,11 @@ impl Drop for ScheduledWakeUp {
 }
 
 impl Queue {
-    /// Blocks while the queue is full. On a runtime, entries wake the writer only after the other ready tasks have run, so that
+    /// Never blocks. On a runtime, entries wake the writer only after the other ready tasks have run, so that
     /// the entries of all groups share one wake-up and one sync.
     pub(super) fn send(&self, operation: Operation) -> Result<(), SendError<Operation>> {
         let may_wait = operation.kind == Kind::Entries;
-        if let Err(TrySendError::Full(operation) | TrySendError::Disconnected(operation)) =
-            self.operations.try_send(operation)
-        {
-            self.alarm.ring();
-            self.operations.send(operation)?;
-        }
+        self.operations.send(operation)?;
         match tokio::runtime::Handle::try_current() {
             Ok(runtime) if may_wait => {
                 if !self.alarm.is_scheduled.swap(true, Ordering::AcqRel) {
@@ -81,8 +76,8 @@ impl Drop for Queue {
     }
 }
 
-pub(super) fn queue(operations_max: usize) -> (Queue, Inbox) {
-    let (sender, operations) = sync_channel(operations_max);
+pub(super) fn queue() -> (Queue, Inbox) {
+    let (sender, operations) = channel();
     let (waker, wake_ups) = sync_channel(1);
     let alarm = Arc::new(Alarm {
         wake_ups: waker,

@@ -14,8 +14,8 @@ use crate::platform::simulated;
 /// The retry interval when the disk is full.
 const SPARE_RETRY: Duration = Duration::from_secs(1);
 
-/// The sending end of the writer's queue. A full queue is treated as closed, since no simulation comes near the limit.
-pub(super) struct Queue(mpsc::Sender<Operation>);
+/// The sending end of the writer's queue.
+pub(super) struct Queue(mpsc::UnboundedSender<Operation>);
 
 impl std::fmt::Debug for Queue {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -25,15 +25,12 @@ impl std::fmt::Debug for Queue {
 
 impl Queue {
     pub(super) fn send(&self, operation: Operation) -> Result<(), SendError<Operation>> {
-        self.0.try_send(operation).map_err(|error| match error {
-            mpsc::error::TrySendError::Full(operation)
-            | mpsc::error::TrySendError::Closed(operation) => SendError(operation),
-        })
+        self.0.send(operation).map_err(|error| SendError(error.0))
     }
 }
 
-pub(super) fn queue(operations_max: usize) -> (Queue, mpsc::Receiver<Operation>) {
-    let (sender, receiver) = mpsc::channel(operations_max);
+pub(super) fn queue() -> (Queue, mpsc::UnboundedReceiver<Operation>) {
+    let (sender, receiver) = mpsc::unbounded_channel();
     (Queue(sender), receiver)
 }
 
@@ -43,7 +40,10 @@ pub(super) struct Worker;
 
 impl Worker {
     #[expect(clippy::unnecessary_wraps, reason = "a thread can fail to start")]
-    pub(super) fn start(writer: Writer, operations: mpsc::Receiver<Operation>) -> io::Result<Self> {
+    pub(super) fn start(
+        writer: Writer,
+        operations: mpsc::UnboundedReceiver<Operation>,
+    ) -> io::Result<Self> {
         tokio::spawn(run(writer, operations));
         Ok(Self)
     }
@@ -52,7 +52,7 @@ impl Worker {
     pub(super) fn join(self) {}
 }
 
-async fn run(mut writer: Writer, mut operations: mpsc::Receiver<Operation>) {
+async fn run(mut writer: Writer, mut operations: mpsc::UnboundedReceiver<Operation>) {
     loop {
         let first = tokio::select! {
             biased;

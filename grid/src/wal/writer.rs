@@ -126,6 +126,7 @@ impl Writer {
         first: Operation,
         mut more: impl FnMut() -> Option<Operation>,
     ) -> WriteBatch {
+        self.shared.times.lock().batch_began = Some(monotonic_now());
         let mut done: Vec<DurableCallback> = Vec::new();
         let mut result = check_not_failed(self.shared.failure.borrow().as_deref());
         if result.is_ok() {
@@ -137,6 +138,9 @@ impl Writer {
         let mut sync = false;
         let mut durable = 0;
         while let Some(operation) = next.take() {
+            self.shared
+                .queued_bytes
+                .fetch_sub(operation.bytes(), Ordering::Relaxed);
             sync |= operation.kind.needs_sync();
             durable = durable.max(operation.number);
             if result.is_ok() {
@@ -179,6 +183,7 @@ impl Writer {
         {
             self.fail(&error);
         }
+        self.shared.times.lock().batch_began = None;
     }
 
     /// Whether an operation fits in the active segment, or a spare is ready.

@@ -52,10 +52,11 @@ static int sync_with(long call, int file) {
     return -1;
 }
 
-// Sockets and the standard streams are not on the node's disk.
+// Sockets are not on the node's disk. The standard streams are only with a delay of -2.
 static void before_write(int file) {
     struct stat status;
-    if (file > STDERR_FILENO && fstat(file, &status) == 0 && S_ISREG(status.st_mode)) after_hang();
+    if (file <= STDERR_FILENO && current_fault().wait_ms != -2) return;
+    if (fstat(file, &status) == 0 && S_ISREG(status.st_mode)) after_hang();
 }
 
 int fsync(int file) { return sync_with(SYS_fsync, file); }

@@ -37,6 +37,9 @@ impl Drop for SmallDisk {
 
 const FAULTY_SYNC: &str = include_str!("faulty_disk.c");
 
+/// The delay that hangs all syncs and file writes, also those to the log file.
+pub(crate) const HUNG: i32 = -2;
+
 /// Injects delays and failures into the nodes' syncs.
 pub(crate) struct FaultySync {
     library: PathBuf,
@@ -66,7 +69,7 @@ impl FaultySync {
     }
 
     /// Delays a node's syncs by `wait_ms`, and fails them with `error` unless that is 0.
-    pub(crate) fn set(&self, node: u64, wait_ms: u32, error: i32) {
+    pub(crate) fn set(&self, node: u64, wait_ms: i32, error: i32) {
         let control = self.directory.join(format!("sync-{node}"));
         let part = control.with_extension("part");
         std::fs::write(&part, format!("{wait_ms} {error}")).expect("written");

@@ -308,3 +308,29 @@ fn a_damaged_segment_is_freed_once_no_group_pins_it() {
     let (wal, _) = open(directory.path());
     assert_eq!(read_all(&wal, 1, last + 2), entries(last + 2..last + 3, 10));
 }
+
+#[test]
+fn a_hung_writer_blocks_no_caller_and_stops_taking_entries() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let large = WalOptions {
+        segment_bytes: 8 << 20,
+        sync: false,
+        ..options(directory.path())
+    };
+    let (wal, _) = Wal::open(large).expect("a new log opens");
+    let (release, released) = channel::<()>();
+    let (hang, hangs) = channel();
+    let hanging = move |_: io::Result<()>| {
+        hang.send(()).expect("the test waits");
+        released.recv().expect_err("the sender is dropped");
+    };
+    wal.append(1, entries(1..2, 1), Box::new(hanging));
+    hangs.recv().expect("the writer runs the callback");
+    let refused_at = (2..200_000).find(|index| {
+        wal.append(1, vec![entry(*index, 1)], Box::new(drop));
+        !wal.accepts_entries()
+    });
+    assert!(refused_at.is_some() && wal.writable());
+    drop(release);
+    wait_until("entries are accepted", || wal.accepts_entries());
+}

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 
 use super::Writer;
 use crate::wal::checkpoint;
+use crate::wal::free_space::FreeSpaceLevel;
 use crate::wal::options::WalOptions;
 use crate::wal::record::{self, Kind};
 use crate::wal::segment::{HEADER_BYTES, Segment};
@@ -14,6 +15,11 @@ use crate::wal::shared::Shared;
 
 impl Writer {
     pub(super) fn rotate_if_requested(&mut self) -> io::Result<()> {
+        // Waiting for a spare on a full disk would hold up the purges that free space.
+        if !self.shared.spares.is_ready() && self.shared.free_space_level() > FreeSpaceLevel::Plenty
+        {
+            return Ok(());
+        }
         if self
             .shared
             .rotation_requested

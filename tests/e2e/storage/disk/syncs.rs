@@ -7,7 +7,7 @@ use super::{
     ALL, Buyer, assert_healthy_and_verified, await_no_leaderships, import, leader_of, led_by,
     partition_of, terms,
 };
-use crate::support::faulty_disk::FaultySync;
+use crate::support::faulty_disk::{FaultySync, HUNG};
 use crate::support::nodes::Nodes;
 use crate::support::{text, wait_for};
 
@@ -118,4 +118,34 @@ async fn leaders_leave_a_slow_disk_without_an_election_storm_and_may_come_back()
     .await;
     drop(buyer);
     assert_healthy_and_verified(&nodes).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_whose_disk_and_log_file_hang_hands_over_and_keeps_serving() {
+    let folder = in_memory_directory();
+    let Some(faulty) = faulty_sync(folder.path()) else {
+        return;
+    };
+    let nodes = start_under(folder.path(), &faulty).await;
+    let event_id = import(&nodes);
+    let hung = leader_of(&nodes, partition_of(&event_id)).await;
+    let buyer = Buyer::start(&nodes, hung, &event_id, 1);
+    buyer.holds(3).await;
+
+    faulty.set(hung, HUNG, 0);
+    for partition in 0..4 {
+        wait_for("another node leads", async || {
+            let leader = nodes.leader(hung, partition).await;
+            leader.filter(|leader| *leader != hung)
+        })
+        .await;
+    }
+    buyer.holds(10).await;
+
+    faulty.set(hung, 0, 0);
+    wait_for("the delayed lines are logged", async || {
+        nodes.log(hung).find("moved off this node's disk")
+    })
+    .await;
+    buyer.holds(3).await;
 }
