@@ -12,7 +12,7 @@ const BYTES_MAX: u64 = 32 << 20;
 const QUEUEING_MAX: Duration = Duration::from_millis(100);
 /// How often arrival is confirmed within one window.
 const CONFIRMATIONS: u64 = 4;
-/// A confirmation changes the window by its size divided by this.
+/// A confirmation shrinks the window by its size divided by this. It grows by half as much, because the effect shows a round trip later.
 const STEP_DIVISOR: u64 = 8;
 
 /// The position of a ping among the bytes that were sent. Its pong confirms that all earlier bytes have arrived.
@@ -74,7 +74,7 @@ impl Window {
             // The link may change before the next transfer.
             self.limit = self.limit.midpoint(INITIAL_BYTES);
         } else if !self.has_room() && queueing < QUEUEING_MAX / 2 {
-            self.limit = BYTES_MAX.min(self.limit + step);
+            self.limit = BYTES_MAX.min(self.limit + step / 2);
         } else if !self.has_room() && self.limit == BYTES_MIN && queueing > QUEUEING_MAX {
             // A delay that remains with the smallest window belongs to the link.
             self.idle_round_trip = round_trip;
