@@ -140,11 +140,13 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
 enum PendingAttempt {
     Local(OutcomeReceiver),
     Remote(PendingReply),
+    Ended(Option<Attempt>),
 }
 
 struct SentAttempt {
     pending: PendingAttempt,
-    route: Route,
+    /// `None` if no leader was known.
+    route: Option<Route>,
     until: Instant,
 }
 
@@ -153,6 +155,7 @@ impl Future for PendingAttempt {
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Attempt> {
         match self.get_mut() {
+            Self::Ended(ended) => Poll::Ready(ended.take().unwrap_or(Attempt::Unknown)),
             Self::Local(receiver) => receiver.poll_unpin(cx).map(|decided| match decided {
                 Ok(Ok(encoded_outcome)) => Attempt::Done(encoded_outcome),
                 Ok(Err(error)) => attempt_from_rejection(error.into()),
@@ -185,15 +188,15 @@ impl Router {
         }
         let sent_at = monotonic_now();
         let mut first = self.begin(command, sent_at, deadline);
-        if let Ok(sent) = &mut first {
-            let until = sent.until.min(sent_at + ROUTE_CHECK_PERIOD);
-            if let Ok(ended) = tokio::time::timeout_at(until.into(), &mut sent.pending).await {
-                first = Err(ended);
+        let until = deadline.min(sent_at + ROUTE_CHECK_PERIOD);
+        let routed = match tokio::time::timeout_at(until.into(), &mut first.pending).await {
+            Ok(Attempt::Done(encoded_outcome)) => (encoded_outcome, Doubt::default()),
+            ended => {
+                if let Ok(ended) = ended {
+                    first.pending = PendingAttempt::Ended(Some(ended));
+                }
+                self.retry(command, first, deadline).await?
             }
-        }
-        let routed = match first {
-            Err(Attempt::Done(encoded_outcome)) => (encoded_outcome, Doubt::default()),
-            first => self.retry(command, first, deadline).await?,
         };
         self.grid_view
             .command_delay
@@ -205,16 +208,13 @@ impl Router {
     async fn retry(
         &self,
         command: &EncodedCommand,
-        mut attempt: Result<SentAttempt, Attempt>,
+        mut attempt: SentAttempt,
         deadline: Instant,
     ) -> Result<(ErasedOutcome, Doubt), GridError> {
         let (partition, mut doubt, mut is_halted) = (command.partition, Doubt::default(), false);
         loop {
-            let ended = match attempt {
-                Ok(sent) => self.await_attempt(partition, sent).await,
-                Err(ended) => ended,
-            };
-            match ended {
+            let asked = attempt.route.map(|(node, _)| node);
+            match self.await_attempt(partition, attempt).await {
                 Attempt::Done(encoded_outcome) => return Ok((encoded_outcome, doubt)),
                 #[cfg(feature = "planted-bugs")]
                 Attempt::Failed(error) if platform::simulated::is_planted("forgotten-doubt") => {
@@ -229,7 +229,7 @@ impl Router {
                 }
                 Attempt::Failed(error) => return Err(doubt.resolve(error)),
                 Attempt::Unknown => doubt.raise(),
-                Attempt::NotLeader(leader) => self.cache_leader(partition, leader),
+                Attempt::NotLeader(leader) => self.redirect(partition, asked, leader),
             }
             if is_halted || self.gives_up_on(partition) {
                 break;
@@ -246,8 +246,10 @@ impl Router {
     }
 
     async fn await_attempt(&self, partition: PartitionId, sent: SentAttempt) -> Attempt {
-        let rerouted =
-            self.until_rerouted(partition, sent.route, || self.grid_view.leader(partition));
+        let Some(route) = sent.route else {
+            return sent.pending.await;
+        };
+        let rerouted = self.until_rerouted(partition, route, || self.grid_view.leader(partition));
         tokio::select! {
             biased;
             ended = sent.pending => ended,
@@ -255,13 +257,33 @@ impl Router {
         }
     }
 
-    /// Sends a command to the leader. Returns `Err` if the attempt ended immediately.
-    fn begin(
+    /// Sends a command to the leader.
+    fn begin(&self, command: &EncodedCommand, now: Instant, deadline: Instant) -> SentAttempt {
+        let (route, sent) = match self.leader(command.partition) {
+            Ok(Some(node)) if !self.gives_up_on(command.partition) => {
+                let route = self.route_to(node);
+                (Some(route), self.send(command, route, now, deadline))
+            }
+            Ok(_) => (None, Err(Attempt::NotLeader(None))),
+            Err(error) => (None, Err(Attempt::Failed(error))),
+        };
+        let (pending, until) =
+            sent.unwrap_or_else(|ended| (PendingAttempt::Ended(Some(ended)), deadline));
+        SentAttempt {
+            pending,
+            route,
+            until,
+        }
+    }
+
+    /// Returns the pending attempt and its deadline, or `Err` if the attempt ended immediately.
+    fn send(
         &self,
         command: &EncodedCommand,
+        route: Route,
         now: Instant,
         deadline: Instant,
-    ) -> Result<SentAttempt, Attempt> {
+    ) -> Result<(PendingAttempt, Instant), Attempt> {
         let EncodedCommand {
             partition,
             key,
@@ -269,18 +291,10 @@ impl Router {
             class,
             ref body,
         } = *command;
-        let leader = self.leader(partition).map_err(Attempt::Failed)?;
-        let node = leader
-            .filter(|_| !self.gives_up_on(partition))
-            .ok_or(Attempt::NotLeader(None))?;
-        if node == self.grid_view.node {
+        if route.0 == self.grid_view.node {
             let member = self.replica(partition).ok_or(Attempt::NotLeader(None))?;
             let receiver = member.begin(command.clone(), now, deadline);
-            return Ok(SentAttempt {
-                pending: PendingAttempt::Local(receiver),
-                route: (node, None),
-                until: deadline,
-            });
+            return Ok((PendingAttempt::Local(receiver), deadline));
         }
         let timeout = deadline.saturating_duration_since(now).min(ATTEMPT_TIMEOUT);
         let message = ExecuteRequest {
@@ -303,13 +317,8 @@ impl Router {
                 ),
             };
         let payload = payload.map_err(|_| Attempt::Failed(GridError::Malformed))?;
-        let route = self.route_to(node);
         match self.grid_view.send(route, service, payload, timeout) {
-            Ok(pending) => Ok(SentAttempt {
-                pending: PendingAttempt::Remote(pending),
-                route,
-                until: now + timeout,
-            }),
+            Ok(pending) => Ok((PendingAttempt::Remote(pending), now + timeout)),
             Err(error) => Err(attempt_from_transport_error(&error)),
         }
     }

@@ -24,6 +24,7 @@ pub(crate) mod snapshot_stream;
 use std::marker::PhantomData;
 use std::ops::Deref;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use grid_core::entry::LEVEL_FIRST;
@@ -399,6 +400,10 @@ impl Router {
         let is_better = |route: Route| route.0 != taken.0 || (route != taken && route.1.is_some());
         loop {
             tokio::time::sleep(ROUTE_CHECK_PERIOD).await;
+            self.grid_view
+                .routes
+                .has_slow_request
+                .store(true, Ordering::Relaxed);
             if self.gives_up_on(partition)
                 || target().is_some_and(|node| is_better(self.route_to(node)))
             {
@@ -407,11 +412,20 @@ impl Router {
         }
     }
 
-    /// Caches the leader of a partition without a local replica. `None` clears a wrong hint.
-    fn cache_leader(&self, partition: PartitionId, leader: Option<NodeId>) {
+    /// Takes the hint of a node that did not serve a request as leader; `None` clears the cached leader. A late reply of an earlier
+    /// leader changes nothing.
+    fn redirect(&self, partition: PartitionId, asked: Option<NodeId>, hint: Option<NodeId>) {
+        let known = self.grid_view.leader(partition);
+        if known.is_none() || known == asked {
+            self.cache_leader(partition, hint, 0);
+        }
+    }
+
+    /// Caches the leader of a partition without a local replica.
+    fn cache_leader(&self, partition: PartitionId, leader: Option<NodeId>, term: u64) {
         match &self.components {
-            Some(components) => components.note_leader(partition, leader, 0),
-            None => self.grid_view.record_leader(partition, leader, 0),
+            Some(components) => components.note_leader(partition, leader, term),
+            None => self.grid_view.record_leader(partition, leader, term),
         }
     }
 

@@ -294,8 +294,8 @@ impl Router {
             match answer {
                 Ok(answer) => return Ok(answer),
                 // The replica has just moved off that node, or has not arrived yet.
-                Err(QueryReply::UnknownPartition) => self.cache_leader(partition, None),
-                Err(QueryReply::NotLeader(leader)) => self.cache_leader(partition, leader),
+                Err(QueryReply::UnknownPartition) => self.redirect(partition, target, None),
+                Err(QueryReply::NotLeader(leader)) => self.redirect(partition, target, leader),
                 Err(QueryReply::TooLarge) => return Err(GridError::AnswerTooLarge),
                 Err(_) => {}
             }

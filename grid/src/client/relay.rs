@@ -45,13 +45,13 @@ impl Router {
             .grid_view
             .request(leader, SERVICE_MESSAGE_BATCH, payload, BATCH_TIMEOUT);
         let Ok(reply) = request.await else {
-            self.cache_leader(to, None);
+            self.redirect(to, Some(leader), None);
             return None;
         };
         match codec::decode(&reply).ok()? {
             BatchReply::Told(ack) => Some(ack),
-            BatchReply::NotLeader(leader) => {
-                self.cache_leader(to, leader);
+            BatchReply::NotLeader(hint) => {
+                self.redirect(to, Some(leader), hint);
                 None
             }
             BatchReply::NotNow => None,

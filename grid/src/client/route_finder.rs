@@ -1,6 +1,7 @@
-//! Asks the peers for [routes](crate::cluster::routes) while a link or a local replica is at fault, and decides when waiting for a
+//! Asks the peers for [routes](crate::cluster::routes) while a link, a leader or a local replica is in doubt, and decides when waiting for a
 //! leader is pointless.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -25,13 +26,8 @@ pub(crate) async fn run(router: Router, stop: CancellationToken, job: Job) {
     let (view, mut minority_rounds) = (&router.grid_view, 0_u32);
     while job.next_round(PERIOD, &stop).await {
         let mut peers = view.nodes();
-        let replicas = router
-            .node()
-            .map(|node| node.replicas.all())
-            .unwrap_or_default();
-        let is_at_fault = peers.iter().any(|peer| !view.is_responsive(*peer))
-            || replicas.into_iter().any(|(_, member)| !member.is_current());
-        peers.retain(|peer| is_at_fault && view.transport.can_forward(*peer));
+        let needs_routes = router.needs_routes();
+        peers.retain(|peer| needs_routes && view.transport.can_forward(*peer));
         let requests = peers.into_iter().map(|peer| async move {
             Some((
                 peer,
@@ -42,6 +38,11 @@ pub(crate) async fn run(router: Router, stop: CancellationToken, job: Job) {
             return;
         };
         view.routes.replace(reports.into_iter().flatten().collect());
+        for partition in view.layout.iter() {
+            if let Some((term, leader)) = view.routes.leader(partition) {
+                router.cache_leader(partition, Some(leader), term);
+            }
+        }
         minority_rounds = match router.reaches_majority() {
             true => 0,
             false => minority_rounds.saturating_add(1),
@@ -52,6 +53,21 @@ pub(crate) async fn run(router: Router, stop: CancellationToken, job: Job) {
 }
 
 impl Router {
+    fn needs_routes(&self) -> bool {
+        let view = &self.grid_view;
+        let mut replicas = self.node().into_iter().flat_map(|node| node.replicas.all());
+        view.routes.has_slow_request.swap(false, Ordering::Relaxed)
+            || view
+                .nodes()
+                .into_iter()
+                .any(|node| !view.is_responsive(node))
+            || view
+                .leaderships
+                .values()
+                .any(|known| known.borrow().leader.is_none())
+            || replicas.any(|(_, member)| !member.is_current())
+    }
+
     fn reaches_majority(&self) -> bool {
         let nodes = self.grid_view.nodes();
         let reached = nodes.iter().filter(|node| self.grid_view.has_route(**node));

@@ -1,5 +1,5 @@
 //! What the peers have reported about their links and replicas. With it, a process routes around its own broken link or stale
-//! replica. The table is empty while the process has neither; `client::route_finder` fills it.
+//! replica. The table is empty while all is well; `client::route_finder` fills it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -50,6 +50,8 @@ pub(crate) struct Routes {
     reports: RwLock<BTreeMap<NodeId, RouteReport>>,
     /// For some seconds, this process has had no route to a majority of the nodes.
     is_in_minority: AtomicBool,
+    /// A request has waited for long, so its node may have been replaced as leader.
+    pub(crate) has_slow_request: AtomicBool,
 }
 
 impl Routes {
