@@ -390,6 +390,11 @@ impl Faults {
         let Some(node) = self.pick_preferring_leader(cluster) else {
             return;
         };
+        let until_ms = now_ms + self.random.between(DURATION_MS.0, DURATION_MS.1);
+        self.freeze_until(cluster, node, until_ms);
+    }
+
+    fn freeze_until(&mut self, cluster: &mut Cluster<'_>, node: u64, until_ms: u64) {
         let others = cluster.node_ids().into_iter();
         let pairs: Vec<_> = others
             .filter(|other| *other != node)
@@ -398,7 +403,7 @@ impl Faults {
         for (a, b) in &pairs {
             cluster.hold(*a, *b);
         }
-        self.heal_later(FaultKind::Held(pairs), now_ms);
+        self.heal_at(FaultKind::Held(pairs), until_ms);
     }
 
     /// Replaces a node's disk with an empty one. Only when all other nodes are up, because a quorum for acknowledged writes may

@@ -54,15 +54,21 @@ pub enum Scenario {
     /// Many clients overfill a tiny queue, while all disks stall and leaders crash. Retries of commands with an unknown outcome
     /// are then rejected as overloaded.
     Overload,
+    /// One leader after another is isolated, while clients keep reading from it.
+    IsolatedLeader,
+    /// The syncs of all disks fail, and then the power does.
+    FailedSyncs,
 }
 
 impl Scenario {
-    /// The scenarios about disks get 8% of the seeds each. Of the rest, seed 19 and every twentieth after it get the overload.
+    /// The scenarios about disks get 8% of the seeds each. The others have fixed places among the rest.
     fn of(seed: u64) -> Option<Self> {
         match Random::new(seed, 5).between(0, 99) {
             0..8 => Some(Self::OldDisk),
             8..16 => Some(Self::WipedFounder),
             _ if seed % 20 == 19 => Some(Self::Overload),
+            _ if seed % 40 == 14 => Some(Self::IsolatedLeader),
+            _ if seed % 40 == 16 => Some(Self::FailedSyncs),
             _ => None,
         }
     }
@@ -72,9 +78,9 @@ impl Scenario {
 const SCENARIO_MS: u64 = 25_000;
 /// The same with the autoscaler: long enough to grow, shrink and grow again.
 const ELASTIC_MS: u64 = 25_000;
-/// The same for [`Scenario::Overload`].
-const OVERLOAD_MS: u64 = 18_000;
-const OVERLOAD_CLIENTS: usize = 16;
+/// The same for the scenarios with many clients.
+const CROWDED_MS: u64 = 18_000;
+const CROWDED_CLIENTS: usize = 16;
 
 /// Which kinds of faults a run has.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -210,7 +216,8 @@ impl Plan {
 
     fn with_scenario(self, scenario: Scenario) -> Self {
         let (partitions, clients, safety_ms) = match scenario {
-            Scenario::Overload => (1, OVERLOAD_CLIENTS, OVERLOAD_MS),
+            Scenario::FailedSyncs => (self.partitions, self.clients, self.safety_ms),
+            Scenario::Overload | Scenario::IsolatedLeader => (1, CROWDED_CLIENTS, CROWDED_MS),
             Scenario::OldDisk | Scenario::WipedFounder => {
                 (self.partitions, self.clients, SCENARIO_MS)
             }
@@ -218,8 +225,8 @@ impl Plan {
         Self {
             scenario: Some(scenario),
             nodes: match scenario {
-                Scenario::OldDisk | Scenario::Overload => 3,
                 Scenario::WipedFounder => 1,
+                _ => 3,
             },
             partitions,
             clients,

@@ -4,18 +4,12 @@
 use std::io::Write;
 use std::process::Command;
 
-/// The seed before which a bug must show. The two rare bugs show in about one seed of a hundred.
-fn seed_limit(bug: &str) -> u64 {
-    match bug {
-        "endless-lease" => 234,
-        "ignore-sync-error" => 454,
-        _ => 60,
-    }
-}
+/// The seed before which a bug must show.
+const SEED_LIMIT: u64 = 100;
 
 /// Searches from the seed that last showed the bug. Any change to the grid's timing can move the bug to a later seed.
 fn find(bug: &str, first_seed: u64) -> String {
-    let seeds = format!("{first_seed}..{}", seed_limit(bug));
+    let seeds = format!("{first_seed}..{SEED_LIMIT}");
     let output = Command::new(env!("CARGO_BIN_EXE_grid-sim"))
         .args(["run", "--seeds", &seeds, "--jobs", "1"])
         .args(["--first-failure", "--bug", bug])
@@ -47,7 +41,7 @@ fn a_skipped_fsync_is_found() {
 
 #[test]
 fn an_ignored_disk_error_is_found() {
-    find("ignore-sync-error", 154);
+    find("ignore-sync-error", 16);
 }
 
 #[test]
@@ -84,7 +78,7 @@ fn a_rejection_after_an_unknown_attempt_is_found() {
 
 #[test]
 fn a_lease_that_never_ends_is_found() {
-    is_found_by("linearizable", "endless-lease", 125);
+    is_found_by("linearizable", "endless-lease", 14);
 }
 
 #[test]

@@ -74,6 +74,8 @@ impl Faults {
         let pause_ms = match scenario {
             Scenario::OldDisk => self.old_disk(cluster, step, now_ms),
             Scenario::WipedFounder => self.wiped_founder(cluster, step, now_ms),
+            Scenario::IsolatedLeader => self.isolated_leader(cluster, now_ms),
+            Scenario::FailedSyncs => self.failed_syncs(cluster, step, now_ms),
             Scenario::Overload => self.overload(cluster, step, now_ms),
         };
         if let Some(pause_ms) = pause_ms {
@@ -135,6 +137,32 @@ impl Faults {
             self.heal_at(FaultKind::DiskDegraded(node), now_ms + DEGRADED_MS);
         }
         Some(pause_ms)
+    }
+
+    fn isolated_leader(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) -> Option<u64> {
+        let leader = cluster.leaders().first().copied()?;
+        self.freeze_until(cluster, leader, now_ms + OUTAGE_MS);
+        Some(OUTAGE_MS + MISSED_MS)
+    }
+
+    fn failed_syncs(&mut self, cluster: &mut Cluster<'_>, step: u32, now_ms: u64) -> Option<u64> {
+        if step % 2 == 1 {
+            self.power_cut(cluster, now_ms);
+            return Some(OUTAGE_MS + RECOVERY_MS);
+        }
+        cluster.leaders().first()?;
+        simulation::trace_note("all syncs fail");
+        for node in cluster.up() {
+            simulation::disk_faults(
+                node,
+                DiskFaults {
+                    fail_syncs: true,
+                    ..DiskFaults::default()
+                },
+            );
+            self.heal_at(FaultKind::Disk(node), now_ms + MISSED_MS);
+        }
+        Some(MISSED_MS)
     }
 
     /// A grid founded by one node grows to three, and then the founder loses its disk.
