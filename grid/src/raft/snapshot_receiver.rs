@@ -37,7 +37,8 @@ impl Group {
         if let Ok(_loading) = self.snapshots.loading().try_lock() {
             let file = self.snapshots.incoming();
             let installed = async {
-                self.snapshots.check_room(header.bytes)?;
+                let (snapshots, bytes) = (self.snapshots.clone(), header.bytes);
+                platform::blocking(move || snapshots.check_room(bytes)).await??;
                 replica
                     .memory
                     .check_retry(replica.partition(), header.bytes)?;
@@ -59,7 +60,7 @@ impl Group {
                     .take_decoded()
                     .map(platform::DeferredDrop::new),
             );
-            snapshot::discard(&file.path);
+            let _ = platform::blocking(move || snapshot::discard(&file.path)).await;
             match installed.map(|response| codec::encode(&wire::Vote::from(response.vote))) {
                 // If the leader has disconnected, it will retry.
                 Ok(Ok(response)) => return drop(sender.send(Bytes::from(response)).await),

@@ -89,6 +89,8 @@ fn compare_hashes(hashes: &BTreeMap<NodeId, StateHash>) -> HashVerdict {
         },
     }
 }
+/// A diverged replica stops serving after this time, even if its disk has not stored the mark yet.
+const MARK_WAIT: Duration = Duration::from_millis(250);
 
 pub(crate) static JOB: JobSpec =
     JobSpec::internal("divergence_check", "compares the replicas' state hashes");
@@ -279,9 +281,13 @@ pub(crate) async fn handle_notice(member: &RaftMember, notice: DivergenceNotice)
         "this replica differs from the others and stops serving; rebuild it"
     );
     metrics::counter!("grid_divergences_total").increment(1);
-    if let Err(error) = member.snapshots.mark_diverged(&divergence) {
-        tracing::error!(%error, "the replica's divergence could not be stored");
-    }
+    let (snapshots, mark) = (member.snapshots.clone(), divergence.clone());
+    let marking = crate::platform::blocking(move || {
+        if let Err(error) = snapshots.mark_diverged(&mark) {
+            tracing::error!(%error, "the replica's divergence could not be stored");
+        }
+    });
+    let _ = tokio::time::timeout(MARK_WAIT, marking).await;
     member.replica.set_divergence(divergence);
     member.group.set_may_lead(false);
     member.group.step_down().await;
