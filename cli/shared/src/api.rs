@@ -1,12 +1,14 @@
 //! HTTP client for the gateways.
 //!
 //! A request goes to the gateway that answered last, and fails over to the next if that one is unreachable. Commands carry the
-//! same idempotency key on every attempt, so retries are safe.
+//! same idempotency key on every attempt, so retries are safe. A write that may have been applied fails with
+//! [`Failure::OutcomeUnknown`].
 
+mod doubt;
 mod pages;
 mod response;
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -18,6 +20,7 @@ use uuid::Uuid;
 use crate::admin_token::AdminToken;
 use crate::failure::Failure;
 use crate::tls;
+pub use doubt::{Doubt, is_recorded};
 pub use pages::Pages;
 use response::read_response;
 pub use response::{Problem, RequestError};
@@ -92,6 +95,7 @@ pub struct Api {
     http: reqwest::Client,
     gateways: Vec<String>,
     current: AtomicUsize,
+    has_written: AtomicBool,
     user: Uuid,
     admin_token: Option<AdminToken>,
     signer: Option<Signer>,
@@ -117,6 +121,7 @@ impl Api {
             http,
             gateways,
             current: AtomicUsize::new(0),
+            has_written: AtomicBool::new(false),
             user,
             admin_token: None,
             signer: None,
@@ -131,6 +136,7 @@ impl Api {
             http: self.http.clone(),
             gateways: self.gateways.clone(),
             current: AtomicUsize::new(self.current.load(Ordering::Relaxed)),
+            has_written: AtomicBool::new(false),
             user,
             admin_token: None,
             signer: None,
@@ -192,6 +198,28 @@ impl Api {
         self.command(Method::POST, path, body, key).await
     }
 
+    /// Like [`Self::post`], for a route whose successful response may contain errors. `doubt` applies to those too.
+    ///
+    /// # Errors
+    /// As [`Self::get`].
+    pub async fn post_with_doubt<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        body: &impl Serialize,
+        key: &str,
+        doubt: &Doubt,
+    ) -> anyhow::Result<T> {
+        let body = serde_json::to_vec(body)?;
+        let request = Request {
+            method: Method::POST,
+            path,
+            body: Some((JSON, &body)),
+            key: Some(key),
+            timeout: ATTEMPT_TIMEOUT,
+        };
+        self.request_with_doubt(request, doubt).await
+    }
+
     /// Like [`Self::post`], but returns `false` at once if the command needs a newer feature level than the grid's.
     ///
     /// # Errors
@@ -209,8 +237,9 @@ impl Api {
             key: Some(&key),
             timeout: ATTEMPT_TIMEOUT,
         };
+        let doubt = &Doubt::default();
         let posted = self.at_any_gateway(|gateway| async move {
-            match self.attempt(gateway, request).await {
+            match self.attempt(gateway, request, doubt).await {
                 // Released gateways have no error code for this.
                 Err(Attempt::Retryable(problem))
                     if problem.detail.contains("grid upgrade finish") =>
@@ -220,7 +249,8 @@ impl Api {
                 other => other.map(|_| true),
             }
         });
-        Ok(posted.await?.1)
+        let posted = posted.await.map(|(_, is_supported)| is_supported);
+        posted.map_err(|error| doubt.resolve(error, request.key))
     }
 
     /// Like [`Self::post`], with any HTTP method.
@@ -410,10 +440,19 @@ impl Api {
     }
 
     async fn request<T: DeserializeOwned>(&self, request: Request<'_>) -> anyhow::Result<T> {
+        self.request_with_doubt(request, &Doubt::default()).await
+    }
+
+    async fn request_with_doubt<T: DeserializeOwned>(
+        &self,
+        request: Request<'_>,
+        doubt: &Doubt,
+    ) -> anyhow::Result<T> {
         let path = request.path;
         let (gateway, text) = self
-            .at_any_gateway(|gateway| self.attempt(gateway, &request))
-            .await?;
+            .at_any_gateway(|gateway| self.attempt(gateway, &request, doubt))
+            .await
+            .map_err(|error| doubt.resolve(error, request.key))?;
         serde_json::from_slice(&text)
             .map_err(|error| anyhow::anyhow!("{gateway}{path} sent an invalid response: {error}"))
     }
@@ -441,14 +480,14 @@ impl Api {
                     consecutive_unreachable += 1;
                     tls_failure = Some(text);
                 }
-                Err(Attempt::Refused(Problem { code, detail })) => {
+                Err(Attempt::Refused(Problem { code, detail, .. })) => {
                     return Err(Failure::refused(&code, detail).into());
                 }
-                Err(Attempt::Retryable(Problem { code, detail })) => {
+                Err(Attempt::Retryable(Problem { code, detail, .. })) => {
                     unreachable_deadline = Instant::now() + RETRY_TIMEOUT;
                     consecutive_unreachable = 0;
                     if started.elapsed() > RETRY_TIMEOUT {
-                        return Err(Failure::refused(&code, detail).into());
+                        return Err(self.outage(Failure::refused(&code, detail)));
                     }
                 }
                 Err(Attempt::Unreachable(why)) => {
@@ -462,7 +501,7 @@ impl Api {
                             "no gateway answers ({}: {why}); is the grid up? start it with `grid up`",
                             self.gateways.join(", ")
                         );
-                        return Err(Failure::Unreachable(text).into());
+                        return Err(self.outage(Failure::Unreachable(text)));
                     }
                 }
             }
@@ -477,7 +516,22 @@ impl Api {
         }
     }
 
-    async fn attempt(&self, gateway: &str, request: &Request<'_>) -> Result<Vec<u8>, Attempt> {
+    /// Many subcommands write in several steps, or wait for the effect of a write.
+    fn outage(&self, failure: Failure) -> anyhow::Error {
+        let error = anyhow::Error::new(failure);
+        match self.has_written.load(Ordering::Relaxed) {
+            true => error
+                .context("earlier requests succeeded and stay in effect, but a later one failed"),
+            false => error,
+        }
+    }
+
+    async fn attempt(
+        &self,
+        gateway: &str,
+        request: &Request<'_>,
+        doubt: &Doubt,
+    ) -> Result<Vec<u8>, Attempt> {
         let mut http_request = self
             .prepare(request.method.clone(), gateway, request.path)
             .timeout(request.timeout);
@@ -489,9 +543,17 @@ impl Api {
         if let Some(key) = request.key {
             http_request = http_request.header("idempotency-key", key);
         }
-        read_response(http_request.send().await, gateway, request.path)
-            .await
-            .map_err(Attempt::from)
+        let sent = http_request.send().await;
+        let is_unsent = sent
+            .as_ref()
+            .is_err_and(|error| error.is_connect() || error.is_builder());
+        let result = read_response(sent, gateway, request.path).await;
+        match &result {
+            _ if is_unsent || request.method.is_safe() => {}
+            Ok(_) => self.has_written.store(true, Ordering::Relaxed),
+            Err(error) => doubt.raise_if(error.may_be_applied()),
+        }
+        result.map_err(Attempt::from)
     }
 
     async fn attempt_to_open(
@@ -549,47 +611,4 @@ pub fn random_uuid() -> anyhow::Result<Uuid> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn paths_are_escaped() {
-        assert_eq!(escape("Floor A/1"), "Floor%20A%2F1");
-        assert_eq!(escape("é"), "%C3%A9");
-    }
-
-    #[test]
-    fn only_a_token_for_a_remote_plain_gateway_causes_the_warning() {
-        let token = AdminToken::parse(&"a".repeat(64)).ok();
-        let api = Api::new(Vec::new(), Uuid::nil()).expect("a client");
-        let api = api.with_admin_token(token);
-        for (gateway, path, warns) in [
-            ("http://127.0.0.1:7700", "/admin/v1/status", false),
-            ("https://grid.test", "/admin/v1/status", false),
-            ("http://grid.test", "/health", false),
-            ("http://grid.test", "/admin/v1/status", true),
-        ] {
-            // The request is built, and never sent.
-            drop(api.prepare(Method::GET, gateway, path));
-            assert_eq!(
-                tls::EXPOSURE_WARNING.is_completed(),
-                warns,
-                "{gateway}{path}"
-            );
-        }
-    }
-
-    #[tokio::test]
-    async fn an_unreachable_gateway_is_named_in_the_error() {
-        let closed = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
-        let address = format!("http://{}", closed.local_addr().expect("bound"));
-        drop(closed);
-        let api = Api::new(vec![address.clone()], Uuid::nil()).expect("a client");
-        let error = api
-            .get::<serde_json::Value>("/health")
-            .await
-            .expect_err("nobody");
-        assert_eq!(crate::failure::exit_code(&error), 3);
-        assert!(error.to_string().contains(&address), "{error}");
-    }
-}
+mod tests;

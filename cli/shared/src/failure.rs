@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::output::{Output, plain};
+use crate::streams::STDERR;
 
 /// The table in `grid --help`.
 pub const EXIT_CODES: &str = "\
@@ -22,7 +23,8 @@ Exit codes:
   5  the database is unavailable or unusable
   6  the data directory is unusable (in use, or it belongs to another or a newer grid)
   7  a node shut itself down
-  8  the node was removed from the grid; do not restart it";
+  8  the node was removed from the grid; do not restart it
+  9  the outcome of a write is unknown; it may have been applied";
 
 /// A failure with its own exit code. The message says how to fix it.
 #[derive(Debug, thiserror::Error)]
@@ -38,6 +40,9 @@ pub enum Failure {
         /// The API error message.
         message: String,
     },
+    /// A write may have been applied. Holds the last error.
+    #[error("the request may have been applied, so check its effect before you repeat it: {0}")]
+    OutcomeUnknown(String),
     /// The command line or the configuration is invalid.
     #[error("{0}")]
     Usage(String),
@@ -73,10 +78,14 @@ pub struct ErrorReport {
     pub message: String,
     /// See [`EXIT_CODES`].
     pub exit_code: u8,
+    /// `unknown` if a write may have been applied.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outcome: Option<String>,
 }
 
 /// The exit code of a node that was removed from the grid.
 pub const NODE_REMOVED: u8 = 8;
+const OUTCOME_UNKNOWN: u8 = 9;
 
 impl Failure {
     /// A rejection with an API error code.
@@ -112,6 +121,7 @@ impl Failure {
             Self::DataDirectory(_) => 6,
             Self::NodeStopped(_) => 7,
             Self::NodeRemoved(_) => NODE_REMOVED,
+            Self::OutcomeUnknown(_) => OUTCOME_UNKNOWN,
             Self::Remote(report) => report.exit_code,
         }
     }
@@ -120,6 +130,7 @@ impl Failure {
         match self {
             Self::Reported => "check_failed",
             Self::Refused { code, .. } => code,
+            Self::OutcomeUnknown(_) => "unavailable",
             Self::Usage(_) => "usage",
             Self::Unreachable(_) => "unreachable",
             Self::BadInput(_) => "bad_input",
@@ -148,6 +159,7 @@ pub fn error_report(error: &anyhow::Error) -> ErrorReport {
         code: failure.map_or("failed", Failure::kind).to_owned(),
         message: format!("{error:#}"),
         exit_code: exit_code(error),
+        outcome: (exit_code(error) == OUTCOME_UNKNOWN).then(|| "unknown".to_owned()),
     }
 }
 
@@ -163,8 +175,10 @@ pub fn report_outcome(output: Output, outcome: anyhow::Result<()>) -> ExitCode {
         let _ = match output.json {
             true => output.result(&json!({"error": error_report(&error)}), String::new),
             false => {
-                let text = format!("grid: {error:#}");
-                writeln!(std::io::stderr(), "{}", plain(&text)).map_err(Into::into)
+                let text = format!("grid: {error:#}\n");
+                (&STDERR)
+                    .write_all(plain(&text).as_bytes())
+                    .map_err(Into::into)
             }
         };
     }

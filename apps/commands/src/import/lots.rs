@@ -192,7 +192,7 @@ pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::R
         async move {
             let imported = task.import(api, args.replace).await;
             bar.inc(1);
-            imported.with_context(|| format!("line {} was not imported", task.lot.line))
+            imported.with_context(|| format!("the import stopped at line {}", task.lot.line))
         }
     });
     let outcome: Result<Vec<LotOutcome>, _> = stream::iter(importing)

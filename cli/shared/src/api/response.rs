@@ -13,6 +13,7 @@ pub struct Problem {
     pub code: String,
     /// The human-readable explanation.
     pub detail: String,
+    data: serde_json::Value,
 }
 
 /// Why a request to one gateway failed.
@@ -34,6 +35,19 @@ pub enum RequestError {
 }
 
 impl RequestError {
+    /// Whether a write that was sent may have been applied in spite of this error.
+    #[must_use]
+    pub fn may_be_applied(&self) -> bool {
+        match self {
+            Self::TimedOut(_) | Self::Refused(_) => true,
+            Self::Tls(_) => false,
+            Self::Denied { status, problem } => {
+                let is_from_proxy = *status >= 500 && problem.code == status.to_string();
+                is_from_proxy || problem.data["outcome"] == "unknown"
+            }
+        }
+    }
+
     /// Whether a retry may succeed, at the same or another gateway.
     #[must_use]
     pub fn is_retryable(&self) -> bool {

@@ -170,7 +170,12 @@ async fn settle(context: &Context) -> anyhow::Result<()> {
             let Disagreement { partition, with } = &found;
             let path = format!("/admin/v1/letters/{partition}/{with}/settle");
             let settling = api.post_once(gateway, &path, REQUEST_TIMEOUT);
-            settling.await.map_err(Failure::from)?;
+            settling.await.map_err(|error| {
+                match error.may_be_applied() || !settled.is_empty() {
+                    true => Failure::OutcomeUnknown(Failure::from(error).to_string()),
+                    false => Failure::from(error),
+                }
+            })?;
             settled.push(found);
         }
     }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::Subcommand;
-use cli_shared::api::{Api, RequestError};
+use cli_shared::api::{Api, Doubt, RequestError};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::output::table;
@@ -273,9 +273,11 @@ async fn send_to_leader(
 ) -> anyhow::Result<bool> {
     let path = format!("/admin/v1/errands/{partition}/{number}/{step}");
     let deadline = Instant::now() + RETRY_TIMEOUT;
-    let mut has_existed = false;
+    let (mut has_existed, doubt) = (false, Doubt::default());
     loop {
-        let all = fetch_jobs(api).await?;
+        let all = fetch_jobs(api)
+            .await
+            .map_err(|error| doubt.resolve(error, None))?;
         let mut known = all.iter();
         let found = known.find(|(_, one)| (one.partition, one.number) == (partition, number));
         let Some((gateway, _)) = found else {
@@ -283,13 +285,14 @@ async fn send_to_leader(
             return Ok(has_existed);
         };
         has_existed = true;
-        match api.post_once(gateway, &path, REQUEST_TIMEOUT).await {
+        let sent = api.post_once(gateway, &path, REQUEST_TIMEOUT).await;
+        match sent.inspect_err(|error| doubt.raise_if(error.may_be_applied())) {
             Ok(()) => return Ok(true),
             // The partition may have another leader by now.
             Err(error) if error.is_retryable() && Instant::now() < deadline => {
                 tokio::time::sleep(RETRY_PAUSE).await;
             }
-            Err(error) => return Err(Failure::from(error).into()),
+            Err(error) => return Err(doubt.resolve(Failure::from(error).into(), None)),
         }
     }
 }

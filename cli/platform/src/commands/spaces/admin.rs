@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use cli_shared::api::{Api, random_uuid};
+use cli_shared::api::{Api, Doubt, is_recorded, random_uuid};
 use cli_shared::failure::Failure;
 use processing_unit::units::spaces::Definition;
 use processing_unit::units::{Json, Progress, UnitStatus};
@@ -66,7 +66,30 @@ pub(super) struct Operation {
 pub(super) fn rejection(result: &serde_json::Value) -> Option<Failure> {
     let error = result.get("error")?;
     let field = |name: &str| error[name].as_str().unwrap_or_default();
-    Some(Failure::refused(field("code"), field("message")))
+    Some(match is_unknown(result) {
+        true => Failure::OutcomeUnknown(field("message").to_owned()),
+        false => Failure::refused(field("code"), field("message")),
+    })
+}
+
+fn is_unknown(result: &serde_json::Value) -> bool {
+    result["error"]["detail"]["outcome"] == "unknown"
+}
+
+/// How much a result says about all attempts of its operation. A retry's result replaces only one that says no more.
+fn significance(result: &serde_json::Value) -> u8 {
+    match result["error"]["code"].as_str() {
+        Some(code) if !is_recorded(code) => u8::from(is_unknown(result)),
+        _ => 2,
+    }
+}
+
+fn merge(latest: &mut [serde_json::Value], earlier: Vec<serde_json::Value>) {
+    for (latest, earlier) in latest.iter_mut().zip(earlier) {
+        if significance(&earlier) > significance(latest) {
+            *latest = earlier;
+        }
+    }
 }
 
 impl SpaceName {
@@ -95,12 +118,24 @@ impl SpaceName {
 
         let (path, key) = (self.path("/entries"), random_uuid()?.to_string());
         let (mut fewest, mut progressed_at) = (usize::MAX, Instant::now());
+        let (mut earlier, doubt) = (Vec::new(), Doubt::default());
         loop {
-            let Response { results } = api.post(&path, &Request { operations }, Some(&key)).await?;
+            let lost = Doubt::default();
+            let posted = api
+                .post_with_doubt(&path, &Request { operations }, &key, &lost)
+                .await;
+            let Response { mut results } = posted.map_err(|error| doubt.resolve(error, None))?;
             anyhow::ensure!(
                 results.len() == operations.len(),
                 "the gateway did not answer every operation"
             );
+            if lost.is_raised() {
+                // The response that was lost may have had any result.
+                for result in results.iter_mut().filter(|it| significance(it) == 0) {
+                    result["error"]["detail"] = serde_json::json!({"outcome": "unknown"});
+                }
+            }
+            merge(&mut results, earlier);
             let codes = results
                 .iter()
                 .filter_map(|result| result["error"]["code"].as_str());
@@ -111,7 +146,28 @@ impl SpaceName {
             if open == 0 || progressed_at.elapsed() > RETRY_TIMEOUT {
                 return Ok(results);
             }
+            doubt.raise_if(results.iter().any(|result| significance(result) > 0));
+            earlier = results;
             tokio::time::sleep(RETRY_PAUSE).await;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    #[test]
+    fn a_rejected_retry_does_not_hide_an_earlier_result() {
+        let done = || json!({"version": 1});
+        let unknown =
+            || json!({"error": {"code": "unavailable", "detail": {"outcome": "unknown"}}});
+        let overloaded = || json!({"error": {"code": "overloaded"}});
+        let mut latest = [overloaded(), overloaded(), done(), unknown()];
+        super::merge(
+            &mut latest,
+            vec![done(), unknown(), unknown(), overloaded()],
+        );
+        assert_eq!(latest, [done(), unknown(), done(), unknown()]);
     }
 }

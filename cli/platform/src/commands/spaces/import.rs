@@ -148,7 +148,7 @@ pub(super) async fn run(context: &Context, args: &ImportArgs) -> anyhow::Result<
         let written = write_batch(&api, args, &mut reader, &mut report).await;
         if !written.with_context(|| {
             format!(
-                "the import stopped ({}); remove the cause and run it again",
+                "the import stopped ({}); more entries may have been written, so remove the cause and run it again",
                 report.text()
             )
         })? {
