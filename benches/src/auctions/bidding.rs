@@ -1,5 +1,6 @@
 //! Bidding load: each auction has its own bidders, and each bid raises the price by one increment.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
@@ -40,6 +41,8 @@ pub(crate) struct Lot {
     /// The next bid's step.
     step: AtomicU64,
     accepted: Mutex<Vec<AcceptedBid>>,
+    /// The amounts of the rejected bids.
+    rejected: Mutex<BTreeSet<u64>>,
     unknown: AtomicU64,
 }
 
@@ -49,6 +52,12 @@ impl Lot {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .clone()
+    }
+
+    /// Each amount is bid once in a run, and so identifies its bid.
+    pub(crate) fn was_rejected(&self, amount: u64) -> bool {
+        let rejected = self.rejected.lock().unwrap_or_else(PoisonError::into_inner);
+        rejected.contains(&amount)
     }
 
     /// The number of bids whose outcome is unknown.
@@ -107,6 +116,7 @@ impl Lot {
             auction_id,
             step: AtomicU64::new(step),
             accepted: Mutex::default(),
+            rejected: Mutex::default(),
             unknown: AtomicU64::new(0),
         }
     }
@@ -130,7 +140,10 @@ async fn bid(mut session: Session, lot: Arc<Lot>, mut pace: Pace) {
             Outcome::Unknown => {
                 lot.unknown.fetch_add(1, Ordering::Relaxed);
             }
-            Outcome::Rejected => {}
+            Outcome::Rejected => {
+                let mut rejected = lot.rejected.lock().unwrap_or_else(PoisonError::into_inner);
+                rejected.insert(amount);
+            }
         }
     }
 }

@@ -138,6 +138,7 @@ pub(crate) async fn check(api: &Api, lots: &[Arc<Lot>]) -> anyhow::Result<Check>
         check.unknown += unknown;
         check.in_grid += now.bids;
         check.acknowledged_but_missing += accepted.saturating_sub(now.bids);
+        check.rejected_but_present += now.bids.saturating_sub(accepted + unknown);
         let price = u64::try_from(now.price.map_or(Ok(0), |price| price.minor())?)?;
         if now.bids > accepted + unknown || price < highest || (price > highest && unknown == 0) {
             check.differences.push(format!(

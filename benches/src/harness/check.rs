@@ -1,22 +1,28 @@
 //! The consistency check after a run: every acknowledged write must exist exactly once, in the grid and in the database.
+//! Every rejected write must be absent.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use futures_util::{StreamExt as _, stream};
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::api::{Api, Money};
 use crate::auctions::bidding::Lot;
 use crate::database_query::{ComparisonResult, DatabaseQuery, SaleInDatabase};
+use crate::failure::Failure;
 use crate::harness::database::Database;
+use crate::harness::identity::api_as;
 use crate::output::Output;
 use crate::seat_map::SeatMap;
 use crate::ticketing::closed_loop::EventCopy;
-use crate::ticketing::ledger::AcknowledgedWrites;
+use crate::ticketing::ledger::{AcknowledgedWrites, RejectedBuyer};
 
 /// The most differences that are listed; the rest are only counted.
 const DIFFERENCES_LISTED_MAX: usize = 20;
+const READS_IN_FLIGHT_MAX: usize = 16;
 
 /// The result of a consistency check.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -39,6 +45,7 @@ pub(crate) struct Check {
     /// Seats whose hold was acknowledged to two buyers at the same time.
     pub(crate) held_twice: u64,
     pub(crate) acknowledged_but_missing: u64,
+    pub(crate) rejected_but_present: u64,
     /// Requests with an unknown outcome, which may or may not have been executed.
     pub(crate) unknown: u64,
     /// Descriptions of the inconsistencies.
@@ -54,6 +61,7 @@ impl Check {
         self.ok = self.sold_twice == 0
             && self.held_twice == 0
             && self.acknowledged_but_missing == 0
+            && self.rejected_but_present == 0
             && self.differences.is_empty();
         if more > 0 {
             self.differences.truncate(DIFFERENCES_LISTED_MAX);
@@ -81,6 +89,7 @@ impl Check {
             all.sold_twice += check.sold_twice;
             all.held_twice += check.held_twice;
             all.acknowledged_but_missing += check.acknowledged_but_missing;
+            all.rejected_but_present += check.rejected_but_present;
             all.unknown += check.unknown;
             all.differences.extend(check.differences);
         }
@@ -100,6 +109,10 @@ impl Check {
         text.push_str(&format!(
             "acknowledged but missing: {}\n",
             self.acknowledged_but_missing
+        ));
+        text.push_str(&format!(
+            "rejected but present: {}\n",
+            self.rejected_but_present
         ));
         if self.unknown > 0 {
             text.push_str(&format!(
@@ -168,6 +181,19 @@ fn change_event_errors(
         ));
     }
     found
+}
+
+/// The number of a buyer's holds that only rejected requests can explain.
+async fn rejected_holds(api: &Api, buyer: RejectedBuyer) -> anyhow::Result<u64> {
+    match api_as(api, buyer.user)
+        .list::<IgnoredAny>("/v1/me/holds")
+        .await
+    {
+        Ok(holds) => Ok(holds.len().saturating_sub(buyer.holds_max) as u64),
+        // The systems that the grid is compared with lack this route.
+        Err(error) if Failure::is_not_found(&error) => Ok(0),
+        Err(error) => Err(error),
+    }
 }
 
 impl<'a> Checker<'a> {
@@ -253,6 +279,19 @@ impl<'a> Checker<'a> {
             map.states.get(**seat as usize) != Some(&b'h') && !unknown.contains(seat)
         });
         check.acknowledged_but_missing += lost.count() as u64;
+        let sold_unpaid = writes.unpaid.iter().filter(|&seat| {
+            by_seat.contains_key(seat)
+                && !acknowledged.contains_key(seat)
+                && !unknown.contains(seat)
+        });
+        check.rejected_but_present += sold_unpaid.count() as u64;
+        let api = self.api;
+        let mut counts = stream::iter(writes.rejected_buyers.clone())
+            .map(|buyer| rejected_holds(api, buyer))
+            .buffer_unordered(READS_IN_FLIGHT_MAX);
+        while let Some(count) = counts.next().await {
+            check.rejected_but_present += count?;
+        }
         if let Some(database) = &mut self.database {
             let patience = deadline.saturating_duration_since(Instant::now());
             let sale = DatabaseQuery::Sale { event_id, patience };
@@ -294,6 +333,10 @@ impl<'a> Checker<'a> {
             check.acknowledged += acknowledged.len() as u64;
             check.unknown += copy.unknown().count() as u64;
             check.in_grid += map.count(b'h');
+            let present = copy
+                .rejected()
+                .filter(|seat| map.states.get(*seat) == Some(&b'h'));
+            check.rejected_but_present += present.count() as u64;
             let missing = acknowledged
                 .iter()
                 .filter(|seat| map.states.get(**seat) != Some(&b'h'));
@@ -334,6 +377,7 @@ impl<'a> Checker<'a> {
             let mut amounts: BTreeMap<Uuid, u64> = BTreeMap::new();
             for bid in &bids {
                 let amount = u64::try_from(bid.amount.minor()?)?;
+                check.rejected_but_present += u64::from(lot.was_rejected(amount));
                 if amounts.insert(bid.bid_id, amount).is_some() {
                     check
                         .differences

@@ -1,4 +1,7 @@
 //! A user's WebSocket session. When a gateway fails, it reconnects and retries with the same idempotency key.
+//!
+//! A request that was shed, and never had an unknown outcome, is retried under a new key. The same key would return the reply of a
+//! write that was rejected and executed all the same, and so hide it from the consistency check.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -109,6 +112,7 @@ enum AttemptOutcome<T> {
     Rejected {
         code: Code,
         retry_after: Option<Duration>,
+        may_be_applied: bool,
     },
     /// The gateway is closing the connection; retry on another one.
     Goodbye {
@@ -135,6 +139,17 @@ fn other_rejection(message: &str, recorder: &Recorder) -> Code {
     }
 }
 
+/// Whether a request may have been applied in spite of this error message.
+pub(crate) fn may_be_applied(code: Code, message: &str) -> bool {
+    let has_outcome = |error: serde_json::Value| error["detail"]["outcome"].is_string();
+    match code {
+        Code::Unavailable | Code::IdempotencyConflict => {
+            serde_json::from_str(message).is_ok_and(has_outcome)
+        }
+        code => code == Code::Internal,
+    }
+}
+
 /// A connection that reconnects automatically.
 #[derive(Debug)]
 pub(crate) struct Session {
@@ -145,6 +160,7 @@ pub(crate) struct Session {
     user: Uuid,
     socket: Option<Socket>,
     next_id: u64,
+    had_error: bool,
 }
 
 impl Session {
@@ -162,6 +178,7 @@ impl Session {
             user,
             socket: None,
             next_id: 1,
+            had_error: false,
         }
     }
 
@@ -177,6 +194,18 @@ impl Session {
 
     pub(crate) fn number(&self) -> usize {
         self.number
+    }
+
+    /// Whether an attempt has ended in an error, such as `overloaded`, since the last call.
+    pub(crate) fn take_had_error(&mut self) -> bool {
+        std::mem::take(&mut self.had_error)
+    }
+
+    /// Serialises a request under a new ID, which is also its idempotency key.
+    fn encode(&mut self, request: &Request<'_>) -> (u64, Utf8Bytes) {
+        let id = self.next_id;
+        self.next_id += 1;
+        (id, request.write(id).into())
     }
 
     /// Opens the first connection, skipping gateways that are unreachable.
@@ -256,19 +285,30 @@ impl Session {
         request: Request<'_>,
         due: Instant,
     ) -> Outcome<T> {
-        let id = self.next_id;
-        self.next_id += 1;
-        let text = Utf8Bytes::from(request.write(id));
+        let (mut id, mut text) = self.encode(&request);
+        let mut is_in_doubt = false;
         let mut pause = RETRY_PAUSE_MIN;
         let began = Instant::now();
         self.recorder.sent(self.number, due, began);
         loop {
-            let wait = match self.attempt::<T>(&text, id).await {
-                Ok(AttemptOutcome::Rejected { code, retry_after }) if code.is_error() => {
+            let attempt = self.attempt::<T>(&text, id).await;
+            is_in_doubt |= match &attempt {
+                Ok(AttemptOutcome::Rejected { may_be_applied, .. }) => *may_be_applied,
+                Err(SocketError::Unreachable(_)) => false,
+                _ => true,
+            };
+            let wait = match attempt {
+                Ok(AttemptOutcome::Rejected {
+                    code, retry_after, ..
+                }) if code.is_error() => {
                     self.recorder.error(code);
+                    self.had_error = true;
                     if !code.is_retryable() {
                         self.recorder.failed();
-                        return Outcome::Rejected;
+                        break;
+                    }
+                    if code.is_overload() && !is_in_doubt {
+                        (id, text) = self.encode(&request);
                     }
                     retry_after.unwrap_or(pause).min(RETRY_AFTER_MAX)
                 }
@@ -286,11 +326,15 @@ impl Session {
             };
             if began.elapsed() + wait > REQUEST_DEADLINE {
                 self.recorder.gave_up();
-                return Outcome::Unknown;
+                break;
             }
             self.recorder.retried();
             tokio::time::sleep(wait).await;
             pause = (pause * 2).min(RETRY_PAUSE_MAX);
+        }
+        match is_in_doubt {
+            true => Outcome::Unknown,
+            false => Outcome::Rejected,
         }
     }
 
@@ -328,7 +372,11 @@ impl Session {
                             Code::Other => other_rejection(&message, recorder),
                             code => code,
                         };
-                        return Ok(AttemptOutcome::Rejected { code, retry_after });
+                        return Ok(AttemptOutcome::Rejected {
+                            code,
+                            retry_after,
+                            may_be_applied: may_be_applied(code, &message),
+                        });
                     }
                     Incoming::Goodbye { retry_after } => {
                         return Ok(AttemptOutcome::Goodbye { retry_after });
@@ -346,7 +394,8 @@ impl Session {
 
 #[cfg(test)]
 mod tests {
-    use futures_util::SinkExt;
+    use futures_util::{SinkExt, StreamExt};
+    use serde_json::{Value, json};
     use tokio::net::{TcpListener, TcpStream};
     use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, Response};
     use tokio_tungstenite::tungstenite::http::HeaderValue;
@@ -373,6 +422,37 @@ mod tests {
             Ok(response)
         };
         accept_hdr_async(stream, agree).await.expect("a WebSocket")
+    }
+
+    #[tokio::test]
+    async fn a_request_keeps_its_key_and_its_doubt_after_an_unknown_outcome() {
+        let (listener, address) = gateway().await;
+        let target = Arc::new(GatewayAddresses::new(&[address]).expect("an address"));
+        let start = Instant::now();
+        let recorder = Arc::new(Recorder::new(start, REQUEST_DEADLINE, 1).expect("bounds"));
+        let mut session = Session::new(target, recorder, 0, Uuid::nil());
+        let serving = async {
+            let (mut socket, mut keys) = (accept(&listener).await, Vec::new());
+            for code in ["overloaded", "unavailable", "overloaded", "unauthenticated"] {
+                let sent = socket.next().await.expect("open").expect("a request");
+                let sent: Value = serde_json::from_slice(&sent.into_data()).expect("JSON");
+                let mut error = json!({"type": "error", "id": sent["id"], "code": code});
+                if code == "unavailable" {
+                    error["detail"] = json!({"outcome": "unknown"});
+                }
+                socket.send(error.to_string().into()).await.expect("sent");
+                keys.push(sent["key"].clone());
+            }
+            (keys, socket)
+        };
+        let bid = spacegrid_client::Request::Bid {
+            auction_id: Uuid::nil(),
+            amount: "1.00",
+        };
+        let (outcome, (keys, _socket)) =
+            tokio::join!(session.request::<()>(Kind::Bid, bid, start), serving);
+        assert!(matches!(outcome, Outcome::Unknown), "{outcome:?}");
+        assert_eq!(keys, ["1", "2", "2", "2"]);
     }
 
     #[tokio::test]

@@ -237,6 +237,7 @@ async fn serve(
         let code = match error.downcast::<Failure>()? {
             Failure::Refused { code, .. } => code,
             Failure::Unreachable(_) => "unreachable".to_owned(),
+            Failure::OutcomeUnknown(_) => "unavailable".to_owned(),
             other => return Err(other.into()),
         };
         *all.refused.entry(code).or_default() += 1;

@@ -35,6 +35,7 @@ const POLL_PAUSE: Duration = Duration::from_millis(20);
 /// The state of a seat's hold, as the client knows it.
 const OUTCOME_UNKNOWN: u8 = 1;
 const ACKNOWLEDGED: u8 = 2;
+const REJECTED: u8 = 3;
 
 /// One copy of the event.
 #[derive(Debug)]
@@ -52,6 +53,10 @@ impl EventCopy {
     /// Seats whose hold has an unknown outcome.
     pub(crate) fn unknown(&self) -> impl Iterator<Item = usize> {
         self.in_state(OUTCOME_UNKNOWN)
+    }
+
+    pub(crate) fn rejected(&self) -> impl Iterator<Item = usize> {
+        self.in_state(REJECTED)
     }
 
     fn in_state(&self, wanted: u8) -> impl Iterator<Item = usize> {
@@ -139,7 +144,7 @@ async fn hold_seats(mut session: Session, supply: Arc<SeatSupply>, mut pace: Pac
         match session.request::<HoldReply>(Kind::Hold, request, due).await {
             Outcome::Reply(_) => copy.seats[seat_index].store(ACKNOWLEDGED, Ordering::Relaxed),
             Outcome::Unknown => copy.seats[seat_index].store(OUTCOME_UNKNOWN, Ordering::Relaxed),
-            Outcome::Rejected => {}
+            Outcome::Rejected => copy.seats[seat_index].store(REJECTED, Ordering::Relaxed),
         }
         current = Some((number, copy));
     }

@@ -16,6 +16,14 @@ pub(crate) struct SoldTicket {
     pub(crate) acknowledged_at: Instant,
 }
 
+/// A buyer who got an error, such as `overloaded`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RejectedBuyer {
+    pub(crate) user: Uuid,
+    /// The holds that the buyer may still have. Any further one was rejected.
+    pub(crate) holds_max: usize,
+}
+
 /// The seats of one event, as their buyers know them.
 #[derive(Debug)]
 pub(crate) struct Ledger {
@@ -29,6 +37,8 @@ pub(crate) struct Ledger {
     tickets: Mutex<Vec<SoldTicket>>,
     unknown: Mutex<Vec<u32>>,
     outstanding: Mutex<Vec<u32>>,
+    unpaid: Mutex<Vec<u32>>,
+    rejected_buyers: Mutex<Vec<RejectedBuyer>>,
 }
 
 /// The final contents of a [`Ledger`].
@@ -40,6 +50,9 @@ pub(crate) struct AcknowledgedWrites {
     pub(crate) unknown: Vec<u32>,
     /// Seats that were held at the end.
     pub(crate) outstanding: Vec<u32>,
+    /// Seats whose confirmation was rejected.
+    pub(crate) unpaid: Vec<u32>,
+    pub(crate) rejected_buyers: Vec<RejectedBuyer>,
     /// The total number of acknowledged holds.
     pub(crate) holds: u64,
     /// Seats that were acknowledged to two people at one time.
@@ -57,6 +70,8 @@ impl Ledger {
             tickets: Mutex::default(),
             unknown: Mutex::default(),
             outstanding: Mutex::default(),
+            unpaid: Mutex::default(),
+            rejected_buyers: Mutex::default(),
         }
     }
 
@@ -130,11 +145,22 @@ impl Ledger {
         push(&self.outstanding, seats.iter().copied());
     }
 
+    /// Records seats whose confirmation was rejected.
+    pub(crate) fn unpaid(&self, seats: &[u32]) {
+        push(&self.unpaid, seats.iter().copied());
+    }
+
+    pub(crate) fn rejected_buyer(&self, buyer: RejectedBuyer) {
+        push(&self.rejected_buyers, [buyer]);
+    }
+
     pub(crate) fn close(&self) -> AcknowledgedWrites {
         AcknowledgedWrites {
             tickets: take(&self.tickets),
             unknown: take(&self.unknown),
             outstanding: take(&self.outstanding),
+            unpaid: take(&self.unpaid),
+            rejected_buyers: take(&self.rejected_buyers),
             holds: self.holds.load(Ordering::Relaxed),
             held_twice: self.held_twice.load(Ordering::Relaxed),
         }

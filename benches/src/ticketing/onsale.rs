@@ -24,7 +24,7 @@ use crate::harness::wire::{BestSeatsReply, HoldReply, IgnoredReply, TicketsReply
 use crate::output::Output;
 use crate::payments::{self, Buyers};
 use crate::seat_map::SeatMap;
-use crate::ticketing::ledger::{AcknowledgedWrites, Ledger, SoldTicket};
+use crate::ticketing::ledger::{AcknowledgedWrites, Ledger, RejectedBuyer, SoldTicket};
 use crate::ticketing::venue::{rows, seat_indexes};
 
 /// The share of holds that ask for the best available seats.
@@ -176,6 +176,8 @@ struct Buyer {
     start: Instant,
     /// The purchases of the current user.
     purchases: u32,
+    /// See [`RejectedBuyer::holds_max`].
+    holds_max: usize,
 }
 
 impl Buyer {
@@ -186,7 +188,7 @@ impl Buyer {
         }
         while let Some(due) = self.session.next_due(&mut pace).await {
             match self.held.take() {
-                None => self.hold(due).await,
+                None => self.holds_max += usize::from(self.hold(due).await),
                 Some(held) => {
                     if self.decides_to_pay(held.seats.len() as u64) {
                         self.pay(due, held).await;
@@ -200,6 +202,15 @@ impl Buyer {
         if let Some(held) = &self.held {
             self.sale.ledger.outstanding(&held.seats);
         }
+        self.finish_user();
+    }
+
+    fn finish_user(&mut self) {
+        let (user, holds_max) = (self.session.user(), std::mem::take(&mut self.holds_max));
+        let buyer = RejectedBuyer { user, holds_max };
+        if self.session.take_had_error() {
+            self.sale.ledger.rejected_buyer(buyer);
+        }
     }
 
     async fn after_purchase(&mut self) {
@@ -210,6 +221,7 @@ impl Buyer {
         };
         if self.purchases == purchases_max {
             self.purchases = 0;
+            self.finish_user();
             let (user, token) = identity::next_user(self.sequence.uuid());
             self.session.change_user(user, token).await;
         }
@@ -224,7 +236,8 @@ impl Buyer {
         }
     }
 
-    async fn hold(&mut self, due: Instant) {
+    /// Returns `false` if the hold was rejected.
+    async fn hold(&mut self, due: Instant) -> bool {
         while let Some(successor) = self.sale.opened_successor().cloned() {
             self.sale = successor;
         }
@@ -256,7 +269,7 @@ impl Buyer {
                     }
                 }
                 // The seats of a hold with an unknown outcome are unknown too; the hold will expire.
-                Outcome::Rejected | Outcome::Unknown => return,
+                other => return matches!(other, Outcome::Unknown),
             }
         } else {
             let mut seats = Vec::with_capacity(quantity as usize);
@@ -279,12 +292,16 @@ impl Buyer {
                     hold_id: reply.hold_id,
                     seats,
                 },
-                Outcome::Rejected => return,
-                Outcome::Unknown => return self.sale.ledger.unknown(&seats),
+                Outcome::Rejected => return false,
+                Outcome::Unknown => {
+                    self.sale.ledger.unknown(&seats);
+                    return true;
+                }
             }
         };
         self.sale.ledger.held(&held.seats, self.session.number());
         self.held = Some(held);
+        true
     }
 
     async fn pay(&mut self, due: Instant, held: ActiveHold) {
@@ -304,6 +321,7 @@ impl Buyer {
             .await
         {
             Outcome::Reply(reply) => {
+                self.holds_max -= 1;
                 for ticket in reply.tickets {
                     // The check reports a ticket for an unknown seat as missing.
                     let seat = self
@@ -323,6 +341,7 @@ impl Buyer {
             }
             Outcome::Rejected => {
                 self.sale.unreserve(held.seats.len() as u64);
+                self.sale.ledger.unpaid(&held.seats);
                 self.sale.ledger.begin_release(&held.seats);
             }
             Outcome::Unknown => self.sale.ledger.unknown(&held.seats),
@@ -375,12 +394,10 @@ impl Buyer {
             event_id: self.sale.event_id,
             hold_id: held.hold_id,
         };
-        if let Outcome::Unknown = self
-            .session
-            .request::<IgnoredReply>(Kind::Release, request, due)
-            .await
-        {
-            self.sale.ledger.unknown(&held.seats);
+        match self.session.request(Kind::Release, request, due).await {
+            Outcome::Reply(IgnoredReply {}) => self.holds_max -= 1,
+            Outcome::Rejected => {}
+            Outcome::Unknown => self.sale.ledger.unknown(&held.seats),
         }
     }
 }
@@ -531,6 +548,7 @@ impl RunningSales {
                 held: None,
                 start,
                 purchases: 0,
+                holds_max: 0,
             };
             tasks.spawn(buyer.run(plan.pace(number, start)));
         }

@@ -9,7 +9,7 @@ use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
 
 use super::meter::Meter;
-use crate::harness::session::GatewayAddresses;
+use crate::harness::session::{GatewayAddresses, may_be_applied};
 use crate::harness::wire::HoldReply;
 
 /// Due requests are sent in batches at this interval, so that thousands of connections cost little CPU.
@@ -40,6 +40,8 @@ struct Seat {
     hold: Option<Uuid>,
     /// The request in flight, kept for retries, and when it was sent.
     in_flight: Option<(Utf8Bytes, Instant)>,
+    /// Whether the grid may have another state than `hold`. The next reply ends the doubt.
+    is_in_doubt: bool,
 }
 
 /// A connection with its seats. A request's ID encodes its seat.
@@ -49,7 +51,7 @@ pub(super) struct Connection {
     gateway: usize,
     number: usize,
     user: Uuid,
-    event_id: Uuid,
+    pub(super) event_id: Uuid,
     seats: Vec<Seat>,
     /// Seats that are available for a new request.
     free: VecDeque<usize>,
@@ -81,6 +83,7 @@ impl Connection {
                     label,
                     hold: None,
                     in_flight: None,
+                    is_in_doubt: false,
                 })
                 .collect(),
             backing_off: Vec::new(),
@@ -93,6 +96,13 @@ impl Connection {
     pub(super) async fn open(&mut self) -> Result<(), SocketError> {
         self.socket = Some(self.target.open(self.gateway, self.user).await?);
         Ok(())
+    }
+
+    /// The labels of the seats that are not held, if the grid's responses were true.
+    pub(super) fn unheld_seats(&self) -> impl Iterator<Item = &str> {
+        let is_unheld =
+            |seat: &&Seat| seat.hold.is_none() && seat.in_flight.is_none() && !seat.is_in_doubt;
+        self.seats.iter().filter(is_unheld).map(|seat| &*seat.label)
     }
 
     fn in_flight(&self) -> usize {
@@ -233,6 +243,7 @@ impl Connection {
                 let seat = &mut self.seats[seat_index];
                 if let Some((_, due)) = seat.in_flight.take() {
                     schedule.meter.done(since_start, due.elapsed());
+                    seat.is_in_doubt = false;
                     seat.hold = match seat.hold {
                         None => serde_json::from_str::<HoldReply>(data)
                             .ok()
@@ -250,6 +261,7 @@ impl Connection {
                 ..
             } => {
                 let seat_index = (id % self.seats.len() as u64) as usize;
+                self.seats[seat_index].is_in_doubt |= may_be_applied(code, text);
                 self.handle_rejection(seat_index, code, retry_after, since_start, schedule);
                 Ok(())
             }
@@ -279,7 +291,7 @@ impl Connection {
             second.latency_us += latency_us;
         });
         let now = Instant::now();
-        if is_overload {
+        if is_overload && !seat.is_in_doubt {
             // The request was not executed, so the seat's next use is a new request.
             seat.in_flight = None;
             let wait = retry_after.unwrap_or(RETRY_PAUSE).min(RETRY_AFTER_MAX);
@@ -294,6 +306,7 @@ impl Connection {
             // again.
             seat.in_flight = None;
             if seat.hold.take().is_some() {
+                seat.is_in_doubt |= code.is_error();
                 self.free.push_back(seat_index);
             }
         }
@@ -307,8 +320,9 @@ impl Connection {
         let now = Instant::now();
         self.backing_off
             .retain(|(_, seat_index)| self.seats[*seat_index].in_flight.is_none());
-        for (seat_index, seat) in self.seats.iter().enumerate() {
+        for (seat_index, seat) in self.seats.iter_mut().enumerate() {
             if seat.in_flight.is_some() {
+                seat.is_in_doubt = true;
                 self.backing_off.push((now, seat_index));
             }
         }

@@ -9,11 +9,13 @@
 //! A client that receives `overloaded` waits for the requested delay, unless `--impatient` is set.
 //!
 //! The run is judged by the goodput under overload relative to the peak, the nodes' memory, and the time to recover.
+//! No rejected hold may exist afterwards.
 
 mod flood;
 mod memory;
 mod meter;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -96,6 +98,7 @@ pub(crate) struct OverloadReport {
     goodput_ratio: f64,
     /// Seconds from the end of the overload to recovery; absent if the grid did not recover.
     recovered_in_s: Option<usize>,
+    rejected_but_present: usize,
 }
 
 /// Opens the connections, each with seats of its own.
@@ -211,17 +214,38 @@ pub(crate) async fn run(
     let rate = Some(sustainable * plan.factor);
     let (clients, overload) =
         phase(output, clients, &memory, "overload", rate, plan.overload).await?;
-    let (_, after) = phase(output, clients, &memory, "base again", base_rate, plan.calm).await?;
+    let (clients, after) =
+        phase(output, clients, &memory, "base again", base_rate, plan.calm).await?;
+    let rejected_but_present = rejected_holds(api, &clients).await?;
     let goodput_ratio = overload.figures.goodput_per_s / sustainable;
     let recovered_in_s = recovered_in_s(&before, &after);
     Ok(OverloadReport {
         ok: goodput_ratio >= GOODPUT_RATIO_MIN
+            && rejected_but_present == 0
             && recovered_in_s.is_some_and(|seconds| seconds <= RECOVERY_S_MAX),
         machine: Machine::read(),
         phases: vec![peak, before, overload, after],
         goodput_ratio,
         recovered_in_s,
+        rejected_but_present,
     })
+}
+
+/// The number of seats that are held although their holds were rejected.
+async fn rejected_holds(api: &Api, clients: &[Connection]) -> anyhow::Result<usize> {
+    let mut unheld: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
+    for client in clients {
+        let labels = unheld.entry(client.event_id).or_default();
+        labels.extend(client.unheld_seats());
+    }
+    let mut count = 0;
+    for (event_id, labels) in unheld {
+        let map = SeatMap::read(api, event_id).await?;
+        for (label, state) in map.labels.iter().zip(map.states) {
+            count += usize::from(state == b'h' && labels.contains(label.as_str()));
+        }
+    }
+    Ok(count)
 }
 
 /// The first second from which goodput and latency are back to normal. Isolated outliers are ignored: a busy machine has them
@@ -295,10 +319,11 @@ impl OverloadReport {
         };
         format!(
             "{}\n{rows}\n\ndone under overload: {:.0} % of the peak (at least {:.0} % wanted)\n\
-             afterwards: {recovered} (at most {RECOVERY_S_MAX} s wanted)\n{}\n",
+             afterwards: {recovered} (at most {RECOVERY_S_MAX} s wanted)\nrejected but present: {}\n{}\n",
             self.machine.text(),
             self.goodput_ratio * 100.0,
             GOODPUT_RATIO_MIN * 100.0,
+            self.rejected_but_present,
             if self.ok { "OK" } else { "NOT OK" }
         )
     }
