@@ -6,6 +6,7 @@
 //! A request is resent with the same idempotency key until its deadline, so it is executed at most once. Each update is
 //! delivered to the caller once and in order, even across reconnections.
 
+mod connection;
 mod units;
 
 use std::collections::VecDeque;
@@ -14,8 +15,7 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use tokio::time::{Instant, sleep_until, timeout, timeout_at};
-use tokio_tungstenite::tungstenite::Utf8Bytes;
+use tokio::time::Instant;
 use uuid::Uuid;
 
 pub use self::units::AnyUpdate;
@@ -23,18 +23,14 @@ use crate::backoff::Backoff;
 use crate::error::Error;
 use crate::gateways::Gateways;
 use crate::identity::{Authenticator, Identity};
-use crate::message::{Incoming, Request, Topic, read};
+use crate::message::{Request, Topic};
 use crate::socket::{Socket, SocketError};
-use crate::subscription::{Subscription, UPDATES_MAX};
+use crate::subscription::Subscription;
 use crate::unit_subscriptions::UnitSubscriptions;
 use crate::update::{Bid, Event, Hold, Place, Ticket, Update};
 
 /// How long a request is retried, unless the caller sets another deadline.
 const DEADLINE_DEFAULT: Duration = Duration::from_secs(30);
-/// A request without a response after this time is resent on a new connection.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(12);
-/// The client pings the gateway after this long without a message.
-const SILENCE_MAX: Duration = Duration::from_secs(30);
 /// The gateway's limit for one connection.
 const SUBSCRIPTIONS_MAX: usize = 256;
 
@@ -50,6 +46,10 @@ pub struct Client {
     socket: Option<Socket>,
     backoff: Backoff,
     reconnect_at: Instant,
+    connected_at: Instant,
+    /// When the last message arrived, or the heartbeat was sent. Stored here, so that it outlasts a cancelled call.
+    silent_since: Instant,
+    awaits_heartbeat: bool,
     next_id: u64,
     subscriptions: Vec<Subscription>,
     updates: VecDeque<Update>,
@@ -77,6 +77,25 @@ struct Tickets {
 
 #[derive(Deserialize)]
 struct EmptyReply {}
+
+/// Decides how a request's failures are handled.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    Command,
+    Query,
+    /// Reopens a subscription, which must not hold up the updates of the others.
+    Resume,
+}
+
+impl Purpose {
+    fn is_postponed_by(self, error: &Error) -> bool {
+        self == Self::Resume && matches!(error, Error::Refused { code, .. } if code.is_retryable())
+    }
+}
+
+fn is_due(at: Option<Instant>) -> bool {
+    at.is_none_or(|at| at <= Instant::now())
+}
 
 impl Client {
     /// Connects as `user` to one of the gateways, chosen at random. They must be in the `trusted` authentication mode.
@@ -122,6 +141,9 @@ impl Client {
             socket: None,
             backoff: Backoff::default(),
             reconnect_at: Instant::now(),
+            connected_at: Instant::now(),
+            silent_since: Instant::now(),
+            awaits_heartbeat: false,
             next_id: first_id,
             subscriptions: Vec::new(),
             updates: VecDeque::new(),
@@ -225,7 +247,11 @@ impl Client {
         self.check_subscription_limit()?;
         let subscription = Subscription::new(topic, updates_per_s);
         self.subscriptions.push(subscription);
-        let opened = self.open(topic).await;
+        let purpose = match topic {
+            Topic::Queue(_) => Purpose::Command,
+            _ => Purpose::Query,
+        };
+        let opened = self.open(topic, purpose).await;
         if opened.is_err() {
             self.remove_subscription(topic);
         }
@@ -250,10 +276,17 @@ impl Client {
                 return Ok(update);
             }
             match self.closed_topic() {
-                Some(topic) => self.open(topic).await?,
-                None => self.listen().await?,
+                Some((at, topic)) if is_due(at) => self.open(topic, Purpose::Resume).await?,
+                closed => self.listen(closed.and_then(|(at, _)| at)).await?,
             }
         }
+    }
+
+    /// False while a subscription is interrupted, by a lost connection or a lost partition. Waiting for updates resumes
+    /// it, and returns a retryable error whenever that has failed for the length of the deadline.
+    #[must_use]
+    pub fn is_live(&self) -> bool {
+        self.closed_topic().is_none() && self.units.closed().is_none()
     }
 
     /// Takes the next update from the queue, and advances its subscription's cursor.
@@ -267,9 +300,11 @@ impl Client {
         Some(update)
     }
 
-    fn closed_topic(&self) -> Option<Topic> {
-        let closed = self.subscriptions.iter().find(|topic| !topic.is_open);
-        closed.map(|subscription| subscription.topic)
+    /// The subscription that must be reopened first, and when.
+    fn closed_topic(&self) -> Option<(Option<Instant>, Topic)> {
+        let closed = self.subscriptions.iter().filter(|one| !one.is_open);
+        let first = closed.min_by_key(|one| one.retries.due)?;
+        Some((first.retries.due, first.topic))
     }
 
     fn check_subscription_limit(&self) -> Result<(), Error> {
@@ -304,9 +339,12 @@ impl Client {
 
     async fn request<T: DeserializeOwned>(&mut self, request: Request<'_>) -> Result<T, Error> {
         let id = self.new_id();
-        let is_mutation = request.is_mutation();
+        let purpose = match request.is_mutation() {
+            true => Purpose::Command,
+            false => Purpose::Query,
+        };
         let reply = self
-            .send_with_retries(id, request.write(id), is_mutation)
+            .send_with_retries(id, request.write(id), purpose)
             .await?;
         serde_json::from_str(&reply).map_err(|_| Error::Nonsense)
     }
@@ -317,15 +355,22 @@ impl Client {
         Ok(())
     }
 
-    async fn open(&mut self, topic: Topic) -> Result<(), Error> {
+    async fn open(&mut self, topic: Topic, purpose: Purpose) -> Result<(), Error> {
         loop {
             let id = self.new_id();
             let Some(subscription) = self.subscription(topic) else {
                 return Ok(());
             };
             let text = subscription.subscribe_request(id);
-            let reply = match self.send_with_retries(id, text, false).await {
+            let reply = match self.send_with_retries(id, text, purpose).await {
                 Ok(reply) => reply,
+                Err(error) if purpose.is_postponed_by(&error) => {
+                    let (pause, deadline) = (self.pause_after(&error), self.deadline);
+                    let is_late = self
+                        .subscription(topic)
+                        .is_some_and(|one| one.retries.postpone(pause, deadline));
+                    return if is_late { Err(error) } else { Ok(()) };
+                }
                 Err(error) if self.keeps_subscription(&error) => return Err(error),
                 Err(error) => {
                     // The gateway may have rejected the cursor. Try again without it, to get a snapshot.
@@ -349,240 +394,6 @@ impl Client {
                 });
             }
             return Ok(());
-        }
-    }
-
-    /// Retries a request until it gets a final response or its deadline passes. Returns the reply's data.
-    async fn send_with_retries(
-        &mut self,
-        id: u64,
-        text: String,
-        is_mutation: bool,
-    ) -> Result<String, Error> {
-        let text = Utf8Bytes::from(text);
-        let until = Instant::now() + self.deadline;
-        let mut is_in_doubt = false;
-        let mut last_error = Error::Unreachable(SocketError::TimedOut);
-        let mut failed_gateways = 0;
-        while Instant::now() < until && failed_gateways < self.gateways.count() {
-            let attempt = self.attempt(id, &text, &mut is_in_doubt);
-            match timeout_at(until, attempt).await {
-                Ok(Ok(reply)) => {
-                    self.backoff.reset();
-                    return Ok(reply);
-                }
-                // An invalid certificate or a rejected token may be the fault of one gateway.
-                Ok(Err(error)) if self.socket.is_none() && error.is_permanent() => {
-                    failed_gateways += 1;
-                    last_error = error;
-                }
-                Ok(Err(error)) if !error.is_retryable() => return Err(error),
-                Ok(Err(error)) => {
-                    if let Error::Refused {
-                        code, retry_after, ..
-                    } = &error
-                    {
-                        is_in_doubt &= !code.is_overload();
-                        let pause = retry_after.unwrap_or_else(|| self.backoff.next_delay());
-                        sleep_until(until.min(Instant::now() + pause)).await;
-                    }
-                    last_error = error;
-                }
-                Err(_) => break,
-            }
-        }
-        if is_in_doubt && is_mutation {
-            return Err(Error::OutcomeUnknown);
-        }
-        Err(last_error)
-    }
-
-    async fn attempt(
-        &mut self,
-        id: u64,
-        text: &Utf8Bytes,
-        is_in_doubt: &mut bool,
-    ) -> Result<String, Error> {
-        self.ensure_connected().await?;
-        if self.authenticator.has_expired() {
-            // The gateway has probably closed the connection. A ping finds out, and leaves no command in doubt.
-            let id = self.new_id();
-            let pong = self.send_once(id, &Request::Ping.write(id).into()).await?;
-            let pong = serde_json::from_str(&pong).unwrap_or_default();
-            self.authenticator.on_pong(&pong);
-        }
-        *is_in_doubt = true;
-        self.send_once(id, text).await
-    }
-
-    /// Sends a request on the current connection, and disconnects if no response arrives.
-    async fn send_once(&mut self, id: u64, text: &Utf8Bytes) -> Result<String, Error> {
-        let answer = timeout(RESPONSE_TIMEOUT, self.exchange(id, text)).await;
-        let cause = match answer {
-            Ok(Ok(answer)) => return answer,
-            Ok(Err(error)) => error,
-            Err(_) => SocketError::TimedOut,
-        };
-        // After a `goodbye` message the client has already disconnected.
-        if self.socket.is_some() {
-            self.disconnect(None);
-        }
-        Err(Error::Unreachable(cause))
-    }
-
-    /// Sends a request and reads messages until its response arrives.
-    async fn exchange(
-        &mut self,
-        id: u64,
-        text: &Utf8Bytes,
-    ) -> Result<Result<String, Error>, SocketError> {
-        if let Some(socket) = &mut self.socket {
-            socket.send(text.clone()).await?;
-        }
-        loop {
-            let message = self.receive().await?;
-            match read(&message) {
-                Incoming::Reply {
-                    id: request_id,
-                    data,
-                } if request_id == id => return Ok(Ok(data.to_owned())),
-                Incoming::Refused {
-                    id: request_id,
-                    code,
-                    retry_after,
-                    text,
-                } if request_id == id => {
-                    return Ok(Err(Error::Refused {
-                        code,
-                        message: text.message(),
-                        detail: text.detail(),
-                        retry_after,
-                    }));
-                }
-                incoming => {
-                    if self.handle_message(&message, &incoming) == Some(id) {
-                        return Ok(Ok(String::new()));
-                    }
-                }
-            }
-        }
-    }
-
-    /// Waits for the next message, and meanwhile renews the token when it is due.
-    async fn receive(&mut self) -> Result<Utf8Bytes, SocketError> {
-        loop {
-            let socket = self.socket.as_mut().ok_or(SocketError::Closed)?;
-            let token = tokio::select! {
-                biased;
-                token = self.authenticator.next_token() => token,
-                message = socket.receive() => return message,
-            };
-            self.next_id += 1;
-            let request = self.authenticator.renewal_request(self.next_id, &token);
-            socket.send(request.into()).await?;
-        }
-    }
-
-    /// Reads one message, or pings the gateway if the connection stays silent.
-    async fn listen(&mut self) -> Result<(), Error> {
-        self.ensure_connected().await?;
-        match timeout(SILENCE_MAX, self.receive()).await {
-            Ok(Ok(message)) => {
-                self.handle_message(&message, &read(&message));
-            }
-            Ok(Err(error)) => {
-                tracing::debug!(%error, "a connection was lost");
-                self.disconnect(None);
-            }
-            Err(_) => self.ping().await?,
-        }
-        Ok(())
-    }
-
-    /// Queues an update, or handles a `goodbye` or the response to a token renewal. Returns the ID of the subscribe
-    /// request that the message answers, if any.
-    fn handle_message(&mut self, message: &str, incoming: &Incoming<'_>) -> Option<u64> {
-        let (id, topic, cursor, epoch) = match incoming {
-            Incoming::Told {
-                id,
-                topic,
-                cursor,
-                epoch,
-            } => (*id, *topic, *cursor, *epoch),
-            Incoming::Goodbye { retry_after } => {
-                self.authenticator.on_goodbye(message);
-                self.disconnect(Some(*retry_after));
-                return None;
-            }
-            Incoming::Reply { id, .. } => {
-                self.authenticator.on_response(*id, Ok(()));
-                return None;
-            }
-            Incoming::Refused { id, code, .. } => {
-                self.authenticator.on_response(*id, Err(*code));
-                return None;
-            }
-            Incoming::Other => return self.units.handle_message(message),
-        };
-        if !self.subscription(topic)?.on_response(id, epoch) {
-            return None;
-        }
-        // Unknown event types are ignored, for compatibility with newer gateways.
-        if let Ok(event) = serde_json::from_str(message) {
-            if self.updates.len() >= UPDATES_MAX {
-                self.discard_updates();
-                return id;
-            }
-            self.updates.push_back(Update {
-                topic,
-                event,
-                cursor: cursor.map(str::to_owned),
-            });
-        }
-        id
-    }
-
-    /// Connects if there is no connection, after any pending backoff.
-    async fn ensure_connected(&mut self) -> Result<(), Error> {
-        if self.socket.is_some() {
-            return Ok(());
-        }
-        sleep_until(self.reconnect_at).await;
-        // Boxed, to keep the futures of all requests small.
-        match Box::pin(self.open_socket()).await {
-            Ok(socket) => {
-                self.socket = Some(socket);
-                Ok(())
-            }
-            Err(error) => {
-                self.disconnect(None);
-                Err(error)
-            }
-        }
-    }
-
-    async fn open_socket(&mut self) -> Result<Socket, Error> {
-        let credentials = self.authenticator.credentials().await?;
-        let authority = self.gateways.authority(self.gateway);
-        let opened = Socket::connect(authority, self.gateways.tls(self.gateway), credentials).await;
-        opened.map_err(Error::from_handshake)
-    }
-
-    /// Drops the connection. The next attempt uses the next gateway, after `retry_after` or a backoff delay.
-    fn disconnect(&mut self, retry_after: Option<Duration>) {
-        self.socket = None;
-        self.gateway = self.gateway.wrapping_add(1);
-        self.reconnect_at =
-            Instant::now() + retry_after.unwrap_or_else(|| self.backoff.next_delay());
-        self.discard_updates();
-        self.units.discard_updates();
-    }
-
-    /// Clears the update queue and marks all subscriptions for reopening, so the gateway resends the cleared updates.
-    fn discard_updates(&mut self) {
-        self.updates.clear();
-        for subscription in &mut self.subscriptions {
-            subscription.is_open = false;
         }
     }
 }

@@ -28,8 +28,8 @@ pub enum Error {
     /// No gateway responded in time, a TLS handshake failed, or the token source failed. The request was not executed.
     #[error("no gateway answers: {0}")]
     Unreachable(#[source] SocketError),
-    /// The deadline passed, and the request may or may not have been executed. Check the current state before repeating
-    /// it.
+    /// An attempt may have been executed, and no later one found out before the deadline or a final error. Check the
+    /// current state before repeating the request.
     #[error("no answer in time; the request may have been executed")]
     OutcomeUnknown,
     /// The response does not match the protocol: the server is a gateway of another version, or not a gateway. Also

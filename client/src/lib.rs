@@ -62,7 +62,9 @@
 mod backoff;
 mod client;
 mod code;
+mod doubt;
 mod error;
+mod failover;
 mod find;
 #[path = "../../sdk/src/finite.rs"]
 mod finite;

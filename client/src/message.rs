@@ -68,7 +68,7 @@ pub enum Incoming<'a> {
 /// The message and details of a rejection. They stay unparsed, because most programs only need the code.
 #[derive(Clone, Copy, Debug)]
 pub struct RejectionText<'a> {
-    code: &'a str,
+    pub(crate) code: &'a str,
     message: Option<&'a RawValue>,
     detail: Option<&'a RawValue>,
 }
@@ -267,10 +267,13 @@ impl Request<'_> {
 
     /// Whether the request changes state, and so must not be executed twice.
     pub(crate) fn is_mutation(&self) -> bool {
-        !matches!(
-            self,
-            Self::Subscribe { .. } | Self::Unsubscribe(_) | Self::Ping
-        )
+        match self {
+            Self::Subscribe { topic, .. } | Self::Unsubscribe(topic) => {
+                matches!(topic, Topic::Queue(_))
+            }
+            Self::Ping => false,
+            _ => true,
+        }
     }
 
     fn write_to(&self, text: &mut String, id: u64) -> fmt::Result {

@@ -3,12 +3,36 @@
 //! A subscription resumes from the last update that the caller received. The gateway therefore resends any updates that
 //! were still queued when the connection failed.
 
+use std::time::Duration;
+
+use tokio::time::Instant;
+
 use crate::message::{Request, Topic};
 use crate::update::Update;
 
 /// Capacity of an update queue. On overflow the queue is cleared, and its subscriptions are reopened from their last
 /// cursors. It is larger than a gateway's longest replay, so the client always makes progress.
 pub(crate) const UPDATES_MAX: usize = 8_192;
+
+/// The retries of a subscription that cannot be reopened yet. The client delivers other updates between them.
+#[derive(Debug, Default)]
+pub(crate) struct Retries {
+    /// `None` if the next attempt is due at once.
+    pub(crate) due: Option<Instant>,
+    failing_since: Option<Instant>,
+}
+
+impl Retries {
+    /// Schedules the next attempt. Returns true once per `deadline`, when the caller should get the error.
+    pub(crate) fn postpone(&mut self, pause: Duration, deadline: Duration) -> bool {
+        let now = Instant::now();
+        self.due = Some(now + pause);
+        self.failing_since.get_or_insert(now);
+        self.failing_since
+            .take_if(|since| now - *since >= deadline)
+            .is_some()
+    }
+}
 
 #[derive(Debug)]
 pub(crate) struct Subscription {
@@ -18,7 +42,8 @@ pub(crate) struct Subscription {
     cursor: Option<String>,
     epoch: Option<String>,
     /// The ID of the latest subscribe request.
-    request_id: Option<u64>,
+    pub(crate) request_id: Option<u64>,
+    pub(crate) retries: Retries,
     pub(crate) is_open: bool,
 }
 
@@ -30,6 +55,7 @@ impl Subscription {
             cursor: None,
             epoch: None,
             request_id: None,
+            retries: Retries::default(),
             is_open: false,
         }
     }
@@ -53,6 +79,7 @@ impl Subscription {
     pub(crate) fn on_response(&mut self, id: Option<u64>, epoch: Option<&str>) -> bool {
         if id.is_some() && id == self.request_id {
             self.is_open = true;
+            self.retries = Retries::default();
             self.epoch = epoch.map(str::to_owned);
         }
         self.is_open

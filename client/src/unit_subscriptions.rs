@@ -7,10 +7,11 @@ use std::collections::VecDeque;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::numbers::exact_value;
-use crate::subscription::UPDATES_MAX;
+use crate::subscription::{Retries, UPDATES_MAX};
 
 /// An update of a deployed unit's entity. An integer beyond 64 bits, which a [`Value`] would round, is a string of its digits.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -55,6 +56,7 @@ struct Position {
 struct Subscription {
     entity: String,
     request_id: Option<u64>,
+    retries: Retries,
     /// Known while the subscription is open.
     topic_id: Option<Uuid>,
     epoch: Option<String>,
@@ -104,10 +106,28 @@ impl UnitSubscriptions {
         self.updates.retain(|(update, _)| update.entity() != entity);
     }
 
-    /// The entity of a subscription that must be reopened.
-    pub(crate) fn closed(&self) -> Option<String> {
-        let closed = self.all.iter().find(|one| one.topic_id.is_none());
-        closed.map(|subscription| subscription.entity.clone())
+    /// The entity of the subscription that must be reopened first, and when.
+    pub(crate) fn closed(&self) -> Option<(Option<Instant>, String)> {
+        let closed = self.all.iter().filter(|one| one.topic_id.is_none());
+        let first = closed.min_by_key(|one| one.retries.due)?;
+        Some((first.retries.due, first.entity.clone()))
+    }
+
+    pub(crate) fn retries(&mut self, entity: &str) -> Option<&mut Retries> {
+        Some(&mut self.find(entity)?.retries)
+    }
+
+    /// Marks the subscription of this request for reopening. The gateway then resends its queued updates.
+    pub(crate) fn interrupt(&mut self, request_id: u64) {
+        if let Some(one) = self
+            .all
+            .iter_mut()
+            .find(|one| one.request_id == Some(request_id))
+        {
+            one.topic_id = None;
+            self.updates
+                .retain(|(update, _)| update.entity() != one.entity);
+        }
     }
 
     /// Serialises a request that resumes after the last delivered update.
@@ -138,6 +158,7 @@ impl UnitSubscriptions {
             None => one.topic_id == Some(message.topic_id),
         })?;
         subscription.topic_id = Some(message.topic_id);
+        subscription.retries = Retries::default();
         if message.epoch.is_some() {
             subscription.epoch = message.epoch;
         }

@@ -4,7 +4,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
-use super::Client;
+use super::{Client, Purpose, is_due};
 use crate::error::Error;
 use crate::find::{Find, Found};
 use crate::finite;
@@ -86,7 +86,9 @@ impl Client {
         let data = serde_json::to_string(call).map_err(|_| Error::Nonsense)?;
         let request = Request::Call { name, data: &data };
         let id = self.new_id();
-        let reply = self.send_with_retries(id, request.write(id), false).await?;
+        let reply = self
+            .send_with_retries(id, request.write(id), Purpose::Query)
+            .await?;
         serde_json::from_str(&reply).map_err(|_| Error::Nonsense)
     }
 
@@ -95,7 +97,7 @@ impl Client {
         self.units.remove(entity);
         self.check_subscription_limit()?;
         self.units.add(entity);
-        let opened = self.open_unit(entity).await;
+        let opened = self.open_unit(entity, Purpose::Query).await;
         if opened.is_err() {
             self.units.remove(entity);
         }
@@ -107,7 +109,9 @@ impl Client {
         self.units.remove(entity);
         let id = self.new_id();
         let request = json!({"type": "unsubscribe", "id": id, "topic": "unit", "entity": entity});
-        let reply = self.send_with_retries(id, request.to_string(), false).await;
+        let reply = self
+            .send_with_retries(id, request.to_string(), Purpose::Query)
+            .await;
         reply.map(drop)
     }
 
@@ -118,8 +122,10 @@ impl Client {
                 return Ok(update);
             }
             match self.units.closed() {
-                Some(entity) => self.open_unit(&entity).await?,
-                None => self.listen().await?,
+                Some((at, entity)) if is_due(at) => {
+                    self.open_unit(&entity, Purpose::Resume).await?
+                }
+                closed => self.listen(closed.and_then(|(at, _)| at)).await?,
             }
         }
     }
@@ -134,21 +140,34 @@ impl Client {
                 return Ok(AnyUpdate::Unit(update));
             }
             match (self.closed_topic(), self.units.closed()) {
-                (Some(topic), _) => self.open(topic).await?,
-                (None, Some(entity)) => self.open_unit(&entity).await?,
-                (None, None) => self.listen().await?,
+                (Some((at, topic)), _) if is_due(at) => self.open(topic, Purpose::Resume).await?,
+                (_, Some((at, entity))) if is_due(at) => {
+                    self.open_unit(&entity, Purpose::Resume).await?
+                }
+                (topic, unit) => {
+                    let times = [topic.and_then(|(at, _)| at), unit.and_then(|(at, _)| at)];
+                    self.listen(times.into_iter().flatten().min()).await?;
+                }
             }
         }
     }
 
-    async fn open_unit(&mut self, entity: &str) -> Result<(), Error> {
+    async fn open_unit(&mut self, entity: &str, purpose: Purpose) -> Result<(), Error> {
         loop {
             let id = self.new_id();
             let Some(text) = self.units.subscribe_request(entity, id) else {
                 return Ok(());
             };
-            match self.send_with_retries(id, text, false).await {
+            match self.send_with_retries(id, text, purpose).await {
                 Ok(_) => return Ok(()),
+                Err(error) if purpose.is_postponed_by(&error) => {
+                    let (pause, deadline) = (self.pause_after(&error), self.deadline);
+                    let is_late = self
+                        .units
+                        .retries(entity)
+                        .is_some_and(|retries| retries.postpone(pause, deadline));
+                    return if is_late { Err(error) } else { Ok(()) };
+                }
                 Err(error) if self.keeps_subscription(&error) => return Err(error),
                 // The gateway may have rejected the cursor. Try again without it, to get a snapshot.
                 Err(_) if self.units.clear_cursor(entity) => {}

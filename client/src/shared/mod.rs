@@ -22,6 +22,7 @@ use self::call::{Attempt, Call, Failure, MESSAGE_BYTES_MAX, QUEUED_CALLS_MAX};
 pub(crate) use self::call::{Kind, WatchMessage};
 use crate::backoff::Backoff;
 use crate::code::Code;
+use crate::doubt::Doubt;
 use crate::error::Error;
 use crate::finite;
 use crate::gateways::Gateways;
@@ -139,17 +140,18 @@ impl SharedClient {
             kind,
             is_claimed: AtomicBool::new(false),
         });
-        let mut is_in_doubt = false;
+        let mut doubt = Doubt::default();
         let mut last_error = Error::Unreachable(SocketError::TimedOut);
-        let retrying = self.retry(&call, &mut is_in_doubt, &mut last_error);
+        let retrying = self.retry(&call, &mut doubt, &mut last_error);
         let outcome = timeout_at(until, retrying).await;
         match outcome {
             Ok(Some(reply)) => return Ok(reply),
             Ok(None) => {}
-            Err(_) => is_in_doubt |= !call.claim(),
+            Err(_) if call.claim() => {}
+            Err(_) => doubt.raise(),
         }
-        match is_in_doubt && call.kind.is_mutation() {
-            true => Err(Error::OutcomeUnknown),
+        match call.kind.is_mutation() {
+            true => Err(doubt.resolve(last_error)),
             false => Err(last_error),
         }
     }
@@ -158,7 +160,7 @@ impl SharedClient {
     async fn retry(
         &self,
         call: &Arc<Call>,
-        is_in_doubt: &mut bool,
+        doubt: &mut Doubt,
         last_error: &mut Error,
     ) -> Option<String> {
         let mut backoff = Backoff::default();
@@ -186,16 +188,16 @@ impl SharedClient {
                 }
                 // The connection's task pauses before it reconnects.
                 Failure::Disconnected(error) => {
-                    *is_in_doubt |= was_sent;
+                    if was_sent {
+                        doubt.raise();
+                    }
                     *last_error = error;
                 }
                 Failure::Rejected(error, retry_after) => {
-                    match error.code().unwrap_or_default() {
-                        "unavailable" => *is_in_doubt = true,
-                        // These can precede the look-up of the idempotency key, so an earlier attempt may have run.
-                        "overloaded" | "rate_limited" | "unauthenticated" | "forbidden"
-                        | "quota_exceeded" | "memory_full" | "internal" => {}
-                        _ => *is_in_doubt = false,
+                    match (error.code(), &error) {
+                        (Some(code), Error::Refused { detail, .. }) => doubt.observe(code, detail),
+                        // The response was unreadable.
+                        _ => doubt.raise(),
                     }
                     *last_error = error;
                     if !last_error.is_retryable() {

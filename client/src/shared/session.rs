@@ -14,6 +14,7 @@ use uuid::Uuid;
 use super::call::{Attempt, Failure, Kind, MESSAGE_BYTES_MAX, QUEUED_CALLS_MAX, WatchMessage};
 use crate::code::Code;
 use crate::error::Error;
+use crate::failover::{PING_AFTER_S, PONG_TIMEOUT_S, should_leave};
 use crate::identity::Authenticator;
 use crate::message::{Incoming, Request, read};
 use crate::socket::SocketError;
@@ -26,13 +27,9 @@ const MESSAGES_IN_FLIGHT_MAX: usize = 48;
 /// A gateway admits 2,000 messages a second. Near that rate, calls wait and form larger batches.
 const MESSAGE_INTERVAL: Duration = Duration::from_micros(520);
 const BURST: Duration = Duration::from_millis(20);
-/// Seconds of silence before a ping, with and without unanswered calls.
-const BUSY_TICKS_MAX: u32 = 2;
+/// With a single gateway: seconds of silence before a ping while no call is unanswered, and after a ping before reconnecting.
 const IDLE_TICKS_MAX: u32 = 15;
-/// Seconds of silence after a ping that end the connection.
 const PONG_TICKS_MAX: u32 = 6;
-/// A gateway that answers only `unavailable` for this long may be cut off from the nodes.
-const UNAVAILABLE_MAX: Duration = Duration::from_secs(3);
 /// Callers count their IDs from 0, and the session from here.
 const PING_ID: u64 = 1 << 52;
 
@@ -59,8 +56,9 @@ pub(super) struct Session {
     /// The value of `silent_ticks` at the last ping, if the gateway has been silent since.
     pinged_at: Option<u32>,
     can_fail_over: bool,
-    /// The time of the last response other than `unavailable`.
-    answered_at: Instant,
+    opened_at: Instant,
+    /// The ID of the unanswered ping that follows `unavailable`.
+    check_id: Option<u64>,
 }
 
 impl Session {
@@ -80,7 +78,8 @@ impl Session {
             silent_ticks: 0,
             pinged_at: None,
             can_fail_over,
-            answered_at: Instant::now(),
+            opened_at: Instant::now(),
+            check_id: None,
         }
     }
 
@@ -178,6 +177,14 @@ impl Session {
             Incoming::Reply { id: PING_ID, data } => {
                 authenticator.on_pong(&serde_json::from_str::<Value>(data).unwrap_or_default());
             }
+            Incoming::Reply { id, data } if self.check_id == Some(*id) => {
+                self.check_id = None;
+                let pong = serde_json::from_str(data).unwrap_or_default();
+                if should_leave(&pong, self.can_fail_over, self.opened_at.elapsed()) {
+                    return Err(SocketError::TimedOut);
+                }
+            }
+            Incoming::Refused { id, .. } if self.check_id == Some(*id) => self.check_id = None,
             Incoming::Reply { id, .. } => {
                 authenticator.on_response(*id, Ok(()));
                 return self.on_response(*id, &incoming);
@@ -220,16 +227,17 @@ impl Session {
                 }
             }
         }
-        match self.can_fail_over && self.answered_at.elapsed() > UNAVAILABLE_MAX {
-            true => Err(SocketError::TimedOut),
-            false => Ok(()),
-        }
+        Ok(())
     }
 
     fn finish(&mut self, attempt: Attempt, response: &Incoming<'_>) {
         let Attempt { call, reply } = attempt;
-        if !matches!(response, Incoming::Refused { code, .. } if *code == Code::Unavailable) {
-            self.answered_at = Instant::now();
+        if self.check_id.is_none()
+            && matches!(response, Incoming::Refused { code, .. } if *code == Code::Unavailable)
+        {
+            let id = self.new_id();
+            self.check_id = Some(id);
+            self.outbox.push_back(Request::Ping.write(id).into());
         }
         let outcome = match response {
             Incoming::Reply { data, .. } => {
@@ -322,13 +330,13 @@ impl Session {
     pub(super) fn tick(&mut self) -> Result<(), SocketError> {
         self.close_dropped_watches();
         self.silent_ticks += 1;
-        let ticks_max = if self.in_flight.is_empty() {
-            IDLE_TICKS_MAX
-        } else {
-            BUSY_TICKS_MAX
+        let (ticks_max, pong_ticks_max) = match (self.can_fail_over, self.in_flight.is_empty()) {
+            (true, _) => (PING_AFTER_S, PONG_TIMEOUT_S),
+            (false, false) => (PING_AFTER_S, PONG_TICKS_MAX),
+            (false, true) => (IDLE_TICKS_MAX, PONG_TICKS_MAX),
         };
         match self.pinged_at {
-            Some(at) if self.silent_ticks >= at + PONG_TICKS_MAX => {
+            Some(at) if self.silent_ticks >= at + pong_ticks_max => {
                 return Err(SocketError::TimedOut);
             }
             None if self.silent_ticks >= ticks_max => {
@@ -458,7 +466,7 @@ mod tests {
     #[test]
     fn a_silent_gateway_is_pinged_and_then_left() {
         let mut session = session();
-        for _ in 1..IDLE_TICKS_MAX + PONG_TICKS_MAX {
+        for _ in 1..PING_AFTER_S + PONG_TIMEOUT_S {
             session.tick().unwrap();
         }
         assert_eq!(sent(&mut session), [json!({"type": "ping", "id": PING_ID})]);

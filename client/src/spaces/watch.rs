@@ -41,7 +41,7 @@ pub struct Changes<T> {
     pub reset: bool,
     /// To be applied in order. May be empty.
     pub changes: Vec<Change<T>>,
-    /// Whether the snapshot, or the replay of missed changes, is complete.
+    /// Whether the snapshot, or the replay of missed changes, is complete. Also false while a partition sends no updates.
     pub synced: bool,
     /// The position for [`Space::watch_from`](super::Space::watch_from); `None` within a snapshot.
     pub cursor: Option<String>,
@@ -235,7 +235,7 @@ impl<T: DeserializeOwned> LiveCopy<T> {
         &self.entries
     }
 
-    /// False from a lost connection until the copy has caught up.
+    /// False from a lost connection or partition until the copy has caught up.
     #[must_use]
     pub fn is_live(&self) -> bool {
         self.watch.is_synced

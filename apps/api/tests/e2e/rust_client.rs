@@ -1,13 +1,20 @@
 //! The Rust client against a gateway.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use serde_json::json;
-use spacegrid_client::{Client, Code, Error, Event, Gateways, Snapshot, Topic, Uuid};
+use futures_util::{SinkExt, StreamExt};
+use serde_json::{Value, json};
+use spacegrid_client::{
+    Client, Code, Error, Event, Gateways, Identity, SUBPROTOCOL, SharedClient, Snapshot, Topic,
+    Uuid,
+};
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
+use tokio_tungstenite::tungstenite::handshake::server::{Request, Response};
 
 use crate::harness::{Grid, person, with_timeout};
 
@@ -203,4 +210,86 @@ async fn without_a_gateway_there_is_an_error_in_time() {
     let refused = with_timeout("the deadline", connecting).await;
     let refused = refused.expect_err("no gateway is listening");
     assert!(refused.is_retryable(), "{refused}");
+}
+
+/// Two addresses of a gateway whose calls end in `faults`, one after another, and then succeed. Also counts the connections.
+#[allow(clippy::result_large_err, reason = "the handshake's callback")]
+async fn faulty(faults: &'static [&'static str]) -> (Gateways, Arc<AtomicUsize>) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let url = format!("http://{}", listener.local_addr().expect("bound"));
+    let connections = Arc::new(AtomicUsize::new(0));
+    let (accepted, mut faults) = (Arc::clone(&connections), faults.iter().copied());
+    let agree = |_: &Request, mut response: Response| {
+        let protocol = SUBPROTOCOL.parse().expect("a header");
+        response
+            .headers_mut()
+            .insert("sec-websocket-protocol", protocol);
+        Ok(response)
+    };
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            accepted.fetch_add(1, Ordering::SeqCst);
+            let mut socket = tokio_tungstenite::accept_hdr_async(stream, agree)
+                .await
+                .expect("a handshake");
+            let mut fault = "";
+            while let Some(Ok(message)) = socket.next().await {
+                let request: Value = serde_json::from_slice(&message.into_data()).expect("JSON");
+                let (id, is_ping) = (&request["id"], request["type"] == "ping");
+                if !is_ping && fault != "cut off" {
+                    fault = faults.next().unwrap_or_default();
+                }
+                let error = |code: &str, detail: Value| json!({"type": "error", "id": id, "code": code, "detail": detail});
+                let answer = match fault {
+                    "closed" => break,
+                    "silent" => continue,
+                    _ if is_ping || fault.is_empty() => {
+                        json!({"type": "reply", "id": id, "data": {"cut_off": fault == "cut off"}})
+                    }
+                    "unknown" => error("unavailable", json!({"outcome": "unknown"})),
+                    "cut off" => error("unavailable", Value::Null),
+                    code => error(code, Value::Null),
+                };
+                let _ = socket.send(answer.to_string().into()).await;
+            }
+        }
+    });
+    (Gateways::new([&url, &url]).expect("addresses"), connections)
+}
+
+#[tokio::test]
+async fn both_clients_keep_their_doubt_and_leave_only_a_faulty_gateway() {
+    let cases: [(&[&str], &str, usize); 7] = [
+        (&["closed", "overloaded", "forbidden"], "unknown", 2),
+        (&["unknown", "entity_suspended"], "unknown", 1),
+        (&["unknown", "bid_too_low"], "bid_too_low", 1),
+        (&["overloaded", "forbidden"], "forbidden", 1),
+        (&["unavailable", "unavailable"], "done", 1),
+        (&["cut off"], "done", 2),
+        (&["silent"], "done", 2),
+    ];
+    let check = async |(faults, expected, connections), is_shared| {
+        let (gateways, accepted) = faulty(faults).await;
+        let result: Result<Value, Error> = if is_shared {
+            let client = SharedClient::connect(gateways, Identity::trusted(person(1))).await;
+            client.expect("connected").call("transfer", &()).await
+        } else {
+            let client = Client::connect(gateways, person(1)).await;
+            client.expect("connected").call("transfer", &()).await
+        };
+        let outcome = match &result {
+            Ok(_) => "done",
+            Err(Error::OutcomeUnknown) => "unknown",
+            Err(error) => error.code().unwrap_or_default(),
+        };
+        assert_eq!(
+            (outcome, accepted.load(Ordering::SeqCst)),
+            (expected, connections),
+            "{faults:?}, shared: {is_shared}"
+        );
+    };
+    let checks = cases
+        .into_iter()
+        .flat_map(|case| [check(case, false), check(case, true)]);
+    futures_util::future::join_all(checks).await;
 }
