@@ -4,6 +4,7 @@ import asyncio
 import itertools
 import json
 import logging
+import time
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -65,7 +66,7 @@ class Connection:
         # By topic ID. The listener at None gets the messages of every topic.
         self.listeners: dict[str | None, Listener] = {}
         self.is_open = True
-        self.successes = 0
+        self.opened_at = time.monotonic()
         self.goodbye: Message = {}
 
     def send(self, body: bytes, mode: Mode = "alone") -> Request:
@@ -143,7 +144,6 @@ class Connection:
             is_batch = len(requests) > 1 and kind == "reply"
             answers = message["data"]["answers"] if is_batch else [message] * len(requests)
             for request, answer in zip(requests, answers, strict=True):
-                self.successes += answer["type"] != "error"
                 request.resolve(answer)
             del unanswered[number]
             if self._unsent:

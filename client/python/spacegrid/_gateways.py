@@ -29,6 +29,9 @@ CONNECT_TIMEOUT_S = 5
 TOKEN_TIMEOUT_S = 10
 # A silent gateway is noticed within twice this time.
 PING_INTERVAL_S = 5
+# With another gateway to go to, a silent one is left sooner.
+FAILOVER_PING_INTERVAL_S = 1
+FAILOVER_PONG_TIMEOUT_S = 3
 CLOSE_TIMEOUT_S = 1
 RECEIVED_BYTES_MAX = 32 << 20
 SCHEMES = {"http": "ws", "ws": "ws", "https": "wss", "wss": "wss"}
@@ -96,8 +99,8 @@ class Gateways:
                 compression=None,
                 proxy=None,
                 open_timeout=CONNECT_TIMEOUT_S,
-                ping_interval=PING_INTERVAL_S,
-                ping_timeout=PING_INTERVAL_S,
+                ping_interval=FAILOVER_PING_INTERVAL_S if len(self.urls) > 1 else PING_INTERVAL_S,
+                ping_timeout=FAILOVER_PONG_TIMEOUT_S if len(self.urls) > 1 else PING_INTERVAL_S,
                 close_timeout=CLOSE_TIMEOUT_S,
                 max_size=RECEIVED_BYTES_MAX,
                 logger=SOCKET_LOG,

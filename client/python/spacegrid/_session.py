@@ -5,11 +5,13 @@ import contextlib
 import json
 import random
 import secrets
+import time
 from collections.abc import Callable, Coroutine, Iterator
 from typing import Any, TypeVar
 
 from ._connection import LOG, Connection, Mode, Request
-from ._errors import Closed, Error, OutcomeUnknown, Unauthenticated, Unavailable, rejection
+from ._doubt import Doubt
+from ._errors import Closed, Error, Unauthenticated, Unavailable, rejection
 from ._gateways import Gateways, remaining_lifetime_s
 from ._wire import Message, encode
 
@@ -21,8 +23,10 @@ BACKOFF_MIN_S = 0.02
 BACKOFF_MAX_S = 2.0
 RENEWAL_PAUSE_MIN_S = 0.5
 RETRIED = ("overloaded", "rate_limited", "unavailable")
-# A gateway rejects with these before the idempotency key is looked up, so an earlier attempt may still have run.
-INCONCLUSIVE = ("unauthenticated", "quota_exceeded")
+# A single address may be a load balancer, so it is worth a new connection too, but at most this often.
+SAME_ADDRESS_PAUSE_S = 10
+# Bounds the reconnections of a client whose gateways are all cut off.
+FAILOVER_PAUSE_MS = 200
 
 
 def backoff() -> Iterator[float]:
@@ -47,6 +51,7 @@ class Session:
         self._parent: Session | None = None
         self._connection: Connection | None = None
         self._connecting: asyncio.Task[Connection] | None = None
+        self._checking: asyncio.Task[None] | None = None
         self._next_gateway = 0
         self._token: str | None = None
         self._is_closed = False
@@ -59,6 +64,8 @@ class Session:
         """A session with its own connection, which closes with this one."""
         child = Session(self._gateways, self._timeout_s, self._decoder)
         child._parent = self
+        # Skips the gateways that this session has already left.
+        child._next_gateway = max(self._next_gateway - 1, 0)
         return child
 
     def spawn(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
@@ -100,7 +107,7 @@ class Session:
 
     async def retry(self, send: Callable[[Connection], Request], key: str | None = None, wait_s: float = 0) -> Message:
         """Calls `send` for each attempt, until one has a final answer. `key` is None if nothing can change."""
-        may_have_run = False
+        doubt = Doubt()
         unanswered: Request | None = None
         cause: Exception | None = None
         failure: Error
@@ -113,11 +120,10 @@ class Session:
                         cause = error
                         await asyncio.sleep(pause)
                         continue
-                    successes = connection.successes
                     unanswered = send(connection)
                     answer = await unanswered.answer
                     if answer is None:
-                        may_have_run |= unanswered.is_sent
+                        doubt.unanswered(unanswered.is_sent)
                         cause = ConnectionError(f"the connection ended: {connection.goodbye.get('reason', 'lost')}")
                         await asyncio.sleep(pause)
                         continue
@@ -125,24 +131,29 @@ class Session:
                     if answer["type"] != "error":
                         return answer
                     cause = failure = rejection(answer["code"], answer["message"], answer.get("detail"))
+                    doubt.observe(cause)
                     if cause.code not in RETRIED:
-                        may_have_run &= cause.code in INCONCLUSIVE
                         break
-                    if cause.code == "unavailable":
-                        may_have_run |= "outcome" in cause.detail
-                        # A gateway at which nothing succeeds may be cut off from the nodes.
-                        if connection.successes == successes and len(self._gateways.urls) > 1:
-                            connection.abort()
+                    if cause.code == "unavailable" and (self._checking is None or self._checking.done()):
+                        self._checking = self.spawn(self._leave_if_cut_off(connection))
                     await asyncio.sleep(pause + cause.detail.get("retry_after_ms", 0) / 1000)
         except TimeoutError:
-            may_have_run |= unanswered is not None and unanswered.is_sent
+            doubt.unanswered(unanswered is not None and unanswered.is_sent)
             failure = Unavailable(f"timed out after {self._timeout_s:g} s: {cause or 'no answer from a gateway'}")
             failure.__cause__ = cause
         except Error as error:
             failure = error
-        if may_have_run and key is not None:
-            raise OutcomeUnknown(str(failure), key) from failure
-        raise failure
+        raise doubt.resolve(failure, key)
+
+    async def _leave_if_cut_off(self, connection: Connection) -> None:
+        """A lost partition is no reason to leave, since it is lost at every gateway."""
+        pong = await connection.send(encode({"type": "ping"})).answer
+        has_others = len(self._gateways.urls) > 1
+        # An older gateway does not say whether it is cut off.
+        is_cut_off = pong and pong["type"] == "reply" and pong["data"].get("cut_off", has_others)
+        if is_cut_off and (has_others or time.monotonic() - connection.opened_at > SAME_ADDRESS_PAUSE_S):
+            connection.goodbye = {"reason": "the gateway is cut off", "retry_after_ms": FAILOVER_PAUSE_MS}
+            connection.abort()
 
     async def _connect(self) -> Connection:
         if self.is_closed:

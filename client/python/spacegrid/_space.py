@@ -153,6 +153,9 @@ class Space(Generic[T]):
                     entry = None
                 except OutcomeUnknown as error:
                     raise OutcomeUnknown(error.args[0], request_key) from error.__cause__
+                except Error as error:
+                    # The take itself has run, and the same key returns its entry.
+                    raise OutcomeUnknown(str(error), request_key) from error
             if entry or time.monotonic() >= end:
                 return entry
 

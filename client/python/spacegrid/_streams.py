@@ -37,10 +37,11 @@ class Feed:
         self._changed = asyncio.Event()
         self._end: Error | None = None
         self._is_in_snapshot = False
+        self.is_stale = False
         self.cursor = cursor
 
     @property
-    def is_live(self) -> bool:
+    def is_open(self) -> bool:
         return self._connection is not None and self._opening is None
 
     async def open(self, pause_s: float = 0) -> None:
@@ -87,6 +88,8 @@ class Feed:
             self._end = rejection(message["data"]["code"], message["data"]["message"])
             self.on_disconnect()
             return
+        if message["type"] == "space_changes":
+            self.is_stale = not message["data"]["synced"]
         self._buffer.append((message, size))
         self._length += size
         self._changed.set()
@@ -101,7 +104,7 @@ class Feed:
         while not self._buffer:
             if self._end:
                 raise self._end
-            if self.is_live:
+            if self.is_open:
                 self._changed.clear()
                 await self._changed.wait()
                 continue
@@ -140,8 +143,8 @@ class Stream(ABC, Generic[T]):
 
     @property
     def is_live(self) -> bool:
-        """False while it is disconnected. Reading reconnects."""
-        return self._feed.is_live
+        """False while it is disconnected or catching up, or a partition sends no updates. Reading reconnects."""
+        return self._feed.is_open and not self._feed.is_stale
 
     @property
     def cursor(self) -> str | None:
@@ -157,7 +160,7 @@ class Stream(ABC, Generic[T]):
 
     async def __aenter__(self) -> Self:
         try:
-            if not self.is_live:
+            if not self._feed.is_open:
                 await self._feed.open()
         except BaseException:
             await self.close()

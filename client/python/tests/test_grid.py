@@ -49,6 +49,8 @@ class Relay:
         self.ports: list[int] = []
         self.sent: list[Any] = []
         self.drop_at: str | None = None
+        # Each replaces the fields of one message from the gateway.
+        self.overrides: list[dict[str, Any]] = []
         self._has_sent = asyncio.Event()
 
     @contextlib.asynccontextmanager
@@ -76,7 +78,8 @@ class Relay:
                         if self.drop_at and self.drop_at in str(text):
                             self.drop_at = None
                             break
-                        await client.send(text)
+                        override = self.overrides.pop(0) if self.overrides else None
+                        await client.send(json.dumps(json.loads(text) | override) if override else text)
                 client.transport.close()
 
             answering = asyncio.create_task(answer())
@@ -120,6 +123,21 @@ class Calls(Relayed):
                 await grid.entity(self.counter.address).command("add", ONE)
         key = pickle.loads(pickle.dumps(caught.exception)).idempotency_key
         self.assertEqual(await self.counter.command("add", ONE, idempotency_key=key), {"value": 1})
+
+    async def test_only_a_recorded_rejection_ends_the_doubt(self) -> None:
+        for code, error in [("memory_full", spacegrid.OutcomeUnknown), ("unit_rejected", spacegrid.UnitRejected)]:
+            self.relay.drop_at = "reply"
+            self.relay.overrides = [{"type": "error", "code": one, "message": ""} for one in ("overloaded", code)]
+            with self.assertRaises(error):
+                await self.counter.command("add", ONE)
+
+    async def test_a_gateway_is_left_only_if_it_is_cut_off(self) -> None:
+        unavailable = {"type": "error", "code": "unavailable", "message": ""}
+        for is_cut_off, connections in [(False, 1), (True, 2)]:
+            self.relay.overrides = [unavailable, {"data": {"cut_off": is_cut_off}}]
+            for _ in range(2):
+                await self.counter.command("add", ONE)
+            self.assertEqual(len(self.relay.ports), connections)
 
     async def test_the_answer_to_a_cancelled_call_reaches_no_other_call(self) -> None:
         cancelled = asyncio.create_task(self.counter.command("add", ONE))
