@@ -53,6 +53,7 @@ export interface Detail {
 }
 
 interface More {
+  cause?: SpacegridError;
   detail?: Detail;
   status?: number;
   key?: string;
@@ -69,7 +70,21 @@ export class SpacegridError extends Error {
   readonly key: string | null;
   readonly requestId: string | null;
   readonly isRetryable: boolean;
+  /** Whether the command may have been applied. Repeat it with `key` to find out. */
+  readonly isOutcomeUnknown: boolean;
+  /** If the outcome is unknown because of an earlier attempt: the error of the last one. */
+  readonly cause: SpacegridError | undefined;
   readonly retryAfterMs: number | null;
+}
+/** Tracks whether any attempt of one command may have been applied. Use it if you repeat a command yourself. */
+export class Doubt {
+  readonly isRaised: boolean;
+  /** Call it before each attempt. */
+  sent(): void;
+  /** Call it with the error that the latest attempt got. */
+  rejected(error: SpacegridError): void;
+  /** Returns `error`, or one with `isOutcomeUnknown` if an attempt may have been applied. */
+  resolve(error: SpacegridError, key?: string): SpacegridError;
 }
 export class BadRequest extends SpacegridError {}
 export class Unauthenticated extends SpacegridError {}
@@ -113,7 +128,7 @@ export function errorOf(code: string, message: string, more?: More): SpacegridEr
 export interface Identity {
   headers(): Promise<Record<string, string>>;
   /** Query parameters for the WebSocket URL. Called again for each connection. */
-  query(baseUrl: string): Promise<Record<string, string>>;
+  query(baseUrl: string, timeoutMs?: number): Promise<Record<string, string>>;
 }
 export function trusted(userId: string, unitRoles?: string[]): Identity;
 /** For mode `token`: a fixed token, or a function that is called for each connection and each HTTP request. */
@@ -140,12 +155,16 @@ export interface RequestOptions {
 export interface CommandOptions extends RequestOptions {
   /** The idempotency key; a new one by default. To retry a request whose outcome is unknown, pass its key. */
   key?: string;
+  /** Says that a `call` or `post` changes nothing, so that its errors never report an unknown outcome. */
+  isQuery?: boolean;
 }
 
 export type Status = "idle" | "connecting" | "open" | "waiting" | "closed";
 
 export interface ClientEvents {
   status: { status: Status; retryInMs?: number };
+  /** Emitted when a count changes. The gateway cannot serve an interrupted subscription now, and the client keeps trying. */
+  subscriptions: { live: number; interrupted: number };
   /** Emitted when `isLive` changes. */
   live: { isLive: boolean };
   goodbye: { reason: string; retry_after_ms: number };
@@ -269,6 +288,8 @@ export interface Subscription {
   /** The last cursor received, from which the subscription resumes. */
   readonly cursor: string | null;
   readonly isOpen: boolean;
+  /** Like the client's `isLive`, for this subscription alone. */
+  readonly isLive: boolean;
   close(): void;
 }
 

@@ -33,7 +33,7 @@
  * @typedef {{auction_id?: string, event_id?: string, topic?: string, topic_id?: string, entity?: string}} Topic by which fields messages name it
  * @typedef {{seats?: string[], quantity?: number, section?: string, pass?: string, [more: string]: unknown}} Choice
  * @typedef {{message: Request, attempt: number, until: number, retry?: number, timer?: number,
- *   isSent?: boolean, lastError: SpacegridError | null, answer: (data: any) => void, fail: (error: SpacegridError) => void}} Waiting
+ *   doubt: Doubt, lastError: SpacegridError | null, answer: (data: any) => void, fail: (error: SpacegridError) => void}} Waiting
  */
 
 /** The WebSocket subprotocol. */
@@ -56,6 +56,8 @@ const PONG_TIMEOUT_MS = 10_000;
 /** The same where every second counts: silence is noticed within 4 s. */
 const URGENT = { pingIntervalMs: 1_200, doubtAfterMs: 1_500, pongTimeoutMs: 6_000, connectTimeoutMs: 4_000 };
 const CALM = { pingIntervalMs: PING_INTERVAL_MS, doubtAfterMs: DOUBT_AFTER_MS, pongTimeoutMs: PONG_TIMEOUT_MS, connectTimeoutMs: CONNECT_TIMEOUT_MS };
+/** With another gateway to go to, a silent one is left within about 5 s. */
+const FAILOVER = { ...URGENT, pongTimeoutMs: 3_000 };
 /** A beat that comes so much too late, or a device's clock that jumps so far, may mean that the device slept. */
 const JUMP_MS_MIN = 1_000;
 const LATE_MS_MIN = 5_000;
@@ -70,9 +72,13 @@ const CLOCK_READINGS_MAX = 8;
 
 /** Any failure of a request. `code` is stable, `message` is for people, `detail` for programs. */
 export class SpacegridError extends Error {
+  /** @override @type {More["cause"]} */
+  cause;
+
   /** @param {string} code @param {string} message @param {More} [more] */
   constructor(code, message, more = {}) {
     super(message);
+    this.cause = more.cause;
     this.name = this.constructor.name;
     this.code = code;
     this.detail = more.detail ?? null;
@@ -85,6 +91,11 @@ export class SpacegridError extends Error {
   /** Whether the same request with the same key may succeed later. */
   get isRetryable() {
     return RETRYABLE.has(this.code);
+  }
+
+  /** Whether the command may have been applied. */
+  get isOutcomeUnknown() {
+    return this.detail?.outcome === "unknown";
   }
 
   /** How long the server asks to wait, in ms, or null. */
@@ -183,6 +194,44 @@ export function errorOf(code, message, more) {
   return new Class(code, message, more);
 }
 
+/** These errors may come without a record under the idempotency key, so they say nothing about other attempts. */
+const INCONCLUSIVE = new Set([
+  ...RETRYABLE, "aborted", "bad_request", "entity_suspended", "forbidden", "index_needed", "internal", "membership_refused", "memory_full",
+  "message_too_large", "not_found", "quota_exceeded", "slow_down", "unauthenticated", "waiting_room_required",
+]);
+
+/** Whether an attempt of a command may have been applied. Every retry loop reports its last error through it. */
+export class Doubt {
+  constructor() {
+    this._isEarlierUnknown = false;
+    this._isUnanswered = false;
+  }
+
+  get isRaised() {
+    return this._isEarlierUnknown || this._isUnanswered;
+  }
+
+  sent() {
+    [this._isEarlierUnknown, this._isUnanswered] = [this.isRaised, true];
+  }
+
+  /** Only a rejection that is recorded under the key ends the doubt, because an earlier attempt may still arrive. @param {SpacegridError} error */
+  rejected(error) {
+    const isRecorded = !INCONCLUSIVE.has(error.code) || (error.code === "not_found" && error.detail?.reason === "entry");
+    [this._isEarlierUnknown, this._isUnanswered] = [error.isOutcomeUnknown || (this._isEarlierUnknown && !isRecorded), false];
+  }
+
+  /** @param {SpacegridError} error @param {string} [key] */
+  resolve(error, key) {
+    if (!this.isRaised || error.isOutcomeUnknown) {
+      return error;
+    }
+    const code = error.code === "deadline_exceeded" || error.code === "aborted" ? error.code : "unavailable";
+    const message = `the command may have run: repeat it with this error's key (the last attempt ended with ${error.code})`;
+    return errorOf(code, message, { detail: { outcome: "unknown" }, key, cause: error, requestId: error.requestId });
+  }
+}
+
 /** @param {string} [key] */
 function tooLate(key) {
   return errorOf("deadline_exceeded", "no answer in time; ask again with the same key", { key });
@@ -211,8 +260,8 @@ export function bearer(token, fetchFunction = (...all) => fetch(...all)) {
   return {
     headers,
     // A browser cannot set headers on a WebSocket: it shows a ticket that is good for one connection.
-    query: async (baseUrl) => {
-      const response = await fetchFunction(`${baseUrl}/v1/ws-tickets`, { method: "POST", headers: await headers(), signal: AbortSignal.timeout?.(CONNECT_TIMEOUT_MS) });
+    query: async (baseUrl, timeoutMs = CONNECT_TIMEOUT_MS) => {
+      const response = await fetchFunction(`${baseUrl}/v1/ws-tickets`, { method: "POST", headers: await headers(), signal: AbortSignal.timeout?.(timeoutMs) });
       const body = await readJson(response);
       if (!response.ok) {
         throw errorOf(body?.code ?? "internal", body?.detail ?? "no ticket for the connection", { status: response.status, detail: body?.data });
@@ -263,8 +312,9 @@ function checkNumbers(input) {
 
 /** @param {Response} response */
 async function readJson(response) {
+  const text = await response.text();
   try {
-    return parseExact(await response.text());
+    return parseExact(text);
   } catch {
     return null;
   }
@@ -314,10 +364,16 @@ class Subscription {
     this.isOpen = true;
     /** Whether everything was told since the connection began. */
     this.isCurrent = false;
+    /** Set from an error of the gateway until it has accepted the subscription again. */
+    this.isInterrupted = false;
     this.requestId = "";
     /** For a unit's entity: the topic ID, which only the first response connects to its name. @type {string | undefined} */
     this.topicId = undefined;
     this.attempt = 0;
+  }
+
+  get isLive() {
+    return this.isOpen && this.isCurrent && this.client.status === "open" && !this.client._isInDoubt;
   }
 
   /** Ends it; nothing more is told. */
@@ -343,7 +399,7 @@ function compareCursors(first, second) {
 /**
  * The watchers of one entity. A connection has only one subscription to it, so a new watcher reopens that for a snapshot. The
  * subscription then resumes from the oldest cursor, and each watcher skips the events that it already has.
- * @typedef {{handlers: EntityHandlers<any>, cursor: string | null, isOpen: boolean, close: () => void}} Watcher
+ * @typedef {{handlers: EntityHandlers<any>, cursor: string | null, isOpen: boolean, isLive: boolean, close: () => void}} Watcher
  */
 class Watchers {
   /** @param {Spacegrid} client @param {Topic} topic */
@@ -365,8 +421,17 @@ class Watchers {
         this.subscription.close();
       }
     };
+    const { subscription } = this;
     /** @type {Watcher} */
-    const watcher = { handlers, cursor: null, isOpen: true, close };
+    const watcher = {
+      handlers,
+      cursor: null,
+      isOpen: true,
+      get isLive() {
+        return this.isOpen && subscription.isLive;
+      },
+      close,
+    };
     this.all.push(watcher);
     if (this.subscription.cursor !== null) {
       this.joinEpoch = this.subscription.epoch;
@@ -459,9 +524,16 @@ export class Spacegrid {
     this._subscriptions = new Map();
     /** @type {Map<unknown, Waiting>} */
     this._waiting = new Map();
+    /** The running checks of `_isSilent`, by gateway. @type {Map<string, Promise<boolean>>} */
+    this._probes = new Map();
     this._nextId = 1;
     /** @type {WebSocket | null} */
     this._socket = null;
+    /** The socket's gateway. HTTP requests may have moved on to another. */
+    this._socketUrl = this.url;
+    /** The ID of the unanswered ping that follows `unavailable`. */
+    this._checkId = "";
+    this._subscriptionCounts = { live: 0, interrupted: 0 };
     /** @type {Status} */
     this._status = "idle";
     this._attempt = 0;
@@ -622,7 +694,7 @@ export class Spacegrid {
   entity(entity) {
     return {
       command: (name, input, options) => this._command({ type: "unit_command", data: { entity, name, input } }, options),
-      query: (name, input, options) => this._command({ type: "unit_query", data: { entity, name, input } }, options),
+      query: (name, input, options) => this._command({ type: "unit_query", data: { entity, name, input } }, { ...options, isQuery: true }),
       watch: (handlers) => {
         const topic = { topic: "unit", entity };
         const watchers = this._subscriptions.get(nameOf(topic))?.handlers;
@@ -634,7 +706,7 @@ export class Spacegrid {
   /** Gets a handle for the listings and indexes of an entity type. @type {Declared["entities"]} */
   entities(type) {
     /** @param {string} name @param {object} [range] @param {RequestOptions} [options] */
-    const find = (name, range, options) => this._command({ type: "unit_find", data: { ...range, entity_type: type, name, partial: options?.partial } }, options);
+    const find = (name, range, options) => this._command({ type: "unit_find", data: { ...range, entity_type: type, name, partial: options?.partial } }, { ...options, isQuery: true });
     return {
       find,
       async *findAll(name, range, options) {
@@ -746,8 +818,8 @@ export class Spacegrid {
     return this._request({ ...message, key: options.key ?? newKey() }, options);
   }
 
-  /** @param {Request} message @param {RequestOptions} [options] @returns {Promise<any>} */
-  _request(message, { deadlineMs = this.deadlineMs, signal } = {}) {
+  /** @param {Request} message @param {CommandOptions} [options] @returns {Promise<any>} */
+  _request(message, { deadlineMs = this.deadlineMs, signal, isQuery = !message.key } = {}) {
     return new Promise((resolve, reject) => {
       const { key } = message;
       if (message.type.startsWith("unit_")) {
@@ -777,7 +849,7 @@ export class Spacegrid {
         message: { ...message, id },
         attempt: 0,
         until: performance.now() + deadlineMs,
-        isSent: this._status === "open",
+        doubt: new Doubt(),
         lastError: null,
         answer: (data) => {
           end();
@@ -785,7 +857,7 @@ export class Spacegrid {
         },
         fail: (error) => {
           end();
-          reject(error);
+          reject(isQuery ? error : waiting.doubt.resolve(error, key));
         },
       };
       const giveUp = () => waiting.fail(errorOf("aborted", "the request was given up", { key }));
@@ -795,8 +867,36 @@ export class Spacegrid {
       }, deadlineMs);
       this._waiting.set(id, waiting);
       this._wake();
-      this._send(waiting.message);
+      this._sendAttempt(waiting);
     });
+  }
+
+  /** @param {Waiting} waiting */
+  _sendAttempt(waiting) {
+    if (this._status === "open") {
+      waiting.doubt.sent();
+      this._send(waiting.message);
+    }
+  }
+
+  /** After `unavailable`, asks whether the gateway is cut off. A lost partition is no reason to leave, since it is lost at every gateway. */
+  _checkGateway() {
+    if (this._checkId === "" && this._status === "open") {
+      this._checkId = `c${this._nextId++}`;
+      this._send({ type: "ping", id: this._checkId });
+    }
+  }
+
+  /** @param {Told} pong */
+  _leaveIfCutOff(pong) {
+    this._checkId = "";
+    const hasOthers = this._urls.length > 1;
+    // An older gateway does not say whether it is cut off.
+    const isCutOff = pong.type === "reply" && (pong.data.cut_off ?? hasOthers);
+    // A single address may be a load balancer, so it is worth a new connection too, but less often.
+    if (isCutOff && (hasOthers || performance.now() - (this._openedAt ?? 0) > STABLE_AFTER_MS)) {
+      this._cut();
+    }
   }
 
   /** Sends where there is a connection; otherwise the next one sends it. @param {Request} message */
@@ -810,6 +910,7 @@ export class Spacegrid {
   _refused(waiting, message) {
     const { key } = waiting.message;
     const error = errorOf(message.code, message.message, { detail: message.detail, key });
+    waiting.doubt.rejected(error);
     const wait = error.retryAfterMs ?? backoffMs(waiting.attempt);
     if (!error.isRetryable || !key || performance.now() + wait >= waiting.until) {
       waiting.fail(error);
@@ -817,7 +918,7 @@ export class Spacegrid {
     }
     waiting.attempt += 1;
     waiting.lastError = error;
-    waiting.retry = setTimeout(() => this._send(waiting.message), wait);
+    waiting.retry = setTimeout(() => this._sendAttempt(waiting), wait);
   }
 
   // ---- subscriptions
@@ -855,6 +956,7 @@ export class Spacegrid {
   _unsubscribe(subscription) {
     this._subscriptions.delete(nameOf(subscription.topic));
     this._send({ type: "unsubscribe", id: `u${this._nextId++}`, ...subscription.topic });
+    this._tellLive();
   }
 
   /** @param {Subscription} subscription @param {Told} message */
@@ -863,13 +965,15 @@ export class Spacegrid {
     if (error.isRetryable) {
       const wait = error.retryAfterMs ?? backoffMs(subscription.attempt);
       subscription.attempt += 1;
-      const socket = this._socket;
+      [subscription.isCurrent, subscription.isInterrupted] = [false, true];
+      const { requestId } = subscription;
       setTimeout(() => {
         // A new connection has opened it by itself.
-        if (subscription.isOpen && this._socket === socket) {
+        if (subscription.isOpen && subscription.requestId === requestId) {
           this._open(subscription);
         }
       }, wait);
+      this._tellLive();
     } else if (subscription.cursor !== null && error.code === "bad_request") {
       // The cursor is of no use here: start anew from a snapshot.
       subscription.cursor = null;
@@ -899,7 +1003,12 @@ export class Spacegrid {
     if (!subscription) {
       return;
     }
+    subscription.isInterrupted &&= message.id !== subscription.requestId && message.topic !== "space";
     if (message.cursor) {
+      // The replay will repeat this event.
+      if (subscription.isInterrupted) {
+        return;
+      }
       subscription.cursor = message.cursor;
     }
     // A `snapshot` follows where a `resumed` says so.
@@ -934,9 +1043,18 @@ export class Spacegrid {
       this._wasLive = isLive;
       this._emit("live", { isLive });
     }
+    const [all, before] = [[...this._subscriptions.values()], this._subscriptionCounts];
+    const counts = { live: all.filter((one) => one.isLive).length, interrupted: all.filter((one) => one.isInterrupted).length };
+    if (counts.live !== before.live || counts.interrupted !== before.interrupted) {
+      this._subscriptionCounts = counts;
+      this._emit("subscriptions", counts);
+    }
   }
 
   get _patience() {
+    if (this._urls.length > 1) {
+      return FAILOVER;
+    }
     return this.isUrgent || this._isInDoubt ? URGENT : CALM;
   }
 
@@ -965,7 +1083,8 @@ export class Spacegrid {
     let socket;
     try {
       const { url } = this;
-      const query = new URLSearchParams(await this.identity.query(url));
+      this._socketUrl = url;
+      const query = new URLSearchParams(await this.identity.query(url, this._patience.connectTimeoutMs));
       const text = query.toString();
       const address = `${url.replace(/^http/, "ws")}/v1/ws${text ? `?${text}` : ""}`;
       socket = new this._WebSocket(address, [SUBPROTOCOL]);
@@ -973,7 +1092,7 @@ export class Spacegrid {
       if (!this._isClosed) {
         if (error instanceof Unauthenticated) {
           // A request that was already sent may have run, so it waits for its deadline or for a valid token.
-          [...this._waiting.values()].filter((waiting) => !waiting.isSent).forEach((waiting) => waiting.fail(error));
+          [...this._waiting.values()].filter((waiting) => !waiting.doubt.isRaised).forEach((waiting) => waiting.fail(error));
         }
         this._emit("error", /** @type {Error} */ (error));
         this._connectLater();
@@ -1020,8 +1139,7 @@ export class Spacegrid {
     }
     for (const waiting of this._waiting.values()) {
       clearTimeout(waiting.retry);
-      waiting.isSent = true;
-      this._send(waiting.message);
+      this._sendAttempt(waiting);
     }
     this._ping();
     this._pinger = setInterval(() => this._keepAlive(), BEAT_MS);
@@ -1035,7 +1153,9 @@ export class Spacegrid {
     [this._beatAt, this._clockLeadMs] = [now, lead];
     const { pingIntervalMs, doubtAfterMs, pongTimeoutMs } = this._patience;
     const unansweredMs = this._pingId === "" ? 0 : now - this._pingedAt;
-    if (jumpMs > ASLEEP_MS_MAX || (unansweredMs >= pongTimeoutMs && lateMs < LATE_MS_MIN)) {
+    // A pong can wait behind other messages, or behind this program's own work.
+    const isSilent = Math.min(unansweredMs, now - this._heardAt) >= pongTimeoutMs && lateMs < pongTimeoutMs / 2;
+    if (jumpMs > ASLEEP_MS_MAX || isSilent || (unansweredMs >= PONG_TIMEOUT_MS && lateMs < LATE_MS_MIN)) {
       this._cut();
     } else if (Math.abs(jumpMs) >= JUMP_MS_MIN || lateMs >= LATE_MS_MIN) {
       this._look();
@@ -1088,9 +1208,19 @@ export class Spacegrid {
       this._emit("goodbye", message.data);
       return;
     }
-    if (message.type === "reply" && message.id === this._pingId) {
+    if (message.id === this._checkId) {
+      this._leaveIfCutOff(message);
+      return;
+    }
+    if (message.code === "unavailable") {
+      this._checkGateway();
+    }
+    if (message.id === this._pingId) {
       this._pingId = "";
-      this._readClock(message.data.timestamp, this._heardAt - this._pingedAt);
+      // A rate-limited ping is a sign of life too.
+      if (message.type === "reply") {
+        this._readClock(message.data.timestamp, this._heardAt - this._pingedAt);
+      }
       this._isInDoubt = false;
       this._tellLive();
       return;
@@ -1126,6 +1256,7 @@ export class Spacegrid {
 
   _drop() {
     clearInterval(this._pinger);
+    this._checkId = "";
     this._pingId = "";
     for (const subscription of this._subscriptions.values()) {
       subscription.isCurrent = false;
@@ -1151,7 +1282,7 @@ export class Spacegrid {
   }
 
   _connectLater() {
-    this._failOver(this.url);
+    this._failOver(this._socketUrl);
     if (this._openedAt !== null && performance.now() - this._openedAt > STABLE_AFTER_MS) {
       this._attempt = 0;
     }
@@ -1171,17 +1302,18 @@ export class Spacegrid {
    * @param {unknown} body
    * @param {CommandOptions} options
    */
-  async _http(method, path, body, { key, deadlineMs = this.deadlineMs, signal } = {}) {
+  async _http(method, path, body, { key, deadlineMs = this.deadlineMs, signal, isQuery = method === "GET" } = {}) {
     if (path.startsWith("/v1/unit")) {
       checkNumbers(body);
     }
     const until = performance.now() + deadlineMs;
+    const doubt = new Doubt();
     for (let attempt = 0; ; attempt += 1) {
       /** @type {SpacegridError} */
       let failure;
       const { url } = this;
       try {
-        return await this._httpOnce(method, path, body, key, until - performance.now(), signal);
+        return await this._httpOnce(method, path, body, key, until - performance.now(), doubt, signal);
       } catch (error) {
         failure = /** @type {SpacegridError} */ (error);
       }
@@ -1191,10 +1323,18 @@ export class Spacegrid {
       const wait = failure.retryAfterMs ?? backoffMs(attempt);
       const mayRepeat = failure.isRetryable && (method === "GET" || key);
       if (!mayRepeat || signal?.aborted || performance.now() + wait >= until) {
-        throw failure;
+        throw isQuery ? failure : doubt.resolve(failure, key);
       }
       await pause(wait);
     }
+  }
+
+  /** Tells a slow request from a paused gateway, which does not answer `/health` either. @param {string} url */
+  async _isSilent(url) {
+    const signal = AbortSignal.timeout(FAILOVER.pongTimeoutMs);
+    const probe = this._probes.get(url) ?? this._fetch(`${url}/health`, { signal }).then(readJson).then(() => false, () => signal.aborted);
+    this._probes.set(url, probe);
+    return probe.finally(() => this._probes.delete(url));
   }
 
   /**
@@ -1203,9 +1343,10 @@ export class Spacegrid {
    * @param {unknown} body
    * @param {string | undefined} key
    * @param {number} timeoutMs
+   * @param {Doubt} doubt
    * @param {AbortSignal} [signal]
    */
-  async _httpOnce(method, path, body, key, timeoutMs, signal) {
+  async _httpOnce(method, path, body, key, timeoutMs, doubt, signal) {
     if (signal?.aborted) {
       throw errorOf("aborted", "the request was given up", { key });
     }
@@ -1216,6 +1357,9 @@ export class Spacegrid {
     const timer = setTimeout(() => control.abort(), timeoutMs);
     const giveUp = () => control.abort();
     signal?.addEventListener("abort", giveUp);
+    const { url } = this;
+    const checkSilence = () => void this._isSilent(url).then((isSilent) => isSilent && control.abort());
+    const watchdog = this._urls.length > 1 ? setInterval(checkSilence, FAILOVER.doubtAfterMs) : undefined;
     try {
       /** @type {Record<string, string>} */
       const headers = { ...(await this.identity.headers()), ...(key ? { "Idempotency-Key": String.fromCharCode(...new TextEncoder().encode(key)) } : {}) };
@@ -1223,7 +1367,8 @@ export class Spacegrid {
         headers["Content-Type"] = "application/json";
       }
       const askedAt = performance.now();
-      const response = await this._fetch(this.url + path, {
+      doubt.sent();
+      const response = await this._fetch(url + path, {
         method,
         headers,
         body: body === undefined ? undefined : stringifyExact(body),
@@ -1238,12 +1383,18 @@ export class Spacegrid {
       if (response.ok) {
         return document;
       }
-      throw errorOf(document?.code ?? "internal", document?.detail ?? response.statusText, {
+      // A proxy's own error does not say whether the gateway got the request.
+      const isOfProxy = !document?.code && response.status >= 500;
+      const rejection = errorOf(document?.code ?? (isOfProxy ? "unavailable" : "internal"), document?.detail ?? response.statusText, {
         detail: document?.data,
         status: response.status,
         key,
         requestId: response.headers.get("x-request-id"),
       });
+      if (!isOfProxy) {
+        doubt.rejected(rejection);
+      }
+      throw rejection;
     } catch (error) {
       if (error instanceof SpacegridError) {
         throw error;
@@ -1257,6 +1408,7 @@ export class Spacegrid {
         : errorOf("unavailable", "the gateway cannot be reached", { key });
     } finally {
       clearTimeout(timer);
+      clearInterval(watchdog);
       signal?.removeEventListener("abort", giveUp);
     }
   }

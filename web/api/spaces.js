@@ -11,20 +11,20 @@
  * @import { Detail, Message, Spacegrid, SpacegridError } from "./spacegrid.js"
  * @import { CallOptions, Entry, Filter, Query, Space as Declared, WatchHandlers } from "./spaces.js"
  */
-import { errorOf, newKey } from "./spacegrid.js";
+import { Doubt, errorOf, newKey } from "./spacegrid.js";
 
 /**
  * @typedef {{type: string, id?: unknown, data: any, code: string, message: string, detail?: Detail}} Answer
- * @typedef {{cursor: string | null, isOpen: boolean, isCurrent: boolean, close: () => void}} Subscription
+ * @typedef {{cursor: string | null, isOpen: boolean, isCurrent: boolean, isLive: boolean, close: () => void}} Subscription
  * @typedef {{parseExact: (text: string) => any, stringifyExact: (document: unknown) => string, checkNumbers: (input: unknown) => void,
  *   backoffMs: (attempt: number) => number}} Helpers
- * @typedef {Spacegrid & {deadlineMs: number, _helpers: Helpers, _urls: string[], _nextId: number, _socket: WebSocket | null, _pingId: string,
- *   _isInDoubt: boolean, _wake(): void, _ping(): void, _cut(): void, _tellLive(): void, _emit(name: "error", error: Error): void,
+ * @typedef {Spacegrid & {deadlineMs: number, _helpers: Helpers, _nextId: number, _socket: WebSocket | null, _pingId: string,
+ *   _wake(): void, _ping(): void, _checkGateway(): void, _tellLive(): void, _emit(name: "error", error: Error): void,
  *   _subscribe(topic: object, handlers: object): Subscription, on(name: "_answer", listener: (answer: Answer) => void): void}} Client
  *   the client with the private parts that this module uses
  * @typedef {{id: number, space: string, type: string, key?: string, text: string, bytes: number, isWaiting: boolean, queue: Set<Call>, attempt: number,
- *   isSent?: boolean, isInDoubt?: boolean, lastError?: SpacegridError, retry?: ReturnType<typeof setTimeout>,
- *   finish: (error: Error | null, data?: unknown) => void}} Call
+ *   isSent?: boolean, doubt: Doubt, lastError?: SpacegridError, retry?: ReturnType<typeof setTimeout>,
+ *   finish: (error: SpacegridError | null, data?: unknown) => void}} Call
  */
 
 /** A gateway closes the connection if a message is longer. */
@@ -45,8 +45,6 @@ const DEADLINE_MS_MAX = 480_000;
 const WAIT_MS_MAX = 20_000;
 /** Silence before a ping while calls are unanswered, so that a frozen gateway is left before their deadline. */
 const SILENCE_MS_MAX = 1_000;
-/** A gateway that answers only `unavailable` for this long may be cut off from the nodes. */
-const UNAVAILABLE_MS_MAX = 3_000;
 /** The routes for calls that are too long for a message. @type {Record<string, string | undefined>} */
 const PATHS = { space_write: "/v1/space-writes", space_patch: "/v1/space-patches", space_batch: "/v1/space-batches" };
 
@@ -71,8 +69,6 @@ class Batcher {
     this.isScheduled = false;
     /** When the messages sent so far would have left at the steady rate. */
     this.pacedUntil = 0;
-    /** The time of the last answer other than `unavailable`. */
-    this.answeredAt = performance.now();
     /** @type {ReturnType<typeof setInterval> | undefined} */
     this.watchdog = undefined;
     client.on("_answer", (answer) => this.onAnswer(answer));
@@ -80,7 +76,7 @@ class Batcher {
     client.on("error", (error) => {
       // A call that may have run waits for its deadline or for a valid token.
       if ("code" in error && error.code === "unauthenticated") {
-        [...this.calls].filter((call) => !call.isSent && !call.isInDoubt).forEach((call) => call.finish(error));
+        [...this.calls].filter((call) => !call.doubt.isRaised).forEach((call) => call.finish(/** @type {SpacegridError} */ (error)));
       }
     });
   }
@@ -121,10 +117,10 @@ class Batcher {
         signal?.removeEventListener("abort", abort);
         queue.delete(call);
         this.calls.delete(call);
-        error ? reject(error) : resolve(reply);
+        error ? reject(key ? call.doubt.resolve(error, key) : error) : resolve(reply);
       };
       /** @type {Call} */
-      const call = { id, space: data.space, type, key, text, bytes, isWaiting: waitMs > 0, queue, attempt: 0, finish };
+      const call = { id, space: data.space, type, key, text, bytes, isWaiting: waitMs > 0, queue, attempt: 0, doubt: new Doubt(), finish };
       const abort = () => finish(aborted(key));
       const timer = setTimeout(() => finish(timedOut(call)), timeoutMs);
       signal?.addEventListener("abort", abort);
@@ -175,6 +171,7 @@ class Batcher {
       }
       queue.delete(call);
       call.isSent = true;
+      call.doubt.sent();
       calls.push(call);
     }
     const id = calls.length === 1 ? calls[0].id : client._nextId++;
@@ -198,18 +195,15 @@ class Batcher {
     this.inFlight.delete(answer.id);
     this.waitingTakes.delete(answer.id);
     calls.forEach((call, index) => this.settle(call, calls.length > 1 && answer.type === "reply" ? answer.data.answers[index] : answer));
-    if (this.client._urls.length > 1 && performance.now() - this.answeredAt > UNAVAILABLE_MS_MAX) {
-      this.client._cut();
-    }
     this.schedule();
   }
 
   /** @param {Call} call @param {Answer} answer */
   settle(call, answer) {
-    const isUnavailable = answer.code === "unavailable";
-    this.answeredAt = isUnavailable ? this.answeredAt : performance.now();
+    if (answer.code === "unavailable") {
+      this.client._checkGateway();
+    }
     call.isSent = false;
-    call.isInDoubt ||= isUnavailable;
     if (!this.calls.has(call)) {
       if (call.type === "space_take" && answer.data?.entry) {
         this.releaseAbandoned(call.space, answer.data.entry);
@@ -218,6 +212,7 @@ class Batcher {
       call.finish(null, answer.data);
     } else {
       const error = errorOf(answer.code, answer.message, { detail: answer.detail, key: call.key });
+      call.doubt.rejected(error);
       if (error.isRetryable) {
         call.lastError = error;
         call.retry = setTimeout(() => this.enqueue(call), error.retryAfterMs ?? this.client._helpers.backoffMs(call.attempt++));
@@ -240,7 +235,6 @@ class Batcher {
 
   onStatus() {
     if (this.client.status === "open") {
-      this.answeredAt = performance.now();
       this.schedule();
       return;
     }
@@ -253,7 +247,6 @@ class Batcher {
         call.finish(aborted(call.key));
       } else if (call.isSent) {
         call.isSent = false;
-        call.isInDoubt = true;
         call.queue.add(call);
       }
     }
@@ -268,12 +261,9 @@ function aborted(key) {
   return errorOf("aborted", "the client was closed, or the call was aborted", { key });
 }
 
-/** A rejection such as `overloaded` means that nothing was done, so it is reported only if no attempt may have run. @param {Partial<Call>} call */
-function timedOut({ key, isSent, isInDoubt, lastError }) {
-  if (key && (isSent || isInDoubt)) {
-    return errorOf("deadline_exceeded", "no answer in time, and the command may have run: repeat it with this error's key as `idempotencyKey`", { key });
-  }
-  return lastError ?? errorOf("deadline_exceeded", "no answer in time: check that a gateway is reachable", { key });
+/** @param {Partial<Call>} call */
+function timedOut({ key, doubt, lastError }) {
+  return (key && doubt?.isRaised ? null : lastError) ?? errorOf("deadline_exceeded", "no answer in time: check that a gateway is reachable", { key });
 }
 
 /** Gives options their names in the protocol. Unknown ones are sent too, so that the gateway rejects a typo. @param {object} options */
@@ -407,6 +397,7 @@ export class Space {
     const onError = (/** @type {SpacegridError} */ error) => (handlers.onError ? handlers.onError(error) : client._emit("error", error));
     /** @param {string} type @param {any} data @param {Message} message */
     const onEvent = (type, data, message) => {
+      const wasCurrent = subscription.isCurrent;
       if (type === "space_ended") {
         subscription.close();
         onError(errorOf(data.code, data.message));
@@ -417,7 +408,9 @@ export class Space {
         subscription.isCurrent = data.synced;
         handlers.onChanges(data);
       }
-      client._tellLive();
+      if (subscription.isCurrent !== wasCurrent) {
+        client._tellLive();
+      }
     };
     const subscription = client._subscribe(topic, { onEvent, onError });
     // Only the first request, which may have left already, takes the cursor from the topic.
@@ -469,7 +462,7 @@ export class Space {
       const copy = {
         entries,
         get isLive() {
-          return watch.isOpen && watch.isCurrent && client.status === "open" && !client._isInDoubt;
+          return watch.isLive;
         },
         close: () => watch.close(),
       };
